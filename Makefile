@@ -68,9 +68,8 @@ cover: ## coverage of the unit tests, as bin/cover.html
 	$(GO) test -coverprofile=bin/cover.out ./...
 	$(GO) tool cover -html=bin/cover.out -o bin/cover.html
 
-golden: ## rewrite the golden files of the configuration and migration tests, what names the release, docs/metrics.md, docs/commands.md, the files shown in docs/recipes and the pictures
+golden: ## rewrite the golden files of the configuration and migration tests, what names the release, docs/reference/metrics.md, the files shown in docs/recipes and the pictures
 	$(GO) test ./conf ./setup/migrate -update
-	$(GO) test ./cmd/kzfast -run TestCommandPage -update
 	$(GO) test ./admin/metrics -run TestDocument -update
 	$(GO) test ./internal/build -run TestReleaseIsNamed -update
 	$(GO) -C e2e test -run 'TestRecipePages|TestWithChromiumCommandCenter$$|TestWithChromiumGuide$$' -update
@@ -126,11 +125,11 @@ benchcmp: ## this commit against BASE (main): both take turns in each of 10 roun
 	$(GO) -C bench run ./cmd/bench -base ../bin/base -only base,kzfast -rounds 10 -json ../bin/benchcmp.json $(BENCHFLAGS)
 	$(GO) $(TOOL) benchstat -col '/server@(base kzfast-plain kzfast)' bin/benchcmp.txt
 
-soak: build ## the slow drills, with a table of figures and goals: make soak DRILL=kill SOAKFLAGS='-scale 0.1' (docs/drills.md)
+soak: build ## the slow drills, with a table of figures and goals: make soak DRILL=kill SOAKFLAGS='-scale 0.1' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/soak.test
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/soak.test -test.run '^TestSoak$$' -test.timeout 0 -drill $(DRILL) $(SOAKFLAGS)
 
-scale: build ## one cluster of 50 members and up to a million clients, into BENCHMARKS.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/drills.md)
+scale: build ## one cluster of 50 members and up to a million clients, into BENCHMARKS.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/scale.test
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/scale.test -test.run '^TestScale$$' -test.timeout 0 -members 50 -out ../BENCHMARKS.md $(SCALEFLAGS)
 

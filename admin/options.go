@@ -128,7 +128,7 @@ type Levels interface {
 }
 
 // Troubles are those that this member sees in itself. To add one to a gateway, add a function to the list
-// in gateway/doctor.go, and its name to the table in docs/api.md.
+// in gateway/doctor.go, and its name to the table in docs/reference/api.md.
 type Troubles interface {
 	// Troubles gives what is wrong now. It is asked about once a second, by one goroutine.
 	Troubles(now time.Time) []api.Trouble

@@ -19,16 +19,16 @@ import (
 	"github.com/kzfast/kzfast/admin/api"
 )
 
-var update = flag.Bool("update", false, "write the answers into docs/api.md")
+var update = flag.Bool("update", false, "write the answers into docs/reference/api.md")
 
 var noon = time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 
-const reference = "../docs/api.md"
+const reference = "../docs/reference/api.md"
 
 // An example in the reference is a block of http: a request, an empty line, the answer.
 var example = regexp.MustCompile("(?s)```http\n([^\n]+)\n\n(.*?)```")
 
-// The examples in docs/api.md are what two members answer, and each endpoint has one.
+// The examples in docs/reference/api.md are what two members answer, and each endpoint has one.
 func TestReference(t *testing.T) {
 	text, err := os.ReadFile(reference)
 	if err != nil {
@@ -64,7 +64,7 @@ func TestReference(t *testing.T) {
 				t.Fatal(err)
 			}
 		default:
-			t.Errorf("the examples are not what members answer; see what has changed with: go test ./admin -run Reference -update; git diff docs/api.md")
+			t.Errorf("the examples are not what members answer; see what has changed with: go test ./admin -run Reference -update; git diff docs/reference/api.md")
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // moveHeader tells a member by which word it may ask the client to move: by the text
-// message U+F0FF "M" WORD, which the application does not see (docs/protocol.md).
+// message U+F0FF "M" WORD, which the application does not see (docs/reference/protocol.md).
 const moveHeader = "Kz-Move"
 
 // How a move treats answers that are under way.

@@ -11,7 +11,7 @@ import (
 // positionHeader asks a service to name the places in its feed, and says the place that the client has. The first
 // message of a service that can do so is the text U+F0FF "P" WORD NAME. From then on a text that begins like that names
 // the place behind the message before it, and U+F0FF "G" WORD MILLISECONDS says that messages are missing. The
-// application sees none of them (docs/protocol.md).
+// application sees none of them (docs/reference/protocol.md).
 const positionHeader = "Kz-Position"
 
 const (

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-const tableFile = "../docs/services.md"
+const tableFile = "../docs/reference/configuration.md"
 
-// docs/services.md is what 'kzfast types' prints.
+// docs/reference/configuration.md is what 'kzfast types' prints.
 func TestServiceTableIsPublished(t *testing.T) {
 	if *update {
 		if err := os.WriteFile(tableFile, []byte(ServiceTable()), 0o644); err != nil {

@@ -26,5 +26,5 @@
 // KZFAST_BIN names the binary to test; without it the one of this tree is
 // built once. Figures are printed with -v and decide nothing; what decides are
 // the bounds of correctness. The drills of "make soak" (soak_*_test.go) are no tests: there the
-// figures decide, and docs/drills.md says how to read them.
+// figures decide, and docs/dev/drills.md says how to read them.
 package e2e

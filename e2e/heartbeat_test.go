@@ -8,7 +8,7 @@ import (
 )
 
 // TestHeartbeatAtEveryService asks each kind of service for a sign of life as a
-// page does (docs/protocol.md): the server answers, and what is behind it
+// page does (docs/reference/protocol.md): the server answers, and what is behind it
 // hears nothing of it.
 func TestHeartbeatAtEveryService(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 // unread are the pages whose code blocks are not run: they tell of another day or another product.
 var unread = []string{
 	"CHANGELOG.md",
-	"docs/spec/",      // what KAAZING Gateway does
+	"docs/dev/spec/",  // what KAAZING Gateway does
 	"conf/testdata/",  // the same
 	"front/testdata/", // the same
 }

@@ -16,9 +16,9 @@ import (
 	"time"
 )
 
-const protocolPage = "../docs/protocol.md"
+const protocolPage = "../docs/reference/protocol.md"
 
-// TestProtocolPage plays the exchanges of docs/protocol.md against a member with the
+// TestProtocolPage plays the exchanges of docs/reference/protocol.md against a member with the
 // configuration that the page shows.
 func TestProtocolPage(t *testing.T) {
 	t.Parallel()

@@ -19,7 +19,7 @@ import (
 // Dashboards and alerts find every metric of the releases, with its type and labels.
 func TestReleasesMetrics(t *testing.T) {
 	t.Parallel()
-	is := metricsIn(t, "../docs")
+	is := metricsIn(t, "../docs/reference")
 	for _, r := range operated {
 		was := metricsIn(t, filepath.Join(r.source(t), "docs"))
 		if len(was) < 50 {
@@ -35,7 +35,7 @@ func TestReleasesMetrics(t *testing.T) {
 	}
 }
 
-// metricsIn reads type and labels of each metric in docs/metrics.md, which a test keeps equal to the code.
+// metricsIn reads type and labels of each metric in the metrics.md of a folder, which a test keeps equal to the code.
 func metricsIn(t *testing.T, docs string) map[string][]string {
 	t.Helper()
 	all := make(map[string][]string)

@@ -34,7 +34,7 @@ func (s *scaling) table() string {
 	var w strings.Builder
 	last := s.costs[len(s.costs)-1]
 	fmt.Fprintf(&w, "## One cluster of %d members\n\n", s.members)
-	fmt.Fprintf(&w, "`make scale`, %s; %d CPUs and one loopback interface for all members and clients; %.0f minutes ([how it is measured](docs/drills.md#one-cluster-of-50-members)).\n\n",
+	fmt.Fprintf(&w, "`make scale`, %s; %d CPUs and one loopback interface for all members and clients; %.0f minutes ([how it is measured](docs/dev/drills.md#one-cluster-of-50-members)).\n\n",
 		s.machine, runtime.NumCPU(), s.took.Minutes())
 	w.WriteString("| | |\n|---|---|\n")
 	line := func(what, format string, args ...any) {

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The one big cluster of "make scale" (docs/drills.md).
+// The one big cluster of "make scale" (docs/dev/drills.md).
 var (
 	scaleMembers = flag.Int("members", 0, "make scale: members of the cluster")
 	scaleClients = flag.Int("clients", 1_000_000, "make scale: clients, as many of them as the machine holds")

@@ -20,7 +20,7 @@ import (
 
 // BenchmarkEcho compares the same echo of 125 bytes, or 16 KiB, on this engine, on gnet.Run,
 // and on a bare epoll loop in Go: a reason for our own
-// (docs/decisions.md, "The event loops are ours"). Each server is a process of
+// (docs/dev/decisions.md, "The event loops are ours"). Each server is a process of
 // its own with one loop on one core; the load runs on another core, sends one message on
 // every conn and then reads all answers. server-ns/op is the server's CPU time per
 // message, from its process clock. Compare within one run only:

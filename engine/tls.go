@@ -12,7 +12,7 @@ import (
 // A TLS is a conn with TLS between socket and handler: a Handler to the [Conn] below,
 // with the methods of a Conn, in tlsconn.go, for the handler above. crypto/tls shakes
 // hands. Then the record layer is ours for TLS 1.3, in the loop's own buffer, and an idle
-// conn keeps its secrets only; for TLS 1.2 it stays with crypto/tls (docs/decisions.md, "The
+// conn keeps its secrets only; for TLS 1.2 it stays with crypto/tls (docs/dev/decisions.md, "The
 // TLS 1.3 record layer is ours"). Methods run on the conn's loop.
 type TLS struct {
 	c    *Conn

@@ -38,7 +38,7 @@ type examination struct {
 // To add an alarm, write a function that gives what is wrong now: a name of its own for the alarm, what it is
 // About, so that two of them can be told apart, the cause and the remedy. Lasts keeps a mishap from
 // raising it. What several members see the same is one alarm, unless its name is in ownAlarms of
-// admin/api/alarm.go. Then add the name to the table in docs/api.md.
+// admin/api/alarm.go. Then add the name to the table in docs/reference/api.md.
 func (g *Gateway) doctor() *doctor {
 	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
 	d.examinations = []examination{

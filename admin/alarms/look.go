@@ -1,7 +1,7 @@
 // Package alarms raises alarms: it judges once a second what its member and the others tell.
 //
 // To add an alarm for what a member can see in the cluster, add a function to judge.go; for what only
-// a gateway sees in itself, see [Options.Troubles]. Its name belongs into the table of docs/api.md.
+// a gateway sees in itself, see [Options.Troubles]. Its name belongs into the table of docs/reference/api.md.
 package alarms
 
 import (

@@ -2,5 +2,5 @@
 // [All], and the handler that Prometheus scrapes.
 //
 // Counters are not kept here. At each scrape a [Source] reads them where they are kept,
-// and emits them. docs/metrics.md is made from this package.
+// and emits them. docs/reference/metrics.md is made from this package.
 package metrics

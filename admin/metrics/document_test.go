@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/metrics.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/metrics.md")
 
 func TestDocument(t *testing.T) {
-	const file = "../../docs/metrics.md"
+	const file = "../../docs/reference/metrics.md"
 	if *update {
 		if err := os.WriteFile(file, []byte(document()), 0o644); err != nil {
 			t.Fatal(err)
@@ -26,7 +26,7 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// chapters are the headings of docs/metrics.md, each with the first metric below it.
+// chapters are the headings of docs/reference/metrics.md, each with the first metric below it.
 var chapters = map[*Metric]string{
 	BuildInfo: "The process", ListenerConnections: "Listeners and TLS", HTTPRequests: "HTTP",
 	Sessions: "Sessions: conversations, whatever carries them", UpstreamConnections: "Back ends and services",
@@ -57,10 +57,10 @@ var formerly = [][3]string{
 
 const preface = `# Metrics
 
-Made from package [admin/metrics](../admin/metrics); a test keeps this file equal to it, and ` + "`make golden`" + ` rewrites it.
+Made from package [admin/metrics](../../admin/metrics); a test keeps this file equal to it, and ` + "`make golden`" + ` rewrites it.
 
 ` + "`/metrics`" + ` gives them to Prometheus, or as OpenMetrics if asked for, with the usual ` + "`go_*` and `process_*`" + ` of a Go process.
-Files for Prometheus and Grafana are in [deploy](../deploy); [operating.md](operating.md) says what each alert wants of you.
+Files for Prometheus and Grafana are in [deploy](../../deploy); [operating.md](../operating.md) says what each alert wants of you.
 
 - Times are in seconds, sizes in bytes. What ends in ` + "`_total`" + ` grows until the process ends.
 - A reload changes none of these: counters go on, also those of what the new configuration has no more. The ` + "`go_*`" + ` of the runtime begin
@@ -71,7 +71,7 @@ Files for Prometheus and Grafana are in [deploy](../deploy); [operating.md](oper
   whose labels are all ` + "`other`" + `.
 `
 
-// document is docs/metrics.md.
+// document is docs/reference/metrics.md.
 func document() string {
 	var b strings.Builder
 	b.WriteString(preface)
@@ -85,7 +85,7 @@ func document() string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m.Name, m.Type, labels, m.Help)
 	}
-	b.WriteString("\n## What the names of SNMP became\n\nNumbers are those below 1.3.6.1.4.1.29197, as in [spec/management.md](spec/management.md#22-objects).\n\n" +
+	b.WriteString("\n## What the names of SNMP became\n\nNumbers are those below 1.3.6.1.4.1.29197, as in [spec/management.md](../dev/spec/management.md#22-objects).\n\n" +
 		"| number | was | is |\n|---|---|---|\n")
 	for _, row := range formerly {
 		fmt.Fprintf(&b, "| %s | %s | `%s` |\n", row[0], row[1], row[2])

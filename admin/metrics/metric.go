@@ -19,7 +19,7 @@ const (
 	Histogram Type = "histogram"
 )
 
-// All lists every metric, in the order of docs/metrics.md.
+// All lists every metric, in the order of docs/reference/metrics.md.
 var All []*Metric
 
 func define(t Type, buckets []float64, name, help string, labels []string) *Metric {

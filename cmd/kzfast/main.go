@@ -7,8 +7,6 @@
 //	kzfast migrate FILE...          turn configurations of KAAZING Gateway into ours
 //	kzfast members                  who is in the cluster, and how they are
 //	kzfast help                     all commands
-//
-// docs/commands.md has them all.
 package main
 
 import (

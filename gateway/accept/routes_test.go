@@ -79,7 +79,7 @@ func TestClientWithoutHost(t *testing.T) {
 	}
 }
 
-// TestUpgradesFindTheirWay holds docs/decisions.md, "An upgrade may belong to an HTTP service".
+// TestUpgradesFindTheirWay holds docs/dev/decisions.md, "An upgrade may belong to an HTTP service".
 func TestUpgradesFindTheirWay(t *testing.T) {
 	ws, deep, http := &front.Route{Route: session.Route{Name: "ws"}}, &front.Route{Route: session.Route{Name: "deep"}}, &front.Route{Route: session.Route{Name: "http"}, HTTP: true}
 	at := []byte("h:80")

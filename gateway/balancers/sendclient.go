@@ -179,7 +179,7 @@ func (b *balancer) through(q *balance.Query, sq *front.Query, a *front.Answer) (
 
 // stays reports whether a client keeps its connection to this member, instead of
 // being sent to the address of another: most libraries do not follow a redirect, or
-// never return from it to the balancer (docs/decisions.md,
+// never return from it to the balancer (docs/dev/decisions.md,
 // "Only clients that return are redirected"). What else is asked of a balancer for HTTP is over in a moment.
 func (b *balancer) stays(q *front.Query) bool {
 	switch {

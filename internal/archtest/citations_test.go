@@ -23,7 +23,7 @@ var (
 	lineBreak = regexp.MustCompile(`\s*\n[\s/]*`)
 )
 
-// TestCitations follows each citation in Go and Markdown to its heading in docs/spec or docs.
+// TestCitations follows each citation in Go and Markdown to its heading in a page below docs.
 func TestCitations(t *testing.T) {
 	const root = "../.."
 	headings := make(map[string][]string)
@@ -32,7 +32,7 @@ func TestCitations(t *testing.T) {
 			headings[doc] = headingsOf(t, root, doc)
 		}
 		if !slices.Contains(headings[doc], to) {
-			t.Errorf("%s cites %s, %s: no such heading in docs/spec/%s or docs/%s", path, doc, to, doc, doc)
+			t.Errorf("%s cites %s, %s: no page of that name below docs has such a heading", path, doc, to)
 		}
 	}
 	eachText(t, root, func(path string, text []byte) {
@@ -105,7 +105,7 @@ func eachText(t *testing.T, root string, read func(path string, text []byte)) {
 // headingsOf lists the numbers and words of the headings of the documents of that name; nil when there is none.
 func headingsOf(t *testing.T, root, doc string) (found []string) {
 	t.Helper()
-	for _, dir := range []string{"docs/spec", "docs"} {
+	for _, dir := range []string{"docs/dev/spec", "docs/dev", "docs/reference", "docs"} {
 		text, err := os.ReadFile(filepath.Join(root, dir, doc))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

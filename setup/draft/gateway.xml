@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; connections stay open.
-     Pages that are named here are in https://github.com/kzfast/kzfast/tree/main/docs; services.md lists all settings. -->
+     Pages that are named here are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
 {{- if .Members}}
 
@@ -68,7 +68,7 @@
     <connect>{{x .}}</connect>
 {{- end}}
 {{- if .Back.WebSocket}}
-    <!-- Write one more <connect> for each further server. How clients stay while a server restarts: services.md -->
+    <!-- Write one more <connect> for each further server. How clients stay while a server restarts: reference/configuration.md -->
 {{- end}}
 {{- end}}
 {{- if and .Members (not .Back.HTTP)}}

@@ -23,14 +23,14 @@ var counterparts = map[string]struct{ what, instead string }{
 
 const (
 	shield = "SOCKS is served in mode reverse alone, by which a gateway inside dials one outside"
-	tunnel = "<socks.mode>reverse</socks.mode> on both sides, or URIs that are reached without SOCKS (docs/spec/reverse.md)"
+	tunnel = "<socks.mode>reverse</socks.mode> on both sides, or URIs that are reached without SOCKS (docs/dev/spec/reverse.md)"
 )
 
 // refusals say the same of elements that the loader refuses, by its rule and the beginning of the
 // element's name or text. Its own words speak to somebody who has written the element by mistake.
 var refusals = []struct{ rule, begins, what, instead string }{
 	{"KZ-3", "socks", shield, tunnel},
-	{"U-3", "socks", "a SOCKS URI is no accept or connect", "the URI of the service, and socks://HOST:PORT in its http.transport, tcp.transport or pipe.transport (docs/spec/reverse.md)"},
+	{"U-3", "socks", "a SOCKS URI is no accept or connect", "the URI of the service, and socks://HOST:PORT in its http.transport, tcp.transport or pipe.transport (docs/dev/spec/reverse.md)"},
 	{"KZ-3", "connect-options", "members are not looked up at AWS", "a <connect>tcp://HOST:PORT</connect> for each member, or one for a name that has the addresses of all"},
 	{"C-13", "connect", "members are not looked up at AWS", "a <connect>tcp://HOST:PORT</connect> for each member, or one for a name that has the addresses of all"},
 	{"S-5", "type", "kzfast does not know its type", "a proxy service, if it only passes on what a back end says"},

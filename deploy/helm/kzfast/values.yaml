@@ -10,7 +10,7 @@ services:
   # - name: chat                       # at ws://HOST/chat
   #   connect: ws://chat:7000/         # the back end; tcp://chat:7000 for one without WebSocket
   #   path: /chat                      # /NAME
-  #   type: proxy                      # proxy, or what docs/services.md lists
+  #   type: proxy                      # proxy, or what docs/reference/configuration.md lists
   #   origins: [https://example.com]   # pages of other sites that may connect
   #   realm: users                     # who may log in; realms stand in "xml"
   #   properties: {maximum.pending.bytes: 1M}
@@ -28,7 +28,7 @@ config: ""
 acceptOptions:
   ws.inactivity.timeout: 60s
 
-# Settings of the gateway: those that docs/services.md calls kz:NAME below kz:gateway.
+# Settings of the gateway: those that docs/reference/configuration.md calls kz:NAME below kz:gateway.
 gateway:
   drain.linger: 5s # until load balancers know that a pod ends
   rebalance.rate: 50 # clients a second that move to new pods
