@@ -55,6 +55,8 @@ type Listeners struct {
 	mu     sync.Mutex
 	open   []net.Listener
 	before []Kept
+
+	servers servers
 }
 
 // A Kept is a listener on its way into the new process.
