@@ -59,9 +59,6 @@ func TestPipelinedAnswersWait(t *testing.T) {
 				if _, err := io.Copy(io.Discard, a.Body); err != nil {
 					t.Fatal(err)
 				}
-				if i%100 != 0 { // each look waits for the loops
-					continue
-				}
 				if p := g.listeners.Engine.Stats().Pending; p > 1<<20 {
 					t.Fatalf("%d bytes pending", p)
 				}
