@@ -12,6 +12,7 @@ type Gateway struct {
 	Loops              int           `conf:"kz:loops"`               // 0: one per CPU
 	HandshakeTimeout   time.Duration `conf:"kz:handshake.timeout"`   // 0: the service's http.keepalive.timeout
 	CloseTimeout       time.Duration `conf:"kz:ws.close.timeout"`    // 0: 5 s
+	SendTimeout        time.Duration `conf:"kz:send.timeout"`        // 0: 90 s
 	EmulatedIdle       time.Duration `conf:"kz:wse.idle.timeout"`    // 0: 60 s
 	DatagramIdle       time.Duration `conf:"kz:udp.idle.timeout"`    // 0: 60 s
 	MaximumConnections int           `conf:"kz:maximum.connections"` // 0: from the fd limit
@@ -33,7 +34,8 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:drain.close.code", Integer, "1001", "close code sent to sessions still open then").within(1000, 4999),
 	row("kz:loops", Integer, "0", "event loops; 0 one per CPU").within(0, 256),
 	row("kz:handshake.timeout", Interval, "0", "for the first byte of a connection's first request, and for a request's head from its first byte on; 0 is 30 s and 5 s"),
-	row("kz:ws.close.timeout", Interval, "0", "for a client's Close frame after ours, then its connection is cut; 0 is 5 s"),
+	row("kz:send.timeout", Interval, "0", "how long a client or backend may receive nothing while data waits for it; then its connection is reset; 0 is 90 s"),
+	row("kz:ws.close.timeout", Interval, "0", "for a client's Close frame once it has received ours, then its connection is cut; 0 is 5 s"),
 	row("kz:wse.idle.timeout", Interval, "0", "life of an emulated WebSocket whose client asks for nothing; 0 is 60 s"),
 	row("kz:udp.idle.timeout", Interval, "0", "silence that ends the conversation with a udp client, where there is no ws.inactivity.timeout; 0 is 60 s"),
 	row("kz:maximum.connections", Integer, "0", "connections at once; 0 from the limit of file descriptors").within(0, 1<<31-1),

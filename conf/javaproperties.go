@@ -35,7 +35,7 @@ var javaProperties = []javaProperty{
 	{name: "com.kaazing.gateway.server.transport.httpxe.SPECIFICATION", note: "envelopes are taken and written in one form"},
 	{name: "org.kaazing.gateway.transport.http.CONNECT_FOLLOW_REDIRECT_WITH_QUERY", note: "a back end's redirect is taken as it is"},
 	{name: tcp + "IDLE_TIMEOUT", note: "use ws.inactivity.timeout"},
-	{name: tcp + "WRITE_TIMEOUT", note: "a client that does not read is bound by kz:maximum.pending.bytes"},
+	{name: tcp + "WRITE_TIMEOUT", note: "use kz:send.timeout"},
 	{name: tcp + "RECEIVE_BUFFER_SIZE", note: "use kz:kernel.buffer"},
 	{name: tcp + "SEND_BUFFER_SIZE", note: "use kz:kernel.buffer"},
 	{name: tcp + "SO_LINGER", note: "what is queued is sent before a connection ends"},

@@ -2,13 +2,17 @@
 
 package engine
 
-import "golang.org/x/sys/unix"
+import (
+	"errors"
+
+	"golang.org/x/sys/unix"
+)
 
 // Close sends what is queued, then our FIN, and discards input until the peer's
-// FIN, so that no reset overtakes the last bytes. If the peer takes nothing for
-// CloseTimeout, c is reset and Closed gets [ErrCloseTimeout]; if it has taken
-// everything but sends no FIN within CloseTimeout, the socket is closed without
-// one. Closed is called at the end of this turn or later.
+// FIN, so that no reset overtakes the last bytes (RFC 9112 §9.6). If the peer
+// receives nothing for SendTimeout, c is reset and Closed gets [ErrSendTimeout].
+// Once it has received everything, its FIN is awaited for CloseTimeout of silence
+// and LingerTime in all. Closed is called at the end of this turn or later.
 func (c *Conn) Close() {
 	if c.flags&(flagDead|flagClosing) != 0 {
 		return
@@ -19,13 +23,13 @@ func (c *Conn) Close() {
 		c.fail(nil)
 		return
 	}
-	c.setTimer(c.loop.Load().engine.opts.CloseTimeout)
+	c.setTimer(0)
 	c.touch()
 }
 
 // CloseFast is Close without waiting for the peer's FIN: for the last answer to a
 // peer that will send nothing more, such as a redirect. Bytes from the peer that we
-// have not read turn our FIN into a reset.
+// have not read turn our FIN into a reset, so for a peer that reads slowly it is Close.
 func (c *Conn) CloseFast() {
 	c.flags |= flagNoLinger
 	c.Close()
@@ -48,8 +52,7 @@ func (c *Conn) Abort() { c.fail(nil) }
 
 // finish is called when c has nothing left to send and was told to end.
 func (c *Conn) finish(l *Loop) {
-	closing := c.flags&flagClosing != 0
-	if closing && c.flags&(flagEOF|flagNoLinger) != 0 {
+	if c.flags&flagClosing != 0 && !c.lingers() && (c.fd < 0 || sysUnsent(int(c.fd)) == 0) {
 		c.release(nil)
 		return
 	}
@@ -60,21 +63,12 @@ func (c *Conn) finish(l *Loop) {
 		} else {
 			sysShutdown(int(c.fd))
 		}
-		if closing {
-			c.setTimer(l.engine.opts.CloseTimeout)
-		}
 	}
 }
 
-// discarded counts a large read after Close. A peer that keeps sending instead of
-// closing is reset, because its bytes have to be read to be discarded.
-func (c *Conn) discarded(large bool) {
-	if !large {
-		return
-	}
-	if c.flags += discardOne; c.flags >= discardMost {
-		c.fail(nil)
-	}
+// lingers reports whether a closing conn waits for its peer's FIN.
+func (c *Conn) lingers() bool {
+	return c.flags&flagEOF == 0 && (c.flags&flagNoLinger == 0 || c.flags&flagSlow != 0)
 }
 
 // expired is called when c's timer fires.
@@ -86,10 +80,6 @@ func (c *Conn) expired(l *Loop) {
 		l.current = c
 		c.handler.Timeout()
 		l.current = nil
-	case c.out != nil:
-		c.fail(ErrCloseTimeout)
-	default:
-		c.release(nil)
 	}
 }
 
@@ -98,7 +88,7 @@ func (c *Conn) fail(err error) {
 	if c.flags&flagDead != 0 {
 		return
 	}
-	if err != nil && c.flags&flagClosing != 0 && c.flags&flagFinSent != 0 {
+	if c.flags&flagClosing != 0 && c.flags&flagFinSent != 0 && !errors.Is(err, ErrSendTimeout) {
 		err = nil
 	}
 	if c.fd >= 0 {
@@ -136,6 +126,7 @@ func (c *Conn) unlink(l *Loop) {
 		l.engine.table.clear(int(c.fd))
 	}
 	l.wheel.disarm(c)
+	l.untrack(c)
 	c.dropOut(l)
 	l.engine.live.Add(-1)
 	l.portOf(c).conns--

@@ -117,11 +117,11 @@ func TestCloseDeadline(t *testing.T) {
 		n    int
 		want error
 	}{
-		{"peer reads nothing", 8 << 20, ErrCloseTimeout},
+		{"peer reads nothing", 8 << 20, ErrSendTimeout},
 		{"peer sends no FIN", 10, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			e := start(t, Options{Loops: 1, CloseTimeout: 200 * time.Millisecond})
+			e := start(t, Options{Loops: 1, CloseTimeout: 200 * time.Millisecond, SendTimeout: time.Second})
 			closed := make(chan error, 1)
 			ln := listen(t, e, func(c *Conn) Handler {
 				smallBuffers(c)
@@ -246,25 +246,5 @@ func TestFdReuseInsideABatch(t *testing.T) {
 	}
 	if len(wrong) > 0 {
 		t.Error(<-wrong)
-	}
-}
-
-// A peer that pours on after our FIN is reset, long before the close timeout.
-func TestCloseThrowsAwayOnlySoMuch(t *testing.T) {
-	e := start(t, Options{Loops: 1, CloseTimeout: time.Hour})
-	ln := listen(t, e, func(c *Conn) Handler {
-		c.Close()
-		return new(funcs).on(c)
-	})
-	nc := dial(t, ln.Addr())
-	buf := make([]byte, 64<<10)
-	for sent := 0; ; {
-		n, err := nc.Write(buf)
-		if sent += n; err != nil {
-			break
-		}
-		if sent > 256<<20 {
-			t.Fatal("256 MiB taken after the end")
-		}
 	}
 }

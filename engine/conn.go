@@ -67,13 +67,17 @@ const (
 	portShift = 17
 	maxPorts  = 128
 
-	// The top bits count the large reads thrown away since Close, at most 64 of
-	// them: 4 MiB with the default buffer.
-	discardOne  flags = 1 << 24
-	discardMost       = 64 * discardOne
-
 	flagNoWrite = flagDead | flagClosing | flagHalfClose
 	flagNoRead  = flagDead | flagEOF | flagPaused | flagConnecting | flagMoving
+)
+
+// The bits above the port belong to the send timeout.
+const (
+	flagTracked  flags = 1 << (24 + iota) // in Loop.tracked
+	flagAdvanced                          // the kernel has taken bytes since the last sweep
+	flagHeard                             // input was discarded since the last sweep
+	flagAwaited                           // Sending has reported true
+	flagSlow                              // the peer has been behind at two sweeps in a row
 )
 
 // A Conn is one socket on one loop. It is one cache line, and holds no buffer
@@ -216,7 +220,7 @@ func (c *Conn) Verify() {
 	}
 	// On an idle connection a stall timeout would make of the first lost probe an end.
 	var stall time.Duration
-	if unacknowledged(int(c.fd)) {
+	if c.unacked() > 0 {
 		stall = verifyWithin
 	}
 	_ = socket.SetKeepAlive(int(c.fd), true, 1, 1, int(verifyWithin/time.Second))
@@ -227,7 +231,7 @@ func (c *Conn) Verify() {
 		case c.Loop() != l || c.flags&flagDead != 0:
 		case unanswered(int(c.fd)): // somebody has asked again
 			c.Verify()
-		case stall == 0 && unacknowledged(int(c.fd)): // it was written to since, which ends the probes
+		case stall == 0 && c.unacked() > 0: // it was written to since, which ends the probes
 			c.Verify()
 		default:
 			_ = setConnOptions(int(c.fd), &l.engine.opts)

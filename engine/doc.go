@@ -41,6 +41,13 @@
 // limit, or the engine's MaxPending, is reset. [Conn.Pause] removes read interest, so
 // that the peer's window closes and memory stays flat.
 //
+// # Send timeout
+//
+// A loop tracks the conns that have queued output or are closing, and sweeps them about
+// once a second. A peer that acknowledges any byte makes progress, and is waited for
+// however long it takes; one that makes none for SendTimeout is reset. A closing conn
+// keeps its socket until the peer has acknowledged everything, and then lingers.
+//
 // # File descriptors
 //
 // A Conn is never reused. The table from fd to Conn is cleared before an fd is

@@ -13,7 +13,7 @@ import (
 var (
 	ErrSlowConsumer = errors.New("engine: slow consumer: queued bytes above the limit")
 	ErrMaxPending   = errors.New("engine: queued bytes of all conns above MaxPending")
-	ErrCloseTimeout = errors.New("engine: close timed out before the peer had taken everything")
+	ErrSendTimeout  = errors.New("engine: send timeout: the peer has stopped reading")
 	ErrDialTimeout  = fmt.Errorf("engine: dial timed out: %w", os.ErrDeadlineExceeded)
 	ErrStopped      = errors.New("engine: stopped")
 	ErrClosed       = errors.New("engine: conn is closed")

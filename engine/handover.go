@@ -278,6 +278,7 @@ func (l *Loop) sendMove(m move) {
 	}
 	armed := c.timer.next != nil
 	l.wheel.disarm(c)
+	l.untrack(c)
 	l.portOf(c).conns--
 	c.loop.Store(m.to)
 	if !m.to.Post(func() { m.to.receive(m, armed) }) {

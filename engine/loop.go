@@ -37,6 +37,7 @@ type Loop struct {
 	settled    int   // conns of dirty that this turn has settled
 	current    *Conn // whose handler runs; a panic resets it
 	causes     map[*Conn]error
+	tracked    map[*Conn]progress // nil unless a sweep is due
 	acceptors  map[int]*acceptor
 	watched    map[int]func() // see Watch
 	wheel      wheel[Conn, *Conn]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net/netip"
 	"runtime"
 	"runtime/debug"
 	"time"
@@ -50,14 +51,21 @@ type Options struct {
 	Spare int
 	// Backlog is the length of the listen queue; 0 means the kernel's somaxconn.
 	Backlog int
-	// CloseTimeout is how long [Conn.Close] waits while the peer takes nothing,
-	// and again for the peer's FIN; 0 means 5 s.
+	// SendTimeout is how long a peer may receive nothing while output is queued for
+	// it or its conn is closing; then the conn is reset with [ErrSendTimeout]. 0 means 90 s.
+	SendTimeout time.Duration
+	// OnSendTimeout, unless nil, is called on a loop for each such peer.
+	OnSendTimeout func(peer netip.AddrPort)
+	// CloseTimeout is how long [Conn.Close] waits for the FIN of a silent peer that has
+	// received everything; 0 means 5 s. A peer that has been slow gets SendTimeout.
 	CloseTimeout time.Duration
+	// LingerTime bounds that wait for a peer that keeps sending; 0 means 30 s.
+	LingerTime time.Duration
 	// StallTimeout is how long the peer may leave sent bytes unacknowledged or
 	// its window shut before the kernel drops the connection (TCP_USER_TIMEOUT,
 	// Linux only); negative leaves it to the kernel's retries. An idle connection whose last
 	// probe is unanswered then ends as well: 0 means half as long again as KeepAlive, so that
-	// several have to be lost.
+	// several have to be lost, and at least a little more than SendTimeout.
 	StallTimeout time.Duration
 	// KeepAlive is the idle time before the kernel probes the peer, a sixth of it
 	// being the interval of 3 probes; 0 means 60 s, negative turns probes off.
@@ -74,6 +82,10 @@ const (
 	defaultHighWater  = 64 << 10
 	defaultLimit      = 16 << 20
 	keepAliveProbes   = 3
+
+	// defaultSendTimeout is longer than nginx's 60 s because a Linux peer with default buffers
+	// opens its window only after reading up to 150 kB, which takes 75 s at 2 kB/s.
+	defaultSendTimeout = 90 * time.Second
 )
 
 func (o Options) withDefaults(files uint64) (Options, error) {
@@ -84,6 +96,7 @@ func (o Options) withDefaults(files uint64) (Options, error) {
 		{"Loops", int64(o.Loops)}, {"ReadBuffer", int64(o.ReadBuffer)}, {"HighWater", int64(o.HighWater)},
 		{"LowWater", int64(o.LowWater)}, {"Limit", int64(o.Limit)}, {"MaxPending", o.MaxPending},
 		{"MaxConns", int64(o.MaxConns)}, {"Backlog", int64(o.Backlog)}, {"CloseTimeout", int64(o.CloseTimeout)},
+		{"SendTimeout", int64(o.SendTimeout)}, {"LingerTime", int64(o.LingerTime)},
 	} {
 		if v.n < 0 {
 			return o, fmt.Errorf("engine: option %s is %d, below 0", v.name, v.n)
@@ -102,8 +115,10 @@ func (o Options) withDefaults(files uint64) (Options, error) {
 	o.Spare = max(o.Spare, 0)
 	setDefault(&o.Backlog, somaxconn())
 	setDefault(&o.CloseTimeout, 5*time.Second)
+	setDefault(&o.LingerTime, 30*time.Second)
 	setDefault(&o.KeepAlive, time.Minute)
-	setDefault(&o.StallTimeout, cmp.Or(max(o.KeepAlive, 0), time.Minute)*3/2)
+	setDefault(&o.SendTimeout, defaultSendTimeout)
+	setDefault(&o.StallTimeout, max(cmp.Or(max(o.KeepAlive, 0), time.Minute)*3/2, o.SendTimeout+o.SendTimeout/9))
 	if o.LowWater > o.HighWater {
 		return o, fmt.Errorf("engine: option LowWater is %d, above HighWater %d", o.LowWater, o.HighWater)
 	}

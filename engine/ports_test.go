@@ -74,7 +74,7 @@ func TestPortNumbers(t *testing.T) {
 			t.Fatalf("address %d has number %d, want %d", i, n, want)
 		}
 	}
-	c := Conn{flags: (maxPorts-1)<<portShift | flagSilent | discardOne}
+	c := Conn{flags: (maxPorts-1)<<portShift | flagSilent | flagTracked}
 	if c.port() != maxPorts-1 {
 		t.Errorf("a conn's port is %d beside other flags", c.port())
 	}

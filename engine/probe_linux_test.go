@@ -84,7 +84,7 @@ func (p *probed) survivesOne() {
 // A probe that is lost on the way ends no idle connection, a peer that answers none does.
 func TestLostProbe(t *testing.T) {
 	t.Parallel()
-	p := newProbed(t, Options{KeepAlive: 6 * time.Second})
+	p := newProbed(t, Options{KeepAlive: 6 * time.Second, SendTimeout: time.Second})
 	p.survivesOne()
 	p.deaf(true)
 	receive(t, "end", p.ended)

@@ -55,7 +55,7 @@ func (l *Loop) readOnce(c *Conn) int {
 	case n > 0:
 		l.portOf(c).bytesIn += int64(n)
 		if c.flags&flagClosing != 0 {
-			c.discarded(n >= len(l.buf)/4)
+			c.flags |= flagHeard
 			return n
 		}
 		l.current = c

@@ -57,6 +57,9 @@ func (c *Conn) settle(l *Loop) {
 	if c.flags&flagDead != 0 {
 		return
 	}
+	if c.flags&(flagBlocked|flagClosing|flagAwaited) != 0 && c.flags&(flagTracked|flagConnecting|flagMoving) == 0 {
+		l.track(c)
+	}
 	if c.isCarried() {
 		l.carriedOf(c).catchUp()
 		return

@@ -24,6 +24,7 @@ type Stats struct {
 	BytesIn       int64
 	BytesOut      int64
 	SlowConsumers int64 // conns reset by Limit or MaxPending
+	SendTimeouts  int64 // peers cut by SendTimeout
 	Panics        int64 // panics of handlers and posted functions
 	Handshakes    int64 // TLS handshakes completed
 	HandshakeErrs int64 // TLS handshakes failed
@@ -33,7 +34,7 @@ type Stats struct {
 
 // counters are a loop's own, plain integers.
 type counters struct {
-	dialed, attached, detached, turns, slowConsumers, panics, handshakes, handshakeErrs int64
+	dialed, attached, detached, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs int64
 }
 
 // A snapshot is what a loop had counted at some time.
@@ -106,6 +107,7 @@ func (s *Stats) add(i int, n *snapshot) {
 	s.Attached += n.attached
 	s.Detached += n.detached
 	s.SlowConsumers += n.slowConsumers
+	s.SendTimeouts += n.sendTimeouts
 	s.Panics += n.panics
 	s.Handshakes += n.handshakes
 	s.HandshakeErrs += n.handshakeErrs

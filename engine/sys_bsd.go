@@ -72,8 +72,8 @@ func (v *iovecs) send(fd, k int) (int, syscall.Errno) {
 	}
 }
 
-// unacknowledged is of no use without a stall timeout.
-func unacknowledged(int) bool { return false }
+// sysUnsent returns the number of bytes that may not have been sent: these systems do not tell them from those in flight.
+func sysUnsent(fd int) int { return sysUnacked(fd) }
 
 // unanswered is always false: the kernel counts the probes alone.
 func unanswered(int) bool { return false }

@@ -102,12 +102,6 @@ func (v *iovecs) send(fd, k int) (int, syscall.Errno) {
 	}
 }
 
-// unacknowledged reports whether the peer has yet to confirm bytes that were written.
-func unacknowledged(fd int) bool {
-	n, err := unix.IoctlGetInt(fd, unix.SIOCOUTQ)
-	return err == nil && n > 0
-}
-
 // unanswered reports whether the peer owes an answer to a probe.
 func unanswered(fd int) bool {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)

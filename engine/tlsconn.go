@@ -60,6 +60,9 @@ func (t *TLS) sendAlert(a tls.AlertError) {
 // Pending returns the queued bytes of ciphertext.
 func (t *TLS) Pending() int { return t.c.Pending() }
 
+// Sending is [Conn.Sending].
+func (t *TLS) Sending() bool { return t.c.Sending() }
+
 // Over is [Conn.Over].
 func (t *TLS) Over() bool { return t.c.Over() }
 

@@ -156,8 +156,8 @@ func (c *Conn) flush(l *Loop) {
 			return
 		}
 		l.portOf(c).bytesOut += int64(n)
-		if n > 0 && c.flags&flagClosing != 0 {
-			c.setTimer(l.engine.opts.CloseTimeout)
+		if n > 0 {
+			c.flags |= flagAdvanced
 		}
 		if n == o.n {
 			break

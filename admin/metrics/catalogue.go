@@ -63,6 +63,7 @@ var (
 	WSEBufferedBytes  = gauge("wse_buffered_bytes", "Bytes that wait for a downstream request.", "service")
 	WriteQueueBytes   = gauge("session_write_queue_bytes", "Bytes that wait for clients which read slowly.", "service")
 	Backpressure      = counter("backpressure_seconds_total", "Time in which reading was paused because the other side did not keep up.", "service", "side")
+	SendTimeouts      = counter("send_timeouts_total", "Connections and HTTP/2 streams that were reset because the peer received nothing for kz:send.timeout.")
 	SlowConsumers     = counter("slow_consumers_closed_total", "Sessions that were closed because the client read too slowly.", "service")
 	SessionsLimit     = gauge("sessions_limit", "Sessions that a service may have; 0 is no limit of its own.", "service")
 )

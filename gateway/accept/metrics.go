@@ -44,7 +44,9 @@ func (c *socketCounts) shaken(s *engine.Shaken) {
 
 // Measure is a [metrics.Source].
 func (ls *Listeners) Measure(e metrics.Emitter) {
-	for _, p := range ls.Engine.Stats().Ports[1:] {
+	stats := ls.Engine.Stats()
+	e.Value(metrics.SendTimeouts, float64(stats.SendTimeouts))
+	for _, p := range stats.Ports[1:] {
 		at := report.Address(p.Addr)
 		e.Value(metrics.ListenerConnections, float64(p.Conns), at, p.Kind)
 		e.Value(metrics.ListenerConnectionsTotal, float64(p.Accepted), at, p.Kind)
