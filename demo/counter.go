@@ -16,7 +16,7 @@ import (
 )
 
 // A counter is the back end of the demo: it says each message again, behind how many it has had from that client. The
-// count goes on after a restart, in the way that docs/backends.md shows. At /feed it says numbers.
+// count goes on after a restart, in the way that docs/zero-downtime.md shows. At /feed it says numbers.
 type counter struct {
 	began   time.Time
 	leaving context.Context

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// An adder is a server of docs/backends.md: it adds up the numbers that a client sends, and says the total.
+// An adder is a server of docs/zero-downtime.md: it adds up the numbers that a client sends, and says the total.
 type adder func(t *testing.T, host, port string) (program, error)
 
 var adders = map[string]adder{

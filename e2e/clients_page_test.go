@@ -21,20 +21,25 @@ func TestClientsPage(t *testing.T) {
 	showsPrograms(t, "../docs/clients.md", "libraries/*/*.*")
 }
 
-// TestBackEndsPage holds docs/backends.md to what TestWithRestartedServers runs.
-func TestBackEndsPage(t *testing.T) {
+// TestHandoverPage holds the last section of docs/zero-downtime.md to what TestWithRestartedServers runs.
+func TestHandoverPage(t *testing.T) {
 	t.Parallel()
-	showsPrograms(t, "../docs/backends.md", "apps/sum/*.*", "apps/sum/*/*.*")
+	showsPrograms(t, "../docs/zero-downtime.md#Backend handover", "apps/sum/*.*", "apps/sum/*/*.*")
 }
 
 // showsPrograms reports whether a page links every program, and each of its snippets stands in one of them word for word.
+// With FILE#HEADING it reads the page from that heading on.
 func showsPrograms(t *testing.T, file string, patterns ...string) {
 	t.Helper()
+	file, heading, _ := strings.Cut(file, "#")
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	page := string(b)
+	if heading != "" {
+		_, page, _ = strings.Cut(page, "\n## "+heading+"\n")
+	}
 	var programs []string
 	for _, m := range linkedProgram.FindAllStringSubmatch(page, -1) {
 		text, err := os.ReadFile(m[1])

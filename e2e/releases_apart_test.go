@@ -22,7 +22,7 @@ func TestReleasesApart(t *testing.T) {
 		m.start()
 	}
 	began := time.Now()
-	f.wantAlarm(f.members[1], "member_release", "this one", first.commit, "upgrading.md")
+	f.wantAlarm(f.members[1], "member_release", "this one", first.commit, "zero-downtime.md")
 	t.Logf("raised after %v", time.Since(began))
 }
 

@@ -64,7 +64,7 @@ func TestReleasesRefused(t *testing.T) {
 				m.start()
 			}
 			began := time.Now()
-			f.wantAlarm(f.members[1], "member_release", c.version, now, c.about, "docs/upgrading.md")
+			f.wantAlarm(f.members[1], "member_release", c.version, now, c.about, "docs/zero-downtime.md")
 			if took := time.Since(began); took > within {
 				t.Errorf("raised after %v", took)
 			}

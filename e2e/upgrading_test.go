@@ -14,10 +14,10 @@ import (
 	"testing"
 )
 
-// shownFor answers the examples of docs/upgrading.md in that language.
+// shownFor answers the examples of docs/zero-downtime.md in that language.
 func shownFor(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/upgrading.md")
+	page, err := os.ReadFile("../docs/zero-downtime.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -145,17 +145,17 @@ func TestTransports(t *testing.T) {
 	}
 }
 
-// TestVirtualHostsPage runs the configurations that docs/configuration.md shows for services
+// TestVirtualHostsPage runs the configurations that docs/reverse-proxy.md shows for services
 // that reach each other by pipes.
 func TestVirtualHostsPage(t *testing.T) {
 	const ip = "127.0.0.66"
-	page, err := os.ReadFile("../docs/configuration.md")
+	page, err := os.ReadFile("../docs/reverse-proxy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	broker, public := freeport.At(t, ip), freeport.At(t, ip)
 	echoServer(t, broker)
-	_, text, _ := strings.Cut(string(page), "\n## Several addresses in front of one service\n")
+	_, text, _ := strings.Cut(string(page), "\n## Chain services with pipes\n")
 	shown := shownXML.FindAllStringSubmatch(text, -1)
 	for i, paths := range [][]string{{"/orders", "/invoices"}, {"/echo"}} {
 		file := filepath.Join(t.TempDir(), "member.xml")

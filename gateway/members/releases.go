@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/formats"
 )
 
-const inOrder = "run the same release on all members, or two that follow each other (docs/upgrading.md)"
+const inOrder = "run the same release on all members, or two that follow each other (docs/zero-downtime.md)"
 
 // ofReleases has an alarm for each member that is not understood because of its release, and for each to which
 // there is no connection, whatever the cause.
