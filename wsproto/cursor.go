@@ -1,0 +1,82 @@
+package wsproto
+
+import "encoding/binary"
+
+// A Cursor tracks the frame boundaries in a stream of frames that is forwarded without being decoded. It validates
+// nothing. The zero value stands before the first frame.
+type Cursor struct {
+	payload uint64   // bytes left of the current frame's masking key and payload
+	header  [10]byte // the current header up to its masking key
+	have    uint8    // bytes in header; 0 once it is complete
+	closed  bool
+}
+
+// AtBoundary reports whether the next byte begins a frame.
+func (c *Cursor) AtBoundary() bool { return c.have == 0 && c.payload == 0 }
+
+// SawClose reports whether a Close frame has begun.
+func (c *Cursor) SawClose() bool { return c.closed }
+
+// Skip advances over all of p.
+func (c *Cursor) Skip(p []byte) {
+	for len(p) > 0 {
+		p = p[c.SkipFrame(p):]
+	}
+}
+
+// SkipFrame advances to the end of the current frame, or of the next one at a boundary, and returns how many bytes of p
+// that took. It takes all of p if the frame does not end in p.
+func (c *Cursor) SkipFrame(p []byte) (n int) {
+	if c.payload == 0 {
+		n = c.skipHeader(p)
+	}
+	rest := min(c.payload, uint64(len(p)-n))
+	c.payload -= rest
+	return n + int(rest)
+}
+
+func (c *Cursor) skipHeader(p []byte) (n int) {
+	for n < len(p) {
+		c.header[c.have] = p[n]
+		c.have++
+		n++
+		length := c.header[1] &^ bitMask
+		switch {
+		case c.have == 2 && length < 126:
+			c.payload = uint64(length)
+		case c.have == 4 && length == 126:
+			c.payload = uint64(binary.BigEndian.Uint16(c.header[2:]))
+		case c.have == 10:
+			c.payload = binary.BigEndian.Uint64(c.header[2:]) &^ (1 << 63)
+		default:
+			continue
+		}
+		if c.header[1]&bitMask != 0 {
+			c.payload += 4
+		}
+		c.have, c.closed = 0, c.closed || Opcode(c.header[0]&0x0F) == OpClose
+		break
+	}
+	return n
+}
+
+// Append appends a snapshot of c for [Cursor.Restore]: the payload left, whether a Close frame was seen, and the
+// incomplete header with its length.
+func (c *Cursor) Append(dst []byte) []byte {
+	var closed byte
+	if c.closed {
+		closed = 1
+	}
+	dst = append(binary.BigEndian.AppendUint64(dst, c.payload), closed, c.have)
+	return append(dst, c.header[:c.have]...)
+}
+
+// Restore reads a snapshot from the front of b and returns what follows it. ok is false if b has none.
+func (c *Cursor) Restore(b []byte) (rest []byte, ok bool) {
+	const fixed = 10
+	if len(b) < fixed || int(b[9]) >= len(c.header) || len(b) < fixed+int(b[9]) {
+		return nil, false
+	}
+	*c = Cursor{payload: binary.BigEndian.Uint64(b), closed: b[8] != 0, have: b[9]}
+	return b[fixed+copy(c.header[:c.have], b[fixed:]):], true
+}

@@ -1,0 +1,60 @@
+package wsproto
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+)
+
+// The cursor is at a boundary exactly where a frame ends, however the stream is cut, and also when it is replaced by its
+// snapshot at each cut.
+func TestCursorFindsFrameBoundaries(t *testing.T) {
+	var stream []byte
+	ends := map[int]bool{0: true}
+	for _, n := range []int{0, 1, 125, 126, 65535, 65536, 0, 2} {
+		payload := bytes.Repeat([]byte{0x88}, n) // looks like Close frames
+		stream = AppendFrame(stream, OpBinary, payload)
+		ends[len(stream)] = true
+		stream = AppendMaskedFrame(stream, OpText, payload, [4]byte{1, 2, 3, 4})
+		ends[len(stream)] = true
+	}
+	closeAt := len(stream)
+	stream = AppendClose(stream, CodeGoingAway, nil)
+	ends[len(stream)] = true
+	for seed, most := range []int{1, 3, 11, 200, 100_000} {
+		random := rand.New(rand.NewPCG(uint64(seed), 0))
+		var c Cursor
+		for at := 0; at < len(stream); {
+			p := stream[at:min(at+1+random.IntN(most), len(stream))]
+			at += c.SkipFrame(p)
+			if c.AtBoundary() != ends[at] || c.SawClose() != (at >= closeAt+2) {
+				t.Fatalf("pieces of up to %d bytes, offset %d: boundary %v, Close frame %v", most, at, c.AtBoundary(), c.SawClose())
+			}
+			snapshot := c.Append(nil)
+			c = Cursor{}
+			if rest, ok := c.Restore(snapshot); !ok || len(rest) > 0 {
+				t.Fatalf("snapshot % x: %v, % x left", snapshot, ok, rest)
+			}
+		}
+	}
+}
+
+// Any bytes leave the cursor in the same state, whether they come at once or one by one, and no snapshot breaks it.
+func FuzzCursor(f *testing.F) {
+	f.Add([]byte("\x82\x7e\x00\x02ab\x88\x00"))
+	f.Add([]byte("\x82\xff\xff\xff\xff\xff\xff\xff\xff\xffabcd"))
+	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\x00\x05\x82\x01abcdefghijklmn"))
+	f.Fuzz(func(t *testing.T, p []byte) {
+		var whole, bytewise, restored Cursor
+		whole.Skip(p)
+		for i := range p {
+			bytewise.Skip(p[i : i+1])
+		}
+		if !bytes.Equal(whole.Append(nil), bytewise.Append(nil)) {
+			t.Errorf("at once %+v, byte by byte %+v", whole, bytewise)
+		}
+		if rest, ok := restored.Restore(p); ok {
+			restored.Skip(rest)
+		}
+	})
+}
