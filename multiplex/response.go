@@ -152,6 +152,9 @@ func (s *Stream) write(p []byte, end bool) {
 		s.reset(http2.EnhanceYourCalm)
 		return
 	}
+	if s.giveUp.IsZero() {
+		s.restartSendTimeout()
+	}
 	s.over = s.over || s.out.len() > cmp.Or(s.high, highWater)
 	s.lineUp()
 	s.c.send()
@@ -226,9 +229,7 @@ func (c *Conn) send() {
 		}
 		s.out.consume(n)
 		c.queued -= n
-		if s.closing {
-			s.wake(closeTimeout)
-		}
+		s.restartSendTimeout()
 		if s.over && s.out.len() <= cmp.Or(s.high, highWater)/2 {
 			s.over, s.drained = false, true
 			c.touch(s)

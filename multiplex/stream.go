@@ -18,6 +18,7 @@ type Stream struct {
 	h      session.Handler
 	number uint32
 	due    time.Time // of the timer; zero: it is not set
+	giveUp time.Time // when the send timeout expires; zero: nothing is queued
 	cause  error     // for Closed
 
 	// The request.
@@ -64,9 +65,6 @@ var (
 const (
 	highWater  = 64 << 10
 	mostQueued = 16 << 20
-	// closeTimeout is how long a client may leave the rest of an answer, as for a video that has been
-	// paused.
-	closeTimeout = 5 * time.Minute
 )
 
 // Under is the connection of the stream.
@@ -115,16 +113,21 @@ func (s *Stream) Close() {
 	}
 	s.Resume()
 	s.closing = true
-	if s.endless && !s.answered {
-		s.write(nil, true)
-	}
+	s.CloseWrite()
 	switch {
 	case !s.answered:
 		s.reset(http2.InternalError)
 	case s.sent:
 		s.finish()
 	default:
-		s.wake(closeTimeout)
+		s.due = time.Time{}
+	}
+}
+
+// CloseWrite ends a response that has neither a length nor chunks. The request body is still delivered.
+func (s *Stream) CloseWrite() {
+	if s.endless && !s.answered {
+		s.write(nil, true)
 	}
 }
 
@@ -156,16 +159,35 @@ func (s *Stream) wake(d time.Duration) {
 	s.c.wake(s.due)
 }
 
-// timeout is the end of the time that wake has set.
-func (s *Stream) timeout() {
-	switch {
-	case s.dead:
-	case s.closing:
-		s.cause = errSlow
-		s.reset(http2.Cancel)
-	default:
-		s.h.Timeout()
+// Sending reports whether the client has yet to receive bytes that were written.
+func (s *Stream) Sending() bool { return s.out.len() > 0 || s.c.sending() }
+
+func (c *Conn) sending() bool {
+	t, ok := c.t.(interface{ Sending() bool })
+	return c.t.Over() || ok && t.Sending()
+}
+
+// restartSendTimeout gives the client the whole send timeout to take more of what is queued.
+func (s *Stream) restartSendTimeout() {
+	s.giveUp = time.Time{}
+	if d := s.c.options.SendTimeout; d > 0 && s.out.len() > 0 {
+		s.giveUp = s.c.after(d)
+		s.c.wake(s.giveUp)
 	}
+}
+
+// sendTimedOut resets a stream whose client keeps its window shut. While the socket is the bottleneck, the socket's own
+// send timeout decides.
+func (s *Stream) sendTimedOut() {
+	if s.c.sending() {
+		s.restartSendTimeout()
+		return
+	}
+	if report := s.c.options.OnSendTimeout; report != nil {
+		report(s.c.t)
+	}
+	s.cause = errSlow
+	s.reset(http2.Cancel)
 }
 
 // SetHandler implements [session.Transport].
@@ -202,7 +224,7 @@ func (s *Stream) lose(err error) {
 	if s.dead {
 		return
 	}
-	s.dead, s.cause, s.due = true, err, time.Time{}
+	s.dead, s.cause, s.due, s.giveUp = true, err, time.Time{}, time.Time{}
 	s.leave()
 	s.c.held -= len(s.in)
 	s.c.queued -= s.out.len()

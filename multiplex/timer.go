@@ -13,9 +13,9 @@ import (
 // after is the time in d, which the loop's clock, up to a tick late, does not reach before.
 func (c *Conn) after(d time.Duration) time.Time { return c.w.loop.Now().Add(d + session.Tick) }
 
-// wake has the timer fire at that time or before.
+// wake has the timer fire at that time or before. It ignores the zero time.
 func (c *Conn) wake(at time.Time) {
-	if c.due.IsZero() || at.Before(c.due) {
+	if !at.IsZero() && (c.due.IsZero() || at.Before(c.due)) {
 		c.due = at
 		c.t.SetTimeout(max(at.Sub(c.w.loop.Now()), session.Tick))
 	}
@@ -55,18 +55,17 @@ func (c *Conn) Timeout() {
 	for _, s := range c.streams {
 		if past(s.due, now) {
 			s.due = time.Time{}
-			s.timeout()
+			s.h.Timeout()
+		}
+		if past(s.giveUp, now) {
+			s.sendTimedOut()
 		}
 	}
-	for _, at := range []time.Time{c.idle, c.goodbye} {
-		if !at.IsZero() {
-			c.wake(at)
-		}
-	}
+	c.wake(c.idle)
+	c.wake(c.goodbye)
 	for _, s := range c.streams {
-		if !s.due.IsZero() {
-			c.wake(s.due)
-		}
+		c.wake(s.due)
+		c.wake(s.giveUp)
 	}
 }
 

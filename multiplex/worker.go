@@ -19,6 +19,10 @@ type Options struct {
 	Head int
 	// Idle bounds the time without a request.
 	Idle time.Duration
+	// SendTimeout is how long a client may keep the window of a stream shut while a response waits; 0 is no limit.
+	SendTimeout time.Duration
+	// OnSendTimeout is called before such a stream is reset; it may be nil.
+	OnSendTimeout func(client session.Transport)
 	// Broken is told of a client that breaks the protocol, and why.
 	Broken func(client session.Transport, err error)
 }
@@ -53,6 +57,18 @@ func (w *Worker) Count() int { return int(w.count.Load()) }
 // Silent is the number of connections that have not brought a request yet. It is safe for any
 // goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
+
+// Unfinished is the number of streams whose response is complete, and waits for the client to take it.
+func (w *Worker) Unfinished() (n int) {
+	for c := range w.conns {
+		for _, s := range c.streams {
+			if s.closing && !s.dead {
+				n++
+			}
+		}
+	}
+	return n
+}
 
 // Leave asks all clients to go on with new connections. Requests under way are answered.
 func (w *Worker) Leave() {

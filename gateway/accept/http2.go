@@ -58,6 +58,8 @@ func (ls *Listeners) overHTTP2(p *port) *multiplex.Options {
 			t := stream{s}
 			return ls.Workers[t.Loop().Index()].Open(t, &p.Port)
 		},
+		SendTimeout:   ls.Engine.SendTimeout(),
+		OnSendTimeout: func(c session.Transport) { c.(accepted).Loop().ReportSendTimeout(c.RemoteAddr()) },
 		Broken: func(c session.Transport, err error) {
 			ls.Refused(&front.Refusal{Reason: front.BadRequest, Client: c, Err: err})
 		},
