@@ -96,8 +96,14 @@ var (
 
 // answer sends the worker's response. It reports whether the connection goes on. It
 // does not when a client is refused or sent on where others need the connection more.
+//
+// Every response that the gateway generates leaves here. If nobody has read the request body to its end, the connection
+// is closed, so that no part of a body can be parsed as a request (RFC 9112 §9.3).
 func (x *exchange) answer() bool {
 	w, r := x.w, &x.w.res
+	if x.unread && !r.close {
+		r.close, r.upgrade = true, true // and says so
+	}
 	if r.source && !r.relayed && Temporary(r.Status) {
 		ComeBack(&r.Reply)
 		r.close = true

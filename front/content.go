@@ -82,6 +82,7 @@ func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []
 		x.next += m
 		content = append(content, data...)
 	}
+	x.unread = false
 	return content, answered
 }
 

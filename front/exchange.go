@@ -41,6 +41,8 @@ type exchange struct {
 	gathers bool          // a request is served once all of its content is held
 	asks    bool          // the request at the front of held is served once a guard has answered
 	silent  bool          // no request has come yet
+	unread  bool          // the body of the request at hand has not been read to its end; see answer
+	forPage bool          // while asks: the request is for a page, so its client may half-close
 	done    bool          // no further request is read
 	half    bool          // the client sends no more, and may wait for the answer of its site
 	full    bool          // no further request is served until the answers have drained
@@ -144,7 +146,7 @@ func (x *exchange) requests(p []byte) {
 			return
 		}
 		x.speaks()
-		x.next, x.seen = n, 0
+		x.next, x.seen, x.unread, x.forPage = n, 0, w.req.HasBody(), false
 		if x.port.Forwarded != nil {
 			x.t = x.port.Forwarded(x.t, &w.req)
 		}
@@ -171,6 +173,10 @@ func (x *exchange) requests(p []byte) {
 			x.t.SetTimeout(0)
 			return
 		}
+	}
+	if x.half {
+		x.end()
+		return
 	}
 	x.release()
 	x.t.SetTimeout(x.idleTimeout())
@@ -218,7 +224,7 @@ func (x *exchange) release() {
 func (x *exchange) serve(r *http1.Request, p []byte, n int) outcome {
 	x.w.res.begin(delivery{close: r.Close, head: string(r.Method) == "HEAD"})
 	if _, key := r.Header("Sec-WebSocket-Key"); key || r.IsUpgrade() {
-		x.w.res.upgrade, x.w.res.close = r.Minor > 0, r.Close || r.HasBody()
+		x.w.res.upgrade = r.Minor > 0
 		if route, rest := x.port.Routes.Load().Route(r.Authority, r.Path, KindWebSocket); route != nil {
 			return x.upgrade(route, rest, r, p, n)
 		}
@@ -235,12 +241,15 @@ func (x *exchange) end() {
 
 // EOF implements [session.Handler].
 func (x *exchange) EOF() {
-	if x.at != nil {
+	switch {
+	case x.at != nil:
 		x.at.eof()
-		return
+	case x.asks && x.forPage && time.Since(x.since) < halfTime:
+		x.half = true
+	default:
+		x.abandon()
+		x.end()
 	}
-	x.abandon()
-	x.end()
 }
 
 // abandon ends the sessions whose request is cut short.
@@ -293,6 +302,9 @@ func (x *exchange) goOn() {
 // session whose poll waits here has something to do.
 func (x *exchange) Timeout() {
 	switch {
+	case x.at != nil:
+		x.at.timeout()
+		return
 	case x.poll != nil:
 		x.poll.Timeout()
 		return

@@ -33,7 +33,6 @@ func (x *exchange) addSlash(c *call) (then outcome, ok bool) {
 		status = 301
 	}
 	then = x.deny(status)
-	x.w.res.close = x.w.res.close || c.r.HasBody()
 	x.w.res.Add([]byte("Location"), []byte(to))
 	return then, true
 }

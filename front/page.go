@@ -17,6 +17,8 @@ func (x *exchange) page(c *call, kind Kind, p []byte, n int) outcome {
 		return x.odd(c.r)
 	case c.route.Unbound.Load():
 		return x.withdrawn(c)
+	case c.route.Draining.Load() && c.r.IsUpgrade() && c.r.HasToken("Upgrade", "websocket"):
+		return x.later(c.route, c.r)
 	}
 	if holds := x.w.options.Holding; holds != nil && holds(x.t) {
 		return x.putOff(p)
@@ -30,6 +32,7 @@ func (x *exchange) page(c *call, kind Kind, p []byte, n int) outcome {
 	user, then, ok := x.admitsTo(c, kind)
 	switch {
 	case !ok:
+		x.forPage = then == waits && !c.r.IsUpgrade()
 		return then
 	case c.route.Site == nil:
 		return x.lend(c, &user, p, n)
@@ -101,7 +104,7 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 	v := w.takeVisit()
 	v.x, v.r, v.method, v.path, v.login, v.delivery = x, c.r, c.method, path, *l, w.res.delivery
 	v.body, v.old = http1.BodyOf(c.r), c.r.Minor == 0
-	v.close = c.r.Close && !(v.old && c.r.HasToken("Connection", "keep-alive")) || c.route.Draining.Load()
+	v.close = c.r.Close && !(v.old && c.r.HasToken("Connection", "keep-alive"))
 	w.Add(v, &c.route.Route, session.Requests)
 	if c.route.Options.Tune != nil {
 		c.route.Tune(x.t)

@@ -36,6 +36,8 @@ type relay struct {
 	source *delivery                  // of an EventSource's request; nil for a WebSocket, and once open
 	open   bool                       // the member's answer is on its way to the client
 	deaf   bool                       // the client has nothing to say: it was refused, or reads events
+	half   bool                       // the client has half-closed
+	frames passthrough                // to the client
 }
 
 // maxTries bounds the members that are asked for one client.
@@ -133,7 +135,7 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 // fromClient passes on what the client sends; before the member agreed it is
 // held, and the client is not read from again.
 func (y *relay) fromClient(p []byte) {
-	if y.deaf {
+	if y.deaf || y.frames.overdue {
 		return
 	}
 	if !y.open {
@@ -150,6 +152,7 @@ func (y *relay) fromMember(p []byte) {
 	if y.open {
 		y.Tunnelled(0, len(p))
 		y.near.forward(p)
+		y.linger()
 		return
 	}
 	y.answer.B = append(y.answer.B, p...)
@@ -197,7 +200,13 @@ func (y *relay) begin(end int) {
 		y.near.t.Write(y.cookie)
 		y.near.t.Write([]byte("\r\n"))
 	}
-	y.near.t.Write(y.answer.B[end:])
+	y.near.t.Write(y.answer.B[end : end+2])
+	if y.source == nil {
+		y.frames.state = passOpen
+	}
+	if rest := y.answer.B[end+2:]; len(rest) > 0 {
+		y.frames.forward(y.near.t, rest)
+	}
 	if early := y.sent[y.early:]; len(early) > 0 && !y.deaf {
 		y.far.forward(early)
 	}
@@ -290,7 +299,11 @@ func (e *relayEnd) forward(p []byte) {
 	if e.t == nil {
 		return
 	}
-	e.t.Send(p)
+	if e == &e.r.near {
+		e.r.frames.forward(e.t, p)
+	} else {
+		e.t.Send(p)
+	}
 	if e.t.Over() && e.other.t != nil {
 		e.other.t.Pause()
 	}
@@ -299,23 +312,58 @@ func (e *relayEnd) forward(p []byte) {
 // Data implements [session.Handler].
 func (e *relayEnd) Data(p []byte) { e.data(p) }
 
-// EOF implements [session.Handler]: nothing that is tunnelled has a use for half a connection.
-func (e *relayEnd) EOF() { e.t.Close() }
+// EOF implements [session.Handler]. A client that half-closes still gets what the far end sends in return.
+func (e *relayEnd) EOF() {
+	if y := e.r; e == &y.near && y.open && !y.deaf && y.far.t != nil && closeWrite(y.far.t) {
+		y.half = true
+		y.linger()
+		return
+	}
+	e.t.Close()
+}
+
+// linger restarts the time for which the far end may be silent after the client has half-closed.
+func (y *relay) linger() {
+	if y.half && y.far.t != nil {
+		y.far.t.SetTimeout(y.w.CloseTimeout)
+	}
+}
 
 // Drained implements [session.Handler].
 func (e *relayEnd) Drained() {
 	if e.other.t != nil {
 		e.other.t.Resume()
 	}
+	e.r.linger()
 }
 
-// Timeout implements [session.Handler]: the member did not answer in time.
-func (e *relayEnd) Timeout() { e.t.Abort() }
+// Timeout implements [session.Handler]: the member did not answer in time, or the closing handshake has stalled.
+func (e *relayEnd) Timeout() {
+	switch y := e.r; {
+	case e == &y.far && y.half && y.near.t != nil && y.near.t.Over(): // the silence is our own back-pressure
+		y.linger()
+	case e == &y.far || !y.frames.closing():
+		e.t.Abort()
+	case y.frames.expired(e.t, y.w.CloseTimeout):
+		y.closeEnds()
+	}
+}
 
-// Close implements [session.Conversation]. What is under way in the tunnel cannot be
-// cut in order: the client sees its connection end.
-func (y *relay) Close(wsproto.Code, string) {
+// Close implements [session.Conversation]. A WebSocket gets the code, and a client that still waits for the member's
+// response gets 503. Any other client sees its connection end.
+func (y *relay) Close(code wsproto.Code, reason string) {
 	y.Ends(session.ByServer)
+	if y.asks() {
+		y.giveUp()
+	}
+	if y.near.t != nil && y.far.t != nil && y.frames.close(y.near.t, code, reason, y.w.CloseTimeout) {
+		y.State = session.StateClosing
+		return
+	}
+	y.closeEnds()
+}
+
+func (y *relay) closeEnds() {
 	y.State = session.StateEnded
 	for _, e := range []*relayEnd{&y.near, &y.far} {
 		if e.t != nil {

@@ -32,11 +32,21 @@ type visit struct {
 	kept    int        // bytes of the request at the front of what the exchange holds, to begin anew
 	whole   bool       // the site has the last of the content
 	tunnels bool       // all bytes pass
-	stop    func()     // of the timer that ends it; nil without
-	until   time.Time  // when that is due
 	counted bool       // see needed
 	busy    bool       // the site is being told something
 	over    bool       // and has ended the visit meanwhile
+
+	wholeAt  time.Time   // when a body that came after the head was complete
+	paused   bool        // by the site
+	duplex   bool        // see Duplex
+	unframed bool        // see setUnframed
+	frames   passthrough // behind a 101
+
+	// The end of the login; see EndsIn.
+	until     time.Time // zero for never
+	endCode   wsproto.Code
+	endReason string
+	stop      func() // of the timer; nil without
 }
 
 var _ session.Visit = (*visit)(nil)
@@ -103,14 +113,6 @@ func (v *visit) User() (name string, roles []string) { return v.login.Principal,
 
 func (v *visit) Expires() time.Time { return v.login.Expires }
 
-func (v *visit) EndsIn(d time.Duration) {
-	v.until = time.Now().Add(d)
-	v.stop = v.w.Loop.After(d, func() {
-		v.Ends(session.ByLogin)
-		v.Close(wsproto.CodeNormal, "")
-	})
-}
-
 // Reply begins the answer anew. The worker may be about to answer another request only when the site
 // knows this one already: that response is complete by then.
 func (v *visit) Reply() *http1.Reply {
@@ -132,21 +134,22 @@ func (v *visit) Answer() {
 // replies ends the visit with the worker's response, which is to be sent.
 func (v *visit) replies() {
 	r := &v.w.res
-	r.close = v.ends() || v.old // who is not told that it stays
-	r.upgrade = r.close         // and says so
+	r.close = v.isLast() || v.old // who is not told that it stays
+	r.upgrade = r.close           // and says so
 	if !r.head {
 		v.Tunnelled(0, len(r.Body))
 	}
 	v.forget(session.ByServer)
 }
 
-// ends reports whether the connection has to end with the answer: what has not come of the request
-// must not pass for another one.
-func (v *visit) ends() bool {
+// isLast reports whether the connection ends with this response, whatever becomes of the request body.
+func (v *visit) isLast() bool {
 	x := v.x
-	last := x.held == nil || len(x.held.B) <= v.kept
-	return v.close || x.half && last || !v.body.Done()
+	pipelined := x.held != nil && len(x.held.B) > v.kept
+	return v.close || x.half && !pipelined || v.Route().Draining.Load()
 }
+
+func (v *visit) Duplex() { v.duplex = true }
 
 func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 	if v.old {
@@ -156,8 +159,10 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 	v.x.t.Send(append(v.w.Out, '\r', '\n'))
 }
 
-func (v *visit) Respond(status int, reason []byte, fields []http1.Field, closes bool) {
-	v.close = closes || v.ends()
+func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframed bool) {
+	v.close = unframed || v.isLast() || v.x.unread && !v.duplex
+	v.setUnframed(unframed)
+	v.limitStream(fields)
 	status, reason, fields = v.toPage(status, reason, fields)
 	v.answers(status)
 	out := appendHead(v.w.Out[:0], status, reason, fields)
@@ -175,6 +180,14 @@ func (v *visit) Switch(reason []byte, fields []http1.Field) {
 	v.answers(101)
 	v.tunnels, v.close = true, true
 	v.unneeded()
+	if protocol, _ := http1.Find(fields, "Upgrade"); http1.EqualFold(protocol, "websocket") {
+		v.frames.state = passOpen
+	} else {
+		v.unframed = true
+	}
+	if !v.until.IsZero() {
+		v.endAfter(time.Until(v.until))
+	}
 	v.w.Out = appendHead(v.w.Out[:0], 101, reason, fields)
 	v.x.t.Write(append(v.w.Out, '\r', '\n'))
 	x, early := v.x, v.x.held
@@ -226,18 +239,29 @@ func (v *visit) unneeded() {
 
 func (v *visit) Write(p []byte) {
 	v.Tunnelled(0, len(p))
-	v.x.t.Send(p)
+	v.frames.forward(v.x.t, p)
+	if !v.paused {
+		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
+	}
+}
+
+func (v *visit) CloseWrite() {
+	v.close = true
+	v.setUnframed(false)
+	closeWrite(v.x.t)
 }
 
 func (v *visit) Over() bool { return v.x.t.Over() }
 
 // Pause stops the time for the content too: the client cannot send any.
 func (v *visit) Pause() {
+	v.paused = true
 	v.x.t.Pause()
 	v.awaits(0)
 }
 
 func (v *visit) Resume() {
+	v.paused = false
 	v.x.t.Resume()
 	v.awaits(contentTimeout)
 }
@@ -254,7 +278,8 @@ func (v *visit) End() {
 		v.over = true
 		return
 	}
-	x, closes, kept := v.x, v.ends(), v.kept
+	x, closes, kept := v.x, v.isLast() || v.x.unread, v.kept
+	v.setUnframed(false)
 	x.settled(v.route)
 	v.record()
 	v.forget(session.ByServer)
@@ -298,19 +323,6 @@ func (v *visit) record() {
 	v.x.record = nil
 }
 
-func (v *visit) Cut(broken bool) {
-	x := v.x
-	v.record()
-	v.forget(session.ByFault)
-	x.at, x.done = nil, true
-	x.release()
-	if broken {
-		x.t.Abort()
-		return
-	}
-	x.t.Close()
-}
-
 func (v *visit) Attach(c session.Companion) {
 	if former := v.x.companion; former != nil && former != c {
 		former.Close()
@@ -340,13 +352,4 @@ func (x *exchange) goesOn(answered int) {
 	if x.held != nil {
 		x.goOn()
 	}
-}
-
-// Close implements [session.Conversation]: the answer is cut off.
-func (v *visit) Close(wsproto.Code, string) {
-	x := v.x
-	x.leaves(session.ByServer)
-	x.done = true
-	x.release()
-	x.t.Abort()
 }

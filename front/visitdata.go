@@ -9,11 +9,14 @@ import (
 
 // data is what comes from the client.
 func (v *visit) data(p []byte) {
-	x := v.x
+	x, wasWhole := v.x, v.whole
 	v.busy = true
 	rest := v.content(p)
 	if x.at != v {
 		return
+	}
+	if v.whole && !wasWhole {
+		v.wholeAt = time.Now()
 	}
 	if len(rest) > 0 {
 		x.parking(rest)
@@ -28,7 +31,9 @@ func (v *visit) content(p []byte) (rest []byte) {
 	x := v.x
 	if v.tunnels {
 		v.Tunnelled(len(p), 0)
-		v.visitor.Content(p, false)
+		if !v.frames.overdue {
+			v.visitor.Content(p, false)
+		}
 		return nil
 	}
 	if v.whole {
@@ -44,9 +49,10 @@ func (v *visit) content(p []byte) (rest []byte) {
 		}
 	}
 	v.whole = v.body.Done()
+	x.unread = !v.whole
 	v.Tunnelled(n, 0)
 	timeout := contentTimeout
-	if v.whole {
+	if v.whole || v.paused {
 		timeout = 0
 	}
 	x.t.SetTimeout(timeout)
@@ -56,20 +62,20 @@ func (v *visit) content(p []byte) (rest []byte) {
 
 // breaks ends the visit of a client whose content breaks the protocol.
 func (v *visit) breaks(err error) {
-	x, d, answered := v.x, v.delivery, v.status != 0
+	x, d := v.x, v.delivery
 	x.port.Faults.count(err)
-	x.leaves(session.ByFault)
-	if answered {
-		x.end()
+	if v.status != 0 {
+		v.cancel(session.ByFault)
 		return
 	}
+	x.leaves(session.ByFault)
 	x.w.res.begin(d)
 	x.refuse(err)
 	x.w.res.upgrade = true // and says that it ends
 	x.answer()
 }
 
-// halfTime is how long after its request a client may end its direction and still wait for the answer
+// halfTime is how long after the end of its request a client may end its direction and still wait for the answer
 // (RFC 9112 §9.6). One that does so later has gone: the two look alike.
 const halfTime = 250 * time.Millisecond
 
@@ -79,13 +85,12 @@ func (v *visit) eof() {
 	switch {
 	case v.tunnels:
 		v.visitor.EOF()
-	case v.whole && time.Since(x.since) < halfTime:
+	case v.whole && min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime:
 		x.half = true
 	case !v.whole:
 		v.breaks(io.ErrUnexpectedEOF)
 	default:
-		x.leaves(session.ByClient)
-		x.end()
+		v.cancel(session.ByClient)
 	}
 }
 

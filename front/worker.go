@@ -33,6 +33,9 @@ type Options struct {
 	// Holding reports that a connection may not be lent for now: its request waits. It is
 	// called on every loop; nil means that each always may.
 	Holding func(t session.Transport) bool
+	// ResetOnExit sets whether the kernel resets the connection, instead of closing it in order, when the process ends.
+	// nil does nothing.
+	ResetOnExit func(t session.Transport, reset bool)
 	// Refused is told of every client that is turned away, on its loop; nil for
 	// nobody.
 	Refused func(*Refusal)

@@ -164,7 +164,7 @@ func (x *exchange) receive(p []byte, at int) outcome {
 	if err := u.dec.End(); err != nil {
 		return x.breakUpload(err)
 	}
-	x.next = at
+	x.next, x.unread = at, false
 	x.w.res.begin(u.delivery)
 	x.endUpload()
 	wse.Accepted(&x.w.res.Reply)

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
@@ -58,8 +59,9 @@ type Visit interface {
 	User() (name string, roles []string)
 	// Expires is when the login ends; zero for never.
 	Expires() time.Time
-	// EndsIn ends the client's connection after d, if the visit lasts that long.
-	EndsIn(d time.Duration)
+	// EndsIn limits an upgraded connection, or a response without a Content-Length, to d from now. A WebSocket is closed
+	// with code and reason; anything else is aborted. It must be called before Respond or Switch.
+	EndsIn(d time.Duration, code wsproto.Code, reason string)
 
 	// Reply is an answer to fill in, whose fields live until it has been sent by Answer, or by the
 	// return of Site.Visit.
@@ -68,13 +70,18 @@ type Visit interface {
 
 	// Inform sends an interim answer, such as 103.
 	Inform(status int, reason []byte, fields []http1.Field)
-	// Respond sends the head of an answer whose content follows. closes says that the connection
-	// ends with it. fields have no word on the connection; they may be changed.
-	Respond(status int, reason []byte, fields []http1.Field, closes bool)
+	// Duplex declares, before Respond, that the site will read the request body to its end before it calls End. Otherwise a
+	// response that begins before the body has ended closes the connection.
+	Duplex()
+	// Respond sends the head of an answer whose content follows. unframed says that the content has neither a length nor
+	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
+	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
 	// Switch is Respond for 101. Then all bytes pass in both directions.
 	Switch(reason []byte, fields []http1.Field)
 	// Write sends content, framed as the head has announced.
 	Write(p []byte)
+	// CloseWrite half-closes the client's connection behind an unframed response or an upgrade. The client may go on sending.
+	CloseWrite()
 	// Over reports that the client is slow to read: Drained follows.
 	Over() bool
 	// Pause and Resume hold back the content of the request.
@@ -82,9 +89,8 @@ type Visit interface {
 	Resume()
 	// End says that the answer is complete.
 	End()
-	// Cut ends the client's connection, whose answer is not complete. broken has him notice even if
-	// the answer ends with the connection.
-	Cut(broken bool)
+	// Cut ends the client's connection so that the client can tell that the response is incomplete.
+	Cut()
 
 	// Instead has v be told from now on what happens.
 	Instead(v Visitor)

@@ -47,6 +47,14 @@ func Life(timeout time.Duration, expires time.Time) time.Duration {
 	return left
 }
 
+// closeCode is what a WebSocket is told at the end of its life: its session-timeout is over, or its login expired earlier.
+func closeCode(life, timeout time.Duration) (code wsproto.Code, reason string) {
+	if life != timeout {
+		return wsproto.CodePolicyViolation, "login expired"
+	}
+	return wsproto.CodeNormal, ""
+}
+
 // Open implements [session.Service].
 func (s *timedService) Open(ch session.Channel, o *session.Open) session.Receiver {
 	t, _ := o.Ticket.(*ticket)
@@ -77,14 +85,12 @@ func (s *timedService) Continue(ch session.Channel, kept any, p session.Passage)
 
 // limit ends a conversation of user, whose login was age ago and expires, in time.
 func (s *timedService) limit(ch session.Channel, recv session.Receiver, user string, age time.Duration, expires time.Time, t *ticket) session.Receiver {
-	timeout, code, reason := s.life, wsproto.CodeNormal, ""
+	timeout := s.life
 	if timeout > 0 {
 		timeout = max(timeout-age, 1)
 	}
 	life := Life(timeout, expires)
-	if life != timeout {
-		code, reason = wsproto.CodePolicyViolation, "login expired"
-	}
+	code, reason := closeCode(life, timeout)
 	if recv == nil || user == "" || life == 0 && t == nil || s.open {
 		return recv
 	}
@@ -149,7 +155,7 @@ func (r *timedReceiver) Closed(ch session.Channel, code wsproto.Code, reason []b
 	r.Receiver.Closed(ch, code, reason)
 }
 
-// A timedSite ends the tunnels of a site when the login of their client does.
+// A timedSite ends the upgraded connections and streaming responses of a site when the login of their client does.
 type timedSite struct {
 	session.Site
 	life time.Duration // 0: no limit
@@ -165,12 +171,9 @@ func SiteWithTimeout(s session.Site, c *conf.Service) session.Site {
 
 // Visit implements [session.Site].
 func (s *timedSite) Visit(v session.Visit) session.Visitor {
-	upgrades, expires := v.Request().Count("Upgrade") > 0, v.Expires()
-	visitor := s.Site.Visit(v)
-	life := Life(s.life, expires)
-	if visitor == nil || visitor == session.Lend || !upgrades || life == 0 {
-		return visitor
+	if life := Life(s.life, v.Expires()); life > 0 {
+		code, reason := closeCode(life, s.life)
+		v.EndsIn(life, code, reason)
 	}
-	v.EndsIn(life)
-	return visitor
+	return s.Site.Visit(v)
 }

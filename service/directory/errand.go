@@ -108,7 +108,7 @@ func (e *errand) answer() {
 	case v == nil, e.again && v.Again():
 		return
 	case e.again, e.broken:
-		v.Cut(true)
+		v.Cut()
 		return
 	}
 	reply := v.Reply()

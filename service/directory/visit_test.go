@@ -61,7 +61,7 @@ func (v *visit) Repeated() bool             { return v.repeated }
 func (v *visit) Over() bool                 { return v.body.Len() >= v.room }
 func (v *visit) Write(p []byte)             { v.body.Write(p) }
 func (v *visit) End()                       { v.over = "answered" }
-func (v *visit) Cut(bool)                   { v.over = "cut" }
+func (v *visit) Cut()                       { v.over = "cut" }
 func (v *visit) Again() bool                { v.over = "again"; return !v.repeated }
 
 func (v *visit) Respond(status int, _ []byte, lines []http1.Field, _ bool) {

@@ -52,14 +52,16 @@ type connection struct {
 	lasts   bool // another request can follow
 	unframe bool // the client is to get the content without chunks
 	tunnels bool // all bytes pass
-	halfway bool // the client of a tunnel sends no more
+	halfway bool // one side of a tunnel has half-closed
+	duplex  bool // the back end gets the rest of the request body although it has responded
+	trails  bool // the response is complete, and the request body is not
 }
 
 const (
 	// continueTimeout is how long a back end has to say that it wants the content, or not: many
 	// do not know the question.
 	continueTimeout = time.Second
-	// tunnelLinger is how long a tunnel may be silent whose client has ended its direction.
+	// tunnelLinger is how long a tunnel may be silent after one side has half-closed.
 	tunnelLinger = 5 * time.Second
 	// maxHead bounds the head of an answer, maxEarly what is kept of a request until the back end is
 	// connected, in bytes.
@@ -71,7 +73,7 @@ const (
 func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 	c.site, c.v = s, v
 	c.host, c.kept = append(c.host[:0], r.Authority...), c.kept[:0]
-	c.whole, c.begun, c.lasts, c.unframe, c.ends = false, false, false, false, nil
+	c.whole, c.begun, c.lasts, c.unframe, c.duplex, c.trails, c.ends = false, false, false, false, false, false, nil
 	if r.Chunked && c.h.guards() {
 		c.ends = &trailers{s: s, body: http1.BodyOf(r)}
 	}
@@ -107,9 +109,7 @@ func (c *connection) Data(in []byte) {
 	case c.tunnels:
 		c.v.Write(in)
 		c.hold()
-		if c.halfway {
-			c.t.SetTimeout(tunnelLinger)
-		}
+		c.linger()
 	case c.begun:
 		c.content(in)
 	default:
@@ -180,9 +180,16 @@ func (c *connection) answer(r *http1.Response, in []byte) {
 	c.lasts = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.led == nil
 	c.lasts = c.lasts && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // else something may follow
 	c.patience = c.h.patienceOf(r)
-	c.v.Respond(r.Status, r.Reason, c.site.fieldsOf(c, r), c.unframe || c.body.Endless())
+	// After an error or a redirect nobody wants the body, and a client that waits for 100 will not send it.
+	if c.duplex = r.Status < 300 && !c.asked.waits; c.duplex {
+		c.v.Duplex()
+	}
+	c.v.Respond(r.Status, r.Reason, c.site.fieldsOf(c, r), c.isUnframed())
 	c.content(in)
 }
+
+// isUnframed reports whether the client's response ends with its connection.
+func (c *connection) isUnframed() bool { return c.unframe || c.body.Endless() }
 
 // content passes on what there is of the answer's content.
 func (c *connection) content(in []byte) {
@@ -205,7 +212,25 @@ func (c *connection) content(in []byte) {
 		return
 	}
 	c.lasts = c.lasts && n == len(in)
-	c.done().End()
+	c.endResponse()
+}
+
+// endResponse ends the visit behind a complete response, or once the back end has the request body too.
+func (c *connection) endResponse() {
+	if c.whole || !c.duplex {
+		c.done().End()
+		return
+	}
+	if c.trails = true; c.isUnframed() {
+		c.v.CloseWrite()
+	}
+}
+
+// linger restarts the timer of a half-closed tunnel.
+func (c *connection) linger() {
+	if c.halfway {
+		c.t.SetTimeout(tunnelLinger)
+	}
 }
 
 // hold stops reading while the client is slow.
@@ -258,7 +283,23 @@ func (c *connection) gone() {
 }
 
 // EOF implements [session.Handler].
-func (c *connection) EOF() { c.lose(io.EOF) }
+func (c *connection) EOF() {
+	c.lasts = false
+	switch {
+	case c.v == nil:
+		c.leave()
+	case c.tunnels && c.halfway:
+		c.done().End()
+	case c.tunnels:
+		c.halfway = true
+		c.v.CloseWrite()
+		c.linger()
+	case c.trails, c.begun && c.body.Endless():
+		c.endResponse()
+	default:
+		c.lose(io.EOF)
+	}
+}
 
 // Closed implements [session.Handler].
 func (c *connection) Closed(err error) {
@@ -270,14 +311,14 @@ func (c *connection) Closed(err error) {
 
 // lose is the end of the connection by the back end, or the failure to make it.
 func (c *connection) lose(err error) {
-	switch v := c.v; {
-	case v == nil:
+	c.lasts = false
+	switch {
+	case c.v == nil:
 		c.leave()
-	case c.tunnels, c.begun && c.body.Endless() && err == io.EOF:
-		c.v = nil
-		c.settles()
-		c.leave()
-		v.End()
+	case c.tunnels:
+		c.done().Cut()
+	case c.trails:
+		c.done().End()
 	case !c.up:
 		c.missed(err)
 	case !c.begun && c.again():
@@ -297,10 +338,9 @@ func (c *connection) fails(err error) {
 	c.back.down.Unanswered(err)
 	c.v = nil
 	c.settles()
-	endless := begun && (c.unframe || c.body.Endless())
 	c.leave()
 	if begun {
-		v.Cut(endless)
+		v.Cut()
 		return
 	}
 	c.h.fail(v.Reply(), err)
@@ -319,8 +359,10 @@ func (c *connection) Timeout() {
 	switch {
 	case c.v == nil:
 		c.leave()
+	case c.tunnels && (c.v.Over() || c.t.Over()): // the silence is our own back-pressure
+		c.linger()
 	case c.tunnels:
-		c.lose(io.EOF)
+		c.done().End()
 	case c.asked.waits:
 		c.asked.waits, c.asked.told = false, true
 		c.v.Inform(100, []byte("Continue"), nil)

@@ -11,12 +11,17 @@ func (c visitor) Content(p []byte, whole bool) { c.send(p, whole) }
 func (c visitor) Drained() {
 	if c.t != nil { // else it waits for a back end, or until it is found out where a redirect leads
 		c.t.Resume()
+		c.linger()
 	}
 }
 
 func (c visitor) EOF() {
+	if c.halfway {
+		c.done().End()
+		return
+	}
 	c.halfway = true
-	c.t.SetTimeout(tunnelLinger)
+	c.linger()
 	if t, ok := c.t.(interface{ CloseWrite() }); ok {
 		t.CloseWrite()
 		return
@@ -42,10 +47,14 @@ func (c visitor) Far() session.Transport { return c.t }
 func (c *connection) send(p []byte, whole bool) {
 	if c.tunnels {
 		c.t.Send(p)
+		c.linger()
 	} else {
 		c.sendContent(p, whole)
 	}
-	if c.early == nil && c.t.Over() {
+	switch {
+	case c.trails && whole:
+		c.done().End()
+	case c.early == nil && c.t.Over():
 		c.v.Pause()
 	}
 }
