@@ -10,9 +10,11 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/gateway/accept"
 	"github.com/kzfast/kzfast/gateway/members"
+	"github.com/kzfast/kzfast/gateway/pages"
 	"github.com/kzfast/kzfast/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -26,6 +28,7 @@ type drain struct {
 	members   *members.Members
 	listeners *accept.Listeners
 	tunnels   *tunnels.Tunnels
+	lent      *pages.Requests // that net/http serves
 	pausing   pausing
 	emptying  emptying
 }
@@ -36,7 +39,7 @@ func (d *drain) withdraw() {
 	d.tunnels.Drain(true)
 }
 
-// refuseNew refuses new sessions, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
+// refuseNew refuses new sessions, closes idle HTTP connections, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
 // before it knew of the drain is among these.
 func (d *drain) refuseNew(ctx context.Context) {
 	if d.tunnels.Inside() {
@@ -44,6 +47,9 @@ func (d *drain) refuseNew(ctx context.Context) {
 	}
 	d.services.refuseNew(true)
 	d.settle(ctx)
+	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	defer cancel()
+	_, _ = d.listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
 }
 
 // quiesceLinger is how long new sessions are still taken after the member withdrew
@@ -89,15 +95,15 @@ func (d *drain) settle(ctx context.Context) {
 	}
 }
 
-// sendAway has the clients leave at the rate that the others can take, or faster if it would
-// last longer than half of timeout. It waits until all sessions are gone or timeout is over.
-// Clients that can move are asked to, as long as there is a member to move to.
-func (d *drain) sendAway(ctx context.Context, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+// sendAway has the clients leave at the rate that the others can take, or faster if that would use more than half of the
+// time until the deadline. Clients that can move are asked to, as long as there is a member to move to. HTTP requests are
+// left to finish. It returns when done reports true, or at the deadline.
+func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	slices := max(int(timeout/2/drainSlice), 1)
+	slices := max(int(time.Until(deadline)/2/drainSlice), 1)
 	least := (d.services.open() + slices - 1) / slices
-	for d.services.open() > 0 && ctx.Err() == nil {
+	for ctx.Err() == nil && !done(ctx) {
 		others := d.takers()
 		taken := minSlice * others
 		if d.members.Alone() {
@@ -105,6 +111,39 @@ func (d *drain) sendAway(ctx context.Context, timeout time.Duration) {
 		}
 		d.leaveSlice(max(least, taken), others > 0)
 		tasks.Pause(ctx, drainSlice)
+	}
+}
+
+// isEmpty reports whether no session is left, HTTP requests included.
+func (d *drain) isEmpty(context.Context) bool { return d.services.open() == 0 }
+
+// hasOnlyRequests reports whether the sessions that are left are all HTTP requests.
+func (d *drain) hasOnlyRequests(ctx context.Context) bool {
+	for _, w := range d.listeners.Workers {
+		var only bool
+		if session.On(ctx, w.Worker, func() { only = w.HasOnlyRequests() }) != nil || !only {
+			return false
+		}
+	}
+	return true
+}
+
+// firstRequestWait is how long a shutdown waits for the first request of a connection that it has accepted. Browsers
+// open connections that they never use.
+const firstRequestWait = time.Second
+
+// finishRequests waits until the requests in flight have finished and the clients have received all that was sent to
+// them, or until the deadline. The listeners are closed by now.
+func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for began := time.Now(); ; tasks.Pause(ctx, drainSlice) {
+		d.leaveSlice(math.MaxInt/2, false) // a request may have become a WebSocket
+		open := d.services.open()
+		left, err := d.listeners.CloseIdle(ctx)
+		if err != nil || open+left.Active == 0 && (left.New == 0 || time.Since(began) > firstRequestWait) {
+			return
+		}
 	}
 }
 
@@ -149,8 +188,15 @@ func (d *drain) takers() int {
 	return len(others)
 }
 
-// closeRest closes whatever is open, and waits for lastFlush at most.
+// closeRest closes whatever is open at the deadline, and waits for lastFlush at most.
 func (d *drain) closeRest(ctx context.Context) {
+	if ctx.Err() != nil || d.services.open() == 0 {
+		return
+	}
+	for _, w := range d.listeners.Workers {
+		w.Loop.Post(w.AbortRequests)
+	}
+	d.lent.Each((*pages.Request).Kill)
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
 	for d.services.open() > 0 && ctx.Err() == nil {

@@ -199,6 +199,7 @@ func (g *Gateway) buildSubjects(secret []byte) (err error) {
 	g.refusals.Closed = g.services.closedTo
 	g.drain = &drain{
 		cfg: &g.cfg.Gateway, log: g.log, tasks: g.tasks, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
+		lent: &g.pages.Requests,
 	}
 	g.process = process{version: g.given.Version, cfg: g.cfg}
 	g.bulletin = &bulletin{cfg: g.cfg, report: g.report, member: g.members.ID}

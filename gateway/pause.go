@@ -46,8 +46,10 @@ func (d *drain) drainUntil(ctx context.Context, deadline time.Duration) {
 		d.moveAway(ctx)
 		return
 	}
-	d.sendAway(ctx, time.Until(began.Add(deadline)))
-	d.closeRest(ctx)
+	end := began.Add(deadline)
+	if d.sendAway(ctx, end, d.isEmpty); !time.Now().Before(end) {
+		d.closeRest(ctx)
+	}
 	if ctx.Err() == nil {
 		d.log.Info("drained", "sessions", d.services.open())
 	}

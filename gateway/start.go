@@ -83,6 +83,7 @@ func (g *Gateway) startLoops() error {
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
 		Full:          g.listeners.Full,
 		Holding:       g.listeners.Holds,
+		ResetOnExit:   accept.ResetOnExit,
 		Refused:       g.refusals.Add,
 		Served:        g.pages.Access.Served(),
 		Arrived:       g.members.Arrived,

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Drain takes the member out of service in an orderly way: it withdraws from
-// the balancers, refuses new sessions, and has the clients leave in slices, so that
-// they do not all come to the others at once. It listens until the
-// last is gone, because an emulated client may need a connection to hear that it
-// is over, and its own balancers send clients on meanwhile. At the configured
-// drain timeout the rest is told the close code at once; with a timeout of zero
-// that is all Drain does. It ends when no session is left, lastFlush after that,
-// or with ctx; what is left then is cut by Stop.
+// Drain is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions, closes idle
+// connections, and has its clients leave in slices, so that they do not all reach the other members at once. It listens
+// until only HTTP requests are left, because an emulated client may need a connection to hear that it is over, and its own
+// balancers send clients on meanwhile. Then it closes its listeners and lets the requests finish.
+//
+// At the drain timeout the remaining sessions get the close code at once and the remaining requests are aborted; with a
+// timeout of zero that is all Drain does. It returns when nothing is left, lastFlush after the timeout, or with ctx. Stop
+// cuts what is left then.
 func (g *Gateway) Drain(ctx context.Context) {
 	g.bulletin.stops()
 	d := g.drain
@@ -27,7 +27,11 @@ func (g *Gateway) Drain(ctx context.Context) {
 	d.refuseNew(ctx)
 	g.bulletin.stopsServices()
 	sessions := g.Sessions()
-	d.sendAway(ctx, timeout)
+	deadline := time.Now().Add(timeout)
+	if d.sendAway(ctx, deadline, d.hasOnlyRequests); time.Now().Before(deadline) {
+		g.listeners.Close()
+		d.finishRequests(ctx, deadline)
+	}
 	late := g.Sessions()
 	d.closeRest(ctx)
 	g.listeners.Close()

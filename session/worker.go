@@ -168,9 +168,29 @@ func (w *Worker) List(list []Conversation) []Conversation {
 	return list
 }
 
-// CloseSome closes up to n open conversations.
+// CloseSome closes up to n open conversations. HTTP requests in flight are left to finish.
 func (w *Worker) CloseSome(n int, code wsproto.Code) {
 	w.closeSome(n, code, func(*Entry) bool { return true })
+}
+
+// AbortRequests aborts the HTTP requests in flight.
+func (w *Worker) AbortRequests() {
+	for c := range w.All() {
+		if endsItself(c) {
+			c.entry().Ends(ByDrain)
+			c.Close(wsproto.CodeGoingAway, "")
+		}
+	}
+}
+
+// HasOnlyRequests reports whether all conversations of the loop are HTTP requests.
+func (w *Worker) HasOnlyRequests() bool {
+	for c := range w.All() {
+		if !endsItself(c) {
+			return false
+		}
+	}
+	return true
 }
 
 // SendAway has up to n clients leave: those that can move are asked to, the others are closed
@@ -190,7 +210,7 @@ func (w *Worker) closeSome(n int, code wsproto.Code, which func(*Entry) bool) {
 		if n <= 0 {
 			return
 		}
-		if e := c.entry(); e.State == StateOpen && which(e) {
+		if e := c.entry(); e.State == StateOpen && !endsItself(c) && which(e) {
 			e.Ends(ByDrain)
 			c.Close(code, "")
 			n--
