@@ -74,7 +74,7 @@ func TestRequestBodyIsNeverARequest(t *testing.T) {
 		httpProxyAt("cors", site+"/cors/", back.URL+"/", "<cross-site-constraint><allow-origin>http://friend.example:80</allow-origin></cross-site-constraint>")+
 		httpProxyAt("dead", site+"/dead/", "http://"+dead+"/", "")+
 		httpProxyAt("slow", site+"/slow/", back.URL+"/", "<properties><kz:response.timeout>200ms</kz:response.timeout></properties>")+
-		strings.Replace(s.directory(site+"/files/", "", ""), "</properties>", "<kz:range=on>true</kz:range=on></properties>", 1)+
+		strings.Replace(s.directory(site+"/files/", "", ""), "</properties>", "<kz:range>on</kz:range></properties>", 1)+
 		strings.Replace(s.directory(site+"/private/", "", protected), ">pages<", ">private<", 1)+
 		"<service><name>moved</name><accept>"+site+"/moved/</accept><type>http.redirect</type><properties><location>http://other.example/</location><status-code>307</status-code></properties></service>"+
 		"<service><name>balancer</name><accept>ws://"+at+"/balanced</accept><type>balancer</type></service>"+

@@ -31,10 +31,11 @@ type Conn struct {
 	last    uint32    // number of the latest stream
 
 	// What we send.
-	waiting []*Stream // that have something to send and may, in turn
-	window  int64     // bytes of content that the client takes
-	first   int64     // window of a new stream
-	queued  int       // bytes that wait in all streams
+	waiting    []*Stream // that have something to send and may, in turn
+	window     int64     // bytes of content that the client takes
+	first      int64     // window of a new stream
+	lastWriter uint32    // the stream that sent the latest DATA frame
+	queued     int       // bytes that wait in all streams
 
 	// What we receive.
 	room  int // bytes of content that the client may send

@@ -183,7 +183,7 @@ func (s *Stream) frames(p []byte, most int) (sent int) {
 			out = finishBlock(append(block, s.tail...), start, s.number, true)
 		}
 		c.wrote(out)
-		sent += n
+		sent, c.lastWriter = sent+n, s.number
 		s.window -= int64(n)
 		c.window -= int64(n)
 		c.strain = max(c.strain-2, 0) // for the windows that the client will open again

@@ -34,10 +34,13 @@ func TestSendTimeoutOfAStream(t *testing.T) {
 				_ = r.framer.WriteWindowUpdate(1, 2000)
 				r.say()
 			}
-			if r.conn.Full = true; !wait(61 * time.Second) {
+			r.conn.Full = true
+			_ = r.framer.WriteWindowUpdate(0, 2000)
+			_ = r.framer.WriteWindowUpdate(1, 2000)
+			if r.say(); !wait(61 * time.Second) {
 				t.Fatal("a stream that waits for the socket is reset")
 			}
-			if r.conn.Full = false; wait(61*time.Second) || r.opened[0].err == nil {
+			if r.conn.Drain(); wait(61*time.Second) || r.opened[0].err == nil {
 				t.Errorf("a stalled stream stays; its handler got %v", r.opened[0].err)
 			}
 		})

@@ -160,11 +160,13 @@ func (s *Stream) wake(d time.Duration) {
 }
 
 // Sending reports whether the client has yet to receive bytes that were written.
-func (s *Stream) Sending() bool { return s.out.len() > 0 || s.c.sending() }
+func (s *Stream) Sending() bool { return !s.dead && (s.out.len() > 0 || s.isInSocket()) }
 
-func (c *Conn) sending() bool {
-	t, ok := c.t.(interface{ Sending() bool })
-	return c.t.Over() || ok && t.Sending()
+// isInSocket reports whether the last bytes of s have yet to reach the client. Once another stream has written behind
+// them that is unknown, and a busy connection must not keep a stalled stream alive.
+func (s *Stream) isInSocket() bool {
+	t, ok := s.c.t.(interface{ Sending() bool })
+	return s.c.lastWriter == s.number && ok && t.Sending()
 }
 
 // restartSendTimeout gives the client the whole send timeout to take more of what is queued.
@@ -179,7 +181,7 @@ func (s *Stream) restartSendTimeout() {
 // sendTimedOut resets a stream whose client keeps its window shut. While the socket is the bottleneck, the socket's own
 // send timeout decides.
 func (s *Stream) sendTimedOut() {
-	if s.c.sending() {
+	if s.window > 0 && s.c.t.Over() || s.isInSocket() {
 		s.restartSendTimeout()
 		return
 	}
