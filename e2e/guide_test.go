@@ -54,7 +54,7 @@ func TestWithChromiumGuide(t *testing.T) {
 	until(t, ctx, shows("[data-test=sentence]", "Connected to a cluster. Members: 2"))
 
 	t.Run("a chart moves", func(t *testing.T) {
-		until(t, ctx, fmt.Sprintf(line, "Data to clients")+" === 'low'")
+		until(t, ctx, fmt.Sprintf(line, "Outbound traffic")+" === 'low'")
 		c, stop, sent := enter(second, joe), make(chan struct{}), make(chan error)
 		go func() {
 			text := strings.Repeat("news ", 1000)
@@ -71,7 +71,7 @@ func TestWithChromiumGuide(t *testing.T) {
 				}
 			}
 		}()
-		until(t, ctx, fmt.Sprintf(line, "Data to clients")+" === 'high'")
+		until(t, ctx, fmt.Sprintf(line, "Outbound traffic")+" === 'high'")
 		close(stop)
 		if err := <-sent; err != nil {
 			t.Error(err)

@@ -26,7 +26,7 @@ export function path(parts, params = {}) {
   return [parts].flat().map(encodeURIComponent).join('/') + (text && `?${text}`);
 }
 
-const UNREACHABLE = 'Check that this device has a network and that a member runs. The page goes on by itself as soon as one answers.';
+const UNREACHABLE = 'Check your network and that a member is running. The page reconnects automatically.';
 
 async function request(where, options) {
   let r;
@@ -34,13 +34,13 @@ async function request(where, options) {
     r = await fetch(`api/v1/${where}`, { credentials: 'same-origin', cache: 'no-store', ...options });
   } catch (e) {
     if (e.name === 'AbortError') throw e;
-    throw new Problem(0, 'The cluster does not answer.', UNREACHABLE);
+    throw new Problem(0, 'The cluster is not responding.', UNREACHABLE);
   }
   if (r.ok) return r;
   const said = await r.json().catch(() => ({}));
   if (r.status === 401 && where !== 'login') signedOut();
   const wait = r.headers.get('Retry-After');
-  const problem = new Problem(r.status, said.title || `The member answered with status ${r.status}.`, said.detail);
+  const problem = new Problem(r.status, said.title || `The member responded with status ${r.status}.`, said.detail);
   if (wait) problem.wait = Number(wait);
   throw problem;
 }

@@ -34,8 +34,8 @@ const PAGES = [
   ['configuration', 'Configuration', 'f', Configuration, 'M4 7h9M17 7h3M15 5v4M4 17h3M11 17h9M9 15v4M4 12h16'],
   ['certificates', 'Certificates', 'k', Certificates, 'M12 3l8 3v6c0 4.5-3.3 7.8-8 9-4.7-1.2-8-4.5-8-9V6zM8.5 12l2.5 2.5 4.5-5'],
   ['events', 'Events', 'e', Events, 'M6 16V10a6 6 0 0 1 12 0v6l2 2H4zM10 21h4'],
-  ['refusals', 'Turned away', 't', Refusals, 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM6 6l12 12'],
-  ['checks', 'Check-up', 'u', Checks, 'M3 12h4l2.5-6 5 12L17 12h4'],
+  ['refusals', 'Rejected', 't', Refusals, 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM6 6l12 12'],
+  ['checks', 'Diagnostics', 'u', Checks, 'M3 12h4l2.5-6 5 12L17 12h4'],
   ['about', 'About', 'a', About, 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM12 11v5M12 7.5h.01'],
 ];
 
@@ -45,7 +45,7 @@ function App() {
   const now = useLive(phase), trouble = useLive((l) => l.trouble);
   if (now === 'login') return html`<${Login} />`;
   if (now === 'in') return html`<${Frame} />`;
-  return html`<main class="boot"><img src="icon.svg" width="48" height="48" alt="" /><p role="status">Asking the cluster…</p><${Trouble} error=${trouble} /></main>`;
+  return html`<main class="boot"><img src="icon.svg" width="48" height="48" alt="" /><p role="status">Connecting to the cluster…</p><${Trouble} error=${trouble} /></main>`;
 }
 
 function Frame() {
@@ -63,7 +63,7 @@ function Frame() {
     main.current.focus({ preventScroll: true });
   }, [shown]);
   return html`
-    <a class="skip" href="#main" onClick=${(e) => { e.preventDefault(); main.current.focus(); }}>To the content</a>
+    <a class="skip" href="#main" onClick=${(e) => { e.preventDefault(); main.current.focus(); }}>Skip to content</a>
     <header class="top">
       <button type="button" class="menu" aria-label="Menu" aria-expanded=${menu} aria-controls="nav" data-test="menu" onClick=${() => setMenu(!menu)}><${Icon} d="M4 7h16M4 12h16M4 17h16" /></button>
       <a class="brand" href="#/overview"><img src="icon.svg" width="28" height="28" alt="" /><span>Command Center</span></a>
@@ -74,7 +74,7 @@ function Frame() {
     </header>
     <nav id="nav" class=${menu ? 'open' : ''} aria-label="Pages">
       ${pages.map(([x, title, , , d]) => html`<a key=${x} href=${to(x)} data-test=${`nav-${x}`} aria-current=${x === id ? 'page' : undefined} onClick=${() => setMenu(false)}><${Icon} d=${d} /><span>${title}</span>${x === 'events' && html`<${Badge} />`}</a>`)}
-      <button type="button" class="link" onClick=${() => help(pages)}>Keys <kbd>?</kbd></button>
+      <button type="button" class="link" onClick=${() => help(pages)}>Shortcuts <kbd>?</kbd></button>
       <${You} />
     </nav>
     <main id="main" ref=${main} tabindex="-1" data-page=${id}><${Cut} /><${Page} key=${id} route=${route} /></main>
@@ -94,16 +94,16 @@ const answering = (l) => nameOf(l.cluster.members.find((m) => m.self) ?? { id: '
 // Link shows whether figures are live, and who tells them.
 function Link() {
   const link = useLive((l) => l.link), member = useLive(answering), still = useLive(held);
-  const [tone, word] = still ? ['off', 'Still'] : { open: ['good', 'Live'], cut: ['bad', 'Cut off'] }[link] ?? ['off', 'Connecting'];
-  return html`<span id="link" class=${`live ${tone}`} data-test="link" data-state=${link} title=${still ? 'Figures stand still while you select text' : `${member} answers this page`}><i></i>${word}<small>${still ? 'text is selected' : member}</small></span>`;
+  const [tone, word] = still ? ['off', 'Paused'] : { open: ['good', 'Live'], cut: ['bad', 'Disconnected'] }[link] ?? ['off', 'Connecting'];
+  return html`<span id="link" class=${`live ${tone}`} data-test="link" data-state=${link} title=${still ? 'Updates pause while text is selected' : `Served by ${member}`}><i></i>${word}<small>${still ? 'text is selected' : member}</small></span>`;
 }
 
 function Cut() {
   const cut = useLive((l) => l.link === 'cut' && l.heard);
-  return cut && html`<div class="trouble cut" role="status" data-test="cut"><strong>No connection to the cluster.</strong> <span>What you see is from ${clock(cut)}. The page goes on by itself as soon as a member answers.</span></div>`;
+  return cut && html`<div class="trouble cut" role="status" data-test="cut"><strong>No connection to the cluster.</strong> <span>Last updated at ${clock(cut)}. The page reconnects automatically.</span></div>`;
 }
 
-const THEMES = { '': ['As the system', 'M12 3a9 9 0 1 0 0 18zM12 3a9 9 0 0 1 0 18'], light: ['Light', 'M12 16a4 4 0 1 0 0-8 4 4 0 0 0 0 8zM12 2v3M12 19v3M2 12h3M19 12h3M5 5l2 2M17 17l2 2M5 19l2-2M17 7l2-2'], dark: ['Dark', 'M20 14.5A8.5 8.5 0 0 1 9.5 4a8.5 8.5 0 1 0 10.5 10.5z'] };
+const THEMES = { '': ['System', 'M12 3a9 9 0 1 0 0 18zM12 3a9 9 0 0 1 0 18'], light: ['Light', 'M12 16a4 4 0 1 0 0-8 4 4 0 0 0 0 8zM12 2v3M12 19v3M2 12h3M19 12h3M5 5l2 2M17 17l2 2M5 19l2-2M17 7l2-2'], dark: ['Dark', 'M20 14.5A8.5 8.5 0 0 1 9.5 4a8.5 8.5 0 1 0 10.5 10.5z'] };
 
 function Theme() {
   const root = document.documentElement, [theme, set] = useState(root.dataset.theme ?? '');
@@ -113,12 +113,12 @@ function Theme() {
     try { localStorage.setItem('kzfast.theme', next); } catch { /* it lasts until the page is closed */ }
     set(next);
   };
-  return html`<button type="button" class="bare" data-test="theme" title=${`Colours: ${THEMES[theme][0]}`} aria-label=${`Colours: ${THEMES[theme][0]}. Change to: ${THEMES[next][0]}`} onClick=${turn}><${Icon} d=${THEMES[theme][1]} /></button>`;
+  return html`<button type="button" class="bare" data-test="theme" title=${`Theme: ${THEMES[theme][0]}`} aria-label=${`Theme: ${THEMES[theme][0]}. Change to: ${THEMES[next][0]}`} onClick=${turn}><${Icon} d=${THEMES[theme][1]} /></button>`;
 }
 
 function You({ top }) {
   const o = useLive((l) => l.operator);
-  return o && html`<div class="you"><span data-test=${top && 'role'} title=${o.role === 'viewer' ? 'A viewer may look at everything, and change nothing' : 'An administrator may change everything'}>${o.name}<small>${o.role}</small></span>
+  return o && html`<div class="you"><span data-test=${top && 'role'} title=${o.role === 'viewer' ? 'A viewer has read-only access' : 'An administrator has full access'}>${o.name}<small>${o.role}</small></span>
     ${o.via === 'login' && html`<button type="button" class="quiet" data-test=${top && 'logout'} onClick=${logout}>Log out</button>`}</div>`;
 }
 

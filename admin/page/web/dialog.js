@@ -68,7 +68,7 @@ function Dialog({ title, body: Body, button, danger, options: first, ready = () 
         <${Trouble} error=${error} />
         <div class="buttons">
           ${!only && html`<button type="button" class="quiet" data-test="cancel" autofocus=${danger} onClick=${() => box.current.close()}>Cancel</button>`}
-          <button type="submit" class=${danger ? 'danger' : ''} data-test="confirm" disabled=${busy || !ready(options)}>${busy ? 'One moment…' : button}</button>
+          <button type="submit" class=${danger ? 'danger' : ''} data-test="confirm" disabled=${busy || !ready(options)}>${busy ? 'Please wait…' : button}</button>
         </div>
       </form>
     </dialog>`;

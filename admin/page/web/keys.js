@@ -24,7 +24,7 @@ export function useKeys(pages) {
 }
 
 export const help = (pages) => confirm({
-  title: 'Keys',
+  title: 'Keyboard shortcuts',
   button: 'Close',
   only: true,
   body: () => html`<dl class="keys" data-test="keys">

@@ -30,6 +30,6 @@ export function Login() {
       <label>User<input name="user" autocomplete="username" autocapitalize="none" spellcheck=${false} required autofocus /></label>
       <label>Password<input name="password" type="password" autocomplete="current-password" required /></label>
       <${Trouble} error=${error} />
-      <button type="submit" disabled=${busy || wait > 0}>${wait > 0 ? `Again in ${wait} s` : busy ? 'One moment…' : 'Log in'}</button>
+      <button type="submit" disabled=${busy || wait > 0}>${wait > 0 ? `Retry in ${wait} s` : busy ? 'Please wait…' : 'Log in'}</button>
     </form></main>`;
 }

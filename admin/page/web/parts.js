@@ -58,7 +58,7 @@ export const Trouble = ({ error }) => error && html`
 
 /** Members whose part of an answer is missing. */
 export const Missing = ({ of }) => of?.length > 0 && html`
-  <div class="trouble mild" role="status">${of.map((m) => html`<div key=${m.member}><strong>${nameOf(memberOf(m.member) ?? { id: m.member })} is missing here.</strong> <span>${sentence(m.reason)}</span></div>`)}</div>`;
+  <div class="trouble mild" role="status">${of.map((m) => html`<div key=${m.member}><strong>${nameOf(memberOf(m.member) ?? { id: m.member })} is not included.</strong> <span>${sentence(m.reason)}</span></div>`)}</div>`;
 
 /** The frame of an answer: waiting, trouble, or what came. */
 export function Answer({ of, children }) {
@@ -66,7 +66,7 @@ export function Answer({ of, children }) {
   return html`<${Trouble} error=${of.error} /><${Missing} of=${of.data.missing} />${children(of.data)}`;
 }
 
-export const Find = ({ value, onFind, label = 'Find', test }) => html`
+export const Find = ({ value, onFind, label = 'Search', test }) => html`
   <label class="find"><span class="hidden">${label}</span>
     <input type="search" value=${value} placeholder=${label} data-test=${test} spellcheck=${false} autocomplete="off" onInput=${(e) => onFind(e.target.value)} /></label>`;
 

@@ -39,7 +39,7 @@ export function Search({ pages }) {
   const list = open && found.length > 0;
   return html`
     <div class="search" role="search">
-      <input ref=${box} id="search" data-test="search" type="search" placeholder="Find anything" value=${words} autocomplete="off" spellcheck=${false}
+      <input ref=${box} id="search" data-test="search" type="search" placeholder="Search" value=${words} autocomplete="off" spellcheck=${false}
         role="combobox" aria-label="Find a member, service, address or client" aria-expanded=${list} aria-controls="found" aria-activedescendant=${list ? `found-${at}` : undefined}
         onFocus=${look} onBlur=${() => setTimeout(() => setOpen(false), 150)} onInput=${(e) => setWords(e.target.value)} onKeyDown=${key} />
       <kbd aria-hidden="true">/</kbd>

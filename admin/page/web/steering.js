@@ -6,7 +6,7 @@ import { act, confirm } from './dialog.js';
 import { count, list, many, rate } from './format.js';
 import { live, mayChange, nameOf, takesClients } from './live.js';
 
-const DEADLINES = [['', 'when they want'], ['5m', 'within 5 minutes'], ['15m', 'within 15 minutes'], ['1h', 'within an hour']];
+const DEADLINES = [['', 'on their own'], ['5m', 'within 5 minutes'], ['15m', 'within 15 minutes'], ['1h', 'within an hour']];
 const SECONDS = { '5m': 300, '15m': 900, '1h': 3600 };
 
 // pace is how many clients a second a draining member sends away: it spreads them over
@@ -22,13 +22,13 @@ function Heirs({ member, deadline, stops }) {
   const n = m.figures?.sessions ?? m.sessions, names = list(heirs.map(nameOf));
   const arriving = live.now.get(m.id)?.opened;
   if (!heirs.length) {
-    return html`<p class="trouble">No other member takes clients. ${n > 0 && `The ${many(n, 'client')} of ${nameOf(m)} will find nobody, and new ones neither.`}</p>`;
+    return html`<p class="trouble">No other member takes clients. ${n > 0 && `The ${many(n, 'client')} of ${nameOf(m)} will be unable to reconnect, and new clients will be rejected.`}</p>`;
   }
   return html`
-    <p data-test="consequence">New clients${arriving >= 0.1 && html` (now <b>${rate(arriving)}</b> a second)`} go to <b>${names}</b> from now on.</p>
+    <p data-test="consequence">New clients${arriving >= 0.1 && html` (now <b>${rate(arriving)}</b> per second)`} go to <b>${names}</b> from now on.</p>
     <p>${n === 0 ? 'No client is connected here.'
-      : stops || deadline ? html`<b>${many(n, 'client')}</b> ${n === 1 ? 'is' : 'are'} asked to connect again${deadline && html`, up to <b>${count(pace(n, SECONDS[deadline]))}</b> a second`}. ${heirs.length > 1 ? html`Each of these members gets about <b>${count(Math.ceil(n / heirs.length))}</b> of them.` : html`All go to <b>${names}</b>.`}`
-        : html`The <b>${many(n, 'client')}</b> connected here stay until they leave by themselves.`}</p>`;
+      : stops || deadline ? html`<b>${many(n, 'client')}</b> ${n === 1 ? 'is' : 'are'} asked to reconnect${deadline && html`, up to <b>${count(pace(n, SECONDS[deadline]))}</b> per second`}. ${heirs.length > 1 ? html`Each of these members gets about <b>${count(Math.ceil(n / heirs.length))}</b> of them.` : html`All go to <b>${names}</b>.`}`
+        : html`The <b>${many(n, 'client')}</b> connected here stay until they disconnect.`}</p>`;
 }
 
 const alone = (m) => !live.cluster.members.some((x) => x.id !== m.id && takesClients(x));
@@ -37,7 +37,7 @@ export const Force = ({ options, set, text }) => html`
 
 /** The choice of when clients that are connected leave. */
 export const Deadlines = ({ options, set }) => html`
-  <fieldset><legend>Clients that are connected leave</legend>
+  <fieldset><legend>Connected clients leave</legend>
     ${DEADLINES.map(([v, text]) => html`<label class="check" key=${v}><input type="radio" name="deadline" checked=${options.deadline === v} onChange=${() => set({ deadline: v })} /> ${text}</label>`)}
   </fieldset>`;
 
@@ -61,7 +61,7 @@ const shutdown = (m) => confirm({
   ready: (o) => o.force || !alone(m),
   body: ({ options, set }) => html`
     <${Heirs} member=${m} stops />
-    <p>The process ends. It can be started again only on its own machine, or by what supervises it there.</p>
+    <p>The process exits. It can only be started again on its host, by hand or by a supervisor.</p>
     ${alone(m) && html`<${Force} options=${options} set=${set} text="Shut down anyway" />`}`,
   run: () => steer(m, 'shutdown'),
 });
@@ -69,7 +69,7 @@ const shutdown = (m) => confirm({
 const forget = (m) => confirm({
   title: `Forget ${nameOf(m)}?`,
   button: 'Forget',
-  body: () => html`<p>It disappears from this list, and its alarm ends. If it comes back, it is here again.</p>`,
+  body: () => html`<p>The member is removed from the list and its alarm is cleared. It reappears if it rejoins.</p>`,
   run: () => steer(m, 'forget'),
 });
 
@@ -79,7 +79,7 @@ export function Steering({ of: m, all }) {
   if (['failed', 'left'].includes(m.state)) return html`<button type="button" class="quiet" data-test="forget" onClick=${() => forget(m)}>Forget</button>`;
   return html`
     ${m.state === 'draining'
-      ? html`<button type="button" class="quiet" data-test="undrain" onClick=${() => act(() => steer(m, 'undrain'))}>Take clients again</button>`
+      ? html`<button type="button" class="quiet" data-test="undrain" onClick=${() => act(() => steer(m, 'undrain'))}>Undrain</button>`
       : m.state !== 'stopping' && html`<button type="button" class="quiet" data-test="drain" onClick=${() => drain(m)}>Drain</button>`}
     ${all && m.state !== 'stopping' && html`<button type="button" class="quiet risky" data-test="shutdown" onClick=${() => shutdown(m)}>Shut down</button>`}`;
 }

@@ -25,13 +25,13 @@ function drain(b, all, service, steer) {
   const others = all.filter((x) => x.by === b.by && x.uri !== b.uri && !['down', 'drained'].includes(x.state)).map((x) => x.uri);
   /** @param {{ options: Options, set: (o: Partial<Options>) => void }} question */
   const Body = ({ options, set }) => html`
-    <p data-test="consequence">New clients of ${service} get ${others.length ? html`<b>${list(others)}</b> instead of <code>${b.uri}</code>.` : 'no back end: they are turned away.'}</p>
+    <p data-test="consequence">New clients of ${service} get ${others.length ? html`<b>${list(others)}</b> instead of <code>${b.uri}</code>.` : 'no backend: they are rejected.'}</p>
     ${users.length > 1 && html`<label class="check"><input type="checkbox" checked=${options.all} onChange=${() => set({ all: !options.all })} data-test="everywhere" /> on all ${many(users.length, 'member')} that use it, not on ${nameOf(memberOf(b.by) ?? { id: b.by })} alone</label>`}
     <${Deadlines} options=${options} set=${set} />
-    ${options.deadline && html`<p>They are closed a few at a time, and connect again. A server that hands its clients over (kz:handover) needs none of this: restart it.</p>`}
+    ${options.deadline && html`<p>They are closed gradually and reconnect. A backend that supports kz:handover needs no deadline: just restart it.</p>`}
     ${!others.length && html`<${Force} options=${options} set=${set} text="Drain anyway" />`}`;
   confirm({
-    title: 'Send no new clients there?',
+    title: 'Drain this backend?',
     button: 'Drain',
     danger: !others.length,
     options: { deadline: '', force: false, all: users.length > 1 },
@@ -60,8 +60,8 @@ export function BackEnds({ name, of, reload }) {
   ];
   if (mayChange() && of[0].type !== 'broadcast') {
     columns.push({ name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (b) => (b.state === 'drained'
-      ? html`<button type="button" class="quiet" data-test="undrain" onClick=${() => act(() => steer(b, 'undrain', ofOneHost(b.uri) ? b.by : 'all'))}>Take clients again</button>`
+      ? html`<button type="button" class="quiet" data-test="undrain" onClick=${() => act(() => steer(b, 'undrain', ofOneHost(b.uri) ? b.by : 'all'))}>Undrain</button>`
       : html`<button type="button" class="quiet" data-test="drain" onClick=${() => drain(b, all, name, steer)}>Drain</button>`) });
   }
-  return html`<${Card} title="Back ends" note="what the service connects its clients to"><${Table} label="Back ends" test="back-ends" rows=${all} keyOf=${(/** @type {BackEnd} */ b) => `${b.by} ${b.uri}`} columns=${columns} /><//>`;
+  return html`<${Card} title="Backends"><${Table} label="Backends" test="back-ends" rows=${all} keyOf=${(/** @type {BackEnd} */ b) => `${b.by} ${b.uri}`} columns=${columns} /><//>`;
 }

@@ -12,19 +12,15 @@ export function Balancer({ route }) {
   const answer = useAnswer(path('balancer'), 2);
   const search = route.name || (route.query.get('find') ?? '');
   return html`
-    <${Head} title="Balancer" note="Addresses that send each client on to one of several targets">
+    <${Head} title="Balancer" note="Public addresses and the members that serve them">
       <${Find} label="Address or member" value=${search} onFind=${(v) => amend(to('balancer', { find: v }))} />
     <//>
     <${Answer} of=${answer}>${(a) => {
       const shown = a.items.filter((b) => matches(search, b.uri, b.targets.map((t) => [t.uri, t.member])));
-      if (!shown.length) return html`<${Card}><${Empty}>${a.items.length ? html`No address matches. <a href="#/balancer">Show all</a>` : 'No service is balanced. A service is, when its configuration names the address of a balancer in <balance>.'}<//><//>`;
+      if (!shown.length) return html`<${Card}><${Empty}>${a.items.length ? html`No address matches. <a href="#/balancer">Show all</a>` : 'No service is balanced. To balance a service, add the address of a balancer to it in <balance>.'}<//><//>`;
       return shown.map((b) => html`<${URI} key=${b.uri} of=${b} reload=${answer.reload} />`);
     }}<//>`;
 }
-
-const POLICY = {
-  random: 'any target', 'round-robin': 'the next target', 'least-connections': 'the target with the fewest sessions', weighted: 'by weight',
-};
 
 function URI({ of: b, reload }) {
   const sent = b.targets.reduce((n, t) => n + t.sent, 0), active = b.targets.filter((t) => t.state === 'active').length;
@@ -34,34 +30,34 @@ function URI({ of: b, reload }) {
     return done;
   };
   const disable = (t) => confirm({
-    title: 'Send no new clients there?',
+    title: 'Disable this target?',
     button: 'Disable',
     danger: active < 2,
-    body: () => html`<p><code>${t.uri}</code> gets no new clients from <code>${b.uri}</code>. Sessions that are open go on.</p>
-      ${t.state === 'active' && active < 2 && html`<p class="trouble">It is the last active target: new clients will be turned away.</p>`}`,
+    body: () => html`<p><code>${t.uri}</code> gets no new clients from <code>${b.uri}</code>. Open sessions are not affected.</p>
+      ${t.state === 'active' && active < 2 && html`<p class="trouble">It is the last active target: new clients will be rejected.</p>`}`,
     run: () => steer(t, 'disable'),
   });
   return html`
     <${Card} title=${html`<code>${b.uri}</code>`} kind=${active ? '' : 'bad'} data-test="balancer" data-uri=${b.uri}
-      note=${b.policy && html`New clients get ${POLICY[b.policy] ?? b.policy}${b.affinity && b.affinity !== 'none' && html`; those that come back, the same as before`}`}>
-      ${active === 0 && html`<div class="trouble" role="alert"><strong>No target takes clients.</strong> <span>Clients that come here are turned away. ${b.reason ? sentence(b.reason) : `Start a member that offers this service${b.targets.length ? ', or enable a target below' : ''}.`}</span></div>`}
+      note=${b.policy && html`Policy: ${b.policy}${b.affinity && html` · Session affinity: ${b.affinity}`}`}>
+      ${active === 0 && html`<div class="trouble" role="alert"><strong>No target takes clients.</strong> <span>Clients of this address are rejected. ${b.reason ? sentence(b.reason) : `Start a member that offers this service${b.targets.length ? ', or enable a target below' : ''}.`}</span></div>`}
       ${b.targets.length > 0 && html`<${Table} label=${`Targets of ${b.uri}`} rows=${b.targets} keyOf=${(t) => `${t.member} ${t.uri}`} columns=${[
         { name: 'Target', by: (t) => t.uri, kind: 'title', show: (t) => html`<code>${t.uri}</code>` },
         { name: 'Member', by: (t) => t.member ?? '', show: (t) => t.member && html`<${Member} id=${t.member} />` },
         { name: 'State', by: (t) => t.state, show: (t) => html`<${State} of=${t.state} />${t.reason && html` <small>${t.reason}</small>`}` },
-        { name: 'Sessions of the member', num: true, by: (t) => t.sessions, show: (t) => count(t.sessions) },
-        { name: 'Clients sent there', by: (t) => t.sent, show: (t) => html`<${Share} of=${sent && t.sent / sent} colour=${colourOf(t.member)} text=${`${percent(sent ? t.sent / sent : 0)} · ${count(t.sent)}`} />` },
+        { name: 'Member sessions', num: true, by: (t) => t.sessions, show: (t) => count(t.sessions) },
+        { name: 'Clients routed', by: (t) => t.sent, show: (t) => html`<${Share} of=${sent && t.sent / sent} colour=${colourOf(t.member)} text=${`${percent(sent ? t.sent / sent : 0)} · ${count(t.sent)}`} />` },
         mayChange() && { name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (t) => (t.state === 'disabled'
           ? html`<button type="button" class="quiet" data-test="enable" onClick=${() => act(() => steer(t, 'enable'))}>Enable</button>`
           : html`<button type="button" class="quiet" data-test="disable" onClick=${() => disable(t)}>Disable</button>`) },
       ]} />`}
-      <details class="explain"><summary data-test="explain">Which target would a client get, and why not the others?</summary><${Explain} balancer=${b} /></details>
+      <details class="explain"><summary data-test="explain">Explain routing: which target would a client get?</summary><${Explain} balancer=${b} /></details>
     <//>`;
 }
 
 const ACTION = {
-  redirect: 'The client is told to connect to', serve: 'The member that the client reached serves it itself:', relay: 'The member that the client reached passes everything on to',
-  none: 'There is no target: the client is turned away.',
+  redirect: 'The client is redirected to', serve: 'The client is served locally by', relay: 'The client is relayed to',
+  none: 'There is no target: the client is rejected.',
 };
 
 function Explain({ balancer }) {
@@ -77,13 +73,13 @@ function Explain({ balancer }) {
   const field = (name, more) => ({ value: client[name], onInput: (e) => set({ ...client, [name]: e.target.value }), ...more });
   return html`
     <form class="fields" onSubmit=${go}>
-      <label>The client speaks<select ...${field('kind')}><option value="">what the address says</option><option value="ws">WebSocket</option><option value="http">HTTP</option><option value="sse">event stream</option></select></label>
-      <label>It reaches<select ...${field('member')}><option value="">${nameOf(live.cluster.members.find((m) => m.self) ?? { id: 'this member' })}</option>
+      <label>Protocol<select ...${field('kind')}><option value="">as in the address</option><option value="ws">WebSocket</option><option value="http">HTTP</option><option value="sse">event stream</option></select></label>
+      <label>Entry member<select ...${field('member')}><option value="">${nameOf(live.cluster.members.find((m) => m.self) ?? { id: 'this member' })}</option>
         ${live.cluster.members.filter((m) => !m.self && m.linked).map((m) => html`<option key=${m.id} value=${m.id}>${nameOf(m)}</option>`)}</select></label>
-      <label>Its address<input ...${field('client')} placeholder="10.1.2.3 (optional)" /></label>
-      <label class="grow">Its cookies, when it was here before<input ...${field('cookie')} placeholder="Cookie header (optional)" /></label>
-      <label class="check"><input type="checkbox" checked=${client.secure} onChange=${(e) => set({ ...client, secure: e.target.checked })} /> encrypted</label>
-      <button type="submit" data-test="explain-ask">Ask</button>
+      <label>Client IP<input ...${field('client')} placeholder="10.1.2.3 (optional)" /></label>
+      <label class="grow">Cookies of a returning client<input ...${field('cookie')} placeholder="Cookie header (optional)" /></label>
+      <label class="check"><input type="checkbox" checked=${client.secure} onChange=${(e) => set({ ...client, secure: e.target.checked })} /> TLS</label>
+      <button type="submit" data-test="explain-ask">Explain</button>
     </form>
     <${Trouble} error=${error} />
     ${choice && html`<div role="status" data-test="explanation">
@@ -91,8 +87,8 @@ function Explain({ balancer }) {
       ${choice.reasons?.length > 0 && html`<${Table} label="Reasons" rows=${choice.reasons} keyOf=${(r) => `${r.member} ${r.target}`} columns=${[
         { name: 'Target', kind: 'title', show: (r) => html`<code>${r.target}</code>` },
         { name: 'Member', show: (r) => html`<${Member} id=${r.member} />` },
-        { name: 'Chance', show: (r) => html`<${Share} of=${r.chance} text=${percent(r.chance)} colour=${colourOf(r.member)} />` },
-        { name: 'Why', show: (r) => r.reason },
+        { name: 'Probability', show: (r) => html`<${Share} of=${r.chance} text=${percent(r.chance)} colour=${colourOf(r.member)} />` },
+        { name: 'Reason', show: (r) => r.reason },
       ]} />`}</div>`}`;
 }
 

@@ -13,20 +13,20 @@ export function Certificates({ route }) {
   const search = route.query.get('find') ?? '', authorities = route.query.get('trusted') ?? '';
   const set = (changes) => amend(to('certificates', { find: search, trusted: authorities, ...changes }));
   return html`
-    <${Head} title="Certificates" note=${authorities ? 'Authorities whose certificates this cluster accepts' : 'What clients and other servers are shown'}>
+    <${Head} title="Certificates" note=${authorities ? 'Certificate authorities that this cluster trusts' : 'Certificates presented to clients and backends'}>
       <${Choice} label="Kind" options=${[['', 'Own'], ['yes', 'Authorities']]} value=${authorities} onChoose=${(v) => set({ trusted: v })} />
       <${Find} label="Name or issuer" value=${search} onFind=${(v) => set({ find: v })} />
     <//>
     <${Card}><${Answer} of=${answer}>${(a) => {
       const kind = a.items.filter((c) => !!c.trusted === !!authorities);
       const shown = merge(kind.filter((c) => matches(search, c.names ?? [], c.subject, c.issuer, c.alias)));
-      if (!shown.length) return html`<${Empty}>${kind.length ? 'No certificate matches.' : authorities ? 'No authorities of its own: those of the system count.' : 'No service uses TLS.'}<//>`;
-      return html`<${Table} label="Certificates" test="certificates" first="Ends" rows=${shown} keyOf=${(c) => `${c.store} ${c.alias} ${c.until}`} columns=${[
-        { name: 'For', by: (c) => c.alias, kind: 'title', show: (c) => html`<b>${c.names?.length ? list(c.names) : c.subject}</b><br /><small>${c.alias} in ${c.store}</small>` },
-        { name: 'Ends', by: (c) => Date.parse(c.until), show: (c) => html`<${Left} until=${c.until} /><br /><small title=${exactly(c.until)}>${onDay(c.until)}</small>${c.fault && html`<br /><small>${c.fault}</small>`}` },
+      if (!shown.length) return html`<${Empty}>${kind.length ? 'No certificate matches.' : authorities ? 'No truststore is configured: system CAs are trusted.' : 'No service uses TLS.'}<//>`;
+      return html`<${Table} label="Certificates" test="certificates" first="Expires" rows=${shown} keyOf=${(c) => `${c.store} ${c.alias} ${c.until}`} columns=${[
+        { name: 'Names', by: (c) => c.alias, kind: 'title', show: (c) => html`<b>${c.names?.length ? list(c.names) : c.subject}</b><br /><small>${c.alias} in ${c.store}</small>` },
+        { name: 'Expires', by: (c) => Date.parse(c.until), show: (c) => html`<${Left} until=${c.until} /><br /><small title=${exactly(c.until)}>${onDay(c.until)}</small>${c.fault && html`<br /><small>${c.fault}</small>`}` },
         { name: 'Valid from', by: (c) => Date.parse(c.from), show: (c) => onDay(c.from) },
-        { name: 'Issued by', by: (c) => c.issuer, show: (c) => (c.issuer === c.subject ? 'itself' : c.issuer) },
-        { name: 'On', show: (c) => c.members.map((m) => html`<span key=${m}><${Member} id=${m} /> </span>`) },
+        { name: 'Issuer', by: (c) => c.issuer, show: (c) => (c.issuer === c.subject ? 'self-signed' : c.issuer) },
+        { name: 'Members', show: (c) => c.members.map((m) => html`<span key=${m}><${Member} id=${m} /> </span>`) },
       ]} />`;
     }}<//><//>`;
 }
@@ -45,5 +45,5 @@ function merge(list) {
 function Left({ until }) {
   const days = Math.floor((Date.parse(until) - Date.now()) / DAY);
   const tone = days < 0 ? 'bad' : days < 7 ? 'bad' : days < 30 ? 'warn' : 'good';
-  return html`<span class=${`state ${tone}`} data-days=${days}>${days < 0 ? 'has ended' : days === 0 ? 'ends today' : `${days} days left`}</span>`;
+  return html`<span class=${`state ${tone}`} data-days=${days}>${days < 0 ? 'expired' : days === 0 ? 'expires today' : `${days} days left`}</span>`;
 }

@@ -10,14 +10,14 @@ const ORDER = ['critical', 'warning', 'info', undefined];
 export function Checks() {
   const answer = useAnswer(path('doctor'));
   return html`
-    <${Head} title="Check-up" note="Every member looks at its ports, clock, names, certificates and limits">
+    <${Head} title="Diagnostics" note="Every member checks its ports, clock, names, certificates and limits">
       <button type="button" class="quiet" data-test="again" disabled=${answer.waiting} onClick=${answer.reload}>Check again</button><//>
     <${Answer} of=${answer}>${(a) => {
       const found = a.items.filter((f) => f.severity), well = a.items.filter((f) => !f.severity);
       return html`
-        <${Card} title=${found.length ? many(found.length, 'finding') : ''}>${found.length === 0 ? html`<${Empty} good>${a.missing ? 'Nothing is wrong on the members that answered.' : 'Nothing is wrong.'}<//>`
+        <${Card} title=${found.length ? many(found.length, 'finding') : ''}>${found.length === 0 ? html`<${Empty} good>${a.missing ? 'No problems found on the members that responded.' : 'No problems found.'}<//>`
           : html`<ul class="findings" data-test="findings">${found.sort((x, y) => ORDER.indexOf(x.severity) - ORDER.indexOf(y.severity)).map(Finding)}</ul>`}<//>
-        ${well.length > 0 && html`<${Card} title="In order"><ul class="findings">${well.map(Finding)}</ul><//>`}`;
+        ${well.length > 0 && html`<${Card} title="Passed"><ul class="findings">${well.map(Finding)}</ul><//>`}`;
     }}<//>`;
 }
 

@@ -13,9 +13,9 @@ export function Configuration({ route }) {
   const set = (changes) => amend(to('configuration', { view, find: search, member: get('member'), all: get('all'), ...changes }));
   const differences = useAnswer(path(['config', 'diff']), 10);
   return html`
-    <${Head} title="Configuration" note="What is in effect now. Secrets are not shown.">
+    <${Head} title="Configuration" note="The effective configuration, without secrets">
       <${Choice} label="View" value=${view} onChoose=${(v) => set({ view: v })}
-        options=${[['', 'In effect'], ['differences', html`Differences${differences.data?.items.length > 0 && html` <b class="badge">${differences.data.items.length}</b>`}`]]} />
+        options=${[['', 'Effective'], ['differences', html`Differences${differences.data?.items.length > 0 && html` <b class="badge">${differences.data.items.length}</b>`}`]]} />
       <${Find} label="Setting or value" test="find-setting" value=${search} onFind=${(v) => set({ find: v })} />
     <//>
     ${view ? html`<${Answer} of=${differences}>${(a) => html`<${Differences} of=${a.items} missing=${a.missing} search=${search} />`}<//>`
@@ -27,9 +27,9 @@ function InEffect({ member, search, all, set }) {
   return html`<${Answer} of=${answer}>${(a) => {
     const names = a.items.map((c) => [c.member, nameOf(memberOf(c.member) ?? { id: c.member })]).sort((x, y) => x[1].localeCompare(y[1]));
     const c = a.items.find((x) => x.member === (memberOf(member)?.id ?? member)) ?? a.items.find((x) => memberOf(x.member)?.self) ?? a.items[0];
-    if (!c) return html`<${Empty}>No member tells its configuration.<//>`;
+    if (!c) return html`<${Empty}>No member reported its configuration.<//>`;
     return html`<${Card} title=${html`<code>${c.file}</code>`} tools=${html`
-        <label class="check"><input type="checkbox" checked=${!!all} onChange=${(e) => set({ all: e.target.checked ? 'yes' : '' })} /> defaults too</label>
+        <label class="check"><input type="checkbox" checked=${!!all} onChange=${(e) => set({ all: e.target.checked ? 'yes' : '' })} /> show defaults</label>
         ${names.length > 1 && html`<${Choice} label="Member" options=${names} value=${c.member} onChoose=${(id) => set({ member: id })} />`}`}>
       <${Settings} of=${c.settings} search=${search} all=${all} /><//>`;
   }}<//>`;
@@ -52,10 +52,10 @@ function Settings({ of, search, all }) {
 
 function Differences({ of, missing, search }) {
   const shown = of.filter((d) => matches(search, d.path, Object.values(d.values)));
-  if (!of.length && missing?.length) return html`<${Card}><${Empty}>Nothing is known to differ, but not all members could be compared.<//><//>`;
-  if (!of.length) return html`<${Card}><${Empty} good>All members have the same configuration, apart from addresses and names of their own.<//><//>`;
+  if (!of.length && missing?.length) return html`<${Card}><${Empty}>No differences found, but not all members could be compared.<//><//>`;
+  if (!of.length) return html`<${Card}><${Empty} good>All members have the same configuration, apart from their own addresses and names.<//><//>`;
   if (!shown.length) return html`<${Card}><${Empty}>No difference matches.<//><//>`;
-  return html`<${Card} title=${many(shown.length, 'setting differs', 'settings differ')} note="Members should differ only in what is their own. Change the file of the member that is wrong, and load it again.">
+  return html`<${Card} title=${many(shown.length, 'setting differs', 'settings differ')} note="Members should differ only in per-host settings. Correct the file on the member that deviates, and reload it.">
     <${Table} label="Differences" rows=${shown} keyOf=${(d) => d.path} columns=${[
       { name: 'Setting', by: (d) => d.path, kind: 'title', show: (d) => d.path },
       ...live.cluster.members.filter((m) => of.some((d) => m.id in d.values)).map((m) => ({

@@ -23,13 +23,13 @@ export function Overview() {
     <${Card} title="History" tools=${html`<${Range} />`}>
       <div class="charts">
         <${Chart} title="Sessions" figure="sessions" unit=${count} />
-        <${Chart} title="New sessions a second" figure="opened" unit=${rate} />
-        <${Chart} title="Data to clients" figure="bytesOut" unit=${byteRate} />
-        <${Chart} title="Processor" note="of all cores" figure="cpu" unit=${percent} />
+        <${Chart} title="New sessions per second" figure="opened" unit=${rate} />
+        <${Chart} title="Outbound traffic" figure="bytesOut" unit=${byteRate} />
+        <${Chart} title="CPU" note="of all cores" figure="cpu" unit=${percent} />
       </div>
     <//>
-    <${Card} title="Last events" tools=${html`<a href="#/events">All events</a>`}>
-      ${events.length ? html`<${Events} of=${events.slice(0, 8)} />` : html`<${Empty}>Nothing has happened since the members started.<//>`}
+    <${Card} title="Recent events" tools=${html`<a href="#/events">All events</a>`}>
+      ${events.length ? html`<${Events} of=${events.slice(0, 8)} />` : html`<${Empty}>No events since the members started.<//>`}
     <//>`;
 }
 
@@ -40,7 +40,7 @@ function Banner({ cluster: c }) {
     <header class=${`banner ${bad ? 'bad' : worry ? 'warn' : 'good'}`}>
       <svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d=${worry ? 'M12 6v7M12 17.5h.01' : 'M6.5 12.5l3.7 3.7 7.5-8'} /></svg>
       <div>
-        <h1 id="sentence" data-test="sentence">${c.sentence}</h1>
+        <h1>${c.states?.failed > 0 && `${many(c.states.failed, 'member')} down. `}<span id="sentence" data-test="sentence">${c.sentence}</span></h1>
         <p>${c.name && html`<b>${c.name}</b> · `}${c.alarms.length ? html`<b class="worry">${many(c.alarms.length, 'alarm')}</b>` : 'no alarms'}${differences(c.members)}</p>
       </div>
       <ul class="states" aria-label="Members by state">${ORDER.filter((s) => c.states?.[s]).map((s) => html`
@@ -67,13 +67,13 @@ function Figures() {
       <h2>${name}</h2><p class="value">${value}</p><p class="about">${note}</p><${Spark} values=${values} colour=${colour} /></a>`;
   return html`<section class="figures" aria-label="The cluster now">
     ${figure('Sessions', '#/sessions', count(total('sessions')), 'open now', history.sum(['sessions'], ids))}
-    ${figure('New sessions', '#/sessions?sort=-opened', rate(total('opened')), 'a second', history.sum(['opened'], ids))}
-    ${figure('Redirects', '#/balancer', rate(total('redirects')), 'clients a second', history.sum(['redirects'], ids))}
-    ${figure('Data', '#/services', byteRate(total('bytesIn', 'bytesOut')),
+    ${figure('New sessions', '#/sessions?sort=-opened', rate(total('opened')), 'per second', history.sum(['opened'], ids))}
+    ${figure('Redirects', '#/balancer', rate(total('redirects')), 'per second', history.sum(['redirects'], ids))}
+    ${figure('Traffic', '#/services', byteRate(total('bytesIn', 'bytesOut')),
       html`<span title="from clients">in ${bytes(total('bytesIn'))}</span> · <span title="to clients">out ${bytes(total('bytesOut'))}</span>`,
       history.sum(['bytesIn', 'bytesOut'], ids))}
-    ${figure('Turned away', '#/refusals', rate(total('refused')), 'clients a second', history.sum(['refused'], ids), 'var(--bad)')}
-    ${figure('Time to connect', '#/members', delay(worst('handshakeP99') || null), '99 of 100 are faster', history.max('handshakeP99', ids))}
+    ${figure('Rejected', '#/refusals', rate(total('refused')), 'per second', history.sum(['refused'], ids), 'var(--bad)')}
+    ${figure('Handshake latency', '#/members', delay(worst('handshakeP99') || null), 'p99', history.max('handshakeP99', ids))}
   </section>`;
 }
 
@@ -83,14 +83,14 @@ function Tile({ of: m }) {
   return html`
     <a class=${`tile ${gone ? 'gone' : ''}`} href=${to(['members', m.id])} data-test="member-tile" data-member=${m.id} data-state=${stateOf(m)} style=${{ '--c': colourOf(m.id) }}>
       <h2><${Dot} member=${m.id} />${nameOf(m)}</h2><${State} of=${stateOf(m)} />
-      ${gone ? html`<p class="about wide">${m.paused ? 'Takes connections and does not answer' : m.state === 'failed' ? 'No sign of life' : 'Left'} <${For} since=${m.since} /></p>` : html`
+      ${gone ? html`<p class="about wide">${m.paused ? 'Accepts connections but does not respond' : m.state === 'failed' ? 'Unreachable' : 'Left'} <${For} since=${m.since} /></p>` : html`
         <${Fragment}>
           <p class="value">${count(f?.sessions ?? m.sessions)} <small>sessions</small></p>
           <${Spark} values=${live.history.line('sessions', m.id)} colour=${colourOf(m.id)} />
           ${f ? html`<dl>
-            <div><dt>Processor</dt><dd><${Share} of=${f.cpu} text=${percent(f.cpu)} colour=${colourOf(m.id)} /></dd></div>
+            <div><dt>CPU</dt><dd><${Share} of=${f.cpu} text=${percent(f.cpu)} colour=${colourOf(m.id)} /></dd></div>
             <div><dt>Memory</dt><dd>${f.memoryLimit ? html`<${Share} of=${f.memory / f.memoryLimit} text=${bytes(f.memory)} colour=${colourOf(m.id)} />` : bytes(f.memory)}</dd></div>
-            <div><dt>New a second</dt><dd>${rate(now?.opened)}</dd></div></dl>` : html`<p class="about wide">${sentence(m.silent || 'its figures are not here yet')}</p>`}
+            <div><dt>New sessions/s</dt><dd>${rate(now?.opened)}</dd></div></dl>` : html`<p class="about wide">${sentence(m.silent || 'no metrics yet')}</p>`}
         <//>`}
     </a>`;
 }

@@ -30,18 +30,18 @@ function List({ groups, query }) {
   const troubled = (g) => g.of.some((s) => conditionOf(s) !== 'up' || s.backEnds?.some((b) => b.state === 'down'));
   const shown = groups.filter((g) => matches(search, g.name, g.type, g.of.map((s) => [s.accepts, s.connects ?? []])) && (!only || troubled(g)));
   return html`
-    <${Head} title="Services" note=${`${many(groups.length, 'service')}, ${many(groups.filter(troubled).length, 'with trouble', 'with trouble')}`}>
-      <${Choice} label="Services shown" options=${[['', 'All'], ['trouble', 'With trouble']]} value=${only} onChoose=${(v) => amend(to('services', { find: search, only: v }))} />
+    <${Head} title="Services" note=${`${many(groups.length, 'service')}, ${many(groups.filter(troubled).length, 'unhealthy', 'unhealthy')}`}>
+      <${Choice} label="Services shown" options=${[['', 'All'], ['trouble', 'Unhealthy']]} value=${only} onChoose=${(v) => amend(to('services', { find: search, only: v }))} />
       <${Find} label="Name, type or address" value=${search} onFind=${(v) => amend(to('services', { find: v, only }))} />
     <//>
     <${Card}>${shown.length ? html`<${Table} label="Services" test="services" rows=${shown} keyOf=${(g) => g.name} columns=${[
       { name: 'Service', by: (g) => g.name, kind: 'title', show: (g) => html`<a href=${to(['services', g.name])}>${g.name}</a> <small>${g.type}</small>` },
       { name: 'State', by: (g) => (troubled(g) ? 0 : 1), show: (g) => html`<${States} of=${g.of} />` },
       { name: 'Sessions', num: true, by: (g) => sum(g.of, (s) => all(s.sessions)), show: (g) => count(sum(g.of, (s) => all(s.sessions))) },
-      { name: 'Since the start', num: true, by: (g) => sum(g.of, (s) => all(s.opened)), show: (g) => count(sum(g.of, (s) => all(s.opened))) },
-      { name: 'Data in', num: true, by: (g) => sum(g.of, (s) => s.bytesIn), show: (g) => bytes(sum(g.of, (s) => s.bytesIn)) },
-      { name: 'Data out', num: true, by: (g) => sum(g.of, (s) => s.bytesOut), show: (g) => bytes(sum(g.of, (s) => s.bytesOut)) },
-      { name: 'Turned away', num: true, by: (g) => sum(g.of, (s) => s.refused), show: (g) => count(sum(g.of, (s) => s.refused)) },
+      { name: 'Total sessions', num: true, by: (g) => sum(g.of, (s) => all(s.opened)), show: (g) => count(sum(g.of, (s) => all(s.opened))) },
+      { name: 'Bytes in', num: true, by: (g) => sum(g.of, (s) => s.bytesIn), show: (g) => bytes(sum(g.of, (s) => s.bytesIn)) },
+      { name: 'Bytes out', num: true, by: (g) => sum(g.of, (s) => s.bytesOut), show: (g) => bytes(sum(g.of, (s) => s.bytesOut)) },
+      { name: 'Rejected', num: true, by: (g) => sum(g.of, (s) => s.refused), show: (g) => count(sum(g.of, (s) => s.refused)) },
       { name: 'Errors', num: true, by: (g) => sum(g.of, (s) => s.errors), show: (g) => count(sum(g.of, (s) => s.errors)) },
     ]} />` : html`<${Empty}>${groups.length ? html`No service matches. <a href="#/services">Show all</a>` : 'The configuration has no services.'}<//>`}<//>`;
 }
@@ -63,22 +63,22 @@ function Detail({ of: { name, type, of }, reload }) {
       { name: 'Member', by: (s) => s.member, kind: 'title', show: (s) => html`<${Member} id=${s.member} />` },
       { name: 'State', by: conditionOf, show: (s) => html`<${State} of=${conditionOf(s)} />${why(s) && html` <small>${why(s)}</small>`}` },
       { name: 'Sessions', num: true, by: (s) => all(s.sessions), show: (s) => html`<span title=${kinds(s.sessions)}>${count(all(s.sessions))}</span>` },
-      { name: 'Since the start', num: true, by: (s) => all(s.opened), show: (s) => html`<span title=${kinds(s.opened)}>${count(all(s.opened))}</span>` },
+      { name: 'Total sessions', num: true, by: (s) => all(s.opened), show: (s) => html`<span title=${kinds(s.opened)}>${count(all(s.opened))}</span>` },
       { name: 'Messages', num: true, by: (s) => s.messagesIn + s.messagesOut, show: (s) => html`<span title=${`${count(s.messagesIn)} in, ${count(s.messagesOut)} out`}>${count(s.messagesIn + s.messagesOut)}</span>` },
-      { name: 'Data in', num: true, by: (s) => s.bytesIn, show: (s) => bytes(s.bytesIn) },
-      { name: 'Data out', num: true, by: (s) => s.bytesOut, show: (s) => bytes(s.bytesOut) },
-      { name: 'Turned away', num: true, by: (s) => s.refused, show: (s) => count(s.refused) },
+      { name: 'Bytes in', num: true, by: (s) => s.bytesIn, show: (s) => bytes(s.bytesIn) },
+      { name: 'Bytes out', num: true, by: (s) => s.bytesOut, show: (s) => bytes(s.bytesOut) },
+      { name: 'Rejected', num: true, by: (s) => s.refused, show: (s) => count(s.refused) },
       { name: 'Errors', num: true, by: (s) => s.errors, show: (s) => count(s.errors) },
       mayChange() && of.length > 1 && { name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (s) => html`<${Buttons} name=${name} of=${[s]} member=${s.member} reload=${reload} />` },
     ]} /><//>
     <${BackEnds} name=${name} of=${of} reload=${reload} />
-    ${errors.length > 0 && html`<${Card} title="Last errors"><ul class="plain">${errors.map((s) => html`
+    ${errors.length > 0 && html`<${Card} title="Recent errors"><ul class="plain">${errors.map((s) => html`
       <li key=${s.member}><${Member} id=${s.member} /> <small><${Ago} at=${s.lastErrorAt} /></small><br />${s.lastError}</li>`)}</ul><//>`}
-    <${Card} title="Set up as"><${Facts} of=${[
+    <${Card} title="Configuration"><${Facts} of=${[
       [type === 'reverse' ? 'Inner gateways connect to' : 'Clients connect to', uris(unique((s) => s.accepts))],
-      ['It connects to', uris(unique((s) => s.connects))],
-      ['Balanced behind', unique((s) => s.balances).length > 0 && html`<ul class="plain">${unique((s) => s.balances).map((u) => html`<li key=${u}><a href=${to(['balancer', u])}><code>${u}</code></a></li>`)}</ul>`],
-      ['Who may use it', first.realm && `users of the realm ${first.realm}`],
+      ['Backends', uris(unique((s) => s.connects))],
+      ['Balancers', unique((s) => s.balances).length > 0 && html`<ul class="plain">${unique((s) => s.balances).map((u) => html`<li key=${u}><a href=${to(['balancer', u])}><code>${u}</code></a></li>`)}</ul>`],
+      ['Access', first.realm && `users of the realm ${first.realm}`],
       ['All settings', html`<a href=${to('configuration', { find: type === 'reverse' ? first.accepts[0] : name })}>in the configuration</a>`],
     ]} /><//>`;
 }
@@ -99,7 +99,7 @@ function Buttons({ name, of, member, reload }) {
     title: `${word} ${name} ${where}?`,
     button: word,
     danger: what === 'stop',
-    body: () => html`<p>${open ? html`<b>${many(open, 'session')}</b> of this service end.` : 'No session is open.'} ${what === 'stop' ? 'New clients are turned away, or go to members that still run it, until it is started again.' : 'Clients can connect again at once.'}</p>`,
+    body: () => html`<p>${open ? html`<b>${many(open, 'session')}</b> of this service will be closed.` : 'No session is open.'} ${what === 'stop' ? 'Until it is started again, new clients go to members that still run it, or are rejected.' : 'Clients can reconnect immediately.'}</p>`,
     run: () => steer(what),
   });
   const stopped = of.every((s) => s.state === 'stopped');

@@ -26,17 +26,17 @@ export function Sessions({ route }) {
   const change = mayChange();
 
   const columns = (rows) => [
-    change && { name: 'Choose', quiet: true, kind: 'pick', head: html`<${All} rows=${rows} chosen=${chosen} choose=${choose} />`, show: (s) => html`
-      <input type="checkbox" aria-label=${`Choose the session of ${who(s)}`} checked=${chosen.has(keyOf(s))} onChange=${() => choose((c) => toggled(c, s))} />` },
-    { id: 'user', name: 'User', by: true, kind: 'title', show: (s) => (s.user ? html`<a href=${to('sessions', { filter: `user=${s.user}` })}>${s.user}</a>` : html`<small>no name</small>`) },
+    change && { name: 'Select', quiet: true, kind: 'pick', head: html`<${All} rows=${rows} chosen=${chosen} choose=${choose} />`, show: (s) => html`
+      <input type="checkbox" aria-label=${`Select the session of ${who(s)}`} checked=${chosen.has(keyOf(s))} onChange=${() => choose((c) => toggled(c, s))} />` },
+    { id: 'user', name: 'User', by: true, kind: 'title', show: (s) => (s.user ? html`<a href=${to('sessions', { filter: `user=${s.user}` })}>${s.user}</a>` : html`<small>anonymous</small>`) },
     { id: 'client', name: 'Client', by: true, kind: 'client', show: (s) => html`<code>${s.client}</code>` },
     { id: 'service', name: 'Service', by: true, show: (s) => html`<a href=${to(['services', s.service])}>${s.service}</a>` },
     { id: 'member', name: 'Member', by: true, show: (s) => html`<${Member} id=${s.member} />` },
-    { id: 'transport', name: 'By', by: true, show: (s) => html`${FIELDS.transport.values[s.transport] ?? s.transport}${s.balanced && html` <small title="A balancer sent the client to this member">balanced</small>`}` },
-    { id: 'age', name: 'Open for', num: true, by: true, show: (s) => html`<${Ago} at=${s.opened} words="" />` },
-    rows.some((s) => s.active) && { id: 'idle', name: 'Silent for', num: true, by: true, show: (s) => html`<${Ago} at=${s.active} words="" />` },
-    { id: 'bytesIn', name: 'Data in', num: true, by: true, show: (s) => html`<span title=${many(s.messagesIn, 'message')}>${bytes(s.bytesIn)}</span>` },
-    { id: 'bytesOut', name: 'Data out', num: true, by: true, show: (s) => html`<span title=${many(s.messagesOut, 'message')}>${bytes(s.bytesOut)}</span>` },
+    { id: 'transport', name: 'Transport', by: true, show: (s) => html`${FIELDS.transport.values[s.transport] ?? s.transport}${s.balanced && html` <small title="A balancer sent the client to this member">balanced</small>`}` },
+    { id: 'age', name: 'Age', num: true, by: true, show: (s) => html`<${Ago} at=${s.opened} words="" />` },
+    rows.some((s) => s.active) && { id: 'idle', name: 'Idle time', num: true, by: true, show: (s) => html`<${Ago} at=${s.active} words="" />` },
+    { id: 'bytesIn', name: 'Bytes in', num: true, by: true, show: (s) => html`<span title=${many(s.messagesIn, 'message')}>${bytes(s.bytesIn)}</span>` },
+    { id: 'bytesOut', name: 'Bytes out', num: true, by: true, show: (s) => html`<span title=${many(s.messagesOut, 'message')}>${bytes(s.bytesOut)}</span>` },
     change && { name: 'Close', quiet: true, kind: 'actions', head: html`<span class="hidden">Close</span>`, show: (s) => (s.closing ? html`<small>closing</small>` : html`
       <button type="button" class="quiet risky" data-test="close-session" aria-label=${`Close the session of ${who(s)}`} onClick=${() => closeOne(s, answer.reload)}>Close</button>`) },
   ];
@@ -52,15 +52,15 @@ export function Sessions({ route }) {
       <${Answer} of=${answer}>${(page) => html`
         ${page.items.length ? html`<div class=${answer.waiting ? 'stale' : ''}><${Table} label="Sessions" test="sessions" rows=${page.items} keyOf=${keyOf} columns=${columns(page.items)} sort=${sort}
             tone=${(s) => (chosen.has(keyOf(s)) ? 'chosen' : '')} onSort=${(s) => show({ sort: s })} /></div>`
-          : html`<${Empty}>${filters.length ? html`No open session matches. <a href="#/sessions">Show all</a>` : page.missing ? 'Nobody is connected to the members that answered.' : 'Nobody is connected.'}<//>`}
+          : html`<${Empty}>${filters.length ? html`No open session matches. <a href="#/sessions">Show all</a>` : page.missing ? 'No open sessions on the members that responded.' : 'No open sessions.'}<//>`}
         <nav class="pages" aria-label="Pages">
           ${cursor && html`<button type="button" class="quiet" data-test="previous" onClick=${() => { if (steps) { setSteps(steps - 1); history.back(); } else show({}); }}>${steps ? 'Previous' : 'First page'}</button>`}
           ${page.next && html`<button type="button" class="quiet" data-test="next" onClick=${() => { setSteps(steps + 1); show({ cursor: page.next }); }}>Next ${ROWS}</button>`}
         </nav>`}<//>
     <//>
-    ${chosen.size > 0 && html`<div class="chosenbar" role="region" aria-label="Chosen sessions">
-      <b>${many(chosen.size, 'session')} chosen</b>
-      <button type="button" class="quiet" onClick=${() => choose(new Map())}>None</button>
+    ${chosen.size > 0 && html`<div class="chosenbar" role="region" aria-label="Selected sessions">
+      <b>${many(chosen.size, 'session')} selected</b>
+      <button type="button" class="quiet" onClick=${() => choose(new Map())}>Clear</button>
       <button type="button" class="danger" data-test="close-chosen" onClick=${() => closeChosen([...chosen.values()], () => { choose(new Map()); answer.reload(); })}>Close them</button></div>`}`;
 }
 
@@ -75,7 +75,7 @@ function toggled(chosen, s) {
 function All({ rows, chosen, choose }) {
   const box = useRef(), n = rows.filter((s) => chosen.has(keyOf(s))).length;
   useEffect(() => { box.current.indeterminate = n > 0 && n < rows.length; });
-  return html`<input ref=${box} type="checkbox" aria-label="Choose all on this page" checked=${n > 0 && n === rows.length}
+  return html`<input ref=${box} type="checkbox" aria-label="Select all on this page" checked=${n > 0 && n === rows.length}
     onChange=${() => choose((c) => (n === rows.length ? new Map() : new Map([...c, ...rows.map((s) => [keyOf(s), s])])))} />`;
 }
 
@@ -85,7 +85,7 @@ const closeOne = (s, reload) => confirm({
   title: `Close the session of ${who(s)}?`,
   button: 'Close session',
   danger: true,
-  body: () => html`<p>The client at <code>${s.client}</code> loses its connection to <b>${s.service}</b> on <b>${memberName(s.member)}</b>. Most clients connect again by themselves.</p>`,
+  body: () => html`<p>The client at <code>${s.client}</code> loses its connection to <b>${s.service}</b> on <b>${memberName(s.member)}</b>. Most clients reconnect automatically.</p>`,
   run: async () => { const done = await change('DELETE', path(['sessions', s.member, s.id])); reload(); return done; },
 });
 
@@ -96,7 +96,7 @@ function closeChosen(sessions, after) {
     title: `Close ${many(sessions.length, 'session')}?`,
     button: 'Close them',
     danger: true,
-    body: () => html`<p>Those of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}. Most clients connect again by themselves.</p>`,
+    body: () => html`<p>The sessions of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}. Most clients reconnect automatically.</p>`,
     run: async () => { const done = await change('POST', 'sessions/close', { ids }); after(); return done; },
   });
 }
@@ -117,8 +117,8 @@ async function closeMatching(filter, reload) {
     danger: true,
     ready: () => n > 0,
     body: () => html`
-      ${filter.length ? html`<p>All sessions with</p><ul>${filter.map((f) => html`<li key=${f}>${say(f, memberName)}</li>`)}</ul>` : html`<p class="trouble"><strong>These are all sessions of the cluster.</strong></p>`}
-      <p>Most clients connect again by themselves.</p>`,
+      ${filter.length ? html`<p>All sessions with</p><ul>${filter.map((f) => html`<li key=${f}>${say(f, memberName)}</li>`)}</ul>` : html`<p class="trouble"><strong>This closes every session in the cluster.</strong></p>`}
+      <p>Most clients reconnect automatically.</p>`,
     run: async () => { const done = await change('POST', 'sessions/close', { filter, max: n }); reload(); return done; },
   });
 }

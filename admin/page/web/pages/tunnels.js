@@ -17,12 +17,12 @@ export function Tunnels({ route }) {
   const answer = useAnswer(path('tunnels'), 2), search = route.query.get('find') ?? '';
   const found = (/** @type {Tunnel} */ t) => matches(search, t.name, t.place, t.services ?? [], (t.peers ?? []).map((p) => [p.member, p.address, p.certificate]));
   return html`
-    <${Head} title="Tunnels" note="Inner gateways connect to outer ones, whose clients reach the services inside">
+    <${Head} title="Tunnels" note="Reverse tunnels between inner and outer gateways">
       <${Find} label="Name, service or gateway" value=${search} onFind=${(/** @type {string} */ v) => amend(to('tunnels', { find: v }))} />
     <//>
     <${Answer} of=${answer}>${(/** @type {{ items: Tunnel[] }} */ a) => {
       const shown = a.items.filter(found).sort((x, y) => x.name.localeCompare(y.name) || x.member.localeCompare(y.member));
-      if (!shown.length) return html`<${Card}><${Empty}>${a.items.length ? html`Nothing matches. <a href="#/tunnels">Show all</a>` : 'No member has a meeting place.'}<//><//>`;
+      if (!shown.length) return html`<${Card}><${Empty}>${a.items.length ? html`Nothing matches. <a href="#/tunnels">Show all</a>` : 'No member has a tunnel endpoint.'}<//><//>`;
       return ['outer', 'inner'].map((end) => html`<${End} key=${end} outer=${end === 'outer'} of=${shown.filter((t) => t.end === end)} />`);
     }}<//>`;
 }
@@ -33,7 +33,7 @@ function End({ outer, of }) {
   const names = of.filter((t) => t.services), title = outer ? 'Inner gateways' : 'Outer gateways';
   const rows = of.flatMap((t) => (t.peers ?? []).map((p, i) => ({ ...p, of: t, key: `${keyOf(t)} ${i}` })));
   return html`
-    ${names.length > 0 && html`<${Card} title=${outer ? 'Names that lead inside' : 'Names that are offered outside'}>
+    ${names.length > 0 && html`<${Card} title=${outer ? 'Names served by inner gateways' : 'Names offered to outer gateways'}>
       <${Table} label="Names" test="tunnel-names" rows=${names} keyOf=${keyOf} columns=${nameColumns(outer)} /><//>`}
     <${Card} title=${title}>${rows.length
       ? html`<${Table} label=${title} test="tunnel-peers" rows=${rows} keyOf=${(/** @type {Row} */ r) => r.key} columns=${peerColumns(outer)} />`
@@ -56,7 +56,7 @@ function nameColumns(outer) {
     figure('Clients', (t) => t.clients),
     figure('Served', (t) => t.served),
   ];
-  return outer ? [...columns, figure('Waiting', (t) => t.waiting), figure('Turned away', (t) => t.timedOut + t.turnedAway)] : columns;
+  return outer ? [...columns, figure('Waiting', (t) => t.waiting), figure('Rejected', (t) => t.timedOut + t.turnedAway)] : columns;
 }
 
 /**
