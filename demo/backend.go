@@ -33,7 +33,7 @@ func (s *show) startBackEnd() error {
 func (s *show) restartBackEnd() {
 	b := &s.backEnd
 	if b.restart != nil {
-		s.screen.say("a restart of the back end is under way")
+		s.screen.say("a backend restart is in progress")
 		return
 	}
 	s.beginRestart()
@@ -61,7 +61,7 @@ func (s *show) backEndExited(err error) {
 	b.enter(dead)
 	switch {
 	case was == draining && err == nil:
-		s.screen.say("  it has ended; another takes its place in %v", absence)
+		s.screen.say("  backend exited; restarting it in %v", absence)
 		return
 	case s.crowd.cancel == nil:
 		s.fault = fmt.Errorf("the back end could not start (%s):\n%s", ending(err), indent(b.tail))
@@ -70,7 +70,7 @@ func (s *show) backEndExited(err error) {
 		s.beginRestart()
 	}
 	b.restart.crashed = err != nil
-	s.screen.say("back end ended by itself (%s); another takes its place in %v", ending(err), absence)
+	s.screen.say("back end exited unexpectedly (%s); restarting it in %v", ending(err), absence)
 	if len(b.tail) > 0 {
 		s.screen.say("%s", indent(b.tail))
 	}

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"fmt"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -72,6 +74,7 @@ func passOn(sockets []string) http.Handler {
 				return c, err
 			},
 		},
+		ErrorLog: log.New(io.Discard, "", 0), // a reload ends the page's event stream, which reconnects
 		ErrorHandler: func(rw http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(rw, "No member answers: "+err.Error()+"\nLoad this page again in a moment.", http.StatusServiceUnavailable)
 		},

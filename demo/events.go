@@ -42,7 +42,7 @@ func (s *show) exited(m *member, err error) {
 	default:
 		m.enter(dead)
 		s.lossOf(m, "ended", m.since)
-		s.screen.say("%s ended by itself (%s); r restarts it; its last words:\n%s", m.Name, ending(err), indent(m.tail))
+		s.screen.say("%s exited unexpectedly (%s); r restarts it; its last output:\n%s", m.Name, ending(err), indent(m.tail))
 	}
 }
 

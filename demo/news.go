@@ -34,7 +34,7 @@ func (s *show) followLost() {
 
 func (s *show) tellPage(name string, news any) {
 	if err := s.room.write(name, news); err != nil {
-		s.screen.say("the page does not learn of it: %v", err)
+		s.screen.say("could not notify the page: %v", err)
 	}
 }
 

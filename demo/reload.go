@@ -29,7 +29,7 @@ func (s *show) reload() {
 	}
 	switch {
 	case s.reloading != nil:
-		s.screen.say("a reload is under way")
+		s.screen.say("a reload is in progress")
 	case len(r.rest) == 0:
 		s.screen.say("no running member to reload; r restarts the dead")
 	default:

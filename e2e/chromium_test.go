@@ -171,7 +171,7 @@ func TestWithChromiumPageReconnects(t *testing.T) {
 
 	isLost := fmt.Sprintf(`document.getElementById('box-%s').classList.contains('lost')`, name)
 	until(t, ctx, isLost)
-	d.waitFor("ended by itself", 0, demoPatience)
+	d.waitFor("exited unexpectedly", 0, demoPatience)
 	d.press(t, "r")
 	until(t, ctx, "!"+isLost)
 	if now, err := chromedp.Run(ctx, chromedp.Evaluate[string](memberName)); err != nil || now != other {

@@ -160,7 +160,7 @@ func demoKeys(t *testing.T) {
 	if len(back) != 3 {
 		t.Errorf("%d of 3 losses ended with everybody back and no echo lost: %q", len(back), back)
 	}
-	if strings.Contains(text, "WRONG") || strings.Contains(text, "ended by itself") {
+	if strings.Contains(text, "WRONG") || strings.Contains(text, "exited unexpectedly") {
 		t.Error("an echo was wrong, or a member ended by itself")
 	}
 	d.leavesNothing(t, d.pids(t))
@@ -227,7 +227,7 @@ func demoMemberKilled(t *testing.T) {
 	if code := c.exit(demoPatience); code != 0 {
 		t.Errorf("exit status %d, want 0", code)
 	}
-	for _, word := range []string{name + " ended by itself (signal: killed)", "has counted " + name + " out", "echoes lost 0"} {
+	for _, word := range []string{name + " exited unexpectedly (signal: killed)", "has counted " + name + " out", "echoes lost 0"} {
 		d.waitFor(word, 0, demoPatience)
 	}
 	var sum struct {

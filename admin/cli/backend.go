@@ -14,7 +14,7 @@ type backEnd struct{ uri, service, member string }
 func (a *asking) backEndFlags(b *backEnd, usage string) {
 	f := a.Flags()
 	f.StringVar(&b.uri, "backend", "", usage)
-	f.StringVar(&b.service, "service", "", "with --backend: for the service of this `name` alone")
+	f.StringVar(&b.service, "service", "", "with --backend: only for the service with this `name`")
 	a.offerFor("backend", backEndURIs)
 	a.offerFor("service", serviceNames)
 }

@@ -16,10 +16,9 @@ func newBalancer(o Options) *cobra.Command {
 	var secure bool
 	c := command(o, &cobra.Command{
 		Use:   "balancer [URI]",
-		Short: "Show where clients are sent, or where one would be sent now and why",
-		Long: `List the balancer URIs and their targets. With one URI, say which target a client
-would be sent to now, and why not to the others; the exit status is 1 when there
-is none.`,
+		Short: "Show balancer targets, or explain where a client would be routed",
+		Long: `List the balancer URIs and their targets. With a URI, show which target a client
+would get and why the others are skipped. The exit status is 1 if there is no target.`,
 		Args: cobra.MaximumNArgs(1),
 	}, func(t *talk, args []string) error {
 		if len(args) == 0 {
@@ -49,11 +48,11 @@ is none.`,
 		return err
 	})
 	f := c.Flags()
-	f.StringVar(&client, "client", "", "`address` of the client")
-	f.StringVar(&cookie, "cookie", "", "Cookie `header` of a client that was here before")
-	f.StringVar(&kind, "kind", "", "what the client wants: `ws`, http or sse")
-	f.BoolVar(&secure, "secure", false, "the client comes over TLS")
-	c.memberFlag(&member, "ask this `member` what it would do")
+	f.StringVar(&client, "client", "", "IP `address` of the client")
+	f.StringVar(&cookie, "cookie", "", "Cookie `header` of a returning client")
+	f.StringVar(&kind, "kind", "", "`protocol` of the client: ws, http or sse")
+	f.BoolVar(&secure, "secure", false, "the client connects over TLS")
+	c.memberFlag(&member, "show the decision of this `member`")
 	c.offer(balancerURIs)
 	c.AddCommand(targetCommands(o)...)
 	return c.Command

@@ -16,9 +16,9 @@ func newCommandCenter(o Options) *cobra.Command {
 	var closed bool
 	c := command(o, &cobra.Command{
 		Use:   "commandcenter",
-		Short: "Open the Command Center in a browser of this machine",
-		Long: `Print an address of this machine that opens the Command Center once, within a minute,
-without a password, and open it when there is a desktop.`,
+		Short: "Open the Command Center (web dashboard)",
+		Long: `Print a local login link for the Command Center, and open it if there is a desktop.
+The link needs no password, works once and expires after a minute.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		program := browser()
@@ -49,7 +49,7 @@ without a password, and open it when there is a desktop.`,
 		}
 		return nil
 	})
-	c.Flags().BoolVar(&closed, "print", false, "print the address only")
+	c.Flags().BoolVar(&closed, "print", false, "print the link without opening it")
 	return c.Command
 }
 

@@ -88,7 +88,7 @@ func command(o Options, c *cobra.Command, run func(t *talk, args []string) error
 	a := &asking{c, where{socketOf: o.SocketOf}}
 	a.add(c)
 	format := "text"
-	c.Flags().StringVarP(&format, "format", "o", format, "`form` of the answer: text or json")
+	c.Flags().StringVarP(&format, "format", "o", format, "output `format`: text or json")
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if format != "text" && format != "json" {

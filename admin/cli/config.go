@@ -17,7 +17,7 @@ func newConfig(o Options) *cobra.Command {
 	var set bool
 	c := command(o, &cobra.Command{
 		Use:   "config",
-		Short: "Show the configuration in effect, without secrets",
+		Short: "Show the effective configuration, without secrets",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		m, err := t.member(member)
@@ -46,8 +46,8 @@ func newConfig(o Options) *cobra.Command {
 			return nil
 		})
 	})
-	c.Flags().BoolVar(&set, "set", false, "leave defaults out")
-	c.memberFlag(&member, "of this `member`")
+	c.Flags().BoolVar(&set, "set", false, "omit settings that have their default")
+	c.memberFlag(&member, "show the configuration of this `member`")
 	c.AddCommand(newConfigDiff(o))
 	return c.Command
 }
@@ -55,9 +55,9 @@ func newConfig(o Options) *cobra.Command {
 func newConfigDiff(o Options) *cobra.Command {
 	return command(o, &cobra.Command{
 		Use:   "diff",
-		Short: "List settings that are not the same on all members",
-		Long: `List settings that are not the same on all members and should be. The exit status
-is 1 when there are some.`,
+		Short: "List settings that differ between members",
+		Long: `List settings that differ between members, except per-host settings. The exit status
+is 1 if there are differences.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		l, err := get[api.List[api.Difference]](t.gateway, "config/diff", nil)

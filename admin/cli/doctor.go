@@ -13,9 +13,9 @@ import (
 func newDoctor(o Options) *cobra.Command {
 	return command(o, &cobra.Command{
 		Use:   "doctor",
-		Short: "Examine the set-up of all members, and name the remedy of each fault",
-		Long: `Have all members examine their set-up: clocks, ports, names, certificates, limits and
-how they reach one another. The exit status is 1 when something is wrong.`,
+		Short: "Diagnose the setup of all members and suggest fixes",
+		Long: `Check clocks, ports, host names, certificates, limits and connectivity on all members.
+The exit status is 1 if a problem is found.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		l, err := get[api.List[api.Finding]](t.gateway, "doctor", nil)

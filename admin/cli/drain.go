@@ -16,19 +16,18 @@ func newDrain(o Options) *cobra.Command {
 	var wait, force bool
 	c := command(o, &cobra.Command{
 		Use:   "drain",
-		Short: "Take a member out of every balancer, or a back end out of its services",
-		Long: `Take a member out of every balancer, before maintenance for example. Clients that can
-move (docs/clients.md) go to other members without a gap. The sessions of all others go
-on until they leave, or are closed a few at a time until the deadline. The process
-runs on: 'kzfast undrain' brings the member back.
+		Short: "Stop sending new clients to a member or a backend",
+		Long: `Remove a member from every balancer, for example before maintenance. Clients that
+support moves (docs/clients.md) switch to other members without a gap. Other sessions stay
+until they disconnect, or are closed gradually until --deadline. The process keeps
+running, and 'kzfast undrain' puts the member back into service.
 
-With --backend, take a server behind the gateway out of its services before you restart it.
-All members send new clients to their other back ends, or only the one that --member names.
-On localhost each host has a server of its own: only that of this host is taken out. The
-clients that it has stay. With --deadline they leave a few at a time: they are closed with 1012
-and connect again, also where kz:handover keeps clients through a restart, since the server
-has not said which of their messages it has taken. There, leave --deadline out and restart the
-server: it hands its clients over.`,
+With --backend, drain a backend server before you restart it. All members, or only the one
+named by --member, send new clients to their other backends. A backend on localhost is
+drained only on this host. Connected clients stay. With --deadline they are closed
+gradually with code 1012 and reconnect. This also applies with kz:handover, because the
+backend has not acknowledged their messages: to keep such clients connected, omit
+--deadline and restart the backend, which then hands them over.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		if deadline < 0 {
@@ -57,11 +56,11 @@ server: it hands its clients over.`,
 		return t.waitEmpty(m)
 	})
 	f := c.Flags()
-	f.DurationVar(&deadline, "deadline", 0, "have closed all sessions after this `time`; 0 close none")
-	f.BoolVar(&wait, "wait", false, "return when no session is left")
-	f.BoolVar(&force, "force", false, "even if no other member, or back end, takes clients")
-	c.memberFlag(&of.member, "drain this `member` instead of the one that answers; with --backend: on this one alone, or on all")
-	c.backEndFlags(&of, "drain the back end with this `URI`, as the configuration or the Command Center has it")
+	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions gradually within this `duration`; 0 leaves them open")
+	f.BoolVar(&wait, "wait", false, "wait until no session is left")
+	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
+	c.memberFlag(&of.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
+	c.backEndFlags(&of, "drain the backend with this `URI`, as written in the configuration or the Command Center")
 	return c.Command
 }
 
@@ -108,7 +107,7 @@ func newUndrain(o Options) *cobra.Command {
 	var of backEnd
 	c := command(o, &cobra.Command{
 		Use:   "undrain",
-		Short: "Let clients come to a member, or a back end, again",
+		Short: "Put a drained member or backend back into service",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		if err := of.named(); err != nil {
@@ -124,7 +123,7 @@ func newUndrain(o Options) *cobra.Command {
 		}
 		return t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/undrain", nil, nil)
 	})
-	c.memberFlag(&of.member, "this `member` instead of the one that answers; with --backend: on this one alone, or on all")
-	c.backEndFlags(&of, "take the back end with this `URI` back")
+	c.memberFlag(&of.member, "`member` to undrain (default: the local one); with --backend: apply to this member only, or all")
+	c.backEndFlags(&of, "undrain the backend with this `URI`")
 	return c.Command
 }

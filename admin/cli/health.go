@@ -12,10 +12,10 @@ func newHealthCheck(o Options) *cobra.Command {
 	var ready bool
 	c := command(o, &cobra.Command{
 		Use:   "healthcheck",
-		Short: "Exit with 0 while the gateway works, else with 1, for containers",
-		Long: `Exit with 0 while the gateway's event loops answer, else with 1, as the HEALTHCHECK of
-a container wants it. With --ready it must take clients as well, which it does not
-while it drains: do not restart it for that.`,
+		Short: "Check liveness or readiness, for container health checks",
+		Long: `Exit with 0 if the gateway's event loops respond (liveness), otherwise with 1, as a
+container's HEALTHCHECK expects. With --ready the gateway must also accept clients
+(readiness). A draining gateway is not ready: do not restart it for that.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		path := "health"
@@ -35,7 +35,7 @@ while it drains: do not restart it for that.`,
 		t.println("ok")
 		return nil
 	})
-	c.Flags().BoolVar(&ready, "ready", false, "whether it takes clients")
+	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
 	c.probes = true
 	ask := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {

@@ -12,8 +12,8 @@ import (
 func newAlarms(o Options) *cobra.Command {
 	return command(o, &cobra.Command{
 		Use:   "alarms",
-		Short: "List what needs attention, and the remedy",
-		Long:  "List what needs attention, and the remedy. The exit status is 1 while an alarm is raised.",
+		Short: "List active alarms and their remedies",
+		Long:  "List active alarms and their remedies. The exit status is 1 if an alarm is active.",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		l, err := get[api.List[api.Alarm]](t.gateway, "alarms", nil)
@@ -48,7 +48,7 @@ func newEvents(o Options) *cobra.Command {
 	lines := 50
 	c := command(o, &cobra.Command{
 		Use:   "events",
-		Short: "List what happened in the cluster, and what operators did",
+		Short: "List cluster events and operator actions",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		return show(t, "events", nil, func(l api.List[api.Event]) error {
@@ -62,7 +62,7 @@ func newEvents(o Options) *cobra.Command {
 			return nil
 		})
 	})
-	c.Flags().IntVar(&lines, "limit", lines, "list the last `number`")
+	c.Flags().IntVar(&lines, "limit", lines, "`number` of recent entries to list")
 	return c.Command
 }
 
@@ -70,7 +70,7 @@ func newRefusals(o Options) *cobra.Command {
 	lines := 50
 	c := command(o, &cobra.Command{
 		Use:   "refusals",
-		Short: "List clients that were turned away, with the reason and the remedy",
+		Short: "List rejected clients, with reason and remedy",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		return show(t, "refusals", nil, func(l api.List[api.Refusal]) error {
@@ -88,7 +88,7 @@ func newRefusals(o Options) *cobra.Command {
 			return nil
 		})
 	})
-	c.Flags().IntVar(&lines, "limit", lines, "list the last `number`")
+	c.Flags().IntVar(&lines, "limit", lines, "`number` of recent entries to list")
 	return c.Command
 }
 

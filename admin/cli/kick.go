@@ -18,10 +18,9 @@ func newKick(o Options) *cobra.Command {
 	var member string
 	c := command(o, &cobra.Command{
 		Use:   "kick ID | FILTER...",
-		Short: "Close sessions, after saying how many",
-		Long: `Close the session with an ID that 'kzfast sessions' shows, or all sessions that
-match. Clients that reconnect by themselves come back. The exit status is 1 when
-there is nothing to close.
+		Short: "Close sessions by ID or filter",
+		Long: `Close the session with an ID from 'kzfast sessions', or all sessions that match the
+filters. Clients may reconnect. The exit status is 1 if nothing matches.
 
 ` + aboutFilters,
 		Args: cobra.MinimumNArgs(1),
@@ -42,8 +41,8 @@ there is nothing to close.
 		return t.kick(filters, most, yes)
 	})
 	f := c.Flags()
-	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
-	f.IntVar(&most, "max", 0, "close this `number` at most; 0 for all")
+	f.BoolVarP(&yes, "yes", "y", false, "skip the confirmation")
+	f.IntVar(&most, "max", 0, "maximum `number` of sessions to close; 0 closes all")
 	c.memberFlag(&member, "only sessions of this `member`")
 	c.offer(filterStarts)
 	return c.Command

@@ -28,7 +28,7 @@ func newLogs(o Options) *cobra.Command {
 	lines := 100
 	c := command(o, &cobra.Command{
 		Use:   "logs",
-		Short: "Print the end of a member's log, and what comes",
+		Short: "Print or follow a member's log",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		var least slog.Level
@@ -60,10 +60,10 @@ func newLogs(o Options) *cobra.Command {
 		return nil
 	})
 	f := c.Flags()
-	f.BoolVarP(&follow, "follow", "f", false, "go on with what is logged next")
-	f.IntVar(&lines, "lines", lines, "begin with the last `number`")
-	f.StringVar(&level, "level", "debug", "leave out what is below this `level`: debug, info, warn or error")
-	c.memberFlag(&member, "that of this `member`")
+	f.BoolVarP(&follow, "follow", "f", false, "keep printing new lines")
+	f.IntVar(&lines, "lines", lines, "`number` of recent lines to print")
+	f.StringVar(&level, "level", "debug", "minimum `level`: debug, info, warn or error")
+	c.memberFlag(&member, "print the log of this `member`")
 	c.offerFor("level", func(*gateway) []string { return []string{"debug", "info", "warn", "error"} })
 	return c.Command
 }
@@ -134,10 +134,9 @@ func newLogLevel(o Options) *cobra.Command {
 	var member string
 	c := command(o, &cobra.Command{
 		Use:   "loglevel [[LOGGER] LEVEL]",
-		Short: "Show how much a member logs, or change it while it runs",
-		Long: `Show the levels of a member's log, or change one: that of a LOGGER, or without one
-that of all that have none of their own. Levels are debug, info, warn and error;
-default takes a logger's own level away.
+		Short: "Show or change log levels at run time",
+		Long: `Show a member's log levels, or set the level of a LOGGER. Without LOGGER, set the
+default level. Levels are debug, info, warn and error; default resets a logger.
 
   kzfast loglevel cluster debug --for 10m`,
 		Args: cobra.MaximumNArgs(2),
@@ -169,8 +168,8 @@ default takes a logger's own level away.
 		}
 		return t.do(http.MethodPut, "levels", q, change)
 	})
-	c.Flags().DurationVar(&ttl, "for", 0, "go back to the level before after this `time`; 0 stays")
-	c.memberFlag(&member, "on this `member`")
+	c.Flags().DurationVar(&ttl, "for", 0, "restore the previous level after this `duration`; 0 keeps the new one")
+	c.memberFlag(&member, "apply to this `member`")
 	c.offer(func(g *gateway) []string {
 		levels, _ := get[map[string]string](g, "levels", nil)
 		names := []string{"debug", "info", "warn", "error"}

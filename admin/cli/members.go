@@ -16,7 +16,7 @@ import (
 func newMembers(o Options) *cobra.Command {
 	return command(o, &cobra.Command{
 		Use:   "members",
-		Short: "List the members of the cluster, their state and load",
+		Short: "List cluster members with their state and load",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		return show(t, "cluster", nil, func(c api.Cluster) error {

@@ -14,12 +14,12 @@ import (
 func newServices(o Options) *cobra.Command {
 	c := command(o, &cobra.Command{
 		Use:   "services [NAME...]",
-		Short: "List the services of all members, with their traffic",
-		Long: `List the services of all members, with their traffic since the start. One that takes
-clients is up; it is impaired while a back end does not work, and failing if none does.
+		Short: "List services with their state and traffic",
+		Long: `List the services of all members, with their traffic since the start. A service is up
+while it accepts clients, impaired while a backend is unhealthy, and failing when all
+backends are.
 
-What a configuration may name is printed by 'kzfast types', and by 'kzfast services' where no
-gateway runs.`,
+If no gateway is running, print the configuration options, like 'kzfast types'.`,
 	}, func(t *talk, names []string) error {
 		return show(t, "services", nil, func(l api.List[api.Service]) error {
 			out := &table{titles: []string{"SERVICE", "TYPE", "STATE", ">SESSIONS", ">OPENED", ">IN", ">OUT", ">REFUSED", ">ERRORS", "MEMBER", "ACCEPTS"}}

@@ -16,11 +16,11 @@ import (
 	"github.com/kzfast/kzfast/admin/selection"
 )
 
-const aboutFilters = `FILTERs all have to hold: field=value, !=, <, <=, >, >=, ~ (contains), !~, ^= (starts
-with), $= (ends with), field? (is set) and !field (is not). Quote them where your
-shell gives these signs a meaning. Fields are member, id, service, type, transport,
-client, user, opened, bytesIn, bytesOut, messagesIn, messagesOut, balanced, closing,
-age and idle, the last two as durations; numbers may end in k, M or G:
+const aboutFilters = `A session must match every FILTER: field=value, !=, <, <=, >, >=, ~ (contains), !~,
+^= (starts with), $= (ends with), field? (is set) or !field (is not set). Quote filters
+that contain shell operators. Fields are member, id, service, type, transport, client,
+user, opened, bytesIn, bytesOut, messagesIn, messagesOut, balanced, closing, and the
+durations age and idle. Numbers may end in k, M or G:
 
   service=echo 'age>10m' 'bytesIn>=1M' client=10.1.0.0/16 '!user'`
 
@@ -68,10 +68,10 @@ func newSessions(o Options) *cobra.Command {
 		return nil
 	})
 	f := c.Flags()
-	f.StringVar(&order, "sort", "-opened", "`field` to sort by; with a - the largest first")
+	f.StringVar(&order, "sort", "-opened", "`field` to sort by; prefix - for descending order")
 	f.IntVar(&limit, "limit", 50, "`number` of sessions to list")
-	f.BoolVar(&all, "all", false, "list all that match")
-	f.BoolVar(&csv, "csv", false, "print comma-separated values")
+	f.BoolVar(&all, "all", false, "list all matching sessions")
+	f.BoolVar(&csv, "csv", false, "print CSV")
 	c.MarkFlagsMutuallyExclusive("limit", "all")
 	c.MarkFlagsMutuallyExclusive("format", "csv")
 	c.offer(filterStarts)

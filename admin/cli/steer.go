@@ -10,8 +10,8 @@ import (
 // serviceCommands start, stop and restart services.
 func serviceCommands(o Options) (list []*cobra.Command) {
 	for _, c := range [][2]string{
-		{"start", "Let a stopped service take clients again"},
-		{"stop", "End the sessions of a service, and take no new ones"},
+		{"start", "Start a stopped service"},
+		{"stop", "Close the sessions of a service and reject new clients"},
 		{"restart", "Stop a service and start it again"},
 	} {
 		member := ""
@@ -24,7 +24,7 @@ func serviceCommands(o Options) (list []*cobra.Command) {
 			}
 			return t.do(http.MethodPost, "services/"+url.PathEscape(args[0])+"/"+c[0], q, nil)
 		})
-		a.memberFlag(&member, "on this `member` instead of the one that answers, or on all")
+		a.memberFlag(&member, "apply to this `member`, or all (default: the local one)")
 		a.offer(serviceNames)
 		list = append(list, a.Command)
 	}
@@ -34,8 +34,8 @@ func serviceCommands(o Options) (list []*cobra.Command) {
 // targetCommands take single targets out of a balancer, and back in.
 func targetCommands(o Options) (list []*cobra.Command) {
 	for _, c := range [][2]string{
-		{"disable", "Send no new clients to one target of a balancer"},
-		{"enable", "Send clients to a target again"},
+		{"disable", "Stop sending new clients to a balancer target"},
+		{"enable", "Enable a disabled balancer target"},
 	} {
 		a := command(o, &cobra.Command{Use: c[0] + " URI TARGET", Short: c[1], Args: cobra.ExactArgs(2)}, func(t *talk, args []string) error {
 			return t.do(http.MethodPost, "balancer/targets/"+c[0], nil, map[string]string{"balancer": args[0], "target": args[1]})
@@ -49,7 +49,7 @@ func targetCommands(o Options) (list []*cobra.Command) {
 func newForget(o Options) *cobra.Command {
 	c := command(o, &cobra.Command{
 		Use:   "forget MEMBER",
-		Short: "Drop a failed member that does not come back from the list",
+		Short: "Remove a failed member from the member list",
 		Args:  cobra.ExactArgs(1),
 	}, func(t *talk, args []string) error {
 		m, err := t.member(args[0])

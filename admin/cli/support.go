@@ -48,11 +48,11 @@ func newSupport(o Options) *cobra.Command {
 	var file string
 	c := command(o, &cobra.Command{
 		Use:   "support",
-		Short: "Write one file with everything that helps to find a fault",
-		Long: `Write an archive with versions, the configuration, members, services, counts of
-sessions, events, refusals, metrics, the end of the log, the stacks of all goroutines
-and the limits of the process. It has no passwords, keys or messages of clients, but
-addresses of clients and names of users: look before you pass it on.`,
+		Short: "Write a support bundle",
+		Long: `Write an archive with versions, configuration, members, services, session counts, events,
+rejections, metrics, recent log lines, goroutine stacks and process limits. It contains no
+passwords, keys or message payloads, but it does contain client addresses and user names:
+review it before you share it.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		if file == "" {
@@ -78,7 +78,7 @@ addresses of clients and names of users: look before you pass it on.`,
 		}
 		return nil
 	})
-	c.Flags().StringVar(&file, "output", "", "`file` to write; a new one in this folder")
+	c.Flags().StringVar(&file, "output", "", "output `file` (default: a new file in the current directory)")
 	return c.Command
 }
 

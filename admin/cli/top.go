@@ -19,10 +19,10 @@ func newTop(o Options) *cobra.Command {
 	c := command(o, &cobra.Command{
 		Use:   "top",
 		Short: "Watch members, rates and the busiest sessions",
-		Long: `Watch members, rates and the busiest sessions. Keys: i, o, m, a sort the sessions by
-bytes in, bytes out, messages in or age; r turns the order round; q ends.
+		Long: `Watch members, rates and the busiest sessions. The keys i, o, m and a sort sessions by
+bytes in, bytes out, messages in and age; r reverses the order; q quits.
 
-Without a terminal the figures are printed once.`,
+If the output is not a terminal, print one snapshot.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		s.order = strings.Replace(s.order, "--", "-", 1)
@@ -42,8 +42,8 @@ Without a terminal the figures are printed once.`,
 		}
 		return err
 	})
-	c.Flags().StringVar(&s.order, "sort", s.order, "`field` to sort sessions by; with a - the largest first")
-	c.Flags().DurationVar(&s.every, "interval", time.Second, "`time` between two looks")
+	c.Flags().StringVar(&s.order, "sort", s.order, "`field` to sort sessions by; prefix - for descending order")
+	c.Flags().DurationVar(&s.every, "interval", time.Second, "refresh `interval`")
 	c.offerFor("sort", func(*gateway) []string { return selection.Fields() })
 	return c.Command
 }

@@ -14,12 +14,12 @@ import (
 func newTunnels(o Options) *cobra.Command {
 	c := command(o, &cobra.Command{
 		Use:   "tunnels [NAME...]",
-		Short: "List the tunnels between outer and inner gateways, and what is refused",
-		Long: `List the names of all members' meeting places, each with the gateways at the other end of
-its tunnels. One that is up gets clients; it is draining while the inner gateway takes no
-new ones, silent while nothing is heard of it, and refused if the name is not bound.
+		Short: "List reverse tunnels and their state",
+		Long: `List the names at the tunnel endpoints (meeting places) of all members, with the gateways
+at the other end. A tunnel is up while it takes clients, draining while the inner gateway
+takes no new ones, silent while it misses heartbeats, and refused if the name is not bound.
 
-NAME is a name, a meeting place or a service. The exit status is 1 while a name has no tunnel.`,
+NAME is a name, a tunnel endpoint or a service. The exit status is 1 if a name has no tunnel.`,
 	}, func(t *talk, names []string) error {
 		l, err := get[api.List[api.Tunnel]](t.gateway, "tunnels", nil)
 		if err != nil {

@@ -30,10 +30,10 @@ type where struct {
 
 func (w *where) add(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&w.socket, "socket", "", "ask the gateway with this unix socket `file`")
-	f.StringVar(&w.config, "config", "", "ask the gateway that runs this configuration `file`")
-	f.StringVar(&w.url, "url", "", "ask a gateway at its admin `address`, such as https://gw1:9443")
-	f.StringVar(&w.tokenFile, "token-file", "", "`file` with the token that opens --url")
+	f.StringVar(&w.socket, "socket", "", "connect to the gateway at this admin socket `file`")
+	f.StringVar(&w.config, "config", "", "connect to the gateway that runs this configuration `file`")
+	f.StringVar(&w.url, "url", "", "connect to a gateway at its admin `address`, such as https://gw1:9443")
+	f.StringVar(&w.tokenFile, "token-file", "", "`file` with the bearer token for --url")
 	c.MarkFlagsMutuallyExclusive("socket", "config", "url")
 }
 

@@ -13,13 +13,12 @@ func newCerts() *cobra.Command {
 	var create bool
 	cmd := &cobra.Command{
 		Use:   "certs FILE.xml | certs --make HOST...",
-		Short: "List the certificates of a configuration, or make one for development",
-		Long: `List which certificate the clients of each TLS accept get and until when, and
-which certificates are trusted.
+		Short: "List the certificates of a configuration, or generate one for development",
+		Long: `List the certificate and expiry date of each TLS accept, and the trusted certificates.
 
-With --make, write a certificate for development to the current folder: for all
-HOSTs, which are names, addresses or *.example.com. It comes with the lines to
-add to the configuration, and with the authority that clients must trust.`,
+With --make, write a development certificate for all HOSTs (names, IP addresses or
+*.example.com) to the current directory, together with the CA certificate that clients
+must trust, and print the lines to add to the configuration.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case create && len(args) == 0:
@@ -52,7 +51,7 @@ add to the configuration, and with the authority that clients must trust.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&create, "make", false, "make a certificate for the hosts that follow")
+	cmd.Flags().BoolVar(&create, "make", false, "generate a certificate for the given hosts")
 	flags.add(cmd)
 	return cmd
 }

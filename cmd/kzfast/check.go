@@ -10,21 +10,19 @@ func newCheck() *cobra.Command {
 	var resolve bool
 	cmd := &cobra.Command{
 		Use:   "check FILE...",
-		Short: "Check configurations: each alone, members against one another, outer against inner",
-		Long: `Check configurations: each alone, several members against one another, and each
-against this host: that its names resolve, its interfaces exist and its
-addresses are local, which a gateway refuses to start without.
+		Short: "Validate configuration files",
+		Long: `Validate each file, and compare the files of several members with one another. Also check
+what a gateway needs in order to start on this host: that host names resolve, interfaces
+exist and listen addresses are local.
 
-Files of gateways outside and inside a firewall are compared too, as in
-'kzfast check outer.xml inner.xml': their meeting places, names, keys and
-whether there is a certificate to show. Each side may have several members.
+For reverse tunnels, 'kzfast check outer.xml inner.xml' compares the endpoints, names, keys
+and client certificates of both sides. Each side may have several members.
 
-A file may be that of another machine, so what is found about this host is a
-warning that says so, and the exit status stays 0. With --resolve these
-findings are errors; use it for a member's own file on its own machine. Of
-several files it then also says where the names of balancers lead.
+Since a file may belong to another machine, findings about this host are only warnings.
+--resolve makes them errors: use it on the machine that runs the file. With several files
+it also shows what the host names of balancers resolve to.
 
-Exit status: 0 without errors, 255 with errors, 2 for a bad command line.`,
+Exit status: 0 valid, 255 invalid, 2 usage error.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			o, err := flags.options()
@@ -37,7 +35,7 @@ Exit status: 0 without errors, 255 with errors, 2 for a bad command line.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&resolve, "resolve", false, "names, interfaces and addresses that this host lacks are errors")
+	cmd.Flags().BoolVar(&resolve, "resolve", false, "treat unresolvable names and missing interfaces or addresses as errors")
 	flags.add(cmd)
 	return cmd
 }

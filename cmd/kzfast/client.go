@@ -39,16 +39,16 @@ func newClient() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:   "client URI",
-		Short: "Connect, say which member answers, echo lines, come back after a failure",
-		Long: `Connect to a WebSocket URI, through a balancer or not, and say which member
-answers. Without --message and --count each line of the standard input is sent
-and what arrives is printed. With them, messages are sent and must come back;
-those a lost member owes are sent again. Messages go to the standard output,
-all else to the standard error.
+		Short: "Connect to a WebSocket URI, with automatic reconnects",
+		Long: `Connect to a WebSocket URI, directly or through a balancer, and report which member
+serves the connection. By default, send each line of standard input and print what arrives.
+With --message or --count, send messages and expect their echoes; messages lost with a member
+are sent again. Messages go to standard output, everything else to standard error.
 
-HTTPS_PROXY, HTTP_PROXY and NO_PROXY name the proxy, as for other programs.
+HTTPS_PROXY, HTTP_PROXY and NO_PROXY select a proxy. To trust a private CA on Linux or
+FreeBSD, set SSL_CERT_FILE to its PEM file.
 
-Exit status 0 when all came back, 255 when not.`,
+Exit status: 0 if every message was echoed, otherwise 255.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.complete(cmd.Flags().Changed("message")); err != nil {
@@ -60,16 +60,16 @@ Exit status 0 when all came back, 255 when not.`,
 		},
 	}
 	p := cmd.Flags()
-	p.StringVarP(&f.message, "message", "m", "", "`text` to send; numbered messages when there is only a count")
+	p.StringVarP(&f.message, "message", "m", "", "`text` to send (default with --count: numbered messages)")
 	p.IntVarP(&f.count, "count", "n", 0, "`number` of messages to send (1 with --message)")
-	p.Float64VarP(&f.rate, "rate", "r", 0, "messages per `second`; 0 sends each when the one before is back")
-	p.BoolVarP(&f.quiet, "quiet", "q", false, "do not print what arrives")
-	p.BoolVar(&f.json, "json", false, "print everything as JSON, one object per line, to the standard output")
-	p.BoolVar(&f.inBand, "in-band", true, "be redirected inside the socket as browsers are; false follows 302")
-	p.StringVar(&f.origin, "origin", "", "`origin` to send")
-	p.StringArrayVarP(&f.header, "header", "H", nil, "`line` to send with the handshake, such as 'Authorization: Bearer TOKEN'; repeatable")
-	p.StringArrayVar(&f.offer, "subprotocol", nil, "subprotocol to offer, by `name`; repeatable")
-	p.DurationVar(&f.timeout, "timeout", 30*time.Second, "give up when nothing comes back, or the input finds no connection, for this `time`")
+	p.Float64VarP(&f.rate, "rate", "r", 0, "`number` of messages per second; 0 waits for each echo")
+	p.BoolVarP(&f.quiet, "quiet", "q", false, "do not print received messages")
+	p.BoolVar(&f.json, "json", false, "print everything as JSON, one object per line, to standard output")
+	p.BoolVar(&f.inBand, "in-band", true, "follow redirects inside the WebSocket, as browsers do; false follows HTTP 302")
+	p.StringVar(&f.origin, "origin", "", "`value` of the Origin header")
+	p.StringArrayVarP(&f.header, "header", "H", nil, "`header` for the handshake, such as 'Authorization: Bearer TOKEN'; repeatable")
+	p.StringArrayVar(&f.offer, "subprotocol", nil, "`name` of a subprotocol to offer; repeatable")
+	p.DurationVar(&f.timeout, "timeout", 30*time.Second, "give up after this `duration` without an echo or a connection")
 	return cmd
 }
 

@@ -19,11 +19,11 @@ func newDemo() *cobra.Command {
 	var script string
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Run a two-member cluster on this machine, and kill it at will",
-		Long: `Run two members on this machine that find each other by multicast and share
-ws://localhost:8001/echo, with a page at http://localhost:8001/, the Command Center
-and clients that never stop talking. Keys kill (1, 2), drain (d) and restart (r)
-members. With every socket open, others reload them (u) and restart the back end (b).`,
+		Short: "Run a two-member cluster on this machine and watch it fail over",
+		Long: `Run two members on this machine that discover each other by multicast and share
+ws://localhost:8001/echo, with a page at http://localhost:8001/, the Command Center and
+busy demo clients. Press 1 or 2 to kill a member, d to drain one and r to restart them.
+Press u to reload the members or b to restart the backend, while the WebSockets stay open.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Script, err = demo.ParseScript(script); err != nil {
@@ -47,9 +47,9 @@ members. With every socket open, others reload them (u) and restart the back end
 	}
 	f := cmd.Flags()
 	f.IntVar(&o.Clients, "clients", 20, "`number` of demo clients")
-	f.DurationVar(&o.Interval, "interval", 0, "`pause` between two echoes of a client (default 250ms)")
-	f.DurationVar(&o.Duration, "for", 0, "end after this `time`; 0 never")
-	f.StringVar(&script, "script", "", "`steps` to take, each once the last has had its effect: 1, 2, r, d, d1, d2, u, b, s, q, or a pause such as 2s")
+	f.DurationVar(&o.Interval, "interval", 0, "`interval` between the messages of a client (default 250ms)")
+	f.DurationVar(&o.Duration, "for", 0, "exit after this `duration`; 0 runs until you quit")
+	f.StringVar(&script, "script", "", "comma-separated `steps` to run in order: 1, 2, r, d, d1, d2, u, b, s, q, or a pause such as 2s")
 	f.BoolVar(&o.Verbose, "verbose", false, "show the members' logs")
 	cmd.AddCommand(newBackEnd())
 	return cmd
@@ -59,7 +59,7 @@ members. With every socket open, others reload them (u) and restart the back end
 func newBackEnd() *cobra.Command {
 	return &cobra.Command{
 		Use:    "back-end ADDRESS",
-		Short:  "Run the back end of the demo",
+		Short:  "Run the backend of the demo",
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

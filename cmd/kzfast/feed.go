@@ -30,16 +30,15 @@ func newFeed() *cobra.Command {
 	var f feedFlags
 	cmd := &cobra.Command{
 		Use:   "feed URI [URI]",
-		Short: "Compare what two members hear of a feed, and say whether kz:resume suits it",
-		Long: `Listen to a feed at two addresses, and say whether both hear the same messages in
-the same order, and how far apart in time. That is what kz:resume of a broadcast needs.
+		Short: "Check whether a feed is suitable for replay (kz:resume)",
+		Long: `Subscribe to a feed at two addresses and report whether both deliver the same messages in
+the same order, and with how much delay between them. kz:resume on a broadcast requires that.
 
-Name two members of a cluster, or the back end itself if it speaks WebSocket: one URI is
-listened to twice, as two members would. When the messages differ in a timestamp or in a
-number of the connection, or one hears other heartbeats, there is a proposal for
-kz:resume.ignore, which --ignore tries.
+Give the URIs of two members, or the URI of a WebSocket backend, which is then subscribed to
+twice. If the messages differ only in timestamps, connection IDs or heartbeats, the report
+suggests a value for kz:resume.ignore, which you can try with --ignore.
 
-Exit status 0 when both hear the same, 1 when not, 255 when there is nothing to compare.`,
+Exit status: 0 if the feeds match, 1 if they differ, 255 if there is nothing to compare.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
@@ -48,9 +47,9 @@ Exit status 0 when both hear the same, 1 when not, 255 when there is nothing to 
 		},
 	}
 	p := cmd.Flags()
-	p.DurationVar(&f.time, "time", 20*time.Second, "listen for this `time`")
-	p.StringVar(&f.ignore, "ignore", "", "`expression` for parts of messages that do not count, as in kz:resume.ignore")
-	p.StringArrayVarP(&f.header, "header", "H", nil, "`line` to send with the handshake, such as 'Authorization: Bearer TOKEN'; repeatable")
+	p.DurationVar(&f.time, "time", 20*time.Second, "`duration` of the comparison")
+	p.StringVar(&f.ignore, "ignore", "", "`regexp` for parts of messages to ignore, as in kz:resume.ignore")
+	p.StringArrayVarP(&f.header, "header", "H", nil, "`header` for the handshake, such as 'Authorization: Bearer TOKEN'; repeatable")
 	return cmd
 }
 

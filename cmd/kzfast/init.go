@@ -14,21 +14,20 @@ import (
 func newInit() *cobra.Command {
 	return &cobra.Command{
 		Use:   "init DIR",
-		Short: "Make a folder with configurations, pages and keys that runs at once",
-		Long: `Make a gateway's home in a folder, as users of KAAZING Gateway know it:
+		Short: "Create a ready-to-run directory with configurations, pages and keys",
+		Long: `Create a gateway home directory in the layout of KAAZING Gateway:
 
-  bin/gateway.start                  starts a gateway; takes --config FILE, and parameters in GATEWAY_OPTS
-  conf/gateway-config.xml            one gateway at http://localhost:8000/
-  conf/cluster-member-1-config.xml   with cluster-member-2-config.xml a cluster at http://localhost:8001/
+  bin/gateway.start                  start script; takes --config FILE, and parameters in GATEWAY_OPTS
+  conf/gateway-config.xml            a single gateway at http://localhost:8000/
+  conf/cluster-member-1-config.xml   with cluster-member-2-config.xml, a cluster at http://localhost:8001/
   conf/jaas-config.xml               users
   log/                               access logs
-  web/extras/                        pages, demos, and samples of configurations
-  web/bridge/                        what the JavaScript client of KAAZING Gateway needs without WebSockets
+  web/extras/                        pages, demos and sample configurations
+  web/bridge/                        bridge pages for KAAZING Gateway's JavaScript client
 
-For a single file that is made for your back end and your address take 'kzfast new'.
+For a single configuration file for your own backend, use 'kzfast new'.
 
-Keys and passwords are made for this home. A file that exists is not written over: then nothing is
-written at all.`,
+Keys and passwords are generated. If any of the files already exists, nothing is written.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			program, err := os.Executable()

@@ -7,35 +7,32 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const aboutKeys = `A cluster key keeps strangers out. Without one, whoever reaches the cluster
-accept of a member can join the cluster and is sent clients.
+const aboutKeys = `A cluster key authenticates members and encrypts their traffic. Without a key, anyone who
+can reach a member's cluster port can join the cluster and receive clients.
 
   1. kzfast keys --make cluster.key
-  2. Copy the file to every member, readable by the gateway's user only.
-  3. Add the line that is printed to <cluster> in every member's configuration.
-  4. Restart the members. One that has the key and one that has not do not join
-     each other; both go on serving their clients.
+  2. Copy the file to every member, readable only by the gateway's user.
+  3. Add the printed line to <cluster> in every member's configuration.
+  4. Restart the members. Members with and without the key do not join each other,
+     but both keep serving their clients.
 
-A cluster on loopback addresses needs no key. On private addresses members
-start without one, with a warning, and each may only offer targets on its own
-address. On public addresses the same holds, and a member takes only those whose
-address a <connect> of its own names. To live with strangers write
-<kz:insecure>enabled</kz:insecure> instead of a key.
+A cluster on loopback addresses needs no key. On private addresses, members start without
+a key but log a warning, and each may only offer targets on its own address. On public
+addresses, a member also accepts only the members listed in its <connect> elements. To lift
+these restrictions without a key, set <kz:insecure>enabled</kz:insecure>.
 
-To change keys: a file may hold several, one a line. The first one encrypts and
-all decrypt, so add the new one as second line everywhere, restart the members
-one by one, make it the first line, restart, and remove the old one.
+Key rotation: a file may contain several keys, one per line. The first encrypts and all
+decrypt. Add the new key as the second line everywhere and restart the members one by one.
+Then move it to the first line, restart again, and remove the old key.
 
-An outer gateway and one behind a firewall know each other by a file of the same
-kind, which kz:reverse.key names on both sides. Make one of its own for that:
-whoever has the cluster's key can join the cluster.
-`
+Reverse tunnels use the same file format, set by kz:reverse.key on both sides. Generate a
+separate key for them, since anyone who has the cluster key can join the cluster.`
 
 func newKeys() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "keys [--make FILE]",
-		Short: "Make the key that keeps strangers out of a cluster or a tunnel",
+		Short: "Generate a cluster key or a tunnel key",
 		Long:  aboutKeys,
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -79,7 +79,7 @@ func newRoot() *cobra.Command {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Long = aboutKzfast
 	root.SetFlagErrorFunc(suggestFlag)
-	root.AddGroup(&cobra.Group{ID: prepare, Title: "Prepare, try and examine:"}, &cobra.Group{ID: cli.Group, Title: "Ask and steer running gateways:"})
+	root.AddGroup(&cobra.Group{ID: prepare, Title: "Setup and tools:"}, &cobra.Group{ID: cli.Group, Title: "Manage running gateways:"})
 	root.SetHelpCommandGroupID(prepare)
 	root.SetCompletionCommandGroupID(prepare)
 	root.AddCommand(cli.Commands(cli.Options{Version: version, SocketOf: socketOf, Types: conf.ServiceTable})...)
@@ -94,25 +94,25 @@ func newRoot() *cobra.Command {
 // prepare is the group of commands that need no running gateway.
 const prepare = "prepare"
 
-const firstSteps = `kzfast makes a group of machines look like one WebSocket endpoint.
+const firstSteps = `kzfast is a WebSocket gateway and reverse proxy that clusters for high availability.
 
-  kzfast demo                   see two members share an address, and kill one
-  kzfast new                    write a configuration: three questions
-  kzfast check member.xml       find mistakes in it
-  kzfast -config member.xml     run a gateway
-  kzfast members                ask it about the cluster
+  kzfast demo                   run a two-member cluster and watch it fail over
+  kzfast new                    generate a configuration
+  kzfast check member.xml       validate it
+  kzfast -config member.xml     run a gateway (--config works too)
+  kzfast members                show the status of the cluster
 `
 
 const aboutKzfast = firstSteps + `
-Coming from KAAZING Gateway? 'kzfast migrate FILE' turns its configuration into one for kzfast.
+Coming from KAAZING Gateway? 'kzfast migrate FILE' converts its configuration.
 
-Commands that ask a gateway find the one that this user runs on this machine. It
-asks the other members. When several run here, name one with --config or --socket, or
-for all commands of a shell in the environment as KZFAST_SOCKET.
+Management commands connect to the gateway that the current user runs on this machine,
+which queries the other members. If several run here, select one with --config, --socket
+or the environment variable KZFAST_SOCKET.
 
-Exit status: 0 done; 1 the answer is no, or an alarm is raised; 2 the command line is
-wrong; 3 no gateway was reached; 4 the gateway refuses this operator; 255 a gateway
-could not be started, or a configuration has errors.`
+Exit status: 0 success; 1 negative result, or an alarm is active; 2 usage error;
+3 no gateway reachable; 4 permission denied; 255 the gateway failed to start, or the
+configuration is invalid.`
 
 // socketOf is where the gateway of a configuration listens for its operators.
 func socketOf(file string) (string, error) {

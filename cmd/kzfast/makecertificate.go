@@ -32,7 +32,7 @@ func makeCertificate(hosts []string) (advice string, err error) {
 	var name strings.Builder
 	_ = xml.EscapeText(&name, []byte(conf.PathFor(file))) // a Builder takes everything
 	return fmt.Sprintf(`Made %s, a key and its certificate for %s until %s.
-Add these lines to <gateway-config>, behind its services, or the <keystore> to the <security> that is there:
+Add these lines to <gateway-config>, after its services, or add the <keystore> to the existing <security>:
 
     <security>
       <keystore>

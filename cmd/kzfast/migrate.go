@@ -17,26 +17,25 @@ import (
 	"github.com/kzfast/kzfast/setup/migrate"
 )
 
-const aboutMigrate = `Turn configurations of KAAZING Gateway into configurations for kzfast.
+const aboutMigrate = `Convert KAAZING Gateway configurations for kzfast.
 
-Takes the files of any release, with the namespaces excalibur and dragonfire and
-2012/03 to 2016/06. Give those of all members of a cluster together. Says which
-services run as before, what needs a hand, and what is gone with what to use
-instead, and goes through the two migration checklists of KAAZING Gateway.
+Files of any release are accepted (namespaces excalibur, dragonfire and 2012/03 to
+2016/06). Pass the files of all members of a cluster together. The report lists which
+services run unchanged, which need manual work and which features are gone, with their
+replacements. It also covers KAAZING Gateway's two migration checklists.
 
-The new configuration is written beside the old one, as FILE.new, unless nothing
-has to change. It means what the old one meant, with its comments and its order.
+The result is written next to the original as FILE.new, unless nothing has to change.
+It keeps the meaning, the comments and the order of the original.
 
-Exit status: 0 all runs as before, 1 something is gone or needs a hand, 255 a new
-file does not pass 'kzfast check' yet or could not be written, 2 for a bad command
-line.`
+Exit status: 0 everything runs as before; 1 something is gone or needs manual work;
+255 a new file fails 'kzfast check' or could not be written; 2 usage error.`
 
 func newMigrate() *cobra.Command {
 	var flags configFlags
 	var file, page string
 	cmd := &cobra.Command{
 		Use:   "migrate FILE...",
-		Short: "Turn configurations of KAAZING Gateway into configurations for kzfast",
+		Short: "Convert KAAZING Gateway configurations",
 		Long:  aboutMigrate,
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -56,9 +55,9 @@ func newMigrate() *cobra.Command {
 			return tellMigration(cmd, report, file, page)
 		},
 	}
-	cmd.Flags().StringVarP(&file, "output", "o", "", "write the new configuration to `FILE`, to the standard output if that is -, or all of them to a folder")
-	cmd.Flags().StringVar(&page, "report", "", "write the report to `FILE` too, as an HTML page to print or to attach to a change request")
-	cmd.Flags().StringArrayVarP(&flags.defines, "define", "D", nil, "set parameter `name=value` of the configuration; repeatable")
+	cmd.Flags().StringVarP(&file, "output", "o", "", "write the result to `FILE`, to a directory, or to standard output (-)")
+	cmd.Flags().StringVar(&page, "report", "", "also write the report to `FILE`, as HTML")
+	cmd.Flags().StringArrayVarP(&flags.defines, "define", "D", nil, "set a configuration parameter as `name=value`; repeatable")
 	return cmd
 }
 

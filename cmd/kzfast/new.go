@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,40 +19,43 @@ import (
 	"github.com/kzfast/kzfast/setup/draft"
 )
 
-const aboutNew = `Write a first configuration from the answers to three questions: what is behind the
-gateway, what clients connect to, and on which hosts it runs. Enter takes the answer in
-brackets; with all of these the gateway starts at once, on this machine.
+const aboutNew = `Generate a configuration from three answers: the backend, the address that clients connect
+to, and the hosts that run the gateway. Enter accepts the default in brackets; the defaults
+give a gateway that runs on this machine.
 
-Each answer is a flag as well. With one of them nothing is asked, and the others count
-as left out:
+Each answer is also a flag. If any of these flags is given, no questions are asked and the
+other answers take their defaults:
 
   kzfast new --behind mqtt
   kzfast new --behind tcp://10.0.0.9:7000 --front wss://gw.example.com/ --pages https://www.example.com
   kzfast new --front wss://gw.example.com/ --hosts gw1.example.com,gw2.example.com
   kzfast new --behind http://10.0.0.9:3000/ --firewall --front https://app.example.com/
 
---firewall is for a server that the gateway cannot connect to. It writes outer.xml (or
-FILE) for the gateway that clients reach, inner.xml for a second one beside the server,
-which connects out, and reverse.key for both. At a terminal that is a question as well;
-answers from a pipe are not asked for it.
+--firewall sets up a reverse tunnel to a backend that the gateway cannot connect to. It
+writes outer.xml (or FILE) for the public gateway, inner.xml for a second gateway next to
+the backend, which connects outwards, and reverse.key for both. At a terminal this is an
+extra question; it is not asked when the answers come from a pipe.
 
-The file, member.xml unless you name another or - for the standard output, is short and
-has a comment where you may want to change something. For a whole
-folder with pages, users and demos, as KAAZING Gateway has it, take 'kzfast init' instead;
-for the configuration of a KAAZING Gateway that you have, 'kzfast migrate'.`
+FILE defaults to member.xml; - is standard output. For a complete directory with pages,
+users and demos, use 'kzfast init'. To convert a KAAZING Gateway configuration, use
+'kzfast migrate'.`
+
+// secondBackend matches a list of URIs.
+var secondBackend = regexp.MustCompile(`, *[a-z]+://`)
 
 // newFlags are the answers that are given as flags.
 type newFlags struct {
-	behind, front, certificate, pages, hosts string
-	firewall, force                          bool
-	named                                    bool // FILE is given
+	behind                           []string
+	front, certificate, pages, hosts string
+	firewall, force                  bool
+	named                            bool // FILE is given
 }
 
 func newNew() *cobra.Command {
 	var f newFlags
 	cmd := &cobra.Command{
 		Use:   "new [FILE]",
-		Short: "Write a first configuration: three questions, or flags",
+		Short: "Generate a configuration, interactively or from flags",
 		Long:  aboutNew,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,13 +71,13 @@ func newNew() *cobra.Command {
 		},
 	}
 	p := cmd.Flags()
-	p.StringVar(&f.behind, "behind", "", "what is behind the gateway: echo, mqtt, stomp, amqp, redis, or an `address`: mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/")
-	p.BoolVar(&f.firewall, "firewall", false, "that server is behind a firewall: write an outer gateway, and an inner one that connects out to it")
+	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/")
+	p.BoolVar(&f.firewall, "firewall", false, "reach the backend through a reverse tunnel: write an outer and an inner configuration")
 	p.StringVar(&f.front, "front", "", "`address` that clients connect to, such as wss://gw.example.com/")
-	p.StringVar(&f.certificate, "certificate", "", "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; without it one is obtained automatically")
-	p.StringVar(&f.pages, "pages", "", "web `sites` that may connect, such as https://www.example.com")
-	p.StringVar(&f.hosts, "hosts", "", "`addresses` of the hosts when there are several")
-	p.BoolVar(&f.force, "force", false, "write over a file that exists")
+	p.StringVar(&f.certificate, "certificate", "", "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; by default a certificate is obtained automatically")
+	p.StringVar(&f.pages, "pages", "", "allowed `origins` of web pages, such as https://www.example.com")
+	p.StringVar(&f.hosts, "hosts", "", "comma-separated `addresses` of the members of a cluster")
+	p.BoolVar(&f.force, "force", false, "overwrite an existing file")
 	return cmd
 }
 
@@ -204,10 +209,11 @@ func mayWrite(file string, force bool) error {
 
 // complete takes the answers in the order in which they would be asked for.
 func (f *newFlags) complete(p *draft.Plan) error {
-	if f.behind == "" {
-		f.behind = "echo"
+	behind := cmp.Or(strings.Join(f.behind, ","), "echo")
+	if len(f.behind) > 1 || secondBackend.MatchString(behind) {
+		return errors.New("--behind takes one backend; for load balancing, add a <connect> for each further backend to the generated file")
 	}
-	if err := p.Behind(f.behind); err != nil {
+	if err := p.Behind(behind); err != nil {
 		return fmt.Errorf("--behind: %w", err)
 	}
 	if f.front == "" {

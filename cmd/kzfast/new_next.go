@@ -26,7 +26,7 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 		}
 		return commands
 	}
-	changed, reload := "After a change of the file, with all connections open", "kzfast reload"
+	changed, reload := "Reload after editing the file", "kzfast reload"
 	gateway, members := "gateway", "members"
 	if p.Firewall {
 		gateway, members = "outer gateway", "outer members"
@@ -37,12 +37,12 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 	switch {
 	case len(p.Members) == 0 && file == serviceFile:
 		reload = "sudo systemctl reload kzfast"
-		say("Have the service take it", "sudo systemctl reload-or-restart kzfast")
+		say("Apply it to the systemd service", "sudo systemctl reload-or-restart kzfast")
 	case len(p.Members) == 0:
 		say("Start the "+gateway, "kzfast -config "+quoted(file))
 	case p.OnOneMachine():
-		say("Start the "+members+", each in a terminal of its own", start(file)...)
-		reload = "pkill -HUP -f " + quoted("kzfast -config "+file)
+		say("Start the "+members+", each in its own terminal", start(file)...)
+		reload = "kzfast reload --config " + quoted(file) + " --member all"
 	default:
 		hosts, list := "", quoted(file)
 		for _, m := range p.Members {
@@ -51,12 +51,12 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 		for _, name := range beside {
 			list += " " + quoted(filepath.Join(filepath.Dir(file), name))
 		}
-		say("Bring the files to all hosts", fmt.Sprintf("for host in%s; do scp %s $host: ; done", hosts, list))
+		say("Copy the files to all hosts", fmt.Sprintf("for host in%s; do scp %s $host: ; done", hosts, list))
 		say("Start the "+members+", each on its host", start(filepath.Base(file))...)
-		changed = "After a change of the file, on one host after the other, with all connections open"
+		changed = "Reload after editing the file, one host at a time"
 	}
 	if p.Privileged() && file != serviceFile {
-		b.WriteString("\nPorts below 1024 need root or the right CAP_NET_BIND_SERVICE, which the service of systemd has.\n")
+		b.WriteString("\nPorts below 1024 need root or CAP_NET_BIND_SERVICE, which the systemd unit grants.\n")
 	}
 	switch {
 	case p.Firewall && p.Named():

@@ -308,3 +308,12 @@ func TestNewSecretsAreShared(t *testing.T) {
 		t.Errorf("what clients must trust is not for everybody: %v, %v", info, err)
 	}
 }
+
+func TestNewRefusesSeveralBackends(t *testing.T) {
+	for _, flags := range []string{"--behind ws://a/ --behind ws://b/", "--behind ws://a/,ws://b/"} {
+		out, err := output(newNew(), append([]string{"-"}, strings.Fields(flags)...)...)
+		if err == nil || !strings.Contains(out, "add a <connect> for each further backend") {
+			t.Errorf("%s: %v\n%s", flags, err, out)
+		}
+	}
+}

@@ -10,7 +10,7 @@ import (
 func newProfile() *cobra.Command {
 	return &cobra.Command{
 		Use:   "profile [pprof flags] SOURCE",
-		Short: "Show where a running gateway spends its time, by the pprof library",
+		Short: "Profile a running gateway with pprof",
 		Long: `Show a profile of a gateway that was started with --pprof ADDR. SOURCE is a
 profile's URL or file; the flags are those of 'go tool pprof':
 

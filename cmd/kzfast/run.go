@@ -18,8 +18,8 @@ type configFlags struct {
 }
 
 func (f *configFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVarP(&f.defines, "define", "D", nil, "set parameter `name=value` of the configuration; repeatable")
-	cmd.Flags().BoolVar(&f.strict, "strict", false, "refuse service types that are otherwise tolerated")
+	cmd.Flags().StringArrayVarP(&f.defines, "define", "D", nil, "set a configuration parameter as `name=value`; repeatable")
+	cmd.Flags().BoolVar(&f.strict, "strict", false, "treat unsupported service types as errors instead of warnings")
 }
 
 // featureGate begins what switched KAAZING Gateway's features on and does
@@ -53,7 +53,7 @@ func newRun() *cobra.Command {
 	var reading configFlags
 	cmd := &cobra.Command{
 		Use:   "kzfast -config member.xml",
-		Short: "An event-loop WebSocket gateway and cluster",
+		Short: "A clustered WebSocket gateway and reverse proxy",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := reading.options()
 			if err != nil {

@@ -20,6 +20,9 @@ func suggestFlag(cmd *cobra.Command, err error) error {
 	if !errors.As(err, &unknown) {
 		return err
 	}
+	if unknown.GetSpecifiedName() == "version" {
+		return fmt.Errorf("%w; did you mean 'kzfast version'?", err)
+	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	if near := cli.Nearest(unknown.GetSpecifiedName(), names); near != "" {
@@ -28,11 +31,23 @@ func suggestFlag(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// suggestRun says what may have been meant by a file in the place of a command, which err does not
-// know; "" when it is none.
+// hints answer the commands of other servers that kzfast does not have.
+var hints = map[string]string{
+	"run":      "run a gateway with 'kzfast -config FILE'",
+	"start":    "run a gateway with 'kzfast -config FILE'",
+	"stop":     "send the gateway SIGTERM or press Ctrl-C for a graceful shutdown",
+	"validate": "did you mean 'kzfast check FILE'?",
+	"status":   "did you mean 'kzfast members'?",
+}
+
+// suggestRun says what may have been meant by a file, or another server's command, in the place of
+// the command that err does not know; "" when it is neither.
 func suggestRun(err error) string {
 	name, _ := strconv.QuotedPrefix(strings.TrimPrefix(err.Error(), "unknown command "))
 	name, _ = strconv.Unquote(name)
+	if hint := hints[name]; hint != "" {
+		return fmt.Sprintf("%s is no command; %s", name, hint)
+	}
 	if info, err := os.Stat(name); !strings.HasSuffix(name, ".xml") && (err != nil || info.IsDir()) {
 		return ""
 	}

@@ -10,7 +10,7 @@ import (
 func newTypes() *cobra.Command {
 	return &cobra.Command{
 		Use:   "types",
-		Short: "Print what a configuration may name, and what becomes of it",
+		Short: "List all configuration options and service types",
 		Args:  cobra.NoArgs,
 		Run: func(cmd *cobra.Command, _ []string) {
 			fmt.Fprint(cmd.OutOrStdout(), conf.ServiceTable())

@@ -45,7 +45,7 @@ async function look(timeline) {
   restarts += now.restarts - before.restarts;
   lost += cost;
   $('pause').textContent = millis(now.pause);
-  if (now.failed) timeline.note('not reloaded; the terminal says why');
+  if (now.failed) timeline.note('reload failed; see the terminal');
   else timeline.note(`${reloaded ? 'members reloaded' : 'back end restarted'}, `, el('strong', '', `${cost} socket${cost === 1 ? '' : 's'} lost`), `, pause ${millis(now.pause)}`);
   draw();
 }

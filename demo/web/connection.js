@@ -56,7 +56,7 @@ export class Connection {
 
   #closed(e) {
     if (e.moved) return socketClosed(false); // the next connection stands already
-    if (e.willReconnect) this.#show('waiting', 'bad', `again in ${span(e.delay)}`);
+    if (e.willReconnect) this.#show('waiting', 'bad', `retry in ${span(e.delay)}`);
     else this.#show('closed', 'bad', 'disconnected');
     if (this.#member) this.#lost(e);
     if (e.willReconnect) return;
