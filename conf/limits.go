@@ -2,7 +2,7 @@ package conf
 
 import "fmt"
 
-// A limit is the most that a configuration may have of something. docs/configuration.md lists them by
+// A limit is the most that a configuration may have of something. docs/reference/limits.md lists them by
 // their names.
 type limit struct {
 	name   string

@@ -50,13 +50,13 @@ func TestLimits(t *testing.T) {
 
 // Each limit stands in the documents.
 func TestLimitsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/configuration.md")
+	page, err := os.ReadFile("../docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, l := range []limit{fileSize, elementCount, nesting, serviceCount, userCount, includeDepth} {
 		if row := fmt.Sprintf("| %s | %s |", l.name, l.size()); !strings.Contains(string(page), row) {
-			t.Errorf("docs/configuration.md has no row %s", row)
+			t.Errorf("docs/reference/limits.md has no row %s", row)
 		}
 	}
 }

@@ -28,9 +28,9 @@ func TestDocument(t *testing.T) {
 
 // chapters are the headings of docs/reference/metrics.md, each with the first metric below it.
 var chapters = map[*Metric]string{
-	BuildInfo: "The process", ListenerConnections: "Listeners and TLS", HTTPRequests: "HTTP",
-	Sessions: "Sessions: conversations, whatever carries them", UpstreamConnections: "Back ends and services",
-	TunnelUp: "Tunnels", AuthAttempts: "Logins", BalancerRedirects: "The balancer", ClusterInfo: "The cluster", ManagementSessions: "Management",
+	BuildInfo: "Process", ListenerConnections: "Listeners and TLS", HTTPRequests: "HTTP",
+	Sessions: "Sessions", UpstreamConnections: "Backends and services",
+	TunnelUp: "Tunnels", AuthAttempts: "Authentication", BalancerRedirects: "Balancer", ClusterInfo: "Cluster", ManagementSessions: "Management",
 }
 
 // formerly says where the figures are that the predecessor gave by SNMP (spec/management.md
@@ -55,19 +55,18 @@ var formerly = [][3]string{
 	{"5.41", "memHeapUsed, threadingLiveThreads", "go_memstats_heap_alloc_bytes, go_goroutines"},
 }
 
-const preface = `# Metrics
+const preface = `# Prometheus metrics
 
-Made from package [admin/metrics](../../admin/metrics); a test keeps this file equal to it, and ` + "`make golden`" + ` rewrites it.
+<!-- Generated from admin/metrics by ` + "`make golden`" + `. -->
 
-` + "`/metrics`" + ` gives them to Prometheus, or as OpenMetrics if asked for, with the usual ` + "`go_*` and `process_*`" + ` of a Go process.
-Files for Prometheus and Grafana are in [deploy](../../deploy); [operating.md](../operating.md) says what each alert wants of you.
+` + "`/metrics`" + ` serves these metrics in the Prometheus or OpenMetrics format, together with the standard ` + "`go_*`" + ` and ` + "`process_*`" + ` metrics.
+Alert rules and a Grafana dashboard are in [deploy](../../deploy), and the [runbook](../operating.md) explains each alert.
 
-- Times are in seconds, sizes in bytes. What ends in ` + "`_total`" + ` grows until the process ends.
-- A reload changes none of these: counters go on, also those of what the new configuration has no more. The ` + "`go_*`" + ` of the runtime begin
-  anew, as the runtime does; ` + "`process_*`" + ` are the kernel's and go on.
+- Durations are in seconds and sizes in bytes.
+- Counters and ` + "`process_*`" + ` keep their values across reloads, even for services that were removed. ` + "`go_*`" + ` metrics start again from zero.
 - ` + "`service`" + ` is the name in the configuration. ` + "`transport`" + ` is ws, wse, sse, http, httpxe, tcp, tls or udp. ` + "`dir`" + ` is in or out, seen from the gateway.
-  ` + "`side`" + ` is accept for clients and connect for back ends. ` + "`peer`" + ` is another member.
-- No label holds a session, user, client address, path or origin. A metric has at most 2000 series; what is beyond is summed up in one
+  ` + "`side`" + ` is accept for clients and connect for backends. ` + "`peer`" + ` is another member.
+- Cardinality is bounded: no label contains a session, user, client address, path or origin. A metric has at most 2000 series, and the excess is summed into a series
   whose labels are all ` + "`other`" + `.
 `
 
@@ -77,7 +76,7 @@ func document() string {
 	b.WriteString(preface)
 	for _, m := range All {
 		if title := chapters[m]; title != "" {
-			fmt.Fprintf(&b, "\n## %s\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n", title)
+			fmt.Fprintf(&b, "\n## %s\n\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n", title)
 		}
 		labels := ""
 		if len(m.Labels) > 0 {
@@ -85,8 +84,8 @@ func document() string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m.Name, m.Type, labels, m.Help)
 	}
-	b.WriteString("\n## What the names of SNMP became\n\nNumbers are those below 1.3.6.1.4.1.29197, as in [spec/management.md](../dev/spec/management.md#22-objects).\n\n" +
-		"| number | was | is |\n|---|---|---|\n")
+	b.WriteString("\n## SNMP equivalents\n\nKAAZING Gateway's OIDs are relative to 1.3.6.1.4.1.29197; see [spec/management.md](../dev/spec/management.md#22-objects).\n\n" +
+		"| OID | SNMP object | Prometheus |\n|---|---|---|\n")
 	for _, row := range formerly {
 		fmt.Fprintf(&b, "| %s | %s | `%s` |\n", row[0], row[1], row[2])
 	}
