@@ -145,7 +145,7 @@ func TestWithBundlers(t *testing.T) {
 	}
 }
 
-// TestWithLibrariesOfPages gives our socket to the libraries of message brokers as docs/javascript.md
+// TestWithLibrariesOfPages gives our socket to the libraries of message brokers as docs/reference/client-libraries.md
 // does. When its member dies, the library makes the next one; none is left behind.
 func TestWithLibrariesOfPages(t *testing.T) {
 	t.Parallel()
@@ -166,7 +166,7 @@ const sockets = window.sockets = [];
 class ReconnectingWebSocket extends Socket {
   constructor(...args) { super(...args); sockets.push(this); }
 }
-`+strings.Replace(codeBlock(t, "../docs/javascript.md", `js title="`+path), "import { ReconnectingWebSocket } from 'kzfast';\n", "", 1)+"window.client = client;\n")
+`+strings.Replace(codeBlock(t, "../docs/reference/client-libraries.md", `js title="`+path), "import { ReconnectingWebSocket } from 'kzfast';\n", "", 1)+"window.client = client;\n")
 		p.run("../node_modules/.bin/esbuild", path+".js", "--bundle", "--minify", "--format=esm", "--outfile=site/"+path+".js")
 		p.write("site/"+path+".html", `<!doctype html><pre id="log"></pre><script type="module" src="`+path+`.js"></script>`)
 		t.Run(path, func(t *testing.T) {
@@ -222,13 +222,13 @@ func stompBroker(t *testing.T, f *fleet) map[string]string {
 	return map[string]string{"stomp": s.addr}
 }
 
-// TestWithVitest runs the files of docs/javascript.md, and a test that lasts while each member dies once,
+// TestWithVitest runs the files of docs/reference/client-libraries.md, and a test that lasts while each member dies once,
 // in the environments that people choose for their pages.
 func TestWithVitest(t *testing.T) {
 	t.Parallel()
 	p := newJSProject(t)
 	for _, name := range []string{"chat.test.js", "headers.js"} {
-		p.write("test/"+name, codeBlock(t, "../docs/javascript.md", `js title="`+name+`"`))
+		p.write("test/"+name, codeBlock(t, "../docs/reference/client-libraries.md", `js title="`+name+`"`))
 	}
 	p.write("test/members.test.js", string(readFile(t, "node/vitest/members.test.js")))
 	f := newFleet(t, fleetSpec{Members: 2, Shared: true, Discovery: multicast})

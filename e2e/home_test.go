@@ -126,7 +126,7 @@ func (s *shell) password(home string) string {
 	return string(m[1])
 }
 
-// TestWithChromiumGuideToTheLetter takes the steps of the two-member guide in docs/migration.md, with the
+// TestWithChromiumGuideToTheLetter takes the steps of the two-member guide in docs/reference/kaazing.md, with the
 // addresses of KAAZING Gateway's.
 func TestWithChromiumGuideToTheLetter(t *testing.T) {
 	t.Parallel()
@@ -135,13 +135,13 @@ func TestWithChromiumGuideToTheLetter(t *testing.T) {
 	if err := os.WriteFile(hosts, []byte("127.0.0.1 localhost\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	_, page, _ := strings.Cut(string(readFile(t, "../docs/migration.md")), "\n## The two-member guide")
+	_, page, _ := strings.Cut(string(readFile(t, "../docs/reference/kaazing.md")), "\n## The two-member guide")
 	next := func(language string) string {
 		t.Helper()
 		_, rest, found := strings.Cut(page, "```"+language+"\n")
 		block, rest, _ := strings.Cut(rest, "```\n")
 		if !found {
-			t.Fatalf("the guide in docs/migration.md has no more blocks of %s", language)
+			t.Fatalf("the guide in docs/reference/kaazing.md has no more blocks of %s", language)
 		}
 		page = rest
 		return block

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/setup/check"
 )
 
-var shownXML = regexp.MustCompile("(?ms)^```xml\n(.*?)^```$")
+var shownXML = regexp.MustCompile("(?ms)^```xml[^\n]*\n(.*?)^```$")
 
 // Each configuration that these pages show makes a gateway without a warning, on a machine that
 // has the files and addresses that it names. A part takes the place of the element of its name in
@@ -58,7 +58,7 @@ func TestShownConfigurations(t *testing.T) {
 		t.Fatal(err)
 	}
 	here := strings.NewReplacer("/etc/letsencrypt/live", dir+"/live", "10.0.0.", "127.0.0.")
-	for _, page := range []string{"tls.md", "logins.md", "operators.md", "security.md"} {
+	for _, page := range []string{"tls.md", "authentication.md", "monitoring.md", "security.md"} {
 		text, err := os.ReadFile("../docs/" + page)
 		if err != nil {
 			t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 // stamp is RFC 3339 with milliseconds, in UTC.
 const stamp = "2006-01-02T15:04:05.000Z07:00"
 
-// jsonHandler writes an object a line, with the names in docs/operating.md. Time and component have
+// jsonHandler writes an object a line, with the names in docs/monitoring.md. Time and component have
 // two names each: programs look for either.
 func jsonHandler(w io.Writer) slog.Handler {
 	return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {

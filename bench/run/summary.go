@@ -17,21 +17,21 @@ type question struct {
 }
 
 var (
-	proxied     = question{"messages proxied", "proxy", "kzfast-ws", "those that it passes on to a back end, and their answers back"}
-	redirected  = question{"clients redirected", "redirect", "kzfast", "new clients that it sends to another member, as after a failure"}
-	idleProxied = question{"idle, proxied", "idle-proxy", "kzfast-ws", "the same with its connection to the back end"}
+	proxied     = question{"messages proxied", "proxy", "kzfast-ws", "round trips through the proxy to a WebSocket backend"}
+	redirected  = question{"clients redirected", "redirect", "kzfast", "new connections redirected to another member, as in a failover"}
+	idleProxied = question{"idle, proxied", "idle-proxy", "kzfast-ws", "the same, including the backend connection"}
 
 	questions = []question{
-		{"messages answered", "echo", "kzfast", "messages of 125 bytes that a server answers by itself, from 1,000 clients"},
+		{"messages echoed", "echo", "kzfast", "125-byte messages from 1,000 clients, echoed by the server itself"},
 		proxied,
-		{"proxied over TLS", "echo-tls", "kzfast-ws", "the same for clients with TLS 1.3"},
-		{"proxied, public", "public", "kzfast-cluster", "the same at the public address of three members for clients that follow no redirect; nginx and HAProxy spread them over three back ends"},
+		{"proxied over TLS", "echo-tls", "kzfast-ws", "the same, with TLS 1.3 to the clients"},
+		{"proxied, cluster", "public", "kzfast-cluster", "the same, at the public address of three members; nginx and HAProxy balance over three backends"},
 		redirected,
-		{"pages proxied", "page", "kzfast", "pages of 2 kB that it gets from a web server behind it, for 50 clients that keep their connections"},
-		{"files served", "file", "kzfast", "the same page out of a folder"},
-		{"idle client", "idle", "kzfast", "memory for a client at rest, the kernel's not counted"},
+		{"pages proxied", "page", "kzfast", "2 kB HTTP responses from a backend, over 50 keep-alive connections"},
+		{"files served", "file", "kzfast", "the same response, from a directory"},
+		{"idle, echo", "idle", "kzfast", "memory per idle WebSocket, excluding the kernel's"},
 		idleProxied,
-		{"idle, public", "idle-public", "kzfast-cluster", "the same at the public address of three members"},
+		{"idle, cluster", "idle-public", "kzfast-cluster", "the same, at the public address of three members"},
 	}
 )
 
@@ -117,12 +117,12 @@ func (r *Report) beside() string {
 	if len(public) == 0 || len(same) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("At the public address of three members, an echo costs **%.2f times** as much as at the members themselves (%.2f to %.2f in %d rounds). "+
-		"Two copies of the latter are %.2f times apart (%.2f to %.2f).\n",
+	return fmt.Sprintf("\nAn echo at a cluster's public address costs %.2f times as much as one at a member's own (%.2f to %.2f in %d rounds).\n"+
+		"For comparison, two identical setups measured %.2f (%.2f to %.2f).\n",
 		median(public), slices.Min(public), slices.Max(public), len(public), median(same), slices.Min(same), slices.Max(same))
 }
 
-// WriteSummary writes four sentences and one table that fits a terminal.
+// WriteSummary writes three sentences, one table that fits a terminal, and its legend.
 func (r *Report) WriteSummary(w io.Writer) {
 	say := func(q question, text string, unit float64, other func(f, own float64) string) {
 		a := r.answer(q)
@@ -139,13 +139,13 @@ func (r *Report) WriteSummary(w io.Writer) {
 		fmt.Fprintf(w, text+"%s.\n", twoDigits(own/unit), list(others))
 	}
 	rate := func(f, own float64) string { return twoDigits(own/f) + " times as many as" }
-	say(proxied, "With one core, kzfast passes **%s messages a second** on to a back end and their answers back", 1, rate)
-	say(redirected, "When a member fails, it sends **%s clients a second** to another one", 1, rate)
-	say(idleProxied, "A client at rest and its connection to the back end take **%s KB of memory**", 1000,
-		func(f, _ float64) string { return twoDigits(f/1000) + " KB with" })
-	fmt.Fprintln(w, r.beside())
+	say(proxied, "On one core, kzfast proxies **%s messages per second**", 1, rate)
+	say(redirected, "It redirects **%s clients per second**", 1, rate)
+	say(idleProxied, "An idle proxied client takes **%s kB of memory**", 1000,
+		func(f, _ float64) string { return twoDigits(f/1000) + " kB with" })
+	fmt.Fprintln(w)
 
-	lines := [][]string{{"one core, one second", "**kzfast**"}}
+	lines := [][]string{{"per core and second", "**kzfast**"}}
 	for _, c := range contenders {
 		lines[0] = append(lines[0], c.column)
 	}
@@ -162,8 +162,9 @@ func (r *Report) WriteSummary(w io.Writer) {
 	for _, q := range questions {
 		fmt.Fprintf(w, "- **%s**: %s\n", q.row, q.means)
 	}
+	fmt.Fprint(w, r.beside())
 	if r.warming() {
-		fmt.Fprint(w, "\nKAAZING Gateway was still getting faster, as its Java compiles what has run often: its rates are lower bounds. `make bench BENCHFLAGS='-limit 15m'` gives it time.\n")
+		fmt.Fprint(w, "\nKAAZING Gateway's JVM was still warming up, so its rates are lower bounds. `make bench BENCHFLAGS='-limit 15m'` gives it time.\n")
 	}
 }
 
@@ -186,7 +187,7 @@ func (a answer) cell(q question, server string) string {
 	case !ok:
 		return "-"
 	case q.memory():
-		return twoDigits(f/1000) + " KB"
+		return twoDigits(f/1000) + " kB"
 	}
 	return twoDigits(f)
 }

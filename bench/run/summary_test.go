@@ -24,16 +24,17 @@ func TestSummary(t *testing.T) {
 	r.WriteSummary(&s)
 	text := s.String()
 	for _, want := range []string{
-		"**40,000 messages a second** on to a back end and their answers back: 4.5 times as many as KAAZING Gateway 5.6.2 and 0.50 times as many as nginx.\n",
-		"**20,000 clients a second** to another one, 12 times as many as KAAZING Gateway 5.6.2.\n",
-		"| messages proxied     | 40,000     | 8,900   | 80,000 |",
-		"costs **2.50 times** as much as at the members themselves (2.00 to 3.00 in 2 rounds). Two copies of the latter are 1.00 times apart (0.90 to 1.10).\n",
+		"**40,000 messages per second**: 4.5 times as many as KAAZING Gateway 5.6.2 and 0.50 times as many as nginx.\n",
+		"**20,000 clients per second**, 12 times as many as KAAZING Gateway 5.6.2.\n",
+		"| messages proxied    | 40,000     | 8,900   | 80,000 |",
+		"costs 2.50 times as much as one at a member's own (2.00 to 3.00 in 2 rounds).\n",
+		"two identical setups measured 1.00 (0.90 to 1.10).\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}
-	if strings.Contains(text, "at rest and") {
+	if strings.Contains(text, "An idle proxied client") {
 		t.Errorf("it speaks of memory, which was not measured:\n%s", text)
 	}
 	for l := range strings.Lines(text) {

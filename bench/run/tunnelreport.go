@@ -9,7 +9,7 @@ import (
 
 var tunnelMarks = marks{"<!-- tunnels:begin, written by make bench BENCHFLAGS=-tunnels -->", "<!-- tunnels:end -->"}
 
-// tunnelFigure is microseconds for a message, KB for a client, or the number of clients that were lost.
+// tunnelFigure is microseconds for a message, kB for a client, or the number of clients that were lost.
 func tunnelFigure(s Sample) float64 {
 	switch s.Workload {
 	case tunnelIdle:
@@ -80,13 +80,13 @@ func (r *Report) WriteTunnels(w io.Writer) {
 		title, workload string
 		cell            func([]Sample) string
 	}{
-		{"CPU time for a message, busy", tunnelBusy, r.cost("µs")},
-		{"CPU time for a message, calm", tunnelCalm, r.cost("µs")},
-		{"memory for an idle client", tunnelIdle, r.cost("KB")},
+		{"CPU per message, busy", tunnelBusy, r.cost("µs")},
+		{"CPU per message, light load", tunnelCalm, r.cost("µs")},
+		{"memory per idle client", tunnelIdle, r.cost("kB")},
 		{"restart: clients lost of " + twoDigits(tunnelClients), tunnelRestart, lost},
-		{"restart: a new one is served after", tunnelRestart, back},
+		{"restart: serving again after", tunnelRestart, back},
 		{"kill: clients lost of " + twoDigits(tunnelClients), tunnelKill, lost},
-		{"kill: a new one is served after", tunnelKill, back},
+		{"kill: serving again after", tunnelKill, back},
 	} {
 		line := []string{row.title}
 		for _, t := range tunnels {

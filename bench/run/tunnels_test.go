@@ -37,9 +37,9 @@ func TestTunnelTable(t *testing.T) {
 	for _, want := range []string{
 		"| plain proxy | **kzfast** | kzfast, bytes | frp | chisel |",
 		"busy | left out | 20 µs | left out | 60 µs (3.0 x) | FAILED |",
-		"idle client | left out | left out | left out | 5.0 KB | left out |",
+		"idle client | left out | left out | left out | 5.0 kB | left out |",
 		"restart: clients lost of 1,000 | left out | 0 | left out | 1000 | left out |",
-		"served after | left out | 0.25 s |", "in 3 rounds", "frp 0.1.2",
+		"again after | left out | 0.25 s |", "in 3 rounds", "frp 0.1.2",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("want once %q in\n%s", want, file(path))

@@ -14,8 +14,8 @@ var counterparts = map[string]struct{ what, instead string }{
 	"ibmmq":           {"IBM MQ belongs to KAAZING Gateway's Enterprise Edition", broker},
 	"stomp.proxy":     {"the type ended with 3.x", "a proxy service in front of the broker's STOMP port (docs/recipes/rabbitmq.md)"},
 	"redis":           {"Redis belongs to KAAZING Gateway's Enterprise Edition", "a proxy service in front of Redis, and its own protocol in the page (docs/recipes/redis.md)"},
-	"kerberos5.proxy": {"Kerberos is not served", "let users log in by LDAP, tokens or a server of your own (docs/logins.md)"},
-	"management.jmx":  {"JMX needs Java", "the Command Center, /metrics for Prometheus and the API (docs/operators.md)"},
+	"kerberos5.proxy": {"Kerberos is not served", "let users log in by LDAP, tokens or a server of your own (docs/authentication.md)"},
+	"management.jmx":  {"JMX needs Java", "the Command Center, /metrics for Prometheus and the API (docs/monitoring.md)"},
 	"turn.rest":       {"credentials for TURN servers are not served", "a small web service that signs them, behind an http.proxy service"},
 	"turn.proxy":      {"TURN is not served", "let clients speak to the TURN server itself"},
 	"session":         {"the type ended with 3.x", "a <session-timeout> in the realm, for how long a login lasts"},
@@ -34,7 +34,7 @@ var refusals = []struct{ rule, begins, what, instead string }{
 	{"KZ-3", "connect-options", "members are not looked up at AWS", "a <connect>tcp://HOST:PORT</connect> for each member, or one for a name that has the addresses of all"},
 	{"C-13", "connect", "members are not looked up at AWS", "a <connect>tcp://HOST:PORT</connect> for each member, or one for a name that has the addresses of all"},
 	{"S-5", "type", "kzfast does not know its type", "a proxy service, if it only passes on what a back end says"},
-	{"T-10", "", "its login module is written in Java, which kzfast does not load", "login module jwt for tokens of an issuer, ldap for a directory, kz:http for a server of your own that decides (docs/logins.md)"},
+	{"T-10", "", "its login module is written in Java, which kzfast does not load", "login module jwt for tokens of an issuer, ldap for a directory, kz:http for a server of your own that decides (docs/authentication.md)"},
 }
 
 // counterpart gives what is wrong with a service type that is gone, and what to use instead.
