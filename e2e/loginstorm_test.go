@@ -50,10 +50,13 @@ func credentials(client int) string {
 }
 
 // loginStorm kills a member whose clients all have a login of their own, and answers how often the server was asked
-// until they were back.
-func loginStorm(t *testing.T, clients int, shared string) (w storm, asked int64) {
+// until they were back. programs are those of the members, of which the second is killed; "" is that of this tree.
+func loginStorm(t *testing.T, clients int, shared string, programs ...string) (w storm, asked int64) {
 	server := newLoginServer(t)
 	f := newFleet(t, fleetSpec{Realm: server.realm(), Cluster: []setting{{"kz:key-file", clusterKey(t)}, {"kz:shared.logins", shared}}})
+	for i, program := range programs {
+		f.members[i].program = program
+	}
 	f.start()
 	s := f.newSwarm(load.SwarmOptions{Clients: clients, Ordinary: true, Cookies: true, Authorization: credentials, DoorTime: patience, MemberTime: patience})
 	s.serve(2*time.Second, never) // members tell one another twice a second

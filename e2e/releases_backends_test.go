@@ -9,14 +9,14 @@ import (
 	"testing"
 )
 
-// A member of the release before does not know how to take a back end out. The operator hears that it goes on to send
+// A member of 1.0.0 does not know how to take a back end out. The operator hears that it goes on to send
 // clients there, before he restarts it.
 func TestReleasesDrainABackEnd(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2)
 	r.settings = elements("kz:key-file", clusterKey(t))
 	first, second := r.members[0], r.members[1]
-	second.program = latest.program(t)
+	second.program = release100.program(t)
 	one, two := newServer(t, r.network+".240", tcpEcho), newServer(t, r.network+".241", tcpEcho)
 	r.runCluster(svc("wire", "proxy", "ws", "/wire", "<connect>tcp://"+one.addr+"</connect><connect>tcp://"+two.addr+"</connect>", ""))
 	r.seeOneAnother()

@@ -23,7 +23,7 @@ func TestReleasesInOneCluster(t *testing.T) {
 		discover discovery
 		open     bool // there is no key
 	}{
-		{name: "one has the new release", programs: []string{old, "", old}},
+		{name: "one of each release", programs: []string{old, "", release100.program(t)}},
 		{name: "one has the old release", programs: []string{"", old, ""}, discover: multicast},
 		{name: "without a key", programs: []string{old, ""}, open: true},
 	} {

@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// The release before knows no handover. A client that waits for a back end when a member goes back to it is closed, and
+// Release 1.0.0 knows no handover. A client that waits for a back end when a member goes back to it is closed, and
 // knows that it may come again; one that has a back end goes on, there and on the way forth.
 func TestReleasesHandover(t *testing.T) {
 	t.Parallel()
-	old, now := latest.program(t), kzfast(t)
+	old, now := release100.program(t), kzfast(t)
 	r := newRig(t, 1)
 	b := newBackEnds(t, r, 1)
 	m := r.members[0]
@@ -54,4 +54,31 @@ func TestReleasesHandover(t *testing.T) {
 	}
 	m.upgrade(old, now)
 	goesOn("with the new one")
+}
+
+// A client that waits for a back end keeps waiting through a downgrade to the latest release and
+// the upgrade back, and the next back end gets what it sent meanwhile.
+func TestReleasesHandoverSurvivesDowngrade(t *testing.T) {
+	t.Parallel()
+	old, now := latest.program(t), kzfast(t)
+	r := newRig(t, 1)
+	b := newBackEnds(t, r, 1)
+	m := r.members[0]
+	m.install(now)
+	r.run(0, handsOver(b, ""))
+	c := m.connect(t, "/chat")
+	c.says(t, "a", "b")
+	first := b.next("")
+	first.takes("a", "b")
+	b.takeNobody()
+	first.leaves("#1 t")
+	c.says(t, "c")
+	m.upgrade(now, old)
+	c.says(t, "d")
+	m.upgrade(old, now)
+	b.listenAgain()
+	next := b.next("t")
+	next.takes("b", "c", "d")
+	next.says("B")
+	c.hears(t, "B")
 }

@@ -21,9 +21,13 @@ import (
 // Members of two releases relay clients with certificates to one another, although they prove in different ways that they may.
 func TestReleasesRelayOverTLS(t *testing.T) {
 	t.Parallel()
+	besideEach(t, relayOverTLS)
+}
+
+func relayOverTLS(t *testing.T, old string) {
 	const host = "gw.example.com"
 	r := newRig(t, 2)
-	r.members[0].program = latest.program(t)
+	r.members[0].program = old
 	r.settings = elements("kz:key-file", clusterKey(t))
 	make := exec.Command(kzfast(t), "certs", "--make", host, r.members[0].ip, r.members[1].ip)
 	make.Dir = r.dir

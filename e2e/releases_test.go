@@ -26,9 +26,11 @@ type release struct {
 var (
 	// latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	latest = newRelease("4add6fd7")
+	latest = newRelease("aa9c6938") // 1.1.0
+	// release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
+	release100 = newRelease("4add6fd7")
 	// releases are all: programs that were written for any of them go on.
-	releases = []*release{newRelease("f95c439"), newRelease("eb2d651"), latest}
+	releases = []*release{newRelease("f95c439"), newRelease("eb2d651"), release100, latest}
 	// operated are those that have more than a gateway and its client: an API, metrics, and commands
 	// that write configurations.
 	operated = releases[1:]
@@ -39,6 +41,17 @@ func newRelease(commit string) *release {
 	r.unpack = sync.OnceValues(r.unpackOnce)
 	r.build = sync.OnceValues(r.buildOnce)
 	return r
+}
+
+// besideEach runs a test with the program of each numbered release.
+func besideEach(t *testing.T, test func(t *testing.T, old string)) {
+	t.Helper()
+	for _, r := range []*release{release100, latest} {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r.program(t))
+		})
+	}
 }
 
 // program answers the path of its program, which is built once and kept in bin.

@@ -42,7 +42,11 @@ func TestReleasesUpgrade(t *testing.T) {
 // So do clients of every kind.
 func TestReleasesUpgradeEveryClient(t *testing.T) {
 	t.Parallel()
-	old, now := latest.program(t), kzfast(t)
+	besideEach(t, upgradeEveryClient)
+}
+
+func upgradeEveryClient(t *testing.T, old string) {
+	now := kzfast(t)
 	r := newRig(t, 2)
 	m := r.members[0]
 	m.install(old)
