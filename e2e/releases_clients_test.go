@@ -107,17 +107,20 @@ func TestReleasesNpmTests(t *testing.T) {
 	t.Parallel()
 	adds := strings.NewReplacer(`|kback)=\w+`, `|kback|kpos)=\w*`, `\.kmove=i{16}$/`, `\.kmove=i{16}&\.kpos=$/`)
 	for _, r := range releases {
-		cmd := exec.Command(installed(t, "node", "nodejs"), "--test", "test/kzfast.test.js")
-		cmd.Dir = filepath.Join(r.scripts(t, true), "client/js")
-		for _, name := range []string{"test/server.js", "test/kzfast.test.js"} {
-			file := filepath.Join(cmd.Dir, name)
-			if err := os.WriteFile(file, []byte(adds.Replace(string(readFile(t, file)))), 0o600); err != nil {
-				t.Fatal(err)
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			cmd := exec.Command(installed(t, "node", "nodejs"), "--test", "test/kzfast.test.js")
+			cmd.Dir = filepath.Join(r.scripts(t, true), "client/js")
+			for _, name := range []string{"test/server.js", "test/kzfast.test.js"} {
+				file := filepath.Join(cmd.Dir, name)
+				if err := os.WriteFile(file, []byte(adds.Replace(string(readFile(t, file)))), 0o600); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s", r.commit, err, out)
-		}
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Errorf("%v\n%s", err, out)
+			}
+		})
 	}
 }
 

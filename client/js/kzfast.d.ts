@@ -27,6 +27,11 @@ export interface Options {
    * kzfast are not asked and not given up.
    */
   heartbeat?: number;
+  /**
+   * How long a response may take. After a move, the old connection is read until its last message
+   * sent is this old, and for at least a second. Default 10000.
+   */
+  responseTimeout?: number;
   /** For one socket's handshake; default 3000. The second retry has twice, later ones four times as long. */
   connectTimeout?: number;
   /** Retry n waits random(0, min(maxDelay, baseDelay * 2**n)); default 500. */
@@ -182,7 +187,7 @@ export class ReconnectingWebSocket extends EventTarget {
 }
 
 /** Those of Options, with other defaults: stableAfter 60000, connectTimeout 10000. */
-export interface ClientOptions extends Omit<Options, 'maxQueued' | 'maxQueuedBytes' | 'heartbeat'> {
+export interface ClientOptions extends Omit<Options, 'maxQueued' | 'maxQueuedBytes' | 'heartbeat' | 'responseTimeout'> {
   /** How binary messages are delivered; default 'arraybuffer'. */
   binaryType?: 'arraybuffer' | 'blob' | 'nodebuffer';
   onstate?: ((event: StateEvent) => void) | null;

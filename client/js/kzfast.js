@@ -48,6 +48,7 @@ const DEFAULTS = {
   connectTimeout: 3000, // per socket, until its handshake is done; from the second retry on twice that, then four times
   directiveTimeout: 3000, // a server silent for so long after that speaks no directives
   heartbeat: 4500, // a server silent for so long is lost; it is asked halfway
+  responseTimeout: 10000, // after a move, the old connection is read until its last message sent is this old
   moves: true, // the server may ask us to go to another member; false for Client alone
 };
 
@@ -56,8 +57,8 @@ const SLOWEST = 65536; // bytes that a server which lives reads in a quarter of 
 
 // How a move treats answers that are under way, in ms.
 const REST_WITHIN = 1000; // the new connection waits so long for the old one to owe nothing
-const LAST_WORDS = 1000; // the old one is heard for so long after the change
-const LAST_ANSWER = 10000; // the same, while it owes an answer
+const LAST_WORDS = 1000; // the old one is heard for at least so long after the change
+const FEED_WITHIN = 10000; // the new one has so long to say whether it resumes a feed
 const MOVE_CHECK = 50;
 
 const CLOSING = 3000; // ms; how long a server may take for its last answers after close()
@@ -113,13 +114,14 @@ export class ReconnectingWebSocket extends EventTarget {
   #sent = 0; // bytes that the server may still have to read
   #word; // by which the server knows us
   #move; // what the server says when we are to move
-  #owed = 0; // messages sent that have had no answer, if each has one
+  #owed = 0; // messages sent that have had no answer, if each has one; a guess that only keeps their order
+  #lastSend = -Infinity; // time of the last message sent on this connection
   #next = null; // the client that opens the connection we move to
   #early = []; // what has come there
   #heir = null; // takes our messages, if we are the next one of another client
   #place = new Place((e) => { if (this.#state === 'open') this.#take(e); });
   #marks; // of this connection
-  #before = null; // what we have moved from, while last answers may come: { ws, owed, since }
+  #retired = new Map(); // sockets that we have moved from and still read, with the timers that close them
   #moveTimer = null;
   #farewell = null; // tells of the end after close(), at the latest when called
   #cookies = new Cookies();
@@ -183,6 +185,7 @@ export class ReconnectingWebSocket extends EventTarget {
     if (this.#writable()) {
       this.#socket.send(data);
       this.#owed++;
+      this.#lastSend = this.#clock.now();
       this.#sent += bytes;
       return true;
     }
@@ -223,7 +226,7 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#farewell = farewell;
     const timer = ws && this.#clock.setTimeout(farewell, CLOSING);
     if (!ws) return queueMicrotask(farewell);
-    ws.onmessage = (e) => this.#late(e);
+    ws.onmessage = (e) => this.#late(e, this.#marks);
     ws.onclose = farewell;
   }
 
@@ -416,7 +419,7 @@ export class ReconnectingWebSocket extends EventTarget {
     if (this.#place.said && this.#early.length > 0) {
       if (new Marks().of(this.#early[0].data)) return this.#change();
       this.#place.free();
-    } else if (this.#place.said && passed >= LAST_ANSWER) { // the member will close us, and we come back to our place
+    } else if (this.#place.said && passed >= FEED_WITHIN) { // the member will close us, and we come back to our place
       this.#next = null;
       this.#place.free();
       return next.close();
@@ -432,11 +435,12 @@ export class ReconnectingWebSocket extends EventTarget {
     const early = this.#early;
     const watched = next.#timer !== null;
     const further = next.#next; // the member that we move to leaves as well
-    this.#leave();
+    const old = this.#socket;
+    this.#clock.clearTimeout(this.#moveTimer);
     this.#cancel();
-    this.#before = { ws: this.#socket, owed: this.#owed, since: this.#clock.now(), marks: this.#marks };
+    this.#retire(old, this.#marks);
     this.#marks = new Marks();
-    this.#before.ws.onmessage = (e) => this.#late(e);
+    this.#lastSend = -Infinity;
     this.#socket = next.#socket;
     this.#member = next.#member;
     this.#openedAt = next.#openedAt;
@@ -448,8 +452,7 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#returned = this.#served = false;
     this.#silent = this.#sent = this.#owed = this.#retries = 0;
     if (watched) this.#watch();
-    if (this.#place.said) this.#leave();
-    else this.#check(() => this.#linger());
+    if (this.#place.said) this.#hangUp(old);
     this.#place.skip();
     this.#ended({ code: 1012, reason: 'moved', willReconnect: true, delay: 0, moved: true });
     if (this.#state === 'open') this.#tellOpen(true);
@@ -459,27 +462,30 @@ export class ReconnectingWebSocket extends EventTarget {
   }
 
   // late takes a message of the connection that we have moved from, or closed.
-  #late(event) {
-    const { marks } = this.#before ?? { marks: this.#marks };
-    if (event.data === this.#beat || event.data === this.#move || marks.of(event.data)) return;
-    if (this.#before) this.#before.owed--;
-    this.#deliver(event);
+  #late(event, marks) {
+    if (event.data !== this.#beat && event.data !== this.#move && !marks.of(event.data)) this.#deliver(event);
   }
 
-  // linger gives up the connection that we have moved from when its last answers are here.
-  #linger() {
-    const passed = this.#clock.now() - this.#before.since;
-    if (passed >= LAST_ANSWER || (passed >= LAST_WORDS && this.#before.owed <= 0)) this.#leave();
-    else this.#check(() => this.#linger());
+  // retire keeps reading the socket that we move from while a response may arrive. Only time tells
+  // when that ends: a response looks like any other message, and a request may have several.
+  #retire(ws, marks) {
+    const { responseTimeout } = this.#o;
+    const left = Math.min(responseTimeout, this.#lastSend + responseTimeout - this.#clock.now()); // the clock may have been set back
+    ws.onmessage = (e) => this.#late(e, marks);
+    this.#retired.set(ws, this.#clock.setTimeout(() => this.#hangUp(ws), Math.max(LAST_WORDS, left)));
   }
 
-  #leave() {
-    this.#clock.clearTimeout(this.#moveTimer);
-    const ws = this.#before?.ws;
-    this.#before = null;
-    if (!ws) return;
+  #hangUp(ws) {
+    this.#clock.clearTimeout(this.#retired.get(ws));
+    this.#retired.delete(ws);
     ws.onmessage = null;
     if (ws.readyState < 2) ws.close(1000, 'moved');
+  }
+
+  // leave ends what is left of moves.
+  #leave() {
+    this.#clock.clearTimeout(this.#moveTimer);
+    for (const ws of this.#retired.keys()) this.#hangUp(ws);
   }
 
   #check(fn) {
@@ -508,6 +514,7 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#openedAt = this.#clock.now();
     this.#returned = this.#served = false;
     this.#silent = this.#sent = this.#owed = 0;
+    this.#lastSend = -Infinity;
     this.#marks = new Marks(this.#o.moves);
     if (!this.#heir) this.#place.skip();
     this.#member = url.name;

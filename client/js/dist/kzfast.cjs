@@ -52,6 +52,8 @@ const DEFAULTS = {
   // a server silent for so long after that speaks no directives
   heartbeat: 4500,
   // a server silent for so long is lost; it is asked halfway
+  responseTimeout: 1e4,
+  // after a move, the old connection is read until its last message sent is this old
   moves: true
   // the server may ask us to go to another member; false for Client alone
 };
@@ -59,7 +61,7 @@ const MAX_PATIENCE = 6e4;
 const SLOWEST = 65536;
 const REST_WITHIN = 1e3;
 const LAST_WORDS = 1e3;
-const LAST_ANSWER = 1e4;
+const FEED_WITHIN = 1e4;
 const MOVE_CHECK = 50;
 const CLOSING = 3e3;
 const CLOSE_EVENT = 50;
@@ -128,7 +130,9 @@ class ReconnectingWebSocket extends EventTarget {
   #move;
   // what the server says when we are to move
   #owed = 0;
-  // messages sent that have had no answer, if each has one
+  // messages sent that have had no answer, if each has one; a guess that only keeps their order
+  #lastSend = -Infinity;
+  // time of the last message sent on this connection
   #next = null;
   // the client that opens the connection we move to
   #early = [];
@@ -140,8 +144,8 @@ class ReconnectingWebSocket extends EventTarget {
   });
   #marks;
   // of this connection
-  #before = null;
-  // what we have moved from, while last answers may come: { ws, owed, since }
+  #retired = /* @__PURE__ */ new Map();
+  // sockets that we have moved from and still read, with the timers that close them
   #moveTimer = null;
   #farewell = null;
   // tells of the end after close(), at the latest when called
@@ -208,6 +212,7 @@ class ReconnectingWebSocket extends EventTarget {
     if (this.#writable()) {
       this.#socket.send(data);
       this.#owed++;
+      this.#lastSend = this.#clock.now();
       this.#sent += bytes;
       return true;
     }
@@ -247,7 +252,7 @@ class ReconnectingWebSocket extends EventTarget {
     this.#farewell = farewell;
     const timer = ws && this.#clock.setTimeout(farewell, CLOSING);
     if (!ws) return queueMicrotask(farewell);
-    ws.onmessage = (e) => this.#late(e);
+    ws.onmessage = (e) => this.#late(e, this.#marks);
     ws.onclose = farewell;
   }
   /** Gives up the connection, or the wait for one, and connects at once; after the end, too. */
@@ -434,7 +439,7 @@ class ReconnectingWebSocket extends EventTarget {
     if (this.#place.said && this.#early.length > 0) {
       if (new Marks().of(this.#early[0].data)) return this.#change();
       this.#place.free();
-    } else if (this.#place.said && passed >= LAST_ANSWER) {
+    } else if (this.#place.said && passed >= FEED_WITHIN) {
       this.#next = null;
       this.#place.free();
       return next.close();
@@ -449,11 +454,12 @@ class ReconnectingWebSocket extends EventTarget {
     const early = this.#early;
     const watched = next.#timer !== null;
     const further = next.#next;
-    this.#leave();
+    const old = this.#socket;
+    this.#clock.clearTimeout(this.#moveTimer);
     this.#cancel();
-    this.#before = { ws: this.#socket, owed: this.#owed, since: this.#clock.now(), marks: this.#marks };
+    this.#retire(old, this.#marks);
     this.#marks = new Marks();
-    this.#before.ws.onmessage = (e) => this.#late(e);
+    this.#lastSend = -Infinity;
     this.#socket = next.#socket;
     this.#member = next.#member;
     this.#openedAt = next.#openedAt;
@@ -465,8 +471,7 @@ class ReconnectingWebSocket extends EventTarget {
     this.#returned = this.#served = false;
     this.#silent = this.#sent = this.#owed = this.#retries = 0;
     if (watched) this.#watch();
-    if (this.#place.said) this.#leave();
-    else this.#check(() => this.#linger());
+    if (this.#place.said) this.#hangUp(old);
     this.#place.skip();
     this.#ended({ code: 1012, reason: "moved", willReconnect: true, delay: 0, moved: true });
     if (this.#state === "open") this.#tellOpen(true);
@@ -475,25 +480,27 @@ class ReconnectingWebSocket extends EventTarget {
     if (further && this.#state === "open") this.#prepare();
   }
   // late takes a message of the connection that we have moved from, or closed.
-  #late(event) {
-    const { marks } = this.#before ?? { marks: this.#marks };
-    if (event.data === this.#beat || event.data === this.#move || marks.of(event.data)) return;
-    if (this.#before) this.#before.owed--;
-    this.#deliver(event);
+  #late(event, marks) {
+    if (event.data !== this.#beat && event.data !== this.#move && !marks.of(event.data)) this.#deliver(event);
   }
-  // linger gives up the connection that we have moved from when its last answers are here.
-  #linger() {
-    const passed = this.#clock.now() - this.#before.since;
-    if (passed >= LAST_ANSWER || passed >= LAST_WORDS && this.#before.owed <= 0) this.#leave();
-    else this.#check(() => this.#linger());
+  // retire keeps reading the socket that we move from while a response may arrive. Only time tells
+  // when that ends: a response looks like any other message, and a request may have several.
+  #retire(ws, marks) {
+    const { responseTimeout } = this.#o;
+    const left = Math.min(responseTimeout, this.#lastSend + responseTimeout - this.#clock.now());
+    ws.onmessage = (e) => this.#late(e, marks);
+    this.#retired.set(ws, this.#clock.setTimeout(() => this.#hangUp(ws), Math.max(LAST_WORDS, left)));
   }
-  #leave() {
-    this.#clock.clearTimeout(this.#moveTimer);
-    const ws = this.#before?.ws;
-    this.#before = null;
-    if (!ws) return;
+  #hangUp(ws) {
+    this.#clock.clearTimeout(this.#retired.get(ws));
+    this.#retired.delete(ws);
     ws.onmessage = null;
     if (ws.readyState < 2) ws.close(1e3, "moved");
+  }
+  // leave ends what is left of moves.
+  #leave() {
+    this.#clock.clearTimeout(this.#moveTimer);
+    for (const ws of this.#retired.keys()) this.#hangUp(ws);
   }
   #check(fn) {
     this.#clock.clearTimeout(this.#moveTimer);
@@ -519,6 +526,7 @@ class ReconnectingWebSocket extends EventTarget {
     this.#openedAt = this.#clock.now();
     this.#returned = this.#served = false;
     this.#silent = this.#sent = this.#owed = 0;
+    this.#lastSend = -Infinity;
     this.#marks = new Marks(this.#o.moves);
     if (!this.#heir) this.#place.skip();
     this.#member = url.name;

@@ -513,7 +513,7 @@ test('moves without a gap: every message is answered once, in order', async (t) 
   const answers = [];
   let sent = 0;
   await new Promise((done) => {
-    const client = new ReconnectingWebSocket(m.base + '/b', { WebSocket });
+    const client = new ReconnectingWebSocket(m.base + '/b', { WebSocket, responseTimeout: 1000 });
     t.after(() => client.close());
     client.onclose = (e) => story.push(`close ${e.code} ${e.moved}`);
     client.onopen = (e) => {
