@@ -41,6 +41,7 @@ func (c *Control) serve(ctx context.Context, l net.Listener, secure *tls.Config,
 		},
 		ErrorLog: slog.NewLogLogger(c.o.Logger.Handler(), slog.LevelDebug),
 	}
+	c.o.Listeners.Watch(server)
 	var running sync.WaitGroup
 	running.Go(func() {
 		if secure != nil {
