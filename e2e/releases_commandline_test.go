@@ -86,6 +86,9 @@ func TestReleasesExitStatus(t *testing.T) {
 	}
 }
 
+// guideSections are prose that 1.1.0 printed before the tables of options, and that belongs to the guides.
+var guideSections = []string{"Several back ends", "Clients that stay when a back end restarts"}
+
 // What a configuration could name it can name, by the tables of the command that printed them in
 // the release. For 'kzfast services' that was, and is, where no gateway runs.
 func TestReleasesTables(t *testing.T) {
@@ -103,7 +106,7 @@ func TestReleasesTables(t *testing.T) {
 				t.Errorf("kzfast %s: %v", command, err)
 			}
 			for row := range was {
-				if !is[row] {
+				if !is[row] && !slices.ContainsFunc(guideSections, func(s string) bool { return strings.HasPrefix(row, s) }) {
 					t.Errorf("kzfast %s has no more %s of %s", command, row, r.commit)
 				}
 			}
