@@ -44,7 +44,7 @@ func (l *logouts) hasEnded(id string) bool {
 func (l *logouts) covers(p pass) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return p.since.Unix() >= l.since.Unix() // a pass has whole seconds
+	return p.since.UnixMicro() >= l.since.UnixMicro() // as exact as a pass is
 }
 
 // Logouts is what a member tells others.

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -50,6 +51,30 @@ func TestLogoutOutlivesRestart(t *testing.T) {
 			wants(t, "logged in before the restart, later", stays.do("GET "+pageAPI+"me"), map[bool]int{false: http.StatusOK, true: http.StatusUnauthorized}[alone])
 		})
 	}
+}
+
+// A member that restarts forgets its logouts, however soon after the login that happens. A login
+// within the same second, but after the restart, is valid.
+func TestLogoutHoldsAfterRestartWithinTheSecondOfTheLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		member := newOffice(t, withKeys(clusterKey))
+		time.Sleep(100 * time.Millisecond)
+		ann, thief := newBrowser(member), newBrowser(member)
+		ann.login(t, "ann")
+		maps.Copy(thief.cookies, ann.cookies)
+		wants(t, "logout", ann.do("POST "+pageAPI+"logout"), http.StatusOK)
+
+		time.Sleep(time.Millisecond)
+		restarted := newOffice(t, withKeys(clusterKey))
+		time.Sleep(time.Millisecond)
+		vic := newBrowser(restarted)
+		vic.login(t, "vic")
+		thief.gateway = restarted
+		wants(t, "old cookie while the member looks for others", thief.do("GET "+pageAPI+"me"), http.StatusServiceUnavailable)
+		time.Sleep(joinTime)
+		wants(t, "old cookie", thief.do("GET "+pageAPI+"me"), http.StatusUnauthorized)
+		wants(t, "login after the restart", vic.do("GET "+pageAPI+"me"), http.StatusOK)
+	})
 }
 
 // What goes on by itself ends when its operator logs out, or his token is taken away or gets another

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"math"
 	"net/http"
 	"time"
 
@@ -29,7 +30,7 @@ type pass struct {
 	id    string // of the login; the same in all renewals
 	user  string
 	role  api.Role
-	since time.Time // of the login
+	since time.Time // of the login; a cookie has it in seconds with a fraction, which releases up to 1.1.0 leave out
 	until time.Time
 }
 
@@ -100,7 +101,7 @@ func (o *passes) open(user string, role api.Role, now time.Time) pass {
 
 func (s signer) sign(p pass) (string, error) {
 	t, err := jwt.NewBuilder().Audience([]string{passAudience}).JwtID(p.id).Subject(p.user).Expiration(p.until).
-		Claim("role", string(p.role)).Claim("since", p.since.Unix()).Build()
+		Claim("role", string(p.role)).Claim("since", float64(p.since.UnixMicro())/1e6).Build()
 	if err != nil {
 		return "", err
 	}
@@ -127,7 +128,7 @@ func (o *passes) read(text string, now time.Time) (p pass, ok bool) {
 		if t.Get("role", &role) != nil || t.Get("since", &since) != nil {
 			return p, false
 		}
-		p.role, p.since = api.Role(role), time.Unix(int64(since), 0)
+		p.role, p.since = api.Role(role), time.UnixMicro(int64(math.Round(since*1e6)))
 		return p, p.role.Known() && now.Before(p.since.Add(loginTime)) && !o.hasEnded(p.id)
 	}
 	return p, false
