@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -18,7 +19,8 @@ import (
 
 // A JWT is the login module of type jwt: a token is good when an issuer signed it, for
 // this audience, and it has not expired. The issuer's keys are fetched when they are
-// first needed, and again when a token names one that is not among them.
+// first needed, and again when a token names one that is not among them. Such a
+// token is refused only on the word of a fetch that began after its key was first named.
 type JWT struct {
 	Keys     string // URL of the issuer's key set (RFC 7517 §5), or of its OpenID configuration
 	Issuer   string // iss of good tokens
@@ -30,12 +32,13 @@ type JWT struct {
 	Client *http.Client // fetches the keys; its time limit holds
 	Logger *slog.Logger // nil discards
 
-	flight singleflight.Group
-	mu     sync.Mutex // guards what follows
-	set    *keySet    // nil before the first success
-	got    time.Time  // when set was fetched
-	asked  time.Time  // the latest attempt
-	said   map[string]bool
+	flight  singleflight.Group
+	mu      sync.Mutex // guards what follows
+	set     *keySet    // nil before the first success
+	got     time.Time  // when set was fetched
+	asked   time.Time  // the latest attempt
+	said    map[string]bool
+	missing missingKeys
 }
 
 const (
@@ -66,15 +69,22 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 		claims, proven = set.prove(c.Token, &token)
 	}
 	if !proven && !(current && set.has(token.kid)) {
+		key := keyNameOf(token.kid, c.Token)
+		if set == nil || !set.has(token.kid) {
+			j.missing.add(key)
+		}
 		latest, err := j.keys(ctx)
 		if err == errLater {
 			return nil, err
 		}
-		if err != nil {
+		if latest == nil {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, err)
 		}
 		if latest != set || !current {
 			claims, proven = latest.prove(c.Token, &token)
+		}
+		if !proven && !latest.has(token.kid) && !j.missing.isConfirmedBy(key, latest) {
+			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, cmp.Or(err, errKeyPending))
 		}
 	}
 	if !proven {
@@ -117,7 +127,8 @@ func (j *JWT) held() (set *keySet, current bool) {
 	return j.set, j.set != nil && (time.Since(j.got) < keysAge || time.Since(j.asked) < keysPause)
 }
 
-// keys gives the issuer's keys as they are now, or were a moment ago.
+// keys gives the issuer's keys as they are now, or were a moment ago. When a fetch fails, it gives
+// the error and the keys from before, if any: what the issuer said last holds.
 func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 	j.mu.Lock()
 	set, asked := j.set, j.asked
@@ -129,7 +140,11 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 		return nil, err
 	}
 	_, err, _ := j.flight.Do("", func() (any, error) {
+		number := j.missing.beginFetch()
 		set, err := j.fetch(ctx, j.Keys)
+		if err == nil {
+			set.fetch = number
+		}
 		if err == nil && len(set.skipped) > 0 {
 			j.say("keys of login server skipped", "issuer", j.Issuer, "used", len(set.verifiers), "skipped", len(set.skipped), "reason", set.why())
 		}
@@ -137,16 +152,14 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 		defer j.mu.Unlock()
 		j.asked = time.Now()
 		if err == nil {
+			j.missing.addWithdrawn(j.set, set)
 			j.set, j.got = set, j.asked
 		}
 		return nil, err
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.set != nil {
-		return j.set, nil // also when the issuer is away: what it said last holds
-	}
-	return nil, err
+	return j.set, err
 }
 
 // fetch reads the key set at a URL, or that which the OpenID configuration there names.

@@ -14,6 +14,8 @@ import (
 // A keySet has the keys of an issuer as they were fetched, and the tokens that they have proven: a
 // client comes back with the same one for each WebSocket. Both are replaced together.
 type keySet struct {
+	fetch uint64 // number of the fetch that brought it; see [missingKeys]
+
 	verifiers []verifier // immutable, as is skipped
 	skipped   []string   // why other keys are not used
 

@@ -46,13 +46,14 @@ type Client struct {
 
 // A Result is the outcome of [Realm.Check].
 type Result struct {
-	Status    Status
-	Principal string    // the user's name, without blanks around it or control characters; "" unless OK
-	Roles     []string  // his roles, without that name
-	Expires   time.Time // when the credentials end; zero for never
-	Err       error     // why a module could not find out
-	Expired   bool      // refused because the credentials have ended
-	Lacks     string    // refused because the user does not have this role
+	Status     Status
+	Principal  string    // the user's name, without blanks around it or control characters; "" unless OK
+	Roles      []string  // his roles, without that name
+	Expires    time.Time // when the credentials end; zero for never
+	Err        error     // why a module could not find out
+	KeyPending bool      // Unavailable only until the issuer's keys are fetched again: no server has failed
+	Expired    bool      // refused because the credentials have ended
+	Lacks      string    // refused because the user does not have this role
 }
 
 // Check decides about the value of an Authorization header (nil when there is
@@ -91,7 +92,7 @@ func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, 
 	}
 	switch {
 	case err != nil && !errors.Is(err, ErrRefused):
-		return Result{Status: Unavailable, Err: secrets.Error(err)} // URLs of servers may have passwords
+		return Result{Status: Unavailable, Err: secrets.Error(err), KeyPending: errors.Is(err, errKeyPending)} // URLs of servers may have passwords
 	case err != nil, !plain(v.user):
 		refused.Expired = v.expired
 		return refused

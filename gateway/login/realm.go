@@ -230,10 +230,10 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 		return r.unavailable(errLogins)
 	}
 	res := r.Check(ctx, client, authorization, roles)
-	switch res.Status {
-	case auth.Unavailable:
+	switch {
+	case res.Status == auth.Unavailable && !res.KeyPending:
 		return r.unavailable(res.Err)
-	case auth.OK: // a refusal may not have needed the server
+	case res.Status == auth.OK: // a refusal may not have needed the server
 		r.down.Works()
 	}
 	return res

@@ -77,7 +77,7 @@ func (r *timedReceiver) askLater(ch session.Channel) {
 			loop.Post(func() {
 				switch {
 				case r.ticket == nil || s == auth.OK:
-				case s == auth.Unavailable:
+				case s == auth.Unavailable, s == auth.Limited: // the server has not been heard
 					r.askLater(ch)
 				default:
 					session.Because(ch, session.ByLogin)

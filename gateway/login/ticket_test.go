@@ -136,3 +136,38 @@ func TestClientsOfALostMember(t *testing.T) {
 		}
 	})
 }
+
+// Somebody who guesses a user's password holds up the check of that user's session, and does not end it.
+func TestThrottledCheckKeepsBelievedClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := new(people)
+		one, two := newDesk(t, "tcp://10.0.0.1:1", p, time.Hour), newDesk(t, "tcp://10.0.0.2:1", p, time.Hour)
+		one.other, two.other = two, one
+		two.guard.realm.Failures = &auth.Failures{OfUser: 1}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go one.clients.Run(ctx, one)
+		one.enter("joe")
+		time.Sleep(time.Second)
+		two.clients.Hear(cluster.Event{Kind: cluster.LinkDown, Member: cluster.Member{ID: one.id}})
+		joe, _, _ := two.enter("joe")
+
+		guess := []byte("Basic " + base64.StdEncoding.EncodeToString([]byte("joe:guess")))
+		p.removed.Store("joe", true)
+		guesser := auth.Client{Addr: front.ClientOf(joe.RemoteAddr())}
+		two.guard.realm.check(guesser, guess, nil)
+		p.removed.Delete("joe")
+		if res := two.guard.realm.check(guesser, guess, nil); res.Status != auth.Limited {
+			t.Fatalf("the second guess gets %+v", res)
+		}
+		two.loop.Advance(admitted.BelievedFor)
+		synctest.Wait()
+		if len(two.loop.Posted) == 0 {
+			t.Fatal("the login was not checked")
+		}
+		(<-two.loop.Posted)()
+		if joe.Closed {
+			t.Error("the client is closed although its login was not refused")
+		}
+	})
+}

@@ -1,0 +1,86 @@
+package auth
+
+import (
+	"crypto/sha256"
+	"errors"
+	"sync"
+)
+
+// errKeyPending is for a token whose key may have been published since the last fetch.
+var errKeyPending = errors.New("the token's signing key is unknown, and the issuer's keys have not been fetched again yet")
+
+// maxMissingKeys bounds what clients can make us remember. A forgotten key is pending again.
+const maxMissingKeys = 1024
+
+// A keyName identifies a signing key, in a fixed size whatever a token claims.
+type keyName [sha256.Size]byte
+
+// keyNameOf is the name of the key with the id kid. A token without a key id stands for its key.
+func keyNameOf(kid, token string) keyName {
+	if kid == "" {
+		return sha256.Sum256([]byte("token " + token))
+	}
+	return sha256.Sum256([]byte("kid " + kid))
+}
+
+// missingKeys tells a key that the issuer does not have from one that is newer than our copy of
+// the key set. Fetches are numbered as they begin: only one that began after a key was first named
+// proves that the key does not exist. The zero value is ready, and safe for any goroutine.
+type missingKeys struct {
+	mu      sync.Mutex // a leaf
+	fetches uint64
+	since   map[keyName]uint64 // fetches that had begun when the key was first named
+}
+
+// beginFetch returns the number of a fetch that is about to begin.
+func (m *missingKeys) beginFetch() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.fetches++
+	return m.fetches
+}
+
+// add records that a token names a key that is not in the key set.
+func (m *missingKeys) add(key keyName) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, known := m.since[key]; !known {
+		m.put(key, m.fetches)
+	}
+}
+
+// addWithdrawn records the keys of previous, which may be nil, that latest lacks.
+func (m *missingKeys) addWithdrawn(previous, latest *keySet) {
+	if previous == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, v := range previous.verifiers {
+		if v.kid != "" && !latest.has(v.kid) {
+			m.put(keyNameOf(v.kid, ""), previous.fetch)
+		}
+	}
+}
+
+// isConfirmedBy reports whether set, which lacks key, was fetched after the key was first named.
+func (m *missingKeys) isConfirmedBy(key keyName, set *keySet) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	since, known := m.since[key]
+	return known && set.fetch > since
+}
+
+// put makes room by forgetting an arbitrary key. The caller holds mu.
+func (m *missingKeys) put(key keyName, fetches uint64) {
+	if m.since == nil {
+		m.since = make(map[keyName]uint64)
+	}
+	for other := range m.since {
+		if len(m.since) < maxMissingKeys {
+			break
+		}
+		delete(m.since, other)
+	}
+	m.since[key] = fetches
+}
