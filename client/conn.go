@@ -53,7 +53,8 @@ type Conn struct {
 	unread   atomic.Int64 // bytes that the peer may still have to read
 	unsent   atomic.Int64 // those of them that have not left yet
 	held     atomic.Bool  // the reader waits for the application
-	owed     atomic.Int64 // messages sent that have had no answer, if each has one
+	owed     atomic.Int64 // messages sent that have had no answer, if each has one; a guess that only keeps their order
+	lastSend atomic.Int64 // nanoseconds after born, plus 1, at which a message was last written; 0 before the first
 	moves    chan struct{}
 
 	mu    sync.Mutex
@@ -130,7 +131,18 @@ func (c *Conn) Write(ctx context.Context, m Message) error {
 		op = wsproto.OpText
 	}
 	c.owed.Add(1)
+	c.noteSend()
+	defer c.noteSend() // a long message takes its time
 	return c.write(ctx, op, m.Data)
+}
+
+func (c *Conn) noteSend() { c.lastSend.Store(int64(time.Since(c.born)) + 1) }
+
+// awaitsResponse reports whether a response may still arrive. Only time tells: a response looks like
+// any other message, and a request may have several.
+func (c *Conn) awaitsResponse() bool {
+	sent := c.lastSend.Load()
+	return sent > 0 && time.Since(c.born)-time.Duration(sent) < c.o.ResponseTimeout
 }
 
 // Close ends the connection: it sends a close frame, waits for the peer's up

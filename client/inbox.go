@@ -81,11 +81,13 @@ func (b *inbox) first() (m Message, ok bool) {
 	return b.list[0], true
 }
 
-func (b *inbox) empty() bool {
+func (b *inbox) len() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.list) == 0
+	return len(b.list)
 }
+
+func (b *inbox) empty() bool { return b.len() == 0 }
 
 // widen lets the inbox take many messages, for good when the connection closes.
 func (b *inbox) widen(closing bool) {

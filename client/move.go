@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -14,25 +15,38 @@ const moveHeader = "Kz-Move"
 // How a move treats answers that are under way.
 const (
 	restWithin = time.Second      // the new connection waits so long for the old one to owe nothing
-	lastWords  = time.Second      // the old one is read for so long after the change
-	lastAnswer = 10 * time.Second // the same, while it owes an answer
+	lastWords  = time.Second      // the old one is read for at least so long after the change
+	feedWithin = 10 * time.Second // the new one has so long to say whether it resumes a feed
 	moveCheck  = 50 * time.Millisecond
 )
 
-// A line is what a [Client] is connected by. While it moves, that is two connections: first
-// conn and its successor, then conn and its predecessor.
+// A line is what a [Client] is connected by. While it moves, that is several connections: first
+// conn and its successor, then conn and its predecessors.
 type line struct {
 	c      *Client
 	conn   *Conn // in use
 	began  time.Time
 	served bool // conn has brought a message
 
-	stop   context.CancelFunc // ends the search for next
-	found  chan *Conn         // brings next, and is closed; nil when none is looked for
-	next   *Conn              // stands, and is not used yet
-	before *Conn              // was in use; last answers may come
-	since  time.Time          // when next was found, or before was left
-	check  *time.Ticker
+	stop    context.CancelFunc // ends the search for next
+	found   chan *Conn         // brings next, and is closed; nil when none is looked for
+	next    *Conn              // stands, and is not used yet
+	since   time.Time          // when next was found
+	retired []retired          // oldest first
+	check   *time.Ticker       // runs while there is next, or any is retired
+}
+
+// A retired connection was in use until a move, and is read while responses may arrive.
+type retired struct {
+	conn  *Conn
+	since time.Time
+}
+
+// isDone reports whether nothing is to be expected from r any more. An application that goes on
+// writing to it does not keep it open.
+func (r retired) isDone() bool {
+	passed := time.Since(r.since) - lastWords
+	return r.conn.over() || passed >= 0 && !r.conn.awaitsResponse() || passed >= r.conn.o.ResponseTimeout
 }
 
 func (c *Client) newLine(conn *Conn) *line {
@@ -48,8 +62,10 @@ func (l *line) serve(ctx context.Context) error {
 	for {
 		var late, early <-chan struct{}
 		done := l.conn.done
-		if l.before != nil {
-			late = l.before.inbox.ready
+		var last *Conn // older ones are read at each check
+		if n := len(l.retired); n > 0 {
+			last = l.retired[n-1].conn
+			late = last.inbox.ready
 		}
 		if l.waits() {
 			early, done = l.next.inbox.ready, nil
@@ -60,7 +76,7 @@ func (l *line) serve(ctx context.Context) error {
 		case <-l.c.d.place.freed:
 			l.hear(l.conn, false)
 		case <-late:
-			l.hear(l.before, true)
+			l.hear(last, true)
 		case <-early:
 			signal(l.next.inbox.ready) // for who reads it
 			l.answered()
@@ -73,6 +89,7 @@ func (l *line) serve(ctx context.Context) error {
 				l.check.Reset(moveCheck)
 			}
 		case <-l.check.C:
+			l.sweep()
 		case <-done:
 			l.rest(l.conn)
 			if l.next == nil || l.c.d.final(l.conn.err) {
@@ -91,22 +108,36 @@ func (l *line) serve(ctx context.Context) error {
 
 // step goes on with a move when it is time.
 func (l *line) step() {
+	if l.next == nil {
+		return
+	}
 	passed := time.Since(l.since)
 	switch {
 	case l.waits():
-		if l.next.over() || passed >= lastAnswer { // the member will close us, and we come back to our place
+		if l.next.over() || passed >= feedWithin { // the member will close us, and we come back to our place
 			l.c.hangUp(l.next, wsproto.CodeGoingAway, "")
 			l.next = nil
 			l.c.d.place.free()
 		}
-	case l.next != nil:
-		if l.conn.atRest() || passed >= restWithin {
-			l.change()
+	case l.conn.atRest() || passed >= restWithin:
+		l.change()
+	}
+}
+
+// sweep delivers what has arrived on retired connections, and closes those that are done.
+func (l *line) sweep() {
+	l.retired = slices.DeleteFunc(l.retired, func(r retired) bool {
+		done := r.isDone()
+		for range r.conn.inbox.len() { // and no more: a busy server must not hold up the connection in use
+			l.hear(r.conn, true)
 		}
-	case l.before != nil:
-		if l.before.over() || passed >= lastWords && l.before.atRest() || passed >= lastAnswer {
-			l.leave()
+		if done {
+			l.c.hangUp(r.conn, wsproto.CodeNormal, "moved")
 		}
+		return done
+	})
+	if l.next == nil && len(l.retired) == 0 {
+		l.check.Stop()
 	}
 }
 
@@ -172,32 +203,18 @@ func (l *line) search(ctx context.Context) {
 // change puts next into use. To the application that is the end of a connection and the
 // beginning of another one, with no time between them.
 func (l *line) change() {
-	l.leave()
 	old := l.conn
 	if l.conn, l.next = l.next, nil; l.c.d.place.isSaid() {
-		l.check.Stop()
 		l.c.hangUp(old, wsproto.CodeNormal, "moved")
 	} else {
-		l.before = old
-		l.check.Reset(moveCheck) // leave has stopped it if this move follows another at once
+		l.retired = append(l.retired, retired{old, time.Now()})
 	}
-	l.since, l.began, l.served = time.Now(), time.Now(), false
+	l.began, l.served = time.Now(), false
 	if !l.c.replace(l.conn) {
 		return // the client is closed, and its context ends
 	}
 	l.c.h.State(State{Phase: Closed, URI: l.c.uri, Member: old.URI(), Code: wsproto.CodeServiceRestart, Moved: true})
 	l.c.h.State(State{Phase: Open, URI: l.c.uri, Member: l.conn.URI(), Conn: l.conn, Moved: true})
-}
-
-// leave closes the connection that was in use before, if there is one.
-func (l *line) leave() {
-	if l.before == nil {
-		return
-	}
-	l.rest(l.before)
-	l.c.hangUp(l.before, wsproto.CodeNormal, "moved")
-	l.before = nil
-	l.check.Stop()
 }
 
 // end closes all connections. Nothing of the line runs any more then, but closing handshakes.
@@ -209,14 +226,16 @@ func (l *line) end() {
 	if l.found != nil {
 		l.next = <-l.found
 	}
-	if _, mine := l.c.ending(); mine && l.before != nil {
-		_ = l.before.Close(wsproto.CodeNormal, "moved")
-		l.rest(l.before)
-	}
-	for _, conn := range []*Conn{l.next, l.before} {
-		if conn != nil {
-			l.c.hangUp(conn, wsproto.CodeGoingAway, "")
+	_, mine := l.c.ending()
+	for _, r := range l.retired {
+		if mine {
+			_ = r.conn.Close(wsproto.CodeNormal, "moved")
+			l.rest(r.conn)
 		}
+		l.c.hangUp(r.conn, wsproto.CodeGoingAway, "")
+	}
+	if l.next != nil {
+		l.c.hangUp(l.next, wsproto.CodeGoingAway, "")
 	}
 	_ = l.conn.Close(wsproto.CodeGoingAway, "")
 }

@@ -80,7 +80,7 @@ func TestMoveLosesNoAnswer(t *testing.T) {
 				}
 			}
 		})
-		time.Sleep(5 * time.Second)
+		time.Sleep(11 * time.Second)
 		synctest.Wait()
 		want := "connecting, open ws://one/, closed 1012, open ws://two/, message quick, message slow"
 		if got := r.story(); got != want {

@@ -63,6 +63,9 @@ type Options struct {
 	Pong time.Duration
 	// CloseTimeout bounds the closing handshake; 0 means 5 s.
 	CloseTimeout time.Duration
+	// ResponseTimeout is how long a response may take. After a move, a [Client] reads the old
+	// connection until its last message sent is this old, and for at least a second; 0 means 10 s.
+	ResponseTimeout time.Duration
 	// MaxMessage is the longest message received, in bytes; 0 means 16 MiB,
 	// negative no limit. A longer one fails the connection with 1009.
 	MaxMessage int64
@@ -98,6 +101,7 @@ func (o Options) withDefaults() (Options, error) {
 	orDuration(&o.Ping, 2*time.Second)
 	orDuration(&o.Pong, 2500*time.Millisecond)
 	orDuration(&o.CloseTimeout, 5*time.Second)
+	orDuration(&o.ResponseTimeout, 10*time.Second)
 	if o.MaxMessage == 0 {
 		o.MaxMessage = 16 << 20
 	}

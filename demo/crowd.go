@@ -56,7 +56,7 @@ func newCrowd(interval time.Duration, members []*member, changed func(visit)) *c
 func (w *crowd) start(ctx context.Context, uri, password string, n int) {
 	ctx, w.cancel = context.WithCancel(ctx)
 	for i := range n {
-		o := client.Options{CloseTimeout: closeTimeout, DialContext: w.dial, Header: login{guests[i%len(guests)], password}.header()}
+		o := client.Options{CloseTimeout: closeTimeout, ResponseTimeout: time.Second, DialContext: w.dial, Header: login{guests[i%len(guests)], password}.header()}
 		w.running.Go(func() { newVisitor(w, i).live(ctx, uri, o) })
 	}
 }

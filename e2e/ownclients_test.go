@@ -18,7 +18,8 @@ import (
 // options make our Go client find the balancer's name at all doors.
 func (f *fleet) options(inBand bool) client.Options {
 	return client.Options{
-		InBand: inBand,
+		InBand:          inBand,
+		ResponseTimeout: 2 * time.Second, // echoes are quick, and each drain waits for this
 		LookupNetIP: func(_ context.Context, host string) ([]netip.Addr, error) {
 			var list []netip.Addr
 			for _, m := range f.members {
