@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; connections stay open.
+<!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
      Pages that are named here are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
 {{- if .Members}}
@@ -29,7 +29,7 @@
       <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind> -->
       <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
 {{- else}}
-      <!-- Where each host listens. Behind a load balancer: configuration.md -->
+      <!-- Where each host listens. Behind a load balancer: tls.md -->
       <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind>
 {{- end}}
     </accept-options>
@@ -68,7 +68,7 @@
     <connect>{{x .}}</connect>
 {{- end}}
 {{- if .Back.WebSocket}}
-    <!-- Write one more <connect> for each further server. How clients stay while a server restarts: reference/configuration.md -->
+    <!-- Write one more <connect> for each further server. How clients stay while a server restarts: zero-downtime.md -->
 {{- end}}
 {{- end}}
 {{- if and .Members (not .Back.HTTP)}}
@@ -85,10 +85,15 @@
       <use-forwarded>inject</use-forwarded>
     </properties>
 {{- end}}
-{{- if and .Named (not .Members)}}
+{{- if or (not .Back.HTTP) (and .Named (not .Members))}}
     <accept-options>
-      <!-- Listens on all addresses of this host; write ADDRESS:{{.Port}} for one. Behind a load balancer: configuration.md -->
+{{- if not .Back.HTTP}}
+{{- template "size"}}
+{{- end}}
+{{- if and .Named (not .Members)}}
+      <!-- Listens on all addresses of this host; write ADDRESS:{{.Port}} for one. Behind a load balancer: tls.md -->
       <{{.Scheme}}.bind>{{.Port}}</{{.Scheme}}.bind>
+{{- end}}
     </accept-options>
 {{- end}}
 {{- if .Firewall}}
@@ -160,6 +165,11 @@
 {{- end}}
 
 </gateway-config>
+{{- /* The default is that of KAAZING Gateway, 128 KiB, which shared documents and uploads exceed. */}}
+{{- define "size"}}
+      <!-- A client that sends a larger message is closed with 1009. -->
+      <ws.maximum.message.size>32m</ws.maximum.message.size>
+{{- end}}
 {{- /* How a web server or a WebSocket server is asked. */}}
 {{define "asking"}}
 {{- if .Back.WebSocket}}

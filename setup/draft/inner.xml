@@ -16,6 +16,9 @@
 {{- end}}
     <type>{{.Back.Type}}</type>
     <accept-options>
+{{- if not (or .Back.HTTP .Back.Stream)}}
+{{- template "size"}}
+{{- end}}
       <!-- Where this gateway meets the outer one, and the key that both have. -->
       <kz:reverse>{{x .Meeting}}</kz:reverse>
       <kz:reverse.key>reverse.key</kz:reverse.key>
