@@ -96,7 +96,7 @@ func (p *refusedPages) most(openedUntilNow func() uint64, now time.Time) (page s
 }
 
 // Troubles has an alarm for each service that turns away many clients of one page: it may have moved
-// to another address.
+// to another address. It adds those for messages that are too large.
 func (c *Counter) Troubles(now time.Time) (list []api.Trouble) {
 	for _, r := range c.order {
 		s := c.ByRoute[r].Service
@@ -112,7 +112,7 @@ func (c *Counter) Troubles(now time.Time) (list []api.Trouble) {
 			Name: "origin_refused", Severity: api.Warning, About: s.Name, Since: k.first, Text: text, Remedy: c.letIn(r, page),
 		}})
 	}
-	return list
+	return append(list, c.oversizedTroubles(now)...)
 }
 
 // letIn says how pages of an origin get in: at the service that has turned them away, and on the other side

@@ -1,4 +1,5 @@
 // Package refusals counts the clients that were turned away, and tells operators why, and what lets them in.
+// It reports the clients that a limit closes in the same way.
 package refusals
 
 import (
@@ -15,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/front"
 	"github.com/kzfast/kzfast/gateway/kept"
 	"github.com/kzfast/kzfast/gateway/report"
+	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto/origin"
 )
 
@@ -28,17 +30,20 @@ type Counter struct {
 
 	ByRoute map[*front.Route]*OfAccept // of every route, and of clients that found none
 	order   []*front.Route
+	routes  map[*session.Route]*front.Route
 }
 
 // New makes the counter of one member. opened counts the conversations that have begun at a route.
 func New(member string, log *slog.Logger, journal *record.Journal, opened func(*front.Route) uint64) *Counter {
-	return &Counter{member: member, log: log, journal: journal, opened: opened, ByRoute: map[*front.Route]*OfAccept{nil: new(OfAccept)}}
+	return &Counter{member: member, log: log, journal: journal, opened: opened,
+		ByRoute: map[*front.Route]*OfAccept{nil: new(OfAccept)}, routes: make(map[*session.Route]*front.Route)}
 }
 
 // Watch counts the refusals of an accept.
 func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
 	c.ByRoute[r] = &OfAccept{Service: s, Accept: a}
 	c.order = append(c.order, r)
+	c.routes[&r.Route] = r
 }
 
 // OfAccept counts the clients turned away at one accept URI. Each reason has a line in the
@@ -47,11 +52,13 @@ type OfAccept struct {
 	Service *conf.Service // nil for clients that found none
 	Accept  *conf.Accept
 	byWhy   [front.NumReasons]struct {
-		logged atomic.Int64 // Unix seconds of the last line
-		since  atomic.Int64 // refusals without a line since
-		all    atomic.Uint64
+		throttle
+		all atomic.Uint64
 	}
 	pages refusedPages
+
+	byLimit   [numLimits]throttle
+	oversized refusedPages // by the reason of a limit in place of an origin
 }
 
 // Total is the number of clients that were turned away, whatever the reason.
@@ -77,16 +84,14 @@ func (c *Counter) Add(f *front.Refusal) {
 			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
 	}
-	now, last := time.Now().Unix(), why.logged.Load()
-	if now <= last || !why.logged.CompareAndSwap(last, now) {
-		why.since.Add(1)
+	others, ok := why.allow(time.Second)
+	if !ok {
 		return
 	}
 	text, remedy, at := r.explain(f)
 	if f.Reason == front.OriginRefused {
 		remedy = c.letIn(f.Route, page)
 	}
-	others := why.since.Swap(0)
 	c.note(f, r.Service, text, remedy, at, int(others)+1)
 	if f.Reason == front.NoTarget {
 		return // the balancer has a line of its own for that

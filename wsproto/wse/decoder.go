@@ -210,7 +210,7 @@ func (d *Decoder) length(c byte, o *Options) error {
 }
 
 func tooBig(n int64, o *Options) error {
-	return refuse(fmt.Errorf("message of %d bytes, limit %d", n, o.MaxMessage))
+	return refuse(&wsproto.CloseError{Code: wsproto.CodeTooBig, Err: fmt.Errorf("message of %d bytes, limit %d", n, o.MaxMessage)})
 }
 
 // payload moves decoded bytes of p[n:] to the frame in progress. When it leaves
