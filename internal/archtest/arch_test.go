@@ -106,6 +106,9 @@ func allowed(list []string, name string) bool {
 	})
 }
 
+// basics are the packages that any other may import.
+var basics = []string{"internal/backoff", "internal/throttle"}
+
 func TestImports(t *testing.T) {
 	rules := table(t)
 	for _, p := range list(t) {
@@ -120,7 +123,7 @@ func TestImports(t *testing.T) {
 			imports = p.TestImports
 		}
 		for _, imp := range imports {
-			if own, ok := strings.CutPrefix(imp, module); ok && !allowed(may, own) {
+			if own, ok := strings.CutPrefix(imp, module); ok && !allowed(may, own) && !allowed(basics, own) {
 				t.Errorf("%s imports %s; it may import %v", name, own, may)
 			}
 		}
