@@ -275,7 +275,7 @@ func (x *exchange) abandon() {
 // more of them.
 func (x *exchange) Drained() {
 	if x.at != nil {
-		x.at.visitor.Drained()
+		x.at.drained()
 		return
 	}
 	if !x.full {
@@ -325,7 +325,10 @@ func (x *exchange) Timeout() {
 }
 
 // Closed implements [session.Handler].
-func (x *exchange) Closed(error) {
+func (x *exchange) Closed(err error) {
+	if x.at != nil && x.at.tunnels {
+		x.at.endUpgrade(err)
+	}
 	x.abandon()
 	x.leave()
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -18,6 +19,12 @@ type KeptRelay struct {
 	Member    string
 	Refused   bool          // the client is not listened to
 	Life      time.Duration // until the login of its client expires; 0 for never
+
+	EndCode         wsproto.Code // at the end of Life; 0 is 1000
+	EndReason       string
+	Frames          []byte // see passthrough.snapshot
+	Unframed        bool   // the protocol does not show truncation
+	NearEOF, FarEOF bool   // that side has half-closed
 }
 
 // Keep implements [session.Keeper]. A relay that still asks a member is none yet: its client's
@@ -26,20 +33,28 @@ func (y *relay) Keep(p session.Passage) (any, bool) {
 	if y.asks() {
 		return nil, true
 	}
-	k := &KeptRelay{Near: -1, Far: -1, Client: y.client, Member: y.member, Refused: y.deaf}
-	ok := true
-	if y.near.t != nil {
-		k.Near, ok = p.Keep(y.near.t)
+	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.deaf}, &y.expiry, p)
+}
+
+// keep adds the state of b and the end of the login to k.
+func (b *bridge) keep(k *KeptRelay, expiry *loginEnd, p session.Passage) (_ any, ok bool) {
+	if !expiry.at.IsZero() {
+		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
-	if ok && y.far.t != nil {
-		k.Far, ok = p.Keep(y.far.t)
+	k.Frames, k.Unframed, k.NearEOF, k.FarEOF = b.frames.snapshot(), !b.client.Framed, b.client.SawEOF, b.server.SawEOF
+	k.Near, k.Far, ok = -1, -1, true
+	if b.client.Conn != nil {
+		k.Near, ok = p.Keep(b.conn)
+	}
+	if server, open := b.server.Conn.(session.Transport); ok && open {
+		k.Far, ok = p.Keep(server)
 	}
 	return k, ok
 }
 
 func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y := w.newRelay()
-	y.client, y.member, y.open, y.deaf = k.Client, k.Member, true, k.Refused
+	y.remote, y.member, y.open, y.deaf = k.Client, k.Member, true, k.Refused
 	w.Continue(y, about, &r.Route)
 	for _, end := range []struct {
 		*relayEnd
@@ -52,12 +67,13 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 			})
 		}
 	}
+	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
+	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
+	y.frames.restore(k.Frames)
 	if r.Balancer == nil && !r.HTTP {
 		y.Close(wsproto.CodeGoingAway, "")
 	} else if k.Life > 0 {
-		w.Loop.After(k.Life, func() {
-			y.Ends(session.ByLogin)
-			y.Close(wsproto.CodeNormal, "")
-		})
+		y.expiry = loginEnd{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}
+		y.expiry.arm(y, &y.Entry, 0)
 	}
 }

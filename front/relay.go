@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/bytebufferpool"
 
+	"github.com/kzfast/kzfast/internal/splice"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/http1"
@@ -23,9 +24,9 @@ import (
 type relay struct {
 	session.Entry
 	w      *Worker
-	client netip.AddrPort
-	port   *Port  // where the client came
-	member string // that is asked or has agreed
+	remote netip.AddrPort // the client's address
+	port   *Port          // where the client came
+	member string         // that is asked or has agreed
 	near   relayEnd
 	far    relayEnd
 	tried  []string                   // members asked for this client, the present one last
@@ -36,8 +37,8 @@ type relay struct {
 	source *delivery                  // of an EventSource's request; nil for a WebSocket, and once open
 	open   bool                       // the member's answer is on its way to the client
 	deaf   bool                       // the client has nothing to say: it was refused, or reads events
-	half   bool                       // the client has half-closed
-	frames passthrough                // to the client
+	bridge                            // once open
+	expiry loginEnd                   // of an upgrade through a site that a reload has turned into a relay
 }
 
 // maxTries bounds the members that are asked for one client.
@@ -45,10 +46,9 @@ const maxTries = 3
 
 // A relayEnd is one of the two streams; it receives that stream's events.
 type relayEnd struct {
-	r     *relay
-	t     session.Transport // nil once closed
-	other *relayEnd
-	data  func(p []byte)
+	r           *relay
+	t           session.Transport // nil once closed
+	*splice.End                   // of the bridge, which has no connections before the relay is open
 }
 
 // relay opens a tunnel to the member of a and sends it the client's request,
@@ -59,7 +59,7 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 		return x.later(route, r)
 	}
 	y := w.newRelay()
-	y.client, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, bytebufferpool.Get(), bytes.Clone(a.SetCookie)
+	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, bytebufferpool.Get(), bytes.Clone(a.SetCookie)
 	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(p), n
 	if w.res.source {
 		d := w.res.delivery
@@ -97,8 +97,8 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 
 func (w *Worker) newRelay() *relay {
 	y := &relay{w: w}
-	y.near = relayEnd{r: y, other: &y.far, data: y.fromClient}
-	y.far = relayEnd{r: y, other: &y.near, data: y.fromMember}
+	y.near, y.far = relayEnd{r: y, End: &y.client}, relayEnd{r: y, End: &y.server}
+	splice.Join(&y.client, &y.server)
 	return y
 }
 
@@ -132,29 +132,25 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 	return dst
 }
 
-// fromClient passes on what the client sends; before the member agreed it is
-// held, and the client is not read from again.
-func (y *relay) fromClient(p []byte) {
-	if y.deaf || y.frames.overdue {
-		return
-	}
-	if !y.open {
+// Data implements [session.Handler]. What the client sends before the member has agreed is held, and the client is not
+// read from again.
+func (e *relayEnd) Data(p []byte) {
+	switch y := e.r; {
+	case e == &y.far && y.open:
+		y.fromServer(p)
+	case e == &y.far:
+		y.readResponse(p)
+	case y.deaf:
+	case y.open:
+		y.fromClient(p)
+	default:
 		y.sent = append(y.sent, p...)
-		y.near.t.Pause()
-		return
+		e.t.Pause()
 	}
-	y.Tunnelled(len(p), 0)
-	y.far.forward(p)
 }
 
-// fromMember waits for the response head and then passes everything on.
-func (y *relay) fromMember(p []byte) {
-	if y.open {
-		y.Tunnelled(0, len(p))
-		y.near.forward(p)
-		y.linger()
-		return
-	}
+// readResponse waits for the member's response head.
+func (y *relay) readResponse(p []byte) {
 	y.answer.B = append(y.answer.B, p...)
 	end := headEnd(y.answer.B)
 	for end >= 0 && interim(statusOf(y.answer.B[:end])) {
@@ -192,7 +188,7 @@ func (y *relay) fromMember(p []byte) {
 // what the client has sent since its request. Behind one for events that would be another
 // request, which the member must not be asked past our rules.
 func (y *relay) begin(end int) {
-	y.open, y.deaf = true, y.source != nil
+	y.splice(y.source != nil)
 	y.far.t.SetTimeout(0)
 	y.near.t.Write(y.answer.B[:end])
 	if len(y.cookie) > 0 {
@@ -208,16 +204,22 @@ func (y *relay) begin(end int) {
 		y.frames.forward(y.near.t, rest)
 	}
 	if early := y.sent[y.early:]; len(early) > 0 && !y.deaf {
-		y.far.forward(early)
+		y.client.Data(early)
 	}
 	y.near.t.Resume()
 	y.drop()
 }
 
+// splice opens the relay. deaf says that the client's bytes are dropped.
+func (y *relay) splice(deaf bool) {
+	y.open, y.deaf = true, deaf
+	y.join(&y.Entry, y.near.t, y.far.t, true)
+}
+
 // refused passes the member's refusal on, for which it has its time. The client
 // must not ask the member for anything past our rules.
 func (y *relay) refused() {
-	y.open, y.deaf = true, true
+	y.splice(true)
 	y.far.t.SetTimeout(y.w.options.HeadTimeout)
 	y.near.t.Write(y.answer.B)
 	y.near.t.Resume()
@@ -293,59 +295,33 @@ func (y *relay) drop() {
 	y.sent, y.cookie, y.tried, y.source = nil, nil, nil, nil
 }
 
-// forward queues p for this end and stops reading the other while this one
-// is over its high-water mark.
-func (e *relayEnd) forward(p []byte) {
-	if e.t == nil {
-		return
-	}
-	if e == &e.r.near {
-		e.r.frames.forward(e.t, p)
-	} else {
-		e.t.Send(p)
-	}
-	if e.t.Over() && e.other.t != nil {
-		e.other.t.Pause()
-	}
-}
-
-// Data implements [session.Handler].
-func (e *relayEnd) Data(p []byte) { e.data(p) }
-
-// EOF implements [session.Handler]. A client that half-closes still gets what the far end sends in return.
+// EOF implements [session.Handler]. Only a relay that carries both directions has a use for half a connection.
 func (e *relayEnd) EOF() {
-	if y := e.r; e == &y.near && y.open && !y.deaf && y.far.t != nil && closeWrite(y.far.t) {
-		y.half = true
-		y.linger()
+	if y := e.r; y.open && !y.deaf {
+		y.Ends(e.cause())
+		e.End.EOF()
 		return
 	}
 	e.t.Close()
 }
 
-// linger restarts the time for which the far end may be silent after the client has half-closed.
-func (y *relay) linger() {
-	if y.half && y.far.t != nil {
-		y.far.t.SetTimeout(y.w.CloseTimeout)
+// cause is why the conversation ends if this end does so first.
+func (e *relayEnd) cause() session.End {
+	if e == &e.r.near {
+		return session.ByClient
 	}
+	return session.ByServer
 }
 
-// Drained implements [session.Handler].
-func (e *relayEnd) Drained() {
-	if e.other.t != nil {
-		e.other.t.Resume()
-	}
-	e.r.linger()
-}
-
-// Timeout implements [session.Handler]: the member did not answer in time, or the closing handshake has stalled.
+// Timeout implements [session.Handler].
 func (e *relayEnd) Timeout() {
 	switch y := e.r; {
-	case e == &y.far && y.half && y.near.t != nil && y.near.t.Over(): // the silence is our own back-pressure
-		y.linger()
-	case e == &y.far || !y.frames.closing():
+	case !y.open: // the member did not respond in time
 		e.t.Abort()
-	case y.frames.expired(e.t, y.w.CloseTimeout):
-		y.closeEnds()
+	case e == &y.near:
+		y.clientTimeout()
+	default:
+		e.End.Timeout()
 	}
 }
 
@@ -356,14 +332,9 @@ func (y *relay) Close(code wsproto.Code, reason string) {
 	if y.asks() {
 		y.giveUp()
 	}
-	if y.near.t != nil && y.far.t != nil && y.frames.close(y.near.t, code, reason, y.w.CloseTimeout) {
-		y.State = session.StateClosing
+	if y.closeWebSocket(code, reason) {
 		return
 	}
-	y.closeEnds()
-}
-
-func (y *relay) closeEnds() {
 	y.State = session.StateEnded
 	for _, e := range []*relayEnd{&y.near, &y.far} {
 		if e.t != nil {
@@ -373,7 +344,7 @@ func (y *relay) closeEnds() {
 }
 
 // RemoteAddr implements [session.Conversation].
-func (y *relay) RemoteAddr() netip.AddrPort { return y.client }
+func (y *relay) RemoteAddr() netip.AddrPort { return y.remote }
 
 // VerifyTunnels finds out for each tunnel to a member whether its far end still
 // answers. When a member dies in silence its clients learn of it so, although
@@ -395,13 +366,14 @@ func (w *Worker) VerifyTunnels(member string) {
 // remove forgets the tunnel when neither end is left.
 func (y *relay) remove() {
 	if y.near.t == nil && y.far.t == nil {
+		y.expiry.disarm()
 		y.w.Over(y, wsproto.CodeNormal)
 		y.w.Remove(y)
 	}
 }
 
 // Closed implements [session.Handler].
-func (e *relayEnd) Closed(error) {
+func (e *relayEnd) Closed(err error) {
 	y := e.r
 	e.t = nil
 	if e == &y.near {
@@ -418,11 +390,9 @@ func (e *relayEnd) Closed(error) {
 	y.drop()
 	y.Ends(session.ByServer)
 	switch {
-	case e.other.t == nil:
-	case e == &y.far:
-		// A client that only notices failed writes must not be read from any more.
-		e.other.t.CloseFast()
-	default:
-		e.other.t.Close()
+	case y.open:
+		e.End.Closed(err)
+	case y.far.t != nil:
+		y.far.t.Close()
 	}
 }

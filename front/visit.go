@@ -8,7 +8,6 @@ import (
 	"github.com/valyala/bytebufferpool"
 
 	"github.com/kzfast/kzfast/session"
-	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
@@ -36,17 +35,12 @@ type visit struct {
 	busy    bool       // the site is being told something
 	over    bool       // and has ended the visit meanwhile
 
-	wholeAt  time.Time   // when a body that came after the head was complete
-	paused   bool        // by the site
-	duplex   bool        // see Duplex
-	unframed bool        // see setUnframed
-	frames   passthrough // behind a 101
-
-	// The end of the login; see EndsIn.
-	until     time.Time // zero for never
-	endCode   wsproto.Code
-	endReason string
-	stop      func() // of the timer; nil without
+	wholeAt  time.Time // when a body that came after the head was complete
+	paused   bool      // by the site
+	duplex   bool      // see Duplex
+	unframed bool      // see setUnframed
+	bridge             // behind a 101
+	expiry   loginEnd
 }
 
 var _ session.Visit = (*visit)(nil)
@@ -64,9 +58,7 @@ func (w *Worker) takeVisit() *visit {
 // forget takes the visit off the lists. It is another's from now on.
 func (v *visit) forget(why session.End) {
 	w := v.w
-	if v.stop != nil {
-		v.stop()
-	}
+	v.expiry.disarm()
 	v.unneeded()
 	v.Ends(why)
 	w.Answered(v)
@@ -176,31 +168,35 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframe
 	v.x.t.Write(v.w.Out)
 }
 
-func (v *visit) Switch(reason []byte, fields []http1.Field) {
+func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	v.answers(101)
 	v.tunnels, v.close = true, true
 	v.unneeded()
-	if protocol, _ := http1.Find(fields, "Upgrade"); http1.EqualFold(protocol, "websocket") {
+	protocol, _ := http1.Find(fields, "Upgrade")
+	if http1.EqualFold(protocol, "websocket") {
 		v.frames.state = passOpen
-	} else {
-		v.unframed = true
 	}
-	if !v.until.IsZero() {
-		v.endAfter(time.Until(v.until))
-	}
-	v.w.Out = appendHead(v.w.Out[:0], 101, reason, fields)
-	v.x.t.Write(append(v.w.Out, '\r', '\n'))
+	v.expiry.arm(v, &v.Entry, 0)
 	x, early := v.x, v.x.held
+	v.w.Out = appendHead(v.w.Out[:0], 101, reason, fields)
+	x.t.Write(append(v.w.Out, '\r', '\n'))
 	x.t.SetTimeout(0)
-	if early == nil {
-		return
+	v.join(&v.Entry, x.t, server, v.frames.state == passOpen)
+	server.SetHandler(bridgedServer{&v.server, &v.bridge})
+	if len(first) > 0 {
+		v.fromServer(first)
 	}
-	x.held = nil
-	if p := early.B[v.kept:]; len(p) > 0 { // the client has been quick
+	if early != nil {
+		x.held = nil
 		x.t.Resume()
-		v.data(p)
+		if p := early.B[v.kept:]; len(p) > 0 { // the client has been quick
+			v.fromClient(p)
+		}
+		bytebufferpool.Put(early)
 	}
-	bytebufferpool.Put(early)
+	if x.half {
+		v.client.EOF()
+	}
 }
 
 // appendHead appends a head without its last line.
@@ -239,7 +235,7 @@ func (v *visit) unneeded() {
 
 func (v *visit) Write(p []byte) {
 	v.Tunnelled(0, len(p))
-	v.frames.forward(v.x.t, p)
+	v.x.t.Send(p)
 	if !v.paused {
 		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
 	}
@@ -268,7 +264,7 @@ func (v *visit) Resume() {
 
 // awaits bounds the wait for more of the content, if there is more.
 func (v *visit) awaits(d time.Duration) {
-	if !v.whole && !v.tunnels {
+	if !v.whole {
 		v.x.t.SetTimeout(d)
 	}
 }

@@ -9,6 +9,10 @@ import (
 
 // data is what comes from the client.
 func (v *visit) data(p []byte) {
+	if v.tunnels {
+		v.fromClient(p)
+		return
+	}
 	x, wasWhole := v.x, v.whole
 	v.busy = true
 	rest := v.content(p)
@@ -29,13 +33,6 @@ func (v *visit) data(p []byte) {
 // content gives the site what belongs to the request, and returns what does not.
 func (v *visit) content(p []byte) (rest []byte) {
 	x := v.x
-	if v.tunnels {
-		v.Tunnelled(len(p), 0)
-		if !v.frames.overdue {
-			v.visitor.Content(p, false)
-		}
-		return nil
-	}
 	if v.whole {
 		return p
 	}
@@ -84,7 +81,8 @@ func (v *visit) eof() {
 	x := v.x
 	switch {
 	case v.tunnels:
-		v.visitor.EOF()
+		v.Ends(session.ByClient)
+		v.client.EOF()
 	case v.whole && min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime:
 		x.half = true
 	case !v.whole:
@@ -92,6 +90,23 @@ func (v *visit) eof() {
 	default:
 		v.cancel(session.ByClient)
 	}
+}
+
+// drained says that the client has read what was queued for it.
+func (v *visit) drained() {
+	if v.tunnels {
+		v.client.Drained()
+		return
+	}
+	v.visitor.Drained()
+}
+
+// endUpgrade passes the end of an upgraded connection on to the back end, whose connection outlives the visit.
+func (v *visit) endUpgrade(err error) {
+	if server, ok := v.server.Conn.(session.Transport); ok {
+		server.SetHandler(session.Ignore{})
+	}
+	v.client.Closed(err)
 }
 
 // leaves ends the visit of a client that goes, or has to.

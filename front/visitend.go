@@ -1,6 +1,7 @@
 package front
 
 import (
+	"net"
 	"time"
 
 	"github.com/kzfast/kzfast/session"
@@ -29,25 +30,25 @@ func (v *visit) cancel(why session.End) {
 
 // Close implements [session.Conversation]. A WebSocket gets the code; anything else is reset.
 func (v *visit) Close(code wsproto.Code, reason string) {
-	x := v.x
-	if v.frames.close(x.t, code, reason, v.w.CloseTimeout) {
-		v.Ends(session.ByServer)
-		v.State = session.StateClosing
+	if v.closeWebSocket(code, reason) {
 		return
 	}
+	if v.tunnels {
+		v.endUpgrade(net.ErrClosed)
+	}
+	x, reset := v.x, !v.client.Framed
 	x.leaves(session.ByServer)
-	x.abort(true)
+	x.abort(reset)
 }
 
-// timeout handles the connection's timer: the closing handshake of a WebSocket, or the request body, has stalled.
+// timeout handles the connection's timer. Before an upgrade it means that the request body has stalled.
 func (v *visit) timeout() {
-	switch {
-	case !v.frames.closing():
-		v.x.refused(Late, nil, nil, nil)
-		v.cancel(session.ByIdling)
-	case v.frames.expired(v.x.t, v.w.CloseTimeout):
-		v.cancel(session.ByServer)
+	if v.tunnels {
+		v.clientTimeout()
+		return
 	}
+	v.x.refused(Late, nil, nil, nil)
+	v.cancel(session.ByIdling)
 }
 
 // abort ends a connection whose response is incomplete, by a reset or behind what is queued.
@@ -72,7 +73,7 @@ func (v *visit) setUnframed(unframed bool) {
 
 // EndsIn implements [session.Visit].
 func (v *visit) EndsIn(d time.Duration, code wsproto.Code, reason string) {
-	v.until, v.endCode, v.endReason = time.Now().Add(d), code, reason
+	v.expiry = loginEnd{at: time.Now().Add(d), code: code, reason: reason}
 }
 
 // loginGrace is the least time that a response gets from its head on. A page of unknown length whose request came just
@@ -81,17 +82,10 @@ const loginGrace = time.Second
 
 // limitStream has a response without a Content-Length end with the client's login.
 func (v *visit) limitStream(fields []http1.Field) {
-	if v.until.IsZero() {
+	if v.expiry.at.IsZero() {
 		return
 	}
 	if _, sized := http1.Find(fields, "Content-Length"); !sized {
-		v.endAfter(max(time.Until(v.until), loginGrace))
+		v.expiry.arm(v, &v.Entry, loginGrace)
 	}
-}
-
-func (v *visit) endAfter(d time.Duration) {
-	v.stop = v.w.Loop.After(d, func() {
-		v.Ends(session.ByLogin)
-		v.Close(v.endCode, v.endReason)
-	})
 }

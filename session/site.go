@@ -20,21 +20,12 @@ type Site interface {
 // client's side.
 type Visitor interface {
 	// Content lends the next bytes of the request's content, framed as the client has framed them.
-	// whole says that they are the last; p may be empty then. In a tunnel there is no last.
+	// whole says that they are the last; p may be empty then.
 	Content(p []byte, whole bool)
 	// Drained says that the client has read what made [Visit].Over true.
 	Drained()
-	// EOF says that the client of a tunnel sends no more.
-	EOF()
 	// Left says that the client has gone, or is made to. Nothing may be done with the visit any more.
 	Left()
-}
-
-// A Tunnel is a [Visitor] whose bytes pass unread once the protocol has been switched. Then it goes on in
-// the new process without its site.
-type Tunnel interface {
-	// Far is the stream to the other end.
-	Far() Transport
 }
 
 // A Visit is a plain HTTP request at a [Site]. Its methods are for the loop.
@@ -76,11 +67,12 @@ type Visit interface {
 	// Respond sends the head of an answer whose content follows. unframed says that the content has neither a length nor
 	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
 	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
-	// Switch is Respond for 101. Then all bytes pass in both directions.
-	Switch(reason []byte, fields []http1.Field)
+	// Switch responds with 101, and splices the client to server, whose first bytes have been read already. The site gives
+	// up server, and hears of the visit only once more, by Left.
+	Switch(reason []byte, fields []http1.Field, server Transport, first []byte)
 	// Write sends content, framed as the head has announced.
 	Write(p []byte)
-	// CloseWrite half-closes the client's connection behind an unframed response or an upgrade. The client may go on sending.
+	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
 	CloseWrite()
 	// Over reports that the client is slow to read: Drained follows.
 	Over() bool
@@ -116,5 +108,4 @@ type lend struct{}
 
 func (lend) Content([]byte, bool) {}
 func (lend) Drained()             {}
-func (lend) EOF()                 {}
 func (lend) Left()                {}

@@ -133,9 +133,6 @@ func (e *errand) Content([]byte, bool) {}
 // Drained implements [session.Visitor].
 func (e *errand) Drained() {}
 
-// EOF implements [session.Visitor].
-func (e *errand) EOF() {}
-
 // Left implements [session.Visitor].
 func (e *errand) Left() {
 	e.visit = nil

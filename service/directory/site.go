@@ -70,9 +70,6 @@ func (s *sending) Drained() {
 	}
 }
 
-// EOF implements [session.Visitor].
-func (s *sending) EOF() {}
-
 // Left implements [session.Visitor].
 func (s *sending) Left() { s.k.of.memory.leave(s.k) }
 

@@ -104,10 +104,8 @@ func (c *connection) switches(r *http1.Response, in []byte) {
 		return
 	}
 	c.back.down.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
-	c.t.SetTimeout(0)
-	c.begun, c.tunnels = true, true
-	c.v.Switch(r.Reason, c.site.fieldsOf(c, r))
-	if len(in) > 0 && c.v != nil {
-		c.v.Write(in)
-	}
+	server := c.t
+	server.SetTimeout(0)
+	c.t = nil // the visit has it from now on; Left releases the rest
+	c.v.Switch(r.Reason, c.site.fieldsOf(c, r), server, in)
 }

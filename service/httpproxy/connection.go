@@ -51,8 +51,6 @@ type connection struct {
 	begun   bool // its head has left
 	lasts   bool // another request can follow
 	unframe bool // the client is to get the content without chunks
-	tunnels bool // all bytes pass
-	halfway bool // one side of a tunnel has half-closed
 	duplex  bool // the back end gets the rest of the request body although it has responded
 	trails  bool // the response is complete, and the request body is not
 }
@@ -61,8 +59,6 @@ const (
 	// continueTimeout is how long a back end has to say that it wants the content, or not: many
 	// do not know the question.
 	continueTimeout = time.Second
-	// tunnelLinger is how long a tunnel may be silent after one side has half-closed.
-	tunnelLinger = 5 * time.Second
 	// maxHead bounds the head of an answer, maxEarly what is kept of a request until the back end is
 	// connected, in bytes.
 	maxHead  = 1 << 20
@@ -106,10 +102,6 @@ func (c *connection) Data(in []byte) {
 	switch {
 	case c.v == nil: // such as a 408, before the back end closes
 		c.leave()
-	case c.tunnels:
-		c.v.Write(in)
-		c.hold()
-		c.linger()
 	case c.begun:
 		c.content(in)
 	default:
@@ -226,13 +218,6 @@ func (c *connection) endResponse() {
 	}
 }
 
-// linger restarts the timer of a half-closed tunnel.
-func (c *connection) linger() {
-	if c.halfway {
-		c.t.SetTimeout(tunnelLinger)
-	}
-}
-
 // hold stops reading while the client is slow.
 func (c *connection) hold() {
 	if c.v.Over() {
@@ -288,12 +273,6 @@ func (c *connection) EOF() {
 	switch {
 	case c.v == nil:
 		c.leave()
-	case c.tunnels && c.halfway:
-		c.done().End()
-	case c.tunnels:
-		c.halfway = true
-		c.v.CloseWrite()
-		c.linger()
 	case c.trails, c.begun && c.body.Endless():
 		c.endResponse()
 	default:
@@ -315,8 +294,6 @@ func (c *connection) lose(err error) {
 	switch {
 	case c.v == nil:
 		c.leave()
-	case c.tunnels:
-		c.done().Cut()
 	case c.trails:
 		c.done().End()
 	case !c.up:
@@ -359,10 +336,6 @@ func (c *connection) Timeout() {
 	switch {
 	case c.v == nil:
 		c.leave()
-	case c.tunnels && (c.v.Over() || c.t.Over()): // the silence is our own back-pressure
-		c.linger()
-	case c.tunnels:
-		c.done().End()
 	case c.asked.waits:
 		c.asked.waits, c.asked.told = false, true
 		c.v.Inform(100, []byte("Continue"), nil)

@@ -159,7 +159,7 @@ func TestTunnelEnds(t *testing.T) {
 			silent := name == "client closes, back end does not"
 			wait(t, func() bool {
 				if silent {
-					h.engine().Advance(tunnelLinger)
+					h.engine().Advance(5 * time.Second)
 				}
 				return tunnels(h) == 0
 			})

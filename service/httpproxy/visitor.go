@@ -11,22 +11,7 @@ func (c visitor) Content(p []byte, whole bool) { c.send(p, whole) }
 func (c visitor) Drained() {
 	if c.t != nil { // else it waits for a back end, or until it is found out where a redirect leads
 		c.t.Resume()
-		c.linger()
 	}
-}
-
-func (c visitor) EOF() {
-	if c.halfway {
-		c.done().End()
-		return
-	}
-	c.halfway = true
-	c.linger()
-	if t, ok := c.t.(interface{ CloseWrite() }); ok {
-		t.CloseWrite()
-		return
-	}
-	c.t.Close()
 }
 
 func (c visitor) Left() {
@@ -40,17 +25,9 @@ func (c visitor) Left() {
 	c.t.Abort()
 }
 
-// Far implements [session.Tunnel].
-func (c visitor) Far() session.Transport { return c.t }
-
 // send passes on what the client sends.
 func (c *connection) send(p []byte, whole bool) {
-	if c.tunnels {
-		c.t.Send(p)
-		c.linger()
-	} else {
-		c.sendContent(p, whole)
-	}
+	c.sendContent(p, whole)
 	switch {
 	case c.trails && whole:
 		c.done().End()

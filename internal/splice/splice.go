@@ -1,0 +1,108 @@
+// Package splice pipes two connections of one event loop into each other, with back-pressure and half-close.
+//
+//	a.Conn ──▶ a.Data ──▶ b.Conn
+//	a.Conn ◀── b.Data ◀── b.Conn
+//
+// Each [End] is the handler of its connection. An owner that counts, filters or outlives the bytes embeds or wraps it.
+// The package copies nothing and starts no goroutine.
+package splice
+
+import "time"
+
+// A Conn is a connection on an event loop; see session.Transport. One that can half-close also has a method CloseWrite().
+type Conn interface {
+	Send(p []byte)
+	Over() bool
+	Pause()
+	Resume()
+	Close()
+	Abort()
+	SetTimeout(d time.Duration)
+}
+
+// An End is one side of a splice.
+type End struct {
+	// Conn is nil once it has closed.
+	Conn Conn
+	// Framed says that Conn's protocol shows by itself when it is cut short. If the other side fails, Conn is then closed
+	// behind what is queued, instead of being reset.
+	Framed bool
+	// Linger is how long Conn may be silent after the other side has half-closed; 0 is no limit.
+	Linger time.Duration
+	// SawEOF says that Conn's peer has half-closed. It is exported for snapshots.
+	SawEOF bool
+
+	peer *End
+}
+
+// Join makes a and b the two sides of a splice.
+func Join(a, b *End) { a.peer, b.peer = b, a }
+
+// Data forwards p, and stops reading while the other side has too much queued.
+func (e *End) Data(p []byte) {
+	to := e.peer.Conn
+	if to == nil {
+		return
+	}
+	to.Send(p)
+	if to.Over() && e.Conn != nil {
+		e.Conn.Pause()
+	}
+	e.restartLinger()
+}
+
+// Drained resumes reading from the other side.
+func (e *End) Drained() {
+	if from := e.peer.Conn; from != nil {
+		from.Resume()
+		e.peer.restartLinger()
+	}
+}
+
+// EOF forwards a half-close. When both sides have half-closed, or the other cannot, both are closed.
+func (e *End) EOF() {
+	e.SawEOF = true
+	to, ok := e.peer.Conn.(interface{ CloseWrite() })
+	if !ok || e.peer.SawEOF {
+		e.Close()
+		return
+	}
+	to.CloseWrite()
+	e.peer.restartLinger()
+}
+
+func (e *End) restartLinger() {
+	if e.peer.SawEOF && e.Linger > 0 && e.Conn != nil {
+		e.Conn.SetTimeout(e.Linger)
+	}
+}
+
+// Timeout closes a half-closed splice that has been silent, unless the silence is its own back-pressure.
+func (e *End) Timeout() {
+	if to := e.peer.Conn; to != nil && to.Over() && e.peer.SawEOF {
+		e.restartLinger()
+		return
+	}
+	e.Close()
+}
+
+// Closed ends the other side too. An error is passed on as a reset, so that a truncated stream never looks complete.
+func (e *End) Closed(err error) {
+	e.Conn = nil
+	switch to := e.peer; {
+	case to.Conn == nil:
+	case err != nil && !to.Framed:
+		to.Conn.Abort()
+	default:
+		to.Conn.Close()
+	}
+}
+
+// Close closes both sides behind what is queued.
+func (e *End) Close() {
+	for _, c := range [...]Conn{e.Conn, e.peer.Conn} {
+		if c != nil {
+			c.Close()
+		}
+	}
+}
