@@ -109,10 +109,10 @@ func (c *Cluster) allows(a netip.AddrPort) bool {
 func (c *Cluster) leaveOut(a netip.AddrPort) {
 	m := Member{ID: strings.TrimSuffix(idOf(nameOf(a)), ":0"), Addr: a}
 	now := time.Now()
-	if !c.told.first("unnamed "+m.ID, now) {
+	if !c.told.First("unnamed "+m.ID, now) {
 		return
 	}
-	if ok, _ := c.leftOut.allow(linesPerSecond, now); ok {
+	if _, ok := c.leftOut.Allow("", linesPerSecond, time.Second, now); ok {
 		c.log.Warn("member left out: no connect of this member names it", "member", m.ID)
 		c.box.put(func() { c.dispatch([]Event{{Kind: Unnamed, Member: m}}) })
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kzfast/kzfast/cluster/multicast"
 	"github.com/kzfast/kzfast/internal/formats"
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // A Cluster is this process's membership. Its methods are safe for any
@@ -45,8 +46,8 @@ type Cluster struct {
 	leaving   atomic.Bool
 	sends     chan struct{} // one entry for each that is under way
 	answering sync.Map      // [2]string{to, name} being answered
-	told      onceAMinute
-	leftOut   limiter // reports of members that are not allowed
+	told      throttle.Throttle
+	leftOut   throttle.Throttle // reports of members that are not allowed
 
 	revisiting atomic.Int32 // visits under way
 

@@ -84,7 +84,7 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 
 // refused reports a member of a release that this one does not understand.
 func (d delegate) refused(n *memberlist.Node, product string, why error) {
-	if addr := addrOf(n); product != "" && d.c.told.first("release of "+n.Name, time.Now()) {
+	if addr := addrOf(n); product != "" && d.c.told.First("release of "+n.Name, time.Now()) {
 		d.c.box.put(func() {
 			d.c.dispatch([]Event{{Kind: Refused, Member: Member{ID: idOf(nameOf(addr)), Addr: addr, Product: product}, Reason: why.Error()}})
 		})

@@ -8,10 +8,11 @@ import (
 	"net"
 	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // What memberlist says in its log and its errors. TestTexts holds each against the
@@ -86,8 +87,8 @@ type gossipLog struct {
 	log      *slog.Logger
 	refuted  *atomic.Uint64 // counts how often we had to prove that we live; nil = nobody asks
 	replaced bool           // this process was, in a reload
-	lines    limiter
-	once     onceAMinute
+	lines    throttle.Throttle
+	once     throttle.Throttle
 }
 
 const linesPerSecond = 10
@@ -100,7 +101,7 @@ func (g *gossipLog) Write(p []byte) (int, error) {
 		from = m[1]
 	}
 	refused := func(why, msg string) {
-		if g.once.first(why+" "+from, time.Now()) {
+		if g.once.First(why+" "+from, time.Now()) {
 			g.tell(slog.LevelWarn, msg, slog.String("text", clip(text, 300)))
 		}
 	}
@@ -110,7 +111,7 @@ func (g *gossipLog) Write(p []byte) (int, error) {
 	overTCP := textOverTCP.FindStringSubmatch(text)
 	switch {
 	case overTCP != nil:
-		if g.once.first("udp "+overTCP[1], time.Now()) {
+		if g.once.First("udp "+overTCP[1], time.Now()) {
 			g.tell(slog.LevelWarn, "udp blocked between members", slog.String("member", idOf(overTCP[1])),
 				slog.String("hint", "the cluster port must be open for TCP and UDP; membership goes on over TCP, slower"))
 		}
@@ -121,7 +122,7 @@ func (g *gossipLog) Write(p []byte) (int, error) {
 		refused("key", "gossip refused: members do not have the same cluster key")
 	case strings.Contains(text, errUnlike.Error()):
 		refused("unlike", "gossip refused: no member sends this")
-	case from == "", level < slog.LevelInfo, g.once.first("line "+from+" "+clip(text, 40), time.Now()):
+	case from == "", level < slog.LevelInfo, g.once.First("line "+from+" "+clip(text, 40), time.Now()):
 		g.tell(level, "gossip reported", slog.String("text", clip(text, 300)))
 	}
 	return len(p), nil
@@ -132,7 +133,7 @@ func (g *gossipLog) tell(level slog.Level, msg string, attrs ...slog.Attr) {
 	if !g.log.Enabled(context.Background(), level) {
 		return
 	}
-	if ok, dropped := g.lines.allow(linesPerSecond, time.Now()); ok {
+	if dropped, ok := g.lines.Allow("", linesPerSecond, time.Second, time.Now()); ok {
 		if dropped > 0 {
 			attrs = append(attrs, slog.Int("suppressed", dropped))
 		}
@@ -162,49 +163,4 @@ func clip(s string, n int) string {
 		return s[:n] + "…"
 	}
 	return s
-}
-
-// A limiter lets so many events per second pass and counts the rest.
-type limiter struct {
-	mu      sync.Mutex
-	second  int64
-	passed  int
-	dropped int
-}
-
-func (l *limiter) allow(perSecond int, now time.Time) (ok bool, dropped int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s := now.Unix(); s != l.second {
-		l.second, l.passed = s, 0
-	}
-	if l.passed >= perSecond {
-		l.dropped++
-		return false, 0
-	}
-	l.passed++
-	dropped, l.dropped = l.dropped, 0
-	return true, dropped
-}
-
-// onceAMinute remembers what was said; it holds at most maxSaid things.
-type onceAMinute struct {
-	mu   sync.Mutex
-	said map[string]time.Time
-}
-
-const maxSaid = 512
-
-// first reports whether what was not said within the last minute.
-func (o *onceAMinute) first(what string, now time.Time) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if at, ok := o.said[what]; ok && now.Sub(at) < time.Minute {
-		return false
-	}
-	if o.said == nil || len(o.said) >= maxSaid {
-		o.said = make(map[string]time.Time)
-	}
-	o.said[what] = now
-	return true
 }

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // memberlist forgets the dead and then never finds them again, so whoever is
@@ -62,7 +65,7 @@ type healer struct {
 	find    lookup
 	missed  func(a netip.AddrPort, reason string) // told once of an address where nobody lets us join, until the reason changes
 	log     *slog.Logger
-	told    *onceAMinute
+	told    *throttle.Throttle
 	tried   tally
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -148,7 +151,7 @@ func (h *healer) look(now time.Time) {
 
 func (h *healer) resolve(s seed) {
 	found, err := s.resolve(h.ctx, h.find)
-	if err != nil && h.ctx.Err() == nil && h.told.first("dns "+s.host, time.Now()) {
+	if err != nil && h.ctx.Err() == nil && h.told.First("dns "+s.host, time.Now()) {
 		h.log.Warn("cluster seed not resolved", "seed", s.String(), "err", err)
 	}
 	h.allowed.set(s, found, time.Now())
@@ -226,7 +229,7 @@ func (h *healer) hear(a netip.AddrPort) {
 		c = h.candidate(a)
 		c.heard = true
 	}
-	if now.Sub(c.tried) >= min(beaconGap<<min(c.fails, 4), beaconSlow) {
+	if now.Sub(c.tried) >= backoff.Exponential(beaconGap, beaconSlow, c.fails) {
 		c.due = now
 		if c.heard {
 			c.seen = now
@@ -290,7 +293,7 @@ func (h *healer) attempt(c *candidate) {
 	if end == joined || h.ctx.Err() != nil {
 		return
 	}
-	if h.told.first("join "+nameOf(c.addr), time.Now()) {
+	if h.told.First("join "+nameOf(c.addr), time.Now()) {
 		level := slog.LevelInfo
 		if end.refused() {
 			level = slog.LevelWarn

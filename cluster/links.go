@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/backoff"
 	"github.com/kzfast/kzfast/internal/formats"
 )
 
@@ -100,7 +101,7 @@ func (l *links) close() {
 // down, even if there was no link yet: those who join meet the newly dead in gossip.
 func (l *links) keep(k *link) {
 	refused := 0
-	for wait := redialFirst; ; wait = min(2*wait, redialSlow) {
+	for retries := 0; ; retries++ {
 		begun := time.Now()
 		if err := l.connect(k); !errors.Is(err, syscall.ECONNREFUSED) {
 			refused = 0
@@ -108,8 +109,9 @@ func (l *links) keep(k *link) {
 			l.report(k.to, false)
 		}
 		if time.Since(begun) > 2*redialSlow {
-			wait = redialFirst
+			retries = 0
 		}
+		wait := backoff.Exponential(redialFirst, redialSlow, retries)
 		select {
 		case <-k.done:
 			return

@@ -226,7 +226,7 @@ func node(a netip.AddrPort) *memberlist.Node {
 
 // refuse says once a minute that something is not as members send it.
 func (c *Cluster) refuse(what string, err error) {
-	if c.told.first("refused "+what, time.Now()) {
+	if c.told.First("refused "+what, time.Now()) {
 		c.log.Warn("gossip refused", "part", what, "err", clip(err.Error(), 300))
 	}
 }

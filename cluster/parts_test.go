@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/formats"
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
@@ -80,7 +81,7 @@ func TestGossipLog(t *testing.T) {
 		{"no level at all", "no level at all"},
 	} {
 		out.Reset()
-		b.lines, b.once = limiter{}, onceAMinute{}
+		b.lines, b.once = throttle.Throttle{}, throttle.Throttle{}
 		if n, err := b.Write([]byte(tt.line)); n != len(tt.line) || err != nil {
 			t.Errorf("Write = %d, %v", n, err)
 		}
@@ -142,13 +143,6 @@ func TestGossipLogDoesNotFlood(t *testing.T) {
 			t.Errorf("suppressed lines not counted: %s", out.String()[out.Len()-200:])
 		}
 	})
-	var o onceAMinute
-	for i := range 10 * maxSaid {
-		o.first(fmt.Sprint(i), time.Now())
-	}
-	if len(o.said) > maxSaid {
-		t.Errorf("%d things remembered as said, limit %d", len(o.said), maxSaid)
-	}
 }
 
 func TestExplain(t *testing.T) {
@@ -286,7 +280,7 @@ func TestHealerPace(t *testing.T) {
 		dead := netip.MustParseAddrPort("10.0.0.9:1")
 		h := newHealer(nil)
 		h.own = func(a netip.AddrPort) bool { return false }
-		h.log, h.told = discard(), &onceAMinute{}
+		h.log, h.told = discard(), &throttle.Throttle{}
 		h.join = func(netip.AddrPort) error { tries.Add(1); return io.EOF }
 		h.up(dead)
 		h.wg.Go(h.run)
@@ -327,7 +321,7 @@ func TestHealerKnowsThePaused(t *testing.T) {
 		answers := make(chan string)
 		h := newHealer(nil)
 		h.own = func(a netip.AddrPort) bool { return false }
-		h.log, h.told = discard(), &onceAMinute{}
+		h.log, h.told = discard(), &throttle.Throttle{}
 		h.join = func(netip.AddrPort) error { return errors.New(<-answers) }
 		h.wg.Go(h.run)
 		h.up(member)
@@ -352,7 +346,7 @@ func TestHealerHearsBeacons(t *testing.T) {
 		var tries, told atomic.Int64
 		h := newHealer(nil)
 		h.own = func(a netip.AddrPort) bool { return a.Port() == 7 }
-		h.log, h.told = discard(), &onceAMinute{}
+		h.log, h.told = discard(), &throttle.Throttle{}
 		h.missed = func(netip.AddrPort, string) { told.Add(1) }
 		h.join = func(netip.AddrPort) error { tries.Add(1); time.Sleep(2 * time.Second); return io.EOF }
 		h.wg.Go(h.run)

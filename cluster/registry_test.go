@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 const (
@@ -244,7 +246,7 @@ func TestDelegateRefuses(t *testing.T) {
 		"a cut state":                 func() { d.MergeRemoteState([]byte{0, 0, 0, 9, 1}, true) },
 		"a state of unknown messages": func() { d.MergeRemoteState(appendState(nil, []byte{77}), false) },
 	} {
-		c.told, log = onceAMinute{}, logBuffer{}
+		c.told, log = throttle.Throttle{}, logBuffer{}
 		if do(); !strings.Contains(log.String(), "gossip refused") {
 			t.Errorf("%s: not refused", name)
 		}

@@ -3,6 +3,8 @@ package cluster
 import (
 	"net/netip"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/backoff"
 )
 
 // memberlist orders the claims about a name by an incarnation that begins anew
@@ -48,7 +50,7 @@ func (r *registry) revisits(now time.Time, room int) (due []netip.AddrPort) {
 		if now.Before(s.revisitAt) || len(due) >= room {
 			continue
 		}
-		s.revisitAt = now.Add(jitter(min(revisitFirst<<min(s.revisited, 8), revisitSlow)))
+		s.revisitAt = now.Add(jitter(backoff.Exponential(revisitFirst, revisitSlow, s.revisited)))
 		s.revisited++
 		due = append(due, s.member.Addr)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/agext/levenshtein"
 )
 
 // An end is a meeting place with the file that it stands in.
@@ -262,25 +264,10 @@ func hint(r *Reversed, own *end, partners, all []*end) string {
 	return ", it could be " + shown(best.Label())
 }
 
-// distance counts the bytes to change, add or remove to make b of a, of their first hundred.
+// distance is the edit distance of the first hundred bytes of a and b.
 func distance(a, b string) int {
 	const most = 100
-	a, b = a[:min(len(a), most)], b[:min(len(b), most)]
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			if a[i] != b[j] {
-				diagonal++
-			}
-			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
+	return levenshtein.Distance(a[:min(len(a), most)], b[:min(len(b), most)], nil)
 }
 
 func placesOfEnds(ends []*end) string {

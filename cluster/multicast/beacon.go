@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // queryAt are the times of the first datagrams.
@@ -144,7 +146,7 @@ func pause(turn int, age time.Duration) time.Duration {
 // hear reads s until it is closed.
 func (b *Beacon) hear(s *socket) {
 	buf := make([]byte, maxDatagram+1)
-	var logged time.Time
+	var logged throttle.Throttle
 	for {
 		n, from, err := s.receive(buf)
 		if errors.Is(err, net.ErrClosed) {
@@ -157,8 +159,7 @@ func (b *Beacon) hear(s *socket) {
 		d, err := parse(buf[:n], b.keys)
 		b.o.Count("in", b.verdict(&d, err))
 		// One line per minute whatever the sender does.
-		if err != nil && !errors.Is(err, errForeign) && time.Since(logged) > time.Minute {
-			logged = time.Now()
+		if err != nil && !errors.Is(err, errForeign) && logged.First("", time.Now()) {
 			b.o.Logger.Warn("beacon refused", "from", from.String(), "err", err)
 		}
 		if err == nil && d.instance != b.o.Instance && b.fresh(d.instance, d.seq) {

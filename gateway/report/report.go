@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/kzfast/kzfast/admin/record"
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // A Reporter writes the log and the journal of one member. Safe for any goroutine.
@@ -15,7 +16,7 @@ type Reporter struct {
 	Log     *slog.Logger
 	Journal *record.Journal
 	Member  string // the id of this one
-	storms  storms
+	storms  throttle.Throttle
 }
 
 // Say writes a line that operators of KAAZING Gateway know. It goes to the logger as it stands, values inside,

@@ -13,8 +13,9 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime/debug"
-	"sync"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // Remedy is what an operator does about an [Error].
@@ -36,16 +37,8 @@ type Catcher struct {
 	Logger *slog.Logger // nil discards
 	Tell   func(*Error) // is called for each panic that is logged; nil: nobody is
 
-	mu   sync.Mutex
-	told map[string]time.Time // when a panic was logged last, by its text
+	logged throttle.Throttle // by the panic's text: some tasks come again every second
 }
-
-// The same panic is logged once in a quietTime: some tasks come again every second. After maxTold
-// different ones all are logged anew.
-const (
-	quietTime = time.Minute
-	maxTold   = 100
-)
 
 // Run calls fn and gives its error. A panic there becomes an [*Error], which has been logged.
 func (c *Catcher) Run(task string, fn func() error) (err error) {
@@ -83,7 +76,7 @@ func (c *Catcher) Handler(h http.Handler, refuse func(http.ResponseWriter, *Erro
 // caught logs a panic. It is called by the deferred function that has recovered it.
 func (c *Catcher) caught(task string, v any) *Error {
 	err := &Error{Task: task, Value: v}
-	if !c.isNew(err.Error(), time.Now()) {
+	if !c.logged.First(err.Error(), time.Now()) {
 		return err
 	}
 	if c.Logger != nil {
@@ -94,19 +87,6 @@ func (c *Catcher) caught(task string, v any) *Error {
 		c.Tell(err)
 	}
 	return err
-}
-
-func (c *Catcher) isNew(text string, now time.Time) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if now.Sub(c.told[text]) < quietTime {
-		return false
-	}
-	if c.told == nil || len(c.told) >= maxTold {
-		c.told = make(map[string]time.Time)
-	}
-	c.told[text] = now
-	return true
 }
 
 // An answer knows whether a part of it has been written.

@@ -34,7 +34,7 @@ func TestRun(t *testing.T) {
 		if text := log.String(); told != 1 || strings.Count(text, "internal error") != 1 || !strings.Contains(text, "TestRun") {
 			t.Errorf("told %d times, logged %s: want one line, with the stack", told, text)
 		}
-		time.Sleep(quietTime)
+		time.Sleep(time.Minute)
 		_ = c.Run("doctor", broken)
 		_ = c.Run("doctor", func() error { panic("another one") })
 		if told != 3 {
