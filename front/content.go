@@ -49,6 +49,7 @@ func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []
 		return p[n:n], answered
 	}
 	if r.ContentLength > int64(limit) {
+		x.refused(BadRequest, nil, r, errContent)
 		return nil, x.refuse(errContent)
 	}
 	b := http1.BodyOf(r)
@@ -61,6 +62,7 @@ func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []
 			err = errContent
 		}
 		if err != nil {
+			x.refused(BadRequest, nil, r, err)
 			return nil, x.refuse(err)
 		}
 	}

@@ -91,7 +91,7 @@ func (w *Worker) room(addr netip.AddrPort) bool {
 		return false
 	}
 	ch := e.Value.(session.Channel)
-	session.Because(ch, session.ByLimit)
+	session.Exceeds(ch, session.ErrTooManyWaiting)
 	ch.Abort()
 	return true
 }

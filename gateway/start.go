@@ -66,8 +66,10 @@ func (g *Gateway) startLoops() error {
 		Loops:    g.loops(),
 		MaxConns: g.cfg.Gateway.MaximumConnections,
 		// What is 0 here is negative there.
-		KernelBuffer: cmp.Or(int(g.cfg.Gateway.KernelBuffer), -1),
-		Logger:       g.log,
+		KernelBuffer:  cmp.Or(int(g.cfg.Gateway.KernelBuffer), -1),
+		SendTimeout:   g.cfg.Gateway.SendTimeout,
+		OnSendTimeout: g.refusals.AddSendTimeout,
+		Logger:        g.log,
 	})
 	if err != nil {
 		return err
@@ -96,6 +98,7 @@ func (g *Gateway) startLoops() error {
 		w.Loops, w.MoveTo = e.NumLoops(), g.listeners.Move
 		w.CloseTimeout = cmp.Or(g.cfg.Gateway.CloseTimeout, w.CloseTimeout)
 		w.EndBy, w.Ended = endBy, g.pages.Access.Ended()
+		w.CutOff = g.refusals.AddCutoff
 		workers, sessions = append(workers, w), append(sessions, w.Worker)
 	}
 	g.listeners.Run(e, workers)
@@ -112,7 +115,7 @@ func (g *Gateway) loops() int { return cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAX
 // endBy tells why a conversation has ended whose connection failed.
 func endBy(err error) session.End {
 	switch {
-	case errors.Is(err, engine.ErrSlowConsumer), errors.Is(err, engine.ErrMaxPending):
+	case errors.Is(err, engine.ErrSlowConsumer), errors.Is(err, engine.ErrMaxPending), errors.Is(err, engine.ErrSendTimeout):
 		return session.BySlowness
 	case errors.Is(err, engine.ErrStopped):
 		return session.ByDrain
@@ -169,10 +172,10 @@ func (g *Gateway) release() func(surplus int) {
 		return nil
 	}
 	return func(surplus int) {
-		n, workers := min(surplus, rate), g.listeners.Workers
+		workers := g.listeners.Workers
 		for i, w := range workers {
-			if share := (n + i) / len(workers); share > 0 {
-				w.Loop.Post(func() { w.Release(share) })
+			if share, most := (surplus+i)/len(workers), (rate+i)/len(workers); min(share, most) > 0 {
+				w.Loop.Post(func() { w.Release(min(share, most+w.Leaving())) })
 			}
 		}
 	}

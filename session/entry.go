@@ -120,10 +120,28 @@ func (e *Entry) Tunnelled(in, out int) {
 }
 
 // Ends says why the conversation is about to end, unless that is known already.
-func (e *Entry) Ends(why End) {
-	if e.end == notEnded {
-		e.end = why
+func (e *Entry) Ends(why End) { e.endsWith(why, nil) }
+
+// endsWith records why the conversation ends, unless that is known already, and reports a [Cutoff].
+// It runs before the connection is closed, so that the client's address need not be stored.
+func (e *Entry) endsWith(why End, cause error) {
+	if e.end != notEnded {
+		return
 	}
+	e.end = why
+	if why != ByIdling && why != ByLimit && why != BySlowness && why != ByLogin {
+		return
+	}
+	t := e.Tally
+	w := t.worker
+	if w.CutOff == nil || t.Route == nil {
+		return
+	}
+	c := Cutoff{Route: t.Route, Carrier: t.Carrier, Dialed: t.Dialed, Why: why, Cause: cause}
+	if e.index >= 0 && !t.Dialed {
+		c.Client = (*w.conversations.at(int(e.index))).RemoteAddr()
+	}
+	w.CutOff(c)
 }
 
 // Because says why ch is closed next.
@@ -148,7 +166,7 @@ func (e *Entry) Fails(err error) {
 		return
 	}
 	t := e.Tally
-	if e.end = t.worker.endBy(err); e.end == ByFault {
+	if e.endsWith(t.worker.endBy(err), err); e.end == ByFault {
 		t.LastFault, t.LastFaultAt = err, t.worker.Loop.Now()
 	}
 }
@@ -210,6 +228,7 @@ func Serves(far, near Channel) {
 	e.Tally = e.Worker().tally(tallyKey{n.entry().Route(), dialedBy(far), true})
 	e.Tally.Opened++
 	e.began = e.Worker().moment()
+	fitQueue(far, e.Route())
 }
 
 // dialedBy is what carries a connection to a back end.

@@ -25,6 +25,8 @@ type Worker struct {
 	EndBy func(error) End
 	// Ended is told of every conversation with a client that is over; nil for nobody.
 	Ended func(a About, why End, code wsproto.Code)
+	// CutOff is told of every conversation that a limit or timeout ends; nil for nobody.
+	CutOff func(Cutoff)
 
 	answerTimeout time.Duration
 	began         time.Time
@@ -246,6 +248,10 @@ func (w *Worker) closeAll(list []Conversation, ids []uint32, n int, code wsproto
 		w.Loop.Post(func() { w.closeAll(list[n:], ids[n:], n, code) })
 	}
 }
+
+// Leaving is the number of clients that have been asked to move and are still connected, which a
+// client that waits for responses is for several seconds.
+func (w *Worker) Leaving() int { return w.leaving }
 
 // Release sends up to n clients back to the balancer, so that they find a member with less
 // to do; those that are about to leave count. Only clients that a balancer let in and that go
