@@ -203,7 +203,7 @@ func TestGoodFileAmongBadOnes(t *testing.T) {
 	put(t, files[1], bundle(t, next))
 	put(t, files[2], bundle(t, issue(t, "c.example.com", -9*day, -day, nil, nil)))
 	err := f.load(time.Now())
-	for _, want := range []string{files[0] + ": it is of no known type", "the certificate for c.example.com expired"} {
+	for _, want := range []string{files[0] + ": it is empty or in an unknown format", "the certificate for c.example.com expired"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("said: %v, want %s", err, want)
 		}

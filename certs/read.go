@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	errFormat      = errors.New("it is of no known type; use JKS, JCEKS, PKCS12 or PEM")
+	errFormat      = errors.New("it is empty or in an unknown format; use JKS, JCEKS, PKCS12 or PEM")
 	errPKCS7       = errors.New("it is a PKCS7 file of an unusual kind; turn it into PEM with openssl pkcs7 -print_certs")
 	errBroken      = errors.New("a certificate is damaged; copy it again")
 	errUnusable    = errors.New("a certificate is of a kind that cannot be used")

@@ -6,8 +6,8 @@ import (
 )
 
 var constraintBlock = blockOf("authorization-constraint",
-	row("require-role", Name, "", "role or user name that is required").times(0, Many),
-	row("require-valid-user", Text, "", "any user who can log in").times(0, Many),
+	row("require-role", Name, "", "Required role or user name").times(0, Many),
+	row("require-valid-user", Text, "", "Admit any authenticated user").times(0, Many),
 ).inAnyOrder()
 
 // resolveAccess reads realm, constraints and origins of a service (§11).

@@ -91,7 +91,7 @@ func (f Files) readKeys(path string, sizes ...int) ([]ByteKey, error) {
 		}
 		k, err := parseKey(line)
 		if err != nil || !slices.Contains(sizes, len(k.Key)) {
-			return nil, fmt.Errorf("line %d is not a base64 key of %v bytes; write one with: head -c %d /dev/urandom | base64", i+1, sizes, sizes[len(sizes)-1])
+			return nil, fmt.Errorf("line %d is not a base64 key of %s bytes; generate a key file with 'kzfast keys --make FILE'", i+1, strings.ReplaceAll(strings.Trim(fmt.Sprint(sizes), "[]"), " ", " or "))
 		}
 		if slices.ContainsFunc(keys, func(o ByteKey) bool { return o.ID == k.ID }) {
 			return nil, fmt.Errorf("line %d has the id %s of an earlier line; give it another one", i+1, k.ID)

@@ -20,22 +20,22 @@ type ConnectOptions struct {
 }
 
 var connectBlock = blockOf("connect-options",
-	row("http.keepalive", Switch, "enabled", "reuse back-end connections"),
-	row("http.keepalive.timeout", Interval, "4 s", "life of an idle back-end connection, shorter than the back end's own, which many servers end after 5 s: a request that meets its end fails; ws.inactivity.timeout when only that is set"),
-	row("http.keepalive.connections", Integer, "", "idle back-end connections kept; 200, or fewer where the process may open few files"),
-	row("ws.inactivity.timeout", Interval, "0", "silence after which a back-end WebSocket is dropped; 0 off"),
-	row("ws.version", Text, "rfc6455", "WebSocket version towards the back end; draft-75 is refused, all else is rfc6455"),
-	row("ssl.ciphers", CSV, "", "cipher suites towards a TLS back end; the platform's").breaking("O-4", "").each(cipherFault).or("tls.ciphers"),
-	row("ssl.protocols", CSV, "", "TLS versions towards a TLS back end; the platform's").or("tls.protocols"),
-	row("ssl.encryption", Switch, "enabled", "disabled: plain text to a back end behind a TLS terminator").or("tls.encryption"),
-	row("http.maximum.redirects", Integer, "0", "redirects of an http or ws back end that are followed for one request or connection; further ones pass to the client of http.proxy and end a ws connect"),
-	row("http.max.authentication.attempts", Integer, "0", "answers to a back end's 401").as(Ignored, "a back end's 401 is passed on to the client"),
-	row("udp.interface", Name, "", "interface of a udp back end"),
+	row("http.keepalive", Switch, "enabled", "Reuse backend connections"),
+	row("http.keepalive.timeout", Interval, "4 s", "Idle timeout of a backend connection. Keep it below the backend's own, often 5 s, or requests can hit a closing connection. Follows `ws.inactivity.timeout` if only that is set"),
+	row("http.keepalive.connections", Integer, "", "Maximum idle backend connections").unset("200, or fewer if the open-file limit is low"),
+	row("ws.inactivity.timeout", Interval, "0", "Idle timeout of a backend WebSocket. 0 disables it"),
+	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455"),
+	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers"),
+	row("ssl.protocols", CSV, "", "TLS versions for TLS backends").unset("Go's defaults").or("tls.protocols"),
+	row("ssl.encryption", Switch, "enabled", "Disable it to connect to a secure URI in plain text").or("tls.encryption"),
+	row("http.maximum.redirects", Integer, "0", "Backend redirects to follow per request or connection. Further redirects are passed to the client of `http.proxy`, and fail a WebSocket connect"),
+	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a back end's 401 is passed on to the client"),
+	row("udp.interface", Name, "", "Interface for a UDP backend"),
 ).with(transportRows...).with(outerRows...).with(
-	word("kz:connect.host", "back-end", "which host http.proxy, and proxy with kz:connect.request, names to its back end: its own, or the public one that the client has asked for, which applications compare with Origin and put into links", "back-end", "public"),
-	row("kz:connect.via", Switch, "enabled", "http.proxy names itself to its back end, by which it knows a request that comes back; some servers, nginx among them, compress nothing for a proxy that does"),
-	row("kz:proxy.protocol", Switch, "disabled", "connections of proxy and amqp.proxy begin with a head of the PROXY protocol, version 2, before TLS: it has the client's address and, of type 0xE1, the user's name; not with prepared connections"),
-	word("kz:connect.request", "own", "what proxy asks a ws or wss back end: a request of its own, at the connect URI alone, or the client's, with its query, headers, cookies and the path below the accept; the back end's answer is then the client's", "own", "client"),
+	word("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested. Applies to `http.proxy`, and to `proxy` with `kz:connect.request` `client`", "back-end", "public"),
+	row("kz:connect.via", Switch, "enabled", "Add a `Via` header (`http.proxy`), which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`"),
+	row("kz:proxy.protocol", Switch, "disabled", "Send a PROXY protocol version 2 header (`proxy`, `amqp.proxy`), with the client IP and the user name in TLV 0xE1. Not with prepared connections"),
+	word("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", "own", "client"),
 ).inAnyOrder().fills(ConnectOptions{})
 
 func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {

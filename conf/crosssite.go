@@ -18,10 +18,10 @@ type CrossSite struct {
 }
 
 var originBlock = blockOf("cross-site-constraint",
-	row("allow-origin", Name, "", "*, http(s)://host[:port], or the origin of an app: capacitor://localhost, null; several with commas").times(1, 1),
-	row("allow-methods", CSV, "GET,POST", "methods the origin may use").breaking("O-12", "").each(methodFault),
-	row("allow-headers", CSV, "", "headers it may send besides the fixed list"),
-	row("maximum-age", Integer, "", "seconds a browser may remember the preflight answer"),
+	row("allow-origin", Name, "", "Origins, separated by commas: `*`, `http(s)://host[:port]`, or an app's origin such as `capacitor://localhost` or `null`").times(1, 1),
+	row("allow-methods", CSV, "GET,POST", "Allowed methods").breaking("O-12", "").each(methodFault),
+	row("allow-headers", CSV, "", "Allowed request headers, in addition to the built-in list"),
+	row("maximum-age", Integer, "", "Seconds for which browsers may cache the preflight response"),
 ).fills(CrossSite{})
 
 var corsMethods = []string{"OPTIONS", "GET", "HEAD", "POST", "PUT", "DELETE", "TRACE", "CONNECT"}

@@ -25,26 +25,26 @@ var directoryType = &serviceType{
 	name: "directory", called: "directory service", needs: "accept properties", takes: "balance mime-mapping" + usual,
 	accepts: httpSchemes,
 	properties: blockOf("directory properties",
-		row("directory", Text, "", "directory to serve, relative to the web root, which an empty one stands for; file: URIs are absolute. Files up to 1 MB that are asked for often stay in memory, 64 MB of all directories or a 16th of the memory limit; a change on disk shows at once").times(1, 1).breaking("S-10", ""),
-		row("welcome-file", Name, "", "file served for a directory").breaking("S-10", ""),
-		row("error-pages-directory", Name, "", "directory of <status>.html, relative to the parent of the web root"),
-		word("options", "", "indexes: list directories without a welcome file", "indexes"),
-		holder("location", locationBlock, "Cache-Control of files by pattern; the most specific one wins").times(0, Many),
-		word("kz:range", "off", "answer Range requests", "on", "off"),
-		word("kz:symbolic-links", "restricted", "links that leave the directory: not found, or followed", "restricted", "follow"),
-		word("kz:dotfiles", "serve", "files whose name starts with a dot", "serve", "hide"),
+		row("directory", Text, "", "Directory to serve, relative to the web root (empty for the root itself), or an absolute `file:` URI. Popular files of up to 1 MiB are cached, within 64 MiB or a sixteenth of the memory limit. Changes on disk show immediately").times(1, 1).breaking("S-10", ""),
+		row("welcome-file", Name, "", "Index file of a directory").breaking("S-10", ""),
+		row("error-pages-directory", Name, "", "Directory with `STATUS.html` error pages, relative to the parent of the web root"),
+		word("options", "", "`indexes` lists directories that have no index file", "indexes"),
+		holder("location", locationBlock, "`Cache-Control` by path pattern. The most specific pattern wins").times(0, Many),
+		word("kz:range", "off", "Support `Range` requests", "on", "off"),
+		word("kz:symbolic-links", "restricted", "Symbolic links that lead out of the directory: 404 (`restricted`), or followed", "restricted", "follow"),
+		word("kz:dotfiles", "serve", "Files whose name starts with a dot", "serve", "hide"),
 	).fills(DirectoryProperties{}),
 	check: (*loader).checkDirectory,
 }
 
 var locationBlock = blockOf("location",
-	row("patterns", Name, "", "blank-separated globs").times(1, 1),
-	row("cache-control", CacheControl, "", "directives, units up to years, m+ counts from the modification time").times(1, 1),
+	row("patterns", Name, "", "Glob patterns, separated by spaces").times(1, 1),
+	row("cache-control", CacheControl, "", "Directives. Ages may have units up to years, and `m+` counts from the modification time").times(1, 1),
 )
 
 var mimeBlock = blockOf("mime-mapping",
-	row("extension", Name, "", "file extension").times(1, 1),
-	row("mime-type", Name, "", "content type").times(1, 1),
+	row("extension", Name, "", "File extension").times(1, 1),
+	row("mime-type", Name, "", "Content type").times(1, 1),
 )
 
 // builtinMIME is KAAZING Gateway's table (§8), and what a page of today needs.

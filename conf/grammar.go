@@ -29,7 +29,7 @@ func (l *loader) checkBlock(n *node, b *block) {
 		c.entry = e
 		if !b.anyOrder && !c.kz() && e.State != Ignored {
 			if rank = choiceRank(b, rank); rank < highest {
-				l.warnOnce("order "+b.name+" "+c.tag(), c.pos, "E-2", "%selement <%s> stands after <%s> inside <%s>, and counts; KAAZING Gateway wants this order: %s", l.inService(n), c.tag(), highTag, n.tag(), l.order(b))
+				l.warnOnce("order "+b.name+" "+c.tag(), c.pos, "E-2", "%selement <%s> comes after <%s> inside <%s>; it takes effect, but the schema's order is: %s", l.inService(n), c.tag(), highTag, n.tag(), l.order(b))
 			} else {
 				highest, highTag = rank, c.tag()
 			}
@@ -126,14 +126,16 @@ func (l *loader) order(b *block) string {
 func (l *loader) unknown(parent, c *node, b *block) {
 	rule := cmp.Or(b.rule, "E-1")
 	switch known := l.names(b.rows, c.kz()); {
+	case c.kz() && homesOf(c.tag()) != "":
+		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; move it to %s", l.inService(parent), c.tag(), parent.tag(), homesOf(c.tag()))
 	case c.kz() && known == "":
-		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes none of ours; remove it", l.inService(parent), c.tag(), parent.tag())
+		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes no kz: elements; remove it", l.inService(parent), c.tag(), parent.tag())
 	case c.kz():
-		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; ours there are: %s", l.inService(parent), c.tag(), parent.tag(), known)
+		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; expected one of: %s", l.inService(parent), c.tag(), parent.tag(), known)
 	case !strings.EqualFold(c.space, l.root.space):
 		l.errorf(c.pos, rule, "%selement <%s> of namespace %q is not known inside <%s>; elements are of %q, ours of %q", l.inService(parent), c.name, shown(c.space), parent.tag(), l.root.space, KZNamespace)
 	case b.row("kz:"+c.name) != nil:
-		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; it is one of ours: write <kz:%s> with xmlns:kz=%q", l.inService(parent), c.tag(), parent.tag(), c.name, KZNamespace)
+		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; it is a kzfast option: write <kz:%s> with xmlns:kz=%q", l.inService(parent), c.tag(), parent.tag(), c.name, KZNamespace)
 	case b == configBlock && slices.Contains(retiredBlocks, c.name):
 		l.errorf(c.pos, "M-16", "element <%s> was removed in 4.x; 'kzfast migrate' writes what it said where it stands today", c.tag())
 	case known == "":
@@ -142,6 +144,25 @@ func (l *loader) unknown(parent, c *node, b *block) {
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; expected one of: %s", l.inService(parent), c.tag(), parent.tag(), known)
 	}
 	c.bad = true
+}
+
+// homesOf names the blocks that take an element; "" when there is none.
+func homesOf(tag string) string {
+	var homes, kinds []string
+	for _, b := range blocks {
+		if b.row(tag) == nil {
+			continue
+		}
+		if kind, ok := strings.CutSuffix(b.name, " properties"); ok {
+			kinds = append(kinds, kind)
+		} else {
+			homes = append(homes, "<"+b.name+">")
+		}
+	}
+	if len(kinds) > 0 {
+		homes = append(homes, "the <properties> of a service of type "+strings.Join(kinds, " or "))
+	}
+	return strings.Join(homes, " or ")
 }
 
 func (l *loader) tooMany(parent, c *node, e *Entry, before *node) {

@@ -3,9 +3,9 @@ package conf
 import "slices"
 
 var handoverRows = []Entry{
-	word("kz:handover", "never", "which ends of a ws or wss back end its clients survive, because the next back end takes them over: none; close code 1012 with a count or a token, by which the back end says that it hands them over; every 1012; also 1001 and a lost connection", "never", "resume", "restart", "any-end"),
-	row("kz:handover.wait", Interval, "30 s", "how long a client waits for a back end: after a handover, or where kz:connect.maximum or kz:connect.rate let nobody in; then it is closed with 1013"),
-	row("kz:handover.memory", Size, "64k", "latest messages of each client that are kept, to be sent again to the next back end"),
+	word("kz:handover", "never", "Which disconnects of a WebSocket backend trigger a [handover](../zero-downtime.md#backend-handover). `resume`: close code 1012 with a count or token. `restart`: any 1012. `any-end`: also 1001 and lost connections", "never", "resume", "restart", "any-end"),
+	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`. It is then closed with 1013"),
+	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again"),
 }
 
 // checkHandover finds back ends that can hand no client over.

@@ -16,9 +16,9 @@ var httpRedirectType = &serviceType{
 	name: "http.redirect", called: "redirect", needs: "accept properties", takes: usual,
 	accepts: httpSchemes,
 	properties: blockOf("http.redirect properties",
-		row("location", URIValue, "", "URI clients are sent to").times(1, 1).breaking("S-11", ""),
-		row("cache-control", Text, "", "Cache-Control of the answer; several count together").times(0, Many),
-		row("status-code", Integer, "300", "status of the answer").within(300, 399).breaking("S-11", ""),
+		row("location", URIValue, "", "Target URI of the redirect").times(1, 1).breaking("S-11", ""),
+		row("cache-control", Text, "", "`Cache-Control` of the response. Several elements are combined").times(0, Many),
+		row("status-code", Integer, "300", "HTTP status of the response").within(300, 399).breaking("S-11", ""),
 	).inAnyOrder().fills(RedirectProperties{}),
 	check: (*loader).checkRedirect,
 }

@@ -30,16 +30,16 @@ type Operators struct {
 
 // operatorRows are those of [Operators] in kz:gateway.
 var operatorRows = []Entry{
-	row("kz:admin.socket", Path, "", "unix socket of kzfast's commands; whoever may open it is administrator: the gateway's own user, and root; a name made from the configuration's in /run/kzfast, $XDG_RUNTIME_DIR/kzfast or a folder for temporary files").perHost(),
-	row("kz:admin.listen", BindValue, "", "address of the Command Center and its API, always with a login; over TLS unless it is 127.0.0.1, localhost or ::1; none"),
-	row("kz:admin.hosts", CSV, "", "more names by which browsers may call that address; localhost, addresses and the hosts of accepts are known"),
-	row("kz:admin.realm", Name, "", "realm with the operators' names and passwords; that of the management.snmp or management.jmx service"),
-	row("kz:admin.role", Name, "", "role of operators who may change things; those that the management service requires, else ADMINISTRATOR"),
-	row("kz:viewer.role", Name, "", "role of operators who may only look; * for all users of the realm; nobody"),
-	row("kz:admin.token-file", Path, "", "tokens of programs such as Prometheus, a line NAME ROLE TOKEN for each; ROLE is viewer or administrator, TOKEN has 32 characters or more; nobody but the gateway's user may read the file; a change counts at once"),
-	row("kz:admin.pprof", Switch, "disabled", "profiles of the process at /debug/pprof/, for administrators"),
-	row("kz:probe.listen", BindValue, "", "address of /health and /ready, for load balancers and orchestrators, without a login; none"),
-	row("kz:probe.metrics", Switch, "disabled", "/metrics at kz:probe.listen too, without a login"),
+	row("kz:admin.socket", Path, "", "Unix socket for `kzfast` commands. The gateway's user and root can open it, as administrators").unset("derived from the configuration's path, in `/run/kzfast`, `$XDG_RUNTIME_DIR/kzfast` or the temporary directory").perHost(),
+	row("kz:admin.listen", BindValue, "", "Listen address of the Command Center and the API. Always requires a login, and uses TLS except on loopback").unset("none"),
+	row("kz:admin.hosts", CSV, "", "Further host names for that address. `localhost`, IP addresses and the hosts of accepts always work"),
+	row("kz:admin.realm", Name, "", "Realm that authenticates operators").unset("the realm of the `management.snmp` or `management.jmx` service"),
+	row("kz:admin.role", Name, "", "Role that grants full access").unset("the management service's roles, else `ADMINISTRATOR`"),
+	row("kz:viewer.role", Name, "", "Role that grants read-only access, or `*` for all users of the realm").unset("none"),
+	row("kz:admin.token-file", Path, "", "Bearer tokens, one `NAME ROLE TOKEN` per line. ROLE is `viewer` or `administrator`, and TOKEN has at least 32 characters. Must be readable only by the gateway's user. Changes apply immediately"),
+	row("kz:admin.pprof", Switch, "disabled", "Serve Go profiles to administrators at `/debug/pprof/`"),
+	row("kz:probe.listen", BindValue, "", "Listen address for `/health` (liveness) and `/ready` (readiness), without authentication").unset("none"),
+	row("kz:probe.metrics", Switch, "disabled", "Also serve `/metrics` at `kz:probe.listen`, without authentication"),
 }
 
 // administratorRole is the role that KAAZING Gateway's samples give to operators.

@@ -29,19 +29,19 @@ var amqpProxyType = &serviceType{
 	name: "amqp.proxy", needs: "accept", takes: "connect connect-options balance" + usual,
 	accepts: wsSchemes, connects: proxySchemes,
 	properties: blockOf("amqp.proxy properties", proxyRows...).with(
-		row("virtual.host", Text, "", "virtual host of the broker").as(Ignored, "the client names the virtual host that it opens, here as with KAAZING Gateway; the broker's permissions decide whether it may"),
+		row("virtual.host", Text, "", "Virtual host of the broker").as(Ignored, "the client names the virtual host that it opens, here as with KAAZING Gateway; the broker's permissions decide whether it may"),
 	).inAnyOrder().withOthers("amqp.proxy runs as a plain proxy; the property has no effect").fills(ProxyProperties{}),
 	check: (*loader).checkProxy,
 }
 
 var proxyRows = slices.Concat([]Entry{
-	row("connect", URIValue, "", "old form of the connect child").perHost(),
-	row("maximum.pending.bytes", Size, "64000", "bytes waiting for one side before the other is no longer read; resumed at half"),
-	row("maximum.recovery.interval", Integer, "0", "seconds between probes of a lost back end at most; the service is withdrawn meanwhile; 0 stays").within(0, 1<<31-1).breaking("S-13", ""),
-	row("prepared.connection.count", Integer, "0", "back-end connections opened ahead of clients, of all loops together, at least one each").within(0, 1<<20).breaking("S-13", ""),
-	word("connect.strategy", "", "when the back end is dialled; prepared when a count is set, else immediate; a ws back end, or one behind an inner gateway, cannot be prepared and is dialled when the client comes", "immediate", "prepared", "deferred").breaking("S-12", ""),
-	word("kz:outage", "any-end", "which ends of the back end tell WebSocket clients to come back, by close code 1011 (broken protocol), 1012 (lost) or 1013 (not reached), and not that all is over, by 1000: every end without a Close frame, all but the orderly end of a tcp back end, or none; KAAZING Gateway's clients are told 1000", "any-end", "failure", "never"),
-	row("internal.maximum.transferred.bytes", Size, "", "internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
+	row("connect", URIValue, "", "Old form of the service's `connect`").perHost(),
+	row("maximum.pending.bytes", Size, "64000", "Backpressure: bytes queued for one side at which reading from the other side pauses. Reading resumes at half"),
+	row("maximum.recovery.interval", Integer, "0", "Maximum seconds between checks of a lost backend, during which the service refuses clients. With 0 it keeps accepting them").within(0, 1<<31-1).breaking("S-13", ""),
+	row("prepared.connection.count", Integer, "0", "Backend connections opened in advance, in total, and at least one per event loop").within(0, 1<<20).breaking("S-13", ""),
+	word("connect.strategy", "", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", "immediate", "prepared", "deferred").unset("`prepared` if a count is set, else `immediate`").breaking("S-12", ""),
+	word("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000", "any-end", "failure", "never"),
+	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
 }, handoverRows, upstreamRows)
 
 // checkProxySchemes finds accepts and connects of a proxy that have nothing to say to each other.

@@ -23,23 +23,23 @@ type Realm struct {
 }
 
 var realmBlock = blockOf("realm",
-	row("name", Name, "", "unique name").times(1, 1),
-	row("description", Text, "", `text sent as realm="..."`),
+	row("name", Name, "", "Unique name, which `realm-name` refers to").times(1, 1),
+	row("description", Text, "", "Text sent as `realm=` in challenges"),
 	row("user-principal-class", Text, "", "Java class").times(0, Many).as(Ignored, "it names a Java class; users here have a name and roles"),
-	holder("authentication", authenticationBlock, "how clients log in"),
+	holder("authentication", authenticationBlock, "How clients authenticate"),
 )
 
 var authenticationBlock = blockOf("authentication",
-	word("http-challenge-scheme", "", "who answers the 401, and how; a service that relies on one of the Negotiate kinds is refused; Bearer, which is kzfast's own, takes the tokens of OAuth 2.0", "Basic", "Negotiate", "Application Basic", "Application Negotiate", "Application Token", "Bearer"),
-	row("http-header", Name, "", "header that may carry the token when there is no Authorization").times(0, Many),
-	row("http-query-parameter", Name, "", "query parameter that may carry it").times(0, Many),
-	row("http-cookie", Name, "", "cookie that may carry it").times(0, Many),
-	word("authorization-mode", "challenge", "treated as challenge whatever is written", "challenge", "validate", "recycle"),
-	row("authorization-timeout", Interval, "", "a setting of the Enterprise Edition").as(Ignored, "it belongs to the Enterprise Edition; use session-timeout"),
-	row("session-timeout", Interval, "0", "longest life of a WebSocket after login, then it is closed with 1000; 0 no limit"),
-	holder("login-modules", modulesBlock, "chain of modules, in order"),
-	row("kz:failures.user", Integer, "10", "logins with a wrong password that one user may have in a minute, after which 429 is answered; clients that have logged in as him count for themselves; 0 no limit").within(0, 1<<20),
-	row("kz:failures.client", Integer, "100", "the same for one address; raise it where many users share one, as behind a proxy; 0 no limit").within(0, 1<<20),
+	word("http-challenge-scheme", "", "Authentication scheme. `Application` schemes are answered by KAAZING Gateway's client libraries, and `Bearer` takes OAuth 2.0 tokens. A service that depends on `Negotiate` is refused", "Basic", "Negotiate", "Application Basic", "Application Negotiate", "Application Token", "Bearer"),
+	row("http-header", Name, "", "Header that may carry the token if `Authorization` is absent").times(0, Many),
+	row("http-query-parameter", Name, "", "Query parameter that may carry the token").times(0, Many),
+	row("http-cookie", Name, "", "Cookie that may carry the token").times(0, Many),
+	word("authorization-mode", "challenge", "Every value is treated as `challenge`", "challenge", "validate", "recycle"),
+	row("authorization-timeout", Interval, "", "A setting of the Enterprise Edition").as(Ignored, "it belongs to the Enterprise Edition; use session-timeout"),
+	row("session-timeout", Interval, "0", "Maximum lifetime of a WebSocket (closed with 1000) or streaming response after login. 0 is unlimited"),
+	holder("login-modules", modulesBlock, "Chain of login modules, in order"),
+	row("kz:failures.user", Integer, "10", "Failed logins per user and minute, after which the response is 429. Clients that have already logged in as that user are counted separately. 0 is unlimited").within(0, 1<<20),
+	row("kz:failures.client", Integer, "100", "Failed logins per IP address and minute. Raise it if many users share an address. 0 is unlimited").within(0, 1<<20),
 ).fills(Realm{})
 
 func (l *loader) resolveRealm(n *node) *Realm {

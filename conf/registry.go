@@ -13,7 +13,8 @@ type Entry struct {
 	High    int64
 	Min     int       // how often it must stand there
 	Max     int       // how often it may; Many: no bound
-	Default string    // as it would be written; "" none, Meaning then says what holds
+	Default string    // as it would be written; "" none
+	Unset   string    // for the documentation: what applies by default, where Default does not say it
 	Alias   string    // not "": another spelling of that tag
 	Until   Namespace // not 0: only in files of that namespace or older
 	Meaning string    // one line for the documentation, with the unit
@@ -93,6 +94,7 @@ func (e Entry) aliasOf(name string) Entry          { e.Alias = name; return e }
 func (e Entry) or(alias string) Entry              { e.also = alias; return e }
 func (e Entry) until(n Namespace) Entry            { e.Until = n; return e }
 func (e Entry) breaking(value, count string) Entry { e.rule, e.many = value, count; return e }
+func (e Entry) unset(applies string) Entry         { e.Unset = applies; return e }
 func (e Entry) perHost() Entry                     { e.ofHost = true; return e }
 
 func (e Entry) each(fault func([]string, *Entry) string) Entry { e.items = fault; return e }

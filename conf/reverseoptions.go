@@ -9,32 +9,32 @@ import (
 
 var (
 	placeRows = []Entry{
-		row("socks.transport", URIValue, "", "the meeting place of a *.transport that is on socks://: a ws, wss, tcp or ssl URI; the host and port of the socks URI, with TLS for socks+ssl").perHost(),
-		word("socks.mode", "forward", "reverse: the gateway that accepts connects to the meeting place, and the one that connects listens there; forward is refused", "forward", "reverse"),
-		row("socks.ssl.ciphers", CSV, "", "cipher suites of a meeting place over TLS, unless it shares its socket with accepts; the service's own ssl.ciphers, if no other TLS is on the way").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
-		row("socks.ssl.protocols", CSV, "", "TLS versions of such a meeting place; its ssl.protocols in the same way").or("socks.tls.protocols"),
+		row("socks.transport", URIValue, "", "Tunnel endpoint for a `socks://` transport: a `ws`, `wss`, `tcp` or `ssl` URI").unset("host and port of the socks URI, with TLS for `socks+ssl`").perHost(),
+		word("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", "forward", "reverse"),
+		row("socks.ssl.ciphers", CSV, "", "Cipher suites of a TLS tunnel endpoint that does not share its port with accepts").unset("`ssl.ciphers`, if there is no other TLS layer").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
+		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
 	}
 
 	// innerRows stand in accept-options.
 	innerRows = slices.Concat(placeRows, []Entry{
-		row("socks.retry.maximum.interval", Interval, "30 s", "longest pause between attempts to reach the meeting place; the shortest of its services; with kz:reverse 2 s"),
-		row("socks.timeout", Interval, "", "no meaning inside").as(Ignored, "clients wait at the outer gateway, by this option in its connect-options"),
-		word("socks.ssl.verify-client", "none", "no meaning inside", "none", "optional", "required").as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
-		row("kz:reverse", URIValue, "", "meeting place, a wss, ws, ssl or tcp URI, to which this gateway connects to get the service's clients from an outer one; the accepts are then names, and no socket is opened for them").perHost(),
-		row("kz:reverse.key", Path, "", "file of at most 8 keys, made by 'kzfast keys --make', of which the outer gateway must have one"),
-		row("kz:reverse.proxy", Name, "", "HTTP proxy on the way to the meeting place, http://[user:password@]host:port; that of -Dhttp.proxyHost, else of HTTPS_PROXY or HTTP_PROXY"),
+		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").unset("30 s; 2 s with `kz:reverse`"),
+		row("socks.timeout", Interval, "", "No meaning on an inner gateway").as(Ignored, "clients wait at the outer gateway, by this option in its connect-options"),
+		word("socks.ssl.verify-client", "none", "No meaning on an inner gateway", "none", "optional", "required").as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
+		row("kz:reverse", URIValue, "", "Makes this an inner gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to connect to. The accepts become tunnel names and open no port").perHost(),
+		row("kz:reverse.key", Path, "", "File of up to 8 keys from `kzfast keys --make`. The outer gateway must have one of them"),
+		row("kz:reverse.proxy", Name, "", "HTTP proxy for reaching the tunnel endpoint: `http://[user:password@]host:port`").unset("`-Dhttp.proxyHost`, else `HTTPS_PROXY` or `HTTP_PROXY`"),
 	})
 
 	// outerRows stand in connect-options.
 	outerRows = slices.Concat(placeRows, []Entry{
-		row("socks.timeout", Interval, "10 s", "how long a client waits for an inner gateway; the longest of the services of a name"),
-		row("socks.retry.maximum.interval", Interval, "", "no meaning outside").as(Ignored, "the inner gateway connects, by this option in its accept-options"),
-		word("socks.ssl.verify-client", "none", "whether an inner gateway shows a certificate that the truststore trusts before it binds the service's names", "none", "optional", "required").or("socks.tls.verify-client"),
-		word("ssl.verify-client", "", "the same, also with kz:reverse; none", "none", "optional", "required").or("tls.verify-client"),
-		row("tcp.bind", BindValue, "", "socket of the meeting place; that of an accept with its host and port, else its own, which with kz:reverse and a host name is the port on all addresses"),
-		row("kz:reverse", URIValue, "", "meeting place, a wss, ws, ssl or tcp URI, at which this gateway listens for inner ones; the connects are then names that these accept, and are not looked up").perHost(),
-		row("kz:reverse.key", Path, "", "file of keys, made by 'kzfast keys --make'; an inner gateway needs one of them to bind the service's names"),
-		row("kz:reverse.from", Name, "", "who may bind the service's names, with commas between them: common names or DNS names of client certificates, and key:ID for keys of kz:reverse.key; a key is needed as well if there are keys and it names none; without it, all that have a key and a certificate, as far as these are asked for"),
+		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies"),
+		row("socks.retry.maximum.interval", Interval, "", "No meaning on an outer gateway").as(Ignored, "the inner gateway connects, by this option in its accept-options"),
+		word("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", "none", "optional", "required").or("socks.tls.verify-client"),
+		word("ssl.verify-client", "", "Like `socks.ssl.verify-client`, and also works with `kz:reverse`", "none", "optional", "required").unset("none").or("tls.verify-client"),
+		row("tcp.bind", BindValue, "", "Listen address of the tunnel endpoint").unset("that of an accept with the same host and port, else the endpoint's; all addresses for a host name in `kz:reverse`"),
+		row("kz:reverse", URIValue, "", "Makes this an outer gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to listen at. The connects become tunnel names and are not resolved").perHost(),
+		row("kz:reverse.key", Path, "", "File of keys from `kzfast keys --make`. An inner gateway needs one of them to bind the service's names"),
+		row("kz:reverse.from", Name, "", "Inner gateways that may bind the service's names, separated by commas: common names or DNS names of client certificates, or `key:ID`. If keys are configured and none is listed, any of them is required as well").unset("any that passes the key and certificate checks"),
 	})
 )
 

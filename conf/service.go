@@ -53,29 +53,29 @@ type Accept struct {
 }
 
 var serviceBlock = blockOf("service",
-	row("name", Text, "", "unique name").times(1, 1),
-	row("description", Text, "", "free text"),
-	row("accept", URIValue, "", "public URI clients use; with 0.0.0.0 or [::] as its host they may call it anything").times(0, Many).perHost(),
-	row("connect", URIValue, "", "back end; of several, a client gets one by kz:connect.policy, and a broadcast hears one that works, or all that send datagrams; wse:// reaches a WebSocket back end by HTTP requests, through proxies that let no WebSocket pass; after a reload, a client of a proxy keeps the connection that it has, also to what is no back end any more, unless that is wse").times(0, Many).perHost(),
-	row("balance", URIValue, "", "balancer URI this service stands behind").times(0, Many),
-	row("notify", URIValue, "", "push notifications of a retired product").times(0, Many).as(Ignored, "push notifications (APNs) are not supported; remove it"),
-	row("type", Name, "", "service type").times(1, 1).breaking("X-5", "E-3"),
-	holder("properties", nil, "settings of the service type"),
-	holder("accept-options", acceptBlock, "accepting side"),
-	holder("connect-options", connectBlock, "connecting side"),
-	row("realm-name", Name, "", "realm whose users may use the service"),
-	holder("authorization-constraint", constraintBlock, "roles a user needs; all of all constraints").times(0, Many),
+	row("name", Text, "", "Unique name").times(1, 1),
+	row("description", Text, "", "Free text"),
+	row("accept", URIValue, "", "Public URI that clients connect to. The host `0.0.0.0` or `[::]` matches any host name").times(0, Many).perHost(),
+	row("connect", URIValue, "", "Backend URI. With several, `kz:connect.policy` chooses; a `broadcast` reads one working backend, or all UDP backends. `wse://` emulates the WebSocket over HTTP requests. On a reload, `proxy` clients keep their connection even to a removed backend, except over `wse`").times(0, Many).perHost(),
+	row("balance", URIValue, "", "URI of the balancer that sends clients to this service").times(0, Many),
+	row("notify", URIValue, "", "Push notifications of a retired product").times(0, Many).as(Ignored, "push notifications (APNs) are not supported; remove it"),
+	row("type", Name, "", "Service type").times(1, 1).breaking("X-5", "E-3"),
+	holder("properties", nil, "Settings of the service type"),
+	holder("accept-options", acceptBlock, "Options for client connections"),
+	holder("connect-options", connectBlock, "Options for backend connections"),
+	row("realm-name", Name, "", "Realm that authenticates the clients"),
+	holder("authorization-constraint", constraintBlock, "Required roles. A user needs every role of every constraint").times(0, Many),
 	holder("auth-constraint", constraintBlock, "old name").times(0, Many).aliasOf("authorization-constraint").until(NS201209),
-	holder("mime-mapping", mimeBlock, "content type of an extension").times(0, Many),
-	holder("cross-site-constraint", originBlock, "an origin that may use the service").times(0, Many),
-	row("kz:weight", Integer, "1", "share of new clients under the weighted policy; 0 counts as 1").within(0, 65535),
+	holder("mime-mapping", mimeBlock, "Content type for a file extension").times(0, Many),
+	holder("cross-site-constraint", originBlock, "An allowed origin (CORS)").times(0, Many),
+	row("kz:weight", Integer, "1", "Share of new clients under the `weighted` balancer policy. 0 counts as 1").within(0, 65535),
 )
 
 // defaultsBlock has what every service starts from (§8).
 var defaultsBlock = blockOf("service-defaults",
-	holder("accept-options", acceptBlock, "merged option by option under each service's own"),
-	holder("connect-options", connectBlock, "merged option by option under each service's own"),
-	holder("mime-mapping", mimeBlock, "content type of an extension").times(0, Many),
+	holder("accept-options", acceptBlock, "Defaults for every service, overridden option by option"),
+	holder("connect-options", connectBlock, "Defaults for every service, overridden option by option"),
+	holder("mime-mapping", mimeBlock, "Content type for a file extension").times(0, Many),
 )
 
 func (l *loader) resolveServices() {

@@ -1,109 +1,130 @@
 package conf
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 )
 
-// ownSettings is a configuration that shows where settings of our own stand.
-const ownSettings = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
-  <kz:gateway>
-    <kz:drain.timeout>10 seconds</kz:drain.timeout>
-  </kz:gateway>
-  <service>
-    <name>echo</name>
-    <accept>ws://localhost:8000/echo</accept>
-    <type>echo</type>
-    <accept-options>
-      <kz:ws.compression>enabled</kz:ws.compression>
-    </accept-options>
-  </service>
-</gateway-config>
-`
+// referenceIntro explains the syntax that all options share.
+//
+//go:embed reference.txt
+var referenceIntro string
 
-// severalFiles is one that consists of others.
-const severalFiles = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
-  <xi:include href="common.xml"/>
-  <xi:include href="services/echo.xml"/>
-</gateway-config>
-`
+const legacyIntro = `# Legacy KAAZING Gateway options
 
-const ownFiles = `
-## Several files
+<!-- Generated from conf by "make golden". -->
 
-` + "<!-- test: TestSeveralFiles -->\n\n```xml\n" + severalFiles + "```\n\n`xi:include`" + ` stands for the content of another file, whose name is relative to the file it stands in. That file has one element, such as a
-` + "`service`" + ` or a ` + "`realm`" + `, or the same as the one around the include: of a ` + "`gateway-config`" + ` in a ` + "`gateway-config`" + ` all that it holds is taken, and the
-` + "`properties`" + ` and ` + "`security`" + ` of all files are one. Other paths, such as that of a user file, are relative to the config directory wherever they stand.
-Included files may include others, 16 levels deep. Nothing is fetched from other machines.
-
-## Parameters
-
-` + "`${name}`" + ` stands for a value from the first of these that has one: ` + "`-D name=value`" + `, the ` + "`properties`" + ` of the file, the built-in ` + "`hostname`" + `, the environment
-variable ` + "`name`" + `. A reload reads files again, but a process keeps the environment it was started with: what changes while it runs belongs into a file.
-`
-
-// valueForms says how values may be written.
-const valueForms = `
-## Values
-
-White space around a value does not count, and a line that a formatter has broken is read as one. The file may have the encoding and the line ends of any editor.
-
-| value | examples | |
-|---|---|---|
-| size | ` + "`65536`, `128k`, `1.5 MB`" + ` | bytes; k, M and G are 1024 of the one before |
-| rate | ` + "`500 kB/s`, `1 MB/s`, `8 Mbit/s`" + ` | bytes a second; k, M and G are 1000 of the one before, Ki, Mi and Gi 1024 |
-| interval | ` + "`30`, `500ms`, `1.5 min`, `1 h 30 min`, `2 days`" + ` | seconds without a unit |
-| list | ` + "`GET,POST`, `GET, POST`" + ` | |
-| switch | ` + "`enabled`, `disabled`" + ` | on, true and yes, or off, false and no are the same; letter case does not count, in other words neither |
-
-What can be read in two ways, such as ` + "`1,500 ms`" + `, is refused with both.
+These names occur in KAAZING Gateway configurations, and new configurations do not need them. An alias works like the option that it names.
+An ignored option causes a warning, and a refused option causes an error. The [configuration reference](configuration.md) has all other options.
 `
 
 const javaIntro = `
 ## System properties
 
-KAAZING Gateway took settings of the whole process from Java's ` + "`-D`, mostly in `GATEWAY_OPTS`" + `. They count here where the file says nothing else.
-The start names those that have no effect.
+KAAZING Gateway took process-wide settings from Java system properties, usually in GATEWAY_OPTS. Some of them set the default of a kzfast option.
+At startup, kzfast warns about properties that have no effect, except those marked as not needed.
 
-| system property | effect |
+| System property | Effect |
 |---|---|
 `
 
-// severalBackEnds says which back end a client gets, and when it gets another one.
-//
-//go:embed severalbackends.txt
-var severalBackEnds string
+// ServiceTable lists every element, option and service type as Markdown, generated from the registry
+// that the loader uses. Each block has all its rows, so that scripts can look them up by heading.
+func ServiceTable() string { return referencePage(false) + "\n" + legacyPage() }
 
-// ServiceTable is what a configuration may name and what becomes of it, as a
-// Markdown document made from the registry that the loader itself obeys.
-func ServiceTable() string {
-	var parents []string
-	rows := make(map[string][]Entry)
-	unserved := make(map[string]string) // status of blocks that are not served
+// A section is the registry's rows of one block.
+type section struct {
+	name string
+	rows []Entry
+}
+
+// sections returns the legacy rows, or all others, by block. Legacy rows are aliases, options that are
+// not served, and the children of such options, which take their parent's state.
+func sections(legacy bool) (all []section) {
+	unserved := make(map[string]Entry) // by the name of the block that it holds
 	for _, e := range Registry() {
-		if rows[e.Parent] == nil {
-			parents = append(parents, e.Parent)
+		if parent, ok := unserved[e.Parent]; ok {
+			e.State, e.Note = parent.State, parent.Note
 		}
-		rows[e.Parent] = append(rows[e.Parent], e)
 		if e.holds != nil && e.State != Served {
-			unserved[e.holds.name] = "as the block"
+			unserved[e.holds.name] = e
+		}
+		if legacy != (e.Alias != "" || e.State != Served) {
+			continue
+		}
+		if len(all) == 0 || all[len(all)-1].name != e.Parent {
+			all = append(all, section{name: e.Parent})
+		}
+		all[len(all)-1].rows = append(all[len(all)-1].rows, e)
+	}
+	return all
+}
+
+// referencePage documents the supported options. With brief, a block refers to an earlier block for
+// the options that they share instead of repeating them.
+func referencePage(brief bool) string {
+	var b strings.Builder
+	b.WriteString(referenceIntro)
+	first := make(map[string]string) // the block in which a row was first printed
+	for _, s := range sections(false) {
+		var own, from []string
+		shared := make(map[string][]string)
+		for _, e := range s.rows {
+			row := optionRow(&e)
+			if earlier := first[row]; brief && earlier != "" && e.Type != Block && len(s.rows) > 2 {
+				if !slices.Contains(from, earlier) {
+					from = append(from, earlier)
+				}
+				shared[earlier] = append(shared[earlier], "`"+e.Name+"`")
+				continue
+			}
+			first[row], own = s.name, append(own, row)
+		}
+		fmt.Fprintf(&b, "\n## %s\n", s.name)
+		if len(own) > 0 {
+			b.WriteString("\n| Name | Value | Default | Description |\n|---|---|---|---|\n" + strings.Join(own, ""))
+		}
+		for _, earlier := range from {
+			fmt.Fprintf(&b, "\nAs in [%s](#%s): %s.\n", earlier, anchor.Replace(earlier), list(shared[earlier]))
 		}
 	}
+	return b.String()
+}
+
+// anchor turns a block's name into the fragment of its heading.
+var anchor = strings.NewReplacer(" ", "-", ".", "", ":", "")
+
+func optionRow(e *Entry) string {
+	value := e.Type.String()
+	if len(e.Values) > 0 {
+		value = strings.Join(e.Values, ", ")
+	}
+	if e.holds != nil {
+		value = fmt.Sprintf("[block](#%s)", anchor.Replace(e.holds.name))
+	}
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", e.Name, cell(value), cell(cmp.Or(e.Unset, e.Default)), cell(e.Meaning))
+}
+
+// legacyPage documents what only configurations of KAAZING Gateway contain.
+func legacyPage() string {
 	var b strings.Builder
-	b.WriteString("# What a configuration may name\n\n")
-	b.WriteString("Made by `kzfast types` from the registry the loader obeys; a test keeps this file equal to it.\n\n")
-	b.WriteString("Names that begin with `kz:` are kzfast's own, in a namespace that the first line of the file declares:\n\n")
-	b.WriteString("```xml\n" + ownSettings + "```\n" + valueForms + ownFiles + "\n" + severalBackEnds)
-	for _, parent := range parents {
-		fmt.Fprintf(&b, "\n## %s\n\n| name | value | default | meaning | status |\n|---|---|---|---|---|\n", parent)
-		for _, e := range rows[parent] {
-			tableRow(&b, &e, unserved[parent])
+	b.WriteString(legacyIntro)
+	for _, s := range sections(true) {
+		fmt.Fprintf(&b, "\n## %s\n\n| Name | Status |\n|---|---|\n", s.name)
+		for _, e := range s.rows {
+			status := e.Status()
+			if e.Alias != "" {
+				status = "alias of `" + e.Alias + "`"
+			}
+			fmt.Fprintf(&b, "| `%s` | %s |\n", e.Name, cell(status))
 		}
 	}
 	b.WriteString(javaIntro)
 	for _, p := range javaProperties {
-		effect := "none is needed"
+		effect := "not needed"
 		switch {
 		case p.tag != "":
 			effect = "default of `" + p.tag + "` in " + p.block.name
@@ -113,20 +134,6 @@ func ServiceTable() string {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", p.name, effect)
 	}
 	return b.String()
-}
-
-func tableRow(b *strings.Builder, e *Entry, status string) {
-	value, meaning := e.Type.String(), e.Meaning
-	if len(e.Values) > 0 {
-		value = strings.Join(e.Values, ", ")
-	}
-	if status == "" {
-		status = e.Status()
-	}
-	if e.Alias != "" {
-		meaning, status = "another spelling of `"+e.Alias+"`", "as `"+e.Alias+"`"
-	}
-	fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", e.Name, cell(value), cell(e.Default), cell(meaning), cell(status))
 }
 
 func cell(s string) string { return strings.ReplaceAll(s, "|", "\\|") }

@@ -4,26 +4,50 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
 
-const tableFile = "../docs/reference/configuration.md"
-
-// docs/reference/configuration.md is what 'kzfast types' prints.
-func TestServiceTableIsPublished(t *testing.T) {
-	if *update {
-		if err := os.WriteFile(tableFile, []byte(ServiceTable()), 0o644); err != nil {
-			t.Fatal(err)
+func TestReferenceIsPublished(t *testing.T) {
+	for file, want := range map[string]string{
+		"../docs/reference/configuration.md":  referencePage(true),
+		"../docs/reference/legacy-options.md": legacyPage(),
+	} {
+		if *update {
+			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := os.ReadFile(file); err != nil || string(got) != want {
+			t.Errorf("%s differs from the registry (%v); run: make golden", file, err)
 		}
 	}
-	got, err := os.ReadFile(tableFile)
-	if err != nil {
-		t.Fatal(err)
+}
+
+// Scripts look up options in the output of 'kzfast types' by the heading of their block.
+func TestServiceTableHasEveryRow(t *testing.T) {
+	blocks := make(map[string]string)
+	for _, s := range strings.Split(ServiceTable(), "\n## ") {
+		name, rows, _ := strings.Cut(s, "\n")
+		blocks[name] += rows
 	}
-	if string(got) != ServiceTable() {
-		t.Errorf("%s is not what the registry says; run: make golden", tableFile)
+	for _, e := range Registry() {
+		if !strings.Contains(blocks[e.Parent], "\n| `"+e.Name+"` |") {
+			t.Errorf("no row for %s in %s", e.Name, e.Parent)
+		}
 	}
+}
+
+// examples returns the configurations that the reference shows.
+func examples(t *testing.T) (ownSettings, severalFiles string) {
+	t.Helper()
+	found := regexp.MustCompile("(?s)```xml\n(.*?)```").FindAllStringSubmatch(referenceIntro, -1)
+	if len(found) != 2 {
+		t.Fatalf("the reference has %d examples, want 2", len(found))
+	}
+	return found[0][1], found[1][1]
 }
 
 // What is not served has a sentence for who named it.
@@ -37,6 +61,7 @@ func TestUnservedRowsSayWhy(t *testing.T) {
 
 // The examples in the table are configurations that work.
 func TestOwnSettings(t *testing.T) {
+	ownSettings, _ := examples(t)
 	cfg := loadShown(t, map[string]string{"member.xml": ownSettings})
 	if cfg.Gateway.DrainTimeout != 10*time.Second || !cfg.Services[0].AcceptOptions.Compression {
 		t.Errorf("loaded as %+v", cfg)
@@ -44,6 +69,7 @@ func TestOwnSettings(t *testing.T) {
 }
 
 func TestSeveralFiles(t *testing.T) {
+	ownSettings, severalFiles := examples(t)
 	cfg := loadShown(t, map[string]string{
 		"member.xml":        severalFiles,
 		"common.xml":        ownSettings,

@@ -131,7 +131,7 @@ func (t *serviceType) row() Entry {
 	if t.name == "balancer" {
 		accepts = balancerSchemes
 	}
-	e.Meaning = "accepts " + list(accepts)
+	e.Meaning = "Accepts " + list(accepts)
 	if len(t.connects) > 0 {
 		e.Meaning += "; connects to " + list(t.connects)
 	}

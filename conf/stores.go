@@ -7,11 +7,11 @@ import (
 )
 
 var securityBlock = blockOf("security",
-	holder("keystore", keystoreBlock, "keys and certificates of TLS accepts; a client gets the one for the host it names, a back end that asks for one what it accepts"),
-	holder("truststore", truststoreBlock, "certificates to trust in TLS back ends; without it the system's"),
-	holder("realm", realmBlock, "one realm").times(0, Many),
-	holder("kz:certificate", certificateBlock, "certificate files in PEM, as certbot and others write them, beside or instead of a keystore").times(0, Many),
-	holder("kz:acme", acmeBlock, "obtain and renew certificates, for the hosts of TLS accepts that no other certificate is for; you agree to the terms of the authority"),
+	holder("keystore", keystoreBlock, "Keys and certificates for TLS accepts, selected by SNI. Also provides client certificates for backends"),
+	holder("truststore", truststoreBlock, "CAs to trust for backends and client certificates").unset("the system's CAs"),
+	holder("realm", realmBlock, "An authentication realm").times(0, Many),
+	holder("kz:certificate", certificateBlock, "A certificate in PEM files, in addition to or instead of a keystore").times(0, Many),
+	holder("kz:acme", acmeBlock, "Obtain and renew certificates automatically for TLS accepts that have none. Using it accepts the CA's terms"),
 )
 
 // A Store is a keystore or truststore element. Its content is not decoded here.
@@ -50,9 +50,9 @@ type ACME struct {
 
 // storeRows are those of keystore and truststore.
 var storeRows = []Entry{
-	word("type", "", "format; detected by content", "JKS", "JCEKS", "PKCS12", "PEM"),
-	row("file", Path, "", "relative to the config directory").times(1, 1),
-	row("password-file", Path, "", "its first line is the password"),
+	word("type", "", "Format", "JKS", "JCEKS", "PKCS12", "PEM").unset("detected from the content"),
+	row("file", Path, "", "Path, relative to the configuration directory").times(1, 1),
+	row("password-file", Path, "", "File whose first line is the password"),
 }
 
 var (
@@ -61,17 +61,17 @@ var (
 )
 
 var certificateBlock = blockOf("kz:certificate",
-	row("kz:file", Path, "", "the certificate and those between it and its root; relative to the config directory").times(1, 1),
-	row("kz:key-file", Path, "", "its private key; without it the key is in kz:file"),
+	row("kz:file", Path, "", "Certificate chain, relative to the configuration directory").times(1, 1),
+	row("kz:key-file", Path, "", "Private key").unset("the key in `kz:file`"),
 ).fills(Pair{})
 
 var acmeBlock = blockOf("kz:acme",
-	row("kz:directory", Name, "https://acme-v02.api.letsencrypt.org/directory", "URL of the authority's ACME directory"),
-	row("kz:email", Name, "", "where the authority may write to"),
-	row("kz:storage", Path, "acme", "folder for keys and certificates, relative to the config directory; members may share it"),
-	row("kz:ca-file", Path, "", "authorities for the certificate of the directory itself, in PEM; those of the system"),
-	row("kz:account", Name, "", "key ID of your account at the authority, where it wants one (external account binding, EAB)"),
-	row("kz:account-key-file", Path, "", "file with the HMAC key of kz:account, as the authority shows it"),
+	row("kz:directory", Name, "https://acme-v02.api.letsencrypt.org/directory", "ACME directory URL"),
+	row("kz:email", Name, "", "Contact address for the CA"),
+	row("kz:storage", Path, "acme", "Directory for keys and certificates, relative to the configuration directory. Members may share it"),
+	row("kz:ca-file", Path, "", "PEM file of CAs to trust for the ACME server itself").unset("the system's CAs"),
+	row("kz:account", Name, "", "Key ID for external account binding (EAB)"),
+	row("kz:account-key-file", Path, "", "File with the HMAC key for `kz:account`"),
 ).fills(ACME{})
 
 func (l *loader) resolveSecurity() {

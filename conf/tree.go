@@ -181,7 +181,7 @@ func (b *treeBuilder) token(tok xml.Token, pos Pos, offset int64) *syntaxError {
 	case xml.CharData:
 		if b.open == nil {
 			if len(bytes.TrimSpace(t)) > 0 {
-				return &syntaxError{pos: firstWord(pos, string(t)), text: "there is text outside the document element; remove it"}
+				return &syntaxError{pos: firstWord(pos, string(t)), text: "there is text outside the document element; a configuration is XML, with everything inside <gateway-config>"}
 			}
 			return nil
 		}

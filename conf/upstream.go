@@ -18,12 +18,12 @@ type Upstream struct {
 }
 
 var upstreamRows = []Entry{
-	word("kz:connect.policy", "in-order", "which back end a client gets: the first that can be reached, the one with the fewest connections, each in turn, or always the same for the same kz:connect.hash", "in-order", "least-connections", "round-robin", "hash"),
-	row("kz:connect.hash", Name, "address", "by what the policy hash knows a client: address, cookie:NAME or header:NAME"),
-	row("kz:connect.weights", CSV, "", "shares of the back ends, in the order of the connects, such as 2,1,0; 0: only when no other can be reached; 1 each").each(weightsFault),
-	row("kz:connect.maximum", Integer, "0", "connections of this member to each back end at most, of http.proxy requests under way; 0 any number").within(0, 1<<31-1),
-	row("kz:connect.rate", Integer, "0", "new connections a second to each back end at most, of http.proxy requests; 0 as they come").within(0, 1<<31-1),
-	row("kz:connect.probe", Name, "", "path, such as /health, that a back end is asked for by GET every few seconds: it gets clients while it answers 2xx; without one, a back end that has failed is connected to find out whether it is back"),
+	word("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend", "in-order", "least-connections", "round-robin", "hash"),
+	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME` or `header:NAME`"),
+	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
+	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").within(0, 1<<31-1),
+	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").within(0, 1<<31-1),
+	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only failed backends are checked, by connecting"),
 }
 
 const mostWeight = 65535
