@@ -160,7 +160,7 @@ func homesOf(tag string) string {
 		}
 	}
 	if len(kinds) > 0 {
-		homes = append(homes, "the <properties> of a service of type "+strings.Join(kinds, " or "))
+		homes = append(homes, "the <properties> of a service of type "+list(kinds))
 	}
 	return strings.Join(homes, " or ")
 }

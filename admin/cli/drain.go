@@ -19,8 +19,9 @@ func newDrain(o Options) *cobra.Command {
 		Short: "Stop sending new clients to a member or a backend",
 		Long: `Remove a member from every balancer, for example before maintenance. Clients that
 support moves (docs/clients.md) switch to other members without a gap. Other sessions stay
-until they disconnect, or are closed gradually until --deadline. The process keeps
-running, and 'kzfast undrain' puts the member back into service.
+until they disconnect, or are closed gradually until --deadline, when HTTP requests that
+are still open are aborted. The process keeps running, and 'kzfast undrain' puts the
+member back into service.
 
 With --backend, drain a backend server before you restart it. All members, or only the one
 named by --member, send new clients to their other backends. A backend on localhost is

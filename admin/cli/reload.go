@@ -27,14 +27,18 @@ func newReload(o Options) *cobra.Command {
 	var dryRun bool
 	c := command(o, &cobra.Command{
 		Use:   "reload",
-		Short: "Go on with the configuration and program as they are on the disk now, with all connections open",
-		Long: `Go on with the configuration and program as they are on the disk now, with all connections
-open, as SIGHUP and 'systemctl reload' do. If either has a fault everything goes on as it was,
-and what is wrong is printed as by 'kzfast check'; the exit status is 255 then. Of all members
-one is reloaded after the other, up to the first that refuses.
+		Short: "Reload the configuration and binary in place (Linux only)",
+		Long: `Re-execute the gateway with the configuration and binary on disk, like SIGHUP or
+'systemctl reload'. WebSockets and TCP connections stay open, except over TLS 1.2. HTTP
+requests in flight get one second to finish; longer ones, including event streams through
+http.proxy, are aborted (docs/zero-downtime.md). Reloading works on Linux only.
 
-With --dry-run nothing changes: it says which services and addresses come and go, and how many
-conversations would be closed, and why.`,
+If the configuration or binary is invalid, the gateway keeps running unchanged, the errors
+are printed as by 'kzfast check', and the exit status is 255. With --member all, members
+are reloaded one at a time, stopping at the first failure.
+
+--dry-run changes nothing. It lists the services and addresses that would be added or
+removed, and how many connections would be closed and why.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		members, err := t.members(member)
@@ -61,8 +65,8 @@ conversations would be closed, and why.`,
 		}
 		return refused(done[len(done)-1])
 	})
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say what would happen to whom")
-	c.memberFlag(&member, "this `member` instead of the one that answers, or all")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect of a reload without reloading")
+	c.memberFlag(&member, "`member` to reload, or all (default: the local one)")
 	return c.Command
 }
 

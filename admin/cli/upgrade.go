@@ -47,12 +47,14 @@ func newUpgrade(o Options) *cobra.Command {
 	var watch time.Duration
 	c := command(o, &cobra.Command{
 		Use:   "upgrade BINARY",
-		Short: "Go on with another release, with all connections open, and go back if it fails",
-		Long: `Put another program in the place of the one that the gateway on this machine runs, and
-reload. The program before stays beside it, with .before at the end of its name. The member is
-watched for a minute: if the new program does not start, its health check fails, or conversations
-or connections to other members are missing that nobody has ended, the one before is put back in
-the same way, and the exit status is 1. Interrupting the command only ends the watch.`,
+		Short: "Upgrade the binary in place, with automatic rollback (Linux only)",
+		Long: `Replace the binary of the gateway on this machine with BINARY and reload it; see
+'kzfast reload --help' for the effect on connections. The previous binary is kept with the
+suffix .before.
+
+The member is then watched for a minute. If the new binary does not start, fails its health
+check, or loses sessions or cluster links unexpectedly, the upgrade is rolled back and the
+exit status is 1. Interrupting the command only ends the watch.`,
 		Args: cobra.ExactArgs(1),
 	}, func(t *talk, args []string) error {
 		self, err := t.member("")
@@ -75,7 +77,7 @@ the same way, and the exit status is 1. Interrupting the command only ends the w
 		}
 		return err
 	})
-	c.Flags().DurationVar(&watch, "watch", time.Minute, "look after the member for this `time`")
+	c.Flags().DurationVar(&watch, "watch", time.Minute, "`duration` of the watch after the upgrade")
 	return c.Command
 }
 
