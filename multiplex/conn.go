@@ -38,9 +38,9 @@ type Conn struct {
 	queued     int       // bytes that wait in all streams
 
 	// What we receive.
-	room  int // bytes of content that the client may send
-	spent int // of it, which the client has not been given back
-	held  int // bytes that wait in all streams
+	room   int // bytes of content that the client may send
+	spent  int // of it, which the client has not been given back
+	growth int // of the windows of all streams; see maxGrowth
 
 	due         time.Time // of the timer; zero: it is not set
 	idle        time.Time // when the wait for a request ends; zero: there is one

@@ -31,8 +31,8 @@ func FuzzConn(f *testing.F) {
 				t.Errorf("stream %d: told %d times", h.number, h.closed)
 			}
 		}
-		if len(c.streams) != 0 || c.active != 0 || c.queued != 0 || c.held != 0 || r.worker.Count() != 0 {
-			t.Errorf("left over: %d streams, %d active, %d queued, %d held, %d connections", len(c.streams), c.active, c.queued, c.held, r.worker.Count())
+		if len(c.streams) != 0 || c.active != 0 || c.queued != 0 || c.growth != 0 || r.worker.Count() != 0 {
+			t.Errorf("left over: %d streams, %d active, %d queued, %d growth, %d connections", len(c.streams), c.active, c.queued, c.growth, r.worker.Count())
 		}
 	})
 }

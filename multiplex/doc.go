@@ -11,8 +11,8 @@
 // What a client may not be sent yet is queued in its stream, whose Over, Pending and Drained tell of
 // it as those of a connection do. Streams that have something to send take turns. What a handler that
 // has paused is not to get yet waits in its stream too, as far as the stream's window reaches. The
-// window of the connection is open until all streams together hold maxHeld bytes, so that a slow one
-// does not stop the others.
+// window of the connection always opens again, so that no stalled stream holds up another. Memory is
+// bounded by the streams' windows: 64 KiB each, and maxGrowth more for all together.
 //
 // # Misuse
 //

@@ -79,8 +79,8 @@ func randomRequests(t *testing.T, random *rand.Rand) {
 			t.Errorf("stream %d: Closed came %d times, %v", h.number, h.closed, h.err)
 		}
 	}
-	if c := r.conn.Handler.(*Conn); r.broken != nil || len(c.streams) != 0 || c.active != 0 || c.queued != 0 || c.held != 0 || len(c.waiting) != 0 {
-		t.Errorf("left over: %v, %d streams, %d active, %d queued, %d held, %d waiting", r.broken, len(c.streams), c.active, c.queued, c.held, len(c.waiting))
+	if c := r.conn.Handler.(*Conn); r.broken != nil || len(c.streams) != 0 || c.active != 0 || c.queued != 0 || c.growth != 0 || len(c.waiting) != 0 {
+		t.Errorf("left over: %v, %d streams, %d active, %d queued, %d growth, %d waiting", r.broken, len(c.streams), c.active, c.queued, c.growth, len(c.waiting))
 	}
 }
 

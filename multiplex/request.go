@@ -10,11 +10,10 @@ import (
 const (
 	// connWindow is how much content a client may send before it has to wait, for all streams.
 	connWindow = 1 << 20
-	// maxHeld is how much of it may wait in streams whose handlers have paused. Above it the window
-	// of the connection closes.
-	maxHeld = 1 << 20
 	// maxStreamWindow is the window of a stream that has taken as much as fast as it came.
 	maxStreamWindow = 512 << 10
+	// maxGrowth is by how much the windows of all streams together may exceed their first size.
+	maxGrowth = 2 << 20
 	// maxQueued is how much may wait for a client in all streams while it opens new ones.
 	maxQueued = 4 << 20
 )
@@ -130,7 +129,7 @@ func (c *Conn) content(h http2.Header, frame []byte) error {
 
 // giveRoom opens the window of the connection again.
 func (c *Conn) giveRoom() {
-	if c.spent >= connWindow/2 && c.held < maxHeld && !c.ended {
+	if c.spent >= connWindow/2 && !c.ended {
 		c.wrote(http2.AppendWord(c.buffer(), http2.WindowUpdate, 0, uint32(c.spent)))
 		c.room, c.spent = c.room+c.spent, 0
 	}
@@ -220,7 +219,6 @@ func (s *Stream) deliver(p []byte, cost int) {
 	if s.paused || len(s.in) > 0 {
 		s.in = append(s.in, p...)
 		s.owed += cost
-		s.c.held += len(p)
 		return
 	}
 	if len(p) > 0 {
@@ -236,12 +234,10 @@ func (s *Stream) goOn() {
 	}
 	p, owed := s.in, s.owed
 	s.in, s.owed = nil, 0
-	s.c.held -= len(p)
 	if len(p) > 0 {
 		s.h.Data(p)
 	}
 	s.took(owed)
-	s.c.giveRoom()
 }
 
 // took opens the window of the stream again, and wider, unless its handler has paused.
@@ -249,9 +245,10 @@ func (s *Stream) took(cost int) {
 	if s.spent += cost; s.complete || s.dead || s.paused || s.spent < s.size/2 {
 		return
 	}
-	wider := min(2*s.size, maxStreamWindow)
-	s.spent += wider - s.size
-	s.size = wider
+	growth := min(s.size, maxStreamWindow-s.size, maxGrowth-s.c.growth)
+	s.spent += growth
+	s.size += growth
+	s.c.growth += growth
 	s.c.wrote(http2.AppendWord(s.c.buffer(), http2.WindowUpdate, s.number, uint32(s.spent)))
 	s.room, s.spent = s.room+s.spent, 0
 }

@@ -228,7 +228,7 @@ func (s *Stream) lose(err error) {
 	}
 	s.dead, s.cause, s.due, s.giveUp = true, err, time.Time{}, time.Time{}
 	s.leave()
-	s.c.held -= len(s.in)
+	s.c.growth -= s.size - http2.FirstWindow
 	s.c.queued -= s.out.len()
 	s.in, s.tail = nil, nil
 	s.out.drop()
