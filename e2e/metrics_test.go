@@ -29,6 +29,7 @@ var unmoved = map[*metrics.Metric]string{
 	metrics.ListenerRejected:     "no raw accept is full or drains; package gateway tests it",
 	metrics.WSEBufferedBytes:     "a downstream request is always there",
 	metrics.SlowConsumers:        "takes megabytes; TestSlowConsumers",
+	metrics.SendTimeouts:         "every client reads; TestSendTimeout",
 	metrics.SessionsLimit:        "no service has a limit",
 	metrics.ClusterHealthScore:   "0 is best",
 	metrics.ClusterSuspectSelf:   "nobody is taken for dead",

@@ -259,16 +259,17 @@ func TestMaxConnsCountsDetached(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dial(t, ln.Addr()).Write([]byte("x"))
+	first := dial(t, ln.Addr())
+	first.Write([]byte("x"))
 	nc := receive(t, "detached", given)
 	if all, err := io.ReadAll(dial(t, ln.Addr())); err != nil || string(all) != "503" {
 		t.Errorf("got %q, %v; want the refusal", all, err)
 	}
 	nc.Close()
 	nc.Close()
+	_, _ = io.ReadAll(first)
+	first.Close()
+	eventually(t, "no connection held", func() bool { return e.held() == 0 })
 	dial(t, ln.Addr()).Write([]byte("x"))
 	receive(t, "detached after the first was closed", given).Close()
-	if n := e.held(); n != 0 {
-		t.Errorf("%d connections held, want 0", n)
-	}
 }

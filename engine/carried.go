@@ -194,6 +194,9 @@ func (x *Carried) Unread() int {
 // Finished reports whether the handler has been told of the peer's end.
 func (x *Carried) Finished() bool { return x.c.flags&flagEOF != 0 }
 
+// HoldsEnd reports whether all that the peer will send has arrived, and the handler has yet to read some of it.
+func (x *Carried) HoldsEnd() bool { return x.ended && x.unread != nil && x.c != nil }
+
 // ReceiveEnd says that the peer sends no more.
 func (x *Carried) ReceiveEnd() {
 	if x.ended = true; x.by != nil && x.c != nil {

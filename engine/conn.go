@@ -71,13 +71,14 @@ const (
 	flagNoRead  = flagDead | flagEOF | flagPaused | flagConnecting | flagMoving
 )
 
-// The bits above the port belong to the send timeout.
+// The bits above the port are about how a conn ends.
 const (
 	flagTracked  flags = 1 << (24 + iota) // in Loop.tracked
 	flagAdvanced                          // the kernel has taken bytes since the last sweep
 	flagHeard                             // input was discarded since the last sweep
 	flagAwaited                           // Sending has reported true
 	flagSlow                              // the peer has been behind at two sweeps in a row
+	flagUnheard                           // the peer has closed its socket, and writes are dropped
 )
 
 // A Conn is one socket on one loop. It is one cache line, and holds no buffer
@@ -149,6 +150,9 @@ func (c *Conn) Pending() int {
 // Over reports that the queue has been above HighWater and has not yet fallen
 // to LowWater. A producer that sees it stops and waits for Drained.
 func (c *Conn) Over() bool { return c.flags&flagOver != 0 }
+
+// HasEOF reports whether the handler has been told of the peer's FIN.
+func (c *Conn) HasEOF() bool { return c.flags&flagEOF != 0 }
 
 // Pause stops reading at the end of the present turn: no Data and no EOF come until
 // Resume, and the peer soon has to stop sending. Pausing a paused conn does

@@ -112,7 +112,10 @@ func (d *detachedTLS) decrypt(p []byte) {
 	d.plain, d.in, d.err = d.records.open(&d.keys.rx, p)
 	d.mu.Unlock()
 	if a, ok := d.err.(tls.AlertError); ok {
-		d.last(a)
+		if record := d.lastRecord(a); record != nil {
+			_ = d.Conn.SetWriteDeadline(time.Now().Add(time.Second))
+			_, _ = d.Conn.Write(record)
+		}
 		d.err = &net.OpError{Op: "local error", Err: a}
 	}
 }
@@ -134,27 +137,24 @@ func (d *detachedTLS) Write(p []byte) (n int, err error) {
 	return n, d.broken
 }
 
-// last sends an alert as the last record, unless a Write is under way.
-func (d *detachedTLS) last(a tls.AlertError) {
+// lastRecord seals an alert as the last record. It returns nil if a Write is under way or has failed.
+func (d *detachedTLS) lastRecord(a tls.AlertError) []byte {
 	if !d.writing.TryLock() {
-		return
+		return nil
 	}
 	defer d.writing.Unlock()
 	if d.broken != nil {
-		return
+		return nil
 	}
 	d.broken = net.ErrClosed
 	d.mu.Lock()
-	d.out = d.records.sealAlert(&d.keys.tx, d.out[:0], a)
-	d.mu.Unlock()
-	_ = d.Conn.SetWriteDeadline(time.Now().Add(time.Second))
-	_, _ = d.Conn.Write(d.out)
+	defer d.mu.Unlock()
+	return d.records.sealAlert(&d.keys.tx, nil, a)
 }
 
 // Close sends a close_notify and implements [net.Conn].
 func (d *detachedTLS) Close() error {
-	d.last(alertCloseNotify)
-	err := d.Conn.Close() // ends a Read and a Write under way
+	err := d.Conn.(*detached).closeBehind(d.lastRecord(alertCloseNotify)) // ends a Read and a Write under way
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	d.broken = net.ErrClosed

@@ -91,7 +91,8 @@ func (e *Engine) NumLoops() int { return len(e.loop) }
 // Loop returns loop i, 0 to NumLoops-1.
 func (e *Engine) Loop(i int) *Loop { return e.loop[i] }
 
-// Stop closes the listeners, resets all conns (Closed gets [ErrStopped]), and ends
+// Stop closes the listeners, resets all conns (Closed gets [ErrStopped]) except closing ones
+// that have nothing queued, which it closes, and ends
 // every goroutine of the engine. If ctx ends first, because a handler does not
 // return, its error is returned and the rest goes on in the background. A second
 // Stop waits for the first.
@@ -129,7 +130,13 @@ func (l *Loop) stop() {
 }
 
 func (l *Loop) abortAll() {
-	l.each(func(c *Conn) { c.fail(ErrStopped) })
+	l.each(func(c *Conn) {
+		if c.flags&flagClosing != 0 && c.Pending() == 0 { // the kernel goes on sending what it has
+			c.release(nil)
+		} else {
+			c.fail(ErrStopped)
+		}
+	})
 }
 
 // lastTasks refuses new tasks and runs those posted before; conns that these bring

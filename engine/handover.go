@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/panjf2000/gnet/v2/pkg/socket"
@@ -30,6 +31,8 @@ type detached struct {
 	engine *Engine
 	port   uint8 // see ports
 	closed sync.Once
+
+	advanced atomic.Bool // bytes were written since watch last looked
 }
 
 // A stdSocket is a [net.TCPConn], or the end of a pipe.
@@ -48,8 +51,11 @@ func (e *Engine) newDetached(s stdSocket, port uint8) *detached {
 	return &detached{stdSocket: s, engine: e, port: port}
 }
 
-// Close closes the connection.
-func (d *detached) Close() error {
+// Close implements [net.Conn] as [Conn.Close] does: the peer gets all that was written.
+func (d *detached) Close() error { return d.closeBehind(nil) }
+
+// release closes the descriptor, of which a loop may have a duplicate.
+func (d *detached) release() error {
 	d.closed.Do(func() {
 		d.engine.away.Add(-1)
 		d.engine.ports.away[d.port].conns.Add(-1)
@@ -58,26 +64,16 @@ func (d *detached) Close() error {
 }
 
 func (d *detached) received(n int64) { d.engine.ports.away[d.port].bytesIn.Add(n) }
-func (d *detached) sent(n int64)     { d.engine.ports.away[d.port].bytesOut.Add(n) }
+
+func (d *detached) sent(n int64) {
+	d.engine.ports.away[d.port].bytesOut.Add(n)
+	d.advanced.Store(true)
+}
 
 // Read implements [net.Conn].
 func (d *detached) Read(p []byte) (int, error) {
 	n, err := d.stdSocket.Read(p)
 	d.received(int64(n))
-	return n, err
-}
-
-// Write implements [net.Conn].
-func (d *detached) Write(p []byte) (int, error) {
-	n, err := d.stdSocket.Write(p)
-	d.sent(int64(n))
-	return n, err
-}
-
-// ReadFrom implements [io.ReaderFrom].
-func (d *detached) ReadFrom(r io.Reader) (int64, error) {
-	n, err := d.stdSocket.ReadFrom(r)
-	d.sent(n)
 	return n, err
 }
 
@@ -120,6 +116,7 @@ func (c *Conn) Detach() (net.Conn, error) {
 		return nil, fmt.Errorf("engine: detach: %w", err)
 	}
 	d := l.engine.newDetached(s, c.port())
+	d.watch(l, progress{advanced: l.engine.elapsed()})
 	c.unlink(l)
 	sysClose(int(c.fd))
 	c.fd = noFile
@@ -129,8 +126,8 @@ func (c *Conn) Detach() (net.Conn, error) {
 	return d, nil
 }
 
-// stdConn returns a duplicate of fd without our stall timeout: its next owner has
-// deadlines of its own. addr is its address, for an end of a pipe, which does not know it.
+// stdConn returns a duplicate of fd without the kernel's stall timeout, which would
+// end the connection without a reset. addr is its address, for an end of a pipe, which does not know it.
 func stdConn(fd int, addr netip.AddrPort) (stdSocket, error) {
 	dup, err := socket.Dup(fd)
 	if err != nil {
@@ -167,7 +164,16 @@ func (l *Loop) Attach(nc net.Conn, prefix []byte, open func(*Conn) Handler) erro
 
 // attach calls opened once the conn has its handler.
 func (l *Loop) attach(nc net.Conn, open func(*Conn) Handler, opened func(*Conn)) error {
-	defer nc.Close()
+	if d, ok := nc.(*detached); ok {
+		defer d.release()
+	} else {
+		defer nc.Close()
+	}
+	return l.adopt(nc, open, opened)
+}
+
+// adopt is attach that leaves nc open.
+func (l *Loop) adopt(nc net.Conn, open func(*Conn) Handler, opened func(*Conn)) error {
 	fd, err := dupOf(nc)
 	if err != nil {
 		return fmt.Errorf("engine: attach: %w", err)

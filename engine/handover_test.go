@@ -141,8 +141,9 @@ func TestDetachToHTTP(t *testing.T) {
 	if err := receive(t, "Serve", served); !errors.Is(err, http.ErrServerClosed) {
 		t.Error(err)
 	}
+	eventually(t, "the lingering close ends", func() bool { return e.held() == 0 })
 	s := e.Stats()
-	if len(callbacks) > 0 || s.Conns != 0 || s.Detached != 1 {
+	if len(callbacks) > 0 || s.Detached != 1 {
 		t.Errorf("%d callbacks after Detach, stats %+v", len(callbacks), s)
 	}
 }

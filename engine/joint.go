@@ -67,9 +67,7 @@ func (j *joint) EOF() {
 // unheard is for a socket whose peer has closed it. That may have answered before, as to a request whose content it did
 // not want, and the answer is still to be read.
 func (j *joint) unheard(l *Loop) {
-	j.c.dropOut(l)
-	j.c.flags |= flagHalfClose | flagFinSent
-	j.c.touch()
+	j.c.stopWriting(l)
 	if j.other.c.Resume(); j.c.flags&flagEOF != 0 {
 		j.EOF()
 	}

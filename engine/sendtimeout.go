@@ -41,8 +41,13 @@ func (c *Conn) Sending() bool {
 	return true
 }
 
-// unacked returns the number of bytes that the kernel has taken and the peer has not acknowledged.
+// unacked returns the number of bytes that the kernel has taken and the peer has not acknowledged. A carrier only
+// tells whether there are any, if it has a method Sending.
 func (c *Conn) unacked() int {
+	if c.isCarried() {
+		by, ok := c.Loop().carriedOf(c).by.(interface{ Sending() bool })
+		return boolInt(ok && by.Sending())
+	}
 	if c.fd < 0 {
 		return 0
 	}
@@ -57,11 +62,15 @@ func (c *Conn) unacked() int {
 func (l *Loop) track(c *Conn) {
 	if l.tracked == nil {
 		l.tracked = make(map[*Conn]progress)
-		o := &l.engine.opts
-		l.After(min(o.SendTimeout/10, o.CloseTimeout/5, time.Second), l.sweepTracked)
+		l.After(l.engine.opts.sweepInterval(), l.sweepTracked)
 	}
 	c.flags |= flagTracked
 	l.tracked[c] = progress{advanced: l.engine.elapsed()}
+}
+
+// sweepInterval is the time between two looks at a peer's progress.
+func (o *Options) sweepInterval() time.Duration {
+	return min(o.SendTimeout/10, o.CloseTimeout/5, time.Second)
 }
 
 func (l *Loop) untrack(c *Conn) {

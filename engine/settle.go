@@ -45,7 +45,7 @@ func (c *Conn) settle(l *Loop) {
 	}
 	if c.flags&flagOver != 0 && c.Pending() <= c.lowWater() {
 		c.flags &^= flagOver
-		if c.flags&flagNoWrite == 0 {
+		if c.flags&flagNoWrite == 0 || c.flags&(flagUnheard|flagClosing|flagDead) == flagUnheard {
 			l.current = c
 			c.handler.Drained()
 			l.current = nil

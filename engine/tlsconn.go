@@ -63,6 +63,9 @@ func (t *TLS) Pending() int { return t.c.Pending() }
 // Sending is [Conn.Sending].
 func (t *TLS) Sending() bool { return t.c.Sending() }
 
+// HasEOF is [Conn.HasEOF], for a close_notify as well.
+func (t *TLS) HasEOF() bool { return t.flags&(endOwed|endTold) == endOwed|endTold }
+
 // Over is [Conn.Over].
 func (t *TLS) Over() bool { return t.c.Over() }
 

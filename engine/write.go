@@ -2,7 +2,11 @@
 
 package engine
 
-import "syscall"
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 // Write copies p and sends it at the end of the present turn, together with all
 // else that was written to c in it, in one system call. More than 64 KiB in one
@@ -186,11 +190,38 @@ func (l *Loop) sendOut(c *Conn, o *outbound) (n, want int, errno syscall.Errno) 
 	return n, len(o.head()), errno
 }
 
-// sendFailed ends c, unless it is the socket of a joint.
+// sendFailed ends c, unless it is the socket of a joint or its handler still has something to read.
 func (c *Conn) sendFailed(l *Loop, errno syscall.Errno) {
 	if j, ok := c.handler.(*joint); ok && !c.isCarried() {
 		j.unheard(l)
+	} else if errno == syscall.EPIPE && c.readsToEnd() {
+		c.stopWriting(l)
 	} else {
 		c.fail(errno)
 	}
+}
+
+// A Finisher is a [Handler] that wants all that a peer has sent before it closed its socket. For it, a write to such
+// a peer is dropped, and does not end the conn while there is something to read. It must not stay paused for ever.
+type Finisher interface{ ReadsToEnd() }
+
+// readsToEnd reports whether the handler is a [Finisher] that has not read everything.
+func (c *Conn) readsToEnd() bool {
+	h := c.handler
+	if t, ok := h.(*TLS); ok {
+		h = t.up
+	}
+	if _, ok := h.(Finisher); !ok || c.fd < 0 || c.flags&flagClosing != 0 {
+		return false
+	}
+	var b [1]byte
+	n, _, _ := unix.Recvfrom(int(c.fd), b[:], unix.MSG_PEEK)
+	return n > 0
+}
+
+// stopWriting drops what is queued and all that is written later; reading goes on.
+func (c *Conn) stopWriting(l *Loop) {
+	c.dropOut(l)
+	c.flags |= flagHalfClose | flagFinSent | flagUnheard
+	c.touch()
 }

@@ -300,7 +300,7 @@ func (k *link) finish(why error) {
 	}
 	k.end.ended(why)
 	for _, s := range k.streams {
-		s.conn.Fail(errLost)
+		s.lose()
 	}
 	k.log, k.blocked = nil, nil
 }

@@ -93,6 +93,9 @@ func (s *single) Delivered(int) {
 	}
 }
 
+// Sending reports whether the other gateway has yet to receive something.
+func (s *single) Sending() bool { return session.Sending(s.wire.Socket) }
+
 // End implements [engine.Carrier].
 func (s *single) End() { s.wire.end() }
 

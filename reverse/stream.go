@@ -22,6 +22,7 @@ type stream struct {
 	room    int32  // bytes that the peer may
 	window  int32  // what room and the bytes that the conn has not read may be together
 	granted uint32 // the link's beat of our last credit
+	logEnd  uint64 // where our last frame ends among the bytes that the link has sent
 
 	blocked bool // it is in the link's list
 	hasTurn bool // it was the first there
@@ -53,6 +54,20 @@ func (s *stream) remove() {
 func (s *stream) say(k kind, payload []byte) {
 	if !s.gone {
 		s.link.send(frame{k, s.id, payload})
+		s.logEnd = s.link.acked + uint64(len(s.link.log)-s.link.head)
+	}
+}
+
+// Sending reports whether the other gateway has yet to acknowledge a frame of s.
+func (s *stream) Sending() bool { return !s.gone && s.logEnd > s.link.acked }
+
+// lose ends a stream whose link is over. A slow client still gets what has arrived whole.
+func (s *stream) lose() {
+	if s.conn.HoldsEnd() {
+		s.gone = true
+		s.conn.Writable()
+	} else {
+		s.conn.Fail(errLost)
 	}
 }
 

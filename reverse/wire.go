@@ -93,6 +93,9 @@ func (w *wire) EOF()     { w.up.EOF() }
 func (w *wire) Drained() { w.up.Drained() }
 func (w *wire) Timeout() { w.up.Timeout() }
 
+// ReadsToEnd implements [engine.Finisher].
+func (w *wire) ReadsToEnd() {}
+
 // Closed implements [engine.Handler].
 func (w *wire) Closed(err error) {
 	if w.fault != nil {

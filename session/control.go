@@ -148,7 +148,7 @@ func (s *WebSocket) onClose(payload []byte) {
 }
 
 // Close implements [Channel]: our Close frame goes out after what is queued,
-// and the peer's is awaited for the close timeout. Inside a frame there is no
+// and the peer's is awaited for the close timeout from when it has ours. Inside a frame there is no
 // place for one: the connection ends as it is, which is 1006 for the peer.
 func (s *WebSocket) Close(code wsproto.Code, reason string) {
 	if s.State != StateOpen {
@@ -247,15 +247,16 @@ func (s *WebSocket) finish(code wsproto.Code, reason []byte, cause error) {
 }
 
 // mayStillSend counts the reads since our Close. What was under way then is
-// looked through for the peer's; a client that never stops is cut.
+// looked through for the peer's; a client that has ours and never stops is cut.
 func (s *WebSocket) mayStillSend() bool {
 	if s.dials() {
 		return true
 	}
-	if s.rate.count == maxAfterClose {
-		s.t.Abort()
+	if s.rate.count == maxAfterClose && !Sending(s.t) {
+		s.lose(nil)
+		s.t.CloseFast()
 		return false
 	}
-	s.rate.count++
+	s.rate.count++ // wraps around while our Close is on its way
 	return true
 }

@@ -169,10 +169,27 @@ func (e *Emulated) sayClose() {
 	e.awaitClose()
 }
 
+// awaitClose starts the close timeout anew. It runs out only when the back end has received everything, and has had
+// the time to answer the upstream request that is under way.
 func (e *Emulated) awaitClose() {
 	w := e.Worker()
-	e.stopTimer = w.Loop.After(w.CloseTimeout, func() { e.lose(os.ErrDeadlineExceeded) })
+	if e.stopTimer != nil {
+		e.stopTimer()
+	}
+	d, wasSending := w.CloseTimeout, e.isSending()
+	if e.sending > 0 {
+		d += w.answerTimeout
+	}
+	e.stopTimer = w.Loop.After(d, func() {
+		if wasSending || e.isSending() {
+			e.awaitClose()
+		} else {
+			e.lose(os.ErrDeadlineExceeded)
+		}
+	})
 }
+
+func (e *Emulated) isSending() bool { return e.up != nil && e.up.connected && Sending(e.up.t) }
 
 // settle lets go of the connections when both sides have said all.
 func (e *Emulated) settle() {

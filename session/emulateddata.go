@@ -237,6 +237,9 @@ func (e *Emulated) taken() {
 		}
 	}
 	e.flush()
+	if e.stopTimer != nil && e.sending > 0 {
+		e.awaitClose()
+	}
 	e.settle()
 }
 

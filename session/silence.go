@@ -106,6 +106,9 @@ func (s *WebSocket) arm() {
 func (s *WebSocket) Timeout() {
 	limit := s.inactivity()
 	switch {
+	case s.State == StateClosing:
+		s.closeTimedOut()
+		return
 	case s.State != StateOpen || s.shaking():
 		s.timedOut()
 		s.t.Abort()

@@ -3,6 +3,7 @@ package session
 import (
 	"io"
 	"net/netip"
+	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -110,8 +111,30 @@ func (s *Stream) Drained() {
 	}
 }
 
-// Timeout implements [Handler]; streams arm no timer.
-func (s *Stream) Timeout() {}
+// A Timed is a [Receiver] that sets the timer of a stream.
+type Timed interface{ Timeout(s *Stream) }
+
+// SetTimeout has the receiver, a [Timed], told once after d.
+func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
+
+// Timeout implements [Handler].
+func (s *Stream) Timeout() {
+	if r, ok := s.recv.(Timed); ok && !s.told {
+		r.Timeout(s)
+	}
+}
+
+// HasEOF reports whether the peer has ended its direction.
+func (s *Stream) HasEOF() bool {
+	t, ok := s.t.(interface{ HasEOF() bool })
+	return ok && t.HasEOF()
+}
+
+// Sending is [Sending] for the transport of s.
+func (s *Stream) Sending() bool { return Sending(s.t) }
+
+// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+func (s *Stream) ReadsToEnd() {}
 
 // Closed implements [Handler].
 func (s *Stream) Closed(err error) {

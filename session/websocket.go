@@ -32,6 +32,8 @@ type extra struct {
 	pong    *bytebufferpool.ByteBuffer // payload of the Pong that is owed; nil when none is
 	ping    bool                       // a Ping is owed
 	marks   bool                       // the client is told its places; see Places
+
+	closeWaits bool // our Close frame had not reached the peer at the last timeout
 }
 
 // An Upgrade is what a handshake with a client agreed on.
@@ -242,6 +244,9 @@ func (s *WebSocket) Drained() {
 		s.recv.Drained(s)
 	}
 }
+
+// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+func (s *WebSocket) ReadsToEnd() {}
 
 // RemoteAddr implements [Channel].
 func (s *WebSocket) RemoteAddr() netip.AddrPort { return s.t.RemoteAddr() }

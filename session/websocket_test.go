@@ -188,7 +188,7 @@ func TestServerCloseTimeout(t *testing.T) {
 		t.Fatalf("close timeout %v, want 5s", c.timeout)
 	}
 	c.handler.Timeout()
-	if !c.aborted {
+	if !c.closed {
 		t.Fatal("not cut at the close timeout")
 	}
 }

@@ -12,6 +12,8 @@ import (
 // An accepted is a client's connection: a socket, or TLS over one.
 type accepted interface {
 	session.Transport
+	CloseWrite()
+	Sending() bool
 	Loop() *engine.Loop
 	LocalAddr() netip.AddrPort
 	Move(to *engine.Loop, prefix []byte)

@@ -1,0 +1,89 @@
+//go:build darwin || dragonfly || freebsd || linux || openbsd
+
+package engine
+
+import (
+	"io"
+	"math"
+	"net"
+	"net/netip"
+)
+
+// writePiece is the most bytes that a detached conn writes in one call, so that a long write shows its progress.
+const writePiece = 256 << 10
+
+// Write implements [net.Conn].
+func (d *detached) Write(p []byte) (n int, err error) {
+	for n < len(p) && err == nil {
+		var k int
+		k, err = d.stdSocket.Write(p[n:min(n+writePiece, len(p))])
+		d.sent(int64(k))
+		n += k
+	}
+	return n, err
+}
+
+// ReadFrom implements [io.ReaderFrom].
+func (d *detached) ReadFrom(r io.Reader) (n int64, err error) {
+	rest, ok := r.(*io.LimitedReader) // sendfile sees through only one of these
+	if !ok {
+		rest = &io.LimitedReader{R: r, N: math.MaxInt64}
+	}
+	for k := int64(writePiece); k == writePiece && err == nil; n += k {
+		k, err = d.stdSocket.ReadFrom(&io.LimitedReader{R: rest.R, N: min(rest.N, writePiece)})
+		d.sent(k)
+		rest.N -= k
+	}
+	return n, err
+}
+
+// watch applies the send timeout to d, as the sweeps do to a conn, until d is closed. l lends it its timers.
+func (d *detached) watch(l *Loop, p progress) {
+	socket, ok := d.stdSocket.(*net.TCPConn)
+	if !ok { // a pipe
+		return
+	}
+	l.After(l.engine.opts.sweepInterval(), func() {
+		var unacked int
+		var peer netip.AddrPort
+		raw, err := socket.SyscallConn()
+		if err != nil || raw.Control(func(fd uintptr) { unacked, peer = sysUnacked(int(fd)), sysPeer(int(fd)) }) != nil || !peer.IsValid() {
+			return
+		}
+		now := l.engine.elapsed()
+		if d.advanced.Swap(false) || unacked == 0 || unacked != p.unacked {
+			p.unacked, p.advanced = unacked, now
+		}
+		if now-p.advanced < l.engine.opts.SendTimeout {
+			d.watch(l, p)
+			return
+		}
+		l.ReportSendTimeout(peer)
+		go d.Abort() // it waits for the owner's calls to return
+	})
+}
+
+// closeBehind gives the socket back to a loop, which sends last and ends it as [Conn.Close] does. If no loop
+// can take it, the kernel sends what it has.
+func (d *detached) closeBehind(last []byte) error {
+	_ = d.engine.nextLoop().adopt(d, func(c *Conn) Handler {
+		c.Write(last)
+		c.Close()
+		return leftOver{}
+	}, func(*Conn) {})
+	return d.release()
+}
+
+// Abort resets the connection, as [Conn.Abort] does.
+func (d *detached) Abort() {
+	if socket, ok := d.stdSocket.(*net.TCPConn); ok {
+		_ = socket.SetLinger(0)
+	}
+	_ = d.release()
+}
+
+// NetConn returns the connection below, as that method of tls.Conn does.
+func (d *detachedTLS) NetConn() net.Conn { return d.Conn }
+
+// NetConn returns the socket while the conn is detached.
+func (m *memConn) NetConn() net.Conn { return m.real }
