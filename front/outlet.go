@@ -14,6 +14,7 @@ import (
 type outlet struct {
 	w         *Worker
 	t         session.Transport          // of the streaming response; nil while there is none
+	previous  session.Transport          // of the response that has ended, while the client may still be reading it
 	queue     *bytebufferpool.ByteBuffer // what no response has carried yet
 	sent      int64                      // bytes of the body under way
 	limit     int64                      // bytes at which the body ends (.kb); 0 is never
@@ -25,6 +26,7 @@ type outlet struct {
 	stop      func()                     // of the timer, while there is no response
 	due       uint32                     // ticks at which that fires
 	expected  bool                       // the client was told to come back
+	lagged    bool                       // the client had not received the previous response at the last timeout
 	wasOver   bool                       // Over was true without a transport that will tell its end
 	tally     *session.Tally             // where what is queued is counted
 }
@@ -107,6 +109,7 @@ func (o *outlet) emptied() (drained bool) {
 // of its body are out.
 func (o *outlet) attach(t session.Transport, sent int, limit int64) {
 	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), limit, o.w.Ticks()
+	o.previous = nil
 	t.SetHighWater(int(o.high))
 }
 
@@ -117,6 +120,7 @@ func (o *outlet) detach() {
 	o.lose()
 	t.SetHandler(session.Ignore{})
 	t.Close()
+	o.previous = t
 }
 
 // lose forgets the response under way. A producer that saw its transport over
@@ -127,11 +131,20 @@ func (o *outlet) lose() {
 }
 
 // await puts ch, which writes to o, on l until its client comes for a response.
-// After d it is told that the client has not.
+// It is told when the client has not come for d after receiving the previous one.
 func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
 	o.disarm()
 	o.due, o.expected = o.w.Ticks()+session.TicksOf(d), l == &o.w.waiting.expected
-	o.stop = o.w.Loop.After(d, ch.Timeout)
+	o.stop = o.w.Loop.After(d, func() {
+		sending := session.Sending(o.previous)
+		if !sending && !o.lagged {
+			o.previous = nil
+			ch.Timeout()
+			return
+		}
+		o.lagged = sending
+		o.await(l, ch, d)
+	})
 	o.listed = o.w.waiting.add(l, ch)
 }
 

@@ -207,6 +207,9 @@ func (t *padded) Close() {
 	t.Transport.Close()
 }
 
+// Sending is for [session.Sending].
+func (t *padded) Sending() bool { return session.Sending(t.Transport) }
+
 func (t *padded) pass(p []byte, write func([]byte)) {
 	b := bytebufferpool.Get()
 	b.B = t.gzip.Append(b.B, p, t.block)
