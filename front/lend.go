@@ -2,6 +2,7 @@ package front
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"net/netip"
@@ -64,6 +65,10 @@ type LentConn struct {
 	Path        string // encoded, without a method in front
 	EventSource bool   // it comes from one, or a library that is like it
 
+	// HalfClosed, if it is set before net/http reads, is closed when the client ends its direction behind the
+	// request. net/http, which would cancel the request, is not told.
+	HalfClosed chan struct{}
+
 	port   *Port
 	back   atomic.Bool            // Close gives the socket back
 	status atomic.Pointer[[]byte] // line of the next head; nil leaves it to net/http
@@ -75,6 +80,7 @@ type LentConn struct {
 	eager  bool       // its content came with its head, whatever it expects
 	body   http1.Body // its content still to be read
 	opaque bool       // all bytes pass: in a tunnel, or behind broken content
+	eof    bool       // HalfClosed is closed
 }
 
 // newLentConn lends c for r, whose head is in[:n].
@@ -136,6 +142,9 @@ func (c *LentConn) Read(p []byte) (int, error) {
 	c.in = bytes.Clone(p[passed:n])
 	if n > 0 {
 		err = nil
+	} else if errors.Is(err, io.EOF) && c.HalfClosed != nil && !c.eof && !c.opaque && c.head == 0 && c.body.Done() {
+		c.eof, err = true, nil
+		close(c.HalfClosed)
 	}
 	return passed, err
 }
@@ -162,6 +171,21 @@ func (c *LentConn) Close() error {
 		return nil
 	}
 	return c.Conn.Close()
+}
+
+// Abort resets the connection, so that a response which ends with it does not look complete.
+func (c *LentConn) Abort() {
+	for below := c.Conn; ; {
+		switch t := below.(type) {
+		case interface{ Abort() }:
+			t.Abort()
+			return
+		case interface{ NetConn() net.Conn }:
+			below = t.NetConn()
+		default:
+			return
+		}
+	}
 }
 
 // ReadFrom keeps the socket's sendfile for net/http.

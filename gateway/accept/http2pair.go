@@ -39,6 +39,15 @@ type lentStream struct {
 // RemoteAddr implements [net.Conn].
 func (s *lentStream) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(s.client) }
 
+// Read implements [net.Conn]. The joint closes its end only when the stream is over, so that is no half-close.
+func (s *lentStream) Read(p []byte) (int, error) {
+	n, err := s.Conn.Read(p)
+	if errors.Is(err, io.EOF) {
+		err = &net.OpError{Op: "read", Err: syscall.ECONNRESET}
+	}
+	return n, err
+}
+
 // Write implements [net.Conn].
 func (s *lentStream) Write(p []byte) (int, error) {
 	s.answered.Store(true)

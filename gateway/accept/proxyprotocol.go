@@ -42,6 +42,9 @@ type proxyClientConn struct {
 	client netip.AddrPort
 }
 
+// NetConn is for [front.LentConn.Abort].
+func (p *proxyClientConn) NetConn() net.Conn { return p.Conn }
+
 // RemoteAddr implements [net.Conn].
 func (c *proxyClientConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.client) }
 

@@ -54,7 +54,16 @@ func (a *Handler) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	if a.Rate > 0 {
 		rw = newPacedWriter(r.Context(), rw, a.Rate)
 	}
+	if next, ok := a.Next.(duplexHandler); ok {
+		next.ServeDuplex(rw, r, lent.HalfClosed)
+		return
+	}
 	a.Next.ServeHTTP(rw, r)
+}
+
+// A duplexHandler goes on with a request whose client has ended its direction; see [front.LentConn].HalfClosed.
+type duplexHandler interface {
+	ServeDuplex(rw http.ResponseWriter, r *http.Request, halfClosed <-chan struct{})
 }
 
 // A webClient is the client of a request that net/http serves.

@@ -28,12 +28,19 @@ func (p *Pages) serve(rw http.ResponseWriter, r *http.Request, route *front.Rout
 	if p.Server != "" {
 		rw.Header().Set("Server", p.Server)
 	}
+	complete := false // the handler has not panicked, which is how it aborts a response
+	defer func() {
+		if !complete && !r.ProtoAtLeast(1, 1) { // no last chunk is missing
+			lentOf(r).Abort()
+		}
+	}()
 	p.follow(rw, r, route, func(rw http.ResponseWriter, r *http.Request) {
 		if a, ok := p.Handlers[route].(*Handler); !ok || !a.Plain {
 			asMeant(r, lentOf(r))
 		}
 		p.Handlers[route].ServeHTTP(rw, r)
 	})
+	complete = true
 }
 
 // asMeant gives r the method and path that its client could not send in the usual way.

@@ -52,7 +52,14 @@ func (w *Server) Serve() {
 }
 
 // Take is [front.Port.Lend].
-func (w *Server) Take(c *front.LentConn) { w.put(c) }
+func (w *Server) Take(c *front.LentConn) {
+	if a, ok := w.pages.Handlers[c.Route()].(*Handler); ok {
+		if _, ok := a.Next.(duplexHandler); ok {
+			c.HalfClosed = make(chan struct{})
+		}
+	}
+	w.put(c)
+}
 
 type connKey struct{}
 

@@ -63,6 +63,13 @@ func (s *Service) endingFor(cause error, connected, vendor bool) ending {
 // lost ends the client of a back end that ended without a Close frame, or that
 // none could be connected.
 func (p *pair) lost(cause error, connected bool) {
+	p.countLoss(cause, connected)
+	bye := p.s.endingFor(cause, connected, p.vendor)
+	p.end(bye.code, bye.reason)
+}
+
+// countLoss counts such an end against the back end, if it is a failure.
+func (p *pair) countLoss(cause error, connected bool) {
 	if p.near != nil && !p.closing && p.s.o.Outage.failure(cause) {
 		switch {
 		case !connected:
@@ -74,8 +81,6 @@ func (p *pair) lost(cause error, connected bool) {
 		}
 		session.Because(p.near, session.ByFault)
 	}
-	bye := p.s.endingFor(cause, connected, p.vendor)
-	p.end(bye.code, bye.reason)
 }
 
 // misses counts a client that has reached no back end.

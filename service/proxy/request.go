@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/service/outage"
@@ -18,7 +19,18 @@ import (
 // ServeHTTP is a conversation that a plain HTTP request carries: its body goes to the back end, and
 // what that says is the body of the answer, until the back end ends it. A back end that speaks HTTP
 // is sent a request of its own with that body, and nothing else of the client's.
-func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.ServeDuplex(w, r, nil) }
+
+// ServeDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
+func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, halfClosed <-chan struct{}) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	body := newUpload(r.Body)
+	r = r.WithContext(ctx)
+	r.Body = body
+	if slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.HTTP != nil }) {
+		go body.cancelIfGone(ctx, cancel, halfClosed)
+	}
 	c, place, err := s.reach(r)
 	if err != nil {
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
@@ -36,9 +48,15 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.ask(flushing{w, control}, r, c, place)
 		return
 	}
-	w.Header()["Content-Type"] = nil          // nobody knows it
-	go func() { _, _ = io.Copy(c, r.Body) }() // ends with the request, for which net/http waits
-	_, _ = io.Copy(flushing{w, control}, c)
+	w.Header()["Content-Type"] = nil // nobody knows it
+	abortIf((&tcpExchange{backend: c}).run(ctx, flushing{w, control}, body, halfClosed))
+}
+
+// abortIf ends a response whose body has failed in such a way that the client can tell.
+func abortIf(err error) {
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // restTime is how long the rest of a request may take that no back end hears.
@@ -125,7 +143,8 @@ func (s *Service) ask(w flushing, r *http.Request, c net.Conn, place *upstream.P
 	defer a.Body.Close()
 	w.Header()["Content-Type"] = a.Header["Content-Type"]
 	w.WriteHeader(a.StatusCode)
-	_, _ = io.Copy(w, a.Body)
+	_, err = io.Copy(w, a.Body)
+	abortIf(err)
 }
 
 var errSwitched = errors.New("the back end speaks another protocol than it was asked for")

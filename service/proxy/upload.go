@@ -1,0 +1,115 @@
+package proxy
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// promptTime is how soon after its request a client of an HTTP backend may end its direction and still wait for the
+	// response. One that does so later has gone: the two look alike.
+	promptTime = 250 * time.Millisecond
+	// responseIdle is how long a TCP backend may stay silent after its client has ended its direction, or take for
+	// one piece of the request body after it has ended its own.
+	responseIdle = 90 * time.Second
+	// uploadPause is how long a request body may pause once the backend has ended its direction. The client may be
+	// waiting for the end of the response.
+	uploadPause = time.Second
+)
+
+// An upload is a request body that notes how far it has been read. Safe for any goroutine.
+type upload struct {
+	io.ReadCloser
+	last    atomic.Pointer[time.Time] // when a Read began or returned
+	reading atomic.Bool               // a Read waits for the client
+}
+
+func newUpload(body io.ReadCloser) *upload {
+	u := &upload{ReadCloser: body}
+	u.mark(false)
+	return u
+}
+
+func (u *upload) mark(reading bool) {
+	now := time.Now()
+	u.last.Store(&now)
+	u.reading.Store(reading)
+}
+
+// Read implements [io.Reader].
+func (u *upload) Read(p []byte) (int, error) {
+	u.mark(true)
+	defer u.mark(false)
+	return u.ReadCloser.Read(p)
+}
+
+func (u *upload) idle() time.Duration { return time.Since(*u.last.Load()) }
+
+// cancelIfGone cancels a request whose client ends its direction long after the request.
+func (u *upload) cancelIfGone(ctx context.Context, cancel func(), halfClosed <-chan struct{}) {
+	select {
+	case <-halfClosed:
+		if u.idle() > promptTime {
+			cancel()
+		}
+	case <-ctx.Done():
+	}
+}
+
+// await waits for done, the end of the upload, as long as that makes progress.
+func (u *upload) await(done <-chan struct{}) {
+	for {
+		select {
+		case <-done:
+			return
+		case <-time.After(uploadPause / 4):
+		}
+		if reading, idle := u.reading.Load(), u.idle(); idle > responseIdle || reading && idle > uploadPause {
+			return
+		}
+	}
+}
+
+// A tcpExchange carries a request body to a TCP backend, and what that sends back as the response body. Either side may
+// end its direction while the other goes on.
+type tcpExchange struct {
+	backend    net.Conn
+	halfClosed atomic.Bool // the client has ended its direction
+}
+
+// run returns when the exchange is over, with an error if the response is incomplete.
+func (x *tcpExchange) run(ctx context.Context, w io.Writer, body *upload, halfClosed <-chan struct{}) error {
+	uploaded := make(chan struct{})
+	go x.send(ctx, body, uploaded, halfClosed) // ends with the request, for which net/http waits
+	_, err := io.Copy(w, x)
+	if err == nil {
+		body.await(uploaded)
+	}
+	return err
+}
+
+// send passes on the request body, and then the end of the client's direction.
+func (x *tcpExchange) send(ctx context.Context, body io.Reader, uploaded chan<- struct{}, halfClosed <-chan struct{}) {
+	_, _ = io.Copy(x.backend, body)
+	close(uploaded)
+	select {
+	case <-halfClosed:
+		x.halfClosed.Store(true)
+		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdle))
+		if c, ok := x.backend.(interface{ CloseWrite() error }); ok {
+			_ = c.CloseWrite()
+		}
+	case <-ctx.Done():
+	}
+}
+
+// Read reads from the backend. Its silence is limited once the client has ended its direction, as the client may be gone.
+func (x *tcpExchange) Read(p []byte) (int, error) {
+	if x.halfClosed.Load() {
+		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdle))
+	}
+	return x.backend.Read(p)
+}
