@@ -6,9 +6,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/kzfast/kzfast/certs/acme"
 	"github.com/kzfast/kzfast/conf"
@@ -51,14 +48,11 @@ type Listeners struct {
 	closed  bool            // nothing listens any more
 	webs    sync.WaitGroup  // servers of pages, and readers of datagrams
 	holding atomic.Bool     // net/http gets no connections for now
-
-	timeoutLog rate.Sometimes // see LogSendTimeout
 }
 
 // Run gives the listeners the loops on which connections live.
 func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
 	ls.Engine, ls.Workers = e, workers
-	ls.timeoutLog.Interval = time.Second
 	for _, w := range workers {
 		ls.streams = append(ls.streams, multiplex.NewWorker(w.Loop))
 	}
