@@ -233,6 +233,7 @@ func (x *exchange) breakUpload(err error) outcome {
 	x.w.res.close = true
 	x.endUpload()
 	if s != nil {
+		s.Fails(err)
 		s.reset()
 	}
 	return x.refuseWSE(err)

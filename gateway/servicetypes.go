@@ -98,6 +98,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Loops:      g.loops(),
 		Workers:    func() []*session.Worker { return g.traffic.Sessions },
 		MaxPending: int(c.Proxy.MaximumPendingBytes),
+		MaxMessage: int(min(c.AcceptOptions.MaximumMessageSize, 1<<30)),
 		Strategy:   strategies[c.Proxy.ConnectStrategy], Prepared: c.Proxy.PreparedConnections,
 		Outage:   outages[c.Proxy.Outage],
 		Handover: handovers[c.Proxy.Handover], Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
