@@ -57,5 +57,6 @@ func (s *Server) ServeMembers(l net.Listener) error {
 			s.api.ServeHTTP(rw, r.WithContext(access.As(r.Context(), o)))
 		}),
 	}
+	s.o.Listeners.Watch(&server)
 	return server.Serve(l)
 }

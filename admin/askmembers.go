@@ -27,6 +27,7 @@ type others struct {
 	news        *record.News
 	hearLogouts func(*access.Logouts)
 	transport   *http.Transport
+	fresh       *http.Transport // for changes: they are not retried, and a member that reloads closes idle connections
 
 	ended   context.Context // a question outlives the request that wanted to know
 	endAsks func()
@@ -37,7 +38,8 @@ type others struct {
 }
 
 func newOthers(o *Options, audit *record.Audit, news *record.News) *others {
-	s := &others{o: o, audit: audit, news: news, transport: newTransport(o.Members)}
+	s := &others{o: o, audit: audit, news: news, transport: newTransport(o.Members), fresh: newTransport(o.Members)}
+	s.fresh.DisableKeepAlives = true
 	s.ended, s.endAsks = context.WithCancel(context.Background())
 	s.resume(o.Before.Neighbours)
 	return s
@@ -133,7 +135,11 @@ func (s *others) askOne(ctx context.Context, member string, q question, answer a
 		return err
 	}
 	s.speaker(ctx).Introduce(r.Header)
-	resp, err := s.transport.RoundTrip(r)
+	transport := s.transport
+	if q.method != http.MethodGet {
+		transport = s.fresh
+	}
+	resp, err := transport.RoundTrip(r)
 	if err != nil {
 		return silence(err)
 	}

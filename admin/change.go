@@ -13,6 +13,8 @@ import (
 // change does something to this member on behalf of an operator. All changes pass here,
 // on the member that they concern, and are recorded there.
 func (s *others) change(r *http.Request, what string, do func() (api.Done, error)) (api.Done, error) {
+	s.o.Changes.Lock()
+	defer s.o.Changes.Unlock()
 	done, err := do()
 	s.audit.Changed(access.Operator(r.Context()), what, err)
 	return done, conflict(err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/admin/access"
@@ -44,6 +45,7 @@ type Options struct {
 	Profiles  bool         // administrators get profiles of the process
 
 	Listeners *inherit.Listeners // has those that stay open in a reload; nil: none do
+	Changes   sync.Locker        // is held for each change; a reload makes it wait. nil: nothing does
 	Before    *Kept              // from before a reload; nil: the process has just started
 }
 
@@ -144,6 +146,9 @@ func (o *Options) complete() {
 	}
 	if o.Before == nil { // the process has just started
 		o.Before = &Kept{EndedSince: time.Now()}
+	}
+	if o.Changes == nil {
+		o.Changes = new(sync.RWMutex).RLocker()
 	}
 	o.Journal = cmp.Or(o.Journal, &record.Journal{})
 	o.Listeners = cmp.Or(o.Listeners, &inherit.Listeners{})

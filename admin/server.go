@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/admin/metrics"
 	"github.com/kzfast/kzfast/admin/page"
 	"github.com/kzfast/kzfast/admin/record"
+	"github.com/kzfast/kzfast/internal/inherit"
 )
 
 // A Server answers operators and their programs, at as many listeners as there are.
@@ -72,6 +73,9 @@ func (s *Server) handler() http.Handler {
 			if err != nil {
 				api.Refuse(rw, err)
 				return
+			}
+			if _, streams := v.(http.Handler); streams && r.Method == http.MethodGet {
+				inherit.MarkStream(r)
 			}
 			api.Respond(rw, r, v)
 		})

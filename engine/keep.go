@@ -5,6 +5,7 @@ package engine
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"net"
 	"net/netip"
 	"slices"
 	"syscall"
@@ -69,6 +70,9 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 	if c.timer.next != nil {
 		k.Timer = max(time.Duration(c.due-l.engine.now())*tick, tick)
 	}
+	if c.Closing() && k.Timer == 0 { // release 1.1.0 gives up a closing conn only by its timer
+		k.Timer = l.engine.opts.CloseTimeout
+	}
 	if c.out != nil {
 		c.out.keep(&k)
 	}
@@ -103,6 +107,44 @@ func (o *outbound) goOn(l *Loop, k *Kept) {
 
 // Closing reports whether c only waits for its end: what is queued, or the peer's FIN.
 func (c *Conn) Closing() bool { return c.flags&flagClosing != 0 }
+
+// Accepted reports whether c has come to a listener.
+func (c *Conn) Accepted() bool { return c.loop.Load().engine.ports.address(c.port()).IsValid() }
+
+// CatchUp delivers the events that a step of [Engine.Freeze] has caused, without reading from any socket.
+func (l *Loop) CatchUp() {
+	for range freezeRounds {
+		if l.settle(); l.catchUp() == 0 {
+			return
+		}
+	}
+}
+
+// AbortDetached resets a connection that Detach has returned, without a close_notify. Its owner still has to close it.
+func AbortDetached(nc net.Conn) {
+	switch c := nc.(type) {
+	case *tls.Conn:
+		AbortDetached(c.NetConn())
+	case *memConn:
+		AbortDetached(c.real)
+	case *detachedTLS:
+		AbortDetached(c.Conn)
+	case *detached:
+		if tcp, ok := c.stdSocket.(*net.TCPConn); ok {
+			_ = tcp.SetLinger(0) // fails if it is closed already
+		}
+		_ = c.stdSocket.Close()
+	}
+}
+
+// TryBind reports why [Engine.Listen] could not open addr now. It does not listen, so it takes no client from anybody.
+func TryBind(addr netip.AddrPort, o ListenOptions) error {
+	fd, err := listenSocket(addr, sharing{o.ReusePort, o.IPv6Only}, new(Options))
+	if err == nil {
+		sysClose(fd)
+	}
+	return err
+}
 
 // Conns calls fn for each conn of the loop with its descriptor and the handler above it, or
 // above the TLS over it.

@@ -64,3 +64,26 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	}
 	return nil, nil, false
 }
+
+// IsClosing reports whether h handles a connection whose conversation has announced its end, as by a Close frame.
+func IsClosing(h session.Handler) bool {
+	switch h := h.(type) {
+	case *exchange:
+		return h.at != nil && h.at.IsClosing()
+	case *relayEnd:
+		return h.r.IsClosing()
+	case interface{ IsClosing() bool }:
+		return h.IsClosing()
+	}
+	return false
+}
+
+// keepUnanswered is Keep for a conversation that has no state but its request, on the connection that h handles. The new
+// process can serve that only from its beginning.
+func keepUnanswered(h session.Handler, p session.Passage) (any, bool) {
+	t, _, ok := Unanswered(h)
+	if ok {
+		_, ok = p.Keep(t)
+	}
+	return nil, ok
+}

@@ -31,7 +31,7 @@ type KeptRelay struct {
 // request is [Unanswered].
 func (y *relay) Keep(p session.Passage) (any, bool) {
 	if y.asks() {
-		return nil, true
+		return keepUnanswered(&y.near, p)
 	}
 	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.deaf}, &y.expiry, p)
 }

@@ -6,7 +6,7 @@ import "github.com/kzfast/kzfast/session"
 // (see [Unanswered]), and a tunnel goes on as one to another member does.
 func (v *visit) Keep(p session.Passage) (any, bool) {
 	if !v.tunnels {
-		return nil, true
+		return keepUnanswered(v.x, p)
 	}
 	return v.keep(&KeptRelay{Client: v.RemoteAddr()}, &v.expiry, p)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/admin/api"
 
@@ -43,7 +44,8 @@ func (g *Gateway) administer() error {
 		Condition: &condition{tasks: g.tasks, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own},
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.management.users, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
-		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners, Before: g.resumeBackground(),
+		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
+		Changes: g.management.changes.RLocker(), Before: g.resumeBackground(),
 	}
 	if g.given.Log != nil {
 		options.Levels, options.Log = g.given.Log, g.given.Log
@@ -58,6 +60,29 @@ func (g *Gateway) administer() error {
 	g.management.openCenters(g.services.list)
 	g.management.serveSocket()
 	return nil
+}
+
+// How long a reload waits for operators' requests in flight: at first, when a command may be asking other members, and
+// once clients wait too.
+const (
+	commandGrace     = 3 * time.Second
+	lastCommandGrace = 100 * time.Millisecond
+)
+
+// pause has new commands wait in the kernel's accept queue until resume is called or the new process serves them, and
+// lets those in flight finish.
+func (m *management) pause() (resume func()) {
+	resume = m.listeners.Pause()
+	m.listeners.Wait(commandGrace)
+	return resume
+}
+
+// blockChanges makes sure that nothing is confirmed that the snapshot lacks. Commands can also come from other members,
+// and through a directory service.
+func (m *management) blockChanges() (unblock func()) {
+	m.listeners.Wait(lastCommandGrace)
+	m.changes.Lock()
+	return m.changes.Unlock
 }
 
 // sources are read at each scrape. None takes a lock that a loop waits for.

@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/admin/api"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/gateway/accept"
+	"github.com/kzfast/kzfast/gateway/pages"
 	"github.com/kzfast/kzfast/gateway/report"
 	"github.com/kzfast/kzfast/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/setup/check"
 	"github.com/kzfast/kzfast/wsproto"
@@ -28,6 +31,7 @@ type Outlook struct {
 	Addresses []string          // where it would listen
 	Invalid   map[string]string // why clients would refuse its certificate, by host
 	Meetings  []tunnels.Outlook
+	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
 }
 
 // A ServiceOutlook is a service of an [Outlook].
@@ -108,13 +112,21 @@ func (g *Gateway) Foresee(ctx context.Context, next *Outlook) (*api.Forecast, er
 			}
 		}
 	}
+	slow := findSlowRequests(ctx, g)
+	g.pages.Requests.Each(func(q *pages.Request) {
+		if s := g.traffic.ServiceOf[q.About().Route]; s != nil {
+			count(&f.Services[number[s.Name]], slow.spare(q.ID, &requestCut))
+		}
+	})
 	for _, w := range g.traffic.Sessions {
 		if err := session.On(ctx, w, func() {
 			cuts := g.tunnels.Cuts(g.listeners.Engine.Loop(w.Index), next.Meetings)
 			for c := range w.All() {
 				r := w.RouteOf(c)
-				if s := g.traffic.ServiceOf[r]; s != nil {
-					foresee(&f.Services[number[s.Name]], w, c, next.successor(s.Name, r.Accept), reviews[r], cuts)
+				about, alive := w.About(c)
+				if s := g.traffic.ServiceOf[r]; s != nil && alive && !about.Closing {
+					service := &f.Services[number[s.Name]]
+					count(service, slow.spare(about.ID, foresee(service, w, c, next.successor(s.Name, r.Accept), reviews[r], cuts)))
 				}
 			}
 		}); err != nil {
@@ -124,37 +136,66 @@ func (g *Gateway) Foresee(ctx context.Context, next *Outlook) (*api.Forecast, er
 	return f, nil
 }
 
-// foresee counts what happens to a conversation, on its loop.
-func foresee(f *api.ServiceForecast, w *session.Worker, c session.Conversation, next *ServiceOutlook, rules *review, cuts map[string]*tunnels.Cut) {
-	code, why := wsproto.CodeGoingAway, serviceRemoved
-	if next != nil {
-		var about *session.Kept
-		code = wsproto.CodeServiceRestart
-		stranded := ""
-		about, why = keepableOn(w, c, &accept.Passage{Tunnelled: func(pipe string) {
-			if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || next.Type == f.Type) { // another type needs no back end
-				cut.Clients--
-				stranded = cut.Reason
-			}
-		}})
-		if why == "" && stranded != "" {
-			why = stranded
-		} else if why == "" && !next.Continues && next.Type != f.Type {
-			why = otherType.reason
-		} else if why == "" && about != nil {
-			if f := rules.of(about); f != nil {
-				code, why = f.code, f.reason
-			}
+// slowRequests is a set of session ids.
+type slowRequests map[uint32]bool
+
+// findSlowRequests returns the requests that a reload would wait for now, once it would have stopped waiting.
+func findSlowRequests(ctx context.Context, g *Gateway) slowRequests {
+	deadline, slow := time.Now().Add(accept.HandoverGrace), make(slowRequests)
+	lists := findDoomed(ctx, g.traffic.Sessions, true)
+	for _, d := range slices.Concat(lists...) {
+		slow[d.id] = true
+	}
+	g.pages.Requests.Each(func(q *pages.Request) { slow[q.ID] = true })
+	if len(slow) > 0 {
+		tasks.Pause(ctx, time.Until(deadline))
+	}
+	return slow
+}
+
+// spare returns why, or nil for a request that has come later: a reload would have held it for the new process.
+func (s slowRequests) spare(id uint32, why *farewell) *farewell {
+	if why == &requestCut && !s[id] {
+		return nil
+	}
+	return why
+}
+
+// foresee returns why a reload would end a conversation, or nil. It runs on the conversation's loop.
+func foresee(f *api.ServiceForecast, w *session.Worker, c session.Conversation, next *ServiceOutlook, rules *review, cuts map[string]*tunnels.Cut) *farewell {
+	var pipes []string
+	about, why := snapshot(w, c, &accept.Passage{Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
+	switch {
+	case about == nil:
+		return why
+	case next == nil:
+		return &serviceGone
+	}
+	for _, pipe := range pipes {
+		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || next.Type == f.Type) { // another type needs no back end
+			cut.Clients--
+			why = &farewell{wsproto.CodeServiceRestart, cut.Reason}
 		}
 	}
-	if why == "" {
+	switch {
+	case why != nil:
+		return why
+	case !next.Continues && next.Type != f.Type:
+		return &otherType
+	}
+	return rules.of(about)
+}
+
+// count adds a conversation to f: one that ends for why, or goes on if that is nil.
+func count(f *api.ServiceForecast, why *farewell) {
+	if why == nil {
 		f.Kept++
 		return
 	}
-	i := slices.IndexFunc(f.Closed, func(l api.Farewell) bool { return l.Reason == why })
+	i := slices.IndexFunc(f.Closed, func(l api.Farewell) bool { return l.Reason == why.reason })
 	if i < 0 {
 		i = len(f.Closed)
-		f.Closed = append(f.Closed, api.Farewell{Code: int(code), Reason: why})
+		f.Closed = append(f.Closed, api.Farewell{Code: int(why.code), Reason: why.reason})
 	}
 	f.Closed[i].Count++
 }
@@ -165,20 +206,3 @@ func (o *Outlook) has(service string) bool {
 
 // serviceRemoved is why conversations end whose service is not in the configuration any more.
 const serviceRemoved = "service removed"
-
-// keepable describes a conversation, and says why the new process cannot go on with it; "" if it can.
-func keepable(w *session.Worker, c session.Conversation) (k *session.Kept, why string) {
-	return keepableOn(w, c, new(accept.Passage))
-}
-
-func keepableOn(w *session.Worker, c session.Conversation, p *accept.Passage) (k *session.Kept, why string) {
-	k, ok := w.Keep(c, p)
-	if ok {
-		return k, ""
-	}
-	if p.Refused != "" {
-		return nil, p.Refused
-	}
-	about, _ := w.About(c)
-	return nil, about.Carrier.String()
-}

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/admin/access"
@@ -36,6 +37,7 @@ type management struct {
 	centers   []*center
 	visits    visits            // at centers; they end with Stop, before the gateway's tasks
 	listeners inherit.Listeners // for operators and probes
+	changes   sync.RWMutex      // read-locked for each change by an operator, locked by a reload
 }
 
 // serve has the API answer. calls are those of other members; nil in no cluster.
@@ -112,6 +114,7 @@ func (m *management) serveOperators(o *conf.Operators) error {
 // serveProbes opens the address of load balancers and orchestrators.
 func (m *management) serveProbes(o *conf.Operators) error {
 	return m.listen(o.Probe, func(l net.Listener) (func(), error) {
+		m.listeners.Exempt(l) // a probe that waits for a reload would fail
 		m.log.Info("probes", "addr", l.Addr().String(), "metrics", o.Metrics)
 		return m.server.ServeProbes(m.tasks.Ctx, l, o.Metrics), nil
 	})

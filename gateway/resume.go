@@ -17,6 +17,7 @@ import (
 func (g *Gateway) resumeKnowledge(s *wholeState) {
 	g.process.began, g.process.reloads = s.Began, s.Reloads
 	g.management.listeners.Resume(s.Doors)
+	g.management.changes.Lock() // until disown has restored all that operators have ordered
 	g.steering().Resume(s.Steering, nil)
 }
 
@@ -97,13 +98,17 @@ func (g *Gateway) resumeConversations(l *engine.Loop, r *resumption, routes []*s
 	p := &accept.Passage{Listeners: g.listeners, Loop: l, Streams: r.streams, Resumed: make([]bool, len(r.streams)), Panics: &g.panics}
 	r.passage = p
 	w.SetUptime(r.Uptime)
-	for i := range r.Tallies {
-		var of *session.Route
-		if n := r.Tallies[i].Route; n >= 0 {
-			of = routes[n].counts()
+	counts := func(number int) *session.Route {
+		if number < 0 {
+			return nil
 		}
-		w.ContinueTally(of, &r.Tallies[i])
+		return routes[number].counts()
 	}
+	w.ContinueTallies(r.Tallies, counts, func() { g.resumeLoop(w, r, routes) })
+}
+
+func (g *Gateway) resumeLoop(w *front.Worker, r *resumption, routes []*successor) {
+	p := r.passage
 	g.services.resumeLoop(w.Worker, r.services, p)
 	for i := range r.conversations {
 		before := w.Count()
@@ -112,7 +117,7 @@ func (g *Gateway) resumeConversations(l *engine.Loop, r *resumption, routes []*s
 		}
 		for c := range w.All() { // the latest first
 			if w.Count() > before {
-				w.Remove(c)
+				w.Discontinue(c)
 			}
 		}
 	}
@@ -160,4 +165,5 @@ func (g *Gateway) disown() {
 	}
 	g.drain.resume(s.Steering.Drain)
 	g.drain.emptyOn(s.Steering.BackEnds)
+	g.management.changes.Unlock()
 }

@@ -77,7 +77,9 @@ func Rehearse(format int, o Options) error {
 		g, err = gateway.New(cfg, gateway.Options{Version: o.Version})
 	}
 	if g != nil {
-		return json.NewEncoder(os.Stdout).Encode(g.Outlook())
+		next := g.Outlook()
+		next.Blocked = g.BlockedAddresses()
+		return json.NewEncoder(os.Stdout).Encode(next)
 	}
 	var faults strings.Builder
 	if check.Report(&faults, []string{o.Config}, o.Reading, true) {

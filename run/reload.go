@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -30,11 +31,13 @@ type reloader struct {
 	asked   chan request
 	ready   chan chan error // an attempt wants to know whether it may replace the process
 
-	inUse conf.Files
+	supported bool // by this system
+	inUse     conf.Files
 
-	mu    sync.Mutex
-	last  api.Reload
-	tried conf.Files // the latest configuration that was loaded, or could not be
+	mu       sync.Mutex
+	last     api.Reload
+	stopping bool
+	tried    conf.Files // the latest configuration that was loaded, or could not be
 }
 
 // A request is for a reload, or for what it would do.
@@ -49,14 +52,20 @@ var (
 )
 
 func newReloader(log *slog.Logger, release string, s *signals) *reloader {
-	return &reloader{log: log, release: release, panics: panics.Catcher{Logger: log}, signals: s, asked: make(chan request, 1), ready: make(chan chan error)}
+	return &reloader{
+		log: log, release: release, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported,
+		asked: make(chan request, 1), ready: make(chan chan error),
+	}
 }
 
 // Reload implements [admin.Reloads].
 func (r *reloader) Reload(dryRun bool) (api.Reload, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.last.State == api.Reloading {
+	switch {
+	case r.stopping:
+		return r.last, errStopping
+	case r.last.State == api.Reloading:
 		return r.last, errReloading
 	}
 	q := r.next(dryRun)
@@ -110,6 +119,7 @@ func (r *reloader) serve(ctx context.Context, g *gateway.Gateway) {
 			if stop(); busy {
 				<-done
 			}
+			r.refuseAll()
 			return
 		case answer := <-r.ready:
 			answer <- r.signals.pause()
@@ -128,6 +138,15 @@ func (r *reloader) serve(ctx context.Context, g *gateway.Gateway) {
 			r.attempt(ctx, g, q)
 			done <- struct{}{}
 		}()
+	}
+}
+
+// refuseAll refuses the request that waits, if there is one, and all later ones.
+func (r *reloader) refuseAll() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopping = true; r.last.State == api.Reloading {
+		r.last.State, r.last.Text = api.Refused, errStopping.Error()
 	}
 }
 
@@ -153,6 +172,9 @@ func (r *reloader) attempt(ctx context.Context, g *gateway.Gateway, q request) {
 }
 
 func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v *api.Reload) error {
+	if !r.supported {
+		return takeover.ErrUnsupported
+	}
 	program, err := gateway.Program()
 	if err != nil {
 		return err
@@ -162,7 +184,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		r.try(next.Config)
 	}
 	if err == nil {
-		err = g.CutOff(next)
+		err = cmp.Or(g.CutOff(next), g.CheckAddresses(next))
 	}
 	if err != nil {
 		return err

@@ -84,7 +84,6 @@ func keep(what any, p Passage) (kept any, ok bool) {
 func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	w.Add(c, r, k.Carrier)
 	e := c.entry()
-	e.Tally.Opened-- // it was counted when it began
 	e.id, e.In, e.Out, e.State, e.Arrival = k.ID, k.In, k.Out, k.State, k.Arrival
 	e.began -= uint32(k.Age / Tick)
 	w.ComesFrom(c, []byte(k.Origin))
@@ -111,7 +110,6 @@ func StillServes(far, near Channel) {
 	n, isNear := near.(Conversation)
 	if isFar && isNear {
 		Serves(far, near)
-		f.entry().Tally.Opened--
 		f.entry().began = n.entry().began // it may be a little younger
 	}
 }
@@ -144,13 +142,60 @@ func (w *Worker) KeepTallies(number func(*Route) int) []KeptTally {
 	return list
 }
 
-// ContinueTally adds to what w has counted for r, which is nil for none.
-func (w *Worker) ContinueTally(r *Route, k *KeptTally) {
-	k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // releases before this one kept the time alone
-	if k.Fault != "" {
-		k.Counts.LastFault, k.Counts.LastFaultAt = errors.New(k.Fault), k.FaultAt
+// A lineage names the tallies in which the conversations of one tally of the old process may go on.
+type lineage struct {
+	service, accept string
+	by              Carrier
+	dialed          bool
+}
+
+func (t *Tally) lineage() lineage {
+	l := lineage{by: t.Carrier, dialed: t.Dialed}
+	if t.Route != nil {
+		l.service, l.accept = t.Route.Name, t.Route.Accept
 	}
-	w.tally(tallyKey{r, k.Carrier, k.Dialed}).Counts.Add(&k.Counts)
+	return l
+}
+
+// ContinueTallies adds the counts of the old process to those of w, and calls resume, which continues its conversations.
+// route gives the route of a number. Conversations that were open and are not continued count as closed by the server,
+// so the gauges show only what is there.
+func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route, resume func()) {
+	missing := make(map[lineage]int64)
+	heirs := make(map[lineage]*Tally)
+	for _, k := range list {
+		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // releases before this one kept the time alone
+		if k.Fault != "" {
+			k.Counts.LastFault, k.Counts.LastFaultAt = errors.New(k.Fault), k.FaultAt
+		}
+		t, open := w.tally(tallyKey{route(k.Route), k.Carrier, k.Dialed}), k.Counts.Open()
+		k.Counts.Opened -= open // each counts itself again as it is continued
+		t.Counts.Add(&k.Counts)
+		missing[t.lineage()] += int64(open)
+		heirs[t.lineage()] = t
+	}
+	for _, t := range w.tallies {
+		missing[t.lineage()] += int64(t.Opened)
+	}
+	resume()
+	for _, t := range w.tallies {
+		missing[t.lineage()] -= int64(t.Opened)
+	}
+	for l, n := range missing {
+		if n > 0 {
+			heirs[l].Opened += uint64(n)
+			heirs[l].Closed[ByServer] += uint64(n)
+		}
+	}
+}
+
+// Discontinue takes c off the list after its continuation has failed halfway.
+func (w *Worker) Discontinue(c Conversation) {
+	if e := c.entry(); !e.told {
+		e.Ends(ByFault)
+		w.Answered(c)
+	}
+	w.Remove(c)
 }
 
 // Uptime is for how long w has been there, old processes included.

@@ -19,13 +19,14 @@ func TestLastFaultGoesOn(t *testing.T) {
 	if k := kept[0].Counts; k.LastFault != nil || !k.LastFaultAt.IsZero() {
 		t.Errorf("an image of the release before would read %v at %v", k.LastFault, k.LastFaultAt)
 	}
-	after.ContinueTally(nil, &kept[0])
+	noRoute := func(int) *Route { return nil }
+	after.ContinueTallies(kept, noRoute, func() {})
 	if got := after.Tallies()[0]; got.LastFault == nil || got.LastFault.Error() != "connection reset by peer" || !got.LastFaultAt.Equal(loop.Time) {
 		t.Errorf("got %v at %v", got.LastFault, got.LastFaultAt)
 	}
 
 	old := KeptTally{Carrier: Raw, Counts: Counts{Opened: 1, LastFaultAt: loop.Time}}
-	after.ContinueTally(nil, &old)
+	after.ContinueTallies([]KeptTally{old}, noRoute, func() {})
 	for _, got := range after.Tallies() {
 		if got.Carrier == Raw && (got.Opened != 1 || !got.LastFaultAt.IsZero()) {
 			t.Errorf("a fault without a name is known: %+v", got.Counts)

@@ -27,6 +27,7 @@ func StillServesAt(far Channel, service, accept string) {
 	for k, t := range e.Worker().tallies {
 		if k.dialed && k.by == by && k.route != nil && k.route.Name == service && k.route.Accept == accept {
 			e.Tally = t
+			t.Opened++
 			e.began = e.Worker().moment()
 			return
 		}

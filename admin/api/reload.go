@@ -98,6 +98,6 @@ type ServiceForecast struct {
 // A Farewell is for conversations that a reload closes.
 type Farewell struct {
 	Count  int    `json:"count"`
-	Code   int    `json:"code"` // of the close frame
+	Code   int    `json:"code"` // of the close frame; 0 for HTTP requests
 	Reason string `json:"reason"`
 }

@@ -20,11 +20,12 @@ const patience = 15 * time.Second
 
 // A gateway is the one that is asked.
 type gateway struct {
-	name  string // for people
-	base  string // URL, with a slash at its end
-	token string
-	http  *http.Client
-	ctx   context.Context // of the command
+	name   string // for people
+	socket string // "" for one that is asked over the network
+	base   string // URL, with a slash at its end
+	token  string
+	http   *http.Client
+	ctx    context.Context // of the command
 }
 
 // apiPath is where the JSON lies below the base.

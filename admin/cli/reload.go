@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kzfast/kzfast/admin/access"
 	"github.com/kzfast/kzfast/admin/api"
 )
 
@@ -25,7 +29,8 @@ const faulty = 255
 func newReload(o Options) *cobra.Command {
 	var member string
 	var dryRun bool
-	c := command(o, &cobra.Command{
+	var c *asking
+	c = command(o, &cobra.Command{
 		Use:   "reload",
 		Short: "Reload the configuration and binary in place (Linux only)",
 		Long: `Re-execute the gateway with the configuration and binary on disk, like SIGHUP or
@@ -44,6 +49,9 @@ removed, and how many connections would be closed and why.`,
 		members, err := t.members(member)
 		if err != nil {
 			return err
+		}
+		if member == "" && !c.namesGateway() && t.hasNeighbours() {
+			t.note("this is member %s at %s; choose another with --member, --config or --socket", t.called(members[0].ID), t.socket)
 		}
 		var done []api.Reload
 		for _, m := range members {
@@ -68,6 +76,31 @@ removed, and how many connections would be closed and why.`,
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect of a reload without reloading")
 	c.memberFlag(&member, "`member` to reload, or all (default: the local one)")
 	return c.Command
+}
+
+// namesGateway reports whether a flag says which gateway is meant.
+func (w *where) namesGateway() bool { return w.socket != "" || w.config != "" || w.url != "" }
+
+// hasNeighbours reports whether the operator could have meant another gateway: of the same cluster, or of this machine.
+func (g *gateway) hasNeighbours() bool {
+	if all, err := g.members("all"); err == nil && len(all) > 1 {
+		return true
+	}
+	for _, dir := range append(socketFolders(), access.SocketFolder()) {
+		if live, _ := answering(dir); slices.ContainsFunc(live, func(s string) bool { return s != g.socket }) {
+			return true
+		}
+	}
+	return false
+}
+
+// isGone reports whether nobody listens at the socket of a local gateway, which stays open during a reload.
+func (g *gateway) isGone() bool {
+	if g.socket == "" {
+		return false
+	}
+	err := knock(g.socket)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // members is the one that an operator names, or all that run.
@@ -110,6 +143,8 @@ func (g *gateway) reload(m api.Member, dryRun bool, ended func() bool) (v api.Re
 			return v, err
 		case ended != nil && ended():
 			return v, fail(No, "the process has ended")
+		case ended == nil && err != nil && g.isGone():
+			return v, fail(No, "the gateway has stopped, or listens at another socket; its log says whether it has reloaded")
 		case time.Now().After(end):
 			return v, fail(Unreached, "no word from the member within %v: %v", reloadTime, cmp.Or(err, errors.New("it still reloads")))
 		}
@@ -164,7 +199,11 @@ func (t *talk) printForecast(f *api.Forecast) {
 			if i > 0 {
 				s.Name, s.Type, s.Change = "", "", " "
 			}
-			l.add(s.Name, s.Type, or(s.Change), fmt.Sprint(s.Kept), fmt.Sprint(c.Count), fmt.Sprint(c.Code), c.Reason)
+			code := "-"
+			if c.Code != 0 {
+				code = fmt.Sprint(c.Code)
+			}
+			l.add(s.Name, s.Type, or(s.Change), fmt.Sprint(s.Kept), fmt.Sprint(c.Count), code, c.Reason)
 		}
 	}
 	t.print(l)

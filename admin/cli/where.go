@@ -70,7 +70,8 @@ func (w *where) find(ctx context.Context) (*gateway, error) {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
-	return &gateway{name: socket, base: "http://localhost/", ctx: ctx, http: &http.Client{Transport: &http.Transport{DialContext: dial}}}, nil
+	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true} // a reload closes idle connections, and queues new ones
+	return &gateway{name: socket, socket: socket, base: "http://localhost/", ctx: ctx, http: &http.Client{Transport: transport}}, nil
 }
 
 // local is the socket of a gateway of this machine. Nobody need listen there.
@@ -118,7 +119,9 @@ func (w *where) remote(ctx context.Context) (*gateway, error) {
 		return nil, fail(Usage, "--token-file %s: want a single token", w.tokenFile)
 	}
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &gateway{name: u.Host, base: strings.TrimSuffix(u.String(), "/") + "/", token: token, ctx: ctx, http: &http.Client{CheckRedirect: stay}}, nil
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.DisableKeepAlives = true // as in find
+	return &gateway{name: u.Host, base: strings.TrimSuffix(u.String(), "/") + "/", token: token, ctx: ctx, http: &http.Client{Transport: transport, CheckRedirect: stay}}, nil
 }
 
 // errNoGateway says that none runs here, and that the command names none.

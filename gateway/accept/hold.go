@@ -10,9 +10,12 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// handoverGrace is how long requests in net/http have to end before the process is
+// HandoverGrace is how long requests in flight have to end before the process is
 // replaced, and then TLS handshakes.
-const handoverGrace = time.Second
+const HandoverGrace = time.Second
+
+// A Handover is what the old process does with its listeners in a reload.
+type Handover struct{ *Listeners }
 
 // Holds reports whether a request for a page waits on its loop. One over HTTP/2 cannot go on in
 // the new process, so it is answered before.
@@ -38,27 +41,34 @@ func (ls *Listeners) Answering() int {
 	return n
 }
 
-// Freeze stops all loops at a moment in which no TLS handshake is under way, if there is one soon, and
-// has each run fn. No client is accepted meanwhile. More connections than late are with net/http if
-// some have agreed on HTTP/2 just before that was over.
-func (ls *Listeners) Freeze(ctx context.Context, late int, fn func(*engine.Loop)) (thaw func(), ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, handoverGrace)
-	defer cancel()
+// AwaitHandshakes returns when no TLS handshake is under way, or with ctx. No client may be accepted meanwhile. More
+// connections than late are being answered if some have agreed on HTTP/2 just before the hold.
+func (ls Handover) AwaitHandshakes(ctx context.Context, late int) {
+	for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.Answering() > late) {
+		ls.leaveHTTP2()
+		tasks.Pause(ctx, time.Millisecond)
+	}
+}
+
+// Freeze is [engine.Engine.Freeze] at a moment in which no TLS handshake is under way, if there is one before ctx ends.
+func (ls Handover) Freeze(ctx context.Context, late int, steps ...func(*engine.Loop)) (thaw func(), ok bool) {
 	for {
-		for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.Answering() > late) {
-			ls.leaveHTTP2()
-			tasks.Pause(ctx, time.Millisecond)
-		}
+		ls.AwaitHandshakes(ctx, late)
 		last := ctx.Err() != nil
 		var shaking atomic.Bool // clients have begun to speak since
-		thaw, ok = ls.Engine.Freeze(func(l *engine.Loop) {
+		all := []func(*engine.Loop){func(*engine.Loop) {
 			if !last && ls.Engine.Shaking() > 0 {
 				shaking.Store(true)
-				return
 			}
-			fn(l)
-		})
-		if !ok || !shaking.Load() {
+		}}
+		for _, step := range steps {
+			all = append(all, func(l *engine.Loop) {
+				if !shaking.Load() {
+					step(l)
+				}
+			})
+		}
+		if thaw, ok = ls.Engine.Freeze(all...); !ok || !shaking.Load() {
 			return thaw, ok
 		}
 		thaw()
@@ -68,10 +78,10 @@ func (ls *Listeners) Freeze(ctx context.Context, late int, fn func(*engine.Loop)
 // Hold has requests for net/http wait on the loops until release is called, and waits for those under way.
 // Clients over HTTP/2 leave in order and come back, as do the operators whose streams end by leave. Nobody else
 // notices anything.
-func (ls *Listeners) Hold(ctx context.Context, leave func()) (release func()) {
+func (ls Handover) Hold(ctx context.Context, leave func()) (release func()) {
 	ls.holding.Store(true)
 	leave()
-	ctx, cancel := context.WithTimeout(ctx, handoverGrace)
+	ctx, cancel := context.WithTimeout(ctx, HandoverGrace)
 	defer cancel()
 	for ctx.Err() == nil && ls.Answering() > 0 {
 		ls.leaveHTTP2()

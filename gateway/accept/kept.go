@@ -37,6 +37,8 @@ type Passage struct {
 	Panics    *panics.Catcher
 	Tunnelled func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
 
+	Incomplete bool // KeepRest has found work for [Passage.EndLeftovers]
+
 	begun []begun // by the present [Passage.Try]
 	lost  lost
 
@@ -71,6 +73,8 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 			s.Conn.FD, s.BackEnd, s.Paused = b.FD, b.Addr, b.Paused
 		case *datagrams.Client:
 			s.Conn.FD, s.UDP, ok = -1, at.Keep(), true
+		case stream, paired:
+			p.Refused = "HTTP/2"
 		}
 		break
 	}
@@ -141,14 +145,13 @@ func (p *Passage) resume(number int, prefix []byte, open func(accepted) session.
 // KeepRest describes the connections of a loop that carry no conversation: with a request that waits, new
 // ones, and those that only have to be closed.
 func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, endings []int) {
-	taken := make(map[int]bool, len(p.Streams))
-	for i := range p.Streams {
-		taken[p.Streams[i].Conn.FD] = true
-	}
+	taken := p.taken()
 	l.Conns(func(fd int, c *engine.Conn, h engine.Handler) {
-		at, read, ok := front.Unanswered(h)
-		switch {
-		case taken[fd]:
+		if taken[fd] {
+			return
+		}
+		streams := len(p.Streams)
+		switch at, read, ok := front.Unanswered(h); {
 		case c.Closing():
 			if n, ok := p.Keep(c); ok {
 				endings = append(endings, n)
@@ -164,8 +167,18 @@ func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, en
 		default:
 			p.keepArrival(c, h, &arrivals)
 		}
+		p.Incomplete = p.Incomplete || len(p.Streams) == streams && needsEnd(c, h)
 	})
 	return requests, arrivals, endings
+}
+
+// taken is the set of the descriptors of Streams.
+func (p *Passage) taken() map[int]bool {
+	taken := make(map[int]bool, len(p.Streams))
+	for i := range p.Streams {
+		taken[p.Streams[i].Conn.FD] = true
+	}
+	return taken
 }
 
 // ResumeRest goes on with them, and closes what nobody goes on with. It returns the number of connections that
@@ -247,7 +260,10 @@ func (ls *Listeners) opensAt(addr netip.AddrPort) func(accepted) session.Handler
 	if k, _ := ls.socketFor(addr, false); k != nil {
 		return ls.openOn(k)
 	}
-	return func(accepted) session.Handler { return nil }
+	return func(t accepted) session.Handler {
+		t.Close() // behind the responses that are queued
+		return session.Ignore{}
+	}
 }
 
 func (ls *Listeners) udpAt(addr netip.AddrPort) *socket {
@@ -260,7 +276,7 @@ func (ls *Listeners) udpAt(addr netip.AddrPort) *socket {
 }
 
 // Keep describes the sockets, and gives their files.
-func (ls *Listeners) Keep() (listening []engine.KeptListener, datagrams []datagrams.KeptSocket, files []int) {
+func (ls Handover) Keep() (listening []engine.KeptListener, datagrams []datagrams.KeptSocket, files []int) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
@@ -296,7 +312,7 @@ func (ls *Listeners) Inherit(list []datagrams.KeptSocket) {
 }
 
 // HoldDatagrams has the readers of udp accepts wait.
-func (ls *Listeners) HoldDatagrams() (held []func()) {
+func (ls Handover) HoldDatagrams() (held []func()) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {

@@ -59,7 +59,12 @@ func (p *Passage) dropRest() {
 		}
 		p.lose(i)
 		if p.Streams[i].UDP == nil {
-			p.Loop.Continue(&p.Streams[i].Conn, nil, func(*engine.Conn) engine.Handler { return nil })
+			p.Loop.Continue(&p.Streams[i].Conn, nil, func(c *engine.Conn) engine.Handler {
+				if c.Accepted() { // a response may be under way
+					c.Abort()
+				}
+				return nil
+			})
 		}
 	}
 	for _, x := range p.carried {

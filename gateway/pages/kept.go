@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"net"
 	"time"
 
 	"github.com/kzfast/kzfast/gateway/kept"
@@ -37,3 +38,6 @@ func (l *Requests) Resume(list []session.KeptTally, routes *kept.Routes) {
 		}
 	}
 }
+
+// Conn returns the connection of the request, as its loop has detached it.
+func (q *Request) Conn() net.Conn { return lentOf(q.r).Conn }

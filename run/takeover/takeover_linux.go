@@ -16,6 +16,9 @@ import (
 // variable names the state and the program before to the new process.
 const variable = "KZFAST_TAKEOVER"
 
+// Supported reports whether this system can replace a running process.
+const Supported = true
+
 // Replace becomes program, with the arguments and the environment of this process. last is called
 // last and may prevent it. Replace only returns if it fails, and then nothing has changed.
 func Replace(program string, state []byte, files []int, last func() error) error {

@@ -2,6 +2,9 @@
 
 package takeover
 
+// Supported reports whether this system can replace a running process.
+const Supported = false
+
 // Replace becomes another program.
 func Replace(string, []byte, []int, func() error) error { return ErrUnsupported }
 
