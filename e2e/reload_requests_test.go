@@ -88,13 +88,14 @@ func (a *slowApp) count(path string) int {
 	return a.requests[path]
 }
 
-// A slowSite is a member with a slowApp at /app/, a huge file at /files/huge and an event stream at /news, in plain text
-// and over TLS.
+// A slowSite is a member with a slowApp at /app/, a huge file at /files/huge and an echo at /echo, in plain text and over
+// TLS.
 type slowSite struct {
 	*member
-	app    *slowApp
-	secure string // address
-	raw    string // address of an echo at ssl://
+	app     *slowApp
+	backEnd string // URI
+	secure  string // address
+	raw     string // address of an echo at ssl://
 }
 
 func newSlowSite(t *testing.T) *slowSite {
@@ -113,10 +114,11 @@ func newSlowSite(t *testing.T) *slowSite {
 	server := &http.Server{Handler: s.app, ReadHeaderTimeout: patience}
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(func() { server.Close() })
+	s.backEnd = "http://" + l.Addr().String() + "/"
 	store, _ := makeCertificate(t, ip)
 	overTLS := func(scheme, path string) string { return elements("accept", scheme+"://"+s.secure+path) }
 	s.member = r.run(0, elements("kz:gateway", elements("kz:kernel.buffer", "64k"), "security", elements("keystore", elements("type", "PEM", "file", store)))+
-		svc("app", "http.proxy", "http", "/app/", overTLS("https", "/app/")+elements("connect", "http://"+l.Addr().String()+"/"), "")+
+		svc("app", "http.proxy", "http", "/app/", overTLS("https", "/app/")+elements("connect", s.backEnd), "")+
 		svc("files", "directory", "http", "/files/", overTLS("https", "/files/"), props("directory", "file://"+root))+
 		svc("echo", "echo", "ws", "/echo", overTLS("wss", "/echo"), "")+
 		elements("service", elements("name", "raw", "accept", "ssl://"+s.raw, "type", "echo")))
@@ -484,4 +486,21 @@ func TestTakenPortIsFoundBeforeAnythingIsCut(t *testing.T) {
 	if err := old.echo("still here"); err != nil {
 		t.Errorf("WebSocket over TLS 1.2: %v", err)
 	}
+}
+
+func TestProxiedWebSocketBelongsToItsBackEndAfterReloads(t *testing.T) {
+	t.Parallel()
+	s := newSlowSite(t)
+	c := s.webSocket(plain, s.addr(), "/app/ws")
+	s.reload()
+	s.reload()
+	if out, err := s.try("drain", "--backend", s.backEnd, "--force", "--deadline", "1s"); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	var end *closed
+	if _, err := c.next(); !errors.As(err, &end) || end.code != 1012 {
+		t.Errorf("%v, want 1012", err)
+	}
+	c.Close()
+	s.awaitGauges("gateway_upstream_connections", "gateway_sessions")
 }

@@ -366,3 +366,25 @@ func TestKeepStray(t *testing.T) {
 		t.Errorf("%d strays are left", n)
 	}
 }
+
+// A relayed event stream ends with its connection, so only a reset shows that it is cut.
+func TestEvictedRelayIsResetUnlessItIsAWebSocket(t *testing.T) {
+	for _, webSocket := range []bool{true, false} {
+		w, l := newTestWorker()
+		route, _ := balancerRoute(Answer{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
+		c := connect(w, route)
+		request, response := upgradeHead, upgradeAnswer
+		if !webSocket {
+			request, response = "GET /echo HTTP/1.1\r\n"+host+"Accept: text/event-stream\r\n\r\n", "HTTP/1.1 200 OK\r\n\r\ndata: ha"
+		}
+		c.data([]byte(request))
+		l.dials[0].data([]byte(response))
+		c.take()
+		for relay := range w.All() {
+			session.Evict(relay)
+		}
+		if got := c.text(); c.aborted == webSocket || webSocket && got != "\x88\x02\x03\xf4" {
+			t.Errorf("WebSocket %t: reset %t after %q", webSocket, c.aborted, got)
+		}
+	}
+}

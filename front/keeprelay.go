@@ -25,6 +25,19 @@ type KeptRelay struct {
 	Frames          []byte // see passthrough.snapshot
 	Unframed        bool   // the protocol does not show truncation
 	NearEOF, FarEOF bool   // that side has half-closed
+	BackEnd         string // URI, of an upgrade through a site
+}
+
+// Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
+func (k *KeptRelay) Busy() bool { return true }
+
+// Evict is for [session.Evict]. Only a WebSocket can be told that it is cut; anything else is reset.
+func (y *relay) Evict() {
+	if y.open && y.frames.state == passOpaque && y.near.t != nil {
+		y.Ends(session.ByServer)
+		y.near.t.Abort()
+	}
+	y.Close(wsproto.CodeServiceRestart, "")
 }
 
 // Keep implements [session.Keeper]. A relay that still asks a member is none yet: its client's
@@ -55,7 +68,12 @@ func (b *bridge) keep(k *KeptRelay, expiry *loginEnd, p session.Passage) (_ any,
 func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y := w.newRelay()
 	y.remote, y.member, y.open, y.deaf = k.Client, k.Member, true, k.Refused
-	w.Continue(y, about, &r.Route)
+	upgrade := &upgradeRelay{relay: y}
+	if k.BackEnd == "" {
+		w.Continue(y, about, &r.Route)
+	} else {
+		w.Continue(upgrade, about, &r.Route)
+	}
 	for _, end := range []struct {
 		*relayEnd
 		stream int
@@ -70,7 +88,10 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
-	if r.Balancer == nil && !r.HTTP {
+	upgrade.reclaim(k.BackEnd, p)
+	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
+		y.Close(f.Farewell())
+	} else if r.Balancer == nil && !r.HTTP {
 		y.Close(wsproto.CodeGoingAway, "")
 	} else if k.Life > 0 {
 		y.expiry = loginEnd{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}

@@ -8,5 +8,9 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	if !v.tunnels {
 		return keepUnanswered(v.x, p)
 	}
-	return v.keep(&KeptRelay{Client: v.RemoteAddr()}, &v.expiry, p)
+	k := &KeptRelay{Client: v.RemoteAddr()}
+	if c, ok := v.visitor.(session.Claim); ok {
+		k.BackEnd = c.BackEnd()
+	}
+	return v.keep(k, &v.expiry, p)
 }

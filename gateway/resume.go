@@ -128,7 +128,21 @@ func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []
 	if k.Route >= 0 {
 		route = routes[k.Route].of(k)
 	}
+	if _, relay := k.What.(*front.KeptRelay); relay {
+		if s := g.services.byConf[g.traffic.ServiceOf[&route.Route]]; s != nil {
+			if site, ok := s.run.(session.Reclaimer); ok {
+				w.GoOn(k, route, reclaiming{p, site})
+				return
+			}
+		}
+	}
 	w.GoOn(k, route, p)
+}
+
+// reclaiming is the passage of an upgrade through http.proxy, which counts it with its back end.
+type reclaiming struct {
+	*accept.Passage
+	session.Reclaimer
 }
 
 func (g *Gateway) resumeRequests(_ *engine.Loop, r *resumption) {

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/gateway/kept"
 	"github.com/kzfast/kzfast/gateway/pages"
 	"github.com/kzfast/kzfast/session"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A successor is where the conversations of a route of the old process go on.
@@ -143,5 +144,8 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 	}
 	return all
 }
+
+// Farewell is for relays, which have no receiver that a service could close.
+func (p parting) Farewell() (wsproto.Code, string) { return p.code, p.reason }
 
 var nobody = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}

@@ -90,6 +90,9 @@ func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	if k.User != "" {
 		w.users[e] = k.User
 	}
+	if k.Paused {
+		e.Pauses()
+	}
 }
 
 // Resume has the service of r go on with a conversation, and counts it as lost if that cannot.

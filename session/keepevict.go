@@ -2,15 +2,22 @@ package session
 
 import "github.com/kzfast/kzfast/wsproto"
 
-// Evict begins to close c, which a reload cannot carry over. A byte stream has no way to say why it ends, and an orderly
-// end would pass for that of its data, so it is reset.
+// Evict begins to close c, which a reload cannot carry over: with 1012, unless c has an Evict method of its own.
 func Evict(c Conversation) {
-	if s, ok := c.(*Stream); ok && s.State == StateOpen && s.Tally.Carrier == Raw {
-		s.Abort()
-		s.finish(wsproto.CodeAbnormal)
-	} else if c.entry().State == StateOpen {
-		c.Close(wsproto.CodeServiceRestart, "")
+	if c.entry().State != StateOpen {
+		return
 	}
+	if own, ok := c.(interface{ Evict() }); ok {
+		own.Evict()
+		return
+	}
+	c.Close(wsproto.CodeServiceRestart, "")
+}
+
+// Evict is for [Evict]. A byte stream has no way to say why it ends, and an orderly end would pass for that of its data.
+func (s *Stream) Evict() {
+	s.Abort()
+	s.finish(wsproto.CodeAbnormal)
 }
 
 // EvictNow is Evict without waiting for the Close frame of a WebSocket's client: the service is told at once.

@@ -1,5 +1,7 @@
 package session
 
+import "net/netip"
+
 // A LoopKeeper is a [Service] that has more on each loop than its conversations, which goes on
 // in the new process.
 type LoopKeeper interface {
@@ -58,4 +60,18 @@ func ContinueDialed(w *Worker, kept any, d *Dialing, recv Receiver, p Passage) D
 		}
 	}
 	return nil
+}
+
+// A Claim is the [Visitor] of an upgraded connection, by which its site counts a connection to a back end.
+type Claim interface {
+	// BackEnd is the URI of that back end.
+	BackEnd() string
+	// Left says that the connection has ended.
+	Left()
+}
+
+// A Reclaimer is a service that counts the upgraded connections of the old process with their back ends.
+type Reclaimer interface {
+	// Reclaim counts one that leads to addr. It returns nil if backEnd is not among the service's.
+	Reclaim(w *Worker, backEnd string, addr netip.AddrPort) Claim
 }
