@@ -1,0 +1,53 @@
+package reverse
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/session"
+)
+
+type idleEnd struct{}
+
+func (idleEnd) heard(frame) error { return nil }
+func (idleEnd) changed()          {}
+func (idleEnd) ended(error)       {}
+
+// A lateReader tells what it has read when its conn ends, or how that has failed.
+type lateReader struct {
+	session.Ignore
+	read   string
+	result chan string
+}
+
+func (r *lateReader) Data(p []byte) { r.read += string(p) }
+func (r *lateReader) EOF()          { r.result <- r.read }
+func (r *lateReader) Closed(error)  { r.result <- "reset" }
+
+// A slow client gets a response that had arrived whole when the tunnel ended, and a reset for one that had not.
+func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
+	t.Parallel()
+	for want, last := range map[string]kind{"response": kindEnd, "reset": kindCredit} {
+		e, _ := newEngine(t, 1)
+		l, r := e.Loop(0), &lateReader{result: make(chan string, 2)}
+		l.Post(func() {
+			var k link
+			k.init("link", l, idleEnd{})
+			s := k.add(1, new(Name))
+			s.conn = l.Carry(s)
+			s.conn.Accept(engine.PipeAddr("office"), func(c *engine.Conn) engine.Handler {
+				c.Pause()
+				l.Post(c.Resume)
+				return r
+			})
+			_ = s.heard(frame{kind: kindData, payload: []byte("response")})
+			_ = s.heard(frame{kind: last})
+			k.finish(errBye)
+		})
+		testkit.Eventually(t, "the end of the conn", func() bool { return len(r.result) > 0 })
+		if got := <-r.result; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
