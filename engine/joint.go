@@ -2,14 +2,18 @@
 
 package engine
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/kzfast/kzfast/internal/splice"
+)
 
 // A carried conn cannot leave the loop of its carrier. Where it has to, for Move or Detach, it gets one of a pair of
 // sockets, and a joint stays behind that carries the bytes to and fro.
 
 // plug gives a carried conn a socket.
 func (c *Conn) plug(l *Loop) error {
-	ends, err := socketPair()
+	ends, err := SocketPair()
 	if err != nil {
 		return fmt.Errorf("engine: socket for a carried conn: %w", err)
 	}
@@ -33,8 +37,9 @@ func (c *Conn) plug(l *Loop) error {
 	return nil
 }
 
-// A joint handles one of two conns that pass everything on to each other. Each waits while the other takes nothing.
+// A joint is one end of a splice between a carried conn and a socket.
 type joint struct {
+	splice.End
 	c     *Conn
 	other *joint
 }
@@ -42,26 +47,20 @@ type joint struct {
 func newJoint() (a, b *joint) {
 	a, b = new(joint), new(joint)
 	a.other, b.other = b, a
+	splice.Join(&a.End, &b.End)
 	return a, b
 }
 
 func (j *joint) open(c *Conn) Handler {
-	j.c = c
+	j.c, j.Conn = c, c
+	j.Framed = c.isCarried() // a response that it has queued is complete, even if the socket fails afterwards
 	return j
 }
 
-func (j *joint) Data(p []byte) {
-	if j.other.c.Write(p); j.other.c.Over() {
-		j.c.Pause()
-	}
-}
-
+// EOF takes the state of the opposite direction from the conns, which keep it across a reload.
 func (j *joint) EOF() {
-	to := j.other.c
-	if to.CloseWrite(); to.flags&flagEOF != 0 || j.c.flags&flagFinSent != 0 {
-		to.Close()
-		j.c.Close()
-	}
+	j.other.SawEOF = j.other.c.flags&flagEOF != 0 || j.c.flags&flagFinSent != 0
+	j.End.EOF()
 }
 
 // unheard is for a socket whose peer has closed it. That may have answered before, as to a request whose content it did
@@ -70,17 +69,6 @@ func (j *joint) unheard(l *Loop) {
 	j.c.stopWriting(l)
 	if j.other.c.Resume(); j.c.flags&flagEOF != 0 {
 		j.EOF()
-	}
-}
-
-func (j *joint) Drained() { j.other.c.Resume() }
-func (j *joint) Timeout() {}
-
-func (j *joint) Closed(err error) {
-	if to := j.other.c; err != nil && !to.isCarried() {
-		to.Abort()
-	} else {
-		to.Close() // the answer that it still has is whole
 	}
 }
 

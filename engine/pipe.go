@@ -47,7 +47,7 @@ func (e *Engine) connectPipe(addr netip.AddrPort, l *Loop) (int, error) {
 	if !ok {
 		return -1, syscall.ECONNREFUSED
 	}
-	ends, err := socketPair()
+	ends, err := SocketPair()
 	if err != nil {
 		return -1, err
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/front"
-	"github.com/kzfast/kzfast/multiplex"
+	"github.com/kzfast/kzfast/internal/splice"
 )
 
 // A stream cannot leave its loop. Where a connection would, to net/http or to another loop, one end
@@ -94,9 +94,10 @@ func (s stream) pair() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &joint{s: s.Stream}
+	b := &joint{stream: splice.End{Conn: s.Stream, Framed: true}}
+	splice.Join(&b.stream, &b.End)
 	s.SetTimeout(0)
-	s.SetHandler(streamEnd{b})
+	s.SetHandler(&b.stream)
 	s.Pause()
 	if err = s.Loop().Attach(ends[0], nil, b.open); err != nil {
 		ends[1].Close()
@@ -106,7 +107,7 @@ func (s stream) pair() (net.Conn, error) {
 }
 
 func socketPair() (ends [2]net.Conn, err error) {
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	fds, err := engine.SocketPair()
 	if err != nil {
 		return ends, err
 	}
@@ -128,55 +129,20 @@ func socketPair() (ends [2]net.Conn, err error) {
 	return ends, err
 }
 
-// A joint connects a stream and a socket on its loop. Each waits while the other takes nothing.
+// A joint splices a stream to a socket on its loop, and is the handler of the socket.
 type joint struct {
-	s    *multiplex.Stream
-	c    *engine.Conn
-	over bool // the stream has ended
+	splice.End
+	stream splice.End
 }
 
 func (b *joint) open(c *engine.Conn) engine.Handler {
-	if b.over {
+	if b.stream.Conn == nil {
 		return nil
 	}
-	b.c = c
-	b.s.Resume()
-	return socketEnd{b}
+	b.Conn = c
+	b.stream.Conn.Resume()
+	return b
 }
 
-// A streamEnd hears the client.
-type streamEnd struct{ *joint }
-
-func (b streamEnd) Data(p []byte) {
-	if b.c.Write(p); b.c.Over() {
-		b.s.Pause()
-	}
-}
-
-func (b streamEnd) EOF()     {}
-func (b streamEnd) Drained() { b.c.Resume() }
-func (b streamEnd) Timeout() {}
-
-func (b streamEnd) Closed(err error) {
-	switch b.over = true; {
-	case b.c == nil:
-	case err != nil: // whoever serves the request may stop
-		b.c.Abort()
-	default:
-		b.c.Close()
-	}
-}
-
-// A socketEnd hears who serves the request.
-type socketEnd struct{ *joint }
-
-func (b socketEnd) Data(p []byte) {
-	if b.s.Write(p); b.s.Over() {
-		b.c.Pause()
-	}
-}
-
-func (b socketEnd) EOF()         { b.s.Close(); b.c.Close() }
-func (b socketEnd) Drained()     { b.s.Resume() }
-func (b socketEnd) Timeout()     {}
-func (b socketEnd) Closed(error) { b.s.Close() }
+// EOF ends the stream: whoever serves the request half-closes only behind the response.
+func (b *joint) EOF() { b.Close() }
