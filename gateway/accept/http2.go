@@ -2,7 +2,6 @@ package accept
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"net/netip"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/front"
-	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/multiplex"
 	"github.com/kzfast/kzfast/session"
 )
@@ -76,13 +74,6 @@ func (ls *Listeners) leaveHTTP2() (left int) {
 		}
 	}
 	return left
-}
-
-// endHTTP2 waits for the answers to the clients over HTTP/2.
-func (ls *Listeners) endHTTP2(ctx context.Context) {
-	for ctx.Err() == nil && ls.leaveHTTP2() > 0 {
-		tasks.Pause(ctx, 5*time.Millisecond)
-	}
 }
 
 // A stream is a request over HTTP/2, as a connection of its own.

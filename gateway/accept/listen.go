@@ -6,11 +6,13 @@ import (
 	"net"
 	"net/netip"
 	"syscall"
+	"time"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/front"
 	"github.com/kzfast/kzfast/gateway/pages"
 	"github.com/kzfast/kzfast/gateway/report"
+	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/session"
 )
 
@@ -172,7 +174,9 @@ func (ls *Listeners) Close() {
 
 // Stop ends the servers of pages, and waits for answers under way.
 func (ls *Listeners) Stop(ctx context.Context) {
-	ls.endHTTP2(ctx)
+	for ctx.Err() == nil && ls.leaveHTTP2() > 0 {
+		tasks.Pause(ctx, 5*time.Millisecond)
+	}
 	for _, k := range ls.sockets {
 		for _, p := range k.ports {
 			p.web.Stop(ctx)
