@@ -58,7 +58,7 @@ type Handlers struct {
 // where a redirect led, after close codes 1001, 1005, 1006 and 1011 to 1014,
 // after network errors, and after HTTP 5xx, 408, 425 and 429; with Options.Prepare
 // also after 1008, 401 and 403. Other close codes and answers, refused redirects and
-// certificates that do not verify are final (docs/clients.md).
+// certificates that do not verify are final (docs/reference/client-libraries.md).
 type Client struct {
 	d   *dialer
 	h   Handlers

@@ -23,7 +23,7 @@ type Reporter struct {
 // because that is what people look for (management.md §1).
 func (r *Reporter) Say(format string, args ...any) { r.Log.Info(fmt.Sprintf(format, args...)) }
 
-// Mark is say for lines that programs wait for: their event, one of docs/operating.md, stays
+// Mark is say for lines that programs wait for: their event, one of docs/monitoring.md, stays
 // when the text changes.
 func (r *Reporter) Mark(event, format string, args ...any) {
 	r.Log.Info(fmt.Sprintf(format, args...), "event", event)
