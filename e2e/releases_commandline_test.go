@@ -33,6 +33,8 @@ var (
 	subcommand = regexp.MustCompile(`(?m)^  ([a-z]+) +[A-Z]`)
 	flagLine   = regexp.MustCompile(`(?m)^ +(?:-\w, )?--.*`)
 	meaning    = regexp.MustCompile(` {2,}\S.*?(\(default .*\))?$`)
+	// placeholder is the word that help has for the value of a flag; only that there is a value matters.
+	placeholder = regexp.MustCompile(`^((?:-\w, )?--\S+) \S+`)
 )
 
 // flags lists what the help of a command, and of those below it, says of their flags.
@@ -41,7 +43,8 @@ func flags(t *testing.T, program string, command ...string) map[string]bool {
 	_, usage, _ := strings.Cut(output(t, exec.Command(program, append(command, "--help")...)), "\nUsage:\n")
 	all := make(map[string]bool)
 	for _, f := range flagLine.FindAllString(usage, -1) {
-		all[strings.Join(command, " ")+" "+meaning.ReplaceAllString(strings.TrimSpace(f), " $1")] = true
+		f = placeholder.ReplaceAllString(strings.TrimSpace(f), "$1 VALUE")
+		all[strings.Join(command, " ")+" "+meaning.ReplaceAllString(f, " $1")] = true
 	}
 	for _, c := range subcommand.FindAllStringSubmatch(usage, -1) {
 		maps.Copy(all, flags(t, program, append(slices.Clip(command), c[1])...))
