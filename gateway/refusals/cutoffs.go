@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/admin/api"
@@ -16,23 +15,6 @@ import (
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
-
-// A throttle lets one event of a kind be reported in each period, and counts the rest. It is safe
-// for any goroutine.
-type throttle struct {
-	logged  atomic.Int64 // Unix seconds of the last report
-	skipped atomic.Int64 // events since
-}
-
-// allow reports whether an event is to be reported, and how many before it were not.
-func (t *throttle) allow(period time.Duration) (skipped int64, ok bool) {
-	now, last := time.Now().Unix(), t.logged.Load()
-	if now < last+int64(period/time.Second) || !t.logged.CompareAndSwap(last, now) {
-		t.skipped.Add(1)
-		return 0, false
-	}
-	return t.skipped.Swap(0), true
-}
 
 // routinePeriod keeps the routine ends of sessions from pushing other entries out of the journal.
 const routinePeriod = time.Minute
@@ -67,11 +49,11 @@ func (c *Counter) reportLimit(r *OfAccept, l limit, client netip.AddrPort, cause
 	if text.level == slog.LevelInfo {
 		period = routinePeriod
 	}
-	others, ok := r.byLimit[l].allow(period)
+	others, ok := r.logged.Allow(text.reason, 1, period, time.Now())
 	if !ok {
 		return
 	}
-	e := api.Refusal{Member: c.member, Reason: "closed: " + text.reason, Client: "-", Remedy: text.remedy, Count: int(others) + 1}
+	e := api.Refusal{Member: c.member, Reason: "closed: " + text.reason, Client: "-", Remedy: text.remedy, Count: others + 1}
 	if client.IsValid() {
 		e.Client = report.Address(client)
 	}

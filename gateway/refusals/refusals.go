@@ -4,6 +4,7 @@ package refusals
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/front"
 	"github.com/kzfast/kzfast/gateway/kept"
 	"github.com/kzfast/kzfast/gateway/report"
+	"github.com/kzfast/kzfast/internal/throttle"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto/origin"
 )
@@ -52,13 +54,12 @@ type OfAccept struct {
 	Service *conf.Service // nil for clients that found none
 	Accept  *conf.Accept
 	byWhy   [front.NumReasons]struct {
-		throttle
 		all atomic.Uint64
 	}
 	pages refusedPages
 
-	byLimit   [numLimits]throttle
-	oversized refusedPages // by the reason of a limit in place of an origin
+	logged    throttle.Throttle // by reason and status, or by limit
+	oversized refusedPages      // by the reason of a limit in place of an origin
 }
 
 // Total is the number of clients that were turned away, whatever the reason.
@@ -84,7 +85,7 @@ func (c *Counter) Add(f *front.Refusal) {
 			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
 	}
-	others, ok := why.allow(time.Second)
+	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer()), 1, time.Second, time.Now())
 	if !ok {
 		return
 	}
@@ -92,7 +93,7 @@ func (c *Counter) Add(f *front.Refusal) {
 	if f.Reason == front.OriginRefused {
 		remedy = c.letIn(f.Route, page)
 	}
-	c.note(f, r.Service, text, remedy, at, int(others)+1)
+	c.note(f, r.Service, text, remedy, at, others+1)
 	if f.Reason == front.NoTarget {
 		return // the balancer has a line of its own for that
 	}
