@@ -32,7 +32,7 @@ func TestReleasesFlags(t *testing.T) {
 var (
 	subcommand = regexp.MustCompile(`(?m)^  ([a-z]+) +[A-Z]`)
 	flagLine   = regexp.MustCompile(`(?m)^ +(?:-\w, )?--.*`)
-	meaning    = regexp.MustCompile(` {2,}\S.*?(\(default .*\))?$`)
+	meaning    = regexp.MustCompile(` {2,}\S.*?(\(default (?:".*"|\S+)\))?$`)
 	// placeholder is the word that help has for the value of a flag; only that there is a value matters.
 	placeholder = regexp.MustCompile(`^((?:-\w, )?--\S+) \S+`)
 )
