@@ -550,6 +550,10 @@ func wsBackend(t *testing.T, ip string, serve func(req *http.Request, c *wsConn)
 		if err != nil {
 			return
 		}
+		if req.Header.Get("Upgrade") == "" { // a health check, which the gateway sends after it has lost a connection
+			fmt.Fprint(raw, "HTTP/1.1 426 Upgrade Required\r\nContent-Length: 0\r\n\r\n")
+			return
+		}
 		extra := ""
 		if p := req.Header.Get("Sec-WebSocket-Protocol"); p != "" {
 			extra = "Sec-WebSocket-Protocol: " + p + "\r\n"

@@ -168,8 +168,8 @@ func TestProxyToWebSocket(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Close()
-		if got := <-ended; got != "03e8" {
-			t.Errorf("back end was told %s, want 1000", got)
+		if got := <-ended; got != "EOF" {
+			t.Errorf("back end was told %s, want an end without a Close frame", got)
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 
 // An eventStream is a conversation with an EventSource client, to which a
 // service can only write (protocol.md §7). It belongs to the loop that
-// its id names and survives the loss of its response for a minute.
+// its id names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
 type eventStream struct {
 	session.Entry
 	outlet
@@ -22,6 +22,7 @@ type eventStream struct {
 	remote netip.AddrPort
 	code   wsproto.Code // reported to the service, 0 while open
 	cut    sse.Cut      // of what a back end says that has no messages, but a stream of bytes
+	source bool         // the client is an EventSource, which never returns to a stream
 	once   bool         // each response ends with the first event
 	block  bool         // each event is followed by padding
 }
@@ -158,7 +159,7 @@ func (s *eventStream) Close(code wsproto.Code, _ string) {
 		s.t.Write(s.w.Out)
 		s.detach()
 	}
-	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal) })
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, wsproto.CodeNormal) })
 }
 
 // Abort implements [session.Channel]. The service is told later, as by a connection.
@@ -174,11 +175,11 @@ func (s *eventStream) Abort() {
 		t.SetHandler(session.Ignore{})
 		t.Abort()
 	}
-	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal) })
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal, wsproto.CodeAbnormal) })
 }
 
-// remove ends the stream for good.
-func (s *eventStream) remove(code wsproto.Code) {
+// remove ends the stream for good. code is counted, and the service is told serviceCode.
+func (s *eventStream) remove(code, serviceCode wsproto.Code) {
 	if s.code != 0 {
 		return
 	}
@@ -190,7 +191,7 @@ func (s *eventStream) remove(code wsproto.Code) {
 	s.out.Release()
 	s.emptied()
 	s.w.Over(s, code)
-	s.recv.Closed(s, code, nil)
+	s.recv.Closed(s, serviceCode, nil)
 }
 
 // Data implements [session.Handler].
@@ -199,13 +200,28 @@ func (s *eventStream) Data([]byte) {}
 // EOF implements [session.Handler]: the client has gone, and may come back.
 func (s *eventStream) EOF() {
 	s.detach()
-	s.await(&s.w.waiting.lost, s, detachTimeout)
+	s.onResponseLost()
 }
 
 // Closed implements [session.Handler].
 func (s *eventStream) Closed(error) {
 	s.lose()
+	s.onResponseLost()
+}
+
+// onResponseLost waits for the client to come back, or releases what the service holds for one that will not.
+func (s *eventStream) onResponseLost() {
+	if s.source {
+		s.clientLeft()
+		return
+	}
 	s.await(&s.w.waiting.lost, s, detachTimeout)
+}
+
+// clientLeft ends the stream. To the service that is a normal end, since the client has no other way to close it.
+func (s *eventStream) clientLeft() {
+	s.Ends(session.ByClient)
+	s.remove(wsproto.CodeAbnormal, wsproto.CodeNormal)
 }
 
 // Drained implements [session.Handler].
@@ -218,8 +234,7 @@ func (s *eventStream) Drained() {
 // Timeout implements [session.Handler].
 func (s *eventStream) Timeout() {
 	if s.t == nil {
-		s.Ends(session.ByClient) // that has left is all it can say
-		s.remove(wsproto.CodeAbnormal)
+		s.clientLeft()
 		return
 	}
 	if s.held {

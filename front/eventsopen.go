@@ -50,7 +50,7 @@ func (x *exchange) events(c *call) outcome {
 	w := x.w
 	w.res.Cookies = cookiesOf(agreed, w.res.Cookies)
 	s := &eventStream{
-		outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: w.newID(), remote: x.t.RemoteAddr(),
+		outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: w.newID(), remote: x.t.RemoteAddr(), source: c.source,
 	}
 	w.streams[s.id] = s
 	w.Add(s, &c.route.Route, session.EventStream)

@@ -16,6 +16,7 @@ type KeptEvents struct {
 	Outlet   KeptOutlet
 	ID       sse.ID
 	Remote   netip.AddrPort
+	Source   bool
 	Once     bool
 	Block    bool
 	Partial  any    // of a message
@@ -25,7 +26,7 @@ type KeptEvents struct {
 
 // Keep implements [session.Keeper].
 func (s *eventStream) Keep(p session.Passage) (any, bool) {
-	k := &KeptEvents{ID: s.id, Remote: s.remote, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
+	k := &KeptEvents{ID: s.id, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
 	var ok bool
 	if k.Receiver, ok = session.KeepReceiver(s.recv, p); !ok {
 		return nil, false
@@ -38,7 +39,7 @@ func (s *eventStream) Keep(p session.Passage) (any, bool) {
 func (k *KeptEvents) Busy() bool { return k.Partial != nil }
 
 func (k *KeptEvents) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
-	s := &eventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: k.ID, remote: k.Remote, once: k.Once, block: k.Block}
+	s := &eventStream{outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: k.ID, remote: k.Remote, source: k.Source, once: k.Once, block: k.Block}
 	s.out.Continue(k.Partial)
 	s.cut.Keep(k.Cut)
 	w.streams[s.id] = s

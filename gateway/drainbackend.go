@@ -2,38 +2,35 @@ package gateway
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/secrets"
 	"github.com/kzfast/kzfast/service/httpproxy"
-	"github.com/kzfast/kzfast/service/outage"
 	"github.com/kzfast/kzfast/service/proxy"
+	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 )
 
-// A chooser is a service that chooses among its back ends, which are known by their places in the configuration.
-type chooser interface {
-	// Drain has a back end get no new clients, or get some again. Those that it has stay.
-	Drain(target int, off bool)
-	// Drained reports whether it gets none.
-	Drained(target int) bool
-	// TargetOf is the back end that a client has, -1 for none of them. served is what [session.Served] gives for the
-	// client's conversation, on whose loop this is called.
+// A drainable is a service whose backends an operator can take out of rotation.
+type drainable interface {
+	// CloseIdle closes the connections to drained backends that no client uses.
+	CloseIdle()
+	// TargetOf returns the index of a client's backend, or -1. served is what [session.Served] returns for the client's
+	// conversation, on whose loop TargetOf must be called.
 	TargetOf(served any) int
 }
 
 var (
-	_ chooser = (*proxy.Service)(nil)
-	_ chooser = (*httpproxy.Handler)(nil)
+	_ drainable = (*proxy.Service)(nil)
+	_ drainable = (*httpproxy.Handler)(nil)
 )
 
-// A backEnd is one of a service that chooses.
+// A backEnd is one backend of a drainable service.
 type backEnd struct {
-	chooser
+	*upstream.Backend
 	service *service
-	target  int
-	counts  *outage.BackEnd
 }
 
 // BackEnd implements [admin.Steering].
@@ -44,20 +41,21 @@ func (*steering) BackEnd(typed string) string {
 	return secrets.Hide(typed)
 }
 
-// eachBackEnd gives those of all services that choose.
+// eachBackEnd yields the backends of all drainable services.
 func (l *services) eachBackEnd(yield func(backEnd) bool) {
 	for _, s := range l.list {
-		if c, ok := s.run.(chooser); ok {
-			for i, counts := range s.made() {
-				if !yield(backEnd{c, s, i, counts}) {
-					return
-				}
+		if _, ok := s.run.(drainable); !ok {
+			continue
+		}
+		for _, b := range s.upstreams() {
+			if !yield(backEnd{b, s}) {
+				return
 			}
 		}
 	}
 }
 
-// backEnds finds those with a URI as operators see it, of one service or, without a name, of all.
+// backEnds returns the backends with a URI as operators see it, of the named service or, without a name, of all.
 func (l *services) backEnds(uri, service string) (list []backEnd) {
 	for b := range l.eachBackEnd {
 		if b.uri() == uri && (service == "" || service == b.service.conf.Name) {
@@ -67,24 +65,26 @@ func (l *services) backEnds(uri, service string) (list []backEnd) {
 	return list
 }
 
-func (b *backEnd) uri() string { return b.counts.Figures().URI }
+func (b *backEnd) uri() string { return b.Figures().URI }
 
-// spared reports whether another back end of the service works and takes clients.
-func (b *backEnd) spared() bool {
-	for i, other := range b.service.made() {
-		if i != b.target && !b.Drained(i) && other.Figures().Up {
-			return true
-		}
-	}
-	return false
+// hasAlternative reports whether another backend of the service is up and takes clients.
+func (b *backEnd) hasAlternative() bool {
+	return slices.ContainsFunc(b.service.upstreams(), func(other *upstream.Backend) bool {
+		return other != b.Backend && !other.Drained() && other.Up()
+	})
 }
 
-// connections is the number of those that there are to the back end.
-func (b *backEnd) connections() int { return int(b.counts.Figures().Connections) }
+func (b *backEnd) connections() int { return int(b.Figures().Connections) }
 
-// serves reports whether the client of c, on whose loop this is called, has the back end.
+// serves reports whether the client of c uses the backend. It must be called on the loop of c.
 func (b *backEnd) serves(c session.Conversation) bool {
-	return b.TargetOf(session.Served(c)) == b.target
+	return b.service.run.(drainable).TargetOf(session.Served(c)) == b.Index
+}
+
+// drain takes the backend out of rotation. Its clients stay.
+func (b *backEnd) drain() {
+	b.SetDrained(true)
+	b.service.run.(drainable).CloseIdle()
 }
 
 // DrainBackEnd implements [admin.Steering].
@@ -94,7 +94,7 @@ func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, for
 		return fmt.Errorf("no service of this member chooses whether %s gets clients", uri)
 	}
 	for _, b := range list {
-		if !force && !b.spared() {
+		if !force && !b.hasAlternative() {
 			return fmt.Errorf("service %s has no other back end that works: its clients would be turned away; drain with --force if that is meant", b.service.conf.Name)
 		}
 	}
@@ -104,8 +104,8 @@ func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, for
 	}
 	for _, b := range list {
 		s.log.Info("back end drained", "service", b.service.conf.Name, "backend", uri, "connections", b.connections(), "deadline", deadline.String())
-		b.Drain(b.target, true)
-		s.empty(b, until)
+		b.drain()
+		s.evictBy(b, until)
 	}
 	return nil
 }
@@ -117,8 +117,8 @@ func (s *steering) UndrainBackEnd(uri, service string) error {
 		return fmt.Errorf("no service of this member chooses whether %s gets clients", uri)
 	}
 	for _, b := range list {
-		s.empty(b, time.Time{})
-		b.Drain(b.target, false)
+		s.evictBy(b, time.Time{})
+		b.SetDrained(false)
 		s.log.Info("back end takes clients again", "service", b.service.conf.Name, "backend", uri)
 	}
 	return nil

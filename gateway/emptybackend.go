@@ -11,20 +11,20 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// emptying are the drained back ends whose clients leave by a deadline.
+// emptying holds the evictions that are under way, by backend.
 type emptying struct {
 	mu sync.Mutex
-	of map[backEnd]*departure
+	of map[backEnd]*eviction
 }
 
-// A departure is that of the clients of one back end.
-type departure struct {
+// An eviction closes the clients of a drained backend by a deadline.
+type eviction struct {
 	cancel context.CancelFunc
 	until  time.Time
 }
 
-// empty has the clients of a back end leave by a time, or stay if that is zero.
-func (d *drain) empty(b backEnd, until time.Time) {
+// evictBy closes the clients of a backend by the given time. The zero time cancels that.
+func (d *drain) evictBy(b backEnd, until time.Time) {
 	e := &d.emptying
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -36,14 +36,14 @@ func (d *drain) empty(b backEnd, until time.Time) {
 		return
 	}
 	if e.of == nil {
-		e.of = make(map[backEnd]*departure)
+		e.of = make(map[backEnd]*eviction)
 	}
 	ctx, cancel := context.WithCancel(d.tasks.Ctx)
-	own := &departure{cancel, until}
+	own := &eviction{cancel, until}
 	e.of[b] = own
 	d.tasks.Go(func() {
 		defer cancel()
-		_ = d.panics.Run("drain", func() error { d.sendBack(ctx, b, until); return nil })
+		_ = d.panics.Run("drain", func() error { d.evict(ctx, b, until); return nil })
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		if e.of[b] == own {
@@ -52,12 +52,12 @@ func (d *drain) empty(b backEnd, until time.Time) {
 	})
 }
 
-// emptyPause is the time between two slices of clients that leave a back end.
-const emptyPause = time.Second / 2
+// evictInterval is the time between two batches of an eviction.
+const evictInterval = time.Second / 2
 
-// sendBack has the clients of a back end connect again. They are spread over the time that there is: nobody knows how
-// many at once the other back ends can take.
-func (d *drain) sendBack(ctx context.Context, b backEnd, until time.Time) {
+// evict has the clients of a backend reconnect, spread over the available time: nobody knows how many the other
+// backends can take at once.
+func (d *drain) evict(ctx context.Context, b backEnd, until time.Time) {
 	loops := d.services.traffic.Sessions
 	at := make([]int, len(loops)) // how far each loop has looked
 	for i := range at {
@@ -66,7 +66,7 @@ func (d *drain) sendBack(ctx context.Context, b backEnd, until time.Time) {
 	all, began, sent := b.connections(), time.Now(), 0
 	enough := until.Sub(began) * 9 / 10 // those that move need a while
 	for b.connections() > 0 && time.Now().Before(until) {
-		part := float64(time.Since(began)+emptyPause) / float64(enough)
+		part := float64(time.Since(began)+evictInterval) / float64(enough)
 		due := int(math.Ceil(float64(all) * min(part, 1)))
 		for i, w := range loops {
 			if sent >= due {
@@ -80,7 +80,7 @@ func (d *drain) sendBack(ctx context.Context, b backEnd, until time.Time) {
 				at[i] = math.MaxInt
 			}
 		}
-		tasks.Pause(ctx, min(emptyPause, time.Until(until)))
+		tasks.Pause(ctx, min(evictInterval, time.Until(until)))
 	}
 	if ctx.Err() != nil {
 		return
@@ -92,7 +92,7 @@ func (d *drain) sendBack(ctx context.Context, b backEnd, until time.Time) {
 	d.log.Info("back end left by its clients", "service", b.service.conf.Name, "backend", b.uri(), "closed", left)
 }
 
-// A keptBackEnd is one that is drained, and whose clients leave by a time unless that is zero.
+// A keptBackEnd is the snapshot of a drained backend. Until is the deadline of its eviction, or zero.
 type keptBackEnd struct {
 	Service, URI string
 	Until        time.Time
@@ -102,7 +102,7 @@ func (d *drain) keepBackEnds() (list []keptBackEnd) {
 	d.emptying.mu.Lock()
 	defer d.emptying.mu.Unlock()
 	for b := range d.services.eachBackEnd {
-		if !b.Drained(b.target) {
+		if !b.Drained() {
 			continue
 		}
 		k := keptBackEnd{Service: b.service.conf.Name, URI: b.uri()}
@@ -114,20 +114,20 @@ func (d *drain) keepBackEnds() (list []keptBackEnd) {
 	return list
 }
 
-// resumeBackEnds has them get no new clients, before any comes.
+// resumeBackEnds drains the listed backends again, before any client comes.
 func (d *drain) resumeBackEnds(list []keptBackEnd) {
 	for _, k := range list {
 		for _, b := range d.services.backEnds(k.URI, k.Service) {
-			b.Drain(b.target, true)
+			b.drain()
 		}
 	}
 }
 
-// emptyOn has their clients leave, once they go on.
+// emptyOn resumes their evictions, once their clients are restored.
 func (d *drain) emptyOn(list []keptBackEnd) {
 	for _, k := range list {
 		for _, b := range d.services.backEnds(k.URI, k.Service) {
-			d.empty(b, k.Until)
+			d.evictBy(b, k.Until)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/admin/api"
+	"github.com/kzfast/kzfast/service/upstream"
 
-	"github.com/kzfast/kzfast/gateway/backends"
 	"github.com/kzfast/kzfast/internal/freeport"
 	"github.com/kzfast/kzfast/service/outage"
 )
@@ -94,22 +94,22 @@ func TestBackEndGone(t *testing.T) {
 
 // A watch looks at the first back end of the first service, at times that the test chooses.
 type watch struct {
-	*backends.BackEnd
+	*upstream.Backend
 	now time.Time
 }
 
 func newWatch(g *Gateway) *watch {
 	s := g.services.list[0]
-	w := &watch{g.backEnds.NewBackEnd(&s.backEnds, 0, s.made()[0]), time.Now()}
-	w.Look(w.now)
+	w := &watch{s.upstreams()[0], time.Now()}
+	w.Evaluate(w.now)
 	return w
 }
 
 // second passes, in which a client may have come.
-func (w *watch) second() backends.Health {
+func (w *watch) second() upstream.Health {
 	w.now = w.now.Add(time.Second)
-	w.Look(w.now)
-	return w.BackEnd.Now()
+	w.Evaluate(w.now)
+	return w.Health()
 }
 
 // Every second connection is dropped, in either way that there is.
@@ -145,13 +145,13 @@ func TestBackEndDropsConnections(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			g.services.list[0].backEnds.List = nil // its tries would come at other times than those of the test
+			g.services.list[0].backEnds.List = nil // the test chooses when it is evaluated
+			g.services.list[0].upstreams()[0].Probe = nil
 			if err := g.Start(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { stopGateway(t, g) })
 			w := newWatch(g)
-			w.Knock = nil
 			for n := range 10 {
 				drops.Store(n%2 == 0)
 				wasWorking, wasFailing, _ := w.Trials()
@@ -171,7 +171,7 @@ func TestBackEndDropsConnections(t *testing.T) {
 			for range 30 {
 				w.second()
 			}
-			if h := w.BackEnd.Now(); h.Condition != "" {
+			if h := w.Health(); h.Condition != "" {
 				t.Errorf("nobody was dropped for 30 s: %+v", h)
 			}
 		})

@@ -127,7 +127,7 @@ func (g *Gateway) build() (err error) {
 	g.stores.OpenClientKeys()
 	g.balancers.Relays = g.dial.NewRelays(g.cfg)
 	for _, s := range g.services.list {
-		g.backEnds.Watch(&s.backEnds, s.made())
+		g.backEnds.Watch(&s.backEnds, s.upstreams())
 	}
 	if g.cfg.Gateway.Operators.Profiles && runtime.MemProfileRate == 0 {
 		runtime.MemProfileRate = 512 << 10 // a process without profiles has switched it off
@@ -188,7 +188,7 @@ func (g *Gateway) buildSubjects(secret []byte) (err error) {
 		Config: g.cfg, Log: g.log, Tasks: g.tasks, Stores: g.stores, Pages: g.pages, Vouchers: vouchers, Secret: secret, Continued: g.before != nil,
 		Refused: g.refusals.Add, RouteFor: g.routeFor,
 	}}
-	g.backEnds = &backends.BackEnds{Config: g.cfg, Tasks: g.tasks, Panics: &g.panics, Member: g.members.ID, Dial: g.dial}
+	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
 	}); err != nil {

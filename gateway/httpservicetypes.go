@@ -13,7 +13,6 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/front"
-	"github.com/kzfast/kzfast/gateway/dial"
 	"github.com/kzfast/kzfast/gateway/pages"
 	"github.com/kzfast/kzfast/service/directory"
 	"github.com/kzfast/kzfast/service/httpproxy"
@@ -40,7 +39,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		o.Name = "kaazing"
 	}
 	for _, u := range c.Connects {
-		t, err := webServer(g.dial, c, u)
+		t, err := webServer(g, c, u)
 		if err != nil {
 			return err
 		}
@@ -63,15 +62,15 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 }
 
 // webServer is a back end of an http.proxy.
-func webServer(d *dial.Dialer, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
+func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
 	if t.Connect, err = url.Parse(u.String()); err != nil {
 		return t, err
 	}
 	if !c.Carrier(u).TLS {
 		t.Connect.Scheme = "http"
 	}
-	over, config, err := d.TLSTo(u, c)
-	t.Addrs, t.TLS, t.Probe, t.Reversed = d.Addrs(c, u), over, d.Probe(c, u, config), c.Carrier(u).Reversed
+	over, config, err := g.dial.TLSTo(u, c)
+	t.Addrs, t.TLS, t.Probe, t.Reversed = g.dial.Addrs(c, u), over, makeProbe(g, c, u, config), c.Carrier(u).Reversed
 	return t, err
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/front"
 	"github.com/kzfast/kzfast/gateway/backends"
-	"github.com/kzfast/kzfast/service/outage"
+	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 )
 
@@ -72,12 +72,37 @@ func (s *service) unbind(closed bool) {
 	}
 }
 
-// made are the back ends that a service counts, nil for one without.
-func (s *service) made() []*outage.BackEnd {
-	if b, ok := s.run.(interface{ BackEnds() []*outage.BackEnd }); ok {
-		return b.BackEnds()
+// pool returns the pool of the service's back ends, nil for a service that dials none.
+func (s *service) pool() *upstream.Pool {
+	if r, ok := s.run.(interface{ Pool() *upstream.Pool }); ok {
+		return r.Pool()
 	}
 	return nil
+}
+
+// upstreams returns the back ends of the service, those that it only listens to included.
+func (s *service) upstreams() []*upstream.Backend {
+	if r, ok := s.run.(interface{ BackEnds() []*upstream.Backend }); ok {
+		return r.BackEnds()
+	}
+	if p := s.pool(); p != nil {
+		return p.Backends()
+	}
+	return nil
+}
+
+// isHealthy reports whether the service has a back end that is up and not drained, or needs none. Safe for any
+// goroutine, as monitorHealth is.
+func (s *service) isHealthy() bool {
+	p := s.pool()
+	return p == nil || p.Healthy()
+}
+
+// monitorHealth keeps isHealthy current while no clients come.
+func (s *service) monitorHealth() {
+	if p := s.pool(); p != nil {
+		p.Monitor()
+	}
 }
 
 // A cause is why a service begins or ceases to take clients.

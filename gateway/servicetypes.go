@@ -1,8 +1,11 @@
 package gateway
 
 import (
+	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
@@ -82,14 +85,22 @@ var policies = map[string]upstream.Policy{
 
 // upstreamOptions say how a service chooses among its back ends.
 func upstreamOptions(u *conf.Upstream) upstream.Options {
-	o := upstream.Options{Policy: policies[u.Policy], Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Active: u.Probe != ""}
+	o := upstream.Options{Policy: policies[u.Policy], Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != ""}
 	switch kind, name, _ := strings.Cut(u.Hash, ":"); kind {
 	case "cookie":
-		o.By.Cookie = name
+		o.Sticky.Cookie = name
 	case "header":
-		o.By.Header = name
+		o.Sticky.Header = name
 	}
 	return o
+}
+
+// makeProbe returns the health check for a back end of c. A panic in it counts as a failure.
+func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
+	probe := g.dial.Probe(c, u, config)
+	return func(ctx context.Context, addr netip.AddrPort) error {
+		return g.panics.Run("try of back end "+u.String(), func() error { return probe(ctx, addr) })
+	}
 }
 
 func makeProxy(g *Gateway, s *service) error {
@@ -106,7 +117,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Upstream: upstreamOptions(&c.Proxy.Upstream),
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {
-		o.Upstream.Pause, o.Upstream.Available = most, func(up bool) { g.services.available(s, up) }
+		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.services.available(s, up) }
 	}
 	redirects := c.ConnectOptions.MaximumRedirects
 	if c.ConnectOptions.ClientRequest {
@@ -119,7 +130,7 @@ func makeProxy(g *Gateway, s *service) error {
 		}
 		t := proxy.Target{
 			Addrs: g.dial.Addrs(c, u), URI: u.String(), WebSocket: g.dial.Dialing(u, c, over, redirects), TLS: over,
-			Dial: g.dial.Connector(c, u, config), Probe: g.dial.Probe(c, u, config), Reversed: c.Carrier(u).Reversed,
+			Dial: g.dial.Connector(c, u, config), Probe: makeProbe(g, c, u, config), Reversed: c.Carrier(u).Reversed,
 		}
 		switch carrier := c.Carrier(u); {
 		case carrier.URI.Scheme == "udp":
@@ -202,9 +213,6 @@ func (g *Gateway) buildServices() error {
 			if err := mk(g, s); err != nil {
 				return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
 			}
-		}
-		if chooses, ok := s.run.(chooser); ok {
-			s.backEnds.Drained = chooses.Drained
 		}
 		g.services.list = append(g.services.list, s)
 		g.services.byConf[c] = s

@@ -85,13 +85,13 @@ func TestSlowBackEnd(t *testing.T) {
 			clients.Wait()
 			if !tt.throughout {
 				eventually(t, "the gateway has tried it", func() bool {
-					w.Look(time.Now())
+					w.Evaluate(time.Now())
 					return pages.Load() > 0
 				})
 			}
 			eventually(t, "its condition is "+string(tt.want), func() bool {
-				w.Look(time.Now())
-				return w.BackEnd.Now().Condition == tt.want
+				w.Evaluate(time.Now())
+				return w.Health().Condition == tt.want
 			})
 		})
 	}

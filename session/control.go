@@ -159,7 +159,7 @@ func (s *WebSocket) Close(code wsproto.Code, reason string) {
 	case s.shaking():
 		s.t.Abort()
 		return
-	case s.out.inFrame:
+	case s.out.inFrame || code == wsproto.CodeAbnormal: // which the peer learns from the missing Close frame
 		s.sent()
 		s.State = StateEnded
 		s.t.Close()

@@ -198,6 +198,10 @@ func (s *Stream) CloseWrite() bool {
 func (s *Stream) Close(wsproto.Code, string) {
 	s.Ends(ByServer)
 	s.State = StateClosing
+	if s.index < 0 && s.Out.Bytes == 0 { // a backend that only sends may never close, and has nothing to lose by a reset
+		s.t.CloseFast()
+		return
+	}
 	s.t.Close()
 }
 

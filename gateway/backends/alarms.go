@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/admin/api"
+	"github.com/kzfast/kzfast/service/upstream"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/gateway/report"
@@ -36,7 +37,7 @@ func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 		of := make(map[outage.Condition][]*BackEnd)
 		for _, b := range s.List {
 			b.Look(now)
-			if c := b.Now().Condition; c != "" && !b.drained() {
+			if c := b.Health().Condition; c != "" && !b.Drained() {
 				of[c] = append(of[c], b)
 			}
 		}
@@ -56,16 +57,16 @@ func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 
 // trouble describes back ends of one service that have the same condition.
 func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
-	first := ill[0].Now()
-	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.since
+	first := ill[0].Health()
+	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.Since
 	var which []string
 	for i, b := range ill {
-		h := b.Now()
-		if h.since.Before(t.Since) {
-			t.Since = h.since
+		h := b.Health()
+		if h.Since.Before(t.Since) {
+			t.Since = h.Since
 		}
 		if i < mostNamed {
-			which = append(which, fmt.Sprintf("%s (%s)", b.uri, cmp.Or(h.reason, "no reason is known")))
+			which = append(which, fmt.Sprintf("%s (%s)", b.uri, cmp.Or(h.Reason, "no reason is known")))
 		}
 	}
 	if len(ill) > mostNamed {
@@ -79,7 +80,7 @@ func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
 	default:
 		t.Text = fmt.Sprintf("%d of %d back ends of service %s: each %s: %s", len(ill), all, s.Config.Name, verb, strings.Join(which, ", "))
 	}
-	if first.Condition == outage.Down && !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.drained() && !b.lacksTunnel() && b.Now().Condition != outage.Down }) {
+	if first.Condition == outage.Down && !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.Drained() && !b.lacksTunnel() && b.Health().Condition != outage.Down }) {
 		var means string
 		t.Severity, means = s.withoutBackEnd()
 		t.Text += "; " + means
@@ -103,7 +104,7 @@ func (s *Service) withoutBackEnd() (api.Severity, string) {
 }
 
 // remedy says what to do about a back end, and where it stands in the configuration.
-func (b *BackEnd) remedy(h Health) string {
+func (b *BackEnd) remedy(h upstream.Health) string {
 	at := b.all.connectAt(b.service.Config, b.uri)
 	switch h.Condition {
 	case outage.Slow:
@@ -114,7 +115,7 @@ func (b *BackEnd) remedy(h Health) string {
 	if b.reversed {
 		return "its tunnel stands: 'kzfast doctor' at the inner gateway says what fails behind it; <connect> is at " + report.Place(at)
 	}
-	return report.RemedyAt(h.reason, "<connect>", at)
+	return report.RemedyAt(h.Reason, "<connect>", at)
 }
 
 // local tells whether a back end is on this host, as others of the same URI are on others.

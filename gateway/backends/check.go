@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/admin/api"
+	"github.com/kzfast/kzfast/service/upstream"
 
 	"github.com/kzfast/kzfast/gateway/report"
 	"github.com/kzfast/kzfast/service/outage"
@@ -19,27 +20,26 @@ func (w *BackEnds) Check(ctx context.Context) []api.Finding {
 		tries sync.WaitGroup
 		list  []api.Finding
 	)
-	places := make(chan struct{}, maxKnocks)
+	places := make(chan struct{}, maxChecks)
 	for _, s := range w.all {
 		for _, b := range s.List {
-			if b.Knock == nil || b.Now().Condition != "" || b.drained() || b.lacksTunnel() {
+			if b.Health().Condition != "" || b.Drained() || b.lacksTunnel() {
 				continue
 			}
 			tries.Go(func() {
 				places <- struct{}{}
 				defer func() { <-places }()
-				err := w.Panics.Run("try of back end "+b.uri.String(), func() error { return b.Knock(ctx, knockTime, false) })
-				if err == nil || ctx.Err() != nil || outage.Exhausted(err) {
+				err := b.Check(ctx, checkTimeout)
+				if err == nil {
 					return
 				}
-				b.Probed(err) // an alarm follows if it stays so
 				mu.Lock()
 				defer mu.Unlock()
 				which, reason := "the", outage.Reason(err)
 				if len(s.List) > 1 {
 					which = "a"
 				}
-				list = append(list, report.Finding(api.Critical, b.remedy(Health{reason: reason}), "%s back end of service %s is down: %s (%s)", which, s.Config.Name, b.uri, reason))
+				list = append(list, report.Finding(api.Critical, b.remedy(upstream.Health{Reason: reason}), "%s back end of service %s is down: %s (%s)", which, s.Config.Name, b.uri, reason))
 			})
 		}
 	}
@@ -48,6 +48,6 @@ func (w *BackEnds) Check(ctx context.Context) []api.Finding {
 }
 
 const (
-	knockTime = 800 * time.Millisecond // shorter than an examination
-	maxKnocks = 256                    // at the same time, as each takes a file
+	checkTimeout = 800 * time.Millisecond // shorter than an examination
+	maxChecks    = 256                    // at the same time, as each takes a file
 )

@@ -14,19 +14,19 @@ import (
 func (s *Service) Show(to *api.Service) {
 	none := len(s.List) > 0 // takes clients
 	for _, b := range s.List {
-		f, h, lacks := b.Figures(), b.Now(), b.lacksTunnel()
+		f, h, lacks := b.Figures(), b.Health(), b.lacksTunnel()
 		t := api.Target{URI: f.URI, State: "active", Sessions: int(f.Connections), Sent: f.Connects[outage.OK]}
 		switch {
-		case b.drained():
+		case b.Drained():
 			t.State, t.Reason = "drained", "an operator has taken it out"
 		case lacks:
 			t.State, t.Reason = "down", "it has no tunnel"
 			to.Health = api.Impaired
 			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s has no tunnel to an inner gateway; 'kzfast tunnels' says why", f.URI))
 		case h.Condition != "":
-			t.State, t.Reason = string(h.Condition), h.reason
+			t.State, t.Reason = string(h.Condition), h.Reason
 			to.Health = api.Impaired
-			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s is %s: %s; %s", f.URI, h.Condition, h.reason, b.remedy(h)))
+			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s is %s: %s; %s", f.URI, h.Condition, h.Reason, b.remedy(h)))
 		case !f.Up:
 			t.State, t.Reason = "down", f.Error
 		}
@@ -47,7 +47,7 @@ func (s *Service) Show(to *api.Service) {
 // Measure is for a [metrics.Source].
 func (s *Service) Measure(e metrics.Emitter) {
 	for _, b := range s.List {
-		measureBackEnd(e, s.Config.Name, b.BackEnd)
+		measureBackEnd(e, s.Config.Name, b.Stats)
 	}
 }
 

@@ -1,7 +1,9 @@
 package dial
 
 import (
+	"bufio"
 	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -45,5 +47,36 @@ func TestProbe(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%q: %q, want %q", tt.page, got, tt.want)
 		}
+	}
+}
+
+// A WebSocket server may drop any request but a handshake. A port forwarder whose target is gone drops every connection.
+func TestProbeTellsAStrictServerFromADeadForwarder(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		scheme         string
+		reads, healthy bool
+	}{{"ws", true, true}, {"tcp", true, true}, {"http", true, false}, {"ws", false, false}, {"tcp", false, false}} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() {
+			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+				if tt.reads {
+					_, _ = http.ReadRequest(bufio.NewReader(c))
+				}
+				_ = c.Close()
+			}
+		}()
+		u, err := conf.ParseURI(tt.scheme + "://" + l.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = new(Dialer).Probe(&conf.Service{Connects: []conf.URI{u}}, u, nil)(t.Context(), netip.MustParseAddrPort(l.Addr().String()))
+		if (err == nil) != tt.healthy {
+			t.Errorf("%+v: %v", tt, err)
+		}
+		_ = l.Close()
 	}
 }

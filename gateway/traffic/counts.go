@@ -10,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/front"
 	"github.com/kzfast/kzfast/gateway/pages"
 	"github.com/kzfast/kzfast/internal/delay"
-	"github.com/kzfast/kzfast/service/outage"
 	"github.com/kzfast/kzfast/session"
 )
 
@@ -123,15 +122,4 @@ func (t *Traffic) Opened(r *front.Route) (n uint64) {
 		}
 	}
 	return n
-}
-
-// Beyond counts all in a histogram, and what took longer than [outage.LateTime].
-func Beyond(counts []uint64) (all, late uint64) {
-	for i, n := range counts {
-		all += n
-		if i > 0 && delay.Bounds[i-1] >= outage.LateTime {
-			late += n
-		}
-	}
-	return all, late
 }

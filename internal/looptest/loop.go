@@ -9,6 +9,7 @@ package looptest
 
 import (
 	"net/netip"
+	"sync"
 	"time"
 )
 
@@ -20,6 +21,7 @@ type Loop[T any] struct {
 	Dials  []*Conn
 	Ended  bool // nothing can be posted
 
+	mu     sync.Mutex // guards Posts against a Post from another goroutine
 	timers []*timer
 }
 
@@ -36,7 +38,9 @@ func (l *Loop[T]) Post(fn func()) bool {
 	case l.Posted != nil:
 		l.Posted <- fn
 	default:
+		l.mu.Lock()
 		l.Posts = append(l.Posts, fn)
+		l.mu.Unlock()
 	}
 	return true
 }
@@ -60,18 +64,22 @@ func (l *Loop[T]) Dial(addr netip.AddrPort, _ time.Duration, open func(T) Handle
 }
 
 // Turn runs what was posted, but not what that posts.
-func (l *Loop[T]) Turn() {
+func (l *Loop[T]) Turn() { l.turn() }
+
+func (l *Loop[T]) turn() (ran bool) {
+	l.mu.Lock()
 	posts := l.Posts
 	l.Posts = nil
+	l.mu.Unlock()
 	for _, fn := range posts {
 		fn()
 	}
+	return len(posts) > 0
 }
 
 // Settle runs what was posted, and what that posts.
 func (l *Loop[T]) Settle() {
-	for len(l.Posts) > 0 {
-		l.Turn()
+	for l.turn() {
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/service/outage"
+	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 )
 
@@ -53,8 +54,9 @@ type Service struct {
 	o        Options
 	hubs     []hub // by worker index; each touched on its loop only
 	sources  []source
-	down     []*outage.BackEnd // by back end
-	register *register         // nil when nobody comes back to its place
+	backends []*upstream.Backend // of all sources
+	pool     *upstream.Pool      // of those that are dialed; nil without any
+	register *register           // nil when nobody comes back to its place
 
 	subscribers atomic.Int32 // of all hubs
 
@@ -144,14 +146,23 @@ func (s *Service) subscribe(ch session.Channel) *subscriber {
 }
 
 // follow returns what reports outages of a back end to the operator.
-func (s *Service) follow(b BackEnd) *outage.BackEnd {
-	down := outage.NewShared(s.o.Logger, b.URI, func() int { return int(s.subscribers.Load()) })
-	s.down = append(s.down, down)
-	return down
+func (s *Service) follow(b BackEnd) *upstream.Backend {
+	stats := outage.NewShared(s.o.Logger, b.URI, func() int { return int(s.subscribers.Load()) })
+	backend := &upstream.Backend{URI: b.URI, Addrs: b.Addrs, Stats: stats}
+	s.backends = append(s.backends, backend)
+	return backend
 }
 
 // BackEnds are the sources with what is known of them. Safe for any goroutine.
-func (s *Service) BackEnds() []*outage.BackEnd { return s.down }
+func (s *Service) BackEnds() []*upstream.Backend { return s.backends }
+
+// Pool returns the pool of the back ends; nil if any of them sends datagrams, and so needs no connection.
+func (s *Service) Pool() *upstream.Pool {
+	if len(s.sources) > 1 {
+		return nil
+	}
+	return s.pool
+}
 
 // heard reports whether anybody wants a message. Safe for any goroutine.
 func (s *Service) heard() bool { return s.register != nil || s.subscribers.Load() > 0 }

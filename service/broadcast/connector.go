@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/service/outage"
+	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -23,12 +23,10 @@ type connector struct {
 	started  atomic.Bool
 	stopped  atomic.Bool
 
-	down  []*outage.BackEnd // by back end
-	known int               // the one whose connection was logged last, counted from 1
+	lease upstream.Lease
+	known int // the back end whose connection was logged last, counted from 1
 
-	next  int              // of backEnds
-	try   []netip.AddrPort // addresses of the one before, not yet tried
-	ch    session.Channel  // nil between connections
+	ch    session.Channel // nil between connections
 	up    bool
 	began time.Time // when the dial began
 	said  assembly
@@ -40,11 +38,17 @@ type connector struct {
 
 func newConnector(s *Service, list []BackEnd) *connector {
 	c := &connector{gatherer: gatherer{s: s}, backEnds: list}
+	var backends []*upstream.Backend
 	for _, b := range list {
-		c.down = append(c.down, s.follow(b))
+		backends = append(backends, s.follow(b)) // without a probe: each round begins with the first
 	}
+	s.pool = upstream.New(backends, upstream.Options{}, s.o.Logger)
+	c.lease = s.pool.NewLease(upstream.Request{})
 	return c
 }
+
+// backEnd is the one that is connected, or being dialed.
+func (c *connector) backEnd() *BackEnd { return &c.backEnds[c.lease.Backend().Index] }
 
 func (c *connector) worker() *session.Worker { return c.s.o.Workers()[0] }
 
@@ -60,9 +64,7 @@ func (c *connector) start() {
 
 func (c *connector) stop() {
 	c.stopped.Store(true)
-	for _, d := range c.down {
-		d.Close()
-	}
+	c.s.pool.Stop()
 	if !c.started.Load() {
 		return
 	}
@@ -79,43 +81,44 @@ func (c *connector) dial() {
 	if c.stopped.Load() || c.ch != nil {
 		return
 	}
-	for len(c.try) == 0 {
-		if c.next == len(c.backEnds) {
-			c.next = 0
-			c.worker().Loop.After(c.s.o.ReconnectDelay, c.dial)
-			return
+	if c.lease.Acquire() != nil {
+		for _, b := range c.s.pool.Backends() {
+			if len(b.Addrs()) == 0 {
+				b.Failed(outage.ErrUnknownName, 0)
+			}
 		}
-		c.try = c.backEnds[c.next].Addrs()
-		c.next++
-		if len(c.try) == 0 {
-			c.down[c.next-1].Failed(outage.ErrUnknownName, 0)
-		}
+		c.dialLater()
+		return
 	}
-	addr := c.try[0]
 	c.began = time.Now()
-	c.try = c.try[1:]
-	w := c.worker()
-	if b := &c.backEnds[c.next-1]; b.WebSocket != nil {
+	w, addr := c.worker(), c.lease.Endpoint().Addr
+	if b := c.backEnd(); b.WebSocket != nil {
 		c.ch = b.WebSocket.Dial(w, addr, "", c)
 	} else {
 		c.ch = session.DialStream(w, addr, b.TLS, c)
 	}
 }
 
+// dialLater begins again with the first back end after the delay.
+func (c *connector) dialLater() {
+	c.lease = c.s.pool.NewLease(upstream.Request{})
+	c.worker().Loop.After(c.s.o.ReconnectDelay, c.dial)
+}
+
 // Connected implements [session.Connecter].
 func (c *connector) Connected(ch session.Channel) {
 	c.up = true
 	c.s.interrupted(&c.flow)
-	c.down[c.next-1].Connected(time.Since(c.began))
-	if c.known != c.next {
-		c.known = c.next
+	c.lease.Connected(time.Since(c.began))
+	if number := c.lease.Backend().Index + 1; c.known != number {
+		c.known = number
 		c.s.o.Logger.Info("back end connected", "addr", ch.RemoteAddr().String())
 	}
 }
 
 // Frame implements [session.Receiver].
 func (c *connector) Frame(ch session.Channel, f *wsproto.Frame) {
-	raw := c.backEnds[c.next-1].WebSocket == nil
+	raw := c.backEnd().WebSocket == nil
 	switch {
 	case raw && !c.s.o.Bounds.none():
 		c.fault = c.cut.cut(c.s.o.Bounds, f.Data, c.s.o.MaxPending, func(message []byte) { c.add(ch, wsproto.OpBinary, message) })
@@ -125,7 +128,7 @@ func (c *connector) Frame(ch session.Channel, f *wsproto.Frame) {
 		return
 	case raw:
 		if end := c.review.read(f.Data); end != "" {
-			c.s.o.Logger.Warn("clients get parts of messages", "backend", c.down[c.next-1].Figures().URI, "remedy", fmt.Sprintf("its messages seem to end with %q: say so by <kz:message.end>", end))
+			c.s.o.Logger.Warn("clients get parts of messages", "backend", c.lease.Backend().Figures().URI, "remedy", fmt.Sprintf("its messages seem to end with %q: say so by <kz:message.end>", end))
 		}
 	}
 	c.said.frame(&c.gatherer, ch, f)
@@ -140,10 +143,10 @@ func (c *connector) Drained(session.Channel) {}
 func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.gone(ch)
 	if c.up {
-		c.down[c.next-1].Ended()
-		c.down[c.next-1].Failed(cmp.Or(c.fault, causeOf(ch)), 0)
+		c.lease.Release()
+		c.lease.Backend().Failed(cmp.Or(c.fault, causeOf(ch)), 0)
 	} else {
-		c.down[c.next-1].Refused(causeOf(ch))
+		c.lease.Fail(causeOf(ch))
 	}
 	c.said.Release()
 	c.ch, c.said, c.cut, c.fault = nil, assembly{}, cutter{}, nil
@@ -156,8 +159,7 @@ func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	}
 	c.up = false
 	c.s.register.away()
-	c.next, c.try = 0, nil
-	c.worker().Loop.After(c.s.o.ReconnectDelay, c.dial)
+	c.dialLater()
 }
 
 // causeOf returns why the connection to a back end has ended. Every end is a

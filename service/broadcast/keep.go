@@ -3,6 +3,7 @@ package broadcast
 import (
 	"github.com/kzfast/kzfast/internal/columns"
 	"github.com/kzfast/kzfast/service/outage"
+	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 )
 
@@ -93,7 +94,7 @@ func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
 		k.Late = append(k.Late, m.Keep())
 	}
 	if w.Index == 0 {
-		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Keep(s.down)}
+		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Keep(upstream.StatsOf(s.backends))}
 		s.register.keep(k.Service)
 		for _, src := range s.sources {
 			src.keep(k.Service, p)
@@ -114,7 +115,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) b
 	}
 	s.dropped.Add(k.Service.Dropped)
 	s.cut.Add(k.Service.Cut)
-	outage.Continue(s.down, k.Service.BackEnds)
+	outage.Continue(upstream.StatsOf(s.backends), k.Service.BackEnds)
 	s.register.resume(k.Service, s.hub(w).late.bursts)
 	for _, src := range s.sources {
 		src.resume(k.Service, p)

@@ -2,7 +2,6 @@ package broadcast
 
 import (
 	"slices"
-	"time"
 
 	"github.com/kzfast/kzfast/internal/udp"
 	"github.com/kzfast/kzfast/session"
@@ -15,7 +14,7 @@ func (c *connector) keep(k *KeptService, p session.Passage) {
 	far, ok := c.ch.(session.Keeper).Keep(p)
 	if ok {
 		b := c.s.o.Bounds
-		k.Connection = &KeptConnection{c.backEnds[c.next-1].URI, far, c.said.keep(), b.End, b.Length, c.cut.rest}
+		k.Connection = &KeptConnection{c.backEnd().URI, far, c.said.keep(), b.End, b.Length, c.cut.rest}
 	}
 }
 
@@ -39,10 +38,11 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	if c.ch = session.ContinueDialed(w, conn.Far, c.backEnds[i].WebSocket, c, p); c.ch == nil {
 		return
 	}
-	c.up, c.next, c.known, c.began = true, i+1, i+1, time.Now()
+	c.up, c.known = true, i+1
 	c.said.resume(conn.Said)
 	c.cut.rest = conn.Rest
-	c.down[i].GoesOn()
+	c.lease.AcquireAt(c.s.pool.Lookup(conn.BackEnd, c.ch.RemoteAddr()))
+	c.lease.Restored()
 }
 
 // hold has no socket opened, closed or read until goOn is called.

@@ -29,7 +29,7 @@ type listener struct {
 }
 
 func newListener(s *Service, b BackEnd) *listener {
-	l := &listener{s: s, uri: b.URI, addrs: b.Addrs, down: s.follow(b), free: make(chan struct{}, 1)}
+	l := &listener{s: s, uri: b.URI, addrs: b.Addrs, down: s.follow(b).Stats, free: make(chan struct{}, 1)}
 	l.flow.wake = func() { l.free <- struct{}{} }
 	return l
 }

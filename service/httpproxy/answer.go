@@ -44,8 +44,8 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 			if c.back.cookies() {
 				f.Value = []byte(c.back.mapCookie(string(f.Value), s.accept.calledBy(string(c.host))))
 			}
-			if beside := c.stays(f.Value); beside != nil {
-				fields = append(fields, http1.Field{Name: f.Name, Value: beside})
+			if affinity := c.affinityCookie(f.Value); affinity != nil {
+				fields = append(fields, http1.Field{Name: f.Name, Value: affinity})
 			}
 		case len("Upgrade"):
 			if http1.EqualFold(f.Name, "Upgrade") {
@@ -63,13 +63,16 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 				sized = true
 			}
 		case len("Transfer-Encoding"):
-			if (c.unframe || !r.Chunked || r.Status == 204) && http1.EqualFold(f.Name, "Transfer-Encoding") {
+			if (c.dechunk || !r.Chunked || r.Status == 204) && http1.EqualFold(f.Name, "Transfer-Encoding") {
 				continue
 			}
 		}
 		if !hopByHop(f.Name) && (len(listed) == 0 || !http1.ListHas(listed, string(f.Name)) || http1.IsOneOf(f.Name, "Content-Length", "Transfer-Encoding")) {
 			fields = append(fields, f)
 		}
+	}
+	if failover := c.failoverCookie(); failover != nil && (r.Status >= 200 || r.Status == 101) {
+		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
 	}
 	c.pool.fields = fields
 	return fields
@@ -97,13 +100,16 @@ func (c *connection) switches(r *http1.Response, in []byte) {
 	a := &c.asked
 	switch {
 	case a.upgrade == "" || !http1.EqualFold(got, a.upgrade) || !r.HasToken("Connection", "upgrade"):
-		c.fails(fmt.Errorf("%w: it names %.64q, asked for was %.64q", errSwitched, got, a.upgrade))
+		c.fail(fmt.Errorf("%w: it names %.64q, asked for was %.64q", errSwitched, got, a.upgrade))
 		return
-	case http1.EqualFold([]byte(a.upgrade), "websocket") && (a.key == "" || string(accept) != string(wsproto.AppendAccept(nil, []byte(a.key)))):
-		c.fails(fmt.Errorf("%w: Sec-WebSocket-Accept %.64q", errSwitched, accept))
+	case http1.EqualFold([]byte(a.upgrade), "websocket") && a.key == "": // the client's fault
+		c.abort(errSwitched)
+		return
+	case http1.EqualFold([]byte(a.upgrade), "websocket") && string(accept) != string(wsproto.AppendAccept(nil, []byte(a.key))):
+		c.fail(fmt.Errorf("%w: Sec-WebSocket-Accept %.64q", errSwitched, accept))
 		return
 	}
-	c.back.down.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	c.back.upstream.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
 	server := c.t
 	server.SetTimeout(0)
 	c.t = nil // the visit has it from now on; Left releases the rest

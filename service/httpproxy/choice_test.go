@@ -64,7 +64,7 @@ func TestRequestGoesToTheNextBackEnd(t *testing.T) {
 		if got, want := bodyOf(t, r), "two POST /two/x "+host+" hello"; got != want {
 			t.Errorf("answered: %q, want %q", got, want)
 		}
-		if f := h.BackEnds()[0].Figures(); f.Up || f.Connects[outage.Refused] != 1 {
+		if f := h.Pool().Backends()[0].Figures(); f.Up || f.Connects[outage.Refused] != 1 {
 			t.Errorf("the back end that is off: %+v", f)
 		}
 	}
@@ -79,7 +79,7 @@ func TestBackEndThatHangsUp(t *testing.T) {
 			t.Errorf("%s: %s, want %d", method, r.Status, want)
 		}
 	}
-	h.Drain(1, true)
+	setDrained(h, 1, true)
 	if r := get(t, addr, "/a/"); r.StatusCode != 502 {
 		t.Errorf("without another one: %s", r.Status)
 	}
@@ -132,7 +132,7 @@ func TestLeastConnectionsCountsRequests(t *testing.T) {
 	}
 	leave <- true
 	all.Wait()
-	for i, b := range h.BackEnds() {
+	for i, b := range h.Pool().Backends() {
 		if n := b.Figures().Connects[outage.OK]; n != 2 {
 			t.Errorf("back end %d: %d connections", i, n)
 		}
@@ -165,7 +165,7 @@ func TestRequestWaitsItsTurn(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	if n := h.BackEnds()[0].Figures().Connects[outage.OK]; most > 2 || all != crowd || n > 2 {
+	if n := h.Pool().Backends()[0].Figures().Connects[outage.OK]; most > 2 || all != crowd || n > 2 {
 		t.Errorf("%d requests, %d at once, on %d connections", all, most, n)
 	}
 }
@@ -186,16 +186,10 @@ func TestRequestWaitsInVain(t *testing.T) {
 	c, _ := dial(t, addr)
 	h.on(func() { h.o.ResponseTimeout = 0 })
 	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
-	wait(t, func() (waits bool) {
-		h.on(func() { waits = len(h.pools[0].line.waiting) == 1 })
-		return waits
-	})
+	wait(t, func() bool { return h.Pool().Waiting() == 1 })
 	check(t, c.(*net.TCPConn).SetLinger(0)) // else he has said all, and waits for the answer
 	c.Close()
-	wait(t, func() (left bool) {
-		h.on(func() { left = h.pools[0].line.waiting[0].v == nil })
-		return left
-	})
+	wait(t, func() bool { return h.Pool().Waiting() == 0 })
 	leave <- true
 	first.Go(func() { get(t, addr, "/a/") })
 	next(t, arrived)

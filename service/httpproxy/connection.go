@@ -17,42 +17,41 @@ import (
 
 // A connection is one to a back end, which carries one request at a time. It belongs to its loop.
 type connection struct {
-	h    *Handler
-	pool *pool
-	w    *session.Worker
-	t    session.Transport // nil before it is dialled
-	back *backEnd
-	at   *upstream.Place // where it leads; nil before it is dialled, and for one that follows a redirect
+	h     *Handler
+	pool  *pool
+	w     *session.Worker
+	t     session.Transport // nil before it is dialled
+	back  *backEnd
+	lease upstream.Lease // counts the connection, and the request under way
 
-	since    time.Time     // it was dialled, or waits for a request
-	patience time.Duration // how long it may wait
-	trust    any           // see Options.Trust
-	client   netip.Addr    // whom a tunnel has named for it; zero for other back ends
-	up       bool          // it stands
-	used     bool          // it has carried a request
-	own      bool          // it belongs to one client
+	since     time.Time     // it was dialled, or waits for a request
+	patience  time.Duration // how long it may wait
+	trust     any           // see Options.Trust
+	client    netip.Addr    // whom a tunnel has named for it; zero for other back ends
+	connected bool          // it stands
+	reused    bool          // it has carried a request
+	own       bool          // it belongs to one client
 
 	// Of the request under way.
-	v      session.Visit // nil while it waits
-	site   *site
-	choice upstream.Choice // whose place counts it
-	of     upstream.Client
-	host   []byte // as the client calls us
-	asked  asked
-	whole  bool                       // all of it has been sent
-	early  *bytebufferpool.ByteBuffer // what is sent once the connection stands
-	kept   []byte                     // the head, if redirects are followed
-	ends   *trailers                  // of chunks in which a client could say what it may not; nil for others
-	led    *redirect                  // the last one that was followed; nil without
+	v           session.Visit // nil while it waits
+	site        *site
+	host        []byte // as the client calls us
+	asked       asked
+	requestSent bool                       // all of it has been sent
+	stalled     bool                       // the back end takes no more of its body
+	early       *bytebufferpool.ByteBuffer // what is sent once the connection stands
+	kept        []byte                     // the head, if redirects are followed
+	ends        *trailers                  // of chunks in which a client could say what it may not; nil for others
+	redirect    *redirect                  // the last one that was followed; nil without
 
 	// Of the answer.
-	held    *bytebufferpool.ByteBuffer // an unfinished head
-	body    http1.Body
-	begun   bool // its head has left
-	lasts   bool // another request can follow
-	unframe bool // the client is to get the content without chunks
-	duplex  bool // the back end gets the rest of the request body although it has responded
-	trails  bool // the response is complete, and the request body is not
+	held       *bytebufferpool.ByteBuffer // an unfinished head
+	body       http1.Body
+	responding bool // its head has left
+	keepAlive  bool // another request can follow
+	dechunk    bool // the client is to get the content without chunks
+	duplex     bool // the back end gets the rest of the request body although it has responded
+	trails     bool // the response is complete, and the request body is not
 }
 
 const (
@@ -69,28 +68,29 @@ const (
 func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 	c.site, c.v = s, v
 	c.host, c.kept = append(c.host[:0], r.Authority...), c.kept[:0]
-	c.whole, c.begun, c.lasts, c.unframe, c.duplex, c.trails, c.ends = false, false, false, false, false, false, nil
+	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.trails, c.ends = false, false, false, false, false, false, false, nil
 	if r.Chunked && c.h.guards() {
 		c.ends = &trailers{s: s, body: http1.BodyOf(r)}
 	}
 }
 
-// sends gives the back end what there is of the request.
-func (c *connection) sends() {
+// sendBuffered gives the back end what there is of the request.
+func (c *connection) sendBuffered() {
 	c.t.Write(c.early.B)
 	bytebufferpool.Put(c.early)
 	c.early = nil
 	c.v.Resume()
-	c.await()
+	c.armTimeout()
 }
 
-// await bounds the wait for what the back end says next.
-func (c *connection) await() {
+// armTimeout bounds the wait for the back end. While it is the client's turn to send, there is no limit here.
+func (c *connection) armTimeout() {
+	c.stalled = c.connected && !c.requestSent && c.t.Over()
 	switch {
-	case c.begun || !c.up:
-	case c.asked.waits && !c.whole:
+	case c.responding || !c.connected:
+	case c.asked.waits && !c.requestSent:
 		c.t.SetTimeout(continueTimeout)
-	case c.whole:
+	case c.requestSent || c.stalled:
 		c.t.SetTimeout(c.h.o.ResponseTimeout)
 	default:
 		c.t.SetTimeout(0)
@@ -102,7 +102,7 @@ func (c *connection) Data(in []byte) {
 	switch {
 	case c.v == nil: // such as a 408, before the back end closes
 		c.leave()
-	case c.begun:
+	case c.responding:
 		c.content(in)
 	default:
 		c.heads(in)
@@ -124,7 +124,7 @@ func (c *connection) heads(in []byte) {
 			err = fmt.Errorf("response head of more than %d bytes", maxHead)
 		}
 		if err != nil {
-			c.fails(err)
+			c.fail(err)
 			return
 		}
 		if n == 0 {
@@ -148,7 +148,7 @@ func (c *connection) inform(r *http1.Response) {
 			return
 		}
 		c.asked.waits, c.asked.told = false, true
-		c.await()
+		c.armTimeout()
 	}
 	c.v.Inform(r.Status, r.Reason, c.site.fieldsOf(c, r))
 }
@@ -162,15 +162,15 @@ func (c *connection) answer(r *http1.Response, in []byte) {
 	if c.follow(r) {
 		return
 	}
-	c.back.down.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	c.back.upstream.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
 	c.t.SetTimeout(0)
-	c.begun, c.body = true, r.Body()
+	c.responding, c.body = true, r.Body()
 	if c.asked.head {
 		c.body = http1.Body{}
 	}
-	c.unframe = c.asked.old && r.Chunked
-	c.lasts = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.led == nil
-	c.lasts = c.lasts && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // else something may follow
+	c.dechunk = c.asked.old && r.Chunked
+	c.keepAlive = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.redirect == nil
+	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // else something may follow
 	c.patience = c.h.patienceOf(r)
 	// After an error or a redirect nobody wants the body, and a client that waits for 100 will not send it.
 	if c.duplex = r.Status < 300 && !c.asked.waits; c.duplex {
@@ -181,7 +181,7 @@ func (c *connection) answer(r *http1.Response, in []byte) {
 }
 
 // isUnframed reports whether the client's response ends with its connection.
-func (c *connection) isUnframed() bool { return c.unframe || c.body.Endless() }
+func (c *connection) isUnframed() bool { return c.dechunk || c.body.Endless() }
 
 // content passes on what there is of the answer's content.
 func (c *connection) content(in []byte) {
@@ -189,27 +189,27 @@ func (c *connection) content(in []byte) {
 	for n < len(in) && !c.body.Done() {
 		data, m, err := c.body.Next(in[n:])
 		if err != nil {
-			c.fails(err)
+			c.fail(err)
 			return
 		}
-		if n += m; c.unframe && len(data) > 0 {
+		if n += m; c.dechunk && len(data) > 0 {
 			c.v.Write(data)
 		}
 	}
-	if !c.unframe && n > 0 {
+	if !c.dechunk && n > 0 {
 		c.v.Write(in[:n])
 	}
 	if !c.body.Done() {
 		c.hold()
 		return
 	}
-	c.lasts = c.lasts && n == len(in)
+	c.keepAlive = c.keepAlive && n == len(in)
 	c.endResponse()
 }
 
 // endResponse ends the visit behind a complete response, or once the back end has the request body too.
 func (c *connection) endResponse() {
-	if c.whole || !c.duplex {
+	if c.requestSent || !c.duplex {
 		c.done().End()
 		return
 	}
@@ -228,10 +228,10 @@ func (c *connection) hold() {
 // done lets go of the request, whose answer is complete, and has the connection wait for the next.
 func (c *connection) done() session.Visit {
 	v := c.v
-	c.v, c.used = nil, true
-	c.settles()
+	c.v, c.reused = nil, true
+	c.lease.Idle()
 	switch {
-	case !c.lasts || !c.whole || c.h.Drained(c.at.Target):
+	case !c.keepAlive || !c.requestSent || c.back.upstream.Drained():
 		c.leave()
 	case c.own:
 		c.t.SetTimeout(0)
@@ -254,10 +254,8 @@ func (c *connection) leave() {
 
 // gone notes the end of the connection, once.
 func (c *connection) gone() {
-	if c.up {
-		c.back.down.Ended()
-	}
-	c.up = false
+	c.lease.Release()
+	c.connected = false
 	c.pool.remove(c)
 	for _, b := range []**bytebufferpool.ByteBuffer{&c.early, &c.held} {
 		if *b != nil {
@@ -269,11 +267,11 @@ func (c *connection) gone() {
 
 // EOF implements [session.Handler].
 func (c *connection) EOF() {
-	c.lasts = false
+	c.keepAlive = false
 	switch {
 	case c.v == nil:
 		c.leave()
-	case c.trails, c.begun && c.body.Endless():
+	case c.trails, c.responding && c.body.Endless():
 		c.endResponse()
 	default:
 		c.lose(io.EOF)
@@ -290,43 +288,64 @@ func (c *connection) Closed(err error) {
 
 // lose is the end of the connection by the back end, or the failure to make it.
 func (c *connection) lose(err error) {
-	c.lasts = false
+	c.keepAlive = false
 	switch {
 	case c.v == nil:
 		c.leave()
 	case c.trails:
 		c.done().End()
-	case !c.up:
-		c.missed(err)
-	case !c.begun && c.again():
+	case !c.connected:
+		c.onDialError(err)
+	case !c.responding && c.retry():
 		c.v = nil
 		c.leave()
+	case !c.requestSent && !c.stalled && !c.asked.waits: // servers give up on clients that are slow to send
+		c.abort(err)
+	case err == io.EOF:
+		c.fail(io.ErrUnexpectedEOF)
 	default:
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
-		c.fails(err)
+		c.fail(err)
 	}
 }
 
-// fails answers for a back end that gives no answer, or cuts the one under way.
-func (c *connection) fails(err error) {
-	v, begun := c.v, c.begun
-	c.back.down.Unanswered(err)
-	c.v = nil
-	c.settles()
-	c.leave()
-	if begun {
+// fail counts a failure of the back end and aborts the request.
+func (c *connection) fail(err error) {
+	if !c.isRejectedGRPC(err) {
+		c.back.upstream.Unanswered(err)
+	}
+	c.abort(err)
+}
+
+// isRejectedGRPC reports whether the request is a gRPC call to which the back end has given no HTTP/1.1 response.
+func (c *connection) isRejectedGRPC(err error) bool {
+	return c.asked.grpc && c.connected && !c.responding && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// abort ends the connection, and responds with an error or cuts the response under way.
+func (c *connection) abort(err error) {
+	v, isGRPC := c.v, c.isRejectedGRPC(err)
+	if c.stalled {
+		visitor{c}.Left() // an orderly close would wait for the back end to read
+	} else {
+		c.v = nil
+		c.leave()
+	}
+	switch {
+	case c.responding:
 		v.Cut()
 		return
+	case isGRPC:
+		c.h.rejectGRPC(v.Reply(), c.back)
+	default:
+		c.h.fail(v.Reply(), err)
 	}
-	c.h.fail(v.Reply(), err)
 	v.Answer()
 }
 
 // Drained implements [session.Handler]: the back end has read what the client has sent.
 func (c *connection) Drained() {
 	if c.v != nil {
+		c.armTimeout()
 		c.v.Resume()
 	}
 }
@@ -339,9 +358,9 @@ func (c *connection) Timeout() {
 	case c.asked.waits:
 		c.asked.waits, c.asked.told = false, true
 		c.v.Inform(100, []byte("Continue"), nil)
-		c.await()
+		c.armTimeout()
 	default:
-		c.fails(os.ErrDeadlineExceeded)
+		c.fail(os.ErrDeadlineExceeded)
 	}
 }
 
@@ -349,7 +368,7 @@ var errSwitched = errors.New("101 that does not fit the request")
 
 // Close implements [session.Companion]: the client that the connection belongs to has gone.
 func (c *connection) Close() {
-	if c.v == nil && c.up {
+	if c.v == nil && c.connected {
 		c.leave()
 	}
 }

@@ -30,7 +30,7 @@ func TestBackEndFigures(t *testing.T) {
 			for range 2 {
 				get(t, addr, "/a/")
 			}
-			b := h.BackEnds()[0]
+			b := h.Pool().Backends()[0]
 			f := b.Figures()
 			tries, open := uint64(2), int64(0)
 			if tt.want == outage.OK {
@@ -75,7 +75,7 @@ func TestConnectionsAreUsedAgain(t *testing.T) {
 		}
 		all.Wait()
 	}
-	if n := h.BackEnds()[0].Figures().Connects[outage.OK]; n != crowd {
+	if n := h.Pool().Backends()[0].Figures().Connects[outage.OK]; n != crowd {
 		t.Errorf("%d connections for %d rounds of %d requests", n, rounds, crowd)
 	}
 	if kept := New(Options{Targets: h.o.Targets}).o.KeepAliveTimeout; kept >= 5*time.Second {
@@ -131,7 +131,7 @@ func TestAddressThatFailsIsPassedOver(t *testing.T) {
 			t.Error(r.Status)
 		}
 	}
-	if n := h.BackEnds()[0].Figures().Connects; n[outage.Refused] != 1 || n[outage.OK] != 3 {
+	if n := h.Pool().Backends()[0].Figures().Connects; n[outage.Refused] != 1 || n[outage.OK] != 3 {
 		t.Errorf("connects %v, want 3 that succeeded and 1 refused", n)
 	}
 }

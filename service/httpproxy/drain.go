@@ -1,32 +1,28 @@
 package httpproxy
 
-// Drain has a target, by its number, get no new requests, or get some again. Safe for any goroutine, as Drained is.
-func (h *Handler) Drain(target int, off bool) {
-	h.places.Drain(target, off)
-	if off && h.o.Workers != nil {
-		for _, w := range h.o.Workers() {
-			w.Loop.Post(func() { h.pools[w.Index].drop(target) })
-		}
+// CloseIdle closes the idle connections to backends that are drained. Safe for any goroutine.
+func (h *Handler) CloseIdle() {
+	if h.o.Workers == nil {
+		return
+	}
+	for _, w := range h.o.Workers() {
+		w.Loop.Post(h.pools[w.Index].closeDrained)
 	}
 }
 
-// Drained reports whether a target gets no new requests.
-func (h *Handler) Drained(target int) bool { return h.places.Drained(target) }
-
-// TargetOf is the number of the target that has a request under way; -1 for none. served is what [session.Served] gives
-// for it, on whose loop this is called.
-func (h *Handler) TargetOf(served any) int {
-	if v, ok := served.(visitor); ok && v.h == h && v.choice.Place != nil {
-		return v.choice.Place.Target
-	}
-	return -1
-}
-
-// drop ends the connections to a target that wait for a request.
-func (p *pool) drop(target int) {
+func (p *pool) closeDrained() {
 	for i := len(p.idle) - 1; i >= 0; i-- {
-		if c := p.idle[i]; c.at.Target == target {
+		if c := p.idle[i]; c.lease.Backend().Drained() {
 			c.leave()
 		}
 	}
+}
+
+// TargetOf returns the index of the backend that serves a request, or -1. served is what [session.Served] returns for
+// the request, on whose loop TargetOf must be called.
+func (h *Handler) TargetOf(served any) int {
+	if v, ok := served.(visitor); ok && v.h == h && v.lease.Endpoint() != nil {
+		return v.lease.Backend().Index
+	}
+	return -1
 }

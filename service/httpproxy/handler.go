@@ -7,7 +7,7 @@
 // the connection had waited and was ended just then, or another back end may be there for it.
 // Nothing but a 101 that answers an upgrade the client asked for opens a tunnel.
 //
-//	client ──▶ site.Visit ──▶ choice ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ back end
+//	client ──▶ site.Visit ──▶ lease  ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ back end
 //	  ◀── Location, Set-Cookie ◀── response head ◀──────────────────────────┘ │
 //	                                                                         pool, one for each loop
 //
@@ -26,6 +26,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/throttle"
 	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 )
@@ -48,7 +49,6 @@ type Mapping struct{ From, To string }
 type Options struct {
 	Targets []Target // at least one
 	// Upstream says how the back end of a request is chosen. What it counts as connections are requests under way.
-	// Its Targets are those above.
 	Upstream upstream.Options
 	// Trust changes when TLS trusts somebody else: connections from before carry no further request.
 	// nil: it never does.
@@ -114,8 +114,8 @@ type Options struct {
 
 	// ConnectTimeout bounds the connect to each address; 0 = 10 s.
 	ConnectTimeout time.Duration
-	// ResponseTimeout bounds the wait for the response head after the request
-	// has been sent; 0 = none, since long polls wait for minutes.
+	// ResponseTimeout bounds the wait for a free back end, for it to take more of the request body, and for the response
+	// head after the request has been sent; 0 = none, since long polls wait for minutes.
 	ResponseTimeout time.Duration
 
 	// Logger is told when the back end fails and works again; nil = none.
@@ -125,11 +125,12 @@ type Options struct {
 // A Handler forwards to its back ends. It is immutable but for its pools, each of which belongs to
 // one loop.
 type Handler struct {
-	o        Options
-	via      string
-	pools    []pool
-	backEnds []backEnd // by target
-	places   *upstream.Set
+	o         Options
+	via       string
+	pools     []pool
+	backEnds  []backEnd // by target
+	upstreams *upstream.Pool
+	logs      throttle.Throttle
 }
 
 // New returns the handler of o.
@@ -140,7 +141,7 @@ func New(o Options) *Handler {
 	o.KeepAliveTimeout = cmp.Or(max(o.KeepAliveTimeout, 0), defaultKeepAlive)
 	o.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnect)
 	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid(), pools: make([]pool, max(o.Loops, 1))}
-	h.connectTo(&o)
+	h.addBackends(&o)
 	most := cmp.Or(max(o.KeepAliveConnections, 0), defaultIdle)
 	for i := range h.pools {
 		h.pools[i].room = max(most/len(h.pools), 1)
@@ -163,7 +164,7 @@ func uuid() string {
 }
 
 // Start begins to look after the back ends. The first request connects.
-func (h *Handler) Start() { h.places.Start() }
+func (h *Handler) Start() { h.upstreams.Start() }
 
 // Stop ends the connections that wait for a request. Those with one are their clients'.
 func (h *Handler) Stop() {
@@ -172,8 +173,5 @@ func (h *Handler) Stop() {
 			w.Loop.Post(func() { h.pools[w.Index].empty() })
 		}
 	}
-	h.places.Stop()
-	for i := range h.backEnds {
-		h.backEnds[i].down.Close()
-	}
+	h.upstreams.Stop()
 }

@@ -15,9 +15,8 @@ type pool struct {
 	idle   []*connection
 	room   int
 	closed bool
-	line   line
 
-	shunned *upstream.Place // has just lost the request that is served anew
+	avoid *upstream.Endpoint // has just lost the request that is being retried
 
 	answer http1.Response // scratch, as the next
 	fields []http1.Field
@@ -27,44 +26,45 @@ type pool struct {
 // servers end idle connections after two seconds without a word.
 const freshTime = time.Second
 
-// take gives a connection for the request of v. It stands, or is yet to be dialled if a place was found.
-func (h *Handler) take(v session.Visit) (c *connection, found upstream.Result) {
-	own, attached := v.Attached().(*connection)
-	if attached = attached && own.h == h; attached && own.up && own.v == nil {
-		own.choice = upstream.Choice{Place: h.places.Find(own.at.Target, own.at.Addr)}
-		return own, upstream.Found
-	}
-	w := v.Worker()
+// take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
+// one, or has yet to be dialed.
+func (h *Handler) take(v session.Visit) (c *connection, err error) {
+	w, lease := v.Worker(), h.newLease(v)
 	p := &h.pools[w.Index]
-	choice, client := upstream.Choice{Place: p.shunned}, h.clientOf(v)
-	if found = choice.Next(h.places, client); found == upstream.None && p.shunned != nil { // there is no other
-		choice.Again()
-		found = choice.Next(h.places, client)
+	own, attached := v.Attached().(*connection)
+	attached = attached && own.h == h
+	if attached && own.connected && own.v == nil {
+		c = own
+		lease.AcquireAt(own.lease.Endpoint())
+	} else {
+		err = lease.AcquireAvoiding(p.avoid)
 	}
-	if found == upstream.Found && !attached && !v.Repeated() {
-		c = h.idle(p, choice.Place, v, once(v, v.Request()))
+	if err == nil && !attached && !v.Repeated() {
+		c = h.idle(p, lease.Endpoint(), v, once(v, v.Request()))
 	}
-	if c == nil {
+	switch {
+	case c != nil:
+		lease.Reuse(&c.lease)
+	case err == nil:
+		c = &connection{h: h, pool: p, w: w, back: &h.backEnds[lease.Backend().Index]}
+	default:
 		c = &connection{h: h, pool: p, w: w, back: &h.backEnds[0]}
-		if found == upstream.Found {
-			c.back = &h.backEnds[choice.Place.Target]
-		}
 	}
-	c.choice, c.of = choice, client
-	return c, found
+	c.lease = lease
+	return c, err
 }
 
-// idle gives a connection to a place that waits for a request; nil when there is none. One through a tunnel is for
+// idle gives a connection to an endpoint that waits for a request; nil when there is none. One through a tunnel is for
 // the address that the inner gateway was told.
-func (h *Handler) idle(p *pool, at *upstream.Place, v session.Visit, once bool) *connection {
+func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once bool) *connection {
 	var client netip.Addr
-	if h.backEnds[at.Target].Reversed {
+	if h.backEnds[at.Backend.Index].Reversed {
 		client = v.RemoteAddr().Addr()
 	}
 	for i := len(p.idle) - 1; i >= 0; i-- {
 		c := p.idle[i]
 		switch {
-		case c.at != at || c.client != client:
+		case c.lease.Endpoint() != at || c.client != client:
 		case h.o.Trust != nil && c.trust != h.o.Trust():
 			c.leave()
 		case once && c.w.Loop.Now().Sub(c.since) > freshTime:

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/bytebufferpool"
 
 	"github.com/kzfast/kzfast/service/outage"
+	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto/http1"
 )
@@ -30,8 +31,8 @@ type redirect struct {
 func (c *connection) follow(r *http1.Response) bool {
 	location, found := r.Header("Location")
 	count := 0
-	if c.led != nil {
-		count = c.led.count
+	if c.redirect != nil {
+		count = c.redirect.count
 	}
 	if !found || len(c.kept) == 0 || count >= c.h.o.Redirects || r.Status < 301 || r.Status > 308 || r.Status == 304 || r.Count("Set-Cookie") > 0 {
 		return false
@@ -46,11 +47,11 @@ func (c *connection) follow(r *http1.Response) bool {
 	}
 	to.Scheme, to.Fragment = schemes[to.Scheme], ""
 	next := &connection{
-		h: c.h, pool: c.pool, w: c.w, back: c.back, v: c.v, site: c.site, host: c.host, asked: c.asked, whole: c.whole,
-		led: &redirect{to: to, count: count + 1}, kept: c.redirected(to), early: bytebufferpool.Get(),
+		h: c.h, pool: c.pool, w: c.w, back: c.back, v: c.v, site: c.site, host: c.host, asked: c.asked, requestSent: c.requestSent,
+		redirect: &redirect{to: to, count: count + 1}, kept: c.redirected(to), early: bytebufferpool.Get(),
+		lease: c.h.upstreams.NewLease(upstream.Request{}),
 	}
 	c.v = nil
-	c.settles()
 	c.leave()
 	next.v.Instead(visitor{next})
 	c.h.o.Elsewhere(c.w, to, func(addrs []netip.AddrPort, over session.TLS, err error) {
@@ -60,9 +61,9 @@ func (c *connection) follow(r *http1.Response) bool {
 			if err == nil {
 				err = outage.ErrUnknownName
 			}
-			next.fails(err)
+			next.fail(err)
 		default:
-			next.led.addrs, next.led.over = addrs, over
+			next.redirect.addrs, next.redirect.over = addrs, over
 			next.early.B = append(next.early.B[:0], next.kept...)
 			next.dial()
 		}
@@ -72,8 +73,8 @@ func (c *connection) follow(r *http1.Response) bool {
 
 // from is what the request under way was sent to.
 func (c *connection) from() *url.URL {
-	if c.led != nil {
-		return c.led.to
+	if c.redirect != nil {
+		return c.redirect.to
 	}
 	var r http1.Request
 	_, _ = r.Parse(c.kept, http1.Limits{MaxBytes: maxHead})

@@ -17,6 +17,7 @@ type asked struct {
 	waits   bool      // the client sends its content once it is told to
 	told    bool      // it has been
 	once    bool      // it must not be sent twice
+	grpc    bool      // it is a gRPC call
 	upgrade string    // the protocol the back end may switch to, "" = none
 	key     string    // Sec-WebSocket-Key
 }
@@ -72,6 +73,7 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 		dst = appendField(dst, "Host", b.Connect.Host)
 	}
 	if trailers {
+		a.grpc = isGRPC(r)
 		dst = append(dst, "TE: trailers\r\n"...)
 	}
 	dst = s.appendForwarded(dst, v, r, public, secure)

@@ -248,3 +248,8 @@ func next[T any](t testing.TB, c <-chan T) (v T) {
 	}
 	return v
 }
+
+func setDrained(r *rig, backend int, drained bool) {
+	r.Pool().Backends()[backend].SetDrained(drained)
+	r.CloseIdle()
+}

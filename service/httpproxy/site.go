@@ -2,6 +2,7 @@ package httpproxy
 
 import (
 	"bytes"
+	"errors"
 	"net/http"
 	"net/url"
 
@@ -28,10 +29,9 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 		v.Reply().Fail(status, "")
 		return nil
 	}
-	c, found := h.take(v)
-	if found == upstream.None {
-		err := h.places.None()
-		c.back.down.Failed(err, 1)
+	c, err := h.take(v)
+	if err != nil && !errors.Is(err, upstream.ErrBusy) {
+		c.lease.CountUnserved(err)
 		h.fail(v.Reply(), err)
 		return nil
 	}
@@ -44,17 +44,17 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 		c.own = true
 		v.Attach(c)
 	}
-	if c.up {
+	if c.connected {
 		c.t.Write(w.Out)
-		c.await()
+		c.armTimeout()
 		return visitor{c}
 	}
 	c.early = bytebufferpool.Get()
 	c.early.B = append(c.early.B, w.Out...)
-	if found == upstream.Found {
+	if err == nil {
 		c.dial()
 	} else {
-		c.waits()
+		c.onAcquired(err)
 	}
 	return visitor{c}
 }

@@ -16,7 +16,6 @@ func (c visitor) Drained() {
 
 func (c visitor) Left() {
 	c.v = nil
-	c.settles()
 	c.gone()
 	if c.t == nil {
 		return
@@ -47,9 +46,9 @@ func (c *connection) sendContent(p []byte, whole bool) {
 	} else if len(p) > 0 {
 		c.t.Write(p)
 	}
-	if c.whole = whole; whole || len(p) > 0 {
+	if c.requestSent = whole; whole || len(p) > 0 {
 		c.asked.told = c.asked.told || c.asked.waits // who sends at once needs no 100 any more (RFC 9110 §10.1.1)
 		c.asked.waits = false
-		c.await()
+		c.armTimeout()
 	}
 }

@@ -49,7 +49,7 @@ type counts struct {
 	took     delay.Histogram
 
 	worked, failed, lost atomic.Uint64 // see Trials
-	timed, late, errors  atomic.Uint64 // see Answers
+	timed, late, errors  atomic.Uint64 // see Spell
 }
 
 type failure struct {
@@ -59,19 +59,8 @@ type failure struct {
 
 // Connected says that a connection stands which took so long to make. Ended follows.
 func (b *BackEnd) Connected(took time.Duration) {
-	b.Opened(took)
-	b.Reached()
-}
-
-// Opened is the part of Connected that comes before a TLS handshake which somebody else
-// makes: Reached or Refused follows, and Ended.
-func (b *BackEnd) Opened(took time.Duration) {
 	b.open.Add(1)
 	b.took.Add(took)
-}
-
-// Reached counts a connect that succeeded.
-func (b *BackEnd) Reached() {
 	b.connects[OK].Add(1)
 	b.Works()
 }
@@ -113,10 +102,22 @@ func (b *BackEnd) Answered(status int, took time.Duration) {
 	}
 }
 
-// Answers counts the answers to requests, those that took longer than LateTime, and those that were an error of the
-// server. They begin anew with the process.
-func (b *BackEnd) Answers() (all, late, errors uint64) {
-	return b.timed.Load(), b.late.Load(), b.errors.Load()
+// Totals gives what has been counted for a [Course]. Waits are those for responses if http is set, else for connects.
+func (b *BackEnd) Totals(http bool) Totals {
+	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}}
+	n.Worked, n.Failed, n.Lost = b.Trials()
+	if http {
+		n.Timed, n.Late, n.Errors = b.timed.Load(), b.late.Load(), b.errors.Load()
+		return n
+	}
+	counts, _ := b.Took()
+	for i, count := range counts {
+		n.Timed += count
+		if i > 0 && delay.Bounds[i-1] >= LateTime {
+			n.Late += count
+		}
+	}
+	return n
 }
 
 // Refused says that a connect failed; clients are counted by Failed.
@@ -136,9 +137,12 @@ func (b *BackEnd) Probed(err error) {
 	b.probes[1].Add(1)
 }
 
+// Up reports whether the back end has not failed since it last worked.
+func (b *BackEnd) Up() bool { return !b.trouble.Load() && !b.gone.Load() }
+
 // Figures tells what has been counted.
 func (b *BackEnd) Figures() Figures {
-	f := Figures{URI: b.uri, Up: !b.trouble.Load() && !b.gone.Load(), Connections: b.open.Load()}
+	f := Figures{URI: b.uri, Up: b.Up(), Connections: b.open.Load()}
 	for i := range f.Connects {
 		f.Connects[i] = b.connects[i].Load()
 	}

@@ -53,7 +53,7 @@ func NewShared(log *slog.Logger, uri string, clients func() int) *BackEnd {
 
 // Failed says that the back end could not be connected or was lost, for how many
 // clients that was the end, and why. [io.EOF] is a connection that it ended in order:
-// that is said too, but no trouble.
+// that is said too, but no trouble. Nor is [ErrNoneFree], which comes of too many clients.
 func (b *BackEnd) Failed(err error, clients int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,15 +61,18 @@ func (b *BackEnd) Failed(err error, clients int) {
 		return
 	}
 	b.clients += clients
-	b.last.Store(&failure{err, time.Now()})
-	if !errors.Is(err, io.EOF) {
-		b.failed.Add(1)
-	}
 	if b.err == nil || !errors.Is(err, io.EOF) {
 		b.err = err
 	}
-	if !errors.Is(err, io.EOF) && !b.trouble.Swap(true) {
-		b.since = time.Now()
+	overloaded := errors.Is(err, ErrNoneFree)
+	if !overloaded || !b.trouble.Load() {
+		b.last.Store(&failure{err, time.Now()})
+	}
+	if !overloaded && !errors.Is(err, io.EOF) {
+		b.failed.Add(1)
+		if !b.trouble.Swap(true) {
+			b.since = time.Now()
+		}
 	}
 	if b.timer == nil {
 		b.timer = time.AfterFunc(gather, b.say)
@@ -122,8 +125,8 @@ func (b *BackEnd) say() {
 		b.log.Info("back end ended connections", about...)
 	} else {
 		b.log.Warn("back end failed", about...)
-		b.said = true
-		if !b.trouble.Load() {
+		b.said = b.trouble.Load()
+		if !b.said && !errors.Is(b.err, ErrNoneFree) {
 			b.sayWorks()
 		}
 	}

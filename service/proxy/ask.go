@@ -35,7 +35,7 @@ func (s *Service) Ask(w *session.Worker, r *session.Request, o *session.Open, th
 	} else {
 		w.Loop.After(choiceTime, p.letIn)
 	}
-	p.sets(q.client, r.Fields)
+	p.init(q.client, r.Fields)
 	if s.o.Head == nil {
 		p.dial()
 		return p.leave
@@ -63,8 +63,12 @@ func (p *pair) letIn() {
 // leave is for a client that does not get its conversation after all.
 func (p *pair) leave() {
 	p.question = nil
-	if p.near == nil && p.far != nil {
+	switch {
+	case p.near != nil:
+	case p.far != nil:
 		p.far.Abort()
+	default:
+		p.release()
 	}
 }
 
@@ -73,11 +77,13 @@ func (p *pair) asks() bool { return p.question != nil && p.question.then != nil 
 
 // Agreed implements [session.Hearer].
 func (p *pair) Agreed(r *http1.Response, protocol string) {
-	if p.trip != nil {
-		p.trip.hears(r)
+	if p.failover != nil {
+		p.failover.onAccepted(r)
 	}
 	if !p.asks() {
-		p.strays = protocol != "" && protocol != p.protocol
+		if protocol != "" && protocol != p.protocol {
+			p.state = stateRedialing
+		}
 		return
 	}
 	a := &session.Answer{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
@@ -94,10 +100,10 @@ const maxRefusal = 64 << 10
 
 // Refused implements [session.Hearer].
 func (p *pair) Refused(r *http1.Response, content []byte, ended bool) (waits bool) {
-	if p.trip != nil {
-		p.trip.refuses(r)
+	if p.failover != nil {
+		p.failover.onRejected(r)
 	}
-	if !p.asks() || !p.question.forwards || p.trip != nil && goes(r.Status) {
+	if !p.asks() || !p.question.forwards || p.failover != nil && isShutdownStatus(r.Status) {
 		return false
 	}
 	body, whole := contentOf(r, content)
@@ -161,22 +167,20 @@ func (p *pair) answerLater(a *session.Answer) {
 
 // refused notes an answer that begins no conversation. The back end works.
 func (p *pair) refused() {
-	b := p.backEnd()
-	b.Connected(p.s.clock() - p.began)
-	b.Ended()
-	p.choice.Place.Leaves()
-	p.settles(true)
+	p.state = stateIdle
+	p.lease.Connected(p.s.clock() - p.began)
+	p.lease.Release()
 	p.answered()
 }
 
 // unreached answers for back ends of which none could be asked.
-func (p *pair) unreached() {
+func (p *pair) unreached(err error) {
 	if !p.question.forwards {
 		p.w.Loop.Post(p.letIn)
 		return
 	}
-	p.misses(p.err)
-	a := &session.Answer{Status: outage.Status(p.err)}
+	p.countUnserved(err)
+	a := &session.Answer{Status: outage.Status(err)}
 	if a.Status == http.StatusServiceUnavailable {
 		a.Fields = []http1.Field{{Name: []byte("Retry-After"), Value: []byte("1")}}
 	}
@@ -188,10 +192,10 @@ func (p *pair) begin(ch session.Channel, o *session.Open) {
 	p.near, p.vendor, p.protocol, p.question = ch, o.Vendor, o.Protocol, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {
-	case p.lined: // it goes on to wait
+	case p.state == stateQueued: // it goes on to wait
 	case p.far == nil:
-		p.lost(p.err, p.up)
-	case p.up:
+		p.lost(p.lease.Err(), p.isConnected())
+	case p.isConnected():
 		session.Serves(p.far, ch)
 		session.PassDeflated(ch, p.far)
 	}

@@ -57,7 +57,7 @@ func TestNextBackEndIsAsked(t *testing.T) {
 	if got := a.answer; got == nil || got.Status != 401 || got.Reason != "Who are you" || len(got.Fields) != 1 || string(got.Body) != "log in" {
 		t.Errorf("the client is told %+v", got)
 	}
-	if f := a.s.BackEnds()[1].Figures(); !f.Up || f.Connections != 0 {
+	if f := a.s.Pool().Backends()[1].Figures(); !f.Up || f.Connections != 0 {
 		t.Errorf("the back end that answers is said to be %+v", f)
 	}
 }

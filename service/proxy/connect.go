@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"net/http"
 	"net/netip"
 
 	"github.com/kzfast/kzfast/service/upstream"
@@ -10,75 +11,93 @@ import (
 	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
-// sets notes what the choice of a back end needs to know of a client, and what a handover does.
-func (p *pair) sets(client netip.AddrPort, fields []http1.Field) {
-	if p.s.o.Upstream.Policy == upstream.Hash {
-		p.key = p.s.o.Upstream.By.Key(client.Addr(), fields)
+// A backendState is how far a pair has come with its backend. A failed dial leads back to stateIdle and a failover to
+// stateQueued; any other end leaves the state as it is.
+type backendState uint8
+
+const (
+	stateIdle      backendState = iota // no backend is needed yet, or none was found
+	stateQueued                        // in the wait queue of the pool
+	stateDialing                       // connecting, or in the handshake
+	stateRedialing                     // the backend chose another subprotocol than the client was told, and is asked again
+	stateConnected
+)
+
+func (p *pair) isConnected() bool { return p.state == stateConnected }
+
+// requestOf describes a client to the pool. A proxy sets no cookies, so a client without a session is known by its address.
+func (s *Service) requestOf(client netip.AddrPort, fields []http1.Field) (r upstream.Request) {
+	if s.o.Upstream.Policy == upstream.Hash {
+		r = s.o.Upstream.Sticky.RequestOf(client.Addr(), fields)
+		r.NewSession = false
 	}
+	return r
+}
+
+// init prepares the lease and the failover for a new client.
+func (p *pair) init(client netip.AddrPort, fields []http1.Field) {
+	r := p.s.requestOf(client, fields)
+	r.HealthyOnly = p.s.o.Handover != NoHandover
+	p.lease = p.s.upstreams.NewLease(r)
 	if p.s.o.Handover == NoHandover {
 		return
 	}
-	p.trip = &trip{since: p.s.clock()}
+	p.failover = &failover{waitingSince: p.s.clock()}
 	if p.question != nil && p.question.fields != nil {
-		p.trip.request = p.question.clientRequest
+		p.failover.request = p.question.clientRequest
 	}
 }
 
-// dial connects to the next back end. One for whom none is left is closed.
-func (p *pair) dial() {
-	switch p.chooses() {
-	case upstream.Found:
+// dial connects to the next endpoint, waits for one, or turns the client away.
+func (p *pair) dial() { p.onAcquired(p.lease.Acquire()) }
+
+// onAcquired continues with the result of acquiring the lease.
+func (p *pair) onAcquired(err error) {
+	p.state = stateIdle
+	switch {
+	case err == nil:
 		p.connect()
-	case upstream.Busy:
-		p.waits()
+	case errors.Is(err, upstream.ErrBusy):
+		p.enqueue()
+	case p.asks():
+		p.unreached(err)
 	default:
-		if p.err == nil {
-			p.err = p.s.places.None()
+		if p.failover != nil && p.failover.moved {
+			p.s.failovers.countClosed(timedOut)
 		}
-		p.gone(p.err)
+		p.lost(err, false)
+		if p.near == nil {
+			p.release()
+		}
 	}
 }
 
-// chooses finds the next back end.
-func (p *pair) chooses() upstream.Result {
-	found := p.choice.Next(p.s.places, upstream.Client{Key: p.key, Patient: p.trip != nil})
-	if found == upstream.Found {
-		p.target = int16(p.choice.Place.Target + 1)
+// enqueue has the client wait for an endpoint.
+func (p *pair) enqueue() {
+	since := p.s.clock()
+	if p.failover != nil {
+		since = p.failover.waitingSince
 	}
-	return found
+	p.state = stateQueued
+	p.lease.Wait(p.s.began.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
 }
 
-// gone ends a client for which there is no back end.
-func (p *pair) gone(why error) {
-	p.err = why
-	if p.asks() {
-		p.unreached()
-		return
-	}
-	if p.trip != nil && p.trip.moved {
-		p.s.moves.ended(timedOut)
-	}
-	p.lost(why, false)
-}
-
-// connect dials the back end that was chosen.
+// connect dials the leased endpoint.
 func (p *pair) connect() {
-	addr := p.choice.Place.Addr
-	p.began = p.s.clock()
-	t := &p.s.o.Targets[p.target-1]
-	w := p.w
+	w, addr, t := p.w, p.lease.Endpoint().Addr, &p.s.o.Targets[p.lease.Backend().Index]
+	p.state, p.began = stateDialing, p.s.clock()
 	switch {
 	case t.Datagrams != nil:
-		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) { t.Datagrams(w, addr, p.over(t, nil).Open(open)) }, p)
+		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) { t.Datagrams(w, addr, p.layers(t, nil).Open(open)) }, p)
 	case t.WebSocket != nil:
-		p.far = p.shake(t, addr)
+		p.far = p.dialWebSocket(t, addr)
 	default:
-		p.far = session.DialStream(w, addr, p.over(t, t.TLS), p)
+		p.far = session.DialStream(w, addr, p.layers(t, t.TLS), p)
 	}
 }
 
-// over is tls on a connection to t that says who the client is, if it does.
-func (p *pair) over(t *Target, tls session.TLS) session.TLS {
+// layers returns tls on top of whatever tells t who the client is: a PROXY protocol header or a tunnel.
+func (p *pair) layers(t *Target, tls session.TLS) session.TLS {
 	if p.head != nil {
 		tls = tls.Behind(*p.head)
 	}
@@ -91,58 +110,84 @@ func (p *pair) over(t *Target, tls session.TLS) session.TLS {
 	return tls
 }
 
-// shake opens a WebSocket to t.
-func (p *pair) shake(t *Target, addr netip.AddrPort) session.Dialed {
+func (p *pair) dialWebSocket(t *Target, addr netip.AddrPort) session.Dialed {
 	d := p.dialing(t)
-	if d.Emulated || !p.deflate && p.question == nil && p.trip == nil {
+	if d.Emulated || !p.deflate && p.question == nil && p.failover == nil {
 		return d.Dial(p.w, addr, p.protocol, p)
 	}
-	shake := &wsproto.Handshake{Deflate: p.deflate && p.trip == nil} // what one back end has agreed to, the next may not
+	h := &wsproto.Handshake{Deflate: p.deflate && p.failover == nil} // the next backend might not agree to compression
 	if p.question != nil {
-		p.question.ask(shake, d)
-	} else if p.trip != nil {
-		p.trip.ask(shake, d)
+		p.question.ask(h, d)
+	} else if p.failover != nil {
+		p.failover.fillHandshake(h, d)
 	}
 	if p.protocol != "" {
-		shake.Protocols = []string{p.protocol}
+		h.Protocols = []string{p.protocol}
 	}
-	return d.Ask(p.w, addr, shake, p)
+	return d.Ask(p.w, addr, h, p)
 }
 
-// dialing is how to open WebSockets to t for this client; nil when t speaks something else.
+// dialing returns how to open a WebSocket to t for this client; nil if t speaks something else.
 func (p *pair) dialing(t *Target) *session.Dialing {
 	if t.WebSocket == nil || p.head == nil && !t.Reversed {
 		return t.WebSocket
 	}
 	own := *t.WebSocket
-	own.TLS = p.over(t, own.TLS)
+	own.TLS = p.layers(t, own.TLS)
 	return &own
 }
 
-// missed goes on from a back end that was not reached.
-func (p *pair) missed(why error) {
+// onDialError goes on from an endpoint that was not connected, or has rejected the handshake.
+func (p *pair) onDialError(err error) {
+	var rejected *wsproto.DisagreedError
 	switch {
-	case !p.waitsStill():
-		p.choice.Place.Leaves()
-		p.settles(false)
+	case !p.needsBackend():
+		p.state = stateIdle
+		p.lease.Release()
 		return
-	case p.strays:
-		p.strays = false
+	case p.state == stateRedialing:
 		p.connect()
 		return
+	case !errors.As(err, &rejected) || p.isServerFault(rejected.Status):
+		p.lease.Fail(err)
+	case p.forwardsRequest():
+		p.lease.Skip(err)
+	default: // the request is our own, so the operator has to know
+		p.lease.Backend().Refused(err)
+		p.lease.Skip(err)
 	}
-	p.settles(false)
-	p.err = why
-	p.s.down[p.target-1].Refused(why)
-	var disagreed *wsproto.DisagreedError
-	if errors.As(why, &disagreed) && disagreed.Status < 500 { // others may get in
-		p.choice.Place.Leaves()
-	} else {
-		p.choice.Failed(p.s.places, why)
-	}
-	if p.trip != nil && p.trip.barred {
+	if p.failover != nil && p.failover.unauthorized {
+		p.state = stateIdle
 		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
 		return
 	}
 	p.dial()
+}
+
+// countUnserved counts a client that has got no backend, unless its own request was rejected.
+func (p *pair) countUnserved(err error) {
+	var rejected *wsproto.DisagreedError
+	if !errors.As(err, &rejected) || !p.forwardsRequest() || p.isServerFault(rejected.Status) {
+		p.lease.CountUnserved(err)
+	}
+}
+
+// needsBackend reports whether the client, or what it has sent, still waits for a backend.
+func (p *pair) needsBackend() bool {
+	return !p.closing && (p.near != nil || p.early != nil || p.asks())
+}
+
+// forwardsRequest reports whether the handshake with the backend carries the client's path and headers.
+func (p *pair) forwardsRequest() bool { return p.s.o.Forwarding.Client }
+
+// isServerFault reports whether a handshake that was rejected with status counts against the endpoint. A client can
+// provoke most errors by its request, unless another backend has accepted that request before.
+func (p *pair) isServerFault(status int) bool {
+	switch {
+	case p.failover != nil && p.failover.moved:
+		return isShutdownStatus(status)
+	case p.forwardsRequest():
+		return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
+	}
+	return status >= http.StatusInternalServerError
 }

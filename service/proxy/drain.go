@@ -5,36 +5,22 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Drain has a target, by its number, get no new clients, or get some again. Those that it has stay. Safe for any
-// goroutine, as Drained is.
-func (s *Service) Drain(target int, off bool) {
-	s.places.Drain(target, off)
-	if off && s.o.Strategy == Prepared && s.o.Workers != nil {
-		for _, w := range s.o.Workers() {
-			w.Loop.Post(func() { s.drop(w) })
-		}
+// CloseIdle replaces the prepared connections to backends that are drained. Safe for any goroutine.
+func (s *Service) CloseIdle() {
+	if s.o.Strategy != Prepared || s.o.Workers == nil {
+		return
+	}
+	for _, w := range s.o.Workers() {
+		w.Loop.Post(func() { s.closeDrained(w) })
 	}
 }
 
-// Drained reports whether a target gets no new clients.
-func (s *Service) Drained(target int) bool { return s.places.Drained(target) }
-
-// TargetOf is the number of the target that a client has; -1 for none of those of now. served is what [session.Served]
-// gives for the client's conversation, on whose loop this is called.
-func (s *Service) TargetOf(served any) int {
-	if p, ok := served.(*pair); ok && p.s == s {
-		return int(p.target) - 1
-	}
-	return -1
-}
-
-// drop closes the prepared connections of a loop to targets that get no new clients.
-func (s *Service) drop(w *session.Worker) {
+func (s *Service) closeDrained(w *session.Worker) {
 	q := &s.pools[w.Index]
 	all := q.ready
 	q.ready = nil
 	for _, r := range all {
-		if s.Drained(r.choice.Place.Target) {
+		if r.lease.Backend().Drained() {
 			s.prepared.Add(-1)
 			r.ch.Close(wsproto.CodeNormal, "")
 		} else {
@@ -42,4 +28,13 @@ func (s *Service) drop(w *session.Worker) {
 		}
 	}
 	s.refill(w)
+}
+
+// TargetOf returns the index of a client's backend, or -1 if it has none of the configured ones. served is what
+// [session.Served] returns for the client's conversation, on whose loop TargetOf must be called.
+func (s *Service) TargetOf(served any) int {
+	if p, ok := served.(*pair); ok && p.s == s && p.state >= stateDialing {
+		return p.lease.Backend().Index
+	}
+	return -1
 }

@@ -11,7 +11,7 @@ import (
 func TestDrainedGetsNoNewClients(t *testing.T) {
 	r := newRig(t, Options{Targets: []Target{{Addrs: addrs("127.0.0.1:1")}, {Addrs: addrs("127.0.0.1:2")}}})
 	old, far := r.joined()
-	r.s.Drain(0, true)
+	setDrained(r.s, 0, true)
 	next, other := r.joined()
 	if got := []int{r.s.TargetOf(old.recv), r.s.TargetOf(next.recv)}; got[0] != 0 || got[1] != 1 || other.Remote.Port() != 2 {
 		t.Errorf("back ends %v, the new one at %v", got, other.Remote)
@@ -19,7 +19,7 @@ func TestDrainedGetsNoNewClients(t *testing.T) {
 	if old.text("still here"); far.Text() != "still here" {
 		t.Errorf("the drained back end heard %q", far.Text())
 	}
-	r.s.Drain(0, false)
+	setDrained(r.s, 0, false)
 	if back, _ := r.joined(); r.s.TargetOf(back.recv) != 0 {
 		t.Error("a back end that was taken back gets no clients")
 	}
@@ -33,7 +33,7 @@ func TestDrainedIsNotPrepared(t *testing.T) {
 	r.last(2)
 	ready, dialled := r.l.Dials[0], r.l.Dials[1]
 	ready.Connect()
-	r.s.Drain(0, true)
+	setDrained(r.s, 0, true)
 	r.l.Settle()
 	dialled.Connect()
 	if !ready.Closed || !dialled.Closed {
@@ -47,14 +47,14 @@ func TestDrainedIsNotPrepared(t *testing.T) {
 // Clients that find all back ends drained are no failure of one. Those that find none with an address are one of each.
 func TestWhoIsToBlameWithoutABackEnd(t *testing.T) {
 	r := newRig(t, Options{Targets: []Target{{Addrs: addrs("127.0.0.1:1")}}})
-	r.s.Drain(0, true)
+	setDrained(r.s, 0, true)
 	r.open("").closedWith(t, wsproto.CodeTryAgainLater)
-	if f := r.s.BackEnds()[0].Figures(); !f.Up || !r.s.former.Figures().Up {
-		t.Errorf("drained: %+v, %+v", f, r.s.former.Figures())
+	if f := r.s.Pool().Backends()[0].Figures(); !f.Up || f.Error != "" {
+		t.Errorf("drained: %+v", f)
 	}
 	r = newRig(t, Options{Targets: []Target{{Addrs: addrs()}, {Addrs: addrs()}}})
 	r.open("").closedWith(t, wsproto.CodeTryAgainLater)
-	for _, b := range r.s.BackEnds() {
+	for _, b := range r.s.Pool().Backends() {
 		if f := b.Figures(); f.Up || f.Error != outage.ErrUnknownName.Error() {
 			t.Errorf("without an address: %+v", f)
 		}

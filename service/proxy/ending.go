@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/service/outage"
-	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -73,26 +72,13 @@ func (p *pair) countLoss(cause error, connected bool) {
 	if p.near != nil && !p.closing && p.s.o.Outage.failure(cause) {
 		switch {
 		case !connected:
-			p.misses(cause)
-		case errors.Is(cause, io.EOF) && !p.spoken && p.s.clock()-p.began < time.Second:
-			p.backEnd().Lost(io.ErrUnexpectedEOF, 1) // nobody connects for that
+			p.countUnserved(cause)
+		case errors.Is(cause, io.EOF) && !p.sawData && p.s.clock()-p.began < time.Second:
+			p.lease.Backend().Lost(io.ErrUnexpectedEOF, 1) // nobody connects for that
 		default:
-			p.backEnd().Lost(cause, 1)
+			p.lease.Backend().Lost(cause, 1)
 		}
 		session.Because(p.near, session.ByFault)
-	}
-}
-
-// misses counts a client that has reached no back end.
-func (p *pair) misses(why error) {
-	switch {
-	case errors.Is(why, upstream.ErrDrained): // the operator was told so
-	case errors.Is(why, outage.ErrUnknownName) && p.target == 0:
-		for _, b := range p.s.down {
-			b.Failed(why, 1)
-		}
-	default:
-		p.backEnd().Failed(why, 1)
 	}
 }
 

@@ -23,18 +23,18 @@ func (p *pair) SaidAll(ch session.Channel) bool {
 	case ch != p.near:
 		return p.backendHalfClosed(far)
 	}
-	p.asked = !far.HasEOF() && (!p.up || far.CloseWrite())
-	return p.asked
+	p.sawEOF = !far.HasEOF() && (!p.isConnected() || far.CloseWrite())
+	return p.sawEOF
 }
 
 // backendHalfClosed passes the end of the backend's direction on, and reports whether the client may go on sending.
 func (p *pair) backendHalfClosed(far *session.Stream) bool {
 	near, ok := p.near.(*session.Stream)
-	if !ok || !p.up || p.asked || p.trip != nil || !near.CloseWrite() {
+	if !ok || !p.isConnected() || p.sawEOF || p.failover != nil || !near.CloseWrite() {
 		return false
 	}
 	p.countLoss(io.EOF, true)
-	p.spoken = false
+	p.sawData = false
 	far.SetTimeout(halfClosedIdle)
 	return true
 }
@@ -44,8 +44,8 @@ func (p *pair) Timeout(far *session.Stream) {
 	near, ok := p.near.(*session.Stream)
 	switch {
 	case !ok || !far.HasEOF():
-	case p.spoken || p.nearHeld || near.Sending():
-		p.spoken = false
+	case p.sawData || p.nearPaused || near.Sending():
+		p.sawData = false
 		far.SetTimeout(halfClosedIdle)
 	default:
 		p.end(wsproto.CodeNormal, "")

@@ -73,6 +73,15 @@ func newRig(t *testing.T, o Options) *rig {
 				return new(net.Dialer).DialContext(ctx, "tcp", addr.String())
 			}
 		}
+		if dial := o.Targets[i].Dial; o.Targets[i].Probe == nil {
+			o.Targets[i].Probe = func(ctx context.Context, addr netip.AddrPort) error {
+				c, err := dial(ctx, addr)
+				if err == nil {
+					c.Close()
+				}
+				return err
+			}
+		}
 	}
 	return &rig{t, New(o), w, l}
 }
@@ -139,7 +148,7 @@ func (c *client) closedWith(t *testing.T, code wsproto.Code) {
 
 // failures is the number of connects that failed.
 func failures(s *Service) (n int) {
-	for _, b := range s.BackEnds() {
+	for _, b := range s.Pool().Backends() {
 		for i, k := range b.Figures().Connects {
 			if i != int(outage.OK) {
 				n += int(k)
@@ -147,4 +156,9 @@ func failures(s *Service) (n int) {
 		}
 	}
 	return n
+}
+
+func setDrained(s *Service, backend int, drained bool) {
+	s.Pool().Backends()[backend].SetDrained(drained)
+	s.CloseIdle()
 }

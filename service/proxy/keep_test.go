@@ -38,7 +38,7 @@ func (r *rig) reload(o Options, clients ...*client) (next *rig, p *passage) {
 
 func (r *rig) connections(want int64) {
 	r.t.Helper()
-	if n := r.s.BackEnds()[0].Figures().Connections; n != want {
+	if n := r.s.Pool().Backends()[0].Figures().Connections; n != want {
 		r.t.Errorf("%d connections to the back end, want %d", n, want)
 	}
 }
@@ -188,7 +188,7 @@ func TestReloadOtherBackEnd(t *testing.T) {
 	}
 	p.Conns[0].Handler.Closed(io.ErrUnexpectedEOF)
 	c.closedWith(t, wsproto.CodeServiceRestart)
-	if f := r.s.BackEnds()[0].Figures(); !f.Up || f.Error != "" {
+	if f := r.s.Pool().Backends()[0].Figures(); !f.Up || f.Error != "" {
 		t.Errorf("the new back end is said to have failed: %+v", f)
 	}
 }
@@ -229,11 +229,11 @@ func TestReloadPrepared(t *testing.T) {
 // The new process knows whether the back end works, and says nothing else for a moment.
 func TestReloadWatch(t *testing.T) {
 	said := make(chan bool, 9)
-	o := Options{Upstream: upstream.Options{Pause: time.Hour, Available: func(up bool) { said <- up }}}
+	o := Options{Upstream: upstream.Options{MaxBackoff: time.Hour, OnAvailability: func(up bool) { said <- up }}}
 	for _, gone := range []bool{false, true} {
 		r := newRig(t, o)
-		r.s.places.Knows(gone)
-		r.s.down[0].Probed(errors.New("x"))
+		r.s.upstreams.RestoreAvailability(gone)
+		r.s.Pool().Backends()[0].Probed(errors.New("x"))
 		r, _ = r.reload(o)
 		var got []bool
 		for len(said) > 0 {
@@ -243,7 +243,7 @@ func TestReloadWatch(t *testing.T) {
 			t.Errorf("gone %v: told %v when the service has started", gone, got)
 		}
 		r.s.Stop()
-		if n := r.s.BackEnds()[0].Figures().Probes; n != [2]uint64{1, 0} {
+		if n := r.s.Pool().Backends()[0].Figures().Probes; n != [2]uint64{1, 0} {
 			t.Errorf("gone %v: probes %v", gone, n)
 		}
 	}

@@ -18,10 +18,10 @@ func init() { columns.Register("proxies", new(KeptLoop)) }
 type KeptLoop struct {
 	Leaving  []KeptPair // whose clients are gone
 	Prepared []KeptSpare
-	BackEnds []outage.KeptBackEnd // with the first loop
-	Gone     bool                 // none can be reached, there too
-	Places   *upstream.Kept       // there too
-	Moves    *KeptMoves           // there too
+	BackEnds []outage.KeptBackEnd   // with the first loop
+	Gone     bool                   // none can be reached, there too
+	Places   *upstream.Snapshot     // there too
+	Moves    *FailoverStatsSnapshot // there too
 }
 
 // A KeptSpare is a prepared connection.
@@ -49,13 +49,14 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 		k.Leaving = append(k.Leaving, one)
 	}
 	for _, r := range q.ready {
-		if far, ok := r.ch.Keep(pass); ok && r.choice.Place != nil {
-			k.Prepared = append(k.Prepared, KeptSpare{s.o.Targets[r.choice.Place.Target].URI, far, r.greeting})
+		if far, ok := r.ch.Keep(pass); ok {
+			k.Prepared = append(k.Prepared, KeptSpare{r.lease.Backend().URI, far, r.greeting})
 		}
 	}
 	if w.Index == 0 {
-		k.BackEnds = outage.Keep(s.down)
-		k.Gone, k.Places, k.Moves = s.places.Gone(), s.places.Keep(), s.moves.keep()
+		k.BackEnds = outage.Keep(upstream.StatsOf(s.upstreams.Backends()))
+		k.Places, k.Gone = s.upstreams.Snapshot()
+		k.Moves = s.failovers.snapshot()
 	}
 	return k
 }
@@ -72,19 +73,19 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 	for i := range k.Prepared {
 		s.spare(w, &k.Prepared[i], pass)
 	}
-	outage.Continue(s.down, k.BackEnds)
+	outage.Continue(upstream.StatsOf(s.upstreams.Backends()), k.BackEnds)
 	if k.Places != nil {
-		s.places.Continue(k.Places)
+		s.upstreams.Restore(k.Places)
 	}
 	if k.Moves != nil {
-		s.moves.goOn(k.Moves)
+		s.failovers.restore(k.Moves)
 	}
 	if k.BackEnds != nil {
 		known := func(t Target) bool {
 			return slices.ContainsFunc(k.BackEnds, func(b outage.KeptBackEnd) bool { return b.URI == t.URI })
 		}
 		if !slices.ContainsFunc(s.o.Targets, func(t Target) bool { return !known(t) }) {
-			s.places.Knows(k.Gone)
+			s.upstreams.RestoreAvailability(k.Gone)
 		}
 	}
 	return true
@@ -100,7 +101,7 @@ func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
 	if p.goOn(k, pass) && k.Far != nil && k.Left.Accept != "" {
 		session.StillServesAt(p.far, k.Left.Service, k.Left.Accept)
 	}
-	if p.far == nil && !p.lined {
+	if p.far == nil && p.state != stateQueued {
 		s.forget(p)
 	}
 }
@@ -119,16 +120,15 @@ func (s *Service) forget(p *pair) { delete(s.pools[p.w.Index].leaving, p) }
 // spare puts a prepared connection into the pool, unless nothing is prepared any more, or for
 // another back end.
 func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
-	r := &spare{s: s, w: w, greeting: k.Greeting, up: true, began: time.Now()}
+	r := &spare{s: s, w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{})}
 	far := session.ContinueDialed(w, k.Far, nil, r, pass)
 	if far == nil {
 		return
 	}
-	if i := slices.IndexFunc(s.o.Targets, func(t Target) bool { return t.URI == k.BackEnd }); i >= 0 {
-		r.choice.Place = s.places.Find(i, far.RemoteAddr())
-	}
-	r.backEnd().GoesOn()
-	if s.o.Strategy != Prepared || r.choice.Place == nil {
+	e := s.upstreams.Lookup(k.BackEnd, far.RemoteAddr())
+	r.lease.AcquireAt(e)
+	r.lease.Restored()
+	if s.o.Strategy != Prepared || !slices.Contains(s.upstreams.Endpoints(), e) {
 		far.Close(wsproto.CodeNormal, "")
 		return
 	}

@@ -378,7 +378,6 @@ func TestCloseCodes(t *testing.T) {
 		{wsproto.CodeGoingAway, wsproto.CodeGoingAway},
 		{3001, 3001}, {4999, 4999},
 		{wsproto.CodeNoStatus, wsproto.CodeNormal},
-		{wsproto.CodeAbnormal, wsproto.CodeNormal},
 	}
 	for _, tt := range tests {
 		r := newRig(t, Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: backEnd, Target: "/"}}}})

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/service/outage"
 	"github.com/kzfast/kzfast/service/upstream"
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto/http1"
@@ -31,21 +31,20 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, halfClosed
 	if slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.HTTP != nil }) {
 		go body.cancelIfGone(ctx, cancel, halfClosed)
 	}
-	c, place, err := s.reach(r)
+	lease, c, err := s.reach(r)
 	if err != nil {
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return
 	}
-	defer place.Leaves()
-	defer s.down[place.Target].Ended()
+	defer lease.Release()
 	defer c.Close()
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
 	control := http.NewResponseController(w)
 	_ = control.EnableFullDuplex() // without it, net/http reads the rest of the request before it answers
 	// The answer ends when we return, and the client may wait for that before it ends its request.
 	defer func() { _ = control.SetReadDeadline(time.Now().Add(restTime)) }()
-	if s.o.Targets[place.Target].HTTP != nil {
-		s.ask(flushing{w, control}, r, c, place)
+	if s.o.Targets[lease.Backend().Index].HTTP != nil {
+		s.ask(flushing{w, control}, r, c, lease.Endpoint())
 		return
 	}
 	w.Header()["Content-Type"] = nil // nobody knows it
@@ -62,39 +61,19 @@ func abortIf(err error) {
 // restTime is how long the rest of a request may take that no back end hears.
 const restTime = 5 * time.Second
 
-// reach connects the back end that a client gets. Its place is to be left.
-func (s *Service) reach(r *http.Request) (c net.Conn, place *upstream.Place, err error) {
+// reach connects the back end that a client gets. Without an error, the caller must release the lease.
+func (s *Service) reach(r *http.Request) (upstream.Lease, net.Conn, error) {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
-	of := upstream.Client{Key: s.o.Upstream.By.Key(client.Addr(), fieldsOf(r.Header))}
-	end := time.Now().Add(s.o.Wait)
-	for choice := (upstream.Choice{}); ; {
-		switch choice.Next(s.places, of) {
-		case upstream.None:
-			if err == nil {
-				err = s.places.None()
-			}
-			return nil, nil, err
-		case upstream.Busy:
-			if time.Now().After(end) {
-				return nil, nil, outage.ErrNoneFree
-			}
-			select {
-			case <-r.Context().Done():
-				return nil, nil, r.Context().Err()
-			case <-time.After(linePause):
-			}
-			choice.Again()
-			continue
+	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
+	lease := s.upstreams.NewLease(s.requestOf(client, fieldsOf(r.Header)))
+	for {
+		if err := lease.AcquireContext(ctx, deadline); err != nil {
+			return lease, nil, err
 		}
-		if c, err = s.connect(r.Context(), choice.Place); err == nil {
-			choice.Works(s.places)
-			return c, choice.Place, nil
+		c, err := s.connect(ctx, &lease)
+		if err == nil || ctx.Err() != nil {
+			return lease, c, err
 		}
-		if r.Context().Err() != nil { // the client has gone
-			choice.Place.Leaves()
-			return nil, nil, err
-		}
-		choice.Failed(s.places, err)
 	}
 }
 
@@ -108,35 +87,61 @@ func fieldsOf(h http.Header) (list []http1.Field) {
 	return list
 }
 
-// connect connects a place for a request.
-func (s *Service) connect(ctx context.Context, place *upstream.Place) (net.Conn, error) {
+// connect connects the leased endpoint for a request, and releases the lease if that fails.
+func (s *Service) connect(ctx context.Context, lease *upstream.Lease) (net.Conn, error) {
 	own, cancel := context.WithTimeout(ctx, session.DialTimeout)
 	defer cancel()
 	began := time.Now()
-	c, err := s.o.Targets[place.Target].Dial(own, place.Addr)
+	c, err := s.o.Targets[lease.Backend().Index].Dial(own, lease.Endpoint().Addr)
 	switch {
 	case err == nil:
-		s.down[place.Target].Connected(time.Since(began))
-	case ctx.Err() == nil:
-		s.down[place.Target].Refused(err)
+		lease.Connected(time.Since(began))
+	case ctx.Err() != nil: // the client has gone
+		lease.Release()
+	default:
+		lease.Fail(err)
 	}
 	return c, err
 }
 
+// A leasedConn releases its lease when it is closed.
+type leasedConn struct {
+	net.Conn
+	release func()
+}
+
+func (c leasedConn) Close() error {
+	c.release()
+	return c.Conn.Close()
+}
+
+// reconnect opens another connection to an endpoint that has redirected a request to itself.
+func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
+	lease := s.upstreams.NewLease(upstream.Request{})
+	lease.AcquireAt(e)
+	c, err := s.connect(ctx, &lease)
+	if err != nil {
+		return nil, err
+	}
+	return leasedConn{c, sync.OnceFunc(lease.Release)}, nil
+}
+
 // ask has a back end that speaks HTTP answer: by c, and then wherever it redirects us.
-func (s *Service) ask(w flushing, r *http.Request, c net.Conn, place *upstream.Place) {
-	t := &s.o.Targets[place.Target]
+func (s *Service) ask(w flushing, r *http.Request, c net.Conn, e *upstream.Endpoint) {
+	t := &s.o.Targets[e.Backend.Index]
 	q := (&http.Request{Method: http.MethodGet, URL: t.HTTP, Header: http.Header{"User-Agent": {http1.Agent}}}).WithContext(r.Context())
 	if r.ContentLength != 0 {
 		q.Method, q.Body, q.ContentLength = http.MethodPost, r.Body, r.ContentLength
 	}
-	a, err := s.client(c, place).Do(q)
+	a, err := s.client(c, e).Do(q)
 	if err == nil && a.StatusCode == http.StatusSwitchingProtocols {
 		a.Body.Close()
 		err = errSwitched
 	}
 	if err != nil {
-		s.down[place.Target].Refused(err)
+		if r.Context().Err() == nil { // else the client has gone
+			e.Backend.Refused(err)
+		}
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return
 	}
@@ -150,8 +155,8 @@ func (s *Service) ask(w flushing, r *http.Request, c net.Conn, place *upstream.P
 var errSwitched = errors.New("the back end speaks another protocol than it was asked for")
 
 // client asks a target, and begins with the connection c.
-func (s *Service) client(c net.Conn, place *upstream.Place) *http.Client {
-	t := &s.o.Targets[place.Target]
+func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
+	t := &s.o.Targets[e.Backend.Index]
 	dial := func(secure bool) func(context.Context, string, string) (net.Conn, error) {
 		return func(ctx context.Context, _, address string) (net.Conn, error) {
 			if first := c; first != nil {
@@ -159,7 +164,7 @@ func (s *Service) client(c net.Conn, place *upstream.Place) *http.Client {
 				return first, nil
 			}
 			if address == t.HTTP.Host {
-				return s.connect(ctx, place)
+				return s.reconnect(ctx, e)
 			}
 			return t.Elsewhere(ctx, address, secure)
 		}

@@ -45,7 +45,7 @@ func TestWatch(t *testing.T) {
 	said := make(chan bool, 16)
 	r := newRig(t, Options{
 		Targets:  []Target{{Addrs: addrs(at)}},
-		Upstream: upstream.Options{Pause: 10 * time.Millisecond, Available: func(up bool) { said <- up }},
+		Upstream: upstream.Options{MaxBackoff: 10 * time.Millisecond, OnAvailability: func(up bool) { said <- up }},
 	})
 	r.s.Start()
 	c, err := l.Accept() // the probe of the start
@@ -82,7 +82,7 @@ func TestWatchDownAtStart(t *testing.T) {
 	said := make(chan bool, 4)
 	r := newRig(t, Options{
 		Targets:  []Target{{Addrs: addrs()}, {Addrs: addrs(freeport.At(t, "127.0.0.1"))}},
-		Upstream: upstream.Options{Pause: time.Hour, Available: func(up bool) { said <- up }},
+		Upstream: upstream.Options{MaxBackoff: time.Hour, OnAvailability: func(up bool) { said <- up }},
 	})
 	r.s.Start()
 	await(t, said, false)
@@ -127,7 +127,7 @@ func TestWatchFinishesOpening(t *testing.T) {
 				return nil, ctx.Err()
 			}
 		}}},
-		Upstream: upstream.Options{Pause: 10 * time.Millisecond, Available: func(up bool) { said <- up }},
+		Upstream: upstream.Options{MaxBackoff: 10 * time.Millisecond, OnAvailability: func(up bool) { said <- up }},
 	})
 	r.s.Start()
 	defer r.s.Stop()

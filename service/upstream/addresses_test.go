@@ -3,14 +3,12 @@ package upstream
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/looptest"
-	"github.com/kzfast/kzfast/service/outage"
 )
 
 // A back end that listens on one address of its name alone is well, and clients find that one.
@@ -23,23 +21,22 @@ func TestBackEndAtOneOfItsAddresses(t *testing.T) {
 			}
 			return nil
 		}
-		counts := outage.New(slog.New(slog.DiscardHandler), "")
-		defer counts.Close()
-		s := New(Options{Targets: []Target{{Addrs: looptest.Addrs("127.0.0.1:80", "[::1]:80"), Probe: refuses, Counts: counts}}})
+		b := &Backend{Addrs: looptest.Addrs("127.0.0.1:80", "[::1]:80"), Probe: refuses}
+		s := New([]*Backend{b}, Options{}, discard)
 		s.Start()
 		defer s.Stop()
 		failed := 0
 		for range 100 {
-			c := Choice{}
-			for c.Next(s, Client{}) == Found && refuses(t.Context(), c.Place.Addr) != nil {
-				c.Failed(s, errors.New("refused"))
+			l := s.NewLease(Request{})
+			for l.Acquire() == nil && refuses(t.Context(), l.Endpoint().Addr) != nil {
+				l.Fail(errors.New("refused"))
 				failed++
 			}
-			c.Works(s)
-			c.Place.Leaves()
+			l.Connected(0)
+			l.Release()
 			time.Sleep(time.Second)
 		}
-		if f := counts.Figures(); !f.Up || f.Probes[0] > 0 || failed != 1 {
+		if f := b.Figures(); !f.Up || f.Probes[0] > 0 || failed != 1 {
 			t.Errorf("%d clients were refused; %+v", failed, f)
 		}
 	})

@@ -282,13 +282,13 @@ func TestWhoCannotGoOn(t *testing.T) {
 		r.pass(2 * time.Second)
 		return r, c
 	}
-	for want, test := range map[MoveResult]func(r *crew, c *client) wsproto.Code{
-		tooMuch: func(r *crew, _ *client) wsproto.Code {
+	for want, test := range map[FailoverResult]func(r *crew, c *client) wsproto.Code{
+		notReplayable: func(r *crew, _ *client) wsproto.Code {
 			r.now().Says("\x01\x02ha")
 			leaves(r.now(), wsproto.CodeServiceRestart, "#0")
 			return wsproto.CodeServiceRestart
 		},
-		inCircles: func(r *crew, _ *client) wsproto.Code {
+		tooManyHops: func(r *crew, _ *client) wsproto.Code {
 			for range maxHops {
 				dials := len(r.l.Dials)
 				leaves(r.now(), wsproto.CodeServiceRestart, "#0")
@@ -315,7 +315,7 @@ func TestWhoCannotGoOn(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, c := start(t)
 			code := test(r, c)
-			if got := r.s.Moves().Figures().Results; len(c.closes) != 1 || c.closes[0] != code || got[want] != 1 {
+			if got := r.s.Failovers().Totals().Results; len(c.closes) != 1 || c.closes[0] != code || got[want] != 1 {
 				t.Errorf("%v: closed with %v, want %v; counted %v", want, c.closes, code, got)
 			}
 		})
@@ -330,12 +330,12 @@ func TestMessagesAreForgotten(t *testing.T) {
 		r.pass(time.Second)
 		c.text("hello")
 		p := c.recv.(*pair)
-		if p.trip.records == nil {
+		if p.failover.records == nil {
 			t.Fatal("it is not kept")
 		}
-		r.pass(3 * sweepPause)
-		if p.trip.records != nil || p.trip.sent != 1 {
-			t.Errorf("%d messages are still kept", p.trip.sent)
+		r.pass(3 * sweepInterval)
+		if p.failover.records != nil || p.failover.sent != 1 {
+			t.Errorf("%d messages are still kept", p.failover.sent)
 		}
 	})
 }

@@ -1,0 +1,29 @@
+// Package upstream balances the clients of a service over its backends and checks their health.
+//
+// A [Pool] has one [Backend] for each <connect> of the service, and one [Endpoint] for each address that the name of a
+// backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it:
+//
+//	lease := pool.NewLease(request)
+//	defer lease.Release()
+//	for lease.Acquire() == nil { // on ErrBusy, lease.Wait joins the wait queue
+//		conn, err := dial(lease.Endpoint().Addr)
+//		if err != nil {
+//			lease.Fail(err) // marks the endpoint down; Acquire picks another
+//			continue
+//		}
+//		lease.Connected(elapsed)
+//		return serve(conn)
+//	}
+//
+// An endpoint goes down when a connection attempt or a probe fails, and comes up when either succeeds. Clients avoid
+// endpoints that are down, and try them only when no other is left. An endpoint that returns gets a slow start.
+//
+//	policy.go     which endpoint a client gets
+//	sticky.go     how a client is recognized, for sticky sessions
+//	queue.go      clients that wait for a free endpoint
+//	health.go     which endpoints are probed, and when
+//	condition.go  the summary of a backend's recent past that alarms report
+//
+// The package opens no connections itself: callers dial, and supply the probe. Acquiring and releasing a lease neither
+// locks nor allocates unless an attempt fails or clients are waiting.
+package upstream

@@ -1,0 +1,97 @@
+package upstream
+
+import (
+	"hash/fnv"
+	"net/netip"
+	"sync/atomic"
+	"time"
+)
+
+// An Endpoint is one address of a backend. Health, limits and weights apply to each endpoint.
+type Endpoint struct {
+	Backend *Backend
+	Addr    netip.AddrPort
+	id      uint64 // a hash of Addr, the same on every member
+
+	leases    atomic.Int64
+	down      atomic.Bool   // it has failed, and has not worked since
+	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
+	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
+	nextLease atomic.Int64  // when the rate limit allows the next lease, in Unix nanoseconds
+
+	probe probeState // guarded by healthChecker.mu
+}
+
+const (
+	// slowStartTime is how long the weight of an endpoint that has returned takes to grow from minSlowStart to its
+	// full value. The server may have to fill its caches.
+	slowStartTime = 10 * time.Second
+	minSlowStart  = 0.05
+	// rateBurst is how far leases may run ahead of the rate limit.
+	rateBurst = 100 * time.Millisecond
+	// turnUnit is what a lease adds to the turn of an endpoint of weight 1.
+	turnUnit = 1 << 20
+)
+
+func newEndpoint(b *Backend, addr netip.AddrPort) *Endpoint {
+	h := fnv.New64a()
+	raw, _ := addr.MarshalBinary()
+	_, _ = h.Write(raw)
+	return &Endpoint{Backend: b, Addr: addr, id: h.Sum64()}
+}
+
+// Leases returns the number of clients that use the endpoint or are connecting to it.
+func (e *Endpoint) Leases() int { return int(e.leases.Load()) }
+
+func (e *Endpoint) beginSlowStart() { e.slowStart.Store(time.Now().UnixNano()) }
+
+// slowStartFactor returns the part of its weight that the endpoint has at present.
+func (e *Endpoint) slowStartFactor() float64 {
+	began := e.slowStart.Load()
+	if began == 0 {
+		return 1
+	}
+	part := float64(time.Now().UnixNano()-began) / float64(slowStartTime)
+	if part >= 1 {
+		e.slowStart.CompareAndSwap(began, 0)
+		return 1
+	}
+	return max(part, minSlowStart)
+}
+
+// isFull reports whether the endpoint is at its connection limit or its rate limit.
+func (e *Endpoint) isFull(o *Options) bool {
+	return o.Maximum > 0 && e.Leases() >= o.Maximum || o.Rate > 0 && e.nextLease.Load() > time.Now().Add(rateBurst).UnixNano()
+}
+
+// reserve counts a lease against the limits. It fails if another goroutine has taken the last slot.
+func (e *Endpoint) reserve(o *Options) bool {
+	for {
+		n := e.leases.Load()
+		if o.Maximum > 0 && n >= int64(o.Maximum) {
+			return false
+		}
+		if e.leases.CompareAndSwap(n, n+1) {
+			break
+		}
+	}
+	for o.Rate > 0 {
+		next := e.nextLease.Load()
+		if e.nextLease.CompareAndSwap(next, max(next, time.Now().UnixNano())+int64(time.Second)/int64(o.Rate)) {
+			break
+		}
+	}
+	return true
+}
+
+// advanceTurn moves the endpoint back in the rotation, as in start-time fair queuing. One that has missed turns, because
+// it was down, drained, full or unknown, joins the current round: it must not get every client until it has caught up.
+func (e *Endpoint) advanceTurn(round *atomic.Uint64, weight float64) {
+	turn, current := e.turn.Load(), round.Load()
+	if turn < current {
+		e.turn.CompareAndSwap(turn, current)
+	} else if turn > current {
+		round.CompareAndSwap(current, turn)
+	}
+	e.turn.Add(uint64(turnUnit / weight))
+}

@@ -1,0 +1,111 @@
+package upstream
+
+import "math"
+
+// A Policy says which of the healthy endpoints a client gets.
+type Policy uint8
+
+// The policies.
+const (
+	InOrder          Policy = iota // the first
+	LeastConnections               // the one with the fewest leases for its weight
+	RoundRobin                     // each in turn, by weight
+	Hash                           // the same one for the same client; see Sticky
+)
+
+// A tier groups endpoints by preference. The policy only decides within a tier.
+type tier uint8
+
+const (
+	pinned     tier = iota // has the client's session
+	primary                // the usual case
+	backup                 // has the weight 0
+	pinnedDown             // has the client's session, but is down
+	down
+)
+
+// A candidate is an endpoint with its rank for one client. The lowest rank wins.
+type candidate struct {
+	endpoint        *Endpoint
+	tier            tier
+	score, tieBreak float64
+	weight          float64 // reduced during a slow start
+}
+
+func (c *candidate) isBetter(than *candidate) bool {
+	switch {
+	case c.tier != than.tier:
+		return c.tier < than.tier
+	case c.score != than.score:
+		return c.score < than.score
+	}
+	return c.tieBreak < than.tieBreak
+}
+
+// pick returns the best endpoint that l may try, if there is one. Otherwise shouldWait reports whether one may become
+// available. A client waits for a primary endpoint that is full rather than use a backup or one that is down.
+func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
+	var someFull, someDown bool
+	for _, e := range p.Endpoints() {
+		isDown := e.down.Load()
+		switch {
+		case e.Backend.Drained() || l.retry.hasSkipped(e):
+		case isDown && l.healthyOnly:
+			someDown = true
+		case !l.healthyOnly && l.retry.hasFailed(e):
+		case policy != Hash && e.isFull(&p.o):
+			someFull = someFull || !isDown
+		default:
+			c := rank(e, isDown, l, policy)
+			if best.endpoint == nil || c.isBetter(&best) {
+				best = c
+			}
+		}
+	}
+	switch {
+	case best.endpoint == nil:
+		return best, someFull || someDown
+	case policy == Hash && best.endpoint.isFull(&p.o): // a sticky client waits for its own endpoint
+		return candidate{}, best.tier < pinnedDown
+	case someFull && best.tier > primary:
+		return candidate{}, true
+	}
+	return best, false
+}
+
+func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
+	c := candidate{endpoint: e, tier: primary, weight: e.Backend.weight}
+	if c.weight == 0 {
+		c.tier, c.weight = backup, 1
+	}
+	switch isPinned := policy == Hash && l.pin == e.id; {
+	case isPinned && isDown:
+		c.tier = pinnedDown
+	case isPinned:
+		c.tier = pinned
+	case isDown:
+		c.tier = down
+	}
+	switch policy {
+	case InOrder: // all scores are equal, so the first wins
+	case Hash:
+		c.score = rendezvous(e.id, l.key) / c.weight
+	case RoundRobin:
+		c.weight *= e.slowStartFactor()
+		c.score = float64(e.turn.Load())
+	case LeastConnections:
+		c.weight *= e.slowStartFactor()
+		c.score, c.tieBreak = float64(e.Leases())/c.weight, float64(e.turn.Load())
+	}
+	return c
+}
+
+// rendezvous returns the score of an endpoint for a key in weighted rendezvous hashing: exponentially distributed, and
+// the same each time. When an endpoint goes away, only its own clients move, and they spread over all others.
+func rendezvous(id, key uint64) float64 {
+	x := id ^ key // mixed as in SplitMix64, or the scores of endpoints would be correlated
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	x ^= x >> 31
+	return -math.Log((float64(x>>11) + 0.5) / (1 << 53))
+}
