@@ -1,19 +1,22 @@
-// Package position names places in a stream by what the stream says there, so that two receivers of the same
-// stream understand each other's names without a word between them.
+// Package position gives the messages of a feed ids that are derived from their content and their time of arrival. Two
+// members that receive the same feed can therefore resolve each other's ids without talking to each other.
 //
 //	... x  y  z  z  z  z  z
 //	 ◀─────── ▲           ▲
-//	  before  anchor      the message: four behind it
+//	  Before  anchor      the message: Since is 4
 //
-// A name has the hash of the last few messages up to an anchor, the time when the giver got that, and a hash of all
-// from 2*Skew before the anchor to the message itself. An anchor is a message whose last few have not come in that
-// order within the last 2*Skew; in most streams each message is one. What is before begins at an anchor too, as nobody
-// knows how long a row of equal messages is in whose middle he began to listen. So the first names are there after 4*Skew.
+// An id names an anchor, the time at which the issuer received it, and the number of messages behind it. It also has a hash
+// of the messages from before the anchor up to the message itself. There are two kinds of anchor:
 //
-// Who looks a name up takes the first place with the same last few messages that he got no earlier than Skew before the
-// time in the name, and compares the rest. When both get the same in the same order, each message within Skew of the
-// other, clocks included, he finds the place or nothing: an earlier place that is alike would have been there for the
-// giver too, who would not have called his new. When they do not get the same, the rest differs.
+//   - A message whose window, the last eight messages, has not occurred within the last 2*Skew. In a busy feed most messages
+//     are such anchors. The hash begins at an anchor too, because the issuer may have joined in the middle of a run of equal
+//     messages, so the first of them comes 4*Skew after the eighth message.
+//   - A message that ends a silence of more than 2*Skew. It needs no history, so it serves quiet feeds and young members.
+//
+// The resolver takes the first message that it received no earlier than Skew before the id's time, with the same window
+// unless the anchor ended a silence, and compares the hash. If both members receive the same messages in the same order, each
+// within Skew of the other, clocks included, it finds the right message or none: an earlier candidate would have reached the
+// issuer within 2*Skew before the anchor, which would then be no anchor. If their feeds differ, so does the hash.
 package position
 
 import (
@@ -26,6 +29,8 @@ import (
 
 const (
 	window = 8 // messages that a place is found by
+	// afterSilence is the Before of an anchor that ends a silence. That of other anchors is at least window.
+	afterSilence = 1
 	// base of the rolling hashes is odd and 3 mod 8, so that its powers less one have few factors of two.
 	base = 0x9E3779B97F4A7C13
 	// found is the part of a window's hash that a name has. The hash of the rest is whole.
@@ -71,6 +76,8 @@ type Track struct {
 	hashes   [window]uint64
 	window   uint64
 	sum      uint64
+	began    int64 // since when no message has been missed
+	last     int64 // when the latest message came, or began
 	full     int64 // when the first window was complete
 	anchor   uint64
 	fresh    uint64
@@ -80,7 +87,7 @@ type Track struct {
 
 // New begins to follow a stream whose first message has a number. now is in ms, as all times here.
 func New(o Options, first uint64, now int64) *Track {
-	t := &Track{o: o, skew: o.Skew.Milliseconds(), messages: first, turned: now}
+	t := &Track{o: o, skew: o.Skew.Milliseconds(), messages: first, began: now, last: now, turned: now}
 	t.seen[0].renew(0)
 	t.seen[1].renew(0)
 	return t
@@ -107,20 +114,29 @@ func (t *Track) add(h uint64, now int64) {
 	for t.at(t.recent).at < now-2*t.skew {
 		t.recent++
 	}
-	if t.count < window {
-		return
+	p := &t.places[len(t.places)-1]
+	if t.count >= window {
+		t.anchorByWindow(p, now)
 	}
+	if now-t.last > 2*t.skew {
+		t.anchor, p.before = t.count, afterSilence
+	}
+	p.fresh, p.anchor, t.last = t.fresh, t.anchor, now
+}
+
+// anchorByWindow makes p, the latest message, an anchor if its window is new.
+func (t *Track) anchorByWindow(p *place, now int64) {
 	if t.full == 0 {
 		t.full = now
 	}
-	p := &t.places[len(t.places)-1]
-	if p.window = t.window & found; t.isNew(p.window, now) {
-		t.fresh = t.count
-		if from := t.at(t.recent).fresh; from > 0 && now-t.full >= 4*t.skew {
-			t.anchor, p.before = t.count, uint32(t.count-from+window)
-		}
+	p.window = t.window & found
+	if !t.isNew(p.window, now) {
+		return
 	}
-	p.fresh, p.anchor = t.fresh, t.anchor
+	t.fresh = t.count
+	if from := t.at(t.recent).fresh; from > 0 && now-t.full >= 4*t.skew {
+		t.anchor, p.before = t.count, uint32(t.count-from+window)
+	}
 }
 
 // at is the place with a count from 0.
@@ -211,12 +227,13 @@ const (
 
 // Find gives the number of the message that another receiver has named.
 func (t *Track) Find(id ID, now int64) (number uint64, v Verdict) {
-	if t.full == 0 || t.full > id.At-t.skew || t.gone > 0 && t.places[0].at > id.At-t.skew {
+	byWindow := id.Before != afterSilence
+	if t.began > id.At-t.skew || byWindow && (t.full == 0 || t.full > id.At-t.skew) || t.gone > 0 && t.places[0].at > id.At-t.skew {
 		return 0, Gap
 	}
 	i := sort.Search(len(t.places), func(i int) bool { return t.places[i].at >= id.At-t.skew })
 	for ; i < len(t.places) && t.places[i].at <= id.At+t.skew; i++ {
-		if t.places[i].window != id.Window {
+		if byWindow && t.places[i].window != id.Window {
 			continue
 		}
 		at := i + int(id.Since)

@@ -28,6 +28,7 @@ type KeptService struct {
 	Dropped, Cut int64
 	Word         string // see session.Places
 	Next         uint64 // number of the next message
+	Began        int64  // see register.began
 	BackEnds     []outage.KeptBackEnd
 }
 

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
@@ -34,6 +35,7 @@ type register struct {
 	next  uint64    // number of the next message
 	kept  []span    // bursts that are kept
 	size  int       // of their messages
+	began int64     // in ms: the kept bursts are all that came since then; 0 once one is forgotten
 	lost  time.Time // when the back end was lost; zero while it is there
 	text  []byte    // of the names that are made
 	ends  []int     // of each of them in text
@@ -58,8 +60,17 @@ func newRegister(o Resume) *register {
 	word := make([]byte, 8)
 	_, _ = rand.Read(word)
 	r := &register{o: o, word: hex.EncodeToString(word)}
-	r.follow(0, time.Now().UnixMilli())
+	r.restart()
 	return r
+}
+
+// restart begins a track at the next message, as of now.
+func (r *register) restart() {
+	now := time.Now().UnixMilli()
+	r.follow(r.next, now)
+	if len(r.kept) == 0 {
+		r.began = now
+	}
 }
 
 // follow begins a track with a message. at is in ms.
@@ -89,7 +100,7 @@ func (r *register) name(m *session.Shared, now time.Time) {
 func (r *register) keeps(m *session.Shared) {
 	r.kept = append(r.kept, span{m.Places.First, m.Len()})
 	for r.size += m.Len(); r.size > r.o.Bytes && len(r.kept) > 1; r.kept = r.kept[1:] {
-		r.size -= r.kept[0].size
+		r.size, r.began = r.size-r.kept[0].size, 0
 		r.track.Forget(r.kept[1].first)
 	}
 }
@@ -165,7 +176,7 @@ func (c *claim) String() string { return fmt.Sprintf("%s.%d.%08x", c.name, c.cou
 // keep describes r for the new process, which gets the bursts as well. r may be nil.
 func (r *register) keep(k *KeptService) {
 	if r != nil {
-		k.Word, k.Next = r.word, r.next
+		k.Word, k.Next, k.Began = r.word, r.next, r.began
 	}
 }
 
@@ -174,14 +185,16 @@ func (r *register) resume(k *KeptService, bursts []*session.Shared) {
 	if r == nil || k.Word == "" {
 		return
 	}
-	r.word, r.next = k.Word, k.Next
-	r.follow(r.next, time.Now().UnixMilli())
-	if len(bursts) == 0 || bursts[0].Places == nil { // from before messages had names
+	r.word, r.next, r.began = k.Word, k.Next, k.Began
+	if len(bursts) == 0 || bursts[0].Places == nil { // none so far, or from before messages had names
+		r.follow(r.next, cmp.Or(k.Began, time.Now().UnixMilli()))
 		return
 	}
 	for i, m := range bursts {
-		if i == 0 || m.Places.Gap {
+		if m.Places.Gap {
 			r.follow(m.Places.First, m.Places.At)
+		} else if i == 0 {
+			r.follow(m.Places.First, cmp.Or(k.Began, m.Places.At))
 		}
 		for i := range m.Messages {
 			r.track.Add(m.Messages[i].Payload, m.Places.At)

@@ -124,6 +124,8 @@ func (s *Service) interrupted(from *flow) {
 		r.name(&p.Shared, now)
 		p.Places.Gap, p.Places.Away = true, now.Sub(r.lost)
 		s.hand(p, from)
+	} else if r.next == 0 { // the first connection: the time before it was no silence
+		r.restart()
 	}
 	r.lost = time.Time{}
 }
