@@ -22,6 +22,7 @@ func (x *exchange) events(c *call) outcome {
 	if v := c.header("User-Agent"); v != nil {
 		c.params.ForBrowser(v)
 	}
+	since := lastEventID(c.r, c.header("Last-Event-ID"))
 	if c.events.Session {
 		s := x.w.streams[c.events.ID]
 		switch {
@@ -30,7 +31,7 @@ func (x *exchange) events(c *call) outcome {
 				s.detach()
 			}
 			return x.follow(s, c, nil)
-		case len(c.header("Last-Event-ID")) == 0: // else it begins anew, at that place
+		case len(since) == 0: // else it begins anew, at that place
 			return x.fail(404, "")
 		}
 	}
@@ -67,7 +68,7 @@ func (x *exchange) events(c *call) outcome {
 		w.text = sse.AppendLocation(w.text, w.url)
 	}
 	x.follow(s, c, w.text)
-	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Since: c.header("Last-Event-ID")})
+	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Since: since})
 	return ended
 }
 

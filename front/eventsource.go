@@ -22,7 +22,37 @@ import (
 // NamesPlace reports whether the client of r comes back to its place in a feed.
 func NamesPlace(r *http1.Request) bool {
 	id, _ := r.Header("Last-Event-ID")
-	return len(id) > 0 || len(session.Position(r)) > 0
+	return len(lastEventID(r, id)) > 0
+}
+
+// lastEventID returns the id with which a client returns to an event stream, given its Last-Event-ID header. Polyfills and
+// pages that open a new EventSource cannot set headers, and use the query. The header wins: a browser reconnects with the
+// URL that it began with.
+func lastEventID(r *http1.Request, header []byte) []byte {
+	if len(header) > 0 {
+		return header
+	}
+	for _, name := range [...]string{"lastEventId", "evs_last_event_id"} {
+		if id, _ := r.QueryParam(name); len(id) > 0 {
+			return id
+		}
+	}
+	return session.Position(r)
+}
+
+// readerHeaders are the request headers with which libraries built on fetch read an event stream.
+var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position"}
+
+// allowReaderHeaders adds those that the preflight c asks for to its response.
+func (c *call) allowReaderHeaders() {
+	if c.place != placeEvents && c.place != placeBalance || len(c.cors) == 0 {
+		return
+	}
+	for _, name := range readerHeaders {
+		if c.r.HasToken("Access-Control-Request-Headers", name) {
+			c.cors = append(c.cors, http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte(name)})
+		}
+	}
 }
 
 // IsEventSource reports whether r comes from one, or from a library that is like it. The vendor's
@@ -32,7 +62,8 @@ func IsEventSource(r *http1.Request) bool {
 		return false
 	}
 	_, wrapped := r.Header("X-Origin")
-	return !wrapped && !bytes.Contains(r.Target, []byte("?.k")) && !bytes.Contains(r.Target, []byte("&.k"))
+	count := func(part string) int { return bytes.Count(r.Target, []byte(part)) }
+	return !wrapped && count("?.k")+count("&.k") == count("?.kpos")+count("&.kpos")
 }
 
 // identify notes whether c comes from an EventSource, and whether another member passes it on.

@@ -40,6 +40,7 @@ func (x *exchange) allowed(c *call) (then outcome, ok bool) {
 		if c.route.Passes && c.route.Guard == nil && len(c.cors) > 0 {
 			break // the back end has a say too, see [origin.Narrow]
 		}
+		c.allowReaderHeaders()
 		return x.preflight(), false
 	}
 	return answered, true
