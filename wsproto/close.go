@@ -1,11 +1,12 @@
 package wsproto
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/gobwas/ws"
 )
 
 // Code is the status in a close frame (RFC 6455 §7.4).
@@ -14,31 +15,28 @@ type Code uint16
 // The codes of RFC 6455 §7.4.1 and the later IANA registrations 1012 to 1014.
 // CodeNoStatus, CodeAbnormal and CodeTLSHandshake never appear on the wire.
 const (
-	CodeNormal             Code = 1000
-	CodeGoingAway          Code = 1001
-	CodeProtocolError      Code = 1002
-	CodeUnsupportedData    Code = 1003
-	CodeNoStatus           Code = 1005
-	CodeAbnormal           Code = 1006
-	CodeInvalidPayload     Code = 1007
-	CodePolicyViolation    Code = 1008
-	CodeTooBig             Code = 1009
-	CodeMandatoryExtension Code = 1010
-	CodeInternalError      Code = 1011
-	CodeServiceRestart     Code = 1012
-	CodeTryAgainLater      Code = 1013
-	CodeBadGateway         Code = 1014
-	CodeTLSHandshake       Code = 1015
+	CodeNormal             = Code(ws.StatusNormalClosure)
+	CodeGoingAway          = Code(ws.StatusGoingAway)
+	CodeProtocolError      = Code(ws.StatusProtocolError)
+	CodeUnsupportedData    = Code(ws.StatusUnsupportedData)
+	CodeNoStatus           = Code(ws.StatusNoStatusRcvd)
+	CodeAbnormal           = Code(ws.StatusAbnormalClosure)
+	CodeInvalidPayload     = Code(ws.StatusInvalidFramePayloadData)
+	CodePolicyViolation    = Code(ws.StatusPolicyViolation)
+	CodeTooBig             = Code(ws.StatusMessageTooBig)
+	CodeMandatoryExtension = Code(ws.StatusMandatoryExt)
+	CodeInternalError      = Code(ws.StatusInternalServerError)
+	CodeServiceRestart     = Code(1012)
+	CodeTryAgainLater      = Code(1013)
+	CodeBadGateway         = Code(1014)
+	CodeTLSHandshake       = Code(ws.StatusTLSHandshake)
 )
 
 // Sendable reports whether c may stand in a close frame: 1000-1003, 1007-1014
 // and 3000-4999 (protocol.md §2.1).
 func (c Code) Sendable() bool {
-	switch {
-	case c >= 1000 && c <= 1003, c >= 1007 && c <= 1014, c >= 3000 && c <= 4999:
-		return true
-	}
-	return false
+	s := ws.StatusCode(c)
+	return s.IsProtocolDefined() && !s.IsProtocolReserved() || c >= CodeServiceRestart && c <= CodeBadGateway || s.IsApplicationSpec() || s.IsPrivateSpec()
 }
 
 // String returns c in decimal.
@@ -82,7 +80,8 @@ func ParseClose(payload []byte) (code Code, reason []byte, err *CloseError) {
 	if len(payload) == 1 || len(payload) > maxControl {
 		return 0, nil, protocolError("close frame of %d bytes", len(payload))
 	}
-	code, reason = Code(binary.BigEndian.Uint16(payload)), payload[2:]
+	status, _ := ws.ParseCloseFrameDataUnsafe(payload)
+	code, reason = Code(status), payload[2:]
 	switch {
 	case !code.Sendable():
 		return code, nil, protocolError("close code %d received", code)
@@ -103,7 +102,13 @@ func AppendClose(dst []byte, code Code, reason []byte) []byte {
 	}
 	reason = cutReason(reason)
 	dst = AppendHeader(dst, OpClose, true, false, int64(2+len(reason)))
-	return append(binary.BigEndian.AppendUint16(dst, uint16(code)), reason...)
+	return appendCloseBody(dst, code, reason)
+}
+
+func appendCloseBody(dst []byte, code Code, reason []byte) []byte {
+	dst = append(dst, 0, 0)
+	ws.PutCloseFrameBody(dst[len(dst)-2:], ws.StatusCode(code), "")
+	return append(dst, reason...)
 }
 
 // AppendMaskedClose is [AppendClose] for a client.
@@ -114,7 +119,7 @@ func AppendMaskedClose(dst []byte, code Code, reason []byte, mask [4]byte) []byt
 	reason = cutReason(reason)
 	dst = AppendMaskedHeader(dst, OpClose, true, false, int64(2+len(reason)), mask)
 	at := len(dst)
-	dst = append(binary.BigEndian.AppendUint16(dst, uint16(code)), reason...)
+	dst = appendCloseBody(dst, code, reason)
 	Mask(dst[at:], mask, 0)
 	return dst
 }

@@ -1,6 +1,10 @@
 package wsproto
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/gobwas/ws"
+)
 
 const (
 	bitFin  = 0x80
@@ -10,15 +14,7 @@ const (
 
 // HeaderLen returns the length in bytes of an unmasked header for a payload of
 // n bytes in minimal encoding: 2, 4 or 10. A masked one is 4 bytes longer.
-func HeaderLen(n int64) int {
-	switch {
-	case n <= 125:
-		return 2
-	case n <= 0xFFFF:
-		return 4
-	}
-	return 10
-}
+func HeaderLen(n int64) int { return ws.HeaderSize(ws.Header{Length: n}) }
 
 func firstByte(op Opcode, fin, rsv1 bool) byte {
 	b := byte(op)
