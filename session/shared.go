@@ -117,13 +117,17 @@ type mark struct {
 	end  int
 }
 
+// gatherBuffers has the buffers of gatherings, which are as large as a burst at most. The default pool of bytebufferpool would
+// drop them whenever most of its other users need less, and every burst would grow a new one.
+var gatherBuffers = sync.Pool{New: func() any { return new(bytebufferpool.ByteBuffer) }}
+
 // maxMarks bounds the list that an empty gathering keeps.
 const maxMarks = 1024
 
 // Add appends a message. payload is copied.
 func (g *Gathering) Add(op wsproto.Opcode, payload []byte) {
 	if g.frames == nil {
-		g.frames = bytebufferpool.Get()
+		g.frames = gatherBuffers.Get().(*bytebufferpool.ByteBuffer)
 	}
 	g.frames.B = wsproto.AppendHeader(g.frames.B, op, true, false, int64(len(payload)))
 	g.frames.B = append(g.frames.B, payload...)
@@ -152,7 +156,8 @@ func (g *Gathering) Move(m *Shared) {
 		m.Messages[i] = SharedMessage{k.op, m.frames[k.end-k.size : k.end : k.end]}
 		m.count(k.op, k.size)
 	}
-	bytebufferpool.Put(g.frames)
+	g.frames.Reset()
+	gatherBuffers.Put(g.frames)
 	g.frames, g.marks = nil, g.marks[:0]
 	if cap(g.marks) > maxMarks {
 		g.marks = nil

@@ -3,6 +3,7 @@ package broadcast
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/looptest"
@@ -215,17 +216,20 @@ func TestBurstAllocates(t *testing.T) {
 	}
 	p := make([]byte, 125)
 	l := r.loops[0]
-	got := testing.AllocsPerRun(100, func() {
+	burst := func() {
 		for range 8 {
 			back.Handler.Data(p)
 		}
 		l.Turn()
 		l.Turn()
-	})
-	// A parcel, its frames and messages, its task; the loop's list of tasks;
-	// and what pools forget: with the race detector, and when most bursts of other tests were smaller.
-	if got > 16 {
-		t.Errorf("%v allocations for a burst of 8 messages to 1,000, want at most 16", got)
+	}
+	got := math.Inf(1)
+	for range 50 { // under the race detector, sync.Pool drops buffers at random
+		got = min(got, testing.AllocsPerRun(1, burst))
+	}
+	// A parcel, its frames and messages, its task; the loop's list of tasks.
+	if got > 8 {
+		t.Errorf("%v allocations for a burst of 8 messages to 1,000, want at most 8", got)
 	}
 }
 
