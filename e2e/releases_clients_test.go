@@ -43,8 +43,7 @@ func TestReleasesGoClient(t *testing.T) {
 	}
 	for _, c := range clients {
 		for line := range strings.Lines(c.text(0)) {
-			busy := strings.Contains(line, "peer silent") || strings.Contains(line, "does not answer") // this machine, for seconds
-			if strings.Contains(line, `"event":"waiting"`) && !busy {
+			if strings.Contains(line, `"event":"waiting"`) {
 				t.Errorf("%s was without a connection: %s", c.name, line)
 			}
 		}
