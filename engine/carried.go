@@ -173,7 +173,7 @@ func (x *Carried) deliver(p []byte) {
 	defer l.isolated(l.current)
 	l.portOf(c).bytesIn += int64(len(p))
 	if c.flags&flagClosing != 0 {
-		c.flags |= flagHeard
+		c.discarded(len(p))
 	} else {
 		l.current = c
 		c.handler.Data(p)

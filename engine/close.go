@@ -71,6 +71,28 @@ func (c *Conn) lingers() bool {
 	return c.flags&flagEOF == 0 && (c.flags&flagNoLinger == 0 || c.flags&flagSlow != 0)
 }
 
+// A Discarder is a [Handler] whose peer has no reason to send much to a closing conn.
+type Discarder interface {
+	// Discarded is told of n bytes that were discarded. If it reports false, the conn is reset.
+	Discarded(n int) (goOn bool)
+}
+
+// discarded notes input that has come after Close.
+func (c *Conn) discarded(n int) {
+	c.flags |= flagHeard
+	if h, ok := c.topHandler().(Discarder); ok && !h.Discarded(n) {
+		c.fail(nil)
+	}
+}
+
+// topHandler returns the handler of c, or that of the TLS over it.
+func (c *Conn) topHandler() Handler {
+	if t, ok := c.handler.(*TLS); ok {
+		return t.up
+	}
+	return c.handler
+}
+
 // expired is called when c's timer fires.
 func (c *Conn) expired(l *Loop) {
 	switch {

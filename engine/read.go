@@ -55,7 +55,7 @@ func (l *Loop) readOnce(c *Conn) int {
 	case n > 0:
 		l.portOf(c).bytesIn += int64(n)
 		if c.flags&flagClosing != 0 {
-			c.flags |= flagHeard
+			c.discarded(n)
 			return n
 		}
 		l.current = c

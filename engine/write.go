@@ -207,11 +207,7 @@ type Finisher interface{ ReadsToEnd() }
 
 // readsToEnd reports whether the handler is a [Finisher] that has not read everything.
 func (c *Conn) readsToEnd() bool {
-	h := c.handler
-	if t, ok := h.(*TLS); ok {
-		h = t.up
-	}
-	if _, ok := h.(Finisher); !ok || c.fd < 0 || c.flags&flagClosing != 0 {
+	if _, ok := c.topHandler().(Finisher); !ok || c.fd < 0 || c.flags&flagClosing != 0 {
 		return false
 	}
 	var b [1]byte

@@ -19,3 +19,14 @@ func (s *WebSocket) closeTimedOut() {
 	s.timedOut()
 	s.t.CloseFast()
 }
+
+// maxDiscarded is the number of bytes that a peer may send after its WebSocket has ended: what was under way.
+const maxDiscarded = 4 << 20
+
+// Discarded is told by the transport of input after the end, and reports whether the lingering close goes on. A peer
+// whose message was too big may finish sending it, so that it gets to read the close code.
+func (s *WebSocket) Discarded(n int) bool {
+	x := s.more()
+	x.discarded += n
+	return x.tooBig || x.discarded <= maxDiscarded
+}

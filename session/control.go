@@ -183,6 +183,9 @@ func (s *WebSocket) Fail(err error) {
 		code = wsproto.CodeAbnormal
 	} else {
 		s.Tally.Faults.Count(int(code), 1)
+		if code == wsproto.CodeTooBig {
+			s.more().tooBig = true
+		}
 		s.writeClose(code, nil)
 	}
 	s.finish(code, nil, err)

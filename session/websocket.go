@@ -34,6 +34,8 @@ type extra struct {
 	marks   bool                       // the client is told its places; see Places
 
 	closeWaits bool // our Close frame had not reached the peer at the last timeout
+	tooBig     bool // the peer was failed with 1009
+	discarded  int  // bytes since the end
 }
 
 // An Upgrade is what a handshake with a client agreed on.
