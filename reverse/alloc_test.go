@@ -9,8 +9,8 @@ import (
 
 // Pools drop what they hold under the race detector.
 func TestMessageAllocatesNothing(t *testing.T) {
-	o := newOutside(t, "outer", 1)
-	newInside(t, "inner", o.addr)
+	o := newTestOuter(t, "outer", 1)
+	newTestInner(t, "inner", o.addr)
 	c, _ := o.client(t)
 	b := make([]byte, 200)
 	if n := testing.AllocsPerRun(3000, func() {

@@ -1,17 +1,34 @@
-// Package reverse lets clients of an outer gateway reach the services of an inner one, which connects to the outer one
-// and needs no open port.
+// Package reverse implements reverse tunnels, which expose services behind a firewall without an open inbound port.
 //
-//	client ─▶ service ─▶ Outer ◀── tunnels ── Inner ─▶ service
-//	            dials a name    meeting place    accepts that name
+//	client ─▶ service ─▶ Outer ◀── TCP or WebSocket ── Inner ─▶ service
 //
-// To the services on both sides a client in a tunnel is an [engine.Conn] like any other, without a socket.
+// The [Outer] gateway listens at a rendezvous URI, which logs and the manual call the meeting place. The [Inner] gateway
+// dials it and binds names: URIs that outer services connect to and inner services accept. A client of a name waits in
+// a queue until an inner gateway accepts it. Both services then see an ordinary [engine.Conn] that has no socket.
 //
-// A tunnel is of one of two kinds, which the greeting decides (docs/reference/protocol.md has the bytes):
+// The SOCKS 5 greeting selects one of two kinds of tunnel (docs/reference/protocol.md specifies both):
 //
-//   - A [single] carries one client, by SOCKS 5 BIND as KAAZING Gateway does (docs/dev/spec/reverse.md).
-//   - A [link] carries many, between two kzfasts. There is one for each loop of the outer gateway, so that no byte
-//     changes its loop. It outlives its connection: what the peer has not acknowledged is sent again over the next.
+//   - A [dedicatedTunnel] carries one client, by SOCKS BIND, as KAAZING Gateway does. The inner gateway keeps a pool of
+//     idle connections open for future clients.
+//   - A [link] between two kzfasts multiplexes many clients, each as a [stream].
 //
-// Tunnels belong to their loops. What an inner gateway knows of the outer ones belongs to the first loop. The package
-// starts no goroutine and looks up no name.
+// # Links
+//
+// A link starts with welcome, hello and helloReply frames. The inner gateway then sends a bind frame with its names, and
+// another whenever it stops or starts accepting clients for one. The outer gateway offers each client in an open frame,
+// and offers it to another tunnel if the stream is refused or the link falls silent before accepting it.
+//
+// Each stream has a flow-control window in each direction, so a stalled client blocks no other. The receiver sizes the
+// window to the link's round-trip time.
+//
+// A link outlives its TCP connection. Both sides count the bytes of the frames they receive, acknowledge that count, and
+// keep unacknowledged frames in a replay buffer. Acks double as keepalives. When the connection closes or is silent for
+// half a second, the inner gateway dials again, the hello exchange carries both counts, and each side resends the rest.
+//
+// # Ownership
+//
+// The package starts no goroutines. Each event loop has an [outerShard] or [innerShard], which owns the tunnels on that
+// loop and ticks them every 100 ms. An inner gateway opens one link for each loop of each outer gateway, so a client's
+// bytes never cross loops. Its [connector] decides what to dial. It runs on the first loop and hands each connection to
+// a shard after the handshake; shards report back by posting to it.
 package reverse

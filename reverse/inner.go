@@ -10,150 +10,132 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// InnerOptions describe a meeting place to which this gateway connects.
+// InnerOptions configure a rendezvous that this gateway dials.
 type InnerOptions struct {
 	Self   Gateway
-	Place  string // its URI, for people
-	Host   string // and port
-	Target string // path and query of a WebSocket; "" for tcp
+	URI    string // of the rendezvous, for logs
+	Host   string // its host:port
+	Target string // its path and query if it is a WebSocket; empty for tcp
 	Secure bool
 	Names  []*InnerName
 
-	Roams      bool          // other members of the outer cluster are connected where they say
-	Retry      time.Duration // the longest pause after a failure
-	Spare      int           // singles that wait for each name
-	Inactivity time.Duration // as in [OuterOptions]
-	Log        *slog.Logger
+	FollowMembers bool          // also dial the addresses that outer gateways give for the other members of their cluster
+	MaxBackoff    time.Duration // after failures
+	IdleConns     int           // to keep open for each name, at an outer gateway that has only dedicated tunnels
+	Inactivity    time.Duration // as in [OuterOptions]
+	Log           *slog.Logger
 
-	// Doors gives what leads to a host and port now. It is called on a loop and must not block. pending says that there
-	// are none because its name is still being looked up.
-	Doors func(address string) (at []netip.AddrPort, pending bool)
-	// Dial connects as [session.Loop] does, and calls Connected. What open gets then has a method Socket, or is one.
-	Dial func(l *engine.Loop, d Door, open func(session.Transport) session.Handler)
+	// Resolve returns the addresses to dial for a host:port, and whether the first lookup is still pending. It is called
+	// on a loop and must not block.
+	Resolve func(address string) (addrs []netip.AddrPort, pending bool)
+	// Dial connects like [session.Loop]. Once connected, the transport is a [Socket] or returns one from a Socket method.
+	Dial func(l *engine.Loop, e Endpoint, open func(session.Transport) session.Handler)
 }
 
-// A Door is one way to a meeting place. Several outer gateways may be behind it.
-type Door struct {
-	Host    string         // and port, as TLS and HTTP name it
-	Address string         // host and port that are connected, or named to a proxy
-	At      netip.AddrPort // that is dialled
-}
-
-// String is the address, with what was dialled for it if that is something else.
-func (d Door) String() string {
-	if !d.At.IsValid() || d.At.String() == d.Address {
-		return d.Address
-	}
-	return d.Address + " by " + d.At.String()
-}
-
-// An Inner keeps tunnels open to all outer gateways of a meeting place, and serves their clients. Its methods are safe
-// for any goroutine, unless they say otherwise.
+// An Inner keeps tunnels open to all outer gateways of a rendezvous, and serves the clients that arrive through them. Its
+// methods are safe for any goroutine unless they say otherwise.
 type Inner struct {
-	o       InnerOptions
-	log     *slog.Logger
-	names   map[string]*InnerName
-	benches []*bench // by loop
-	planner planner
-	said    said
+	opts      InnerOptions
+	log       logger
+	names     map[string]*InnerName // by URI
+	shards    []*innerShard         // by loop
+	connector connector
 
-	draining  atomic.Bool
-	stopped   atomic.Bool
-	relieved  atomic.Bool
-	connected atomic.Uint64 // links that got another connection
+	draining   atomic.Bool
+	stopped    atomic.Bool
+	redundant  atomic.Bool
+	reconnects atomic.Uint64
 }
 
-// A bench is what an [Inner] has on one loop.
-type bench struct {
-	in      *Inner
-	loop    *engine.Loop
-	links   map[*innerLink]struct{}
-	spares  map[*innerSpare]struct{}
-	singles map[*single]struct{}
+// An innerShard is the part of an [Inner] that one loop owns.
+type innerShard struct {
+	shard
+	inner *Inner
+	links map[*linkRef]*innerLink
+	idle  map[*innerIdleConn]struct{}
 }
 
-// NewInner makes it on the loops of e. Nothing is connected before Start.
-func NewInner(e *engine.Engine, o InnerOptions) *Inner {
-	in := &Inner{o: o, log: o.Log.With("place", o.Place), names: make(map[string]*InnerName)}
-	for _, n := range o.Names {
+// NewInner returns an Inner on the loops of e. It dials nothing before Start.
+func NewInner(e *engine.Engine, opts InnerOptions) *Inner {
+	in := &Inner{opts: opts, log: logger{Logger: opts.Log.With("place", opts.URI)}, names: make(map[string]*InnerName)}
+	for _, n := range opts.Names {
 		in.names[n.URI] = n
 	}
 	for i := range e.NumLoops() {
-		in.benches = append(in.benches, &bench{
-			in: in, loop: e.Loop(i), links: make(map[*innerLink]struct{}), spares: make(map[*innerSpare]struct{}), singles: make(map[*single]struct{}),
+		in.shards = append(in.shards, &innerShard{
+			shard: newShard(e.Loop(i), opts.Inactivity), inner: in, links: make(map[*linkRef]*innerLink), idle: make(map[*innerIdleConn]struct{}),
 		})
 	}
-	in.planner = planner{in: in, loop: e.Loop(0), doors: make(map[Door]*door), outers: make(map[string]*outerGateway)}
+	in.connector = connector{inner: in, loop: e.Loop(0), endpoints: make(map[Endpoint]*endpointState), outers: make(map[string]*outerGateway)}
 	return in
 }
 
-// Start connects, and goes on doing so.
+// Start opens the tunnels and keeps them open until Stop.
 func (in *Inner) Start() {
-	for _, b := range in.benches {
-		b.loop.Post(b.beat)
+	for _, sh := range in.shards {
+		sh.loop.Post(sh.tick)
 	}
 }
 
-// Drain has outer gateways send no new clients, or some again. One whose offer is under way goes to another inner
-// gateway.
+// Drain stops or resumes accepting new clients. A client that is offered meanwhile goes to another inner gateway.
 func (in *Inner) Drain(draining bool) {
 	in.draining.Store(draining)
-	for _, b := range in.benches {
-		b.loop.Post(b.rebind)
+	for _, sh := range in.shards {
+		sh.loop.Post(sh.updateBinds)
 	}
 }
 
-// Relieved reports whether other inner gateways take clients for all names at all outer ones.
-func (in *Inner) Relieved() bool { return in.relieved.Load() }
+// IsRedundant reports whether other inner gateways accept clients for every name at every outer gateway.
+func (in *Inner) IsRedundant() bool { return in.redundant.Load() }
 
-// Stop tells outer gateways that their links are over, so that they wait for nothing.
+// Stop closes all links, so that outer gateways do not wait for them to resume.
 func (in *Inner) Stop() {
 	in.stopped.Store(true)
-	for _, b := range in.benches {
-		b.loop.Post(func() {
-			for k := range b.links {
-				k.finish(engine.ErrStopped)
+	for _, sh := range in.shards {
+		sh.loop.Post(func() {
+			for _, k := range sh.links {
+				k.close(engine.ErrStopped)
 			}
 		})
 	}
 }
 
-// takes reports whether a client of the name would be served.
-func (in *Inner) takes(n *InnerName) bool { return !in.draining.Load() && n.Takes() }
+func (in *Inner) accepts(n *InnerName) bool { return !in.draining.Load() && n.Ready() }
 
-// plans runs fn on the planner's loop, which then does what there is to do.
-func (in *Inner) plans(fn func(p *planner)) {
-	p := &in.planner
-	p.loop.Post(func() {
-		fn(p)
-		p.plan()
+// notify runs fn on the connector's loop, and then lets the connector act on what fn has changed.
+func (in *Inner) notify(fn func(c *connector)) {
+	c := &in.connector
+	c.loop.Post(func() {
+		fn(c)
+		c.reconcile()
 	})
 }
 
-func (b *bench) beat() {
-	if b.in.stopped.Load() {
+func (sh *innerShard) tick() {
+	if sh.inner.stopped.Load() {
 		return
 	}
-	b.loop.After(0, b.beat)
-	for k := range b.links {
-		k.look()
+	sh.loop.After(0, sh.tick)
+	for _, k := range sh.links {
+		k.tick()
 	}
-	b.rebind()
-	if p := &b.in.planner; b.loop == p.loop {
-		p.started = true
-		p.survey()
-		p.plan()
+	sh.updateBinds()
+	if c := &sh.inner.connector; sh.loop == c.loop {
+		c.started = true
+		c.refresh()
+		c.reconcile()
 	}
 }
 
-// rebind tells outer gateways for which names clients are taken now.
-func (b *bench) rebind() {
-	for k := range b.links {
-		k.bind(false)
+// updateBinds tells the outer gateways for which names clients are accepted. SOCKS can say so only by closing the idle
+// connections.
+func (sh *innerShard) updateBinds() {
+	for _, k := range sh.links {
+		k.sendBind(false)
 	}
-	for s := range b.spares {
-		if !b.in.takes(s.name) {
-			s.EOF()
+	for c := range sh.idle {
+		if !sh.inner.accepts(c.name) {
+			c.EOF()
 		}
 	}
 }

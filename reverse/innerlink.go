@@ -10,203 +10,194 @@ import (
 	"github.com/kzfast/kzfast/internal/formats"
 )
 
-// An innerLink is a [link] as the inner gateway has it.
+// An innerLink is the inner gateway's side of a [link].
 type innerLink struct {
 	link
-	bench        *bench
-	lane         *lane // for messages to the planner
-	outer        Gateway
-	door         Door
-	at, loops    int    // the outer gateway's loop of the link, and how many it has
-	ours, theirs []byte // nonces
+	shard                 *innerShard
+	ref                   *linkRef // identifies the link to the connector, which alone may change it
+	outer                 Gateway
+	endpoint              Endpoint
+	outerLoop, outerLoops int
+	nonce, peerNonce      []byte
 
-	begun   bool                // the outer gateway knows the link
-	needs   bool                // a connection, as the planner was told
-	shut    []bool              // by name, as the outer gateway was told
-	news    []byte              // the last, as they came
-	trusted map[*InnerName]bool // bound, by an outer gateway that has proved the name's key if it has one
+	resumable bool                // the outer gateway has answered a hello, and so knows the link
+	needsConn bool                // as last reported to the connector
+	closed    []bool              // by name: the outer gateway knows that it accepts no clients
+	lastReply []byte              // payload of the last bind reply
+	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
 }
 
-// How long a link waits for its next connection: longer than the outer gateway does.
 const (
-	innerClosed = 3 * time.Second
-	innerSilent = 20 * time.Second
+	// How long a link waits to be resumed: longer than the outer gateway does.
+	innerDownTimeout    = 3 * time.Second
+	innerSilenceTimeout = 20 * time.Second
+
+	helloTimeout = 2 * time.Second // after which another connection is tried
+	maxStreams   = 1 << 20
 )
 
-// helloTime is how long the answer to a hello may take, after which another connection is tried.
-const helloTime = 2 * time.Second
+// unprovenKey is the refusal of a name whose key the outer gateway has not proved.
+const unprovenKey = "the outer gateway has no key of this <kz:reverse.key>; give both gateways the same file"
 
-var errUnproved = errors.New("the outer gateway has no key of this <kz:reverse.key>; give both gateways the same file")
-
-func (b *bench) newLink(l *lane) *innerLink {
-	k := &innerLink{bench: b, lane: l}
-	k.init(l.id, b.loop, k)
-	b.links[k] = struct{}{}
+func (sh *innerShard) newLink(ref *linkRef) *innerLink {
+	k := &innerLink{shard: sh, ref: ref, closed: make([]bool, len(sh.inner.opts.Names))}
+	k.init(ref.id, sh.loop, k)
+	sh.links[ref] = k
 	return k
 }
 
-// link begins one, for a loop of the outer gateway that has said welcome.
-func (b *bench) link(l *lane, w *wire, d Door, said *welcome, loop int) {
-	k := b.newLink(l)
-	k.outer, k.at, k.loops, k.ours, k.theirs = said.Gateway, loop, said.Loops, []byte(rand.Text()), said.Nonce
-	k.bind(true)
-	k.hello(w, d)
+func (sh *innerShard) openLink(ref *linkRef, c *tunnelConn, e Endpoint, w *welcome, outerLoop int) {
+	k := sh.newLink(ref)
+	k.outer, k.outerLoop, k.outerLoops, k.nonce, k.peerNonce = w.Gateway, outerLoop, w.Loops, []byte(rand.Text()), w.Nonce
+	k.sendBind(true)
+	k.sendHello(c, e)
 }
 
-// connectAgain gives a link its next connection, unless it has heard its peer again meanwhile.
-func (b *bench) connectAgain(l *lane, w *wire, d Door) {
-	for k := range b.links {
-		if k.lane == l && k.needs {
-			k.hello(w, d)
-			return
-		}
+// resumeLink gives a link its next connection, unless it has closed or its old connection has recovered.
+func (sh *innerShard) resumeLink(ref *linkRef, c *tunnelConn, e Endpoint) {
+	if k := sh.links[ref]; k != nil && k.needsConn {
+		k.sendHello(c, e)
+	} else {
+		c.shutdown()
 	}
-	w.leave()
 }
 
-func (k *innerLink) hello(w *wire, d Door) {
-	k.use(w)
-	k.door, k.needs = d, false
-	w.say(frameOf(kindHello, hello{
-		Gateway: k.bench.in.o.Self, Format: formats.Tunnel.Writes, Link: k.id, Loop: k.at, Again: k.begun, Received: k.received, Nonce: k.ours,
+func (k *innerLink) sendHello(c *tunnelConn, e Endpoint) {
+	k.attach(c)
+	k.endpoint, k.needsConn = e, false
+	c.write(jsonFrame(typeHello, hello{
+		Gateway: k.shard.inner.opts.Self, Format: formats.Tunnel.Writes, Link: k.id, Loop: k.outerLoop, Again: k.resumable, Received: k.received, Nonce: k.nonce,
 	}).append(nil))
 }
 
-// bind sends the binding if it has changed, or in any case.
-func (k *innerLink) bind(anyway bool) {
-	in := k.bench.in
-	if k.shut == nil {
-		k.shut = make([]bool, len(in.o.Names))
-	}
-	for i, n := range in.o.Names {
-		if closed := !in.takes(n); closed != k.shut[i] {
-			k.shut[i], anyway = closed, true
+// sendBind sends a bind request if a name has started or stopped accepting clients, or if forced.
+func (k *innerLink) sendBind(force bool) {
+	in := k.shard.inner
+	for i, n := range in.opts.Names {
+		if closed := !in.accepts(n); closed != k.closed[i] {
+			k.closed[i], force = closed, true
 		}
 	}
-	if !anyway {
+	if !force {
 		return
 	}
-	var b binding
-	for i, n := range in.o.Names {
-		b.Names = append(b.Names, bound{n.URI, k.shut[i] || k.distrusts(n)})
+	var req bindRequest
+	for i, n := range in.opts.Names {
+		req.Names = append(req.Names, bindName{n.URI, k.closed[i] || k.awaitsProof(n)})
 		for _, key := range n.Keys {
-			b.Proofs = key.withProof(b.Proofs, byInner, k.theirs)
+			req.Proofs = key.appendProof(req.Proofs, roleInner, k.peerNonce)
 		}
 	}
-	k.send(frameOf(kindBind, b))
+	k.send(jsonFrame(typeBind, req))
 }
 
-// distrusts reports whether the outer gateway has yet to prove a key of the name. It gets no clients for that so long.
-func (k *innerLink) distrusts(n *InnerName) bool { return len(n.Keys) > 0 && !k.trusted[n] }
+// awaitsProof reports whether the outer gateway has yet to prove a key of the name. Until then its clients are refused.
+func (k *innerLink) awaitsProof(n *InnerName) bool { return len(n.Keys) > 0 && !k.verified[n] }
 
-// heard implements [end].
-func (k *innerLink) heard(f frame) error {
+// handleFrame implements [linkSide].
+func (k *innerLink) handleFrame(f frame) error {
 	switch {
-	case !k.open:
-		return k.linked(f)
-	case f.kind == kindNews:
-		k.news = slices.Clone(f.payload)
-		return k.takeNews()
-	case f.kind == kindOpen:
-		return k.serve(f)
+	case k.state != linkEstablished:
+		return k.handleHelloReply(f)
+	case f.typ == typeBindReply:
+		return k.handleBindReply(f)
+	case f.typ == typeOpen:
+		return k.handleOpen(f)
 	}
 	return nil
 }
 
-func (k *innerLink) linked(f frame) error {
-	var l linked
-	if err := f.read(kindLinked, &l); err != nil {
+func (k *innerLink) handleHelloReply(f frame) error {
+	var reply helloReply
+	if err := f.decode(typeHelloReply, &reply); err != nil {
 		return err
 	}
-	if in := k.bench.in; k.begun {
-		in.connected.Add(1)
-		if in.said.news("again", k.outer.Instance) {
-			in.log.Info("tunnel connected again", "member", k.outer.Member, "addr", k.door.At.String())
+	if in := k.shard.inner; k.resumable {
+		in.reconnects.Add(1)
+		if in.log.allow("again", k.outer.Instance) {
+			in.log.Info("tunnel connected again", "member", k.outer.Member, "addr", k.endpoint.At.String())
 		}
 	}
-	k.begun = true
-	return k.goOn(l.Received)
+	k.resumable = true
+	return k.establish(reply.Received)
 }
 
-// takeNews opens the names whose keys the outer gateway has proved now, and tells the planner.
-func (k *innerLink) takeNews() error {
-	in, l, before := k.bench.in, k.lane, k.trusted
-	n, err := k.readNews()
+// handleBindReply binds again if the reply has changed which keys are proved, and passes it on to the connector.
+func (k *innerLink) handleBindReply(f frame) error {
+	in, before := k.shard.inner, k.verified
+	k.lastReply = slices.Clone(f.payload)
+	reply, err := k.verifyReply()
 	if err != nil {
 		return err
 	}
-	k.bind(slices.ContainsFunc(in.o.Names, func(n *InnerName) bool { return len(n.Keys) > 0 && k.trusted[n] != before[n] }))
-	in.plans(func(p *planner) { p.told(l, n) })
+	k.sendBind(slices.ContainsFunc(in.opts.Names, func(n *InnerName) bool { return len(n.Keys) > 0 && k.verified[n] != before[n] }))
+	in.notify(func(c *connector) { c.recordBindReply(k.ref, reply) })
 	return nil
 }
 
-// readNews finds out from the last ones which names are trusted.
-func (k *innerLink) readNews() (*news, error) {
-	n, in := new(news), k.bench.in
-	if err := (frame{kind: kindNews, payload: k.news}).read(kindNews, n); err != nil {
+// verifyReply parses lastReply and updates verified. In the result, a name whose key is not proved counts as refused.
+func (k *innerLink) verifyReply() (*bindReply, error) {
+	reply, names := new(bindReply), k.shard.inner.names
+	if err := (frame{typ: typeBindReply, payload: k.lastReply}).decode(typeBindReply, reply); err != nil {
 		return nil, err
 	}
-	k.at, k.loops, k.trusted = n.Loop, n.Loops, make(map[*InnerName]bool)
-	n.Names = slices.DeleteFunc(n.Names, func(v verdict) bool { return in.names[v.Name] == nil })
-	for i := range n.Names {
-		v, name := &n.Names[i], in.names[n.Names[i].Name]
-		proved := slices.ContainsFunc(name.Keys, func(key Key) bool { return key.provenBy(n.Proofs, byOuter, k.ours) })
-		if v.Refused = excerpt(v.Refused); v.Refused == "" && len(name.Keys) > 0 && !proved {
-			v.Refused = errUnproved.Error()
+	k.outerLoop, k.outerLoops, k.verified = reply.Loop, reply.Loops, make(map[*InnerName]bool)
+	reply.Names = slices.DeleteFunc(reply.Names, func(r bindResult) bool { return names[r.Name] == nil })
+	for i := range reply.Names {
+		r, name := &reply.Names[i], names[reply.Names[i].Name]
+		r.Refused = truncate(r.Refused)
+		if r.isBound() && len(name.Keys) > 0 && !slices.ContainsFunc(name.Keys, func(key Key) bool { return key.verify(reply.Proofs, roleOuter, k.nonce) }) {
+			r.Refused = unprovenKey
 		}
-		k.trusted[name] = v.Refused == ""
+		k.verified[name] = r.isBound()
 	}
-	return n, nil
+	return reply, nil
 }
 
-// serve opens a stream for a client, or has him go elsewhere.
-func (k *innerLink) serve(f frame) error {
-	m, n, err := cutMessage(f.payload)
+// handleOpen accepts or refuses a client.
+func (k *innerLink) handleOpen(f frame) error {
+	m, n, err := parseSOCKS(f.payload)
 	if n == 0 || k.streams[f.stream] != nil {
 		return errors.Join(errors.New("the other gateway offers a client in a way that is not known here"), err)
 	}
-	in := k.bench.in
+	in := k.shard.inner
 	name := in.names[string(f.payload[n:])]
-	if name == nil || k.distrusts(name) || !in.takes(name) || len(k.streams) >= mostStreams {
-		k.send(frame{kind: kindRefused, stream: f.stream})
-		if i := slices.Index(in.o.Names, name); i >= 0 {
-			k.shut[i] = true // as the outer gateway takes it now
+	if name == nil || k.awaitsProof(name) || !in.accepts(name) || len(k.streams) >= maxStreams {
+		k.send(frame{typ: typeRefuse, stream: f.stream})
+		if i := slices.Index(in.opts.Names, name); i >= 0 {
+			k.closed[i] = true // a refusal closes the name until the next bind request
 		}
 		return nil
 	}
-	s := k.add(f.stream, &name.Name)
+	s := k.newStream(f.stream, &name.Name)
 	s.conn = k.loop.Carry(s)
-	s.say(kindAccepted, nil)
-	name.accept(s.conn, m.client(k.door.At))
+	s.send(typeAccept, nil)
+	name.accept(s.conn, m.client(k.endpoint.At))
 	return nil
 }
 
-// mostStreams bounds the clients of a link.
-const mostStreams = 1 << 20
-
-// look is called at each beat.
-func (k *innerLink) look() {
-	if k.beat(innerClosed, innerSilent); !k.open {
-		k.changed()
+func (k *innerLink) tick() {
+	k.keepalive(innerDownTimeout, innerSilenceTimeout)
+	if k.state != linkEstablished {
+		k.stateChanged()
 	}
 }
 
-// changed implements [end]: the planner is told whether the link needs a connection.
-func (k *innerLink) changed() {
-	needs := !k.lives() && (k.open || k.wire == nil || k.silent > beatsOf(helloTime))
-	switch l := k.lane; {
-	case k.over || needs == k.needs:
-	case needs && !k.begun:
-		k.finish(cmp.Or(k.cause, errSilent))
+// stateChanged implements [linkSide]. It tells the connector whether the link needs a new connection.
+func (k *innerLink) stateChanged() {
+	needsConn := !k.isAlive() && (k.state != linkHandshaking || k.silentTicks > toTicks(helloTimeout))
+	switch {
+	case k.state == linkClosed || needsConn == k.needsConn:
+	case needsConn && !k.resumable:
+		k.close(cmp.Or(k.downErr, errSilent))
 	default:
-		k.needs = needs
-		k.bench.in.plans(func(*planner) { l.needs = needs })
+		k.needsConn = needsConn
+		k.shard.inner.notify(func(*connector) { k.ref.needsConn = needsConn })
 	}
 }
 
-// ended implements [end].
-func (k *innerLink) ended(why error) {
-	delete(k.bench.links, k)
-	l := k.lane
-	k.bench.in.plans(func(p *planner) { p.ended(l, why) })
+// linkClosed implements [linkSide].
+func (k *innerLink) linkClosed(err error) {
+	delete(k.shard.links, k.ref)
+	k.shard.inner.notify(func(c *connector) { c.removeLink(k.ref, err) })
 }

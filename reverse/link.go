@@ -11,157 +11,183 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/session"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A link is a tunnel for many clients, as both ends have it. It belongs to its loop, and is the handler of its wire.
-//
-// All that it sends stays in its log until the peer acknowledges it. So its connection can be given up at the first
-// suspicion, and a new one goes on where that has ended.
+// A link is a multiplexed tunnel that survives the loss of its connection. This type has what both gateways do alike;
+// [outerLink] and [innerLink] embed it. It belongs to one loop, and is the handler of its connection.
 type link struct {
-	id    string
-	loop  *engine.Loop
-	end   end
-	since time.Time
-	wire  *wire  // nil between two connections
-	open  bool   // the peer has said how much it has, so that frames may go out
-	over  bool   // for good
-	part  []byte // of a frame
-	// limit bounds the payload of a frame.
-	limit int
+	id         string
+	loop       *engine.Loop
+	side       linkSide
+	state      linkState
+	created    time.Time
+	conn       *tunnelConn // nil while disconnected or closed
+	partial    []byte      // the start of an incomplete frame
+	maxPayload int
 
-	log      []byte // log[head:] is not acknowledged
-	head     int
-	unsent   int    // bytes at its end that wait for flush
-	acked    uint64 // bytes before that
-	received uint64
-	told     uint64 // of received, to the peer
+	replay   replayBuffer
+	received uint64 // bytes of reliable frames
+	ackSent  uint64 // received, as of the last ack
+	rtt      rttEstimator
 
-	flushed    time.Time // last
-	streak     int       // see busy
-	flushLater func()    // flush, made once
+	lastFlush  time.Time
+	burst      int    // consecutive writes, each within burstGap of the previous flush
+	flushLater func() // flush as a method value, allocated once
 
 	streams map[uint32]*stream
-	clients map[*Name]int // how many of them each name has
-	blocked []*stream     // that wait for room, in turn
+	clients map[*Name]int // number of streams by name
+	blocked []*stream     // FIFO of the streams that wait until canSend
 
-	beats  uint32
-	silent int   // beats since the peer was heard
-	closed int   // beats since the network has closed the connection, counted from 1; 0 if it has not
-	cause  error // of that
+	// Timeouts count ticks rather than time, so that a loop which was stalled itself does not blame the peer.
+	ticks       uint32
+	silentTicks int   // since the last input
+	downTicks   int   // since the connection closed, counted from 1; 0 unless it has
+	downErr     error // why it closed
 }
 
-// An end is what only one side does with a link.
-type end interface {
-	// heard takes a frame that is not for an open stream.
-	heard(f frame) error
-	// changed says that lives may answer otherwise.
-	changed()
-	// ended says that the link is over. Its streams are reset next.
-	ended(why error)
+type linkState uint8
+
+const (
+	linkDisconnected linkState = iota // waiting for a connection
+	linkHandshaking                   // connected, but the peer has not said where to resume
+	linkEstablished
+	linkClosed
+)
+
+// A linkSide is the part of a link that differs between the outer and the inner gateway.
+type linkSide interface {
+	// handleFrame handles a frame that does not belong to an open stream.
+	handleFrame(f frame) error
+	// stateChanged is called when the result of isAlive may have changed.
+	stateChanged()
+	// linkClosed is called once, before the streams are reset.
+	linkClosed(err error)
 }
 
 const (
-	// beatTime is the time between two looks at a link, the tick of a loop's clock. Every second is a sign of life.
-	beatTime = session.Tick
-	// suspicious is the number of beats of silence after which a connection may be dead. They are counted, and not timed:
-	// a loop that was held up itself blames nobody.
-	suspicious = 5
-
-	// busyTime is how soon a frame follows another at once.
-	busyTime = 50 * time.Microsecond
-
-	// ackEvery is how many bytes are acknowledged without waiting for the next beat.
-	ackEvery = 128 << 10
-	// maxLog is how many bytes of data may lack their acknowledgement. A peer that has four times as many to acknowledge,
-	// by frames that cannot wait, loses the link.
-	maxLog = 16 << 20
-	// restingLog is the room in bytes that the log of an idle link keeps.
-	restingLog = 256 << 10
+	suspectTicks = 5                     // of silence, after which the connection is presumed dead
+	burstGap     = 50 * time.Microsecond // between the frames of a burst
+	ackThreshold = 128 << 10             // received bytes that are acknowledged without waiting for a tick
+	// Streams block while maxUnacked bytes are unacknowledged. Control frames cannot wait, so the link is closed if they
+	// grow the replay buffer to four times that.
+	maxUnacked    = 16 << 20
+	maxIdleBuffer = 256 << 10 // capacity that an empty replay buffer retains
 )
 
-func beatsOf(d time.Duration) int { return int(d / beatTime) }
+func toTicks(d time.Duration) int { return int(d / session.Tick) }
 
 var (
-	errBye    = errors.New("the other gateway has ended the tunnel")
-	errSilent = errors.New("the other gateway has fallen silent")
-	errNoAcks = errors.New("the other gateway acknowledges nothing")
-	// errLost is the end of the conns in a tunnel that is over.
-	errLost = fmt.Errorf("its tunnel is lost: %w", syscall.ECONNRESET)
+	errBye        = errors.New("the other gateway has ended the tunnel")
+	errSilent     = errors.New("the other gateway has fallen silent")
+	errNoAcks     = errors.New("the other gateway acknowledges nothing")
+	errTunnelLost = fmt.Errorf("its tunnel is lost: %w", syscall.ECONNRESET)
 )
 
-func (k *link) init(id string, l *engine.Loop, e end) {
-	k.id, k.loop, k.end, k.limit, k.since = id, l, e, maxFrame, time.Now()
+// A replayBuffer holds the reliable frames that the peer has not acknowledged. Offsets count from the start of the link.
+type replayBuffer struct {
+	buf    []byte // buf[head:] is unacknowledged
+	head   int
+	acked  uint64 // offset of buf[head]
+	unsent int    // bytes at the end of buf that wait for flush
+}
+
+func (r *replayBuffer) len() int    { return len(r.buf) - r.head }
+func (r *replayBuffer) end() uint64 { return r.acked + uint64(r.len()) }
+
+// ack drops the bytes before offset.
+func (r *replayBuffer) ack(offset uint64) error {
+	if sent := r.end() - uint64(r.unsent); offset < r.acked || offset > sent {
+		return fmt.Errorf("the other gateway acknowledges %d bytes, not from %d to %d", offset, r.acked, sent)
+	}
+	r.head += int(offset - r.acked)
+	r.acked = offset
+	if r.head >= r.len() {
+		r.buf, r.head = r.buf[:copy(r.buf, r.buf[r.head:])], 0
+	}
+	return nil
+}
+
+func (k *link) init(id string, l *engine.Loop, side linkSide) {
+	k.id, k.loop, k.side, k.maxPayload, k.created = id, l, side, maxFrameSize, time.Now()
 	k.flushLater = k.flush
 	k.streams, k.clients = make(map[uint32]*stream), make(map[*Name]int)
 }
 
-// lives reports whether the link has a connection on which the peer was heard lately.
-func (k *link) lives() bool { return k.open && k.silent < suspicious }
+// isAlive reports whether the link is established and has had input recently.
+func (k *link) isAlive() bool { return k.state == linkEstablished && k.silentTicks < suspectTicks }
 
-// use makes w the connection of the link, in the place of the one before.
-func (k *link) use(w *wire) {
-	k.part, k.silent, k.open = nil, 0, false
-	if k.wire != nil {
-		k.wire.drop()
+// attach replaces the link's connection with c.
+func (k *link) attach(c *tunnelConn) {
+	k.state, k.partial, k.silentTicks, k.rtt = linkHandshaking, nil, 0, rttEstimator{}
+	if k.conn != nil {
+		k.conn.discard()
 	}
-	k.wire, w.up = w, k
-	w.SetTimeout(0)
+	k.conn, c.handler = c, k
+	c.SetTimeout(0)
 }
 
-// goOn sends all again that comes behind the bytes which the peer has received.
-func (k *link) goOn(received uint64) error {
-	k.unsent = 0
-	if err := k.acknowledged(received); err != nil {
+// establish completes the handshake, and replays everything after the offset that the peer has received.
+func (k *link) establish(offset uint64) error {
+	k.replay.unsent = 0
+	if err := k.replay.ack(offset); err != nil {
 		return err
 	}
-	k.open, k.closed, k.cause = true, 0, nil
-	k.wire.SetLimit(5 * maxLog)
-	k.unsent = len(k.log) - k.head
+	k.state, k.downTicks, k.downErr = linkEstablished, 0, nil
+	k.conn.SetLimit(5 * maxUnacked)
+	k.replay.unsent = k.replay.len()
 	k.flush()
-	k.end.changed()
-	k.wake()
+	k.side.stateChanged()
+	k.wakeBlocked()
 	return nil
 }
 
-// send has a frame arrive once. It leaves at once, unless several have just done so: then those of all clients that the
-// loop has heard from leave together, in one system call and one record of TLS.
+// send sends a reliable frame. A lone frame is flushed at once. During a burst, the frames of all streams are batched
+// into one system call and one TLS record.
 func (k *link) send(f frame) {
-	if k.over {
+	if k.state == linkClosed {
 		return
 	}
-	first := k.unsent == 0
-	k.log, k.unsent = f.append(k.log), k.unsent+headSize+len(f.payload)
-	switch {
-	case k.unsent >= maxData || first && !k.busy():
+	r := &k.replay
+	first := r.unsent == 0
+	r.buf, r.unsent = f.append(r.buf), r.unsent+headerSize+len(f.payload)
+	if r.unsent >= maxDataSize {
 		k.flush()
-	case first:
+	} else if first {
+		k.scheduleFlush()
+	}
+}
+
+// scheduleFlush defers the flush only during a burst, because posting it costs three system calls.
+func (k *link) scheduleFlush() {
+	k.burst++
+	if time.Since(k.lastFlush) > burstGap {
+		k.burst = 0
+	}
+	if k.burst > 3 {
 		k.loop.Post(k.flushLater)
+	} else {
+		k.flush()
 	}
 }
 
-// busy reports whether so many frames have followed one another at once that more are likely to. Waiting for them costs
-// three system calls.
-func (k *link) busy() bool {
-	if k.streak++; time.Since(k.flushed) > busyTime {
-		k.streak = 0
-	}
-	return k.streak > 3
-}
-
-// flush gives the wire what waits. Without one, goOn sends it.
+// flush writes the unsent frames. If the link is not established, establish will replay them.
 func (k *link) flush() {
-	if k.open && k.unsent > 0 {
-		k.wire.say(k.log[len(k.log)-k.unsent:])
+	r := &k.replay
+	if k.state == linkEstablished && r.unsent > 0 {
+		k.conn.write(r.buf[len(r.buf)-r.unsent:])
+		k.rtt.sent(r.end(), k.ticks)
 	}
-	k.unsent, k.flushed = 0, time.Now()
+	r.unsent, k.lastFlush = 0, time.Now()
 }
 
-// hasRoom reports whether data may be sent.
-func (k *link) hasRoom() bool { return k.open && !k.wire.Over() && len(k.log)-k.head < maxLog }
+// canSend reports whether the connection and the replay buffer have space for stream data.
+func (k *link) canSend() bool {
+	return k.state == linkEstablished && !k.conn.Over() && k.replay.len() < maxUnacked
+}
 
-// wake has streams that wait for room go on while there is some.
-func (k *link) wake() {
-	for len(k.blocked) > 0 && k.hasRoom() {
+func (k *link) wakeBlocked() {
+	for len(k.blocked) > 0 && k.canSend() {
 		s := k.blocked[0]
 		k.blocked[0], k.blocked = nil, k.blocked[1:]
 		s.blocked, s.hasTurn = false, true
@@ -172,135 +198,122 @@ func (k *link) wake() {
 
 // Data implements [session.Handler].
 func (k *link) Data(p []byte) {
-	suspected := k.silent >= suspicious
-	if k.silent = 0; suspected {
-		k.end.changed()
+	wasSuspect := k.silentTicks >= suspectTicks
+	k.silentTicks = 0
+	if wasSuspect {
+		k.side.stateChanged()
 	}
-	if len(k.part) > 0 {
-		k.part = append(k.part, p...)
-		p = k.part
+	if len(k.partial) > 0 {
+		k.partial = append(k.partial, p...)
+		p = k.partial
 	}
-	whole := len(p)
-	for w := k.wire; ; {
-		f, n, err := cutFrame(p, k.limit)
+	total := len(p)
+	for conn := k.conn; ; {
+		f, n, err := parseFrame(p, k.maxPayload)
 		if n > 0 {
-			p, err = p[n:], k.take(f, n)
+			p, err = p[n:], k.dispatch(f)
 		}
 		if err != nil {
-			k.finish(err)
+			k.close(err)
 		}
-		if k.wire != w {
+		if k.conn != conn {
 			return
 		}
 		if n == 0 {
 			break
 		}
 	}
-	if len(p) < whole || len(k.part) == 0 {
-		k.part = append(k.part[:0], p...)
+	if len(p) < total || len(k.partial) == 0 { // otherwise partial is p already
+		k.partial = append(k.partial[:0], p...)
 	}
-	if k.received-k.told >= ackEvery {
-		k.acknowledge()
+	if k.received-k.ackSent >= ackThreshold {
+		k.sendAck()
 	}
 }
 
-// take handles a frame of n bytes.
-func (k *link) take(f frame, n int) error {
+func (k *link) dispatch(f frame) error {
 	switch {
-	case f.kind == kindBye:
+	case f.typ == typeBye:
 		return errBye
-	case !k.open:
-		return k.end.heard(f)
-	case f.kind == kindAck && len(f.payload) >= 8:
-		err := k.acknowledged(binary.BigEndian.Uint64(f.payload))
-		k.wake()
+	case k.state != linkEstablished:
+		return k.side.handleFrame(f)
+	case f.typ == typeAck && len(f.payload) >= 8:
+		err := k.replay.ack(binary.BigEndian.Uint64(f.payload))
+		k.rtt.acked(k.replay.acked, k.ticks)
+		k.wakeBlocked()
 		return err
-	case f.kind < kindBind:
+	case f.typ < typeBind:
 		return nil
 	}
-	k.received += uint64(n)
-	if s := k.streams[f.stream]; s != nil && s.caller == nil && f.kind >= kindData {
-		return s.heard(f)
+	k.received += uint64(headerSize + len(f.payload))
+	if s := k.streams[f.stream]; s != nil && s.waiter == nil && f.typ >= typeData {
+		return s.handleFrame(f)
 	}
-	return k.end.heard(f)
+	return k.side.handleFrame(f)
 }
 
-func (k *link) acknowledge() {
-	var count [8]byte
-	var room [headSize + len(count)]byte
-	binary.BigEndian.PutUint64(count[:], k.received)
-	k.wire.say(frame{kind: kindAck, payload: count[:]}.append(room[:0]))
-	k.told = k.received
+func (k *link) sendAck() {
+	var offset [8]byte
+	var buf [headerSize + len(offset)]byte
+	binary.BigEndian.PutUint64(offset[:], k.received)
+	k.conn.write(frame{typ: typeAck, payload: offset[:]}.append(buf[:0]))
+	k.ackSent = k.received
 }
 
-// acknowledged forgets what the peer has.
-func (k *link) acknowledged(received uint64) error {
-	if sent := k.acked + uint64(len(k.log)-k.head-k.unsent); received < k.acked || received > sent {
-		return fmt.Errorf("the other gateway acknowledges %d bytes, not from %d to %d", received, k.acked, sent)
+// keepalive runs on every tick. It sends an ack on every other one, and closes the link after downTimeout without a
+// connection or silenceTimeout without input.
+func (k *link) keepalive(downTimeout, silenceTimeout time.Duration) {
+	k.ticks++
+	k.silentTicks++
+	if k.downTicks > 0 {
+		k.downTicks++
 	}
-	k.head += int(received - k.acked)
-	if k.acked = received; k.head >= len(k.log)-k.head {
-		k.log, k.head = k.log[:copy(k.log, k.log[k.head:])], 0
+	if k.ticks%2 == 0 && k.state == linkEstablished && !k.conn.Over() {
+		k.sendAck()
 	}
-	return nil
-}
-
-// beat gives a sign of life, and ends a link that has had none for so long: with its connection closed, or silent.
-func (k *link) beat(closed, silent time.Duration) {
-	k.beats++
-	if k.closed > 0 {
-		k.closed++
+	if len(k.replay.buf) == 0 && cap(k.replay.buf) > maxIdleBuffer && k.ticks%128 == 0 {
+		k.replay.buf = nil
 	}
-	if k.beats%2 == 0 && k.open && !k.wire.Over() {
-		k.acknowledge()
-	}
-	if len(k.log) == 0 && cap(k.log) > restingLog && k.beats%128 == 0 {
-		k.log = nil
-	}
-	switch k.silent++; {
-	case k.closed > beatsOf(closed)+1:
-		k.finish(k.cause)
-	case k.silent > beatsOf(silent):
-		k.finish(errSilent)
-	case len(k.log)-k.head > 4*maxLog:
-		k.finish(errNoAcks)
-	case k.silent == suspicious:
-		k.end.changed()
+	switch {
+	case k.downTicks > toTicks(downTimeout)+1:
+		k.close(k.downErr)
+	case k.silentTicks > toTicks(silenceTimeout):
+		k.close(errSilent)
+	case k.replay.len() > 4*maxUnacked:
+		k.close(errNoAcks)
+	case k.silentTicks == suspectTicks:
+		k.side.stateChanged()
 	}
 }
 
-// Drained implements [session.Handler].
-func (k *link) Drained() { k.wake() }
-
-// Timeout implements [session.Handler]; a link has its beats instead.
+// Drained, Timeout and EOF implement [session.Handler].
+func (k *link) Drained() { k.wakeBlocked() }
 func (k *link) Timeout() {}
+func (k *link) EOF()     { k.Closed(io.EOF) }
 
-// EOF implements [session.Handler].
-func (k *link) EOF() { k.Closed(io.EOF) }
-
-// Closed implements [session.Handler]: the link waits for its next connection.
+// Closed implements [session.Handler]. The link and its streams wait for the next connection.
 func (k *link) Closed(err error) {
-	k.wire.drop()
-	k.wire, k.open, k.part = nil, false, nil
-	k.cause, k.closed = cmp.Or(err, io.EOF), max(k.closed, 1)
-	k.end.changed()
+	k.conn.discard()
+	k.state, k.conn, k.partial = linkDisconnected, nil, nil
+	k.downErr, k.downTicks = cmp.Or(err, io.EOF), max(k.downTicks, 1)
+	k.side.stateChanged()
 }
 
-// finish ends the link and its streams.
-func (k *link) finish(why error) {
-	if k.over {
+// close ends the link and its streams for good.
+func (k *link) close(err error) {
+	if k.state == linkClosed {
 		return
 	}
 	k.flush()
-	k.over, k.open = true, false
-	if w := k.wire; w != nil {
-		k.wire = nil
-		w.sayNow(frame{kind: kindBye}.append(nil))
-		w.leave()
+	c := k.conn
+	k.state, k.conn = linkClosed, nil
+	if c != nil {
+		c.writeFrame(wsproto.OpBinary, frame{typ: typeBye}.append(nil), c.Send) // at once: the engine may stop in this turn
+		c.shutdown()
 	}
-	k.end.ended(why)
+	k.side.linkClosed(err)
 	for _, s := range k.streams {
-		s.lose()
+		s.linkLost()
 	}
-	k.log, k.blocked = nil, nil
+	k.replay, k.blocked = replayBuffer{acked: k.replay.acked}, nil
 }

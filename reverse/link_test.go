@@ -53,7 +53,7 @@ func talk(c net.Conn, seed uint64, stop *atomic.Bool) error {
 }
 
 // talking has clients talk while something happens.
-func talking(t *testing.T, o *outside, seed uint64, meanwhile func()) {
+func talking(t *testing.T, o *testOuter, seed uint64, meanwhile func()) {
 	t.Helper()
 	var stop atomic.Bool
 	var all sync.WaitGroup
@@ -70,23 +70,23 @@ func talking(t *testing.T, o *outside, seed uint64, meanwhile func()) {
 	meanwhile()
 }
 
-// Whenever connections are cut or swallowed, each byte of each client arrives once and in order, and so does his end.
+// Whenever connections are cut or swallowed, each byte of each client arrives once and in order, and so does its EOF.
 func TestLinkOutlivesItsConnections(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			o := newOutside(t, "outer", 2)
+			o := newTestOuter(t, "outer", 2)
 			r := newRelay(t, o.addr)
-			in := newInside(t, "inner", r.addr)
-			o.awaits(t, 1)
+			in := newTestInner(t, "inner", r.addr)
+			o.waitForInners(t, 1)
 			talking(t, o, seed, func() {
 				chance := rand.New(rand.NewPCG(seed, 0))
 				for round := range 4 {
-					before := in.connected.Load()
+					before := in.reconnects.Load()
 					time.Sleep(time.Duration(chance.IntN(100)) * time.Millisecond) // at any byte
-					[]func(){r.cut, r.swallow}[(round+int(seed))%2]()
-					testkit.Eventually(t, "new connections", func() bool { return in.connected.Load() >= before+2 })
+					[]func(){r.cut, r.blackhole}[(round+int(seed))%2]()
+					testkit.Eventually(t, "new connections", func() bool { return in.reconnects.Load() >= before+2 })
 				}
 			})
 			testkit.Eventually(t, "no stream is left", func() bool { return o.name.clients.Load() == 0 && in.name.clients.Load() == 0 })
@@ -97,11 +97,11 @@ func TestLinkOutlivesItsConnections(t *testing.T) {
 	}
 }
 
-// A client who reads nothing is stopped after a bounded number of bytes, and the others of his link go on.
+// A client that reads nothing is stopped after a bounded number of bytes, and the others on its link go on.
 func TestSlowClientHoldsUpNobody(t *testing.T) {
 	t.Parallel()
-	o := newOutside(t, "outer", 1)
-	newInside(t, "inner", o.addr)
+	o := newTestOuter(t, "outer", 1)
+	newTestInner(t, "inner", o.addr)
 	slow, _ := o.client(t)
 	other, _ := o.client(t)
 	sent, b := 0, make([]byte, 64<<10)
@@ -110,8 +110,8 @@ func TestSlowClientHoldsUpNobody(t *testing.T) {
 		n, err := slow.Write(b)
 		if sent += n; os.IsTimeout(err) {
 			break
-		} else if err != nil || sent > 3*mostWindow {
-			t.Fatalf("%d bytes were taken of a client who reads none: %v", sent, err)
+		} else if err != nil || sent > 3*maxWindow {
+			t.Fatalf("%d bytes were taken of a client that reads none: %v", sent, err)
 		}
 	}
 	roundTrip(t, other, "still there")
@@ -123,9 +123,9 @@ func TestSlowClientHoldsUpNobody(t *testing.T) {
 // Clients go to inner gateways in turn, and to none that drains, is full, or has fallen silent.
 func TestInnerGatewaysTakeTurns(t *testing.T) {
 	t.Parallel()
-	o := newOutside(t, "outer", 1)
+	o := newTestOuter(t, "outer", 1)
 	r := newRelay(t, o.addr)
-	a, b := newInside(t, "a", o.addr), newInside(t, "b", r.addr)
+	a, b := newTestInner(t, "a", o.addr), newTestInner(t, "b", r.addr)
 	served := func() (by string) {
 		for range 4 {
 			_, first := o.client(t)
@@ -133,29 +133,29 @@ func TestInnerGatewaysTakeTurns(t *testing.T) {
 		}
 		return by
 	}
-	o.awaits(t, 2)
+	o.waitForInners(t, 2)
 	testkit.Eventually(t, "turns", func() bool { by := served(); return by == "abab" || by == "baba" })
-	testkit.Eventually(t, "a knows of b", a.Relieved)
+	testkit.Eventually(t, "a knows of b", a.IsRedundant)
 
-	a.takes.Store(false) // the outer gateway finds out by a refusal
+	a.ready.Store(false) // the outer gateway finds out by a refusal
 	if by := served(); by != "bbbb" {
 		t.Errorf("a is full, and clients go to %s", by)
 	}
-	testkit.Eventually(t, "b knows that it is alone", func() bool { return !b.Relieved() })
-	a.takes.Store(true)
+	testkit.Eventually(t, "b knows that it is alone", func() bool { return !b.IsRedundant() })
+	a.ready.Store(true)
 	b.Drain(true)
 	if by := served(); by != "aaaa" {
 		t.Errorf("b drains, and clients go to %s", by)
 	}
 	b.Drain(false)
-	o.awaits(t, 2)
+	o.waitForInners(t, 2)
 
 	var lost net.Conn
 	for by := byte(0); by != 'b'; {
 		lost, by = o.client(t)
 	}
 	r.closed.Store(true)
-	r.swallow()
+	r.blackhole()
 	if by := served(); by != "aaaa" {
 		t.Errorf("b is silent, and clients go to %s", by)
 	}
@@ -165,60 +165,60 @@ func TestInnerGatewaysTakeTurns(t *testing.T) {
 }
 
 // Balancers go on sending clients while a silent connection is replaced, but not for long, nor after it was closed.
-func TestWorthwhile(t *testing.T) {
+func TestShouldAdvertise(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		end  func(*relay)
 		left State
-	}{"silent": {(*relay).swallow, Silent}, "closed": {(*relay).cut, Unwelcome}} {
-		o := newOutside(t, "outer", 1)
+	}{"silent": {(*relay).blackhole, Silent}, "closed": {(*relay).cut, Unbound}} {
+		o := newTestOuter(t, "outer", 1)
 		r := newRelay(t, o.addr)
-		newInside(t, "inner", r.addr)
-		o.awaits(t, 1)
+		newTestInner(t, "inner", r.addr)
+		o.waitForInners(t, 1)
 		r.closed.Store(true)
 		c.end(r)
-		testkit.Eventually(t, "the loss", func() bool { return !o.name.Reached() && o.name.left.Load() != nil })
-		left := *o.name.left.Load()
+		testkit.Eventually(t, "the loss", func() bool { return !o.name.HasTunnel() && o.name.lastLoss.Load() != nil })
+		left := *o.name.lastLoss.Load()
 		left.at = time.Now().Add(time.Minute) // however slow this machine is
-		if o.name.left.Store(&left); o.name.Worthwhile() != (c.left == Silent) {
-			t.Errorf("%s: worthwhile is %v", name, o.name.Worthwhile())
+		if o.name.lastLoss.Store(&left); o.name.ShouldAdvertise() != (c.left == Silent) {
+			t.Errorf("%s: worthwhile is %v", name, o.name.ShouldAdvertise())
 		}
-		if o.name.left.Store(&departure{c.left, left.peer, time.Now().Add(-doubtTime)}); o.name.Worthwhile() {
+		if o.name.lastLoss.Store(&tunnelLoss{c.left, left.peer, time.Now().Add(-reconnectGrace)}); o.name.ShouldAdvertise() {
 			t.Errorf("%s: it stays worthwhile", name)
 		}
 	}
 }
 
-// A client who comes before the inner gateway waits for it, but not for ever; he is told who was there last.
+// A client that comes before the inner gateway waits for it, but not for ever; the error names the last peer.
 func TestClientsWait(t *testing.T) {
 	t.Parallel()
-	o := newOutside(t, "outer", 2)
+	o := newTestOuter(t, "outer", 2)
 	came := make(chan error)
 	go func() {
-		c, err := o.Connect(context.Background(), o.name, someClient)
+		c, err := o.DialContext(context.Background(), o.name, someClient)
 		if err == nil {
 			c.Close()
 		}
 		came <- err
 	}()
-	testkit.Eventually(t, "he waits", func() bool { s := o.status(); return s.Waiting == 1 && s.LongestWait > 0 })
-	in := newInside(t, "inner", o.addr)
+	testkit.Eventually(t, "the client waits", func() bool { s := o.status(); return s.Waiting == 1 && s.LongestWait > 0 })
+	in := newTestInner(t, "inner", o.addr)
 	if err := <-came; err != nil {
 		t.Fatal(err)
 	}
-	o.awaits(t, 1)
+	o.waitForInners(t, 1)
 	in.Drain(true)
 	testkit.Eventually(t, "it is known to drain", func() bool { return strings.Contains(o.status().Missing, "has taken no clients") })
 	in.Stop()
 	testkit.Eventually(t, "it has left", func() bool { return len(o.status().Peers) == 0 })
 	go func() {
-		_, err := o.Connect(context.Background(), o.name, someClient)
+		_, err := o.DialContext(context.Background(), o.name, someClient)
 		came <- err
 	}()
 	testkit.Eventually(t, "the next waits", func() bool { return o.status().Waiting == 1 })
 	o.engine.Advance(2 * o.name.Timeout)
 	if err := <-came; err == nil || !strings.HasPrefix(err.Error(), "no inner gateway for pipe://office: the last, 127.0.0.1, left ") {
-		t.Errorf("he is told: %v", err)
+		t.Errorf("the error is: %v", err)
 	}
 	if s := o.status(); s.Waiting != 0 || s.TimedOut != 1 || s.Served != 1 {
 		t.Errorf("status %+v", s)
@@ -227,9 +227,9 @@ func TestClientsWait(t *testing.T) {
 
 func TestTooManyClientsAreTurnedAway(t *testing.T) {
 	t.Parallel()
-	o := newOutside(t, "outer", 1)
-	o.name.waiting.Add(mostWaiting)
-	if _, err := o.Connect(context.Background(), o.name, someClient); err == nil || !strings.Contains(err.Error(), "10000 clients wait already") || o.status().TurnedAway != 1 {
+	o := newTestOuter(t, "outer", 1)
+	o.name.waiting.Add(maxWaiters)
+	if _, err := o.DialContext(context.Background(), o.name, someClient); err == nil || !strings.Contains(err.Error(), "10000 clients wait already") || o.status().TurnedAway != 1 {
 		t.Errorf("%v, status %+v", err, o.status())
 	}
 }
@@ -237,11 +237,11 @@ func TestTooManyClientsAreTurnedAway(t *testing.T) {
 // Nobody names the second gateway behind a load balancer, and each has another number of loops.
 func TestAllOuterGatewaysAreFound(t *testing.T) {
 	t.Parallel()
-	a, b := newOutside(t, "a", 1), newOutside(t, "b", 3)
+	a, b := newTestOuter(t, "a", 1), newTestOuter(t, "b", 3)
 	r := newRelay(t, a.addr, a.addr, b.addr)
-	newInside(t, "inner", r.addr)
-	a.awaits(t, 1)
-	b.awaits(t, 1)
+	newTestInner(t, "inner", r.addr)
+	a.waitForInners(t, 1)
+	b.waitForInners(t, 1)
 	if n := r.count(); n > 40 {
 		t.Errorf("that took %d connections", n)
 	}
@@ -250,28 +250,28 @@ func TestAllOuterGatewaysAreFound(t *testing.T) {
 // Only with kz:reverse does an inner gateway connect where an outer one tells it to.
 func TestOtherMembersAreFollowed(t *testing.T) {
 	t.Parallel()
-	a, b := newOutside(t, "a", 1), newOutside(t, "b", 1)
+	a, b := newTestOuter(t, "a", 1), newTestOuter(t, "b", 1)
 	a.SetMembers([]Member{{ID: "b", Host: a.addr.String(), Address: b.addr.String()}})
-	stays := newInside(t, "stays", a.addr)
+	stays := newTestInner(t, "stays", a.addr)
 	testkit.Eventually(t, "it misses b", func() bool { return len(stays.status().Missing) == 1 })
-	newInside(t, "roams", a.addr, func(o *InnerOptions) { o.Roams = true })
-	b.awaits(t, 1)
+	newTestInner(t, "roams", a.addr, func(o *InnerOptions) { o.FollowMembers = true })
+	b.waitForInners(t, 1)
 	if peers := b.status().Peers; len(peers) != 1 || peers[0].Member != "roams" {
 		t.Errorf("b has %+v", peers)
 	}
 }
 
-// The published protocol: spares go to the loop that has a client, and a storm has more of them opened.
-func TestSinglesServeAStorm(t *testing.T) {
+// Idle connections move to the loop that has a client, and a burst of clients enlarges their pool.
+func TestDedicatedTunnelsServeABurst(t *testing.T) {
 	t.Parallel()
-	o := newOutside(t, "outer", 2)
+	o := newTestOuter(t, "outer", 2)
 	r := newRelay(t, o.addr)
-	r.published.Store(true)
-	in := newInside(t, "inner", r.addr)
+	r.socksOnly.Store(true)
+	in := newTestInner(t, "inner", r.addr)
 	var all sync.WaitGroup
 	for i := range 100 {
 		all.Go(func() {
-			c, err := o.Connect(context.Background(), o.name, someClient)
+			c, err := o.DialContext(context.Background(), o.name, someClient)
 			if err != nil {
 				t.Error(err)
 				return
@@ -292,18 +292,18 @@ func TestSinglesServeAStorm(t *testing.T) {
 	}
 	testkit.Eventually(t, "no client is left", func() bool { return o.name.clients.Load() == 0 && in.name.clients.Load() == 0 })
 	in.Drain(true)
-	testkit.Eventually(t, "no spare is left", func() bool { return !o.name.Reached() })
+	testkit.Eventually(t, "no idle connection is left", func() bool { return !o.name.HasTunnel() })
 }
 
 // A name with two addresses, of which one has nothing, is no reason for a warning until the other fails too.
 func TestOneAddressIsEnough(t *testing.T) {
 	t.Parallel()
-	o := newOutside(t, "outer", 1)
+	o := newTestOuter(t, "outer", 1)
 	nothing := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.2"), o.addr.Port())
-	in := newInside(t, "inner", o.addr, func(opts *InnerOptions) {
-		opts.Doors = func(string) ([]netip.AddrPort, bool) { return []netip.AddrPort{nothing, o.addr}, false }
+	in := newTestInner(t, "inner", o.addr, func(opts *InnerOptions) {
+		opts.Resolve = func(string) ([]netip.AddrPort, bool) { return []netip.AddrPort{nothing, o.addr}, false }
 	})
-	o.awaits(t, 1)
+	o.waitForInners(t, 1)
 	testkit.Eventually(t, "the other address", func() bool { return strings.Contains(in.log.String(), "not reached") })
 	if strings.Contains(in.log.String(), "WARN") {
 		t.Error("there is a warning")

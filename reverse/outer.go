@@ -11,165 +11,153 @@ import (
 	"github.com/kzfast/kzfast/engine"
 )
 
-// OuterOptions describe a meeting place at which this gateway listens.
+// OuterOptions configure a rendezvous at which this gateway listens.
 type OuterOptions struct {
 	Self       Gateway
-	Place      string // its URI, for people
+	URI        string // of the rendezvous, for logs
 	Names      []*OuterName
-	Inactivity time.Duration // after which the silent peer of a single is given up; 0: only while that has no client
+	Inactivity time.Duration // closes a dedicated tunnel whose peer is silent; 0: only while the tunnel is idle
 	Log        *slog.Logger
-	// Canonical gives the [Name.URI] of a name as KAAZING Gateway writes it.
-	Canonical func(written string) string
-	// Changed is called on a loop when [OuterName.Reached] answers otherwise. It must not block.
-	Changed func()
+	// Canonical converts the URI in a SOCKS BIND to a [Name.URI].
+	Canonical func(raw string) string
+	// OnChange is called on a loop when [OuterName.HasTunnel] changes. It must not block.
+	OnChange func()
 }
 
-// An Outer joins the clients of its names with the tunnels of inner gateways. Its methods are safe for any goroutine,
+// An Outer accepts the tunnels of inner gateways and routes clients into them. Its methods are safe for any goroutine
 // unless they say otherwise.
 type Outer struct {
-	o       OuterOptions
-	log     *slog.Logger
-	names   map[string]*OuterName
-	limit   int     // of a frame from inside, in bytes
-	desks   []*desk // by loop
-	members atomic.Pointer[[]Member]
-	stopped atomic.Bool
-	said    said
+	opts       OuterOptions
+	log        logger
+	names      map[string]*OuterName // by URI
+	maxPayload int                   // of a frame from an inner gateway
+	shards     []*outerShard         // by loop
+	members    atomic.Pointer[[]Member]
+	stopped    atomic.Bool
 
-	refusals  [numRefusals]atomic.Uint64
-	refused   atomic.Pointer[Refused] // the last
-	connected atomic.Uint64           // links that got another connection
+	refusals    [numRefusals]atomic.Uint64
+	lastRefusal atomic.Pointer[RefusedBind]
+	reconnects  atomic.Uint64
 }
 
-// A desk is what an [Outer] has on one loop.
-type desk struct {
-	o       *Outer
-	loop    *engine.Loop
-	lines   []line // by name
-	links   map[string]*outerLink
-	singles map[*single]struct{}
-	stale   bool // the news of links may have changed
-	beats   bool // a beat is due
+// An outerShard is the part of an [Outer] that one loop owns.
+type outerShard struct {
+	shard
+	outer        *Outer
+	queues       []waitQueue           // by OuterName.index
+	links        map[string]*outerLink // by ID
+	repliesStale bool                  // the links' bind replies may have changed
+	ticking      bool                  // a tick is scheduled
 }
 
-// A line is where the clients of a name meet its tunnels on one loop.
-type line struct {
-	callers list.List    // of *caller, the first to come first
-	links   []*outerLink // that take clients
-	turn    int
-	spares  []*outerSpare
+// A waitQueue holds the waiting clients of one name on one loop, and the tunnels that can serve them.
+type waitQueue struct {
+	waiters list.List    // of *waiter, oldest first
+	links   []*outerLink // that accept clients
+	cursor  int          // of the round robin over links
+	idle    []*outerIdleConn
 }
 
-// NewOuter makes it on the loops of e, whose dials of a name's address lead through a tunnel from now on.
-func NewOuter(e *engine.Engine, options OuterOptions) *Outer {
-	o := &Outer{o: options, log: options.Log.With("place", options.Place), names: make(map[string]*OuterName), limit: 256 << 10}
+// NewOuter returns an Outer on the loops of e. From then on, dialing the address of a name on e goes through a tunnel.
+func NewOuter(e *engine.Engine, opts OuterOptions) *Outer {
+	o := &Outer{opts: opts, log: logger{Logger: opts.Log.With("place", opts.URI)}, names: make(map[string]*OuterName), maxPayload: 256 << 10}
 	o.members.Store(new([]Member))
 	for i := range e.NumLoops() {
-		o.desks = append(o.desks, &desk{
-			o: o, loop: e.Loop(i), lines: make([]line, len(options.Names)), links: make(map[string]*outerLink), singles: make(map[*single]struct{}),
+		o.shards = append(o.shards, &outerShard{
+			shard: newShard(e.Loop(i), opts.Inactivity), outer: o, queues: make([]waitQueue, len(opts.Names)), links: make(map[string]*outerLink),
 		})
 	}
-	for i, n := range options.Names {
-		n.index, n.onLoop, o.names[n.URI] = i, make([]demand, e.NumLoops()), n
-		o.limit += len(n.URI) + 64
-		e.Divert(n.Addr, func(l *engine.Loop, open func(*engine.Conn) engine.Handler) { o.desks[l.Index()].dial(n, open) })
+	for i, n := range opts.Names {
+		n.index, n.perLoop, o.names[n.URI] = i, make([]loopCounts, e.NumLoops()), n
+		o.maxPayload += len(n.URI) + 64
+		e.Divert(n.Addr, func(l *engine.Loop, open func(*engine.Conn) engine.Handler) { o.shards[l.Index()].dial(n, open) })
 	}
 	return o
 }
 
-// SetMembers has inner gateways told which other members of the cluster have the meeting place.
+// SetMembers sets the other members of the cluster that inner gateways are told about.
 func (o *Outer) SetMembers(members []Member) {
-	if slices.Equal(*o.members.Swap(&members), members) {
+	previous := o.members.Swap(&members)
+	if slices.Equal(*previous, members) {
 		return
 	}
-	for _, d := range o.desks {
-		d.loop.Post(func() { d.stale = true })
+	for _, sh := range o.shards {
+		sh.loop.Post(func() { sh.repliesStale = true })
 	}
 }
 
-// Stop tells inner gateways that their links are over, which they would otherwise try to connect again.
+// Stop closes all links, so that inner gateways do not try to resume them.
 func (o *Outer) Stop() {
 	o.stopped.Store(true)
-	for _, d := range o.desks {
-		d.loop.Post(func() {
-			for _, k := range d.links {
-				k.finish(engine.ErrStopped)
+	for _, sh := range o.shards {
+		sh.loop.Post(func() {
+			for _, k := range sh.links {
+				k.close(engine.ErrStopped)
 			}
 		})
 	}
 }
 
-// gains notes that one more tunnel takes clients for a name.
-func (o *Outer) gains(n *OuterName) {
-	if n.ways.Add(1) == 1 {
-		o.o.Changed()
+func (o *Outer) tunnelAdded(n *OuterName) {
+	if n.tunnels.Add(1) == 1 {
+		o.opts.OnChange()
 	}
 }
 
-// loses notes that one of peer does so no more; see [departure].
-func (o *Outer) loses(n *OuterName, peer netip.Addr, now State) {
-	if n.ways.Add(-1) == 0 {
-		n.left.Store(&departure{now, peer, time.Now()})
-		o.o.Changed()
+func (o *Outer) tunnelRemoved(n *OuterName, peer netip.Addr, state State) {
+	if n.tunnels.Add(-1) == 0 {
+		n.lastLoss.Store(&tunnelLoss{state, peer, time.Now()})
+		o.opts.OnChange()
 	}
 }
 
-// serve gives the clients that wait for a name the tunnels that there are.
-func (d *desk) serve(n *OuterName) {
-	q := &d.lines[n.index]
-	for q.callers.Len() > 0 {
-		c := q.callers.Front().Value.(*caller)
+// dispatch offers the waiting clients of a name to its tunnels, preferring links to idle connections.
+func (sh *outerShard) dispatch(n *OuterName) {
+	q := &sh.queues[n.index]
+	for q.waiters.Len() > 0 && sh.canDispatch(n) {
+		w := q.waiters.Front().Value.(*waiter)
 		if len(q.links) > 0 {
-			q.turn = (q.turn + 1) % len(q.links)
-			q.links[q.turn].offer(c)
-		} else if s := q.spare(); s != nil {
-			s.offer(c)
-		} else if n.elsewhere() {
-			c.conn.Fail(n.missing())
+			q.cursor = (q.cursor + 1) % len(q.links)
+			q.links[q.cursor].offer(w)
+		} else if c := q.newestIdle(); c != nil {
+			c.offer(w)
 		} else {
-			break
+			w.conn.Fail(n.noTunnelError())
 		}
 	}
-	d.share(n)
+	sh.rebalanceIdle(n)
 }
 
-// hasWay reports whether a client of a name can be served without waiting.
-func (d *desk) hasWay(n *OuterName) bool {
-	q := &d.lines[n.index]
-	return len(q.links) > 0 || q.spare() != nil || n.elsewhere()
+// canDispatch reports whether a client of the name can leave the queue, for a tunnel or to fail over.
+func (sh *outerShard) canDispatch(n *OuterName) bool {
+	q := &sh.queues[n.index]
+	return len(q.links) > 0 || q.newestIdle() != nil || n.shouldFailOver()
 }
 
-// elsewhere reports whether the name has no tunnel, and another one that its clients can use has.
-func (n *OuterName) elsewhere() bool {
-	return !n.Reached() && slices.ContainsFunc(n.Instead, (*OuterName).Reached)
-}
-
-// keepBeating has the links of the loop beat for as long as there are any, or clients that wait.
-func (d *desk) keepBeating() {
-	if !d.beats {
-		d.beats = true
-		d.loop.After(0, d.beat)
+// scheduleTick arms the next tick. A shard ticks only while it has links or waiting clients.
+func (sh *outerShard) scheduleTick() {
+	if !sh.ticking {
+		sh.ticking = true
+		sh.loop.After(0, sh.tick)
 	}
 }
 
-func (d *desk) beat() {
-	d.beats = false
-	if len(d.links) > 0 {
-		d.keepBeating()
+func (sh *outerShard) tick() {
+	sh.ticking = false
+	for _, k := range sh.links {
+		sh.scheduleTick()
+		k.tick()
 	}
-	for _, k := range d.links {
-		k.look()
-	}
-	for _, n := range d.o.o.Names {
-		if d.lines[n.index].callers.Len() > 0 {
-			d.keepBeating()
-			d.serve(n)
+	for _, n := range sh.outer.opts.Names {
+		if sh.queues[n.index].waiters.Len() > 0 {
+			sh.scheduleTick()
+			sh.dispatch(n)
 		}
 	}
-	if d.stale {
-		d.stale = false
-		for _, k := range d.links {
-			k.tell()
+	if sh.repliesStale {
+		sh.repliesStale = false
+		for _, k := range sh.links {
+			k.sendBindReply()
 		}
 	}
 }

@@ -8,227 +8,203 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/service/outage"
 )
 
-// An outerLink is a [link] as the outer gateway has it.
+// An outerLink is the outer gateway's side of a [link].
 type outerLink struct {
 	link
-	desk         *desk
-	inner        Gateway
-	peer         Peer
-	ours, theirs []byte // nonces
+	shard            *outerShard
+	inner            Gateway
+	peer             Peer
+	nonce, peerNonce []byte
 
-	known    bool                // the process before has logged its names
-	binding  []byte              // the last, as it came
-	proofs   [][]byte            // ours, of the keys that it has too
-	verdicts []verdict           // on it
-	bound    map[*OuterName]bool // true: the inner gateway takes clients for it
-	serving  map[*OuterName]bool // the link stands in its line
-	news     []byte              // the last that were sent
+	lastBind  []byte              // payload of the last bind request
+	lastReply []byte              // payload of the last bind reply
+	proofs    [][]byte            // for the reply
+	results   []bindResult        // for the reply
+	bound     map[*OuterName]bool // the bound names; true if the inner gateway accepts clients for one
+	serving   map[*OuterName]bool // the names whose waitQueue lists this link
 
-	next    uint32 // number of the last stream
-	offered map[*stream]struct{}
+	lastStreamID uint32
+	offered      map[*stream]struct{} // not yet accepted
 }
 
-// How long a link waits for its next connection. Its clients are closed sooner where they can come back to another inner
-// gateway.
+// How long a link waits to be resumed after its connection has closed or fallen silent. It gives up sooner if its
+// clients can reconnect through another inner gateway.
 const (
-	outerClosed, outerClosedAlone = time.Second, 2 * time.Second
-	outerSilent, outerSilentAlone = 3 * time.Second, 15 * time.Second
+	outerDownTimeout, outerDownTimeoutAlone       = time.Second, 2 * time.Second
+	outerSilenceTimeout, outerSilenceTimeoutAlone = 3 * time.Second, 15 * time.Second
 )
 
 var errNoName = errors.New("no name is bound")
 
-func (d *desk) newLink(id string) *outerLink {
-	k := &outerLink{desk: d, serving: make(map[*OuterName]bool), offered: make(map[*stream]struct{})}
-	k.init(id, d.loop, k)
-	k.limit, d.links[id] = d.o.limit, k
-	d.keepBeating()
+func (sh *outerShard) newLink(id string) *outerLink {
+	k := &outerLink{shard: sh, serving: make(map[*OuterName]bool), offered: make(map[*stream]struct{})}
+	k.init(id, sh.loop, k)
+	k.maxPayload, sh.links[id] = sh.outer.maxPayload, k
+	sh.scheduleTick()
 	return k
 }
 
-// link gives the connection of a to the link that its hello names.
-func (d *desk) link(a *arrival, h *hello) {
-	k := d.links[h.Link]
-	if h.Again != (k != nil) || d.o.stopped.Load() {
-		a.wire.say(frame{kind: kindBye}.append(nil))
-		a.wire.leave()
+// attachLink opens or resumes the link that a hello names.
+func (sh *outerShard) attachLink(h *outerHandshake, m *hello) {
+	o, k := sh.outer, sh.links[m.Link]
+	if m.Again != (k != nil) || o.stopped.Load() {
+		h.conn.write(frame{typ: typeBye}.append(nil))
+		h.conn.shutdown()
 		return
 	}
 	if k == nil {
-		k = d.newLink(h.Link)
-		k.ours, k.theirs = a.nonce, h.Nonce
+		k = sh.newLink(m.Link)
+		k.nonce, k.peerNonce = h.nonce, m.Nonce
 	} else {
-		d.o.connected.Add(1)
-		if d.o.said.news("again", h.Instance) {
-			d.o.log.Info("tunnel connected again", "member", h.Member, "addr", a.peer.Addr.String())
+		o.reconnects.Add(1)
+		if o.log.allow("again", m.Instance) {
+			o.log.Info("tunnel connected again", "member", m.Member, "addr", h.peer.Addr.String())
 		}
 	}
-	k.inner, k.peer = h.Gateway, a.peer
-	k.use(a.wire)
-	a.wire.say(frameOf(kindLinked, linked{k.received}).append(nil))
-	err := k.judge() // it may have shown another certificate
-	if err == nil && !k.over {
-		err = k.goOn(h.Received)
+	k.inner, k.peer = m.Gateway, h.peer
+	k.attach(h.conn)
+	h.conn.write(jsonFrame(typeHelloReply, helloReply{k.received}).append(nil))
+	err := k.applyBind(true) // the new connection may have another certificate
+	if err == nil && k.state != linkClosed {
+		err = k.establish(m.Received)
 	}
 	if err != nil {
-		k.finish(err)
+		k.close(err)
 	}
 }
 
-// heard implements [end].
-func (k *outerLink) heard(f frame) error {
-	if f.kind == kindBind {
-		k.binding, k.news = bytes.Clone(f.payload), nil // each is answered
-		return k.judge()
+// handleFrame implements [linkSide].
+func (k *outerLink) handleFrame(f frame) error {
+	if f.typ == typeBind {
+		k.lastBind, k.lastReply = bytes.Clone(f.payload), nil // every request gets a reply
+		return k.applyBind(true)
 	}
 	s := k.streams[f.stream]
-	if s == nil || s.caller == nil {
+	if s == nil || s.waiter == nil {
 		return nil
 	}
-	switch c := s.caller; f.kind {
-	case kindAccepted:
+	switch w := s.waiter; f.typ {
+	case typeAccept:
 		delete(k.offered, s)
-		s.caller = nil
-		c.answered(s)
-	case kindRefused, kindReset: // it has begun to drain, say; its next binding is on the way
-		s.gone = true
-		if _, ok := k.bound[c.name]; ok {
-			k.bound[c.name] = false
+		s.waiter = nil
+		w.connect(s)
+	case typeRefuse, typeReset: // the inner gateway has stopped accepting, and its bind request is on the way
+		s.peerClosed = true
+		if k.bound[w.name] {
+			k.bound[w.name] = false
 		}
-		c.again()
-		k.changed()
-		k.desk.serve(c.name)
+		w.requeue()
+		k.stateChanged()
+		k.shard.dispatch(w.name)
 	}
 	return nil
 }
 
-// tell sends the news, if there are any.
-func (k *outerLink) tell() {
-	if k.binding == nil {
-		return
-	}
-	d := k.desk
-	now := news{Loop: d.loop.Index(), Loops: len(d.o.desks), Proofs: k.proofs, Names: k.verdicts}
-	if len(k.bound) > 0 {
-		now.Members = *d.o.members.Load()
-	}
-	for i, v := range now.Names {
-		now.Names[i].Others = v.Refused == "" && k.hasOthers(d.o.names[v.Name])
-	}
-	if f := frameOf(kindNews, now); !bytes.Equal(f.payload, k.news) {
-		k.news = f.payload
-		k.send(f)
-	}
-}
-
-// hasOthers reports whether another inner gateway takes clients for a name.
+// hasOthers reports whether another inner gateway can serve the clients of a name.
 func (k *outerLink) hasOthers(n *OuterName) bool {
-	q := &k.desk.lines[n.index]
-	return len(q.spares) > 0 || slices.ContainsFunc(n.Instead, (*OuterName).Reached) ||
+	q := &k.shard.queues[n.index]
+	return len(q.idle) > 0 || slices.ContainsFunc(n.Alternatives, (*OuterName).HasTunnel) ||
 		slices.ContainsFunc(q.links, func(other *outerLink) bool { return other.inner.Instance != k.inner.Instance })
 }
 
-// changed implements [end]: the link stands in the lines of those names for which it takes clients now.
-func (k *outerLink) changed() {
-	d := k.desk
+// stateChanged implements [linkSide]. It lists the link in the queues of exactly those names that it can serve.
+func (k *outerLink) stateChanged() {
+	sh := k.shard
 	for n := range k.serving {
-		if q := &d.lines[n.index]; !k.lives() || !k.bound[n] {
+		if q := &sh.queues[n.index]; !k.isAlive() || !k.bound[n] {
 			delete(k.serving, n)
-			q.links, d.stale = slices.DeleteFunc(q.links, func(other *outerLink) bool { return other == k }), true
-			d.o.loses(n, k.peer.Addr.Addr(), k.absence())
+			q.links, sh.repliesStale = slices.DeleteFunc(q.links, func(other *outerLink) bool { return other == k }), true
+			sh.outer.tunnelRemoved(n, k.peer.Addr.Addr(), k.lossState())
 		}
 	}
-	for n, takes := range k.bound {
-		if q := &d.lines[n.index]; takes && k.lives() && !k.serving[n] {
+	for n, accepts := range k.bound {
+		if q := &sh.queues[n.index]; accepts && k.isAlive() && !k.serving[n] {
 			k.serving[n] = true
-			q.links, d.stale = append(q.links, k), true
-			d.o.gains(n)
-			d.serve(n)
+			q.links, sh.repliesStale = append(q.links, k), true
+			sh.outer.tunnelAdded(n)
+			sh.dispatch(n)
 		}
 	}
-	k.passOn()
+	k.retryOffers()
 }
 
-// absence says why the link takes no clients for a name; see [departure].
-func (k *outerLink) absence() State {
+// lossState returns why the link has stopped serving a name.
+func (k *outerLink) lossState() State {
 	switch {
-	case k.lives():
+	case k.isAlive():
 		return Draining
-	case k.open:
+	case k.state == linkEstablished:
 		return Silent
 	}
-	return Unwelcome
+	return Unbound
 }
 
-// passOn gives the clients for whom a link in doubt has not answered to other tunnels. Without one they stay: the link
-// may yet go on.
-func (k *outerLink) passOn() {
-	if k.lives() {
+// retryOffers moves the clients that a dead link has not accepted to other tunnels. If there is none they stay, since
+// the link may still resume.
+func (k *outerLink) retryOffers() {
+	if k.isAlive() {
 		return
 	}
 	for s := range k.offered {
-		if n := s.caller.name; k.over || k.desk.hasWay(n) {
-			s.caller.again()
-			k.desk.serve(n)
+		if n := s.waiter.name; k.state == linkClosed || k.shard.canDispatch(n) {
+			s.waiter.requeue()
+			k.shard.dispatch(n)
 		}
 	}
 }
 
-// look is called at each beat.
-func (k *outerLink) look() {
-	closed, silent := outerClosed, outerSilent
-	if !k.lives() {
+func (k *outerLink) tick() {
+	down, silence := outerDownTimeout, outerSilenceTimeout
+	if !k.isAlive() {
 		for n := range k.bound {
 			if !k.hasOthers(n) {
-				closed, silent = outerClosedAlone, outerSilentAlone
+				down, silence = outerDownTimeoutAlone, outerSilenceTimeoutAlone
 			}
 		}
 	}
-	k.beat(closed, silent)
-	k.passOn()
-	if len(k.bound) == 0 && len(k.streams) == 0 && time.Since(k.since) > greetingTime {
-		k.finish(errNoName)
+	k.keepalive(down, silence)
+	k.retryOffers()
+	if len(k.bound) == 0 && len(k.streams) == 0 && time.Since(k.created) > handshakeTimeout {
+		k.close(errNoName)
 	}
 }
 
-// ended implements [end].
-func (k *outerLink) ended(why error) {
-	o := k.desk.o
-	delete(k.desk.links, k.id)
-	k.changed()
-	for n, takes := range k.bound {
-		if !takes && !n.Reached() {
-			n.left.Store(&departure{Unwelcome, k.peer.Addr.Addr(), time.Now()})
+// linkClosed implements [linkSide].
+func (k *outerLink) linkClosed(err error) {
+	log := &k.shard.outer.log
+	delete(k.shard.links, k.id)
+	k.stateChanged()
+	for n, accepts := range k.bound {
+		if !accepts && !n.HasTunnel() {
+			n.lastLoss.Store(&tunnelLoss{Unbound, k.peer.Addr.Addr(), time.Now()})
 		}
 	}
-	if len(k.bound) > 0 && !errors.Is(why, engine.ErrStopped) && o.said.news("closed", k.inner.Instance) {
-		o.said.forget("opened", k.inner.Instance)
-		o.log.Log(context.Background(), levelOf(why), "tunnel closed", "member", k.inner.Member, "addr", k.peer.Addr.String(), "reason", Reason(why))
+	if len(k.bound) > 0 && !errors.Is(err, engine.ErrStopped) && log.allow("closed", k.inner.Instance) {
+		log.reset("opened", k.inner.Instance)
+		log.Log(context.Background(), closeLevel(err), "tunnel closed", "member", k.inner.Member, "addr", k.peer.Addr.String(), "reason", outage.Reason(err))
 	}
 }
 
-// offer asks the inner gateway to serve a client.
-func (k *outerLink) offer(c *caller) {
-	for k.next++; k.streams[k.next] != nil; {
-		k.next++
+// offer opens a stream for a client.
+func (k *outerLink) offer(w *waiter) {
+	k.lastStreamID++
+	for k.streams[k.lastStreamID] != nil {
+		k.lastStreamID++
 	}
-	s := k.add(k.next, &c.name.Name)
-	s.conn, s.caller, k.offered[s] = c.conn, c, struct{}{}
-	var room [64]byte
-	s.say(kindOpen, append(naming(c.client).append(room[:0]), c.name.URI...))
-	for first := c.offer(offer{k, s}); len(first) > 0; {
-		first = first[s.write(first):]
+	s := k.newStream(k.lastStreamID, &w.name.Name)
+	s.conn, s.waiter, k.offered[s] = w.conn, w, struct{}{}
+	var buf [64]byte
+	s.send(typeOpen, append(clientReply(w.client).append(buf[:0]), w.name.URI...))
+	for early := w.startOffer(s); len(early) > 0; {
+		early = early[s.sendData(early):]
 	}
 }
 
-// An offer is a stream for which the inner gateway has not answered.
-type offer struct {
-	link   *outerLink
-	stream *stream
-}
-
-func (o offer) withdraw() {
-	delete(o.link.offered, o.stream)
-	o.stream.Release(true)
+// cancelOffer implements [offer].
+func (s *stream) cancelOffer() {
+	delete(s.link.side.(*outerLink).offered, s)
+	s.Release(true)
 }

@@ -7,44 +7,44 @@ import (
 	"github.com/kzfast/kzfast/internal/formats/recorded"
 )
 
-// talked is all that travels on a link.
-type talked struct {
+// linkMessages has every message of a link. The recorded samples use its field names.
+type linkMessages struct {
 	Welcome welcome
 	Hello   hello
-	Linked  linked
-	Binding binding
-	News    news
+	Linked  helloReply
+	Binding bindRequest
+	News    bindReply
 	Client  string
 	Name    string
 	Proofs  [2][]byte
 }
 
 func TestRecorded(t *testing.T) {
-	parts := func(v *talked) map[kind]any {
-		return map[kind]any{kindWelcome: &v.Welcome, kindHello: &v.Hello, kindLinked: &v.Linked, kindBind: &v.Binding, kindNews: &v.News}
+	parts := func(v *linkMessages) map[frameType]any {
+		return map[frameType]any{typeWelcome: &v.Welcome, typeHello: &v.Hello, typeHelloReply: &v.Linked, typeBind: &v.Binding, typeBindReply: &v.News}
 	}
 	recorded.Test(t, recorded.Format{Name: "tunnel", Write: func() (b []byte) {
-		var v talked
+		var v linkMessages
 		recorded.Fill("tunnel", &v, nil)
-		for _, k := range []kind{kindWelcome, kindHello, kindLinked, kindBind, kindNews} {
-			b = frameOf(k, parts(&v)[k]).append(b)
+		for _, k := range []frameType{typeWelcome, typeHello, typeHelloReply, typeBind, typeBindReply} {
+			b = jsonFrame(k, parts(&v)[k]).append(b)
 		}
-		return frame{kindOpen, 1, append(naming(someClient).append(nil), office...)}.append(b)
+		return frame{typeOpen, 1, append(clientReply(someClient).append(nil), office...)}.append(b)
 	}, Read: func(b []byte) (any, error) {
-		v := new(talked)
+		v := new(linkMessages)
 		for len(b) > 0 {
-			f, n, err := cutFrame(b, maxFrame)
+			f, n, err := parseFrame(b, maxFrameSize)
 			if b = b[n:]; n == 0 {
 				return nil, errors.Join(err, errors.New("no frame"))
 			}
-			if f.kind == kindOpen {
-				m, n, _ := cutMessage(f.payload)
+			if f.typ == typeOpen {
+				m, n, _ := parseSOCKS(f.payload)
 				v.Client, v.Name = m.client(someClient).String(), string(f.payload[n:])
-			} else if err = f.read(f.kind, parts(v)[f.kind]); err != nil {
+			} else if err = f.decode(f.typ, parts(v)[f.typ]); err != nil {
 				return nil, err
 			}
 		}
-		v.Proofs = [2][]byte{keyA.prove(byInner, v.Welcome.Nonce), keyA.prove(byOuter, v.Hello.Nonce)}
+		v.Proofs = [2][]byte{keyA.proof(roleInner, v.Welcome.Nonce), keyA.proof(roleOuter, v.Hello.Nonce)}
 		return v, nil
 	}})
 }

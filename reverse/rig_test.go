@@ -34,8 +34,8 @@ func newEngine(t testing.TB, loops int) (*engine.Engine, *testkit.Log) {
 	return e, log
 }
 
-// An outside is an outer gateway with one name, and a meeting place over tcp.
-type outside struct {
+// A testOuter is an outer gateway with one name, and a rendezvous over tcp.
+type testOuter struct {
 	*Outer
 	engine *engine.Engine
 	name   *OuterName
@@ -43,34 +43,34 @@ type outside struct {
 	log    *testkit.Log
 }
 
-func newOutside(t testing.TB, id string, loops int, change ...func(*OuterName)) *outside {
+func newTestOuter(t testing.TB, id string, loops int, change ...func(*OuterName)) *testOuter {
 	t.Helper()
-	o := &outside{name: &OuterName{Name: Name{URI: office, Label: office, Addr: engine.PipeAddr("office")}, Timeout: testkit.Patience}}
+	o := &testOuter{name: &OuterName{Name: Name{URI: office, Label: office, Addr: engine.PipeAddr("office")}, Timeout: testkit.Patience}}
 	for _, c := range change {
 		c(o.name)
 	}
 	o.engine, o.log = newEngine(t, loops)
 	o.Outer = NewOuter(o.engine, OuterOptions{
-		Self: Gateway{Instance: id, Member: id}, Names: []*OuterName{o.name}, Log: o.log.Logger(), Changed: func() {}, Canonical: func(s string) string { return s },
+		Self: Gateway{Instance: id, Member: id}, Names: []*OuterName{o.name}, Log: o.log.Logger(), OnChange: func() {}, Canonical: func(s string) string { return s },
 	})
 	o.addr = testkit.Must(o.engine.Listen(netip.MustParseAddrPort("127.0.0.1:0"), engine.ListenOptions{Open: func(c *engine.Conn) engine.Handler {
-		return o.Meet(c, false, Peer{Addr: c.RemoteAddr()})
+		return o.Accept(c, false, Peer{Addr: c.RemoteAddr()})
 	}})).Addr()
 	return o
 }
 
-func (o *outside) status() NameStatus { return testkit.Must(o.Status(context.Background())).Names[0] }
+func (o *testOuter) status() NameStatus { return testkit.Must(o.Status(context.Background())).Names[0] }
 
-// awaits waits until so many inner gateways take clients on each loop.
-func (o *outside) awaits(t testing.TB, inner int) {
+// waitForInners waits until so many inner gateways take clients on each loop.
+func (o *testOuter) waitForInners(t testing.TB, inner int) {
 	t.Helper()
-	testkit.Eventually(t, "the tunnels", func() bool { return o.name.ways.Load() == int64(inner*len(o.desks)) })
+	testkit.Eventually(t, "the tunnels", func() bool { return o.name.tunnels.Load() == int64(inner*len(o.shards)) })
 }
 
-// client connects one, and reads who serves him.
-func (o *outside) client(t testing.TB) (c net.Conn, by byte) {
+// client connects a client, and reads which inner gateway serves it.
+func (o *testOuter) client(t testing.TB) (c net.Conn, by byte) {
 	t.Helper()
-	c, err := o.Connect(context.Background(), o.name, someClient)
+	c, err := o.DialContext(context.Background(), o.name, someClient)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,21 +83,21 @@ func (o *outside) client(t testing.TB) (c net.Conn, by byte) {
 	return c, first[0]
 }
 
-// An inside is an inner gateway whose service says the first letter of its name, and then echoes.
-type inside struct {
+// A testInner is an inner gateway whose service says the first letter of its name, and then echoes.
+type testInner struct {
 	*Inner
 	engine *engine.Engine
 	name   *InnerName
 	log    *testkit.Log
-	takes  atomic.Bool
+	ready  atomic.Bool
 	client atomic.Pointer[netip.AddrPort] // the last
 }
 
-func newInside(t testing.TB, id string, at netip.AddrPort, change ...func(*InnerOptions)) *inside {
+func newTestInner(t testing.TB, id string, at netip.AddrPort, change ...func(*InnerOptions)) *testInner {
 	t.Helper()
-	in := new(inside)
-	in.takes.Store(true)
-	in.name = &InnerName{Name: Name{URI: office, Label: office, Addr: engine.PipeAddr("office")}, Written: office, Takes: in.takes.Load}
+	in := new(testInner)
+	in.ready.Store(true)
+	in.name = &InnerName{Name: Name{URI: office, Label: office, Addr: engine.PipeAddr("office")}, RawURI: office, Ready: in.ready.Load}
 	in.name.Open = func(c *engine.Conn, client netip.AddrPort) engine.Handler {
 		in.client.Store(&client)
 		c.Write([]byte(id[:1]))
@@ -105,11 +105,11 @@ func newInside(t testing.TB, id string, at netip.AddrPort, change ...func(*Inner
 	}
 	in.engine, in.log = newEngine(t, 2)
 	o := InnerOptions{
-		Self: Gateway{Instance: id, Member: id}, Host: at.String(), Names: []*InnerName{in.name}, Retry: 200 * time.Millisecond, Spare: 4, Log: in.log.Logger(),
-		Doors: func(address string) ([]netip.AddrPort, bool) {
+		Self: Gateway{Instance: id, Member: id}, Host: at.String(), Names: []*InnerName{in.name}, MaxBackoff: 200 * time.Millisecond, IdleConns: 4, Log: in.log.Logger(),
+		Resolve: func(address string) ([]netip.AddrPort, bool) {
 			return []netip.AddrPort{netip.MustParseAddrPort(address)}, false
 		},
-		Dial: func(l *engine.Loop, d Door, open func(session.Transport) session.Handler) {
+		Dial: func(l *engine.Loop, d Endpoint, open func(session.Transport) session.Handler) {
 			l.Dial(d.At, 0, func(c *engine.Conn) engine.Handler { return open(c) })
 		},
 	}
@@ -121,7 +121,7 @@ func newInside(t testing.TB, id string, at netip.AddrPort, change ...func(*Inner
 	return in
 }
 
-func (in *inside) status() *Status { return testkit.Must(in.Status(context.Background())) }
+func (in *testInner) status() *Status { return testkit.Must(in.Status(context.Background())) }
 
 type echo struct {
 	session.Ignore
@@ -148,8 +148,8 @@ func roundTrip(t testing.TB, c net.Conn, text string) {
 // A relay stands between the two, and passes connections on to its targets in turn.
 type relay struct {
 	addr netip.AddrPort
-	// published has it take the second method out of greetings, so that an outer kzfast answers as KAAZING Gateway does.
-	published atomic.Bool
+	// socksOnly makes it take the second method out of greetings, so that an outer kzfast answers as KAAZING Gateway does.
+	socksOnly atomic.Bool
 	closed    atomic.Bool // new connections are swallowed too
 
 	mu    sync.Mutex
@@ -157,8 +157,8 @@ type relay struct {
 }
 
 type relayed struct {
-	ends     [2]net.Conn
-	swallows atomic.Bool
+	ends       [2]net.Conn
+	blackholed atomic.Bool
 }
 
 func newRelay(t testing.TB, to ...netip.AddrPort) *relay {
@@ -178,12 +178,12 @@ func newRelay(t testing.TB, to ...netip.AddrPort) *relay {
 			}
 			p := &relayed{ends: [2]net.Conn{near, far}}
 			r.mu.Lock()
-			p.swallows.Store(r.closed.Load())
+			p.blackholed.Store(r.closed.Load())
 			r.pairs = append(r.pairs, p)
 			r.mu.Unlock()
 			go p.pass(far, near)
 			go func() {
-				if r.published.Load() {
+				if r.socksOnly.Load() {
 					io.ReadFull(near, make([]byte, len(greeting)))
 					far.Write([]byte{5, 1, 0})
 				}
@@ -197,7 +197,7 @@ func newRelay(t testing.TB, to ...netip.AddrPort) *relay {
 func (p *relayed) pass(from, to net.Conn) {
 	for b := make([]byte, 32<<10); ; {
 		n, err := from.Read(b)
-		if !p.swallows.Load() {
+		if !p.blackholed.Load() {
 			if to.Write(b[:n]); err != nil {
 				to.(*net.TCPConn).CloseWrite()
 			}
@@ -216,9 +216,9 @@ func (r *relay) each(fn func(*relayed)) {
 	}
 }
 
-// swallow lets the present connections die in silence, and cut closes them.
-func (r *relay) swallow() { r.each(func(p *relayed) { p.swallows.Store(true) }) }
-func (r *relay) cut()     { r.each(func(p *relayed) { p.ends[0].Close(); p.ends[1].Close() }) }
+// blackhole lets the present connections die in silence, and cut closes them.
+func (r *relay) blackhole() { r.each(func(p *relayed) { p.blackholed.Store(true) }) }
+func (r *relay) cut()       { r.each(func(p *relayed) { p.ends[0].Close(); p.ends[1].Close() }) }
 
 func (r *relay) count() (n int) {
 	r.each(func(*relayed) { n++ })

@@ -6,16 +6,16 @@ import (
 	"net/netip"
 )
 
-// Subprotocol is that of a WebSocket to a meeting place.
+// Subprotocol is the WebSocket subprotocol of a rendezvous.
 const Subprotocol = "socks/5+"
 
-// The numbers of SOCKS 5 (RFC 1928).
+// Constants of SOCKS 5 (RFC 1928).
 const (
 	socksVersion = 5
 
-	methodSingle = 0x00 // no authentication
-	methodLink   = 0x80 // the first for private use
-	methodNone   = 0xFF
+	methodDedicated = 0x00 // "no authentication"
+	methodLink      = 0x80 // the first method reserved for private use
+	methodNone      = 0xFF
 
 	commandBind = 2
 
@@ -27,17 +27,17 @@ const (
 	addressIPv4   = 1
 	addressDomain = 3
 	addressIPv6   = 4
-	addressURI    = 0xFE // KAAZING Gateway's
+	addressURI    = 0xFE // an extension of KAAZING Gateway
 )
 
 // maxURI bounds a name, in bytes.
 const maxURI = 4096
 
-// greeting is the first that an inner gateway says.
-var greeting = []byte{socksVersion, 2, methodSingle, methodLink}
+// greeting opens every connection of an inner gateway, and offers both kinds of tunnel.
+var greeting = []byte{socksVersion, 2, methodDedicated, methodLink}
 
-// cutGreeting reads the methods at the front of p. n is 0 when p ends before they do.
-func cutGreeting(p []byte) (methods []byte, n int, err error) {
+// parseGreeting parses the greeting at the start of p and returns its length, or 0 if p is incomplete.
+func parseGreeting(p []byte) (methods []byte, n int, err error) {
 	switch {
 	case len(p) > 0 && p[0] != socksVersion:
 		return nil, 0, notSOCKS(p)
@@ -49,23 +49,23 @@ func cutGreeting(p []byte) (methods []byte, n int, err error) {
 
 func notSOCKS(p []byte) error { return fmt.Errorf("it says %.32q, which is not SOCKS 5", p) }
 
-// A message is a request or a reply, which have the same form.
-type message struct {
-	code byte       // command, or reply
-	uri  string     // of the address types that are text; else
-	addr netip.Addr // this
+// A socksMessage is a SOCKS request or reply; both have the same layout.
+type socksMessage struct {
+	code byte       // command or reply code
+	uri  string     // set for the textual address types
+	addr netip.Addr // set for the IP address types
 	port uint16
 }
 
-// cutMessage reads the one at the front of p. n is 0 when p ends before it does.
-func cutMessage(p []byte) (m message, n int, err error) {
+// parseSOCKS parses the message at the start of p and returns its length, or 0 if p is incomplete.
+func parseSOCKS(p []byte) (m socksMessage, n int, err error) {
 	if len(p) > 0 && p[0] != socksVersion {
 		return m, 0, notSOCKS(p)
 	}
 	if len(p) < 8 && (len(p) < 5 || p[3] != addressDomain) {
 		return m, 0, nil
 	}
-	from, size, gap := 4, 4, 0
+	from, size, padding := 4, 4, 0
 	switch p[3] {
 	case addressIPv4:
 	case addressIPv6:
@@ -77,11 +77,12 @@ func cutMessage(p []byte) (m message, n int, err error) {
 		if length > maxURI {
 			return m, 0, fmt.Errorf("a name of %d bytes, limit %d", length, maxURI)
 		}
-		from, size, gap = 8, int(length), 1
+		from, size, padding = 8, int(length), 1
 	default:
 		return m, 0, fmt.Errorf("address type %#02x, which SOCKS 5 does not have", p[3])
 	}
-	if n = from + size + gap + 2; len(p) < n {
+	n = from + size + padding + 2
+	if len(p) < n {
 		return m, 0, nil
 	}
 	m.code, m.port = p[1], binary.BigEndian.Uint16(p[n-2:])
@@ -93,8 +94,8 @@ func cutMessage(p []byte) (m message, n int, err error) {
 	return m, n, nil
 }
 
-// append writes m. Without an address it has 0.0.0.0.
-func (m message) append(b []byte) []byte {
+// append encodes m. A missing address is sent as 0.0.0.0.
+func (m socksMessage) append(b []byte) []byte {
 	b = append(b, socksVersion, m.code, 0)
 	switch {
 	case m.uri != "":
@@ -110,15 +111,15 @@ func (m message) append(b []byte) []byte {
 	return binary.BigEndian.AppendUint16(b, m.port)
 }
 
-// naming is the reply that tells who the client is.
-func naming(client netip.AddrPort) message {
-	return message{code: replySuccess, addr: client.Addr().Unmap(), port: client.Port()}
+// clientReply returns the second reply to BIND, which announces a client and its address.
+func clientReply(client netip.AddrPort) socksMessage {
+	return socksMessage{code: replySuccess, addr: client.Addr().Unmap(), port: client.Port()}
 }
 
-// client is whom such a reply names, or else peer.
-func (m message) client(peer netip.AddrPort) netip.AddrPort {
+// client returns the address in a [clientReply], or fallback if it has none.
+func (m socksMessage) client(fallback netip.AddrPort) netip.AddrPort {
 	if !m.addr.IsValid() || m.addr.IsUnspecified() {
-		return peer
+		return fallback
 	}
 	return netip.AddrPortFrom(m.addr.Unmap(), m.port)
 }

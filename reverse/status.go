@@ -9,79 +9,75 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/session"
 )
 
-// A Status is how a meeting place does, on either side. Counts are since this process began, or was reloaded.
+// A Status describes one rendezvous. Its counters start from zero after a reload.
 type Status struct {
-	Place     string
-	Names     []NameStatus
-	Connected uint64 // times that a link got another connection
+	Names      []NameStatus
+	Reconnects uint64 // of links
 
-	// Outside.
-	Refusals map[Refusal]uint64 // of every reason
-	Refused  *Refused           // the last; nil for none
-	Standing []Refused          // to peers that stay connected for their other names; without Reason, and At is since when
+	// At the outer gateway.
+	Refusals       map[Refusal]uint64
+	LastRefusal    *RefusedBind
+	ActiveRefusals []RefusedBind // to peers that stay connected for other names; At is when they connected
 
-	// Inside.
-	Fault    error    // why the meeting place was last not reached, see [Reason]; nil if it has been since
-	Rejected string   // why all names were refused, if that is the Fault
-	Missing  []Member // of the outer cluster, without a tunnel
+	// At the inner gateway.
+	Err      error    // of the last failed dial; nil once a name has been bound since
+	Rejected string   // why all names were refused, if that is what Err says
+	Missing  []Member // of the outer cluster, without a link
 }
 
-// A NameStatus is how one name does.
+// A NameStatus describes one name.
 type NameStatus struct {
 	Name    string
 	Peers   []PeerStatus
-	Clients int    // in its tunnels
-	Served  uint64 // clients that got one
+	Clients int    // connected now
+	Served  uint64 // in total
+	Closed  bool   // at the inner gateway: it accepts no new clients
 
-	// Outside.
-	Waiting     int           // clients, for a tunnel or its answer
-	LongestWait time.Duration // of those that have no tunnel yet
-	Waited      time.Duration // by all that were served
-	Repeated    uint64        // offers of a client to a further tunnel
-	TimedOut    uint64        // clients that waited in vain
-	TurnedAway  uint64        // clients, because too many waited
-	Missing     string        // why clients get no tunnel; "" while there is one
-	Left        netip.Addr    // the peer of the last tunnel, and when that ended; zero while there is one, and before the first
-	LeftAt      time.Time
-
-	// Inside.
-	Closed bool // no clients are taken for it
+	// At the outer gateway.
+	Waiting     int           // clients that are queued or offered
+	LongestWait time.Duration // of the queued clients
+	TotalWait   time.Duration // of the served clients
+	Retries     uint64        // offers after a client's first
+	TimedOut    uint64
+	TurnedAway  uint64     // because the queue was full
+	Missing     string     // why the name has no tunnel; empty if it has one
+	LastPeer    netip.Addr // of the last tunnel, if the name has lost it
+	LostAt      time.Time
 }
 
-// A PeerStatus is a gateway of the other side as far as one name is concerned. Those that speak the published protocol
-// are known by their address alone.
+// A PeerStatus sums up the tunnels of one name to one gateway. With dedicated tunnels, only its address is known.
 type PeerStatus struct {
 	Gateway
 	Addr        netip.Addr
-	Certificate string // its first name, outside
-	Shared      bool   // its tunnels are links
-	State       State
-	Refused     string // why, inside
+	Certificate string // its first name, at the outer gateway
+	Multiplexed bool   // the tunnels are links
+	State       State  // of the best tunnel
+	Refused     string // the reason, at the inner gateway
 	Tunnels     int
-	Clients     int       // inside, only those of links
-	Since       time.Time // zero for singles
+	Clients     int       // the inner gateway counts only those of links
+	Since       time.Time // zero for dedicated tunnels
 }
 
-// A State says whether a peer gets clients. That of its best tunnel counts.
+// A State says whether a tunnel gets clients for a name.
 type State uint8
 
-// The states, the best first.
+// The states, from best to worst.
 const (
-	Up        State = iota
-	Draining        // the inner gateway takes no new clients for the name
-	Silent          // nothing is heard of the peer, and a new connection is awaited
-	Unwelcome       // the name is not bound
+	Up       State = iota
+	Draining       // the inner gateway accepts no new clients
+	Silent         // the link is waiting to be resumed
+	Unbound        // the name is not bound
 )
 
-// String is a word, for metrics.
+// String returns the metric label of s.
 func (s State) String() string { return [...]string{"up", "draining", "silent", "refused"}[s] }
 
-// add counts tunnels of a peer.
-func (n *NameStatus) add(p PeerStatus) {
-	i := slices.IndexFunc(n.Peers, func(q PeerStatus) bool { return q.Instance == p.Instance && (p.Shared || q.Addr == p.Addr) })
+// addPeer merges p into the entry of its gateway.
+func (n *NameStatus) addPeer(p PeerStatus) {
+	i := slices.IndexFunc(n.Peers, func(q PeerStatus) bool { return q.Instance == p.Instance && (p.Multiplexed || q.Addr == p.Addr) })
 	if i < 0 {
 		n.Peers = append(n.Peers, p)
 		return
@@ -94,7 +90,7 @@ func (n *NameStatus) add(p PeerStatus) {
 }
 
 func (s *Status) sort() {
-	slices.SortFunc(s.Standing, func(a, b Refused) int { return cmp.Or(a.Peer.Compare(b.Peer), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(s.ActiveRefusals, func(a, b RefusedBind) int { return cmp.Or(a.Peer.Compare(b.Peer), cmp.Compare(a.Name, b.Name)) })
 	for _, n := range s.Names {
 		slices.SortFunc(n.Peers, func(a, b PeerStatus) int {
 			return cmp.Or(cmp.Compare(a.Member, b.Member), a.Addr.Compare(b.Addr), cmp.Compare(a.Instance, b.Instance))
@@ -106,46 +102,32 @@ func (n *Name) status() NameStatus {
 	return NameStatus{Name: n.Label, Clients: int(n.clients.Load()), Served: n.served.Load()}
 }
 
-// on runs fn on a loop and waits for it. After an error fn may still run.
-func on(ctx context.Context, l *engine.Loop, fn func()) error {
-	done := make(chan struct{})
-	if !l.Post(func() { defer close(done); fn() }) {
-		return engine.ErrStopped
-	}
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// Counts is as much of the status as is known without asking a loop.
-func (o *Outer) Counts() *Status {
-	s := &Status{Place: o.o.Place, Connected: o.connected.Load(), Refusals: make(map[Refusal]uint64), Refused: o.refused.Load()}
-	for r := admitted + 1; r < numRefusals; r++ {
+// Counters returns the part of the status that is known without waiting for the loops.
+func (o *Outer) Counters() *Status {
+	s := &Status{Reconnects: o.reconnects.Load(), Refusals: make(map[Refusal]uint64), LastRefusal: o.lastRefusal.Load()}
+	for r := authorized + 1; r < numRefusals; r++ {
 		s.Refusals[r] = o.refusals[r].Load()
 	}
-	for _, n := range o.o.Names {
-		one := n.status()
-		one.Waiting, one.Waited = int(n.waiting.Load()), time.Duration(n.waited.Load())
-		one.Repeated, one.TimedOut, one.TurnedAway = n.repeated.Load(), n.timedOut.Load(), n.turnedAway.Load()
-		if !n.Reached() {
-			one.Missing = n.missing().Error()
-			if left := n.left.Load(); left != nil {
-				one.Left, one.LeftAt = left.peer, left.at
+	for _, n := range o.opts.Names {
+		ns := n.status()
+		ns.Waiting, ns.TotalWait = int(n.waiting.Load()), time.Duration(n.totalWait.Load())
+		ns.Retries, ns.TimedOut, ns.TurnedAway = n.retries.Load(), n.timedOut.Load(), n.turnedAway.Load()
+		if !n.HasTunnel() {
+			ns.Missing = n.noTunnelError().Error()
+			if loss := n.lastLoss.Load(); loss != nil {
+				ns.LastPeer, ns.LostAt = loss.peer, loss.at
 			}
 		}
-		s.Names = append(s.Names, one)
+		s.Names = append(s.Names, ns)
 	}
 	return s
 }
 
-// Status asks each loop.
+// Status collects the full status from every loop.
 func (o *Outer) Status(ctx context.Context) (*Status, error) {
-	s := o.Counts()
-	for _, d := range o.desks {
-		if err := on(ctx, d.loop, func() { d.describe(s) }); err != nil {
+	s := o.Counters()
+	for _, sh := range o.shards {
+		if err := session.OnLoop(ctx, sh.loop, func() { sh.collect(s) }); err != nil {
 			return nil, err
 		}
 	}
@@ -161,71 +143,68 @@ func (p *Peer) status() PeerStatus {
 	return s
 }
 
-// mostStanding bounds [Status.Standing].
-const mostStanding = 100
+const maxActiveRefusals = 100
 
-// stands notes the names that are refused to the peer of a link.
-func (s *Status) stands(k *outerLink) {
-	for _, v := range k.verdicts {
-		if v.Refused == "" || len(s.Standing) == mostStanding {
+func (s *Status) addRefusals(k *outerLink) {
+	for _, result := range k.results {
+		if result.isBound() || len(s.ActiveRefusals) == maxActiveRefusals {
 			continue
 		}
-		r := Refused{Name: excerpt(v.Name), Peer: k.peer.Addr.Addr(), Text: excerpt(v.Refused), At: k.since}
-		if !slices.ContainsFunc(s.Standing, func(o Refused) bool { return o.Name == r.Name && o.Peer == r.Peer }) {
-			s.Standing = append(s.Standing, r)
+		r := RefusedBind{Name: truncate(result.Name), Peer: k.peer.Addr.Addr(), Text: truncate(result.Refused), At: k.created}
+		if !slices.ContainsFunc(s.ActiveRefusals, func(o RefusedBind) bool { return o.Name == r.Name && o.Peer == r.Peer }) {
+			s.ActiveRefusals = append(s.ActiveRefusals, r)
 		}
 	}
 }
 
-func (d *desk) describe(to *Status) {
-	names := to.Names
-	for _, k := range d.links {
-		to.stands(k)
-		for n, takes := range k.bound {
+func (sh *outerShard) collect(s *Status) {
+	for _, k := range sh.links {
+		s.addRefusals(k)
+		for n, accepts := range k.bound {
 			p := k.peer.status()
-			p.Gateway, p.Shared, p.Clients, p.Since = k.inner, true, k.clients[&n.Name], k.since
-			if !k.lives() {
+			p.Gateway, p.Multiplexed, p.Clients, p.Since = k.inner, true, k.clients[&n.Name], k.created
+			if !k.isAlive() {
 				p.State = Silent
-			} else if !takes {
+			} else if !accepts {
 				p.State = Draining
 			}
-			names[n.index].add(p)
+			s.Names[n.index].addPeer(p)
 		}
 	}
-	for i := range d.lines {
-		for _, s := range d.lines[i].spares {
-			names[i].add(s.peer.status())
+	for i := range sh.queues {
+		for _, c := range sh.queues[i].idle {
+			s.Names[i].addPeer(c.peer.status())
 		}
-		if first := d.lines[i].callers.Front(); first != nil {
-			names[i].LongestWait = max(names[i].LongestWait, time.Since(first.Value.(*caller).since))
+		if first := sh.queues[i].waiters.Front(); first != nil {
+			s.Names[i].LongestWait = max(s.Names[i].LongestWait, time.Since(first.Value.(*waiter).started))
 		}
 	}
-	for s := range d.singles {
-		if n := d.o.names[s.name.URI]; n != nil {
-			p := s.peer.status()
-			p.Clients, p.State = 1, Draining
-			names[n.index].add(p)
+	for t := range sh.dedicated {
+		if n := sh.outer.names[t.name.URI]; n != nil {
+			p := t.peer.status()
+			p.Clients, p.State = 1, Draining // a tunnel in use takes no further client
+			s.Names[n.index].addPeer(p)
 		}
 	}
 }
 
-// Counts is as much of the status as is known without asking a loop.
-func (in *Inner) Counts() *Status {
-	s := &Status{Place: in.o.Place, Connected: in.connected.Load()}
-	for _, n := range in.o.Names {
+// Counters is like [Outer.Counters].
+func (in *Inner) Counters() *Status {
+	s := &Status{Reconnects: in.reconnects.Load()}
+	for _, n := range in.opts.Names {
 		s.Names = append(s.Names, n.status())
 	}
 	return s
 }
 
-// Status asks each loop.
+// Status is like [Outer.Status].
 func (in *Inner) Status(ctx context.Context) (*Status, error) {
-	s := in.Counts()
-	if err := on(ctx, in.planner.loop, func() { in.planner.describe(s) }); err != nil {
+	s := in.Counters()
+	if err := session.OnLoop(ctx, in.connector.loop, func() { in.connector.collect(s) }); err != nil {
 		return nil, err
 	}
-	for _, b := range in.benches {
-		if err := on(ctx, b.loop, func() { b.describe(s) }); err != nil {
+	for _, sh := range in.shards {
+		if err := session.OnLoop(ctx, sh.loop, func() { sh.collect(s) }); err != nil {
 			return nil, err
 		}
 	}
@@ -233,54 +212,56 @@ func (in *Inner) Status(ctx context.Context) (*Status, error) {
 	return s, nil
 }
 
-// describe counts the clients of the peers that the planner has listed.
-func (b *bench) describe(s *Status) {
-	for k := range b.links {
-		for i, n := range b.in.o.Names {
+// collect adds client counts to the peers that the connector has listed.
+func (sh *innerShard) collect(s *Status) {
+	for _, k := range sh.links {
+		for i, n := range sh.inner.opts.Names {
 			peers := s.Names[i].Peers
-			if at := slices.IndexFunc(peers, func(p PeerStatus) bool { return p.Shared && p.Instance == k.outer.Instance }); at >= 0 {
-				peers[at].Clients += k.clients[&n.Name]
+			if j := slices.IndexFunc(peers, func(p PeerStatus) bool { return p.Multiplexed && p.Instance == k.outer.Instance }); j >= 0 {
+				peers[j].Clients += k.clients[&n.Name]
 			}
 		}
 	}
 }
 
-// verdictOn finds that on a name, or else on the name above it by which its clients come; -1 if there is none.
-func (l *lane) verdictOn(n *InnerName) int {
-	if i := slices.IndexFunc(l.names, func(v verdict) bool { return v.Name == n.URI }); i >= 0 {
+// resultIndex finds the result for a name, or else for the bound parent under which its clients arrive, or returns -1.
+func (ref *linkRef) resultIndex(n *InnerName) int {
+	if i := slices.IndexFunc(ref.results, func(r bindResult) bool { return r.Name == n.URI }); i >= 0 {
 		return i
 	}
-	return slices.IndexFunc(l.names, func(v verdict) bool { return v.Refused == "" && strings.HasPrefix(n.URI, v.Name+"/") })
+	return slices.IndexFunc(ref.results, func(r bindResult) bool { return r.isBound() && strings.HasPrefix(n.URI, r.Name+"/") })
 }
 
-func (p *planner) describe(s *Status) {
-	s.Fault, s.Missing = p.fault, p.missing()
-	if why, ok := errors.AsType[rejection](p.fault); ok {
-		s.Rejected = string(why)
+func (c *connector) collect(s *Status) {
+	s.Err, s.Missing = c.lastErr, c.missingMembers()
+	if reason, ok := errors.AsType[rejectedError](c.lastErr); ok {
+		s.Rejected = string(reason)
 	}
-	for at, n := range p.in.o.Names {
-		one, state := &s.Names[at], Up
-		if one.Closed = !p.in.takes(n); one.Closed {
-			state = Draining
+	for i, n := range c.inner.opts.Names {
+		ns, state := &s.Names[i], Up
+		if !c.inner.accepts(n) {
+			ns.Closed, state = true, Draining
 		}
-		for _, g := range p.outers {
-			for _, l := range g.lanes {
-				if i := l.verdictOn(n); i >= 0 {
-					peer := PeerStatus{Gateway: g.Gateway, Addr: g.door.At.Addr(), Shared: true, State: state, Refused: l.names[i].Refused, Tunnels: 1, Since: g.since}
-					if peer.Refused != "" {
-						peer.State = Unwelcome
-					} else if l.needs {
-						peer.State = Silent
+		for _, g := range c.outers {
+			for _, ref := range g.links {
+				if j := ref.resultIndex(n); j >= 0 {
+					p := PeerStatus{Gateway: g.Gateway, Addr: g.endpoint.At.Addr(), Multiplexed: true, State: state, Refused: ref.results[j].Refused, Tunnels: 1, Since: g.since}
+					if p.Refused != "" {
+						p.State = Unbound
+					} else if ref.needsConn {
+						p.State = Silent
 					}
-					one.add(peer)
+					ns.addPeer(p)
 				}
 			}
 		}
-		for _, d := range p.doors {
-			if st := d.spares[n]; d.old && st != nil && st.bound {
-				one.add(PeerStatus{Addr: d.At.Addr(), State: state, Tunnels: st.have})
-			} else if d.old && st != nil && st.refused != "" {
-				one.add(PeerStatus{Addr: d.At.Addr(), State: Unwelcome, Refused: st.refused})
+		for _, e := range c.endpoints {
+			switch pool := e.pools[n]; {
+			case !e.dedicated || pool == nil:
+			case pool.bound:
+				ns.addPeer(PeerStatus{Addr: e.At.Addr(), State: state, Tunnels: pool.size})
+			case pool.refused != "":
+				ns.addPeer(PeerStatus{Addr: e.At.Addr(), State: Unbound, Refused: pool.refused})
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"net/netip"
@@ -9,153 +10,178 @@ import (
 	"github.com/kzfast/kzfast/engine"
 )
 
-// A stream is one client of a link, and the [engine.Carrier] of its conn. The peer sends no more than it has credit for,
-// so that a client who does not read holds up nobody else.
+// A stream carries one client over a link. It is the [engine.Carrier] of the conn that the service uses.
 type stream struct {
 	link   *link
 	name   *Name
 	conn   *engine.Carried
-	caller *caller // outside, until the inner gateway has answered
+	waiter *waiter // at the outer gateway, until the inner one has accepted the stream
 
-	id      uint32
-	credit  int32  // bytes that we may send
-	room    int32  // bytes that the peer may
-	window  int32  // what room and the bytes that the conn has not read may be together
-	granted uint32 // the link's beat of our last credit
-	logEnd  uint64 // where our last frame ends among the bytes that the link has sent
+	id         uint32
+	sendWindow int32  // bytes that this side may still send
+	recvWindow int32  // bytes that the peer may still send
+	windowSize int32  // bound of recvWindow plus the bytes that the service has not read
+	epochStart uint32 // the link's tick at the last tuneWindow
+	epochBytes int32  // read by the service since then
+	sentUpTo   uint64 // the link's offset after this stream's last frame
 
-	blocked bool // it is in the link's list
-	hasTurn bool // it was the first there
-	gone    bool // the peer reads no more, and wants to hear nothing of it
+	blocked    bool // the stream is in link.blocked
+	hasTurn    bool // wakeBlocked is running it
+	peerClosed bool // the peer has forgotten the stream, so nothing more is sent
 }
 
-// The window of a stream, in bytes. It grows while it is what limits the stream.
 const (
-	leastWindow = 64 << 10
-	mostWindow  = 4 << 20
+	minWindow = 64 << 10 // also the initial window, which both gateways assume
+	maxWindow = 4 << 20
+	// A window update is sent when half of the window is free, or maxUpdateStep bytes of a large one.
+	maxUpdateStep = 512 << 10
 )
 
-// add makes a stream of the link, which has yet to get its conn.
-func (k *link) add(id uint32, name *Name) *stream {
-	s := &stream{link: k, name: name, id: id, credit: leastWindow, room: leastWindow, window: leastWindow, granted: k.beats}
+// newStream adds a stream to the link. The caller sets its conn.
+func (k *link) newStream(id uint32, name *Name) *stream {
+	s := &stream{link: k, name: name, id: id, sendWindow: minWindow, recvWindow: minWindow, windowSize: minWindow, epochStart: k.ticks}
 	k.streams[id] = s
 	k.clients[name]++
 	name.clients.Add(1)
 	return s
 }
 
-// remove takes it out again.
-func (s *stream) remove() {
-	delete(s.link.streams, s.id)
-	s.link.clients[s.name]--
-	s.name.clients.Add(-1)
-}
-
-func (s *stream) say(k kind, payload []byte) {
-	if !s.gone {
-		s.link.send(frame{k, s.id, payload})
-		s.logEnd = s.link.acked + uint64(len(s.link.log)-s.link.head)
+func (s *stream) send(typ frameType, payload []byte) {
+	if !s.peerClosed {
+		s.link.send(frame{typ, s.id, payload})
+		s.sentUpTo = s.link.replay.end()
 	}
 }
 
-// Sending reports whether the other gateway has yet to acknowledge a frame of s.
-func (s *stream) Sending() bool { return !s.gone && s.logEnd > s.link.acked }
-
-// lose ends a stream whose link is over. A slow client still gets what has arrived whole.
-func (s *stream) lose() {
+// linkLost ends a stream whose link has closed. If all of the peer's data has arrived, a slow client may still read it.
+func (s *stream) linkLost() {
 	if s.conn.HoldsEnd() {
-		s.gone = true
+		s.peerClosed = true
 		s.conn.Writable()
 	} else {
-		s.conn.Fail(errLost)
+		s.conn.Fail(errTunnelLost)
 	}
 }
 
-// heard takes a frame of the peer.
-func (s *stream) heard(f frame) error {
-	switch f.kind {
-	case kindData:
-		if s.room -= int32(len(f.payload)); s.room < 0 {
-			return fmt.Errorf("the other gateway sends %d bytes more than it may", -s.room)
+func (s *stream) handleFrame(f frame) error {
+	switch f.typ {
+	case typeData:
+		s.recvWindow -= int32(len(f.payload))
+		if s.recvWindow < 0 {
+			return fmt.Errorf("the other gateway sends %d bytes more than it may", -s.recvWindow)
 		}
 		s.conn.Receive(f.payload)
-	case kindCredit:
+	case typeWindowUpdate:
 		if len(f.payload) >= 4 {
-			s.credit = int32(min(int64(s.credit)+int64(binary.BigEndian.Uint32(f.payload)), 1<<30))
+			s.sendWindow = int32(min(int64(s.sendWindow)+int64(binary.BigEndian.Uint32(f.payload)), 1<<30))
 			s.conn.Writable()
 		}
-	case kindEnd:
+	case typeCloseWrite:
 		s.conn.ReceiveEnd()
-	case kindGone:
-		s.gone = true
+	case typeClose:
+		s.peerClosed = true
 		s.conn.ReceiveEnd()
 		s.conn.Writable()
-	case kindReset:
-		s.gone = true
+	case typeReset:
+		s.peerClosed = true
 		s.conn.Fail(syscall.ECONNRESET)
 	}
 	return nil
 }
 
-// Take implements [engine.Carrier].
+// Take implements [engine.Carrier]. It sends as much of p as the window and the link allow.
 func (s *stream) Take(p []byte) (n int, ok bool) {
-	if s.gone { // what it has said is read first
+	if s.peerClosed { // writes fail only after the service has read all that the peer sent
 		return len(p), !s.conn.Finished()
 	}
 	k := s.link
-	for n < len(p) && s.credit > 0 {
-		if !k.hasRoom() || len(k.blocked) > 0 && !s.hasTurn {
+	for n < len(p) && s.sendWindow > 0 {
+		if !k.canSend() || len(k.blocked) > 0 && !s.hasTurn {
 			if !s.blocked {
 				s.blocked, k.blocked = true, append(k.blocked, s)
 			}
 			break
 		}
-		n += s.write(p[n:])
+		n += s.sendData(p[n:])
 	}
 	return n, true
 }
 
-// write sends one frame of p, and returns its length.
-func (s *stream) write(p []byte) int {
-	n := min(len(p), maxData, int(s.credit))
-	s.credit -= int32(n)
-	s.say(kindData, p[:n])
+// sendData sends one frame from the start of p and returns the length of its payload.
+func (s *stream) sendData(p []byte) int {
+	n := min(len(p), maxDataSize, int(s.sendWindow))
+	s.sendWindow -= int32(n)
+	s.send(typeData, p[:n])
 	return n
 }
 
-// Delivered implements [engine.Carrier]: the peer gets credit when half of the window is used.
-func (s *stream) Delivered(int) {
-	unread := int32(s.conn.Unread())
-	if s.room+unread > s.window/2 {
+// Delivered implements [engine.Carrier]. It reopens the receive window as the service reads.
+func (s *stream) Delivered(n int) {
+	s.epochBytes += int32(n)
+	if s.epochBytes >= s.windowSize/2 {
+		s.tuneWindow()
+	}
+	free := s.windowSize - s.recvWindow - int32(s.conn.Unread())
+	if free < min(s.windowSize/2, maxUpdateStep) {
 		return
 	}
-	switch beats := s.link.beats - s.granted; {
-	case beats <= 3 && unread == 0:
-		s.window = min(2*s.window, mostWindow)
-	case beats > 10:
-		s.window = max(s.window/2, leastWindow)
-	}
-	more := s.window - s.room - unread
-	s.room, s.granted = s.room+more, s.link.beats
-	var count [4]byte
-	binary.BigEndian.PutUint32(count[:], uint32(more))
-	s.say(kindCredit, count[:])
+	s.recvWindow += free
+	var increment [4]byte
+	binary.BigEndian.PutUint32(increment[:], uint32(free))
+	s.send(typeWindowUpdate, increment[:])
 }
 
-// End implements [engine.Carrier].
-func (s *stream) End() { s.say(kindEnd, nil) }
+// tuneWindow runs each time the service has read half a window. If that took about one round trip or less and the
+// service is keeping up, the window may be the bottleneck and is doubled. It thus settles at a small multiple of the
+// bandwidth-delay product. A stream that has slowed down gives its window back.
+func (s *stream) tuneWindow() {
+	elapsed, roundTrip := s.link.ticks-s.epochStart, s.link.rtt.min+2 // with slack for jitter and the coarse clock
+	switch {
+	case elapsed <= roundTrip && s.conn.Unread() == 0:
+		s.windowSize = min(2*s.windowSize, maxWindow)
+	case elapsed > 3*roundTrip:
+		s.windowSize = max(s.windowSize/2, minWindow)
+	}
+	s.epochStart, s.epochBytes = s.link.ticks, 0
+}
+
+// An rttEstimator measures the round-trip time of a connection by timing one frame at a time until its ack. It keeps the
+// minimum: an average would include the queues that large windows cause, and so make the windows grow further.
+type rttEstimator struct {
+	min    uint32 // in ticks, rounded up; 0 before the first sample
+	offset uint64 // the end of the frame being timed; 0 if none is
+	sentAt uint32
+}
+
+func (e *rttEstimator) sent(offset uint64, now uint32) {
+	if e.offset == 0 {
+		e.offset, e.sentAt = offset, now
+	}
+}
+
+func (e *rttEstimator) acked(offset uint64, now uint32) {
+	if e.offset != 0 && offset >= e.offset {
+		sample := now - e.sentAt + 1
+		e.min, e.offset = min(cmp.Or(e.min, sample), sample), 0
+	}
+}
 
 // Release implements [engine.Carrier].
 func (s *stream) Release(reset bool) {
-	if s.remove(); reset {
-		s.say(kindReset, nil)
+	delete(s.link.streams, s.id)
+	s.link.clients[s.name]--
+	s.name.clients.Add(-1)
+	if reset {
+		s.send(typeReset, nil)
 	} else {
-		s.say(kindGone, nil)
+		s.send(typeClose, nil)
 	}
 }
 
-// Addr implements [engine.Carrier].
+// End, Addr and Lasts implement [engine.Carrier]. A stream survives any reload, because its link can reconnect.
+func (s *stream) End()                 { s.send(typeCloseWrite, nil) }
 func (s *stream) Addr() netip.AddrPort { return s.name.Addr }
+func (s *stream) Lasts() bool          { return true }
 
-// Lasts implements [engine.Carrier]: a link whose connection cannot go on gets another.
-func (s *stream) Lasts() bool { return true }
+// Sending reports whether the peer has yet to acknowledge a frame of s.
+func (s *stream) Sending() bool { return !s.peerClosed && s.sentUpTo > s.link.replay.acked }

@@ -9,8 +9,7 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// An Inlet is where clients come in through a tunnel: the pipe of a name that is accepted by a meeting place. Its methods
-// are for the loops.
+// An Inlet is the listener for clients that arrive through a reverse tunnel under one name. Any loop may call its methods.
 type Inlet struct {
 	ls     *Listeners
 	socket *socket
@@ -18,7 +17,7 @@ type Inlet struct {
 	open   func(accepted) engine.Handler
 }
 
-// NewInlet makes that of the pipe at addr, which Plan has found.
+// NewInlet returns the inlet of the pipe at addr. It must be called after Plan.
 func NewInlet(ls *Listeners, addr netip.AddrPort) *Inlet {
 	k, _ := ls.socketFor(addr, false)
 	in := &Inlet{ls: ls, socket: k, open: ls.openOn(k)}
@@ -33,17 +32,17 @@ func NewInlet(ls *Listeners, addr netip.AddrPort) *Inlet {
 	return in
 }
 
-// Takes reports whether a client would be served now.
-func (in *Inlet) Takes() bool {
+// Ready reports whether a new client would be served.
+func (in *Inlet) Ready() bool {
 	return !in.ls.Full() && slices.ContainsFunc(in.routes, func(r *front.Route) bool { return !r.Unbound.Load() && !r.Draining.Load() })
 }
 
-// Open serves one.
+// Open starts serving a client.
 func (in *Inlet) Open(c *engine.Conn, client netip.AddrPort) engine.Handler {
 	return in.ls.overTLS(in.socket, client, in.open)(c)
 }
 
-// SocketOf is the connection under that of a client, without what a proxy has said about him; nil for a stream of HTTP/2.
+// SocketOf strips the wrappers that give t a proxied client's address. It returns nil for an HTTP/2 stream.
 func SocketOf(t session.Transport) session.Transport {
 	switch t := t.(type) {
 	case proxyClient:
@@ -56,7 +55,7 @@ func SocketOf(t session.Transport) session.Transport {
 	return nil
 }
 
-// Carry says that the conn without a socket which had this fd goes on with x.
+// Carry makes x the carrier of the socketless conn that had this fd in the old process.
 func (p *Passage) Carry(fd int, x *engine.Carried) {
 	if p.numbers == nil {
 		p.numbers = make(map[int]int)
@@ -72,7 +71,7 @@ func (p *Passage) Carry(fd int, x *engine.Carried) {
 	p.carried = append(p.carried, x)
 }
 
-// OfNoClient is a passage for connections that count as no client's when they do not go on: those of tunnels.
+// OfNoClient is the passage for the connections of tunnels, which do not count as lost clients if they are not restored.
 type OfNoClient struct{ *Passage }
 
 // Keep implements [session.Passage].
@@ -84,7 +83,7 @@ func (p OfNoClient) Keep(t session.Transport) (int, bool) {
 	return n, ok
 }
 
-// keepJoint describes a conn without a socket and the socket that it passes everything on to.
+// keepJoint saves a socketless conn and the socket that it is spliced to.
 func (p *Passage) keepJoint(c, socket *engine.Conn) {
 	if n, ok := p.Keep(c); ok {
 		if other, ok := p.Keep(socket); ok {
@@ -93,7 +92,7 @@ func (p *Passage) keepJoint(c, socket *engine.Conn) {
 	}
 }
 
-// resumeJoints goes on with those.
+// resumeJoints restores what keepJoint has saved.
 func (p *Passage) resumeJoints() {
 	for i := range p.Streams {
 		if other := p.Streams[i].Joined - 1; other >= 0 && other < len(p.Streams) {

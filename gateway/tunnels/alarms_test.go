@@ -17,9 +17,9 @@ func TestEachFaultHasOneAlarm(t *testing.T) {
 	lacking := func(n reverse.NameStatus) reverse.NameStatus { n.Missing = "none"; return n }
 	refusing := func(n reverse.NameStatus) reverse.NameStatus { n.Peers[0].Refused = "only with a key"; return n }
 	stands := func(name, text string) reverse.Status {
-		return reverse.Status{Standing: []reverse.Refused{{Name: name, Peer: office, Text: text}}}
+		return reverse.Status{ActiveRefusals: []reverse.RefusedBind{{Name: name, Peer: office, Text: text}}}
 	}
-	down := reverse.Status{Fault: syscall.ECONNREFUSED, Missing: []reverse.Member{{ID: "dmz-2", Address: "192.0.2.2:8000"}}}
+	down := reverse.Status{Err: syscall.ECONNREFUSED, Missing: []reverse.Member{{ID: "dmz-2", Address: "192.0.2.2:8000"}}}
 	for name, c := range map[string]struct {
 		service   string
 		name      reverse.NameStatus
@@ -31,7 +31,7 @@ func TestEachFaultHasOneAlarm(t *testing.T) {
 		"outside, well":       {service: outerService, name: peersIn(reverse.Up, reverse.Draining, reverse.Silent)},
 		"nobody has come":     {outerService, lacking(peersIn()), reverse.Status{}, false, "tunnel_missing critical", "are turned away"},
 		"other members serve": {outerService, lacking(peersIn()), reverse.Status{}, true, "tunnel_missing warning", "to other members"},
-		"the last has left":   {outerService, lacking(reverse.NameStatus{Left: office}), reverse.Status{}, false, "tunnel_missing critical", "192.0.2.4, has left"},
+		"the last has left":   {outerService, lacking(reverse.NameStatus{LastPeer: office}), reverse.Status{}, false, "tunnel_missing critical", "192.0.2.4, has left"},
 		"the last drains":     {outerService, lacking(peersIn(reverse.Draining)), reverse.Status{}, false, "tunnel_missing critical", "take no clients"},
 		"the last is silent":  {outerService, lacking(peersIn(reverse.Silent)), reverse.Status{}, false, "tunnel_missing critical", "nothing is heard"},
 		"the only is refused": {outerService, lacking(peersIn()), stands("pipe://office", "only with a key"), false, "tunnel_missing critical", "only with a key"},
@@ -39,19 +39,19 @@ func TestEachFaultHasOneAlarm(t *testing.T) {
 		"another is refused":  {outerService, peersIn(reverse.Up), stands("pipe://other", "no service"), false, "tunnel_bind_refused warning", "192.0.2.4"},
 
 		"inside, well":           {service: innerService, name: peersIn(reverse.Up)},
-		"one address is dead":    {service: innerService, name: peersIn(reverse.Up), rest: reverse.Status{Fault: syscall.ECONNREFUSED}},
+		"one address is dead":    {service: innerService, name: peersIn(reverse.Up), rest: reverse.Status{Err: syscall.ECONNREFUSED}},
 		"drains":                 {service: innerService, name: peersIn(reverse.Draining)},
 		"drains without singles": {service: innerService, name: reverse.NameStatus{Closed: true}},
 		"nothing listens":        {innerService, peersIn(), down, false, "tunnel_place_unreached critical", "connection refused"},
 		"the outer is silent":    {innerService, peersIn(reverse.Silent), reverse.Status{}, false, "tunnel_place_unreached critical", "nothing is heard"},
-		"all are refused":        {innerService, peersIn(), reverse.Status{Fault: errors.New("refused"), Rejected: "only with a key"}, false, "tunnel_name_refused critical", "only with a key"},
-		"one is refused":         {innerService, refusing(peersIn(reverse.Unwelcome)), reverse.Status{}, false, "tunnel_name_refused critical", "only with a key"},
-		"one member refuses":     {innerService, refusing(peersIn(reverse.Unwelcome, reverse.Up)), reverse.Status{}, false, "tunnel_name_refused warning", "only with a key"},
+		"all are refused":        {innerService, peersIn(), reverse.Status{Err: errors.New("refused"), Rejected: "only with a key"}, false, "tunnel_name_refused critical", "only with a key"},
+		"one is refused":         {innerService, refusing(peersIn(reverse.Unbound)), reverse.Status{}, false, "tunnel_name_refused critical", "only with a key"},
+		"one member refuses":     {innerService, refusing(peersIn(reverse.Unbound, reverse.Up)), reverse.Status{}, false, "tunnel_name_refused warning", "only with a key"},
 		"a member is missing":    {innerService, peersIn(reverse.Up), down, false, "tunnel_member_missing warning", "dmz-2 (at 192.0.2.2:8000)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v := viewOf(t, c.service, &played{NameStatus: c.name, rest: c.rest})
-			v.elsewhere = func(*conf.Service) bool { return c.elsewhere }
+			v := viewOf(t, c.service, &fakeSource{NameStatus: c.name, rest: c.rest})
+			v.servedElsewhere = func(*conf.Service) bool { return c.elsewhere }
 			list := v.Troubles(time.Now())
 			if c.want == "" && len(list) == 0 {
 				return
@@ -60,7 +60,7 @@ func TestEachFaultHasOneAlarm(t *testing.T) {
 				t.Fatalf("got %+v, want %q", list, c.want)
 			}
 			a := list[0]
-			if a.Name+" "+string(a.Severity) != c.want || !strings.Contains(a.Text, c.words) || !strings.Contains(a.Remedy, "gateway.xml:2") || a.Lasts < restartTime {
+			if a.Name+" "+string(a.Severity) != c.want || !strings.Contains(a.Text, c.words) || !strings.Contains(a.Remedy, "gateway.xml:2") || a.Lasts < restartGrace {
 				t.Errorf("got %+v, want %q with %q", a, c.want, c.words)
 			}
 		})
@@ -77,12 +77,12 @@ func TestRefusalsHaveToGoOn(t *testing.T) {
 		"every 2 s":      {[]int{2, 4, 6, 8, 10}, 6, 16},
 		"doubled pauses": {[]int{1, 2, 4, 8, 16, 32, 62}, 4, 107},
 	} {
-		p := &played{NameStatus: peersIn(reverse.Up)}
+		p := &fakeSource{NameStatus: peersIn(reverse.Up)}
 		v, began := viewOf(t, outerService, p), time.Now()
 		for s := 1; s < 200; s++ {
 			now := began.Add(time.Duration(s) * time.Second)
 			if slices.Contains(c.at, s) {
-				p.rest.Refused = &reverse.Refused{Name: "pipe://other", Peer: office, At: now}
+				p.rest.LastRefusal = &reverse.RefusedBind{Name: "pipe://other", Peer: office, At: now}
 			}
 			if got, want := len(v.Troubles(now)) > 0, s >= c.from && s <= c.until; got != want {
 				t.Errorf("%s: after %d s a trouble is %v, want %v", name, s, got, want)
@@ -94,10 +94,10 @@ func TestRefusalsHaveToGoOn(t *testing.T) {
 
 // Of two addresses of a meeting place one refuses the names, and the other is dead.
 func TestRefusalOutlastsAFailure(t *testing.T) {
-	p := &played{rest: reverse.Status{Fault: errors.New("refused"), Rejected: "only with a key"}}
+	p := &fakeSource{rest: reverse.Status{Err: errors.New("refused"), Rejected: "only with a key"}}
 	v, now := viewOf(t, innerService, p), time.Now()
 	v.Troubles(now)
-	p.rest = reverse.Status{Fault: syscall.ECONNREFUSED}
+	p.rest = reverse.Status{Err: syscall.ECONNREFUSED}
 	for _, c := range []struct {
 		after time.Duration
 		want  string

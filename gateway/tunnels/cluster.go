@@ -10,17 +10,17 @@ import (
 	"github.com/kzfast/kzfast/reverse"
 )
 
-// watchPause is the time between two looks at the meeting places of other members.
-const watchPause = 250 * time.Millisecond
+// watchInterval is how often the adverts of other members are polled for their rendezvous.
+const watchInterval = 250 * time.Millisecond
 
-// watch is the goroutine of an outer gateway. It has the member offer those services to balancers that have a tunnel,
-// and tells inner gateways where the other members are.
+// watch is the goroutine of an outer gateway. It republishes the member's advert when a name gains or loses its tunnels,
+// and keeps inner gateways informed of the other members.
 func (t *Tunnels) watch() {
-	tick := time.NewTicker(watchPause)
+	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
-	var offered []bool
+	var advertised []bool
 	for {
-		changed := false // perhaps there and back, and somebody has published it in between
+		changed := false // a change that was undone counts too: it may have been published meanwhile
 		select {
 		case <-t.Tasks.Ctx.Done():
 			return
@@ -33,24 +33,24 @@ func (t *Tunnels) watch() {
 				o.SetMembers(membersAt(t.Members.Direct(o.conf.Place), others))
 			}
 		}
-		if now := t.worthwhile(); !slices.Equal(now, offered) || changed {
-			offered = now
+		if now := t.advertisable(); !slices.Equal(now, advertised) || changed {
+			advertised = now
 			t.Members.Own.Republish()
 		}
 	}
 }
 
-// worthwhile says of each name whether its services are to be offered.
-func (t *Tunnels) worthwhile() (list []bool) {
+// advertisable reports for each name whether its services should be advertised.
+func (t *Tunnels) advertisable() (list []bool) {
 	for _, o := range t.outers {
 		for _, n := range o.names {
-			list = append(list, n.Worthwhile())
+			list = append(list, n.ShouldAdvertise())
 		}
 	}
 	return list
 }
 
-// Offer is what other members are told of our meeting places.
+// Offer returns the rendezvous URIs for this member's advert.
 func (t *Tunnels) Offer() (list []balance.Meeting) {
 	for _, o := range t.outers[:min(len(t.outers), balance.MaxTargets)] {
 		place := t.Members.Direct(o.conf.Place)
@@ -63,8 +63,8 @@ func (t *Tunnels) Offer() (list []balance.Meeting) {
 	return list
 }
 
-// ownHost is one that leads to this member alone, where all may call their meeting place the same: that to which
-// balancers send its clients, or else the one that it listens at; "" when there is neither.
+// ownHost returns a host that reaches only this member, even if all members share one rendezvous URI: the host to which
+// balancers redirect its clients, or else its listen address, or else "".
 func (t *Tunnels) ownHost(m *conf.Meeting) string {
 	for _, r := range m.Names {
 		for _, s := range r.Services {
@@ -81,8 +81,7 @@ func (t *Tunnels) ownHost(m *conf.Meeting) string {
 	return ""
 }
 
-// membersAt finds the members that have a meeting place like ours: of the same scheme and path, and port if they have
-// several.
+// membersAt returns the members that have a rendezvous with the scheme and path of ours. Among several, the port decides.
 func membersAt(ours conf.URI, others map[string][]balance.Meeting) (list []reverse.Member) {
 	for _, id := range slices.Sorted(maps.Keys(others)) {
 		var found reverse.Member

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// An outer is a meeting place at which this gateway listens.
+// An outer is a rendezvous at which this gateway listens.
 type outer struct {
 	*reverse.Outer // nil before Run
 	conf           *conf.Meeting
@@ -23,20 +23,20 @@ type outer struct {
 
 type outerName struct {
 	*reverse.OuterName
-	at *outer
+	outer *outer
 }
 
 func (t *Tunnels) addOuter(m *conf.Meeting) {
 	o := &outer{conf: m}
 	for _, r := range m.Names {
 		n := &reverse.OuterName{From: r.From, Certificate: r.Certificate, Timeout: r.Timeout}
-		describe(&n.Name, r)
+		initName(&n.Name, r)
 		o.names, t.names[n.Addr] = append(o.names, n), outerName{n, o}
 	}
 	t.outers = append(t.outers, o)
 }
 
-// namesOf gives those to which a service connects. all says that it has no other back end.
+// namesOf returns the names that a service connects to, and whether it has no other back end.
 func (t *Tunnels) namesOf(s *conf.Service) (names []*reverse.OuterName, all bool) {
 	for _, u := range s.Connects {
 		if n, ok := t.names[engine.PipeAddr(s.Carrier(u).URI.Host)]; ok {
@@ -46,15 +46,15 @@ func (t *Tunnels) namesOf(s *conf.Service) (names []*reverse.OuterName, all bool
 	return names, len(names) > 0 && len(names) == len(s.Connects)
 }
 
-// findAlternatives notes for each name those that all of its services connect to as well.
+// findAlternatives gives each name the other names that all of its services also connect to.
 func (t *Tunnels) findAlternatives() {
 	for _, o := range t.outers {
 		for i, n := range o.names {
 			services := o.conf.Names[i].Services
-			n.Instead, _ = t.namesOf(services[0])
+			n.Alternatives, _ = t.namesOf(services[0])
 			for _, s := range services {
 				its, _ := t.namesOf(s)
-				n.Instead = slices.DeleteFunc(n.Instead, func(other *reverse.OuterName) bool { return other == n || !slices.Contains(its, other) })
+				n.Alternatives = slices.DeleteFunc(n.Alternatives, func(other *reverse.OuterName) bool { return other == n || !slices.Contains(its, other) })
 			}
 		}
 	}
@@ -62,8 +62,8 @@ func (t *Tunnels) findAlternatives() {
 
 func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	o.Outer = reverse.NewOuter(e, reverse.OuterOptions{
-		Self: self, Place: o.conf.Place.String(), Names: o.names, Inactivity: o.conf.Inactivity, Log: t.Log, Canonical: conf.ReverseName,
-		Changed: func() {
+		Self: self, URI: o.conf.Place.String(), Names: o.names, Inactivity: o.conf.Inactivity, Log: t.Log, Canonical: conf.ReverseName,
+		OnChange: func() {
 			select {
 			case t.changed <- struct{}{}:
 			default:
@@ -72,7 +72,7 @@ func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	})
 }
 
-// MeetingOf gives what takes the connections at the accept of a service; nil unless that is a meeting place.
+// MeetingOf returns the handler for the connections of a rendezvous service, or nil for any other service.
 func (t *Tunnels) MeetingOf(s *conf.Service) front.Meeting {
 	for _, o := range t.outers {
 		if o.conf.Service == s {
@@ -95,25 +95,25 @@ func (o *outer) Meet(t session.Transport) session.Handler {
 	if chain := accept.CertificateOn(t); len(chain) > 0 {
 		p.Certified, p.Names = true, slices.DeleteFunc(append([]string{chain[0].Subject.CommonName}, chain[0].DNSNames...), func(name string) bool { return name == "" })
 	}
-	return o.Outer.Meet(socket, isWebSocket(o.conf.Place), p)
+	return o.Accept(socket, !o.conf.Place.Raw(), p)
 }
 
-// Reaches reports whether a service has a way to a back end, as far as tunnels are concerned.
+// Reaches reports false if all back ends of a service are names without a tunnel, so that it should not be advertised.
 func (t *Tunnels) Reaches(s *conf.Service) bool {
-	if len(t.outers) == 0 || !t.known.Load() {
+	if len(t.outers) == 0 || !t.settled.Load() {
 		return true
 	}
 	names, all := t.namesOf(s)
-	return !all || slices.ContainsFunc(names, (*reverse.OuterName).Worthwhile)
+	return !all || slices.ContainsFunc(names, (*reverse.OuterName).ShouldAdvertise)
 }
 
-// connector is [dial.Dialer].Reversed.
-func (t *Tunnels) connector(addr netip.AddrPort) func(context.Context, netip.AddrPort) (net.Conn, error) {
+// dialerFor implements [dial.Dialer].Reversed.
+func (t *Tunnels) dialerFor(addr netip.AddrPort) func(context.Context, netip.AddrPort) (net.Conn, error) {
 	n, ok := t.names[addr]
 	if !ok {
 		return nil
 	}
 	return func(ctx context.Context, client netip.AddrPort) (net.Conn, error) {
-		return n.at.Connect(ctx, n.OuterName, client)
+		return n.outer.DialContext(ctx, n.OuterName, client)
 	}
 }

@@ -1,5 +1,6 @@
-// Package tunnels gives package reverse the meeting places of a configuration, and tells the rest of the gateway what it
-// has to know of them: which services have a way inside, what a reload keeps, and what operators see.
+// Package tunnels connects package reverse to the gateway. It runs a [reverse.Outer] or [reverse.Inner] for each
+// rendezvous ("meeting place") of the configuration, advertises only services that have a tunnel, carries tunnels across
+// reloads, and turns their status into tables, alarms and metrics.
 package tunnels
 
 import (
@@ -20,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/reverse"
 )
 
-// Options are what the tunnels of a gateway work with.
+// Options are the dependencies of [Tunnels].
 type Options struct {
 	Config    *conf.Config
 	Log       *slog.Logger
@@ -31,42 +32,41 @@ type Options struct {
 	Release   string
 }
 
-// Tunnels are those of all meeting places of a gateway, outside and inside. Their methods are safe for any goroutine once
-// Run has returned.
+// Tunnels holds every rendezvous of a gateway. Its methods are safe for any goroutine once Run has returned.
 type Tunnels struct {
 	Options
 	outers  []*outer
 	inners  []*inner
-	names   map[netip.AddrPort]outerName // by their pipes
-	changed chan struct{}                // a name is reached, or not any more
-	known   atomic.Bool                  // it is known which names are reached: after a reload, not before the tunnels go on
+	names   map[netip.AddrPort]outerName // by pipe address
+	changed chan struct{}                // signaled when a name gains its first tunnel or loses its last
+	settled atomic.Bool                  // false after a reload until the tunnels are restored
 }
 
-// New makes them, before the services that use them. Nothing is connected yet.
+// New must be called before the services that use tunnels are built. It connects nothing.
 func New(o Options) (*Tunnels, error) {
 	t := &Tunnels{Options: o, names: make(map[netip.AddrPort]outerName), changed: make(chan struct{}, 1)}
-	t.known.Store(!o.Listeners.Continued)
+	t.settled.Store(!o.Listeners.Continued)
 	for _, m := range o.Config.Meetings {
 		if m.Service != nil {
 			t.addOuter(m)
 			continue
 		}
-		way, err := o.Dial.Meeting(m)
+		dialer, err := o.Dial.Meeting(m)
 		if err != nil {
 			return nil, fmt.Errorf("%s: meeting place %s: %w", m.Pos, m.Place, err)
 		}
-		t.inners = append(t.inners, &inner{conf: m, way: way})
+		t.inners = append(t.inners, &inner{conf: m, dialer: dialer})
 	}
 	t.findAlternatives()
-	o.Dial.Reversed = t.connector
+	o.Dial.Reversed = t.dialerFor
 	return t, nil
 }
 
-// Run gives them the loops, when the listeners are planned.
+// Run sets the tunnels up on the loops of e. The listeners must have been planned.
 func (t *Tunnels) Run(e *engine.Engine) {
 	instance := sha256.Sum256(append([]byte("kzfast tunnels "), t.Listeners.Secret...))
 	self := reverse.Gateway{Instance: hex.EncodeToString(instance[:12]), Member: t.Members.ID, Release: t.Release}
-	if host, err := os.Hostname(); err == nil && t.Config.Cluster == nil { // all of those have the same id
+	if host, err := os.Hostname(); err == nil && t.Config.Cluster == nil { // gateways without a cluster all have the same ID
 		self.Member = host
 	}
 	for _, o := range t.outers {
@@ -77,9 +77,9 @@ func (t *Tunnels) Run(e *engine.Engine) {
 	}
 }
 
-// Start has inner gateways connect, and outer ones tell what they have.
+// Start begins to dial outer gateways, and to advertise the services that have tunnels.
 func (t *Tunnels) Start() {
-	t.known.Store(true)
+	t.settled.Store(true)
 	for _, in := range t.inners {
 		in.Start()
 	}
@@ -88,7 +88,7 @@ func (t *Tunnels) Start() {
 	}
 }
 
-// Stop tells the gateways of the other side that this one ends.
+// Stop closes the links, so that peers do not wait for them to resume.
 func (t *Tunnels) Stop() {
 	for _, o := range t.outers {
 		if o.Outer != nil {
@@ -102,12 +102,10 @@ func (t *Tunnels) Stop() {
 	}
 }
 
-// describe fills in what both sides know of a name.
-func describe(n *reverse.Name, r *conf.Reversed) {
+// initName fills in the fields that outer and inner names have in common.
+func initName(n *reverse.Name, r *conf.Reversed) {
 	n.URI, n.Label, n.Port, n.Addr, n.Datagrams = r.Name, r.Label(), uint16(r.Port), engine.PipeAddr(r.Pipe), r.Datagrams
 	for _, k := range r.Keys {
 		n.Keys = append(n.Keys, reverse.Key{ID: k.ID, Secret: k.Key})
 	}
 }
-
-func isWebSocket(place conf.URI) bool { return !place.Raw() }

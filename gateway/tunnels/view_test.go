@@ -15,26 +15,26 @@ import (
 	"github.com/kzfast/kzfast/reverse"
 )
 
-// A played meeting place has the status that a test gives it.
-type played struct {
+// A fakeSource has the status that a test gives it.
+type fakeSource struct {
 	reverse.NameStatus                // of its one name
 	rest               reverse.Status // without names
 	hangs              bool
 	asked              int
 }
 
-func (p *played) Counts() *reverse.Status {
+func (p *fakeSource) Counters() *reverse.Status {
 	s := p.rest
 	s.Names = []reverse.NameStatus{p.NameStatus}
 	s.Names[0].Name = "pipe://office"
 	return &s
 }
 
-func (p *played) Status(context.Context) (*reverse.Status, error) {
+func (p *fakeSource) Status(context.Context) (*reverse.Status, error) {
 	if p.asked++; p.hangs {
 		return nil, context.DeadlineExceeded
 	}
-	return p.Counts(), nil
+	return p.Counters(), nil
 }
 
 const (
@@ -45,27 +45,27 @@ const (
 
 var office = netip.MustParseAddr("192.0.2.4")
 
-func viewOf(t *testing.T, service string, p *played) *View {
+func viewOf(t *testing.T, service string, p *fakeSource) *View {
 	t.Helper()
 	cfg, faults := conf.Parse("gateway.xml", []byte(`<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">`+
 		"\n<service><name>chat</name>"+service+"</service></gateway-config>"), conf.Options{})
 	if cfg == nil || len(cfg.Meetings) != 1 {
 		t.Fatal(faults)
 	}
-	v := &View{member: "self", elsewhere: func(*conf.Service) bool { return false }, reached: func(*conf.Service, conf.URI) bool { return p.Missing == "" }}
+	v := &View{member: "self", servedElsewhere: func(*conf.Service) bool { return false }, isReachable: func(*conf.Service, conf.URI) bool { return p.Missing == "" }}
 	v.add(cfg.Meetings[0], p)
 	return v
 }
 
 func peersIn(states ...reverse.State) (n reverse.NameStatus) {
 	for _, s := range states {
-		n.Peers = append(n.Peers, reverse.PeerStatus{Addr: office, Shared: true, State: s, Tunnels: 1})
+		n.Peers = append(n.Peers, reverse.PeerStatus{Addr: office, Multiplexed: true, State: s, Tunnels: 1})
 	}
 	return n
 }
 
 func TestLoopsAreAskedSeldomAndMayHang(t *testing.T) {
-	p := &played{NameStatus: peersIn(reverse.Up)}
+	p := &fakeSource{NameStatus: peersIn(reverse.Up)}
 	v, now := viewOf(t, innerService, p), time.Now().Add(-time.Hour)
 	for range 10 {
 		v.Troubles(now)
@@ -84,9 +84,9 @@ func TestLoopsAreAskedSeldomAndMayHang(t *testing.T) {
 
 func TestTextsOfPeersArePlain(t *testing.T) {
 	const wild = "a\x1b[2J\nb\xff"
-	p := &played{NameStatus: peersIn(reverse.Up)}
+	p := &fakeSource{NameStatus: peersIn(reverse.Up)}
 	p.Peers[0].Member, p.Peers[0].Release, p.Peers[0].Certificate = wild+strings.Repeat("x", 500), wild, wild
-	p.rest.Standing = []reverse.Refused{{Name: wild, Peer: office, Text: wild}}
+	p.rest.ActiveRefusals = []reverse.RefusedBind{{Name: wild, Peer: office, Text: wild}}
 	v := viewOf(t, outerService, p)
 	list := v.Tunnels()
 	if len(list) != 2 || list[1].State != api.TunnelRefused || list[1].Lacks() || len(list[0].Peers[0].Member) > 120 {
@@ -99,7 +99,7 @@ func TestTextsOfPeersArePlain(t *testing.T) {
 
 func TestInnerServiceSaysThatItHasNoTunnel(t *testing.T) {
 	list := []api.Service{{Name: "chat", Accepts: []string{"pipe://office"}}, {Name: "other"}}
-	viewOf(t, innerService, new(played)).ShowServices(list)
+	viewOf(t, innerService, new(fakeSource)).ShowServices(list)
 	if list[0].Health != api.Failing || len(list[0].Troubles) != 1 || list[1].Health != "" {
 		t.Errorf("got %+v", list)
 	}
@@ -117,13 +117,13 @@ func (e tunnelsByPeer) Value(m *metrics.Metric, v float64, labels ...string) {
 func (tunnelsByPeer) Histogram(*metrics.Metric, []uint64, float64, ...string) {}
 
 func TestPeersHaveFewSeries(t *testing.T) {
-	p := &played{NameStatus: peersIn(make([]reverse.State, 100)...)}
+	p := &fakeSource{NameStatus: peersIn(make([]reverse.State, 100)...)}
 	for i := range p.Peers[1:] {
 		p.Peers[i+1].Member = fmt.Sprint("inner-", i)
 	}
 	got := tunnelsByPeer{}
 	viewOf(t, outerService, p).Measure(got)
-	if len(got) != mostPeers+1 || got["other"] != 100-mostPeers || got[office.String()] != 1 {
+	if len(got) != maxPeerSeries+1 || got["other"] != 100-maxPeerSeries || got[office.String()] != 1 {
 		t.Errorf("got %v", got)
 	}
 }

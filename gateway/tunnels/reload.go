@@ -1,7 +1,6 @@
 package tunnels
 
 import (
-	"iter"
 	"math"
 	"slices"
 
@@ -11,55 +10,50 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// A place is a meeting place of either side, as far as a reload is concerned.
-type place interface {
-	KeepLoop(*engine.Loop, session.Passage) *reverse.KeptLoop
-	ContinueLoop(*engine.Loop, *reverse.KeptLoop, reverse.Passage)
+// A snapshotter is the [reverse.Outer] or [reverse.Inner] of a rendezvous.
+type snapshotter interface {
+	Snapshot(*engine.Loop, session.Passage) *reverse.Snapshot
+	Restore(*engine.Loop, *reverse.Snapshot, reverse.Passage)
 }
 
-// places gives each with the name by which the new process finds it.
-func (t *Tunnels) places() iter.Seq2[string, place] {
-	return func(yield func(string, place) bool) {
-		for _, o := range t.outers {
-			if !yield("at "+o.conf.Place.String(), o) {
-				return
-			}
-		}
-		for _, in := range t.inners {
-			if !yield("to "+in.conf.Place.String(), in) {
-				return
-			}
+// snapshotters returns every rendezvous by the key under which its snapshot is saved.
+func (t *Tunnels) snapshotters() map[string]snapshotter {
+	all := make(map[string]snapshotter)
+	for _, o := range t.outers {
+		all["at "+o.conf.Place.String()] = o
+	}
+	for _, in := range t.inners {
+		all["to "+in.conf.Place.String()] = in
+	}
+	return all
+}
+
+// KeepLoop calls save with the snapshot of each rendezvous that has tunnels on l. It must be called on l. Empty
+// snapshots are left out, so that a release without tunnels can still read the state.
+func (t *Tunnels) KeepLoop(l *engine.Loop, p session.Passage, save func(key string, snapshot any)) {
+	for key, r := range t.snapshotters() {
+		if snap := r.Snapshot(l, p); len(snap.Links)+len(snap.Singles) > 0 {
+			save(key, snap)
 		}
 	}
 }
 
-// KeepLoop describes the tunnels of a loop, on that loop: note gets those of each meeting place that has some.
-func (t *Tunnels) KeepLoop(l *engine.Loop, p session.Passage, note func(name string, kept any)) {
-	for name, at := range t.places() {
-		if kept := at.KeepLoop(l, p); kept != nil {
-			note(name, kept)
-		}
-	}
-}
-
-// ContinueLoop goes on with them. It reports false if kept is something else. The tunnels of a meeting place that is no
-// more are closed with all that nobody goes on with.
-func (t *Tunnels) ContinueLoop(l *engine.Loop, name string, kept any, p reverse.Passage) bool {
-	k, ok := kept.(*reverse.KeptLoop)
-	for called, at := range t.places() {
-		if ok && called == name {
-			at.ContinueLoop(l, k, p)
-		}
+// ContinueLoop restores a snapshot of KeepLoop, and reports false for any other value. If the rendezvous is not
+// configured, its connections stay unclaimed, and the caller closes them.
+func (t *Tunnels) ContinueLoop(l *engine.Loop, key string, snapshot any, p reverse.Passage) bool {
+	snap, ok := snapshot.(*reverse.Snapshot)
+	if r := t.snapshotters()[key]; ok && r != nil {
+		r.Restore(l, snap, p)
 	}
 	return ok
 }
 
-// An Outlook is a meeting place as the new process of a reload would have it. That may be of another release: fields may
-// be added, and none changes its meaning.
+// An Outlook describes a rendezvous of the new configuration to the running process, for the forecast of a reload. The
+// two may be different releases: fields may be added, but not renamed or redefined.
 type Outlook struct {
 	Place string
 	Outer bool
-	Names []NameOutlook // outside
+	Names []NameOutlook // of an outer gateway
 }
 
 // A NameOutlook says who may bind a name.
@@ -70,7 +64,7 @@ type NameOutlook struct {
 	Certificate bool
 }
 
-// Outlook describes the meeting places.
+// Outlook describes every rendezvous.
 func (t *Tunnels) Outlook() (list []Outlook) {
 	for _, o := range t.outers {
 		at := Outlook{Place: o.conf.Place.String(), Outer: true}
@@ -85,14 +79,14 @@ func (t *Tunnels) Outlook() (list []Outlook) {
 	return list
 }
 
-// A Cut has the clients of a name on one loop whose way through a tunnel a reload would end.
+// A Cut counts the clients of one name on one loop that a reload would close.
 type Cut struct {
 	Clients int // at most
 	Outer   bool
 	Reason  string
 }
 
-// Cuts gives them by the pipes of their names, on that loop, for a reload to the meeting places next.
+// Cuts forecasts a reload to next, by the pipe of each name. It must be called on l.
 func (t *Tunnels) Cuts(l *engine.Loop, next []Outlook) map[string]*Cut {
 	cuts := make(map[string]*Cut)
 	successor := func(m *conf.Meeting, outer bool) *Outlook {
@@ -116,7 +110,7 @@ func (t *Tunnels) Cuts(l *engine.Loop, next []Outlook) map[string]*Cut {
 		for _, n := range at.Names {
 			rules = append(rules, &reverse.OuterName{Name: reverse.Name{URI: n.URI, Keys: n.Keys}, From: n.From, Certificate: n.Certificate})
 		}
-		for uri, clients := range o.Outer.Cuts(l, rules) {
+		for uri, clients := range o.CountUnauthorized(l, rules) {
 			if i := slices.IndexFunc(o.conf.Names, func(r *conf.Reversed) bool { return r.Name == uri }); i >= 0 {
 				cuts[o.conf.Names[i].Pipe] = &Cut{clients, true, "inner gateway not admitted any more"}
 			}

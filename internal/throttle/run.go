@@ -1,0 +1,16 @@
+package throttle
+
+import "time"
+
+// FirstOfRun reports whether an event follows a minute without any event of its key. Unlike [Throttle.First], it lets
+// an event that keeps repeating pass only once.
+func (t *Throttle) FirstOfRun(key string, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w, known := t.windows[key]
+	if !known && !t.makeRoom(now) {
+		return false
+	}
+	t.windows[key] = window{end: now.Add(time.Minute), allowed: 1}
+	return !now.Before(w.end)
+}
