@@ -129,9 +129,9 @@ soak: build ## the slow drills, with a table of figures and goals: make soak DRI
 	$(GO) -C e2e test -c -o ../bin/soak.test
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/soak.test -test.run '^TestSoak$$' -test.timeout 0 -drill $(DRILL) $(SOAKFLAGS)
 
-scale: build ## one cluster of 50 members and up to a million clients, into BENCHMARKS.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
+scale: build ## one cluster of 50 members and up to a million clients, into docs/dev/benchmarks.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/scale.test
-	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/scale.test -test.run '^TestScale$$' -test.timeout 0 -members 50 -out ../BENCHMARKS.md $(SCALEFLAGS)
+	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/scale.test -test.run '^TestScale$$' -test.timeout 0 -members 50 -out ../docs/dev/benchmarks.md $(SCALEFLAGS)
 
 dist: ## make archives, packages and the container image: make dist SYSTEMS=linux/amd64 (docs/install.md)
 	$(GO) -C release run . -out ../dist -version '$(VERSION)' -systems '$(SYSTEMS)'
