@@ -42,6 +42,7 @@ var drills = []drill{
 	{"drain", "one of three members is drained, restarted, and gets its share back", drillDrain},
 	{"feed", "kill -9 of members that hear one feed, whose clients come back to their places", drillFeed},
 	{"slow", "most subscribers of a broadcast stop reading", drillSlow},
+	{"slow-read", "clients and backends read 1 MB at 2 kB/s, stall, or never read", drillSlowRead},
 	{"renew", "the certificate of a member is replaced under its clients", drillRenew},
 	{"relay", "a relayed message against a proxied one", drillRelay},
 	{"reload", "a member reloads a hundred times under 15,000 WebSockets", drillReload},
@@ -51,6 +52,7 @@ var drills = []drill{
 	{"reverse", "clients reach services behind a firewall, beside a plain proxy", drillReverse},
 	{"reload-peers", "kzfast, nginx and HAProxy reload under the same clients", drillReloadPeers},
 	{"watched", "operators look at 45,000 sessions while clients come and go", drillWatched},
+	{"chaos", "clients of all kinds verify every byte through overlapping reloads, drains, signals and cuts", drillChaos},
 }
 
 // TestSoak runs the drills that were asked for.
