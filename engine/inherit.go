@@ -81,6 +81,7 @@ func (e *Engine) inherit(addr netip.AddrPort, ipv6Only bool, o *Options) ([]int,
 		_ = unix.Listen(fd, e.opts.Backlog)
 	}
 	for len(fds) > 0 && len(fds) < len(e.loop) {
+		_ = socket.SetReuseport(fds[0], 1) // a single loop has listened without it
 		more, err := openListeners(addr, 1, sharing{true, ipv6Only}, o)
 		if err != nil {
 			closeAll(fds)
