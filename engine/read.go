@@ -62,6 +62,8 @@ func (l *Loop) readOnce(c *Conn) int {
 		c.handler.Data(l.buf[:n])
 		l.current = nil
 		return n
+	case errno == 0 && c.flags&flagUnheard != 0 && l.causes[c] != nil: // see sendFailed
+		c.fail(l.causes[c])
 	case errno == 0:
 		l.peerEnded(c)
 	case errno == syscall.EAGAIN || errno == syscall.EINTR:

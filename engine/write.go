@@ -194,8 +194,11 @@ func (l *Loop) sendOut(c *Conn, o *outbound) (n, want int, errno syscall.Errno) 
 func (c *Conn) sendFailed(l *Loop, errno syscall.Errno) {
 	if j, ok := c.handler.(*joint); ok && !c.isCarried() {
 		j.unheard(l)
-	} else if errno == syscall.EPIPE && c.readsToEnd() {
+	} else if (errno == syscall.EPIPE || errno == syscall.ECONNRESET) && c.readsToEnd() {
 		c.stopWriting(l)
+		if errno == syscall.ECONNRESET { // the kernel reports it only once, and the last read would look like a FIN
+			l.causes[c] = errno
+		}
 	} else {
 		c.fail(errno)
 	}
