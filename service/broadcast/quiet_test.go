@@ -33,3 +33,20 @@ func TestQuietFeedResumes(t *testing.T) {
 		}
 	})
 }
+
+// A client that resumes is told when drop-oldest has skipped messages for it.
+func TestDroppedMessagesAreAGap(t *testing.T) {
+	r := newRig(t, 1, Options{Bounds: Bounds{End: "\n"}, MaxPending: 100, DropOldest: true, Resume: Resume{Bytes: 100, Skew: time.Second}})
+	feed, c := r.start(), new(traveller)
+	c.comes(r, 0)
+	c.over = true
+	for range 100 {
+		feed.Says("message\n")
+		r.settle()
+	}
+	c.over = false
+	c.recv.Drained(c)
+	if c.hears(t, 1000, false); c.gaps == 0 || c.heard[0] != "gap" {
+		t.Errorf("the client got %q", c.heard)
+	}
+}

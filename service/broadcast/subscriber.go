@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"time"
+
 	"github.com/kzfast/kzfast/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -54,6 +56,9 @@ func (s *subscriber) catchUp() {
 		}
 		s.s.dropped.Add(int64(late.first - s.next))
 		s.next = late.first
+		if s.s.register != nil && s.follows() {
+			s.tell(session.NoPlace, new(time.Duration))
+		}
 	}
 	for s.pace == behind && s.next < late.end() {
 		if s.ch.Over() {
