@@ -193,15 +193,16 @@ func (d *drain) closeRest(ctx context.Context) {
 	if ctx.Err() != nil || d.services.open() == 0 {
 		return
 	}
+	code := wsproto.Code(d.cfg.DrainCloseCode)
 	for _, w := range d.listeners.Workers {
-		w.Loop.Post(w.AbortRequests)
+		w.Loop.Post(func() { w.CloseAll(w.List(nil), math.MaxInt, code) })
 	}
 	d.lent.Each((*pages.Request).Kill)
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
 	for d.services.open() > 0 && ctx.Err() == nil {
 		for _, w := range d.listeners.Workers {
-			w.Loop.Post(func() { w.CloseSome(math.MaxInt, wsproto.Code(d.cfg.DrainCloseCode)) })
+			w.Loop.Post(func() { w.CloseSome(math.MaxInt, code) })
 		}
 		tasks.Pause(ctx, flushPoll)
 	}

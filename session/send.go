@@ -22,6 +22,9 @@ func (s *WebSocket) SendFrame(f *wsproto.Frame) {
 		s.sendFrame(f)
 	}
 	s.payControl()
+	if x.closeCode != 0 && !s.out.inFrame {
+		s.Close(x.closeCode, "")
+	}
 }
 
 func (s *WebSocket) sendFrame(f *wsproto.Frame) {

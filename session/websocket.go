@@ -33,9 +33,10 @@ type extra struct {
 	ping    bool                       // a Ping is owed
 	marks   bool                       // the client is told its places; see Places
 
-	closeWaits bool // our Close frame had not reached the peer at the last timeout
-	tooBig     bool // the peer was failed with 1009
-	discarded  int  // bytes since the end
+	closeWaits bool         // our Close frame had not reached the peer at the last timeout
+	tooBig     bool         // the peer was failed with 1009
+	closeCode  wsproto.Code // of a Close frame that waits for the end of the frame under way; 0 for none
+	discarded  int          // bytes since the end
 }
 
 // An Upgrade is what a handshake with a client agreed on.

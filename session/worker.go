@@ -175,16 +175,6 @@ func (w *Worker) CloseSome(n int, code wsproto.Code) {
 	w.closeSome(n, code, func(*Entry) bool { return true })
 }
 
-// AbortRequests aborts the HTTP requests in flight.
-func (w *Worker) AbortRequests() {
-	for c := range w.All() {
-		if endsItself(c) {
-			c.entry().Ends(ByDrain)
-			c.Close(wsproto.CodeGoingAway, "")
-		}
-	}
-}
-
 // HasOnlyRequests reports whether all conversations of the loop are HTTP requests.
 func (w *Worker) HasOnlyRequests() bool {
 	for c := range w.All() {
@@ -212,12 +202,25 @@ func (w *Worker) closeSome(n int, code wsproto.Code, which func(*Entry) bool) {
 		if n <= 0 {
 			return
 		}
-		if e := c.entry(); e.State == StateOpen && !endsItself(c) && which(e) {
-			e.Ends(ByDrain)
-			c.Close(code, "")
+		if e := c.entry(); e.State == StateOpen && !endsItself(c) && which(e) && closeForDrain(c, code) {
 			n--
 		}
 	}
+}
+
+// closeForDrain closes c, and reports false if that is under way already. A WebSocket in the middle of a frame gets the
+// rest of it first, because a Close frame cannot go inside another frame.
+func closeForDrain(c Conversation, code wsproto.Code) bool {
+	c.entry().Ends(ByDrain)
+	s, ok := c.(*WebSocket)
+	if !ok || !s.out.inFrame {
+		c.Close(code, "")
+		return true
+	}
+	x := s.more()
+	first := x.closeCode == 0
+	x.closeCode = code
+	return first
 }
 
 // Kill closes c for an operator. The client is told the normal end, after which most stay away.
@@ -296,9 +299,7 @@ func (w *Worker) sendBack(c Conversation) bool {
 	e := c.entry()
 	word, moves := w.movers[e]
 	if !moves {
-		e.Ends(ByDrain)
-		c.Close(wsproto.CodeServiceRestart, "")
-		return true
+		return closeForDrain(c, wsproto.CodeServiceRestart)
 	}
 	return word != asked && w.ask(e)
 }
