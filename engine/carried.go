@@ -14,15 +14,15 @@ type Carrier interface {
 	// Take is given what the conn sends, and copies what it keeps. The rest is queued until [Carried.Writable]. ok is
 	// false when the peer is gone.
 	Take(p []byte) (n int, ok bool)
-	// Delivered says that the handler has got n more bytes.
+	// Delivered is called when the handler has read n more bytes.
 	Delivered(n int)
-	// End says that the conn sends no more.
+	// End is called when the conn closes its sending direction.
 	End()
 	// Release is the last call. reset says that the conn has failed, or was aborted.
 	Release(reset bool)
 	// Addr is the address of both ends.
 	Addr() netip.AddrPort
-	// Lasts reports whether the conn can go on in a new process.
+	// Lasts reports whether the conn survives a reload.
 	Lasts() bool
 }
 
@@ -30,13 +30,13 @@ type Carrier interface {
 // Release.
 type Carried struct {
 	loop   *Loop
-	c      *Conn // nil until the conn goes on in a new process
+	c      *Conn // nil after a reload, until the conn is restored
 	by     Carrier
 	unread *outbound // received while the conn was paused; nil when there is nothing
-	ended  bool      // the peer sends no more than that
+	ended  bool      // EOF follows the unread bytes
 }
 
-// noFile is the fd of a conn that has lost its socket. Those below it are places in [Loop].carried.
+// noFile is the fd of a conn that has lost its socket. Smaller ones encode an index into [Loop].carried.
 const noFile = -1
 
 func (c *Conn) isCarried() bool { return c.fd < noFile }
@@ -57,10 +57,10 @@ func (l *Loop) newCarried(x *Carried, port uint8) *Conn {
 	return x.c
 }
 
-// Carry makes what by needs for a new conn. Loop only.
+// Carry returns a Carried whose conn is yet to be opened by Accept or Dial. Loop only.
 func (l *Loop) Carry(by Carrier) *Carried { return &Carried{loop: l, by: by} }
 
-// Accept opens the conn as one that has come to the listener at addr.
+// Accept opens the conn as if the listener at addr had accepted it.
 func (x *Carried) Accept(addr netip.AddrPort, open func(*Conn) Handler) {
 	l := x.loop
 	defer l.isolated(l.current)
@@ -83,7 +83,7 @@ func (e *Engine) Divert(addr netip.AddrPort, dial func(l *Loop, open func(*Conn)
 	e.diverted.Store(addr, dial)
 }
 
-// diverts reports whether somebody else has dialled addr.
+// diverts dials addr by the function given to Divert, and reports false if there is none.
 func (l *Loop) diverts(addr netip.AddrPort, open func(*Conn) Handler) bool {
 	if PipeName(addr) == "" {
 		return false
@@ -95,7 +95,7 @@ func (l *Loop) diverts(addr netip.AddrPort, open func(*Conn) Handler) bool {
 	return ok
 }
 
-// For tells the carrier of a connecting conn for which client it is dialled, if that has a method of this name.
+// For passes the client's address to the carrier of a connecting conn, if the carrier has a For method.
 func (c *Conn) For(client netip.AddrPort) {
 	if !c.isCarried() {
 		return
@@ -105,7 +105,19 @@ func (c *Conn) For(client netip.AddrPort) {
 	}
 }
 
-// Queued lends the first bytes that were written to a connecting conn.
+// Retired reports whether the carrier of c takes no new conns, so that c should not be reused for another request.
+func (c *Conn) Retired() bool {
+	if !c.isCarried() {
+		return false
+	}
+	by, ok := c.Loop().carriedOf(c).by.(interface{ Retired() bool })
+	return ok && by.Retired()
+}
+
+// Retired is [Conn.Retired].
+func (t *TLS) Retired() bool { return t.c.Retired() }
+
+// Queued returns the first bytes written to a connecting conn. The caller must not retain them.
 func (x *Carried) Queued() []byte {
 	if x.by == nil || x.c.Pending() == 0 {
 		return nil
@@ -113,10 +125,10 @@ func (x *Carried) Queued() []byte {
 	return x.c.out.head()
 }
 
-// answerTime is what is left at least on the timer of a dialled conn when it has waited for its carrier.
+// answerTime is the least that remains of a dialed conn's timeout after it has waited for its carrier.
 const answerTime = 5 * time.Second
 
-// Connect establishes a connecting conn, which by carries from now on. sent bytes of Queued have left already.
+// Connect establishes a connecting conn with by as its new carrier. The first sent bytes of Queued are not sent again.
 func (x *Carried) Connect(by Carrier, sent int) {
 	if x.by == nil {
 		return
@@ -132,8 +144,8 @@ func (x *Carried) Connect(by Carrier, sent int) {
 	l.established(c)
 }
 
-// isolated is deferred by what calls the handler of a carried conn from within that of another conn: a panic costs only
-// the carried one.
+// isolated is deferred around a carried conn's handler when it runs inside another conn's, so that a panic closes only
+// the carried conn.
 func (l *Loop) isolated(outer *Conn) {
 	if v := recover(); v != nil {
 		l.blame(v)
@@ -163,7 +175,8 @@ func (x *Carried) hold(p []byte) {
 	}
 	first := x.unread.n == 0
 	x.unread.add(l, p)
-	if l.engine.pending.Add(int64(len(p))); first {
+	l.engine.pending.Add(int64(len(p)))
+	if first {
 		x.unread.fit(l)
 	}
 }
@@ -197,9 +210,10 @@ func (x *Carried) Finished() bool { return x.c.flags&flagEOF != 0 }
 // HoldsEnd reports whether all that the peer will send has arrived, and the handler has yet to read some of it.
 func (x *Carried) HoldsEnd() bool { return x.ended && x.unread != nil && x.c != nil }
 
-// ReceiveEnd says that the peer sends no more.
+// ReceiveEnd gives the conn EOF, after the bytes that are held.
 func (x *Carried) ReceiveEnd() {
-	if x.ended = true; x.by != nil && x.c != nil {
+	x.ended = true
+	if x.by != nil && x.c != nil {
 		x.c.touch()
 	}
 }
@@ -221,13 +235,14 @@ func (x *Carried) catchUp() {
 func (x *Carried) forget(n int) {
 	l := x.loop
 	l.engine.pending.Add(-int64(n))
-	if x.unread.consume(l, n); x.unread.n == 0 {
+	x.unread.consume(l, n)
+	if x.unread.n == 0 {
 		l.giveOut(x.unread)
 		x.unread = nil
 	}
 }
 
-// Writable says that Take takes something again.
+// Writable retries the writes that Take has left queued.
 func (x *Carried) Writable() {
 	if c := x.c; x.by != nil && c != nil && c.flags&(flagBlocked|flagConnecting) == flagBlocked {
 		c.flush(x.loop)
@@ -256,7 +271,8 @@ func (x *Carried) take(p []byte) (int, syscall.Errno) {
 // takeBoth sends what the conn has gathered in this turn, and p behind it.
 func (x *Carried) takeBoth(p []byte) (n int, errno syscall.Errno) {
 	if gathered := x.c.Pending(); gathered > 0 {
-		if n, errno = x.take(x.c.out.head()); n < gathered {
+		n, errno = x.take(x.c.out.head())
+		if n < gathered {
 			return n, errno
 		}
 	}
@@ -293,14 +309,14 @@ func (l *Loop) each(fn func(*Conn)) {
 	l.engine.table.each(l, fn)
 }
 
-// A KeptCarried is a [Carried] on its way into the new process. Its carrier keeps it.
+// A KeptCarried is the snapshot of a [Carried], which its carrier saves across a reload.
 type KeptCarried struct {
 	FD     int // as in the [Kept] of its conn
 	Unread []byte
 	Ended  bool
 }
 
-// Keep describes x.
+// Keep returns the snapshot of x.
 func (x *Carried) Keep() KeptCarried {
 	k := KeptCarried{FD: int(x.c.fd), Ended: x.ended}
 	if x.unread != nil {
@@ -311,14 +327,15 @@ func (x *Carried) Keep() KeptCarried {
 	return k
 }
 
-// Continue gives a new x what k has. Its conn goes on by [Kept.CarriedBy], or else x is abandoned.
+// Continue restores k into a new x. Its conn is then restored through [Kept.CarriedBy], or else x is abandoned.
 func (x *Carried) Continue(k *KeptCarried) {
-	if x.ended = k.Ended; len(k.Unread) > 0 {
+	x.ended = k.Ended
+	if len(k.Unread) > 0 {
 		x.hold(k.Unread)
 	}
 }
 
-// Abandon resets x unless a conn has gone on with it.
+// Abandon resets x unless its conn has been restored.
 func (x *Carried) Abandon() {
 	if x.c == nil {
 		x.release(true)

@@ -191,6 +191,11 @@ func (g *Gateway) buildSubjects(secret []byte) (err error) {
 	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
+		Monitor: func(c *conf.Service) func() bool {
+			s := g.services.byConf[c]
+			s.monitorHealth()
+			return s.isHealthy
+		},
 	}); err != nil {
 		return err
 	}

@@ -208,3 +208,9 @@ func (s *stream) cancelOffer() {
 	delete(s.link.side.(*outerLink).offered, s)
 	s.Release(true)
 }
+
+// Retired reports whether the link has stopped serving the stream's name; see [engine.Conn.Retired].
+func (s *stream) Retired() bool {
+	k, ok := s.link.side.(*outerLink)
+	return ok && len(k.serving) < len(k.bound) && !k.serving[k.shard.outer.names[s.name.URI]]
+}

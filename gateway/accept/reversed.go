@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/front"
 	"github.com/kzfast/kzfast/session"
@@ -13,28 +14,38 @@ import (
 type Inlet struct {
 	ls     *Listeners
 	socket *socket
-	routes []*front.Route
+	routes []inletRoute
 	open   func(accepted) engine.Handler
 }
 
+type inletRoute struct {
+	*front.Route
+	isHealthy func() bool
+}
+
+// A HealthMonitor starts checking the back ends of a service. Its result reports whether one of them is healthy; it is
+// called on the loops.
+type HealthMonitor func(*conf.Service) (isHealthy func() bool)
+
 // NewInlet returns the inlet of the pipe at addr. It must be called after Plan.
-func NewInlet(ls *Listeners, addr netip.AddrPort) *Inlet {
+func NewInlet(ls *Listeners, addr netip.AddrPort, monitor HealthMonitor) *Inlet {
 	k, _ := ls.socketFor(addr, false)
 	in := &Inlet{ls: ls, socket: k, open: ls.openOn(k)}
 	if k.raw != nil {
-		in.routes = append(in.routes, k.raw)
+		in.routes = append(in.routes, inletRoute{k.raw, monitor(k.owner)})
 		return in
 	}
 	for _, x := range k.portOf(addr).placed {
 		r, _ := ls.RouteFor(x.service, x.accept) // Plan has made it
-		in.routes = append(in.routes, r)
+		in.routes = append(in.routes, inletRoute{r, monitor(x.service)})
 	}
 	return in
 }
 
-// Ready reports whether a new client would be served.
+// Ready reports whether a new client would be served: the gateway has room, and a service of the name is open and has a
+// healthy back end.
 func (in *Inlet) Ready() bool {
-	return !in.ls.Full() && slices.ContainsFunc(in.routes, func(r *front.Route) bool { return !r.Unbound.Load() && !r.Draining.Load() })
+	return !in.ls.Full() && slices.ContainsFunc(in.routes, func(r inletRoute) bool { return !r.Unbound.Load() && !r.Draining.Load() && r.isHealthy() })
 }
 
 // Open starts serving a client.

@@ -46,7 +46,7 @@ func (p *rendezvous) diagnoseOuter(i int) diagnosis {
 		return diagnosis{state: api.TunnelUp}
 	case slices.ContainsFunc(n.Peers, func(q reverse.PeerStatus) bool { return q.Multiplexed && q.State == reverse.Draining }):
 		d.reason = "those that are connected take no clients"
-		d.remedy = "see by 'kzfast doctor' there whether they drain, are full, have the service stopped or withdrawn, or want a key that is not here"
+		d.remedy = "see by 'kzfast doctor' there whether they drain, are full, have the service stopped or without a healthy back end, or want a key that is not here"
 	case hasPeer(n, reverse.Silent):
 		d.reason, d.remedy = "nothing is heard of those that were connected", "see whether they run, and what has changed in the network between"
 	case n.LastPeer.IsValid():
@@ -66,7 +66,7 @@ func (p *rendezvous) diagnoseInner(i int) diagnosis {
 	case refused != "" && !isBound(*n):
 		return diagnosis{api.TunnelRefused, refused, refusedRemedy(p.conf.Names[i].Pos)}
 	case isBound(*n), n.Closed && p.status.Err == nil: // a closed name has no idle connections
-		return diagnosis{state: api.TunnelDraining, reason: "this gateway takes no clients for it: it drains or is full, or the service is stopped or withdrawn"}
+		return diagnosis{state: api.TunnelDraining, reason: "this gateway takes no clients for it: it drains or is full, or the service is stopped or has no healthy back end"}
 	}
 	reason := "it has not answered yet"
 	if p.status.Err != nil {

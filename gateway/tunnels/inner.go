@@ -30,7 +30,7 @@ func (in *inner) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	for _, r := range m.Names {
 		n := &reverse.InnerName{RawURI: r.Written}
 		initName(&n.Name, r)
-		inlet := accept.NewInlet(t.Listeners, n.Addr)
+		inlet := accept.NewInlet(t.Listeners, n.Addr, t.Monitor)
 		n.Open, n.Ready = inlet.Open, inlet.Ready
 		o.Names = append(o.Names, n)
 	}

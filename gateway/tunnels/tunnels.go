@@ -30,6 +30,7 @@ type Options struct {
 	Listeners *accept.Listeners
 	Members   *members.Members
 	Release   string
+	Monitor   accept.HealthMonitor // for the services behind an inner gateway
 }
 
 // Tunnels holds every rendezvous of a gateway. Its methods are safe for any goroutine once Run has returned.
