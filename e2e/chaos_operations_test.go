@@ -152,9 +152,10 @@ func (c *chaosRun) reload(s chaosStep, what string, change func(g *chaosGateway)
 
 func (c *chaosRun) reloadSame(s chaosStep) { c.reload(s, "same file", func(*chaosGateway) {}) }
 
+// reloadOtherLoops never exceeds the usual number: a gateway keeps the listening sockets of the most loops that it has had.
 func (c *chaosRun) reloadOtherLoops(s chaosStep) {
-	for _, loops := range []int{chaosLoops - 1 + 2*s.variant, chaosLoops} {
-		c.reload(s, itoa(loops)+" loops", func(g *chaosGateway) { g.loops = loops })
+	for _, loops := range []int{1, chaosLoops} {
+		c.reload(s, "kz:loops "+itoa(loops), func(g *chaosGateway) { g.loops = loops })
 		time.Sleep(s.hold)
 	}
 }

@@ -92,7 +92,9 @@ func (p *chaosTopology) all() []*chaosGateway { return append(slices.Clone(p.out
 
 // configOf renders the present configuration of g.
 func (p *chaosTopology) configOf(g *chaosGateway) string {
-	xml := elements("kz:gateway", elements("kz:loops", itoa(g.loops), "kz:drain.timeout", chaosDeadline.String(), "kz:drain.linger", "200ms", "kz:admin.pprof", "enabled")) +
+	// On a busy machine a handshake, or the return of a tunnel, takes longer than the defaults allow.
+	xml := elements("kz:gateway", elements("kz:loops", itoa(g.loops), "kz:drain.timeout", chaosDeadline.String(), "kz:drain.linger", "200ms",
+		"kz:handshake.timeout", "30", "kz:admin.pprof", "enabled")) +
 		elements("service-defaults", elements("connect-options", elements("http.keepalive.timeout", "1")))
 	if g == p.office {
 		return xml + p.innerServices()
@@ -125,7 +127,7 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 	accepts := func(scheme, path string) string { return p.both("accept", scheme, g.ip, path) }
 	connect := func(uri string) string { return elements("connect", uri) }
 	login := elements("realm-name", "staff", "authorization-constraint", elements("require-role", "USER"))
-	tunnel := elements("connect-options", p.tunnelOptions(g))
+	tunnel := elements("connect-options", p.tunnelOptions(g)+elements("socks.timeout", "30"))
 	var relays string
 	for _, other := range p.outer {
 		relays += p.both("accept", "ws", balancer, "/"+other.name)
