@@ -25,10 +25,10 @@ demo: build ## run two members on this machine (Ctrl-C ends it)
 	$(BIN) demo
 
 preview: ## show the Command Center of a made-up cluster on port 8137, with its files as they are now
-	$(GO) -C e2e test . -args -preview 127.0.0.1:8137
+	$(GO) -C e2e/browser test -timeout 0 -args -preview 127.0.0.1:8137
 
 film: ## film the demo for README.md: a member is killed, and its clients come back (the machine must be quiet)
-	$(GO) -C e2e test -count=1 -run '^TestFilm$$' . -args -film $(CURDIR)/docs/demo.webp
+	$(GO) -C e2e test -count=1 -run '^TestFilm$$' ./browser -args -film $(CURDIR)/docs/demo.webp
 
 run: build ## run one member: make run CONFIG=member.xml
 	$(BIN) -config $(CONFIG)
@@ -72,7 +72,7 @@ golden: ## rewrite the golden files of the configuration and migration tests, wh
 	$(GO) test ./conf ./setup/migrate -update
 	$(GO) test ./admin/metrics -run TestDocument -update
 	$(GO) test ./internal/build -run TestReleaseIsNamed -update
-	$(GO) -C e2e test -run 'TestRecipePages|TestWithChromiumCommandCenter$$|TestWithChromiumGuide$$' -update
+	$(GO) -C e2e test -run 'TestRecipePages|TestWithChromiumCommandCenter$$|TestWithChromiumGuide$$' -p 1 ./browser ./docs -args -update
 
 bin/sphinx: docs/site/requirements.txt
 	rm -rf $@ && python3 -m venv $@ && $@/bin/pip install --quiet --disable-pip-version-check -r $<
@@ -126,11 +126,11 @@ benchcmp: ## this commit against BASE (main): both take turns in each of 10 roun
 	$(GO) $(TOOL) benchstat -col '/server@(base kzfast-plain kzfast)' bin/benchcmp.txt
 
 soak: build ## the slow drills, with a table of figures and goals: make soak DRILL=kill SOAKFLAGS='-scale 0.1' (docs/dev/drills.md)
-	$(GO) -C e2e test -c -o ../bin/soak.test
+	$(GO) -C e2e test -c -o ../bin/soak.test ./soak
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/soak.test -test.run '^TestSoak$$' -test.timeout 0 -drill $(DRILL) $(SOAKFLAGS)
 
 scale: build ## one cluster of 50 members and up to a million clients, into docs/dev/benchmarks.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
-	$(GO) -C e2e test -c -o ../bin/scale.test
+	$(GO) -C e2e test -c -o ../bin/scale.test ./soak
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/scale.test -test.run '^TestScale$$' -test.timeout 0 -members 50 -out ../docs/dev/benchmarks.md $(SCALEFLAGS)
 
 dist: ## make archives, packages and the container image: make dist SYSTEMS=linux/amd64 (docs/install.md)

@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
 )
 
 // A run in CI fails when a test of .ci/must-run was skipped, and for no other.
 func TestMustRun(t *testing.T) {
 	t.Parallel()
-	installed(t, "git", "git")
+	harness.Installed(t, "git", "git")
 	for list, want := range map[string]string{
 		"=== SKIP: . TestPages/docs/tls.md (0.01s)\n    pages_test.go:9: no root\n": "",
 		"=== SKIP: . TestPages/README.md (0.01s)\n    pages_test.go:9: no root\n":   "skipped, but must run: TestPages/README.md, ",

@@ -23,7 +23,7 @@ linters:
   exclusions:
     presets: [std-error-handling] # Close, Flush, Print and the like
     rules:
-      - path: _test\.go
+      - path: _test\.go|e2e/harness/
         linters: [bodyclose, errcheck, errorlint]
 issues:
   max-issues-per-linter: 0

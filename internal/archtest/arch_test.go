@@ -119,8 +119,8 @@ func TestImports(t *testing.T) {
 			continue
 		}
 		imports := p.Imports
-		if name == "e2e" { // has tests only
-			imports = p.TestImports
+		if name == "e2e" || strings.HasPrefix(name, "e2e/") { // most have tests only
+			imports = slices.Concat(imports, p.TestImports)
 		}
 		for _, imp := range imports {
 			if own, ok := strings.CutPrefix(imp, module); ok && !allowed(may, own) && !allowed(basics, own) {

@@ -1,0 +1,82 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"fmt"
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// A program that was written for package client of any release compiles with this tree's: each
+// name is there, with its type.
+func TestReleasesGoPackage(t *testing.T) {
+	t.Parallel()
+	is := exported(t, "..")
+	for _, r := range harness.Releases {
+		was := exported(t, r.Source(t))
+		if len(was) < 50 {
+			t.Errorf("package client of %s has %d names only", r.Commit, len(was))
+		}
+		for name, kind := range was {
+			if is[name] != kind {
+				t.Errorf("client.%s was %s in %s and is %q", name, kind, r.Commit, is[name])
+			}
+		}
+	}
+}
+
+// exported lists the names that package client in a folder offers, those of methods and fields too.
+func exported(t *testing.T, folder string) map[string]string {
+	t.Helper()
+	const path = "github.com/kzfast/kzfast/client"
+	list := exec.Command("go", "list", "-trimpath", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", path)
+	list.Dir = folder
+	files := make(map[string]string)
+	for line := range strings.Lines(harness.Output(t, list) + "\n") {
+		name, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		files[name] = file
+	}
+	open := func(name string) (io.ReadCloser, error) { return os.Open(files[name]) }
+	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", open).Import(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := make(map[string]string)
+	for _, name := range pkg.Scope().Names() {
+		o := pkg.Scope().Lookup(name)
+		if !o.Exported() {
+			continue
+		}
+		named, ok := o.(*types.TypeName)
+		if !ok {
+			all[name] = fmt.Sprintf("%T %v", o, o.Type())
+			continue
+		}
+		all[name] = "a type"
+		switch under := named.Type().Underlying().(type) {
+		case *types.Struct:
+			for f := range under.Fields() {
+				if f.Exported() {
+					all[name+"."+f.Name()] = f.Type().String()
+				}
+			}
+		default:
+			all[name] = under.String()
+		}
+		for m := range types.NewMethodSet(types.NewPointer(named.Type())).Methods() {
+			if m.Obj().Exported() {
+				all[name+"."+m.Obj().Name()] = m.Type().String()
+			}
+		}
+	}
+	return all
+}

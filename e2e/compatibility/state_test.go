@@ -1,0 +1,116 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// What a process leaves to one of another release is changed by later releases. Nobody loses his connection by that,
+// whether they understand each other or not.
+
+const echoing = 200
+
+// A succession is a member with clients, whose program is replaced.
+type succession struct {
+	*harness.Member
+	u *harness.Talkers
+}
+
+func newSuccession(t *testing.T, first string) *succession {
+	t.Helper()
+	f := harness.NewFleet(t, harness.FleetSpec{Members: 1})
+	m := f.Members[0]
+	m.Install(first)
+	f.Start()
+	return &succession{m, f.NewTalkers(echoing, 200*time.Millisecond)}
+}
+
+// undisturbed wants that all clients are there and have noticed nothing.
+func (s *succession) undisturbed(when string) {
+	s.F.T.Helper()
+	s.u.Hear()
+	if l := s.u.Look(); l.Gaps()+l.Moved > 0 || s.u.Inside() != echoing {
+		s.F.T.Errorf("%s: %d clients of %d; %v", when, s.u.Inside(), echoing, l)
+	}
+}
+
+// refused upgrades, and wants that this fails, for a reason that has all words, and changes nothing.
+func (s *succession) refused(from, to string, words ...string) {
+	s.F.T.Helper()
+	out, err := exec.Command(from, "upgrade", to, "--watch", "10ms", "--config", filepath.Join(s.F.Dir, s.Name+".xml")).CombinedOutput()
+	if err == nil {
+		s.F.T.Errorf("an upgrade that cannot go on succeeds:\n%s", out)
+	}
+	for _, w := range words {
+		if !strings.Contains(string(out), w) {
+			s.F.T.Errorf("no %q in:\n%s", w, out)
+		}
+	}
+	s.undisturbed("after a refused upgrade")
+}
+
+// The next release leaves more, and has a file open that this one knows nothing of.
+func TestReleasesLaterStateHasMore(t *testing.T) {
+	t.Parallel()
+	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.1.0",
+		harness.Change{File: "gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
+		harness.Change{File: "gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
+		harness.Change{File: "gateway/handover.go", Before: "	s.Files, s.Frozen = files, time.Now()\n",
+			After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.Files, s.Frozen = files, time.Now()\n"},
+		harness.Change{File: "gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
+		harness.Change{File: "gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
+		harness.Change{File: "gateway/handover.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
+		harness.Change{File: "gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
+		harness.Change{File: "gateway/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
+		harness.Change{File: "session/keep.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
+		harness.Change{File: "session/keep.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
+		harness.Change{File: "session/keepwebsocket.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
+		harness.Change{File: "session/keepwebsocket.go", Before: "	k := &KeptWebSocket{\n", After: "	k := &KeptWebSocket{Later: &KeptDeflate{Open: true},\n"},
+	)
+	s := newSuccession(t, now)
+	file := filepath.Join(s.F.Dir, s.Name+".xml.later")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.Upgrade(now, later)
+	s.undisturbed("to the later release")
+	s.Upgrade(later, now)
+	s.undisturbed("back to this one")
+	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.Cmd.Process.Pid))
+	for _, fd := range open {
+		if at, _ := os.Readlink(fd); at == file {
+			t.Errorf("%s is still open", at)
+		}
+	}
+}
+
+// A new release that cannot go on with what it was handed changes nothing.
+func TestReleasesLaterStateHasAnotherType(t *testing.T) {
+	t.Parallel()
+	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.2.0",
+		harness.Change{File: "gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
+		harness.Change{File: "gateway/handover.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
+		harness.Change{File: "gateway/resume.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
+	)
+	newSuccession(t, now).refused(now, later, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
+	newSuccession(t, later).refused(later, now, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
+}
+
+// One that writes another format reads this one; the way back is refused.
+func TestReleasesLaterStateFormat(t *testing.T) {
+	t.Parallel()
+	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/formats/formats.go", Before: `{"state of a reload", 1, 1}`, After: `{"state of a reload", 2, 2}`})
+	s := newSuccession(t, now)
+	s.Upgrade(now, later)
+	s.undisturbed("to the later release")
+	s.refused(later, now, "format", "99.3.0", releaseOf(t, now), "restart")
+}

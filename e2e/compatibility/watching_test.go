@@ -1,0 +1,120 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// Dashboards and alerts find every metric of the releases, with its type and labels.
+func TestReleasesMetrics(t *testing.T) {
+	t.Parallel()
+	is := metricsIn(t, "../docs/reference")
+	for _, r := range harness.Operated {
+		was := metricsIn(t, filepath.Join(r.Source(t), "docs"))
+		if len(was) < 50 {
+			t.Errorf("%s has %d metrics only", r.Commit, len(was))
+		}
+		for name, words := range was {
+			for _, w := range words {
+				if !slices.Contains(is[name], w) {
+					t.Errorf("%s was %v in %s and is %v", name, words, r.Commit, is[name])
+				}
+			}
+		}
+	}
+}
+
+// metricsIn reads type and labels of each metric in the metrics.md of a folder, which a test keeps equal to the code.
+func metricsIn(t *testing.T, docs string) map[string][]string {
+	t.Helper()
+	all := make(map[string][]string)
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(string(harness.ReadFile(t, filepath.Join(docs, "metrics.md"))), -1) {
+		all[row[1]] = append([]string{row[2]}, strings.Split(row[3], ", ")...)
+	}
+	return all
+}
+
+// unlogged are fields that the log has no more, with the reason.
+var unlogged = map[string]string{
+	"memory limit set gogc": "the collector follows the memory limit",
+}
+
+// What collects logs finds the same lines, each with the fields that it had, in the log and in
+// the access log.
+func TestReleasesLog(t *testing.T) {
+	t.Parallel()
+	for _, r := range harness.Releases {
+		settings := ""
+		if strings.Contains(string(harness.ReadFile(t, filepath.Join(r.Source(t), "docs/services.md"))), "kz:access.log.format") {
+			settings = harness.Elements("kz:access.log", "stdout", "kz:access.log.format", "json")
+		}
+		was, is := logOf(t, r.Program(t), settings), logOf(t, harness.Kzfast(t), settings)
+		if len(was) < 50 {
+			t.Errorf("the log of %s has %d fields only", r.Commit, len(was))
+		}
+		for _, field := range slices.Sorted(maps.Keys(was)) {
+			if !is[field] && unlogged[field] == "" {
+				t.Errorf("the log has no more %s, as that of %s", field, r.Commit)
+			}
+		}
+	}
+}
+
+// varying are the words of a message that are others each time.
+var varying = regexp.MustCompile(`\S*\d\S*`)
+
+// logOf has a gateway serve a client and end, and lists the fields of each line that it logged.
+func logOf(t *testing.T, program, settings string) map[string]bool {
+	t.Helper()
+	config, addr := harness.EchoAlone(t)
+	text := strings.NewReplacer("<gateway-config ", `<gateway-config xmlns:kz="urn:kzfast:config:1" `, "</gateway-config>",
+		"<kz:gateway>"+settings+"</kz:gateway></gateway-config>").Replace(string(harness.ReadFile(t, config)))
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := harness.Start(t, filepath.Dir(config), "gateway", nil, program, "-config", config, "-log", "json")
+	p.WaitFor(harness.Started, 0, harness.Patience)
+	c, err := harness.Open(harness.Plain, addr, "ws://"+addr+"/echo")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Echo("hello"); err != nil {
+		t.Error(err)
+	}
+	c.Close()
+	if res, err := http.Get("http://" + addr + "/nothing"); err == nil {
+		res.Body.Close()
+	}
+	if settings != "" {
+		p.WaitFor(`"msg":"session"`, 0, harness.Patience)
+	}
+	p.Signal(syscall.SIGTERM)
+	p.Exit(harness.Patience)
+	all := make(map[string]bool)
+	for line := range strings.Lines(p.Text(0)) {
+		var said map[string]any
+		if err := json.Unmarshal([]byte(line), &said); err != nil {
+			t.Fatalf("%v: %s", err, line)
+		}
+		name := varying.ReplaceAllString(fmt.Sprint(said["msg"]), "#")
+		for field, value := range said {
+			if all[name+" "+field] = true; field == "event" {
+				all[fmt.Sprint(name, " event ", value)] = true
+			}
+		}
+	}
+	return all
+}

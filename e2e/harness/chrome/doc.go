@@ -1,0 +1,4 @@
+//go:build linux
+
+// Package chrome drives Chromium for the end-to-end tests.
+package chrome

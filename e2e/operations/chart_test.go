@@ -1,0 +1,128 @@
+//go:build linux
+
+package operations
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
+	apps "k8s.io/api/apps/v1"
+	autoscaling "k8s.io/api/autoscaling/v2"
+	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
+	policy "k8s.io/api/policy/v1"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+const chart = "../deploy/helm/kzfast"
+
+// helm runs it, and answers what it prints.
+func helm(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	programs, err := harness.KubernetesPrograms()
+	if err != nil {
+		t.Skip(err)
+	}
+	out, err := exec.Command(filepath.Join(programs, "helm"), args...).Output()
+	if failed, ok := err.(*exec.ExitError); ok {
+		return string(failed.Stderr), err
+	}
+	return string(out), err
+}
+
+// Whatever the values, the chart makes objects without a field that Kubernetes does not know, and a
+// configuration without a fault.
+func TestWithHelmChart(t *testing.T) {
+	t.Parallel()
+	for name, values := range map[string][]string{
+		"nothing set": nil,
+		"all set":     {"--values", "kubernetes/all.yaml"},
+		"TLS ahead":   {"--set", "tls.terminated=true,hosts={gw.example.com},service.type=ClusterIP"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if out, err := helm(t, append([]string{"lint", "--strict", chart}, values...)...); err != nil {
+				t.Error(out)
+			}
+			text, err := helm(t, append([]string{"template", "kzfast", chart}, values...)...)
+			if err != nil {
+				t.Fatal(text)
+			}
+			if version := strings.Fields(harness.Output(t, exec.Command(harness.Kzfast(t), "version")))[1]; !strings.Contains(text, "image: kzfast:"+version+"\n") {
+				t.Errorf("the program is %s, and Chart.yaml has another appVersion", version)
+			}
+			found := make(map[string]bool)
+			var config core.ConfigMap
+			for _, object := range strings.Split(text, "\n---\n") {
+				var kind meta.TypeMeta
+				if err := yaml.Unmarshal([]byte(object), &kind); err != nil {
+					t.Fatalf("%v in:\n%s", err, object)
+				}
+				into := map[string]any{
+					"ConfigMap": new(core.ConfigMap), "Secret": new(core.Secret), "Service": new(core.Service), "Pod": new(core.Pod),
+					"StatefulSet": new(apps.StatefulSet), "PodDisruptionBudget": new(policy.PodDisruptionBudget),
+					"HorizontalPodAutoscaler": new(autoscaling.HorizontalPodAutoscaler), "NetworkPolicy": new(networking.NetworkPolicy),
+					"ServiceMonitor": new(monitoring.ServiceMonitor), "PrometheusRule": new(monitoring.PrometheusRule),
+				}[kind.Kind]
+				if into == nil {
+					t.Fatalf("an object of an unknown kind:\n%s", object)
+				}
+				if err := yaml.UnmarshalStrict([]byte(object), into); err != nil {
+					t.Errorf("%v in:\n%s", err, object)
+				}
+				if c, ok := into.(*core.ConfigMap); ok && c.Name == "kzfast" {
+					config = *c
+				}
+				found[kind.Kind] = true
+			}
+			if want := map[string]int{"nothing set": 7, "all set": 10, "TLS ahead": 7}[name]; len(found) != want {
+				t.Errorf("%d kinds of objects, want %d: %v", len(found), want, found)
+			}
+			checkMounted(t, config.Data)
+		})
+	}
+}
+
+// checkMounted has kzfast check a configuration with its files in the places that they have in a pod.
+func checkMounted(t *testing.T, files map[string]string) {
+	t.Helper()
+	dir := harness.TestFolder(t)
+	for name, text := range files {
+		text = strings.NewReplacer("/etc/kzfast-key", dir, "/etc/kzfast-tls/tls.crt", "gw.example.com.pem", "/etc/kzfast-tls/tls.key", "gw.example.com.pem").Replace(text)
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, args := range [][]string{{"keys", "--make", "cluster.key"}, {"certs", "--make", "gw.example.com", "alt.example.com"}, {"check", "member.xml"}} {
+		cmd := exec.Command(harness.Kzfast(t), args...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "POD_IP=10.244.0.2")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s\n%s", args[0], err, out, files["member.xml"])
+		}
+	}
+}
+
+// A value that the chart does not know, or that means nothing, is refused with its name.
+func TestWithHelmChartRefuses(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{
+		"servces=1":             "'servces' not allowed",
+		"hosts={ws://gw/chat}":  "/hosts/0",
+		"services[0].name=a<b":  "/services/0/name",
+		"config=<a/>":           "add <kz:probe.listen>9001</kz:probe.listen>",
+		"services[0].type=smtp": "/services/0/type",
+
+		`gateway.probe\.listen=9002`: "leave probe.listen out",
+	} {
+		if out, err := helm(t, "template", "kzfast", chart, "--set", set); err == nil || !strings.Contains(out, want) {
+			t.Errorf("--set %s: %v, want %q in:\n%s", set, err, want, out)
+		}
+	}
+}

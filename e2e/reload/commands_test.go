@@ -1,0 +1,86 @@
+//go:build linux
+
+package reload
+
+import (
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// Each command is refused unless the one before it has held. A stalled TLS handshake makes every reload last a second.
+func TestCommandsDuringReloadsWaitAndHold(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 2)
+	r.Settings = harness.Elements("kz:key-file", harness.ClusterKey(t))
+	m, secure := r.Members[0], harness.Itoa(harness.FreePort())
+	store, _ := harness.MakeCertificate(t, r.Hosts()...)
+	r.RunCluster(harness.Elements("security", harness.Elements("keystore", harness.Elements("type", "PEM", "file", store))) +
+		harness.Svc("echo", "echo", "ws", "/echo", harness.Elements("accept", "wss://{ip}:"+secure+"/echo"), ""))
+	harness.Eventually(t, harness.Patience, func() bool { _, err := r.Members[1].Try("logs", "--member", m.Name); return err == nil }, "the members do not meet")
+
+	for _, asked := range r.Members { // the member that reloads, and one that passes commands on to it
+		done := make(chan struct{})
+		var commands sync.WaitGroup
+		commands.Go(func() {
+			for last := false; !last; {
+				select {
+				case <-done:
+					last = true
+				default:
+				}
+				for _, command := range [][]string{{"drain", "--force"}, {"undrain"}} {
+					if out, err := asked.Try(append(command, "--member", m.Name)...); err != nil {
+						t.Errorf("%s at %s: %v: %s", command[0], asked.Name, err, out)
+						return
+					}
+				}
+			}
+		})
+		for range 2 {
+			stalled, err := harness.Plain(m.IP + ":" + secure)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = stalled.Write([]byte{22, 3, 1, 0, 100, 1})
+			m.Reload()
+			stalled.Close()
+		}
+		close(done)
+		commands.Wait()
+	}
+}
+
+func TestReloadAfterSIGTERMIsRefused(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 1)
+	m := r.Run(0, harness.Elements("kz:gateway", harness.Elements("kz:drain.timeout", "10 minutes", "kz:ws.close.timeout", "10 minutes"))+harness.Svc("echo", "echo", "ws", "/echo", "", ""))
+	m.Connect(t, "/echo") // never answers its Close frame, so the shutdown lasts
+	from := m.Mark()
+	m.Signal(syscall.SIGTERM)
+	m.WaitFor("quiesce begun", from, harness.Patience)
+	if out, err := m.Try("reload"); err == nil || !strings.Contains(out, "the gateway is being stopped") {
+		t.Errorf("%v: %s", err, out)
+	}
+	m.Kill()
+}
+
+func TestReloadNamesTheMemberThatNobodyChose(t *testing.T) {
+	t.Parallel()
+	f := harness.NewFleet(t, harness.FleetSpec{Members: 2})
+	f.Start()
+	m := f.Members[1]
+	_, socket, _ := strings.Cut(m.Text(m.Began), "admin socket  path=")
+	socket, _, _ = strings.Cut(socket, "\n")
+	cmd := exec.Command(harness.Kzfast(t), "reload")
+	var notes strings.Builder
+	cmd.Env, cmd.Stderr = append(cmd.Environ(), "KZFAST_SOCKET="+socket), &notes
+	out, err := cmd.Output()
+	if err != nil || !strings.HasPrefix(string(out), "reloaded in ") || !strings.Contains(notes.String(), "this is member ") || !strings.Contains(notes.String(), socket) {
+		t.Errorf("%v: %s%s", err, &notes, out)
+	}
+}

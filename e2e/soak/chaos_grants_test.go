@@ -1,0 +1,126 @@
+//go:build linux
+
+package soak
+
+import (
+	"slices"
+	"time"
+)
+
+// A chaosGrant is the right of an operation to end some flows in some ways.
+type chaosGrant struct {
+	during []chaosEventKind
+	whom   chaosTraits // flows that have all of these at the operation's target
+	ends   chaosEnd    // any of these
+	after  time.Duration
+	linger time.Duration // the right also covers flows that begin this long after the operation
+}
+
+var (
+	inReload   = []chaosEventKind{eventReload}
+	inRemoval  = []chaosEventKind{eventServiceRemoved}
+	inShutdown = []chaosEventKind{eventDrainDeadline, eventTerminate}
+	inKill     = []chaosEventKind{eventKill}
+	inCrash    = []chaosEventKind{eventBackendCrash}
+	inOutage   = []chaosEventKind{eventLineOutage}
+	inAbsence  = []chaosEventKind{eventDrain, eventDrainDeadline, eventTerminate, eventKill}
+)
+
+const (
+	// chaosReloadGrace is the second that a reload gives to requests, less the coarseness of timers.
+	chaosReloadGrace = 900 * time.Millisecond
+	// chaosDeadline is kz:drain.timeout and the --deadline of a drain.
+	chaosDeadline = 3 * time.Second
+	// chaosDeadlineGrace is the least time that a shutdown gives to requests.
+	chaosDeadlineGrace = chaosDeadline - 100*time.Millisecond
+	// chaosTunnelWait is the two seconds that a tunnel waits for a new connection, less the time to make one.
+	chaosTunnelWait = 1700 * time.Millisecond
+	// chaosRejoin bounds the time until other gateways use one that is back.
+	chaosRejoin = 10 * time.Second
+)
+
+// chaosGrants is all that the manual allows; every other end is a fault. A rejected reload, a backend's handover and a
+// mere cut of the tunnel's line have no row: they may end nothing. No row allows corruption or a hang.
+var chaosGrants = []chaosGrant{
+	// A reload cannot carry TLS 1.2, HTTP/2 or a request that takes long. It ends them visibly.
+	{during: inReload, whom: isTLS12, ends: endRefused},
+	{during: inReload, whom: isTLS12 | isWebSocket, ends: endCode1012},
+	{during: inReload, whom: isTLS12 | isBacklogged, ends: endAborted},
+	{during: inReload, whom: isTLS12 | isTCP, ends: endAborted},
+	{during: inReload, whom: isHTTP2, ends: endRefused | endAborted},
+	{during: inReload, whom: isAny, ends: endRefused, after: chaosReloadGrace},
+	{during: inReload, whom: isRequest, ends: endAborted, after: chaosReloadGrace},
+	{during: inReload, whom: isRequest | isIndirect, ends: endUpstreamError, after: chaosReloadGrace},
+	{during: inRemoval, whom: isSpare, ends: endRefused | endNotFound | endCode1001},
+
+	// A gateway that drains or is down takes no new clients, and closes idle connections.
+	{during: inAbsence, whom: isAny, ends: endRefused},
+	{during: inAbsence, whom: isIndirect, ends: endRefused | endUpstreamError, linger: chaosRejoin},
+
+	// A graceful shutdown sends away what has no end of its own. Requests have until the deadline.
+	{during: inShutdown, whom: isWebSocket, ends: endCode1001},
+	{during: inShutdown, whom: isTCP, ends: endTruncated | endAborted},
+	{during: inShutdown, whom: isFeedEvents, ends: endTruncated},
+	{during: inShutdown, whom: isRequest, ends: endAborted, after: chaosDeadlineGrace},
+	{during: inShutdown, whom: isBacklogged, ends: endAborted, after: chaosDeadlineGrace},
+	{during: inShutdown, whom: isBacklogged | isIndirect, ends: endCode1012, after: chaosDeadlineGrace},
+
+	// The kernel closes the sockets of a killed process with a FIN. A gateway in front of it knows better.
+	{during: inKill, whom: isDirect, ends: endAborted | endTruncated},
+	{during: inKill, whom: isIndirect, ends: endAborted | endCode1012},
+	{during: inKill, whom: isIndirect | isTCP, ends: endTruncated},
+
+	// A tunnel that gets no new connection in time is given up.
+	{during: inOutage, whom: isAny, ends: endRefused | endUpstreamError | endAborted | endCode1012},
+	{during: inOutage, whom: isTCP, ends: endTruncated},
+
+	// What a crashed backend has served is lost, and a response never looks complete.
+	{during: inCrash, whom: isAny, ends: endRefused | endUpstreamError},
+	{during: inCrash, whom: isRequest, ends: endAborted},
+	{during: inCrash, whom: isWebSocket, ends: endCode1012},
+	{during: inCrash, whom: isWebSocket | isHTTPProxied, ends: endAborted},
+	{during: inCrash, whom: isTCP, ends: endAborted | endTruncated},
+}
+
+// chaosTraits are what grants tell flows apart by.
+type chaosTraits uint
+
+const (
+	isAny chaosTraits = 1 << iota
+	isWebSocket
+	isRequest
+	isTCP
+	isFeedEvents  // an event stream of the broadcast service
+	isHTTPProxied // a WebSocket through http.proxy
+	isSpare       // on the service that a reload removes
+	isBacklogged  // more data waits than the client reads at once, and a Close frame would wait behind it
+	isTLS12
+	isHTTP2
+	isDirect   // the client is connected to the target
+	isIndirect // the target is behind the gateway that the client is connected to
+)
+
+// traitsAt returns the traits of f as the named gateway or backend sees it, or 0 if that is not on its path.
+func (f *chaosFlow) traitsAt(target string) chaosTraits {
+	switch {
+	case target == f.entry.Name:
+		return f.traits | isAny | isDirect
+	case slices.Contains(f.behind, target):
+		return f.traits&^(isTLS12|isHTTP2) | isAny | isIndirect
+	}
+	return 0
+}
+
+// overlaps reports whether f was open at some time in a period. The client of a flow may notice its end much later.
+func (f *chaosFlow) overlaps(from, to time.Time) bool {
+	return f.began.Before(to) && f.ended.After(from)
+}
+
+// mayBeEndedBy reports whether e had the right to end f as it has ended.
+func (f *chaosFlow) mayBeEndedBy(e *chaosEvent) bool {
+	traits := f.traitsAt(e.target)
+	return slices.ContainsFunc(chaosGrants, func(g chaosGrant) bool {
+		return slices.Contains(g.during, e.kind) && traits&g.whom == g.whom && f.end&g.ends != 0 &&
+			f.overlaps(e.began.Add(g.after), e.ended.Add(g.linger))
+	})
+}

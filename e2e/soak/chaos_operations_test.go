@@ -1,0 +1,279 @@
+//go:build linux
+
+package soak
+
+import (
+	"context"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// A chaosStep is an operation with what the seed has chosen for it.
+type chaosStep struct {
+	run     func(c *chaosRun, s chaosStep)
+	at      time.Duration // when it begins
+	gateway *chaosGateway // that it acts on, if on a gateway
+	hold    time.Duration // until it is undone
+	variant int
+}
+
+// chaosOperations are the operations of every seed.
+var chaosOperations = []struct {
+	times int
+	run   func(c *chaosRun, s chaosStep)
+}{
+	{3, (*chaosRun).reloadSame},
+	{1, (*chaosRun).reloadOtherLoops},
+	{1, (*chaosRun).reloadWithoutService},
+	{2, (*chaosRun).reloadBadFile},
+	{2, (*chaosRun).drain},
+	{1, (*chaosRun).terminate},
+	{1, (*chaosRun).kill},
+	{3, (*chaosRun).restartChat},
+	{2, (*chaosRun).crashBackend},
+	{2, (*chaosRun).cutLine},
+}
+
+// schedule spreads the operations over the time and the gateways. The repetitions of one take its variants in turn.
+func (c *chaosRun) schedule() (steps []chaosStep) {
+	random, gateways := chaosRandom(c.seed, 0), c.all()
+	between := func(least, most time.Duration) time.Duration {
+		return least + time.Duration(random.Int64N(int64(most-least)))
+	}
+	for _, o := range chaosOperations {
+		first := random.IntN(2)
+		for i := range o.times {
+			steps = append(steps, chaosStep{
+				run: o.run, at: between(time.Second/2, chaosSpan-time.Second), gateway: gateways[random.IntN(len(gateways))],
+				hold: between(time.Second/5, 3*time.Second/2), variant: (first + i) % 2,
+			})
+		}
+	}
+	return steps
+}
+
+// A chaosEvent is a line of the timeline: a period in which an operation had the rights of its kind.
+type chaosEvent struct {
+	kind           chaosEventKind
+	target, detail string
+	began, ended   time.Time
+}
+
+type chaosEventKind string
+
+const (
+	eventReload         chaosEventKind = "reload"
+	eventBadReload      chaosEventKind = "reload of a bad file"
+	eventServiceRemoved chaosEventKind = "spare service removed"
+	eventDrain          chaosEventKind = "drain, undrain"
+	eventDrainDeadline  chaosEventKind = "drain with a deadline, undrain"
+	eventTerminate      chaosEventKind = "SIGTERM, restart"
+	eventKill           chaosEventKind = "SIGKILL, restart"
+	eventHandover       chaosEventKind = "restart with handover"
+	eventBackendCrash   chaosEventKind = "crash, restart"
+	eventLineCut        chaosEventKind = "connections cut"
+	eventLineOutage     chaosEventKind = "connections cut during a long reload"
+)
+
+// begin opens an event on the timeline.
+func (c *chaosRun) begin(kind chaosEventKind, target, detail string) *chaosEvent {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := &chaosEvent{kind: kind, target: target, detail: detail, began: time.Now()}
+	c.events = append(c.events, e)
+	return e
+}
+
+func (c *chaosRun) finish(e *chaosEvent) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.ended = time.Now()
+}
+
+// failUnlessStopped reports a fault of e, unless a signal has stopped its gateway meanwhile.
+func (c *chaosRun) failUnlessStopped(e *chaosEvent, format string, args ...any) {
+	c.mu.Lock()
+	stopped := slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
+		return o.target == e.target && (o.kind == eventTerminate || o.kind == eventKill) && (o.ended.IsZero() || o.ended.After(e.began))
+	})
+	c.mu.Unlock()
+	if !stopped {
+		c.failf("%s: %s: "+format, append([]any{e.target, e.kind}, args...)...)
+	}
+}
+
+// command runs a command of kzfast for the gateway of e. It has to end, even if the gateway does.
+func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) {
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
+	defer cancel()
+	for {
+		cmd := exec.CommandContext(ctx, harness.Kzfast(c.t), append(args, "--config", filepath.Join(c.Dir, e.target+".xml"))...)
+		out, _ := cmd.CombinedOutput()
+		switch status := cmd.ProcessState.ExitCode(); {
+		case ctx.Err() != nil:
+			c.failf("%s: kzfast %v hangs: %s", e.target, args, out)
+		case strings.Contains(string(out), "a reload is under way"): // the last steps of one by SIGHUP, behind its log line
+			continue
+		case status != wantStatus:
+			c.failUnlessStopped(e, "kzfast %v: exit status %d, want %d: %s", args, status, wantStatus, out)
+		}
+		return
+	}
+}
+
+// reload changes the configuration of the step's gateway and reloads it, by command or by signal.
+func (c *chaosRun) reload(s chaosStep, what string, change func(g *chaosGateway)) {
+	g := s.gateway
+	g.file.Lock()
+	defer g.file.Unlock()
+	change(g)
+	c.Configure(g.Member, c.configOf(g))
+	e := c.begin(eventReload, g.Name, []string{"by command, ", "by SIGHUP, "}[s.variant]+what)
+	defer c.finish(e)
+	if s.variant == 0 {
+		c.command(e, 0, "reload")
+		return
+	}
+	from := g.Mark()
+	g.Signal(syscall.SIGHUP)
+	harness.Holds(harness.Patience, func() bool {
+		text := g.Text(from)
+		return g.Ended() || strings.Contains(text, harness.Started) || strings.Contains(text, "not reloaded")
+	})
+	if text := g.Text(from); !strings.Contains(text, harness.Started) || strings.Contains(text, "not reloaded") {
+		c.failUnlessStopped(e, "not reloaded:\n%s", g.Tail(5))
+	}
+}
+
+func (c *chaosRun) reloadSame(s chaosStep) { c.reload(s, "same file", func(*chaosGateway) {}) }
+
+// reloadOtherLoops never exceeds the usual number: a gateway keeps the listening sockets of the most loops that it has had.
+func (c *chaosRun) reloadOtherLoops(s chaosStep) {
+	for _, loops := range []int{1, chaosLoops} {
+		c.reload(s, "kz:loops "+harness.Itoa(loops), func(g *chaosGateway) { g.loops = loops })
+		time.Sleep(s.hold)
+	}
+}
+
+func (c *chaosRun) reloadWithoutService(s chaosStep) {
+	if s.gateway == c.office {
+		s.gateway = c.outer[0]
+	}
+	defer c.finish(c.begin(eventServiceRemoved, s.gateway.Name, ""))
+	c.reload(s, "one service less", func(g *chaosGateway) { g.noSpare = true })
+	time.Sleep(s.hold)
+	c.reload(s, "one service more", func(g *chaosGateway) { g.noSpare = false })
+}
+
+// reloadBadFile adds a service of an unknown type, or one on the port of the feed.
+func (c *chaosRun) reloadBadFile(s chaosStep) {
+	g := s.gateway
+	g.file.Lock()
+	defer g.file.Unlock()
+	defer c.Configure(g.Member, c.configOf(g))
+	bad := []struct {
+		what, kind string
+		status     int
+	}{{"(unknown type)", "ecko", harness.ExitFailed}, {"(port taken)", "echo", 1}}[s.variant]
+	c.Configure(g.Member, c.configOf(g)+chaosService("bad", bad.kind, harness.Elements("accept", "ws://"+c.feedAddr+"/")))
+	e := c.begin(eventBadReload, g.Name, bad.what)
+	defer c.finish(e)
+	c.command(e, bad.status, "reload")
+}
+
+// drain drains a gateway, with or without a deadline, and takes that back. What each command confirms has to hold.
+func (c *chaosRun) drain(s chaosStep) {
+	g := s.gateway
+	g.draining.Lock()
+	defer g.draining.Unlock()
+	kind, args := eventDrain, []string{"drain", "--force"}
+	if s.variant == 1 {
+		kind, args = eventDrainDeadline, append(args, "--wait", "--deadline", chaosDeadline.String())
+	}
+	e := c.begin(kind, g.Name, "")
+	defer c.finish(e)
+	c.command(e, 0, args...)
+	time.Sleep(s.hold)
+	c.wantReadiness(e, g, http.StatusServiceUnavailable)
+	c.command(e, 0, "undrain")
+	c.wantReadiness(e, g, http.StatusOK)
+}
+
+func (c *chaosRun) wantReadiness(e *chaosEvent, g *chaosGateway, want int) {
+	g.file.Lock()
+	defer g.file.Unlock()
+	if status, body, err := g.get("/ready"); status != want {
+		c.failUnlessStopped(e, "/ready is %d, want %d: %s %v", status, want, body, err)
+	}
+}
+
+func (c *chaosRun) terminate(s chaosStep) { c.restart(s, eventTerminate, syscall.SIGTERM) }
+func (c *chaosRun) kill(s chaosStep)      { c.restart(s, eventKill, syscall.SIGKILL) }
+
+// restart signals a gateway, whatever else it is doing, and starts it again when it has ended.
+func (c *chaosRun) restart(s chaosStep, kind chaosEventKind, signal syscall.Signal) {
+	g := s.gateway
+	g.life.Lock()
+	defer g.life.Unlock()
+	defer c.finish(c.begin(kind, g.Name, ""))
+	g.Signal(signal)
+	if status := g.Exit(harness.Patience); signal == syscall.SIGTERM && status != 0 {
+		c.failf("%s: %v after SIGTERM, want exit status 0:\n%s", g.Name, g.Cmd.ProcessState, g.Tail(5))
+	}
+	time.Sleep(s.hold / 2)
+	g.file.Lock()
+	defer g.file.Unlock()
+	c.UpAgain(g.Member)
+}
+
+func (c *chaosRun) restartChat(s chaosStep) {
+	chat := c.chats[s.variant]
+	chat.restarting.Lock()
+	defer chat.restarting.Unlock()
+	defer c.finish(c.begin(eventHandover, chat.name, ""))
+	chat.handOver()
+	time.Sleep(s.hold)
+	chat.renew()
+	chat.Start()
+}
+
+// crashBackend resets the connections of the web or the TCP server, which is then down for a moment.
+func (c *chaosRun) crashBackend(s chaosStep) {
+	backend := []*chaosServer{c.web, c.tcp}[s.variant]
+	backend.restarting.Lock()
+	defer backend.restarting.Unlock()
+	defer c.finish(c.begin(eventBackendCrash, backend.name, ""))
+	backend.Stop()
+	time.Sleep(s.hold / 4)
+	backend.Start()
+}
+
+// cutLine resets the connections of the tunnels, or has them lose all they carry without a sign. A gateway that stands
+// still in a reload for as long as a tunnel waits for a new connection turns a reset into an outage.
+func (c *chaosRun) cutLine(s chaosStep) {
+	c.line.restarting.Lock()
+	defer c.line.restarting.Unlock()
+	e := c.begin(eventLineCut, chaosLine, []string{"with a reset", "silently"}[s.variant])
+	defer c.finish(e)
+	if s.variant == 0 {
+		c.line.Stop()
+		c.line.Start()
+	} else {
+		c.silenced.Add(1)
+	}
+	time.Sleep(chaosTunnelWait)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.variant == 0 && slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
+		return o.kind == eventReload && o.ended.IsZero() && time.Since(o.began) > chaosTunnelWait/2
+	}) {
+		e.kind = eventLineOutage
+	}
+}

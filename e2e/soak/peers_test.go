@@ -1,0 +1,184 @@
+//go:build linux
+
+package soak
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+)
+
+// peerPatience is the time after which the peers close what an old process still has, where they
+// are told one. Users set minutes or hours; what happens then is the same.
+const peerPatience = 10
+
+const nginxPeer = `daemon off;
+user root;
+worker_processes 1;
+worker_rlimit_nofile 20000;
+%[4]s
+pid %[1]s/nginx.pid;
+error_log %[1]s/nginx.error.log;
+events { worker_connections 19000; }
+http {
+	access_log off;
+	client_body_temp_path %[1]s/body;
+	proxy_temp_path %[1]s/proxy;
+	fastcgi_temp_path %[1]s/fastcgi;
+	uwsgi_temp_path %[1]s/uwsgi;
+	scgi_temp_path %[1]s/scgi;
+	upstream back {
+		least_conn;
+		%[3]s
+	}
+	server {
+		listen %[2]s backlog=4096;
+		location / {
+			proxy_pass http://back;
+			proxy_http_version 1.1;
+			proxy_set_header Host %[5]s;
+			proxy_set_header Upgrade $http_upgrade;
+			proxy_set_header Connection upgrade;
+			proxy_read_timeout 1h;
+		}
+	}
+}
+`
+
+const haproxyPeer = `global
+	nbthread 1
+	maxconn 9500
+	%[4]s
+defaults
+	mode http
+	timeout connect 5s
+	timeout client 1h
+	timeout server 1h
+	timeout tunnel 1h
+	option redispatch 1
+frontend front
+	bind %[2]s backlog 4096
+	default_backend back
+backend back
+	balance leastconn
+	http-request set-header Host %[5]s
+	%[3]s
+`
+
+const kzfastPeer = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway">
+	<service><name>proxy</name><accept>ws://%[2]s/echo</accept>%[3]s<type>proxy</type></service>
+</gateway-config>
+`
+
+var peers = []perimeter.Peer{
+	{Name: "kzfast", Signal: syscall.SIGHUP, Argv: func(d *perimeter.PeerDrill) []string {
+		return []string{harness.Kzfast(d.T), "-config", d.Write(kzfastPeer, "<connect>ws://%s/echo</connect>", "")}
+	}},
+	{Name: "nginx, as it comes", Signal: syscall.SIGHUP, Argv: nginx("")},
+	{Name: fmt.Sprintf("nginx, worker_shutdown_timeout %d s", peerPatience), Signal: syscall.SIGHUP, Argv: nginx(fmt.Sprintf("worker_shutdown_timeout %ds;", peerPatience))},
+	{Name: "HAProxy, as it comes", Signal: syscall.SIGUSR2, Argv: haproxy("")},
+	{Name: fmt.Sprintf("HAProxy, hard-stop-after %d s", peerPatience), Signal: syscall.SIGUSR2, Argv: haproxy(fmt.Sprintf("hard-stop-after %ds", peerPatience))},
+}
+
+// nginx passes over no back end that has failed: with its default, 1, it lets nobody in for more than a minute when three
+// WebSocket servers have restarted one after the other.
+func nginx(more string) func(*perimeter.PeerDrill) []string {
+	return func(d *perimeter.PeerDrill) []string {
+		return []string{harness.Installed(d.T, "nginx", "nginx"), "-e", d.Dir + "/nginx.error.log", "-p", d.Dir, "-c", d.Write(nginxPeer, "server %s max_fails=0;\n", more)}
+	}
+}
+
+func haproxy(more string) func(*perimeter.PeerDrill) []string {
+	return func(d *perimeter.PeerDrill) []string {
+		return []string{harness.Installed(d.T, "haproxy", "haproxy"), "-W", "-db", "-f", d.Write(haproxyPeer, "server %[1]s %[1]s check\n", more)}
+	}
+}
+
+// drillReloadPeers reloads each five times. Before each reload a fifth of the clients comes.
+func drillReloadPeers(t *testing.T, r *report) {
+	rig := harness.NewRig(t, 1)
+	back := rig.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", ""))
+	c := newCrew(t, rig.Dir)
+	for i, p := range peers {
+		r.part(t, p.Name, func(t *testing.T) {
+			d := &perimeter.PeerDrill{T: t, Dir: harness.TestFolder(t), Front: fmt.Sprintf("%s.%d:%d", rig.Network, 100+i, rig.Port), Backs: []string{back.Addr()}}
+			r.reloadPeer(d, p, c)
+		})
+	}
+}
+
+func (r *report) reloadPeer(d *perimeter.PeerDrill, p perimeter.Peer, c *crew) {
+	const reloads = 5
+	each := size(1000)
+	master := d.Start(p)
+	before, _ := family(master.Cmd.Process.Pid)
+	var crews []*clients
+	for range reloads {
+		crews = append(crews, c.stay("ws://"+d.Front+"/echo", "-conns", harness.Itoa(each), "-rate", harness.Itoa(each)))
+		master.Signal(p.Signal)
+		time.Sleep(time.Second)
+	}
+	reloaded := time.Now()
+	after, memory := family(master.Cmd.Process.Pid)
+	time.Sleep(time.Until(reloaded.Add((peerPatience + 3) * time.Second)))
+	lost, silence := 0, 0.
+	var first time.Duration // from the start of those clients
+	for _, s := range crews {
+		l := s.dismiss()
+		if lost += l.Stay.Lost; l.Stay.Lost > 0 && first == 0 {
+			first = l.Stay.First.Sub(l.From)
+		}
+		silence = max(silence, l.Latency.Max/1000)
+	}
+	figure := fmt.Sprintf("%d dropped", lost)
+	if lost > 0 {
+		figure += fmt.Sprintf(", the first after %.1f s", first.Seconds())
+	}
+	figure += fmt.Sprintf("; %d old processes beside the new one, all together %.0f MB; longest silence %.0f ms", after-before, harness.MibOf(memory), silence)
+	what := fmt.Sprintf("%s: of %d clients in %d reloads", p.Name, reloads*each, reloads)
+	if p.Name == "kzfast" {
+		r.goal(what, lost == 0 && after == before, figure, "0; 0")
+	} else {
+		r.fact(what, figure)
+	}
+}
+
+// family counts the processes of a group and adds up their memory; what they share counts once.
+func family(group int) (n int, memory int64) {
+	list, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, file := range list {
+		text, _ := os.ReadFile(file)
+		_, rest, _ := strings.Cut(string(text), ") ")
+		var state string
+		var parent, its int
+		if _, err := fmt.Sscan(rest, &state, &parent, &its); err != nil || its != group || state == "Z" {
+			continue
+		}
+		n++
+		memory += proportional(filepath.Join(filepath.Dir(file), "smaps_rollup"))
+	}
+	return n, memory
+}
+
+func proportional(file string) (bytes int64) {
+	f, err := os.Open(file)
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	for s := bufio.NewScanner(f); s.Scan(); {
+		var kb int64
+		if n, _ := fmt.Sscanf(s.Text(), "Pss: %d kB", &kb); n == 1 {
+			return kb << 10
+		}
+	}
+	return 0
+}
