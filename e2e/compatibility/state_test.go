@@ -68,7 +68,7 @@ func TestReleasesLaterStateHasMore(t *testing.T) {
 			After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.Files, s.Frozen = files, time.Now()\n"},
 		harness.Change{File: "gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
 		harness.Change{File: "gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
-		harness.Change{File: "gateway/handover.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
+		harness.Change{File: "gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
 		harness.Change{File: "gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
 		harness.Change{File: "gateway/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
 		harness.Change{File: "session/keep.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
@@ -98,7 +98,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 	t.Parallel()
 	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.2.0",
 		harness.Change{File: "gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
-		harness.Change{File: "gateway/handover.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
+		harness.Change{File: "gateway/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
 		harness.Change{File: "gateway/resume.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
 	)
 	newSuccession(t, now).refused(now, later, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
