@@ -97,7 +97,7 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 			lost -= int(is.ended - was.ended)
 		}
 	}
-	return lost, err
+	return max(lost, v.Closed[api.NotTakenOver]), err // which the member counts as ended
 }
 
 // away are those of the members to which there is no connection now although they live: they take
