@@ -65,7 +65,7 @@ func (d *drain) evict(ctx context.Context, b backEnd, until time.Time) {
 	}
 	all, began, sent := b.connections(), time.Now(), 0
 	enough := until.Sub(began) * 9 / 10 // those that move need a while
-	for b.connections() > 0 && time.Now().Before(until) {
+	for ctx.Err() == nil && b.connections() > 0 && time.Now().Before(until) {
 		part := float64(time.Since(began)+evictInterval) / float64(enough)
 		due := int(math.Ceil(float64(all) * min(part, 1)))
 		for i, w := range loops {
