@@ -12,62 +12,62 @@ import (
 	"github.com/kzfast/kzfast/admin/api"
 )
 
-// drainBackEnd takes a back end out at all members that use it, since it is restarted for all of them, or at the one that
-// the parameter member names. A back end such as localhost is another one on each host: others are left alone.
+// drainBackEnd drains a back end on every member that uses it, since a restart affects them all, or on the one given by the
+// query parameter member. A back end such as localhost differs between hosts, so other hosts are skipped.
 func (s steering) drainBackEnd(r *http.Request) (any, error) {
-	var how struct {
+	var req struct {
 		BackEnd  string `json:"backEnd"`
 		Service  string `json:"service,omitempty"`
 		Deadline string `json:"deadline,omitempty"`
 		Force    bool   `json:"force,omitempty"`
 	}
-	if err := api.ReadBody(r, &how); err != nil {
+	if err := api.ReadBody(r, &req); err != nil {
 		return nil, err
 	}
-	deadline, err := duration("deadline", how.Deadline)
+	deadline, err := duration("deadline", req.Deadline)
 	if err != nil {
 		return nil, err
 	}
-	how.BackEnd = s.o.Steering.BackEnd(how.BackEnd)
-	self, others, err := s.usersOf(r, how.BackEnd, how.Service)
+	req.BackEnd = s.o.Steering.BackEnd(req.BackEnd)
+	self, others, err := s.usersOf(r, req.BackEnd, req.Service)
 	if err != nil {
 		return nil, err
 	}
-	what, then := "drain back end "+how.BackEnd, "those it has stay"
+	what, then := "drain back end "+req.BackEnd, "those it has stay"
 	if deadline > 0 {
 		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("those it has connect again within %v", deadline)
 	}
-	return s.changeOn(r, self, others, how, what, func() (api.Done, error) {
-		return api.Done{Text: how.BackEnd + " gets no new clients; " + then, BackEnd: how.BackEnd}, s.o.Steering.DrainBackEnd(how.BackEnd, how.Service, deadline, how.Force)
+	return s.changeOn(r, self, others, req, what, func() (api.Done, error) {
+		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, BackEnd: req.BackEnd}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
 	})
 }
 
-// undrainBackEnd takes it back, in the same way.
+// undrainBackEnd reverses drainBackEnd, on the same members.
 func (s steering) undrainBackEnd(r *http.Request) (any, error) {
-	var which struct {
+	var req struct {
 		BackEnd string `json:"backEnd"`
 		Service string `json:"service,omitempty"`
 	}
-	if err := api.ReadBody(r, &which); err != nil {
+	if err := api.ReadBody(r, &req); err != nil {
 		return nil, err
 	}
-	which.BackEnd = s.o.Steering.BackEnd(which.BackEnd)
-	self, others, err := s.usersOf(r, which.BackEnd, which.Service)
+	req.BackEnd = s.o.Steering.BackEnd(req.BackEnd)
+	self, others, err := s.usersOf(r, req.BackEnd, req.Service)
 	if err != nil {
 		return nil, err
 	}
-	return s.changeOn(r, self, others, which, "undrain back end "+which.BackEnd, func() (api.Done, error) {
-		return api.Done{Text: which.BackEnd + " gets clients again", BackEnd: which.BackEnd}, s.o.Steering.UndrainBackEnd(which.BackEnd, which.Service)
+	return s.changeOn(r, self, others, req, "undrain back end "+req.BackEnd, func() (api.Done, error) {
+		return api.Done{Text: req.BackEnd + " gets clients again", BackEnd: req.BackEnd}, s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
 	})
 }
 
-// usersOf finds the members whose services, or the one that is named, have a back end.
+// usersOf returns the members on which any service, or the given one, uses a back end.
 func (s steering) usersOf(r *http.Request, uri, service string) (self bool, others []api.Member, err error) {
 	self, others, err = s.scope(r, "all")
 	if err != nil {
 		return false, nil, err
 	}
-	if r.URL.Query().Get("member") == "" && ofOneHost(uri) {
+	if r.URL.Query().Get("member") == "" && isHostLocal(uri) {
 		others = s.onThisHost(r.Context(), others)
 	}
 	var known []string
@@ -85,7 +85,7 @@ func (s steering) usersOf(r *http.Request, uri, service string) (self bool, othe
 	self = self && uses(s.o.Services.Services())
 	var users []api.Member
 	for i, a := range ask[api.List[api.Service]](r.Context(), s.others, others, question{method: http.MethodGet, path: pathOf("services")}) {
-		if uses(a.value.Items) || a.err != nil { // that one is among those that have not done it
+		if uses(a.value.Items) || a.err != nil { // an unreachable member is included, so that it is reported as missing
 			users = append(users, others[i])
 		}
 	}
@@ -103,8 +103,8 @@ func (s steering) usersOf(r *http.Request, uri, service string) (self bool, othe
 	return false, nil, p
 }
 
-// ofOneHost reports whether a URI leads to another back end on each host.
-func ofOneHost(uri string) bool {
+// isHostLocal reports whether a URI refers to a different back end on each host.
+func isHostLocal(uri string) bool {
 	u, err := url.Parse(uri)
 	if err != nil {
 		return false
@@ -113,7 +113,7 @@ func ofOneHost(uri string) bool {
 	return u.Scheme == "pipe" || u.Hostname() == "localhost" || err == nil && a.IsLoopback()
 }
 
-// onThisHost has those members that run on the host of this one.
+// onThisHost filters members down to those that run on this member's host.
 func (s *others) onThisHost(ctx context.Context, members []api.Member) []api.Member {
 	s.refresh(ctx, answerTime)
 	self := s.o.Members.Self()

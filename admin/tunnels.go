@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/admin/api"
 )
 
-// Tunnels are those of this member's meeting places.
+// Tunnels lists the tunnels at this member's endpoints.
 type Tunnels interface {
 	Tunnels() []api.Tunnel
 }
@@ -18,7 +18,7 @@ func (noTunnels) Tunnels() []api.Tunnel { return nil }
 
 func (s *Server) tunnels(*http.Request) ([]api.Tunnel, error) { return s.o.Tunnels.Tunnels(), nil }
 
-// hasTunnels is the requirement that each name has one. Probes need no login, so the answer names none.
+// hasTunnels is the readiness check that every name has a tunnel. Probes are unauthenticated, so the error omits names.
 func (s *Server) hasTunnels() error {
 	for _, t := range s.o.Tunnels.Tunnels() {
 		if t.Lacks() {

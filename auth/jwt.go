@@ -146,7 +146,7 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 			set.fetch = number
 		}
 		if err == nil && len(set.skipped) > 0 {
-			j.say("keys of login server skipped", "issuer", j.Issuer, "used", len(set.verifiers), "skipped", len(set.skipped), "reason", set.why())
+			j.say("keys of login server skipped", "issuer", j.Issuer, "used", len(set.verifiers), "skipped", len(set.skipped), "reason", set.skipReasons())
 		}
 		j.mu.Lock()
 		defer j.mu.Unlock()

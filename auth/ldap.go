@@ -68,12 +68,12 @@ func (m *LDAP) Login(ctx context.Context, credentials *Credentials) ([]string, e
 	}
 	var principals []string
 	answer := ErrRefused
-	err := m.silent.Ask(ctx, m.Servers, m.Timeout, func(ctx context.Context, server string) error {
+	err := m.silent.Try(ctx, m.Servers, m.Timeout, func(ctx context.Context, server string) error {
 		u, err := url.Parse(server)
 		if err != nil {
 			return err
 		}
-		err = m.dialer.Ask(ctx, m.address(u), m.Timeout, func(ctx context.Context, c net.Conn) error {
+		err = m.dialer.Try(ctx, m.address(u), m.Timeout, func(ctx context.Context, c net.Conn) error {
 			defer c.Close()
 			defer context.AfterFunc(ctx, func() { c.Close() })()
 			conn, err := m.open(ctx, c, u.Hostname())

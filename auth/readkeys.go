@@ -14,8 +14,7 @@ import (
 	"github.com/lestrrat-go/jwx/v3/jwk"
 )
 
-// A publicKey is one key as an issuer publishes it (RFC 7517 §4). What else it says is not for us, and may have any
-// form.
+// A publicKey is a JSON Web Key (RFC 7517 §4). Other members of the object are ignored, whatever their type.
 type publicKey struct {
 	Type string          `json:"kty"`
 	Use  string          `json:"use,omitempty"`
@@ -30,8 +29,8 @@ type publicKey struct {
 	X5C  json.RawMessage `json:"x5c,omitempty"`
 }
 
-// readKeys takes the keys of a set that are for signatures (RFC 7517 §5: others are skipped). Some issuers serve
-// certificates by the names of their keys in the place of a set.
+// readKeys parses a key set, and skips keys that are not for signatures (RFC 7517 §5). It also accepts a map from key id to
+// certificate, which some issuers serve instead.
 func readKeys(text []byte) (*keySet, error) {
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	var fields map[string]json.RawMessage
@@ -55,22 +54,22 @@ func readKeys(text []byte) (*keySet, error) {
 	case len(list) == 0:
 		return nil, errors.New("the key set is empty")
 	case len(s.verifiers) == 0:
-		return nil, fmt.Errorf("no key of the set is for signatures that are known here: %s", s.why())
+		return nil, fmt.Errorf("no key of the set is for signatures that are known here: %s", s.skipReasons())
 	}
 	return s, nil
 }
 
-// why says why keys are skipped, of a few of them.
-func (s *keySet) why() string {
-	const most = 5
-	text := strings.Join(s.skipped[:min(len(s.skipped), most)], "; ")
-	if more := len(s.skipped) - most; more > 0 {
+// skipReasons explains why the first few skipped keys were skipped.
+func (s *keySet) skipReasons() string {
+	const maxShown = 5
+	text := strings.Join(s.skipped[:min(len(s.skipped), maxShown)], "; ")
+	if more := len(s.skipped) - maxShown; more > 0 {
 		text += fmt.Sprintf("; and %d more", more)
 	}
 	return text
 }
 
-// keysIn lists the keys of a document.
+// keysIn returns the keys in a document.
 func keysIn(fields map[string]json.RawMessage) (list []json.RawMessage, err error) {
 	if keys, ok := fields["keys"]; ok {
 		if err := json.Unmarshal(keys, &list); err != nil {
@@ -97,7 +96,7 @@ func keysIn(fields map[string]json.RawMessage) (list []json.RawMessage, err erro
 	return list, nil
 }
 
-// newVerifier reads a key. The error says why it is not used; then v has its name alone.
+// newVerifier parses a key. On error, which is the reason to skip the key, only v.kid is set.
 func newVerifier(text []byte) (v verifier, err error) {
 	var k publicKey
 	if err := json.Unmarshal(text, &k); err != nil {
@@ -107,7 +106,8 @@ func newVerifier(text []byte) (v verifier, err error) {
 	if k.Use != "" && k.Use != "sig" {
 		return v, fmt.Errorf("it is for %q", k.Use)
 	}
-	if v.key, err = k.parse(); err != nil {
+	v.key, err = k.parse()
+	if err != nil {
 		return v, err
 	}
 	v.algs = algorithms(v.key)
@@ -120,7 +120,7 @@ func newVerifier(text []byte) (v verifier, err error) {
 	return v, nil
 }
 
-// parse gives the key itself, or else that of its certificate.
+// parse returns the key, or the key of its certificate if it has no parameters of its own.
 func (k *publicKey) parse() (key any, err error) {
 	switch k.Type {
 	case "RSA", "EC", "OKP", "oct":

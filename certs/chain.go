@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// maxChain is more than any chain has, unless authorities have signed each other.
+// maxChain is longer than any real chain, and ends loops of cross-signed authorities.
 const maxChain = 10
 
-// Authorities are certificates that may stand between others and their roots.
+// authorities is a pool of possible intermediate certificates.
 type authorities struct {
 	bySubject map[string][]*x509.Certificate
-	roots     *x509.CertPool // that clients know; nil: the system's
+	roots     *x509.CertPool // the roots that clients trust; nil means the system's
 }
 
 func (a *authorities) add(list []*x509.Certificate) {
@@ -22,12 +22,12 @@ func (a *authorities) add(list []*x509.Certificate) {
 	}
 }
 
-// next is when the chains of now may be others: one of the certificates begins or ends, or will soon.
+// next returns when the chains may change next: when a certificate becomes valid, nears its expiry, or expires.
 func (a *authorities) next(now time.Time) time.Time {
 	first := now.AddDate(1, 0, 0)
 	for _, list := range a.bySubject {
 		for _, c := range list {
-			for _, t := range []time.Time{c.NotBefore, c.NotAfter.Add(-soon), c.NotAfter} {
+			for _, t := range []time.Time{c.NotBefore, c.NotAfter.Add(-expiryMargin), c.NotAfter} {
 				if t.After(now) && t.Before(first) {
 					first = t
 				}
@@ -37,53 +37,53 @@ func (a *authorities) next(now time.Time) time.Time {
 	return first
 }
 
-// chain gives cert and the certificates above it, without the root.
+// chain returns cert followed by its intermediates, without the root.
 func (a *authorities) chain(cert *x509.Certificate, now time.Time) []*x509.Certificate {
 	chain := []*x509.Certificate{cert}
 	for range maxChain {
-		above := a.issuer(cert, now)
-		if above == nil || bytes.Equal(above.RawSubject, above.RawIssuer) || stateOf(above, now) == Expired && a.rooted(cert, now) {
+		parent := a.issuer(cert, now)
+		if parent == nil || bytes.Equal(parent.RawSubject, parent.RawIssuer) || stateOf(parent, now) == Expired && a.rooted(cert, now) {
 			break
 		}
-		chain = append(chain, above)
-		cert = above
+		chain = append(chain, parent)
+		cert = parent
 	}
 	return chain
 }
 
-// rooted reports whether clients know who has signed cert: then an expired certificate above it, by which an older root
-// has vouched for that one, only does harm.
+// rooted reports whether clients trust cert's issuer directly. An expired cross-certificate from an older root would then only
+// do harm.
 func (a *authorities) rooted(cert *x509.Certificate, now time.Time) bool {
 	_, err := cert.Verify(x509.VerifyOptions{Roots: a.roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	return err == nil
 }
 
-// soon is for how long the chosen issuer has to be valid if there is another one: a store is looked at every minute.
-const soon = time.Hour
+// expiryMargin is how long an issuer must remain valid to be preferred. Stores are polled every minute.
+const expiryMargin = time.Hour
 
-// issuer finds who has signed cert. Files often keep an expired certificate of an authority beside its successor, and
-// either would fit: the first that is valid counts.
+// issuer returns the certificate that signed cert. Files often hold an authority's expired certificate next to its successor,
+// and both match, so the first valid one wins.
 func (a *authorities) issuer(cert *x509.Certificate, now time.Time) (best *x509.Certificate) {
 	if bytes.Equal(cert.RawSubject, cert.RawIssuer) {
 		return nil
 	}
-	most := -1
+	bestScore := -1
 	for _, c := range a.bySubject[string(cert.RawIssuer)] {
-		merit := 0
-		for _, at := range []time.Time{now, now.Add(soon)} {
+		score := 0
+		for _, at := range []time.Time{now, now.Add(expiryMargin)} {
 			if stateOf(c, at) < Early {
-				merit++
+				score++
 			}
 		}
-		if merit > most && signed(cert, c) {
-			best, most = c, merit
+		if score > bestScore && signed(cert, c) {
+			best, bestScore = c, score
 		}
 	}
 	return best
 }
 
-// signed reports whether cert may be signed by the key of an authority. Signatures that are too old to be checked here
-// are believed: it is for the client to refuse them.
+// signed reports whether cert may have been signed by the given authority. Signatures with obsolete algorithms pass: rejecting
+// them is up to the client.
 func signed(cert, by *x509.Certificate) bool {
 	if a, b := cert.AuthorityKeyId, by.SubjectKeyId; len(a) > 0 && len(b) > 0 && !bytes.Equal(a, b) {
 		return false

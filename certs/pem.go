@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/textfile"
 )
 
-// A block is one certificate, key or other thing in a text (RFC 7468).
+// A block is one PEM block (RFC 7468): a certificate, a key or something else.
 type block struct {
 	kind      string // CERTIFICATE, PRIVATE KEY, ...
 	der       []byte
@@ -19,20 +19,20 @@ type block struct {
 	keys      bool
 }
 
-// border is where a block begins or ends, also one that has lost a dash.
-var border = regexp.MustCompile(`^(-{1,5}) ?(BEGIN|END) ([A-Z0-9][A-Z0-9 #]*?) ?(-{1,5})`)
+// boundary matches a BEGIN or END line, even one that has lost a dash.
+var boundary = regexp.MustCompile(`^(-{1,5}) ?(BEGIN|END) ([A-Z0-9][A-Z0-9 #]*?) ?(-{1,5})`)
 
-// maxBorder is more than the longest border has. Go's regexp is fast on short texts.
-const maxBorder = 80
+// maxBoundary exceeds the longest boundary, and keeps the input short, on which Go's regexp is fast.
+const maxBoundary = 80
 
-// stray is what certificates and RSA keys begin with.
-var stray = regexp.MustCompile(`(?m)^[ \t]*MII[A-Za-z0-9+/]{40}`)
+// bareBase64 matches the start of a certificate or an RSA key.
+var bareBase64 = regexp.MustCompile(`(?m)^[ \t]*MII[A-Za-z0-9+/]{40}`)
 
-// known is what blocks are called here; others count where they have all their dashes.
-var known = regexp.MustCompile(`^((TRUSTED|X509|NEW|RSA|EC|DSA|DH|ENCRYPTED|PRIVATE|PUBLIC|OPENSSH) )*(CERTIFICATE|KEY|REQUEST|CRL|PARAMETERS|PKCS7|CMS)$`)
+// knownLabel matches the usual labels. A boundary with another label must have all its dashes.
+var knownLabel = regexp.MustCompile(`^((TRUSTED|X509|NEW|RSA|EC|DSA|DH|ENCRYPTED|PRIVATE|PUBLIC|OPENSSH) )*(CERTIFICATE|KEY|REQUEST|CRL|PARAMETERS|PKCS7|CMS)$`)
 
-// ascii returns text without the zero bytes of UTF-16, and its lines ended by \n. What stands around the blocks may be
-// in any encoding, or in several: Windows appends UTF-16 to whatever there is.
+// ascii strips the zero bytes of UTF-16 and normalizes line ends to \n. Text around the blocks may be in any encoding, or in
+// several, since Windows appends UTF-16 to any file.
 func ascii(text []byte) []byte {
 	return textfile.Lines(bytes.ReplaceAll(text, []byte{0}, nil))
 }
@@ -43,11 +43,11 @@ func lineError(line int, format string, args ...any) error {
 	return &part{at: atLine(line), err: fmt.Errorf(format, args...)}
 }
 
-// A scanner goes through a text from border to border.
+// A scanner steps through a text from boundary to boundary.
 type scanner struct {
 	text    []byte
-	at      int // behind the last border
-	line    int // of counted
+	at      int // offset after the last boundary
+	line    int // line number at the offset counted
 	counted int
 }
 
@@ -57,8 +57,8 @@ func (s *scanner) lineOf(at int) int {
 	return s.line
 }
 
-// next finds the next border: what stands before it, whether a block begins there, and its kind, which is "" behind
-// the last one. Lines that begin with # are comments, whatever they hold.
+// next advances to the next boundary. It returns the text before it, whether it is a BEGIN line, and its label, which is "" at
+// the end of the text. Lines that start with # are comments.
 func (s *scanner) next() (before []byte, begins bool, kind string) {
 	from := s.at
 	for i := from; ; i++ {
@@ -68,8 +68,8 @@ func (s *scanner) next() (before []byte, begins bool, kind string) {
 			return s.text[from:], false, ""
 		}
 		i += dash
-		m := border.FindSubmatch(s.text[i:min(i+maxBorder, len(s.text))])
-		if m == nil || len(m[1])+len(m[4]) < 10 && !known.Match(m[3]) {
+		m := boundary.FindSubmatch(s.text[i:min(i+maxBoundary, len(s.text))])
+		if m == nil || len(m[1])+len(m[4]) < 10 && !knownLabel.Match(m[3]) {
 			continue
 		}
 		start := from + bytes.LastIndexByte(s.text[from:i], '\n') + 1
@@ -81,14 +81,13 @@ func (s *scanner) next() (before []byte, begins bool, kind string) {
 	}
 }
 
-// blocks reads all blocks of a text; what stands around them is a comment. A block that cannot be read is an error of
-// type [*part].
+// blocks parses all PEM blocks, and ignores the text around them. A malformed block yields a [*part] error.
 func blocks(text []byte) (list []block, err error) {
 	s := &scanner{text: ascii(text), line: 1}
 	for {
 		from := s.at
 		before, begins, kind := s.next()
-		if m := stray.FindIndex(before); m != nil {
+		if m := bareBase64.FindIndex(before); m != nil {
 			return nil, lineError(s.lineOf(from+m[1]), "a certificate or key begins here without a line such as -----BEGIN CERTIFICATE----- before it; add that line")
 		}
 		line := s.lineOf(s.at)
@@ -115,25 +114,25 @@ func blocks(text []byte) (list []block, err error) {
 	}
 }
 
-// blank is what may stand between the digits of a block, and the = behind them.
+// blank matches white space within a block, and the padding at its end.
 var blank = regexp.MustCompile(`^(?:[ \t\v\f=\p{Z}\x{feff}\x{200b}]|\\[nrt])+`)
 
-// digit tells the digits of base64.
-var digit = func() (is [256]bool) {
+// isBase64 is the base64 alphabet as a lookup table.
+var isBase64 = func() (is [256]bool) {
 	for _, c := range []byte("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/") {
 		is[c] = true
 	}
 	return is
 }()
 
-// first is the first character of a text.
-func first(text []byte) string {
+// firstRune returns the first character of text.
+func firstRune(text []byte) string {
 	r, _ := utf8.DecodeRune(text)
 	return string(r)
 }
 
-// decode reads what stands between the borders of b: headers as old keys have them, and base64, whose lines may be
-// indented, joined, or separated by \n in letters as in variables of the environment.
+// decode parses the body of b: the headers of legacy keys, then base64. Lines may be indented, joined, or separated by a
+// literal backslash and n, as in environment variables.
 func (b *block) decode(text []byte, line int) error {
 	begin := line
 	if i := bytes.LastIndexByte(text, ':'); i >= 0 {
@@ -149,7 +148,7 @@ func (b *block) decode(text []byte, line int) error {
 	digits := make([]byte, 0, len(text))
 	for i := 0; i < len(text); i++ {
 		c := text[i]
-		if digit[c] {
+		if isBase64[c] {
 			digits = append(digits, c)
 			continue
 		}
@@ -159,12 +158,13 @@ func (b *block) decode(text []byte, line int) error {
 		}
 		blank := blank.Find(text[i:])
 		if blank == nil {
-			return lineError(line, "the %s has a character that does not belong there: %q; copy it again", b.kind, first(text[i:]))
+			return lineError(line, "the %s has a character that does not belong there: %q; copy it again", b.kind, firstRune(text[i:]))
 		}
 		i += len(blank) - 1
 	}
 	var err error
-	if b.der, err = base64.RawStdEncoding.DecodeString(string(digits)); err != nil || len(b.der) == 0 {
+	b.der, err = base64.RawStdEncoding.DecodeString(string(digits))
+	if err != nil || len(b.der) == 0 {
 		return lineError(begin, "the %s that begins here is damaged; copy it again", b.kind)
 	}
 	return nil

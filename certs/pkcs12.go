@@ -9,13 +9,13 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// readPKCS12 tries the three ways of the library: any number of RSA and ECDSA
-// keys, one key of any type, Java's trust stores.
+// readPKCS12 tries the library's three decoders: for any number of RSA and ECDSA keys, for one key of any type, and for Java
+// trust stores.
 func (c *contents) readPKCS12(data []byte, password string) error {
-	if !sealedWithin(data, maxRounds) {
+	if !hasBoundedMAC(data, maxRounds) {
 		return errors.New("the PKCS12 store is damaged or not protected by a password; make it anew with one, or use PEM")
 	}
-	//lint:ignore SA1019 DecodeChain takes stores with one key only, and what is odd in these blocks is read here
+	//lint:ignore SA1019 DecodeChain supports only one key, and this package handles the quirks of these blocks
 	found, err := pkcs12.ToPEM(data, password)
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		if password == "" {
@@ -45,9 +45,9 @@ func (c *contents) readPKCS12(data []byte, password string) error {
 	return fmt.Errorf("it is a PKCS12 store of an unusual kind; export its certificates as PEM (%w)", err)
 }
 
-// sealedWithin reports whether a PKCS #12 file has a MAC, and one that is checked
-// in bearable time. The MAC covers the rounds of everything else in the file.
-func sealedWithin(data []byte, rounds int) bool {
+// hasBoundedMAC reports whether a PKCS #12 file has a MAC whose iteration count is at most rounds. The MAC protects the other
+// iteration counts in the file.
+func hasBoundedMAC(data []byte, rounds int) bool {
 	var file struct {
 		Version   int
 		Safe, MAC asn1.RawValue
@@ -56,7 +56,7 @@ func sealedWithin(data []byte, rounds int) bool {
 	return err == nil && numbersWithin(file.MAC.Bytes, rounds, 10)
 }
 
-// numbersWithin reports whether no number in der is above limit.
+// numbersWithin reports whether no integer in der exceeds limit.
 func numbersWithin(der []byte, limit, depth int) bool {
 	for len(der) > 0 {
 		var v asn1.RawValue

@@ -112,7 +112,7 @@ func format(data []byte) string {
 			return "PKCS12"
 		}
 		return "DER"
-	case bytes.Contains(ascii(data), []byte("BEGIN ")) || stray.Match(ascii(data)):
+	case bytes.Contains(ascii(data), []byte("BEGIN ")) || bareBase64.Match(ascii(data)):
 		return "PEM"
 	}
 	return ""

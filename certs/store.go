@@ -166,7 +166,9 @@ func (n *snapshot) fault(host string, now time.Time) error {
 	return errors.New(n.judge(list[0], now).For(host))
 }
 
-func (n *snapshot) judge(c *tls.Certificate, now time.Time) Verdict { return Judge(n.chains[c], now) }
+func (n *snapshot) judge(c *tls.Certificate, now time.Time) Verdict {
+	return Evaluate(n.chains[c], now)
+}
 
 // replaced reports whether clients of all hosts of c can get a better certificate, as they do where the old one lies beside
 // its successor.
@@ -281,12 +283,12 @@ func (s *Store) Replaced(c *tls.Certificate, now time.Time) bool {
 	return s.now.Load().replaced(c, now)
 }
 
-// Judge says how good one of [Store.Certificates] is, with its chain.
-func (s *Store) Judge(c *tls.Certificate, now time.Time) Verdict {
+// Evaluate says how good one of [Store.Certificates] is, with its chain.
+func (s *Store) Evaluate(c *tls.Certificate, now time.Time) Verdict {
 	if n := s.now.Load(); n.chains[c] != nil {
 		return n.judge(c, now)
 	}
-	return Judge([]*x509.Certificate{c.Leaf}, now) // it is not served any more
+	return Evaluate([]*x509.Certificate{c.Leaf}, now) // it is not served any more
 }
 
 // Trusted lists the certificates of Pool.

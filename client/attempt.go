@@ -10,17 +10,17 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An Attempt is what an attempt to connect begins with. Options.Prepare may change all of it.
+// An Attempt holds the parameters of one connection attempt. Options.Prepare may change any of them.
 type Attempt struct {
 	URI          string      // as given to [New] or [Dial]
 	Header       http.Header // a copy of Options.Header, never nil
 	Subprotocols []string    // a copy of Options.Subprotocols
-	// Last is how the attempt or connection before ended; nil for the first one, and while the
-	// client moves from one connection to the next.
+	// Last is the error that ended the previous attempt or connection. It is nil for the first attempt, and while the client moves
+	// from one connection to the next.
 	Last error
 }
 
-// prepare asks the application what the next attempt begins with.
+// prepare lets the application adjust the next attempt.
 func (d *dialer) prepare(ctx context.Context) error {
 	if d.o.Prepare == nil {
 		return nil
@@ -41,7 +41,7 @@ func (d *dialer) prepare(ctx context.Context) error {
 	return nil
 }
 
-// begin makes a what the handshakes to come say, unless they cannot say it.
+// begin applies a to the following handshakes, and returns an error if it would not make a valid one.
 func (d *dialer) begin(a Attempt) error {
 	u, err := parseURI(a.URI)
 	if err != nil {
@@ -49,7 +49,7 @@ func (d *dialer) begin(a Attempt) error {
 	}
 	d.origin, d.header, d.protocols = u, a.Header, nil
 	for _, p := range a.Subprotocols {
-		if !slices.Contains(d.protocols, p) { // RFC 6455 §4.1 wants each once
+		if !slices.Contains(d.protocols, p) { // RFC 6455 §4.1 forbids duplicates
 			d.protocols = append(d.protocols, p)
 		}
 	}
@@ -60,12 +60,12 @@ func (d *dialer) begin(a Attempt) error {
 	return err
 }
 
-// final reports whether no other attempt can go better than the one that ended with err.
+// final reports whether retrying after err is pointless.
 func (d *dialer) final(err error) bool {
 	return !retryable(err) && (d.o.Prepare == nil || !expired(err))
 }
 
-// expired reports whether a server says that our login is not good, or not any more.
+// expired reports whether the server rejected the credentials as invalid or expired.
 func expired(err error) bool {
 	var status *StatusError
 	if errors.As(err, &status) {

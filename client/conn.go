@@ -158,7 +158,7 @@ func (c *Conn) Close(code wsproto.Code, reason string) error {
 	c.began = true
 	c.mu.Unlock()
 	if mine {
-		c.inbox.widen(true) // its reader may be the caller
+		c.inbox.grow(true) // its reader may be the caller
 		timer := time.NewTimer(c.o.CloseTimeout)
 		defer timer.Stop()
 		c.sendClose(code, reason)

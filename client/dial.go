@@ -42,7 +42,7 @@ type dialer struct {
 	stays    bool         // at the original URI: we ask for no redirect
 	mover    string       // by which a Client may be asked to move; "" for a single Conn
 	late     int          // attempts since then that ended without an answer in time
-	place    place        // of a Client in a feed
+	cursor   cursor       // of a Client in a feed
 }
 
 func newDialer(uri string, o Options) (*dialer, error) {
@@ -50,7 +50,7 @@ func newDialer(uri string, o Options) (*dialer, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dialer{o: o, uri: uri, place: place{freed: make(chan struct{}, 1)}}
+	d := &dialer{o: o, uri: uri, cursor: cursor{unpinned: make(chan struct{}, 1)}}
 	// What cannot be sent is told now, not at every attempt.
 	return d, d.begin(Attempt{URI: uri, Header: o.Header, Subprotocols: o.Subprotocols})
 }
@@ -126,7 +126,7 @@ func (d *dialer) hop(ctx context.Context, u *url.URL) (c *Conn, next string, err
 	defer cancel()
 	defer func() {
 		if c == nil {
-			d.place.free()
+			d.cursor.unpin()
 		}
 	}()
 	if d.o.InBand && !d.stays {
@@ -224,17 +224,17 @@ func (c *Conn) obey(op wsproto.Opcode, data []byte) (next string, err error) {
 }
 
 // connect opens TCP to one address where w begins, goes on through the proxy, and opens TLS for wss.
-func (d *dialer) connect(ctx context.Context, w way, addr netip.Addr) (net.Conn, error) {
+func (d *dialer) connect(ctx context.Context, w route, addr netip.Addr) (net.Conn, error) {
 	tcp, cancel := context.WithTimeout(ctx, d.patience())
 	defer cancel()
-	c, err := d.o.DialContext(tcp, "tcp", net.JoinHostPort(addr.String(), port(w.first())))
+	c, err := d.o.DialContext(tcp, "tcp", net.JoinHostPort(addr.String(), port(w.firstHop())))
 	if err == nil && w.via != nil {
 		tunnel, cancel := context.WithTimeout(ctx, d.patience())
 		defer cancel()
 		c, err = d.tunnel(tunnel, c, w)
 	}
 	if err != nil || w.to.Scheme != "wss" {
-		return c, w.blame(err)
+		return c, w.wrapError(err)
 	}
 	secure, cancel := context.WithTimeout(ctx, d.patience())
 	defer cancel()

@@ -6,44 +6,43 @@ import (
 	"time"
 )
 
-// An inbox takes a few messages, and then the peer is held back. It takes many when the peer
-// must be read from: as long as the connection closes, and while a message of ours does not leave,
-// because the peer may read nothing before it has written.
+// An inbox normally buffers a few messages and then applies back-pressure. It grows when the peer must be read from: during
+// the closing handshake, and while a write is blocked, since the peer may not read until its own write completes.
 const (
-	fewMessages = 4
-	manyBytes   = 64 << 20 // in all messages, each of which counts perMessage more than it has
-	perMessage  = 64
-	stuckCheck  = 100 * time.Millisecond
-	stuckFor    = 30 * time.Second // with many messages unread, the connection is given up
+	inboxSize         = 4
+	maxInboxBytes     = 64 << 20 // limit of a grown inbox; each message counts its length plus perMessage
+	perMessage        = 64
+	stallPollInterval = 100 * time.Millisecond
+	stallTimeout      = 30 * time.Second // a write blocked for this long on a full inbox fails the connection
 )
 
-// errUnread ends a connection on which the application sends much and reads nothing.
+// errUnread ends a connection on which the application keeps sending without reading.
 var errUnread = errors.New("a message does not leave: the peer waits until its own are read")
 
-// An inbox holds the messages that have arrived until the application reads them.
+// An inbox buffers received messages until the application reads them.
 type inbox struct {
-	ready chan struct{} // has a token while there are messages
-	room  chan struct{} // has a token after one was taken
+	ready   chan struct{} // holds a token while there are messages
+	notFull chan struct{} // holds a token after a message was taken
 
 	mu      sync.Mutex
 	list    []Message
-	few     [fewMessages]Message // where list begins
+	initial [inboxSize]Message // initial backing array of list
 	bytes   int
-	wide    bool // takes many, until it is empty
-	closing bool // takes many, for good
+	grown   bool // the higher limit applies until the inbox is empty
+	closing bool // the higher limit applies permanently
 }
 
-func (b *inbox) open() { b.ready, b.room = make(chan struct{}, 1), make(chan struct{}, 1) }
+func (b *inbox) open() { b.ready, b.notFull = make(chan struct{}, 1), make(chan struct{}, 1) }
 
-// put adds m; false when the inbox is full.
+// put appends m, or returns false if the inbox is full.
 func (b *inbox) put(m Message) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.list) >= fewMessages && (!b.wide && !b.closing || b.bytes >= manyBytes) {
+	if len(b.list) >= inboxSize && (!b.grown && !b.closing || b.bytes >= maxInboxBytes) {
 		return false
 	}
 	if len(b.list) == 0 {
-		b.list = b.few[:0]
+		b.list = b.initial[:0]
 	}
 	b.list = append(b.list, m)
 	b.bytes += len(m.Data) + perMessage
@@ -51,7 +50,7 @@ func (b *inbox) put(m Message) bool {
 	return true
 }
 
-// take removes the oldest message; false when there is none.
+// take removes the oldest message, or returns false if there is none.
 func (b *inbox) take() (Message, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -65,14 +64,14 @@ func (b *inbox) take() (Message, bool) {
 	if len(b.list) > 0 {
 		signal(b.ready)
 	} else {
-		b.wide = false
+		b.grown = false
 	}
-	signal(b.room)
+	signal(b.notFull)
 	return m, true
 }
 
-// first is the oldest message, which stays.
-func (b *inbox) first() (m Message, ok bool) {
+// peek returns the oldest message without removing it.
+func (b *inbox) peek() (m Message, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.list) == 0 {
@@ -89,15 +88,15 @@ func (b *inbox) len() int {
 
 func (b *inbox) empty() bool { return b.len() == 0 }
 
-// widen lets the inbox take many messages, for good when the connection closes.
-func (b *inbox) widen(closing bool) {
+// grow raises the limit to maxInboxBytes, permanently if the connection is closing.
+func (b *inbox) grow(closing bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.wide, b.closing = true, b.closing || closing
-	signal(b.room)
+	b.grown, b.closing = true, b.closing || closing
+	signal(b.notFull)
 }
 
-// signal leaves a token for whoever waits.
+// signal leaves a token in c without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -105,7 +104,7 @@ func signal(c chan struct{}) {
 	}
 }
 
-// deliver waits until the inbox takes m; false when the connection ended meanwhile.
+// deliver blocks until the inbox accepts m, and returns false if the connection ends first.
 func (c *Conn) deliver(m Message) bool {
 	if c.inbox.put(m) {
 		return true
@@ -115,20 +114,20 @@ func (c *Conn) deliver(m Message) bool {
 		c.heard()
 		c.held.Store(false)
 	}()
-	look := time.NewTicker(stuckCheck)
-	defer look.Stop()
-	last, since := c.sending(), time.Now()
+	tick := time.NewTicker(stallPollInterval)
+	defer tick.Stop()
+	last, since := c.sendProgress(), time.Now()
 	for !c.inbox.put(m) {
 		select {
-		case <-c.inbox.room:
+		case <-c.inbox.notFull:
 		case <-c.done:
 			return false
-		case <-look.C:
-			switch now := c.sending(); {
-			case now == (sending{}) || now != last:
+		case <-tick.C:
+			switch now := c.sendProgress(); {
+			case now == (sendProgress{}) || now != last:
 				last, since = now, time.Now()
-			case time.Since(since) < stuckFor:
-				c.inbox.widen(false)
+			case time.Since(since) < stallTimeout:
+				c.inbox.grow(false)
 			default:
 				c.lost(errUnread)
 				return false
@@ -138,12 +137,12 @@ func (c *Conn) deliver(m Message) bool {
 	return true
 }
 
-// sending tells how far the message has got that is being sent; zero when there is none.
-type sending struct{ unread, unsent int64 }
+// sendProgress is the progress of the message being sent, or zero if there is none.
+type sendProgress struct{ unread, unsent int64 }
 
-func (c *Conn) sending() sending {
+func (c *Conn) sendProgress() sendProgress {
 	if len(c.lock) == 0 {
-		return sending{}
+		return sendProgress{}
 	}
-	return sending{1 + c.unread.Load(), c.unsent.Load()}
+	return sendProgress{1 + c.unread.Load(), c.unsent.Load()}
 }

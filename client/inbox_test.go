@@ -54,13 +54,13 @@ func TestManyMessagesFromAHandler(t *testing.T) {
 func TestSendingWithoutReadingFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialTo(t, nil, echoServer)
-		c.inbox.bytes = manyBytes - 100*perMessage
+		c.inbox.bytes = maxInboxBytes - 100*perMessage
 		sent, began := 0, time.Now()
 		var err error
 		for ; err == nil; sent++ {
 			err = c.Write(t.Context(), Message{})
 		}
-		if !errors.Is(err, errUnread) || time.Since(began) < stuckFor || sent < 100 {
+		if !errors.Is(err, errUnread) || time.Since(began) < stallTimeout || sent < 100 {
 			t.Errorf("%v after %d messages and %v", err, sent, time.Since(began))
 		}
 		mustClose(t, c)
@@ -79,7 +79,7 @@ func TestSlowReaderHoldsThePeerBack(t *testing.T) {
 			p.echo()
 		})
 		time.Sleep(time.Hour)
-		if written.Load() > 2*fewMessages {
+		if written.Load() > 2*inboxSize {
 			t.Errorf("%d messages are under way", written.Load())
 		}
 		for range 100 {
@@ -127,13 +127,13 @@ func TestLastAnswersComeWhileClosing(t *testing.T) {
 	}
 	t.Run("a single connection", func(t *testing.T) {
 		c := dialTo(t, nil, echoServer)
-		for range fewMessages {
+		for range inboxSize {
 			if err := c.Write(t.Context(), Text("x")); err != nil {
 				t.Fatal(err)
 			}
 		}
 		mustClose(t, c)
-		for range fewMessages {
+		for range inboxSize {
 			if m, err := c.Read(t.Context()); err != nil || string(m.Data) != "x" {
 				t.Errorf("%q, %v", m.Data, err)
 			}

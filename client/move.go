@@ -52,7 +52,7 @@ func (r retired) isDone() bool {
 func (c *Client) newLine(conn *Conn) *line {
 	l := &line{c: c, conn: conn, began: time.Now(), check: time.NewTicker(moveCheck)}
 	l.check.Stop()
-	c.d.place.free()
+	c.d.cursor.unpin()
 	return l
 }
 
@@ -73,7 +73,7 @@ func (l *line) serve(ctx context.Context) error {
 		select {
 		case <-l.conn.inbox.ready:
 			l.hear(l.conn, false)
-		case <-l.c.d.place.freed:
+		case <-l.c.d.cursor.unpinned:
 			l.hear(l.conn, false)
 		case <-late:
 			l.hear(last, true)
@@ -117,7 +117,7 @@ func (l *line) step() {
 		if l.next.over() || passed >= feedWithin { // the member will close us, and we come back to our place
 			l.c.hangUp(l.next, wsproto.CodeGoingAway, "")
 			l.next = nil
-			l.c.d.place.free()
+			l.c.d.cursor.unpin()
 		}
 	case l.conn.atRest() || passed >= restWithin:
 		l.change()
@@ -142,26 +142,26 @@ func (l *line) sweep() {
 }
 
 // waits reports whether next has been told the place of the client, and has not said yet whether it goes on there.
-func (l *line) waits() bool { return l.next != nil && l.c.d.place.isSaid() }
+func (l *line) waits() bool { return l.next != nil && l.c.d.cursor.isPinned() }
 
 // answered takes the first message of next. If it is a mark, all that the client has not got comes from there, and
 // what the old connection still has is not read. Otherwise both are read, as those of any service.
 func (l *line) answered() {
-	if m, _ := l.next.inbox.first(); greets(m) {
+	if m, _ := l.next.inbox.peek(); isFirstMark(m) {
 		l.change()
 	}
-	l.c.d.place.free()
+	l.c.d.cursor.unpin()
 }
 
 // hear delivers one message that has arrived on conn; false when there is none. It waits for the answer of a server that
 // has been told the place of the client, unless it is to be delivered anyway.
 func (l *line) hear(conn *Conn, anyway bool) bool {
-	m, mark, text, ok := l.c.d.place.take(conn, conn == l.conn, anyway)
+	m, mark, text, ok := l.c.d.cursor.take(conn, conn == l.conn, anyway)
 	switch {
 	case !ok:
 		return false
 	case mark == gapMark:
-		l.c.h.State(State{Phase: Open, URI: l.c.uri, Member: conn.URI(), Conn: conn, Gap: away(text)})
+		l.c.h.State(State{Phase: Open, URI: l.c.uri, Member: conn.URI(), Conn: conn, Gap: parseGap(text)})
 	case mark == noMark:
 		l.served = l.served || conn == l.conn
 		l.c.h.Message(m)
@@ -204,7 +204,7 @@ func (l *line) search(ctx context.Context) {
 // beginning of another one, with no time between them.
 func (l *line) change() {
 	old := l.conn
-	if l.conn, l.next = l.next, nil; l.c.d.place.isSaid() {
+	if l.conn, l.next = l.next, nil; l.c.d.cursor.isPinned() {
 		l.c.hangUp(old, wsproto.CodeNormal, "moved")
 	} else {
 		l.retired = append(l.retired, retired{old, time.Now()})

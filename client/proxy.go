@@ -16,45 +16,45 @@ import (
 	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
-// A way is how a host is reached: through a proxy, or directly when via is nil.
-type way struct {
+// A route leads to a host: through a proxy, or directly if via is nil.
+type route struct {
 	to, via *url.URL
 }
 
-// way asks for the proxy, as net/http does for a request to the same host.
-func (d *dialer) way(ctx context.Context, u *url.URL) (way, error) {
+// route selects the proxy, as net/http does for a request to the same host.
+func (d *dialer) route(ctx context.Context, u *url.URL) (route, error) {
 	if d.o.Proxy == nil {
-		return way{to: u}, nil
+		return route{to: u}, nil
 	}
 	r := &http.Request{Method: http.MethodGet, URL: webURL(u), Host: u.Host, Header: d.header.Clone()}
 	via, err := d.o.Proxy(r.WithContext(ctx))
 	if err != nil {
-		return way{}, fmt.Errorf("%w for %s: %w", ErrProxy, u.Host, err)
+		return route{}, fmt.Errorf("%w for %s: %w", ErrProxy, u.Host, err)
 	}
-	return way{u, via}, nil
+	return route{u, via}, nil
 }
 
-// first is where a connection on this way begins.
-func (w way) first() *url.URL { return cmp.Or(w.via, w.to) }
+// firstHop returns the host to dial.
+func (w route) firstHop() *url.URL { return cmp.Or(w.via, w.to) }
 
-// whom names the host that is reached at addr, or through the proxy there.
-func (w way) whom(addr netip.Addr) string {
+// describe names the target for an error message; addr is the address of the first hop.
+func (w route) describe(addr netip.Addr) string {
 	if w.via == nil {
 		return addr.String()
 	}
 	return w.to.Host + " through proxy " + w.via.Host
 }
 
-// blame names the proxy in an error that came before it had connected us.
-func (w way) blame(err error) error {
+// wrapError attributes to the proxy an error that occurred before the tunnel was established.
+func (w route) wrapError(err error) error {
 	if w.via == nil || err == nil {
 		return err
 	}
 	return fmt.Errorf("%w %s: %w", ErrProxy, w.via.Host, err)
 }
 
-// tunnel has the proxy at the other end of c connect us. It closes c after an error.
-func (d *dialer) tunnel(ctx context.Context, c net.Conn, w way) (net.Conn, error) {
+// tunnel requests a tunnel from the proxy at the other end of c. It closes c on error.
+func (d *dialer) tunnel(ctx context.Context, c net.Conn, w route) (net.Conn, error) {
 	target := net.JoinHostPort(w.to.Hostname(), port(w.to))
 	switch w.via.Scheme {
 	case "socks5", "socks5h":
@@ -62,7 +62,7 @@ func (d *dialer) tunnel(ctx context.Context, c net.Conn, w way) (net.Conn, error
 	case "https":
 		cfg := d.o.TLS.Clone()
 		if cfg != nil {
-			cfg.ServerName = "" // that of the gateway
+			cfg.ServerName = "" // it names the gateway, not the proxy
 		}
 		secure, err := encrypt(ctx, c, cfg, w.via.Hostname())
 		if err != nil {
@@ -86,13 +86,13 @@ func (d *dialer) tunnel(ctx context.Context, c net.Conn, w way) (net.Conn, error
 	return c, nil
 }
 
-// connect asks an HTTP proxy for a tunnel (RFC 9110 §9.3.6).
+// connect requests a tunnel from an HTTP proxy (RFC 9110 §9.3.6).
 func connect(c net.Conn, target string, user *url.Userinfo) error {
-	ask := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: target}, Host: target, Header: http.Header{}}
+	req := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: target}, Host: target, Header: http.Header{}}
 	if user != nil {
-		ask.Header.Set("Proxy-Authorization", basic(user))
+		req.Header.Set("Proxy-Authorization", basic(user))
 	}
-	if err := ask.Write(c); err != nil {
+	if err := req.Write(c); err != nil {
 		return err
 	}
 	var r http1.Response
@@ -108,7 +108,7 @@ func connect(c net.Conn, target string, user *url.Userinfo) error {
 	return nil
 }
 
-// socks asks a SOCKS5 proxy for the same (RFC 1928).
+// socks requests a tunnel from a SOCKS5 proxy (RFC 1928).
 func socks(ctx context.Context, c net.Conn, via *url.URL, target string) (net.Conn, error) {
 	var auth *proxy.Auth
 	if via.User != nil {
@@ -123,7 +123,7 @@ func socks(ctx context.Context, c net.Conn, via *url.URL, target string) (net.Co
 	return s.(proxy.ContextDialer).DialContext(ctx, "tcp", target)
 }
 
-// connected is a dialer for those who want one where the connection stands.
+// connected is a dialer that returns an existing connection.
 type connected struct{ c net.Conn }
 
 func (d connected) Dial(string, string) (net.Conn, error) { return d.c, nil }

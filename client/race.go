@@ -33,22 +33,22 @@ type contact struct {
 // A race asks the addresses of one host until one answers. They start one after
 // another and run beside each other, but only one at a time is asked.
 type race struct {
-	d    *dialer
-	way  way
-	turn chan struct{} // taken by the contact that asks
-	asks chan struct{} // it has begun to
-	ends chan *contact
+	d     *dialer
+	route route
+	turn  chan struct{} // taken by the contact that asks
+	asks  chan struct{} // it has begun to
+	ends  chan *contact
 }
 
 // reach returns the first contact that answers. The others have ended.
 func (d *dialer) reach(ctx context.Context, u *url.URL) (*contact, error) {
-	w, err := d.way(ctx, u)
+	w, err := d.route(ctx, u)
 	if err != nil {
 		return nil, err
 	}
-	addrs, err := d.lookup(ctx, w.first().Hostname())
+	addrs, err := d.lookup(ctx, w.firstHop().Hostname())
 	if err != nil {
-		return nil, w.blame(err)
+		return nil, w.wrapError(err)
 	}
 	d.order(addrs)
 	r := &race{d, w, make(chan struct{}, 1), make(chan struct{}), make(chan *contact)}
@@ -144,7 +144,7 @@ func (r *race) contact(ctx context.Context, addr netip.Addr) {
 }
 
 func (r *race) ask(ctx context.Context, c *contact) (err error) {
-	if c.raw, err = r.d.connect(ctx, r.way, c.addr); err != nil {
+	if c.raw, err = r.d.connect(ctx, r.route, c.addr); err != nil {
 		return err
 	}
 	select {
@@ -157,9 +157,9 @@ func (r *race) ask(ctx context.Context, c *contact) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.d.patience())
 	defer cancel()
 	release := bound(ctx, c.raw)
-	c.answer, c.rest, err = r.d.shake(c.raw, r.way.to)
+	c.answer, c.rest, err = r.d.shake(c.raw, r.route.to)
 	if late := release(); late != nil {
-		return fmt.Errorf("%s does not answer: %w", r.way.whom(c.addr), late)
+		return fmt.Errorf("%s does not answer: %w", r.route.describe(c.addr), late)
 	}
 	return err
 }

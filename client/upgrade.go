@@ -51,7 +51,7 @@ func (d *dialer) shake(c net.Conn, u *url.URL) (a *answer, rest []byte, err erro
 		return nil, nil, err
 	}
 	if d.follows() {
-		h.Headers = append(h.Headers, http1.Field{Name: []byte(positionHeader), Value: []byte(d.place.say())})
+		h.Headers = append(h.Headers, http1.Field{Name: []byte(positionHeader), Value: []byte(d.cursor.pin())})
 	}
 	request, err := h.Append(nil)
 	if err != nil {

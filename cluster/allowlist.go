@@ -10,30 +10,30 @@ import (
 	"time"
 )
 
-// Whoever reaches the port of a member without a key can join it. Where that is anybody,
-// [Options].OnlySeeds makes the seeds an allow list: every member has an address of a seed, and the port
-// talks to nobody else (firewall.go). So two members have to name each other. Who is left out is reported.
+// Without a key, any host that reaches a member's port can join it. If the port is public, [Options].OnlySeeds turns the seeds
+// into an allow list: every member must have a seed's address, and the port talks to no other host (firewall.go). Two members
+// must therefore list each other. Excluded members are reported.
 
-// stillNamed is how long an address counts after its host name has led to it last: a name server may
-// give a few of many addresses at a time. While it gives none, all count.
-const stillNamed = 10 * time.Minute
+// allowedTTL is how long an address stays allowed after its host name last resolved to it, since a DNS server may return only
+// some of many addresses at a time. Nothing expires while the name does not resolve.
+const allowedTTL = 10 * time.Minute
 
-// errUnnamed is why an address is refused; gossipLog looks for it.
+// errUnnamed rejects an address that is not on the allow list; gossipLog matches it.
 var errUnnamed = errors.New("no seed has this address")
 
-// An allowlist has the addresses of the seeds. nil allows all.
+// An allowlist holds the addresses of the seeds. A nil list allows every address.
 type allowlist struct {
-	own func(netip.AddrPort) bool // is not on the list
+	isSelf func(netip.AddrPort) bool // this member's addresses, which are never listed
 
-	mu    sync.Mutex
-	named map[string]map[netip.AddrPort]time.Time // by seed: when it had an address last
+	mu       sync.Mutex
+	resolved map[string]map[netip.AddrPort]time.Time // by seed: when it last resolved to each address
 }
 
-// newAllowlist begins with the addresses that the old process knew.
-func newAllowlist(seeds []seed, own func(netip.AddrPort) bool, before *Past) *allowlist {
-	l := &allowlist{own: own, named: make(map[string]map[netip.AddrPort]time.Time)}
+// newAllowlist starts with the addresses that the old process had resolved.
+func newAllowlist(seeds []seed, isSelf func(netip.AddrPort) bool, before *Past) *allowlist {
+	l := &allowlist{isSelf: isSelf, resolved: make(map[string]map[netip.AddrPort]time.Time)}
 	for _, s := range seeds {
-		l.named[s.String()] = make(map[netip.AddrPort]time.Time)
+		l.resolved[s.String()] = make(map[netip.AddrPort]time.Time)
 		if a, err := netip.ParseAddr(s.host); err == nil {
 			l.set(s, []netip.AddrPort{netip.AddrPortFrom(a.Unmap(), s.port)}, time.Now())
 		} else if before != nil {
@@ -43,28 +43,28 @@ func newAllowlist(seeds []seed, own func(netip.AddrPort) bool, before *Past) *al
 	return l
 }
 
-// set notes the addresses that a seed has now.
+// set records the current addresses of a seed.
 func (l *allowlist) set(s seed, addrs []netip.AddrPort, now time.Time) {
 	if l == nil || len(addrs) == 0 {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	named := l.named[s.String()]
+	resolved := l.resolved[s.String()]
 	for _, a := range addrs {
-		if !l.own(a) {
-			named[a] = now
+		if !l.isSelf(a) {
+			resolved[a] = now
 		}
 	}
-	maps.DeleteFunc(named, func(_ netip.AddrPort, last time.Time) bool { return now.Sub(last) > stillNamed })
+	maps.DeleteFunc(resolved, func(_ netip.AddrPort, last time.Time) bool { return now.Sub(last) > allowedTTL })
 }
 
-// allows reports whether a member may have an address.
+// allows reports whether a is an allowed member address.
 func (l *allowlist) allows(a netip.AddrPort) bool {
 	return l == nil || l.any(func(b netip.AddrPort) bool { return a == b })
 }
 
-// allowsHost reports whether a member may be on a host.
+// allowsHost reports whether any allowed address is on host.
 func (l *allowlist) allowsHost(host netip.Addr) bool {
 	return l == nil || l.any(func(b netip.AddrPort) bool { return host == b.Addr() })
 }
@@ -72,8 +72,8 @@ func (l *allowlist) allowsHost(host netip.Addr) bool {
 func (l *allowlist) any(ok func(netip.AddrPort) bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, named := range l.named {
-		for a := range named {
+	for _, resolved := range l.resolved {
+		for a := range resolved {
 			if ok(a) {
 				return true
 			}
@@ -82,31 +82,31 @@ func (l *allowlist) any(ok func(netip.AddrPort) bool) bool {
 	return false
 }
 
-// keep is for the process that replaces this one.
-func (l *allowlist) keep() map[string][]netip.AddrPort {
+// snapshot returns the list for the process that replaces this one.
+func (l *allowlist) snapshot() map[string][]netip.AddrPort {
 	if l == nil {
 		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := make(map[string][]netip.AddrPort)
-	for s, named := range l.named {
-		list[s] = slices.Collect(maps.Keys(named))
+	for s, resolved := range l.resolved {
+		list[s] = slices.Collect(maps.Keys(resolved))
 	}
 	return list
 }
 
-// allows reports whether a member may have an address. One that may not is reported.
+// allows reports whether a is an allowed member address, and logs it if not.
 func (c *Cluster) allows(a netip.AddrPort) bool {
 	if c.allowed.allows(a) {
 		return true
 	}
-	c.leaveOut(a)
+	c.reportExcluded(a)
 	return false
 }
 
-// leaveOut reports a member that is not on the allow list. The port is 0 when only its host is known.
-func (c *Cluster) leaveOut(a netip.AddrPort) {
+// reportExcluded reports a member that is not on the allow list. The port is 0 if only the host is known.
+func (c *Cluster) reportExcluded(a netip.AddrPort) {
 	m := Member{ID: strings.TrimSuffix(idOf(nameOf(a)), ":0"), Addr: a}
 	now := time.Now()
 	if !c.told.First("unnamed "+m.ID, now) {
@@ -118,8 +118,8 @@ func (c *Cluster) leaveOut(a netip.AddrPort) {
 	}
 }
 
-// hearBeacon takes an address from a beacon.
-func (c *Cluster) hearBeacon(a netip.AddrPort) {
+// handleBeacon handles an address that was discovered by multicast.
+func (c *Cluster) handleBeacon(a netip.AddrPort) {
 	if c.allows(a) {
 		c.heal.hear(a)
 	}

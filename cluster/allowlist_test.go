@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/kzfast/kzfast/internal/freeport"
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 func TestAllowlist(t *testing.T) {
@@ -36,13 +37,13 @@ func TestAllowlist(t *testing.T) {
 
 	l.set(names, nil, begun.Add(time.Hour))
 	want("the name server gives nothing", "203.0.113.3:7", true)
-	after := newAllowlist([]seed{names}, l.own, &Past{Named: l.keep()})
+	after := newAllowlist([]seed{names}, l.isSelf, &Past{Named: l.snapshot()})
 	if !after.allows(at("203.0.113.3:7")) || after.allows(at("203.0.113.1:7")) {
-		t.Errorf("a reload makes %v of %v", after.keep(), l.keep())
+		t.Errorf("a reload makes %v of %v", after.snapshot(), l.snapshot())
 	}
-	l.set(names, []netip.AddrPort{at("203.0.113.4:7")}, begun.Add(stillNamed/2))
+	l.set(names, []netip.AddrPort{at("203.0.113.4:7")}, begun.Add(allowedTTL/2))
 	want("the name server gives another one", "203.0.113.3:7", true)
-	l.set(names, []netip.AddrPort{at("203.0.113.4:7")}, begun.Add(2*stillNamed))
+	l.set(names, []netip.AddrPort{at("203.0.113.4:7")}, begun.Add(2*allowedTTL))
 	want("it gives only the other one for long", "203.0.113.3:7", false)
 	want("it gives only the other one for long", "203.0.113.4:7", true)
 }
@@ -58,7 +59,7 @@ func TestStrangerAtThePort(t *testing.T) {
 	first, second := freeport.At(t, "127.0.0.4"), freeport.At(t, "127.0.0.5")
 	a := begin(t, first, named(second, first))
 	b := begin(t, second, named(first))
-	eventually(t, "two members", members(2, a, b))
+	testkit.Eventually(t, "two members", members(2, a, b))
 
 	dialler := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 6)}}
 	for _, says := range []string{"", "GET / HTTP/1.1\r\n\r\n", "\x4bnobody", "\x43nobody", "\xf4\x05ha1:x\x06"} {

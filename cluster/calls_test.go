@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // answer has n say to each caller who it is, whether it trusts the caller, and what it
@@ -65,7 +67,7 @@ func TestMembersCallEachOther(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			a := begin(t, "127.0.0.4:0", tt.a)
 			b := begin(t, "127.0.0.5:0", tt.b, seeded(a))
-			eventually(t, "two members", members(2, a, b))
+			testkit.Eventually(t, "two members", members(2, a, b))
 			answer(t, a)
 			answer(t, b)
 			for _, pair := range [][2]*realNode{{a, b}, {b, a}} {
@@ -99,7 +101,7 @@ func TestCallsAreRefused(t *testing.T) {
 	const k1, k2 = "0123456789abcdef", "fedcba9876543210"
 	a := begin(t, "127.0.0.4:0", keyed(k1))
 	b := begin(t, "127.0.0.5:0", keyed(k1), seeded(a))
-	eventually(t, "two members", members(2, a, b))
+	testkit.Eventually(t, "two members", members(2, a, b))
 	answer(t, a)
 
 	other := b.o
@@ -138,7 +140,7 @@ func TestCallsAreRefused(t *testing.T) {
 	if err := dial(forged); err == nil || !strings.Contains(err.Error(), "bad certificate") {
 		t.Errorf("caller with a key of its own: %v", err)
 	}
-	eventually(t, "strangers' places given back", func() bool {
+	testkit.Eventually(t, "strangers' places given back", func() bool {
 		a.mux.mu.Lock()
 		defer a.mux.mu.Unlock()
 		return a.mux.total == 0 && len(a.calls.places) == 0

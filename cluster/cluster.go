@@ -83,7 +83,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c := newCluster(o, seeds)
 	c.sockets, _ = below.(*sockets)
 	if c.allowed != nil {
-		below = c.protect(below)
+		below = c.newFirewall(below)
 	}
 	c.mux = newMux(below, len(o.Keys) > 0, map[byte]func(*stream){
 		linkByte: c.links.accept(linkByte), helloByte: c.links.accept(helloByte), callByte: c.calls.take,
@@ -181,7 +181,7 @@ func (c *Cluster) announce() (err error) {
 	c.beacon, err = multicast.Start(multicast.Options{
 		Group: c.o.Multicast, Interface: c.o.Interface, Local: c.o.Bind.Addr(), TTL: c.o.TTL,
 		Cluster: c.o.Name, Keys: derive("ha-beacon-1", c.o.Name, c.o.Keys),
-		Self: c.self.Addr, Instance: c.self.Instance, Found: c.hearBeacon, Count: c.beacons.add, Logger: c.log,
+		Self: c.self.Addr, Instance: c.self.Instance, Found: c.handleBeacon, Count: c.beacons.add, Logger: c.log,
 	})
 	if err != nil {
 		c.Shutdown()

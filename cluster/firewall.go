@@ -13,53 +13,52 @@ import (
 )
 
 const (
-	maxStrangers = 16                     // that are listened to at the same time
-	visitEvery   = 100 * time.Millisecond // between two visits of a host whose packets bring news
+	maxStrangers = 16                     // rejected streams whose label is read concurrently
+	syncInterval = 100 * time.Millisecond // minimum between two push/pulls with one host
 )
 
-// A firewall stands between the sockets and the mux. What passes it comes from a host on the allow list, or
-// goes to one.
+// A firewall sits between the sockets and the mux, and passes only traffic from and to hosts on the allow list.
 //
-// A packet may have a forged sender, a stream has not. So of packets only probes and their answers pass.
-// Whatever else they say is news, for which the members on the sender's host are asked by push/pull.
+// The source of a packet can be spoofed, unlike that of a stream, so only probes and their acks pass as packets. Any other
+// message is gossip: it is dropped, and triggers a push/pull with the members on the sender's host.
 type firewall struct {
-	memberlist.Transport // below
+	memberlist.Transport // the sockets
 	allowed              *allowlist
 	label                string
-	stranger             func(host netip.Addr) // somebody has said the label, and is not on the list
-	news                 func(host netip.Addr) // not called again for a host until more has returned false
+	onStranger           func(host netip.Addr) // an unlisted host sent the cluster's label
+	onGossip             func(host netip.Addr) // not called again for a host until syncAgain has returned false
 
 	streams   chan net.Conn
 	packets   chan *memberlist.Packet
-	strangers chan struct{} // one entry for each that is listened to
+	strangers chan struct{} // semaphore for maxStrangers
 	ctx       context.Context
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup
 
-	mu       sync.Mutex
-	visiting map[netip.Addr]bool // hosts that are asked for news; true: there is more since
+	mu      sync.Mutex
+	syncing map[netip.Addr]bool // hosts with a push/pull in progress; true if more gossip has arrived since
 }
 
-// protect puts a firewall above the sockets.
-func (c *Cluster) protect(below memberlist.Transport) *firewall {
+// newFirewall wraps the sockets in a firewall.
+func (c *Cluster) newFirewall(inner memberlist.Transport) *firewall {
 	f := &firewall{
-		Transport: below, allowed: c.allowed, label: label(c.o.Name), visiting: make(map[netip.Addr]bool),
-		stranger: func(host netip.Addr) { c.leaveOut(netip.AddrPortFrom(host, 0)) },
-		streams:  make(chan net.Conn), packets: make(chan *memberlist.Packet), strangers: make(chan struct{}, maxStrangers),
+		Transport: inner, allowed: c.allowed, label: label(c.o.Name), syncing: make(map[netip.Addr]bool),
+		onStranger: func(host netip.Addr) { c.reportExcluded(netip.AddrPortFrom(host, 0)) },
+		streams:    make(chan net.Conn), packets: make(chan *memberlist.Packet), strangers: make(chan struct{}, maxStrangers),
 	}
-	f.news = func(host netip.Addr) {
-		c.box.put(func() { c.wg.Go(func() { c.visitHost(host, f.more) }) })
+	f.onGossip = func(host netip.Addr) {
+		c.box.put(func() { c.wg.Go(func() { c.syncHost(host, f.syncAgain) }) })
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.wg.Go(f.takeStreams)
-	f.wg.Go(f.takePackets)
+	f.wg.Go(f.filterStreams)
+	f.wg.Go(f.filterPackets)
 	return f
 }
 
-// StreamCh gives the streams that may come in.
+// StreamCh returns the allowed incoming streams.
 func (f *firewall) StreamCh() <-chan net.Conn { return f.streams }
 
-// PacketCh gives the probes and answers that may come in.
+// PacketCh returns the allowed incoming probes and acks.
 func (f *firewall) PacketCh() <-chan *memberlist.Packet { return f.packets }
 
 // DialTimeout opens a stream to a member on the list.
@@ -70,7 +69,7 @@ func (f *firewall) DialTimeout(addr string, timeout time.Duration) (net.Conn, er
 	return f.Transport.DialTimeout(addr, timeout)
 }
 
-// WriteTo sends a packet to a host on the list. A forged probe asks for answers to others: they get none.
+// WriteTo sends a packet to a host on the list. It drops others, to which a spoofed probe could direct the ack.
 func (f *firewall) WriteTo(b []byte, addr string) (time.Time, error) {
 	if a, _ := netip.ParseAddrPort(addr); !f.allowed.allowsHost(a.Addr()) {
 		return time.Now(), nil
@@ -78,7 +77,7 @@ func (f *firewall) WriteTo(b []byte, addr string) (time.Time, error) {
 	return f.Transport.WriteTo(b, addr)
 }
 
-// Shutdown closes the sockets and what strangers have open.
+// Shutdown closes the sockets and the rejected streams that are still open.
 func (f *firewall) Shutdown() error {
 	f.cancel()
 	err := f.Transport.Shutdown()
@@ -91,14 +90,14 @@ func hostOf(a net.Addr) netip.Addr {
 	return h.Unmap().WithZone("")
 }
 
-func (f *firewall) takeStreams() {
+func (f *firewall) filterStreams() {
 	for {
 		select {
 		case <-f.ctx.Done():
 			return
 		case c := <-f.Transport.StreamCh():
 			if !f.allowed.allowsHost(hostOf(c.RemoteAddr())) {
-				f.refuse(c)
+				f.reject(c)
 				continue
 			}
 			select {
@@ -110,9 +109,9 @@ func (f *firewall) takeStreams() {
 	}
 }
 
-// refuse closes a stranger's stream without a word, whatever it says. If it begins as those of our cluster
-// do, it is probably that of a member which nobody has named here.
-func (f *firewall) refuse(c net.Conn) {
+// reject closes a stream from an unlisted host without replying. If the stream starts with this cluster's label, it probably
+// comes from a member that is missing from the list, which is reported.
+func (f *firewall) reject(c net.Conn) {
 	select {
 	case f.strangers <- struct{}{}:
 	default:
@@ -124,18 +123,18 @@ func (f *firewall) refuse(c net.Conn) {
 		defer c.Close()
 		defer context.AfterFunc(f.ctx, func() { c.Close() })()
 		c.SetReadDeadline(time.Now().Add(peekTimeout))
-		said := make([]byte, 2+255)
-		if _, err := io.ReadFull(c, said[:2]); err != nil || said[0] != kindLabel {
+		head := make([]byte, 2+255)
+		if _, err := io.ReadFull(c, head[:2]); err != nil || head[0] != kindLabel {
 			return
 		}
-		said = said[:2+int(said[1])]
-		if _, err := io.ReadFull(c, said[2:]); err == nil && string(said[2:]) == f.label {
-			f.stranger(hostOf(c.RemoteAddr()))
+		head = head[:2+int(head[1])]
+		if _, err := io.ReadFull(c, head[2:]); err == nil && string(head[2:]) == f.label {
+			f.onStranger(hostOf(c.RemoteAddr()))
 		}
 	})
 }
 
-func (f *firewall) takePackets() {
+func (f *firewall) filterPackets() {
 	for {
 		select {
 		case <-f.ctx.Done():
@@ -145,7 +144,7 @@ func (f *firewall) takePackets() {
 			if !f.allowed.allowsHost(from) {
 				continue
 			}
-			probes, news := f.sift(p)
+			probes, gossip := f.splitProbes(p)
 			for _, p := range probes {
 				select {
 				case f.packets <- p:
@@ -153,15 +152,15 @@ func (f *firewall) takePackets() {
 					return
 				}
 			}
-			if news && f.first(from) {
-				f.news(from)
+			if gossip && f.startSync(from) {
+				f.onGossip(from)
 			}
 		}
 	}
 }
 
-// sift makes a packet of each probe and each answer in p, and reports whether there is more in it.
-func (f *firewall) sift(p *memberlist.Packet) (probes []*memberlist.Packet, news bool) {
+// splitProbes returns each probe and ack in p as a packet of its own, and reports whether p also holds gossip.
+func (f *firewall) splitProbes(p *memberlist.Packet) (probes []*memberlist.Packet, gossip bool) {
 	label, rest := cutLabel(p.Buf)
 	if len(label) < 2 || string(label[2:]) != f.label {
 		return nil, false
@@ -171,34 +170,35 @@ func (f *firewall) sift(p *memberlist.Packet) (probes []*memberlist.Packet, news
 		case kindPing, kindIndirect, kindAck, kindNack:
 			probes = append(probes, &memberlist.Packet{Buf: slices.Concat(label, m), From: p.From, Timestamp: p.Timestamp})
 		default:
-			news = true
+			gossip = true
 		}
 	})
-	return probes, news
+	return probes, gossip
 }
 
-// first reports whether nobody asks a host for news yet. Else it will be asked once more.
-func (f *firewall) first(host netip.Addr) bool {
+// startSync reports whether the caller must start a push/pull with host. If one is in progress, it is marked to repeat.
+func (f *firewall) startSync(host netip.Addr) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	_, visiting := f.visiting[host]
-	f.visiting[host] = visiting
-	return !visiting
+	_, syncing := f.syncing[host]
+	f.syncing[host] = syncing
+	return !syncing
 }
 
-// more reports whether a host has had news since it was asked.
-func (f *firewall) more(host netip.Addr) bool {
+// syncAgain reports whether host has sent gossip since the last push/pull, and ends the sync if not.
+func (f *firewall) syncAgain(host netip.Addr) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	more := f.visiting[host]
-	if f.visiting[host] = false; !more {
-		delete(f.visiting, host)
+	more := f.syncing[host]
+	f.syncing[host] = false
+	if !more {
+		delete(f.syncing, host)
 	}
 	return more
 }
 
-// visitHost asks the members on a host for news while there is more.
-func (c *Cluster) visitHost(host netip.Addr, more func(netip.Addr) bool) {
+// syncHost runs a push/pull with each member on host, and repeats that while more returns true.
+func (c *Cluster) syncHost(host netip.Addr, more func(netip.Addr) bool) {
 	for again := true; again; again = more(host) {
 		for _, m := range c.Members() {
 			if !m.Self && m.Addr.Addr() == host && !c.leaving.Load() {
@@ -208,7 +208,7 @@ func (c *Cluster) visitHost(host netip.Addr, more func(netip.Addr) bool) {
 		select {
 		case <-c.done:
 			return
-		case <-time.After(visitEvery):
+		case <-time.After(syncInterval):
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (p *Past) Close() {
 // Past is what [Options].Before of the new process has to be. It is closed if there will be none.
 func (c *Cluster) Past() *Past {
 	rec, _, self := c.reg.current()
-	p := &Past{Instance: self.Instance, Epoch: self.Epoch, Record: rec.raw, Others: c.reg.keep(), Named: c.allowed.keep()}
+	p := &Past{Instance: self.Instance, Epoch: self.Epoch, Record: rec.raw, Others: c.reg.keep(), Named: c.allowed.snapshot()}
 	if p.Reached = c.o.found; p.Reached.IsValid() {
 		p.Reached = cmp.Or(c.Elsewhere(), p.Reached)
 	}

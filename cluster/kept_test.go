@@ -2,14 +2,18 @@
 
 package cluster
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/testkit"
+)
 
 // A member whose image is replaced by one with another address has left the old one: nobody
 // takes it for dead.
 func TestReplacedAtAnotherAddress(t *testing.T) {
 	a := begin(t, "127.0.0.1:0")
 	b := begin(t, "127.0.0.1:0", seeded(a))
-	eventually(t, "two members", members(2, a, b))
+	testkit.Eventually(t, "two members", members(2, a, b))
 	a.await(t, "a link", of(LinkUp, b.Self()))
 	b.await(t, "a link", of(LinkUp, a.Self()))
 

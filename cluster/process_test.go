@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // memberEnv makes the test binary a member: "bind seed".
@@ -98,7 +100,7 @@ func TestStoppedProcess(t *testing.T) {
 	cmd.Process.Signal(syscall.SIGSTOP)
 	a.await(t, "gone", of(Gone, m)) // the link's silence is usually noticed before
 	t.Logf("SIGSTOP: gone after %v", time.Since(begun))
-	eventually(t, "the others see that it is paused", func() bool { return a.Others()[0].Paused })
+	testkit.Eventually(t, "the others see that it is paused", func() bool { return a.Others()[0].Paused })
 	t.Logf("SIGSTOP: known to be paused after %v", time.Since(begun))
 	begun = time.Now()
 	cmd.Process.Signal(syscall.SIGCONT)

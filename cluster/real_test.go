@@ -98,15 +98,6 @@ func of(k Kind, m Member) func(Event) bool {
 	return func(e Event) bool { return e.Kind == k && e.Member.ID == m.ID }
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for limit := time.Now().Add(patience); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatalf("not seen: %s", what)
-		}
-	}
-}
-
 func members(n int, nodes ...*realNode) func() bool {
 	return func() bool {
 		for _, x := range nodes {
@@ -138,7 +129,7 @@ func TestMulticastOnLoopback(t *testing.T) {
 		a := begin(t, "127.0.0.4:0", group, keys)
 		b := begin(t, "127.0.0.5:0", group, keys)
 		c := begin(t, "127.0.0.6:0", group, keys)
-		eventually(t, "three members", members(3, a, b, c))
+		testkit.Eventually(t, "three members", members(3, a, b, c))
 		t.Logf("3 members by multicast on lo: formed %v after the first start", time.Since(begun))
 		b.Advertise([]byte("what b has"))
 		for _, n := range []*realNode{a, c} {
@@ -165,7 +156,7 @@ func TestUnicastEachListsOneOther(t *testing.T) {
 	for i := range addr {
 		nodes = append(nodes, begin(t, addr[i], func(o *Options) { o.Seeds = []string{addr[(i+1)%3]} }))
 	}
-	eventually(t, "three members", members(3, nodes...))
+	testkit.Eventually(t, "three members", members(3, nodes...))
 	for _, n := range nodes {
 		ms := n.Members()
 		if fmt.Sprint(ids(ms)) != fmt.Sprint(ids(nodes[0].Members())) {
@@ -195,7 +186,7 @@ func TestStartReturnsWithTheRealMembership(t *testing.T) {
 		if n := len(nodes[i+1].Members()); n != i+2 && inTime {
 			t.Errorf("member %d knows %d members after Start, want %d", i+1, n, i+2)
 		}
-		eventually(t, "all see all", members(i+2, nodes...))
+		testkit.Eventually(t, "all see all", members(i+2, nodes...))
 	}
 }
 
@@ -206,7 +197,7 @@ func TestSeedByName(t *testing.T) {
 		o.lookup = dns.lookup
 		o.Seeds = []string{fmt.Sprintf("gateways.test:%d", a.Self().Addr.Port())}
 	})
-	eventually(t, "two members", members(2, a, b))
+	testkit.Eventually(t, "two members", members(2, a, b))
 }
 
 func TestAbruptDeathBreaksLinks(t *testing.T) {
@@ -241,7 +232,7 @@ func TestLeaveOnRealSockets(t *testing.T) {
 	left := make(chan error, 1)
 	go func() { left <- b.Leave(context.Background()) }()
 	a.await(t, "b gone", of(Gone, b.Self()))
-	eventually(t, "b has left", func() bool { // on a busy machine the news of its end is faster than its own word
+	testkit.Eventually(t, "b has left", func() bool { // on a busy machine the news of its end is faster than its own word
 		others := a.Others()
 		return len(others) == 1 && others[0].Left
 	})
@@ -274,7 +265,7 @@ func TestKeysOnRealSockets(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			a := begin(t, "127.0.0.4:0", tt.a, func(o *Options) { o.Name = "alpha" })
 			b := begin(t, "127.0.0.5:0", func(o *Options) { o.Name = "alpha" }, tt.b, seeded(a))
-			eventually(t, "the reason in words: "+tt.say, b.log.has(tt.say))
+			testkit.Eventually(t, "the reason in words: "+tt.say, b.log.has(tt.say))
 			if len(a.Members()) != 1 || len(b.Members()) != 1 {
 				t.Errorf("members %v and %v, want strangers", ids(a.Members()), ids(b.Members()))
 			}
@@ -291,7 +282,7 @@ func TestKeysOnRealSockets(t *testing.T) {
 	t.Run("shared key", func(t *testing.T) {
 		a := begin(t, "127.0.0.4:0", keyed(k1, k2))
 		b := begin(t, "127.0.0.5:0", keyed(k2, k1), seeded(a))
-		eventually(t, "two members", members(2, a, b))
+		testkit.Eventually(t, "two members", members(2, a, b))
 		a.await(t, "link", of(LinkUp, b.Self()))
 		a.Advertise([]byte("during rotation"))
 		b.await(t, "advert during rotation", func(e Event) bool { return string(e.Advert) == "during rotation" })
@@ -413,8 +404,8 @@ func TestHostileStrangers(t *testing.T) {
 		}
 	}
 	b := begin(t, "127.0.0.5:0", seeded(a), keyed("0123456789abcdef"))
-	eventually(t, "two members after the junk", members(2, a, b))
-	eventually(t, "strangers' places given back", func() bool {
+	testkit.Eventually(t, "two members after the junk", members(2, a, b))
+	testkit.Eventually(t, "strangers' places given back", func() bool {
 		a.mux.mu.Lock()
 		defer a.mux.mu.Unlock()
 		return a.mux.total == 0 && len(a.mux.strangers) == 0
@@ -446,7 +437,7 @@ func TestIdleStrangersAreBounded(t *testing.T) {
 		t.Errorf("a stranger beyond the bound was kept: %v", err)
 	}
 	b := begin(t, "127.0.0.5:0", seeded(a))
-	eventually(t, "a member from another address gets in", members(2, a, b))
+	testkit.Eventually(t, "a member from another address gets in", members(2, a, b))
 }
 
 // Gossip believes which address a member says it has; its link shows whether it

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // TestTexts lets two members of the library itself say what gossipLog and explain
@@ -58,7 +60,7 @@ func TestTexts(t *testing.T) {
 					t.Errorf("%v is explained as %q", err, got)
 				}
 			}
-			eventually(t, c.log, told.has(c.log))
+			testkit.Eventually(t, c.log, told.has(c.log))
 			if !strings.Contains(told.String(), c.text) {
 				t.Errorf("%q is not in the log:\n%s", c.text, told.String())
 			}

@@ -26,7 +26,7 @@ func (b Bind) Any() bool {
 // resolved: host:port, @iface:port, 0.0.0.0:port for a port alone, pipe://name, or a
 // reversed name with its meeting place.
 func (b Bind) Socket() string {
-	if strings.Contains(b.Pipe, atPlace) {
+	if strings.Contains(b.Pipe, endpointSep) {
 		return b.Pipe
 	}
 	if b.Pipe != "" {

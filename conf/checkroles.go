@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// checkRoles warns of roles that are required and that no user can have, because all of them come from user files
-// and none is written so.
+// checkRoles warns about required roles that no user can have, because all roles come from user files and none of the files
+// defines them.
 func (l *loader) checkRoles() {
 	for _, s := range l.cfg.Services {
 		if !s.Protected || s.Tolerated != "" {
@@ -23,7 +23,7 @@ func (l *loader) checkRoles() {
 		return
 	}
 	for _, role := range append(slices.Clone(o.Roles), o.Viewer) {
-		if o.Realm.roleLike(role) != "" { // there may be no such operators
+		if o.Realm.roleLike(role) != "" { // having no such operators is legitimate
 			l.checkRole(o.RealmAt, "the Command Center", o.Realm, role)
 		}
 	}
@@ -31,7 +31,7 @@ func (l *loader) checkRoles() {
 
 func (l *loader) checkRole(at Pos, who string, r *Realm, role string) {
 	if slices.ContainsFunc(r.Modules, func(m *LoginModule) bool { return m.Users == nil || m.Users.has(role) }) {
-		return // another module may know the role, or the file has a fault
+		return // another module may grant the role, or the file has an error
 	}
 	if like := r.roleLike(role); like != "" {
 		l.warnf(at, "KZ-12", "%s requires the role %q, and users have %q: upper and lower case count, so nobody gets in by it; write both alike", who, shown(role), shown(like))
@@ -40,12 +40,12 @@ func (l *loader) checkRole(at Pos, who string, r *Realm, role string) {
 	l.warnf(at, "KZ-12", "%s requires the role %q, which no user file of realm %q defines, so nobody gets in; define it, and give it to users", who, shown(role), shown(r.Name))
 }
 
-// has reports whether there is a role of that name, or a user whose name stands for him among required roles.
+// has reports whether a role of that name exists, or a user, since a user name also satisfies a required role.
 func (u *Users) has(role string) bool {
 	return u.ByName[role] != nil || slices.Contains(u.Roles, role)
 }
 
-// roleLike is a role, or a user, whose name is the same but for upper and lower case; "" without.
+// roleLike returns a role or user name that differs from role only in case, or "".
 func (r *Realm) roleLike(role string) string {
 	for _, m := range r.Modules {
 		if m.Users == nil {

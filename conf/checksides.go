@@ -9,14 +9,14 @@ import (
 	"github.com/agext/levenshtein"
 )
 
-// An end is a meeting place with the file that it stands in.
+// An end is one side of a tunnel endpoint, with the file that configures it.
 type end struct {
 	*Meeting
 	cfg   *Config
 	names map[string]*Reversed
 }
 
-// endsOf lists the outer and the inner ends of several files.
+// endsOf returns the outer and the inner ends of several files.
 func endsOf(cfgs []*Config) (outer, inner []*end) {
 	for _, c := range cfgs {
 		for _, m := range c.Meetings {
@@ -34,16 +34,17 @@ func endsOf(cfgs []*Config) (outer, inner []*end) {
 	return outer, inner
 }
 
-// sides compares outer gateways with inner ones: KZ-25.
+// sides checks outer gateways against inner ones (KZ-25).
 type sides struct {
 	*report
 	outer, inner []*end
-	partners     map[*end][]*end // of an outer end: the inner ones that mean it
+	partners     map[*end][]*end // the inner ends that are meant for each outer end
 }
 
 func checkSides(rep *report, cfgs []*Config) {
 	s := sides{report: rep, partners: make(map[*end][]*end)}
-	if s.outer, s.inner = endsOf(cfgs); len(s.outer) == 0 || len(s.inner) == 0 {
+	s.outer, s.inner = endsOf(cfgs)
+	if len(s.outer) == 0 || len(s.inner) == 0 {
 		return
 	}
 	for _, in := range s.inner {
@@ -55,22 +56,22 @@ func checkSides(rep *report, cfgs []*Config) {
 }
 
 func (s *sides) checkInner(in *end) {
-	met, reached := s.reachedBy(in), true
-	if len(met) == 0 {
+	targets, reached := s.reachedBy(in), true
+	if len(targets) == 0 {
 		out := s.nearest(in)
 		if out == nil {
-			s.warnf(in.Pos, "KZ-25", "none of the outer gateways listens at the meeting place %s (they do at %s); correct it, or give the file of its gateway too", in.Place, placesOfEnds(s.outer))
+			s.warnf(in.Pos, "KZ-25", "none of the outer gateways listens at the meeting place %s (they do at %s); correct it, or give the file of its gateway too", in.Place, endpointsOf(s.outer))
 			return
 		}
-		what := unlikePlaces(in.Place, out.Place)
-		met, reached = []*end{out}, false
-		if what == "" { // a proxy on the way may name another host
+		what := endpointDiff(in.Place, out.Place)
+		targets, reached = []*end{out}, false
+		if what == "" { // a proxy in between may rewrite the host
 			s.warnf(in.Pos, "KZ-25", "the meeting place %s has another host than %s (%s), which answers to its own name alone; write the same on both sides, or give the file of its gateway too", in.Place, out.Place, out.Pos.from(in.Pos))
 		} else {
 			s.errorf(in.Pos, "KZ-25", "the meeting place %s differs from %s (%s) in %s, so the two never meet; write the same on both sides, and in <tcp.bind> outside a port that is mapped", in.Place, out.Place, out.Pos.from(in.Pos), what)
 		}
 	}
-	for _, out := range met {
+	for _, out := range targets {
 		s.partners[out] = append(s.partners[out], in)
 		var fit []*Reversed
 		for _, r := range in.Names {
@@ -84,52 +85,52 @@ func (s *sides) checkInner(in *end) {
 	}
 }
 
-// reachedBy lists the outer ends to which an inner one connects.
-func (s *sides) reachedBy(in *end) (met []*end) {
-	alike := slices.DeleteFunc(slices.Clone(s.outer), func(out *end) bool { return out.cfg == in.cfg || unlikePlaces(in.Place, out.Place) != "" })
+// reachedBy returns the outer ends that an inner end connects to.
+func (s *sides) reachedBy(in *end) (targets []*end) {
+	alike := slices.DeleteFunc(slices.Clone(s.outer), func(out *end) bool { return out.cfg == in.cfg || endpointDiff(in.Place, out.Place) != "" })
 	for _, out := range alike {
-		if placeOf(out.Place).Host == placeOf(in.Place).Host {
-			met = append(met, out)
+		if canonicalEndpoint(out.Place).Host == canonicalEndpoint(in.Place).Host {
+			targets = append(targets, out)
 		}
 	}
-	if len(met) == 0 { // only a request names its host
+	if len(targets) == 0 { // only an HTTP request carries the host name
 		return slices.DeleteFunc(alike, func(out *end) bool { return !floating(out.Place) && !out.Place.Raw() })
 	}
 	for _, out := range alike {
-		if in.Roams && !slices.Contains(met, out) && slices.ContainsFunc(met, func(m *end) bool { return oneCluster(m.cfg, out.cfg) }) {
-			met = append(met, out)
+		if in.Roams && !slices.Contains(targets, out) && slices.ContainsFunc(targets, func(m *end) bool { return oneCluster(m.cfg, out.cfg) }) {
+			targets = append(targets, out)
 		}
 	}
-	return met
+	return targets
 }
 
 func oneCluster(a, b *Config) bool {
 	return a.Cluster != nil && b.Cluster != nil && a.Cluster.Name == b.Cluster.Name
 }
 
-// nearest is the outer end that an inner one probably means; nil when none has its host or one of its names.
+// nearest returns the outer end that in probably means, or nil if none shares its host or one of its names.
 func (s *sides) nearest(in *end) (best *end) {
-	most := 0
+	bestScore := 0
 	for _, out := range s.outer {
-		points := 0
+		score := 0
 		if slices.ContainsFunc(in.Names, func(r *Reversed) bool { return out.names[r.Name] != nil }) {
-			points += 4
+			score += 4
 		}
 		if out.Place.Host == in.Place.Host {
-			points += 2
+			score += 2
 		}
-		if points > 0 && out.Place.Port == in.Place.Port {
-			points++
+		if score > 0 && out.Place.Port == in.Place.Port {
+			score++
 		}
-		if points > most && out.cfg != in.cfg {
-			best, most = out, points
+		if score > bestScore && out.cfg != in.cfg {
+			best, bestScore = out, score
 		}
 	}
 	return best
 }
 
-// unlikePlaces names what but the host tells two meeting places apart.
-func unlikePlaces(a, b URI) string {
+// endpointDiff names the parts, other than the host, in which two endpoints differ.
+func endpointDiff(a, b URI) string {
 	var what []string
 	if a.Scheme != b.Scheme {
 		what = append(what, "scheme")
@@ -162,12 +163,12 @@ func (s *sides) checkName(in, out *end, r *Reversed) bool {
 	return fault == ""
 }
 
-// refusal says why the two sides of a name do not accept each other, with the remedy; "" if they may.
+// refusal explains why the two sides of a name reject each other, with a remedy. It returns "" if they may match.
 func refusal(in, out *end, r, o *Reversed) string {
 	common := commonKeys(r, o)
-	named := slices.ContainsFunc(o.From, certified)
+	named := slices.ContainsFunc(o.From, isCertName)
 	allowed := keyAdmits(r, o)
-	either := named && slices.ContainsFunc(o.From, func(who string) bool { return !certified(who) }) // a certificate does without a key
+	either := named && slices.ContainsFunc(o.From, func(who string) bool { return !isCertName(who) }) // a certificate suffices without a key
 	switch {
 	case r.Keys != nil && o.Keys == nil:
 		return "this gateway wants proof of a key, and the outer one has none; add <kz:reverse.key> with a copy of the file there"
@@ -183,12 +184,12 @@ func refusal(in, out *end, r, o *Reversed) string {
 	return ""
 }
 
-// keyAdmits reports whether kz:reverse.from, if the outer name o has one, names a key of the inner one.
+// keyAdmits reports whether the outer name o has no kz:reverse.from, or one that lists a key of the inner name r.
 func keyAdmits(r, o *Reversed) bool {
 	return o.From == nil || slices.ContainsFunc(commonKeys(r, o), func(k ByteKey) bool { return slices.Contains(o.From, keyPrefix+k.ID) })
 }
 
-// commonKeys are those of the outer name o that the inner one has too, with their ids outside.
+// commonKeys returns the keys of the outer name o that the inner name r also has, with their outer ids.
 func commonKeys(r, o *Reversed) (common []ByteKey) {
 	for _, k := range o.Keys {
 		if slices.ContainsFunc(r.Keys, func(own ByteKey) bool { return bytes.Equal(own.Key, k.Key) }) {
@@ -198,12 +199,12 @@ func commonKeys(r, o *Reversed) (common []ByteKey) {
 	return common
 }
 
-// requires reports whether nobody binds a name of an outer end without a certificate.
+// requires reports whether binding the outer name o requires a certificate.
 func (e *end) requires(o *Reversed) bool {
 	return o.Certificate || e.Service.Accepts[0].TLS && e.Service.AcceptOptions.TLS.VerifyClient == "required"
 }
 
-// credentials says by what all of the names are bound, as the end of a sentence.
+// credentials describes how all the names are authenticated, as the end of a sentence.
 func credentials(out *end, names []*Reversed) string {
 	key := !slices.ContainsFunc(names, func(r *Reversed) bool { return r.Keys == nil })
 	certificate := !slices.ContainsFunc(names, func(r *Reversed) bool {
@@ -221,11 +222,11 @@ func credentials(out *end, names []*Reversed) string {
 	return ""
 }
 
-// checkOuter finds names that nobody binds. An inner gateway whose file is not given may.
+// checkOuter finds names that no inner gateway binds. It only warns, because not every inner file may have been given.
 func (s *sides) checkOuter(out *end) {
 	partners := s.partners[out]
 	if len(partners) == 0 {
-		s.warnf(out.Pos, "KZ-25", "none of the inner gateways connects to the meeting place %s (they do to %s), so clients of %s wait in vain; correct it, or give the file of its inner gateway too", out.Place, placesOfEnds(s.inner), reversedNames(out.Names))
+		s.warnf(out.Pos, "KZ-25", "none of the inner gateways connects to the meeting place %s (they do to %s), so clients of %s wait in vain; correct it, or give the file of its inner gateway too", out.Place, endpointsOf(s.inner), reversedNames(out.Names))
 		return
 	}
 	for _, r := range out.Names {
@@ -235,42 +236,42 @@ func (s *sides) checkOuter(out *end) {
 	}
 }
 
-// hint says what a name of one end, which its partners lack, may be meant for: the same name at another
-// of the places of the other side, or the most alike of the names that are left over there.
+// hint suggests what was meant by a name that an end's partners lack: the same name at another endpoint of the other side, or
+// the most similar of that side's unmatched names.
 func hint(r *Reversed, own *end, partners, all []*end) string {
 	var best *Reversed
-	least := len(r.Name)
+	minDistance := len(r.Name)
 	for _, e := range all {
 		if e.names[r.Name] != nil && e.Place != own.Place && slices.ContainsFunc(partners, func(p *end) bool { return p.cfg == e.cfg }) {
 			return fmt.Sprintf(", but by %s", e.Place)
 		}
 	}
-	const mostCompared = 50 // long names are compared in quadratic time
+	const maxCompared = 50 // edit distance takes quadratic time
 	compared := 0
 	for _, e := range partners {
 		for _, other := range e.Names {
-			if own.names[other.Name] != nil || compared == mostCompared {
+			if own.names[other.Name] != nil || compared == maxCompared {
 				continue
 			}
 			compared++
-			if d := distance(r.Name, other.Name); d < least || best == nil {
-				best, least = other, d
+			if d := distance(r.Name, other.Name); d < minDistance || best == nil {
+				best, minDistance = other, d
 			}
 		}
 	}
-	if best == nil || compared > 1 && least > len(r.Name)/3 {
+	if best == nil || compared > 1 && minDistance > len(r.Name)/3 {
 		return ""
 	}
 	return ", it could be " + shown(best.Label())
 }
 
-// distance is the edit distance of the first hundred bytes of a and b.
+// distance returns the edit distance between the first hundred bytes of a and b.
 func distance(a, b string) int {
-	const most = 100
-	return levenshtein.Distance(a[:min(len(a), most)], b[:min(len(b), most)], nil)
+	const maxBytes = 100
+	return levenshtein.Distance(a[:min(len(a), maxBytes)], b[:min(len(b), maxBytes)], nil)
 }
 
-func placesOfEnds(ends []*end) string {
+func endpointsOf(ends []*end) string {
 	var all []URI
 	for _, e := range ends {
 		all = append(all, e.Place)

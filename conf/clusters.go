@@ -2,8 +2,8 @@ package conf
 
 import "slices"
 
-// clustersOf sorts files into those that are meant as members of one cluster. Without meeting places all are.
-// Outer and inner gateways are members of one cluster only if they say so, and neither side needs a cluster.
+// clustersOf groups files by the cluster that they are meant for. Without tunnel endpoints there is one group. Outer and inner
+// gateways share a cluster only if they say so, and neither side needs one.
 func clustersOf(rep *report, cfgs []*Config) (groups [][]*Config) {
 	if !slices.ContainsFunc(cfgs, func(c *Config) bool { return c.Meetings != nil }) {
 		return [][]*Config{cfgs}
@@ -25,8 +25,8 @@ func clustersOf(rep *report, cfgs []*Config) (groups [][]*Config) {
 	return groups
 }
 
-// belongsWith reports whether two files are meant for one cluster: they have its name, or one has
-// a cluster and both do the same work.
+// belongsWith reports whether two files are meant for one cluster: both name it, or one has a cluster and both serve the same
+// tunnel names.
 func (c *Config) belongsWith(d *Config) bool {
 	if c.Cluster == nil && d.Cluster == nil || oneCluster(c, d) {
 		return c.Cluster != nil
@@ -54,7 +54,7 @@ func shareName(m, n *Meeting) bool {
 	return slices.ContainsFunc(n.Names, func(r *Reversed) bool { return names[r.Name] })
 }
 
-// meantFor is the remedy for a file without meeting places that is checked with some that have.
+// meantFor returns the remedy for a file without tunnel endpoints that is checked together with files that have some.
 func meantFor(c *Config, cfgs []*Config) string {
 	outer, inner := endsOf(cfgs)
 	for _, s := range c.Services {

@@ -56,7 +56,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, reason(err)
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, int64(fileSize.most)+1))
+	data, err := io.ReadAll(io.LimitReader(f, int64(fileSize.max)+1))
 	if err != nil {
 		return nil, reason(err)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/secrets"
 )
 
-// parseProxy reads http://[user:password@]host[:port]; nil when the text is something else. A password
-// may have any character, escaped or not.
+// parseProxy parses http://[user:password@]host[:port], and returns nil for anything else. The password may contain any
+// character, escaped or not.
 func parseProxy(text string) *url.URL {
 	scheme, rest, _ := strings.Cut(text, "://")
 	at := strings.LastIndexByte(rest, '@')
@@ -34,7 +34,7 @@ func unescaped(s string) string {
 	return s
 }
 
-// checkProxyURL never quotes the value: its password may stand anywhere in it.
+// checkProxyURL never quotes the value, because a password could be anywhere in it.
 func (l *loader) checkProxyURL(n *node, o settings) {
 	if c := o.nodes["kz:reverse.proxy"]; c != nil && parseProxy(c.text) == nil {
 		c.bad = true
@@ -42,8 +42,8 @@ func (l *loader) checkProxyURL(n *node, o settings) {
 	}
 }
 
-// joinProxy takes the proxy on the way to a meeting place from the services that name one.
-func (l *loader) joinProxy(g *gathering, n *node, o settings) {
+// mergeProxy sets an endpoint's proxy from the services that configure one, which must agree.
+func (l *loader) mergeProxy(g *endpointBuilder, n *node, o settings) {
 	c := o.nodes["kz:reverse.proxy"]
 	switch {
 	case c == nil:
@@ -54,23 +54,23 @@ func (l *loader) joinProxy(g *gathering, n *node, o settings) {
 	}
 }
 
-// chooseProxy reads Java's system properties for a meeting place whose services name no proxy.
-func (l *loader) chooseProxy(g *gathering) {
+// chooseProxy applies Java's system properties to an endpoint whose services configure no proxy.
+func (l *loader) chooseProxy(g *endpointBuilder) {
 	if g.Proxy != nil {
 		return
 	}
 	if g.Direct = matchesHosts(l.proxyProperty("http.nonProxyHosts"), g.Place.Host); g.Direct {
 		return
 	}
-	kind, usual := "http", "80"
+	kind, defaultPort := "http", "80"
 	if g.Place.Secure() && l.proxyProperty("https.proxyHost") != "" {
-		kind, usual = "https", "443"
+		kind, defaultPort = "https", "443"
 	}
 	host := l.proxyProperty(kind + ".proxyHost")
 	if host == "" {
 		return
 	}
-	port := cmp.Or(l.proxyProperty(kind+".proxyPort"), usual)
+	port := cmp.Or(l.proxyProperty(kind+".proxyPort"), defaultPort)
 	if g.Proxy = parseProxy("http://" + net.JoinHostPort(strings.Trim(host, "[]"), port)); g.Proxy == nil || g.Proxy.User != nil {
 		l.errorf(g.Pos, "KZ-21", "system properties %s.proxyHost and %[1]s.proxyPort name no proxy on the way to the meeting place %s; write a host alone, without scheme, port or login, and a number from 1 to 65535", kind, g.Place)
 		return
@@ -83,7 +83,7 @@ func (l *loader) chooseProxy(g *gathering) {
 	}
 }
 
-// proxyProperty gives a system property, which counts as a setting from then on.
+// proxyProperty returns a system property, and records it as a setting.
 func (l *loader) proxyProperty(name string) string {
 	value := l.defines[name]
 	s := Setting{Path: "GATEWAY_OPTS/" + name, Value: secrets.Hidden}
@@ -97,7 +97,7 @@ func (l *loader) proxyProperty(name string) string {
 	return value
 }
 
-// matchesHosts reports whether a list such as localhost|*.example.com|10.* has the host.
+// matchesHosts reports whether host matches a list such as localhost|*.example.com|10.*.
 func matchesHosts(patterns, host string) bool {
 	for p := range strings.SplitSeq(strings.ToLower(patterns), "|") {
 		p = strings.Trim(p, " \t\"'[]")

@@ -8,7 +8,7 @@ var handoverRows = []Entry{
 	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again"),
 }
 
-// checkHandover finds back ends that can hand no client over.
+// checkHandover finds handover options that have no effect, and back ends that cannot hand clients over.
 func (l *loader) checkHandover(n *node, s *Service, p settings) {
 	if s.Proxy.Handover == "never" {
 		u := &s.Proxy.Upstream

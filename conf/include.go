@@ -25,15 +25,15 @@ func (l *loader) include() bool {
 	i.fill(l.root)
 	i.join("properties")
 	i.join("security")
-	if all := l.root.all("service"); len(all) > serviceCount.most {
-		i.fail(all[serviceCount.most], "with the files that it includes, %s", serviceCount.exceeded())
+	if all := l.root.all("service"); len(all) > serviceCount.max {
+		i.fail(all[serviceCount.max], "with the files that it includes, %s", serviceCount.exceeded())
 	}
 	return !i.failed
 }
 
 // fill replaces the includes below n.
 func (i *includer) fill(n *node) {
-	if i.elements++; i.elements == elementCount.most+1 {
+	if i.elements++; i.elements == elementCount.max+1 {
 		i.fail(n, "with the files that it includes, %s", elementCount.exceeded())
 	}
 	var children []*node
@@ -41,7 +41,7 @@ func (i *includer) fill(n *node) {
 		if c.space != includeNamespace {
 			i.fill(c)
 			children = append(children, c)
-		} else if i.elements <= elementCount.most {
+		} else if i.elements <= elementCount.max {
 			children = append(children, i.content(c)...)
 		}
 	}
@@ -66,14 +66,14 @@ func (i *includer) content(c *node) []*node {
 	switch {
 	case slices.Contains(i.open, full):
 		return i.fail(c, "<xi:include>: %s includes itself by way of this file; remove one of the includes", shown(path))
-	case len(i.open) > includeDepth.most:
+	case len(i.open) > includeDepth.max:
 		return i.fail(c, "<xi:include> of %s: %s", shown(path), includeDepth.exceeded())
 	}
 	text, err := i.l.cfg.files.read(path)
 	if err != nil {
 		return i.fail(c, "<xi:include>: cannot read %s: %v; correct href, which is relative to the file it stands in", shown(path), err)
 	}
-	if i.bytes += len(text); i.bytes > fileSize.most {
+	if i.bytes += len(text); i.bytes > fileSize.max {
 		return i.fail(c, "<xi:include> of %s: with all included files, %s", shown(path), fileSize.exceeded())
 	}
 	root, broken := parseTree(path, text)

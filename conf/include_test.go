@@ -28,10 +28,10 @@ func TestIncludesAreBounded(t *testing.T) {
 	files := map[string]string{
 		"wide.xml":  includingHead + strings.Repeat(`<xi:include href="wide0.xml"/>`, 300) + `</gateway-config>`,
 		"large.xml": includingHead + strings.Repeat(`<xi:include href="big.xml"/>`, 3) + `</gateway-config>`,
-		"big.xml":   includingHead + `<!--` + strings.Repeat(" ", fileSize.most/2) + `--></gateway-config>`,
+		"big.xml":   includingHead + `<!--` + strings.Repeat(" ", fileSize.max/2) + `--></gateway-config>`,
 		"deep.xml":  includingHead + `<xi:include href="deep0.xml"/></gateway-config>`,
 	}
-	for i := range includeDepth.most + 1 {
+	for i := range includeDepth.max + 1 {
 		files[fmt.Sprintf("wide%d.xml", i)] = includingHead + strings.Repeat(fmt.Sprintf(`<xi:include href="wide%d.xml"/>`, i+1), 300) + `</gateway-config>`
 		files[fmt.Sprintf("deep%d.xml", i)] = includingHead + fmt.Sprintf(`<xi:include href="deep%d.xml"/></gateway-config>`, i+1)
 	}

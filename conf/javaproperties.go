@@ -87,7 +87,7 @@ func isJavaProperty(name string) bool {
 
 func (l *loader) setByJava(p *javaProperty, value string) {
 	e := p.block.row(p.tag)
-	text := e.spelled(value)
+	text := e.canonicalWord(value)
 	if p.words != nil {
 		items := strings.Split(value, ",")
 		for i, it := range items {

@@ -2,11 +2,10 @@ package conf
 
 import "fmt"
 
-// A limit is the most that a configuration may have of something. docs/reference/limits.md lists them by
-// their names.
+// A limit bounds one quantity in a configuration. docs/reference/limits.md lists the limits by name.
 type limit struct {
 	name   string
-	most   int
+	max    int
 	remedy string
 }
 
@@ -19,14 +18,14 @@ var (
 	includeDepth = limit{"includes", 16, "include the file further out"}
 )
 
-// exceeded is the message for a configuration that has more.
+// exceeded returns the message for a configuration that is over the limit.
 func (l limit) exceeded() string {
 	return fmt.Sprintf("the limit %q is %s, and there is more; %s", l.name, l.size(), l.remedy)
 }
 
 func (l limit) size() string {
 	if l == fileSize {
-		return fmt.Sprintf("%d MB", l.most>>20)
+		return fmt.Sprintf("%d MB", l.max>>20)
 	}
-	return fmt.Sprint(l.most)
+	return fmt.Sprint(l.max)
 }

@@ -7,18 +7,20 @@ import (
 	"strings"
 )
 
-// checkMessages reads where the messages of a broadcast's tcp back end end.
+// checkMessages reads how a broadcast's TCP back end delimits its messages.
 func (l *loader) checkMessages(n *node, s *Service, p settings) {
 	const end, length = "kz:message.end", "kz:message.length"
 	b := s.Broadcast
 	if p.has(end) {
 		var ok bool
-		if b.MessageEnd, ok = unescape(p.text(end)); !ok {
+		b.MessageEnd, ok = unescape(p.text(end))
+		if !ok {
 			l.errorf(p.pos(end), "E-4", `%s: <%s> %s is not understood; write bytes as \n, \r, \t, \0 or \x1c, and \\ for a backslash`, l.service(n), end, p.text(end))
 		}
 	}
 	if p.has(length) {
-		if b.MessageLength = p.integer(length); b.MessageLength != 2 && b.MessageLength != 4 {
+		b.MessageLength = p.integer(length)
+		if b.MessageLength != 2 && b.MessageLength != 4 {
 			l.errorf(p.pos(length), "E-4", "%s: <%s> %d: a length has 2 or 4 bytes; write one of them", l.service(n), length, b.MessageLength)
 		}
 	}
@@ -33,16 +35,16 @@ func (l *loader) checkMessages(n *node, s *Service, p settings) {
 	}
 }
 
-// byteEscapes leads from our way to write bytes to that of Go.
+// byteEscapes translates the configuration's escape sequences to Go's.
 var byteEscapes = strings.NewReplacer(`\\`, `\\`, `\0`, `\x00`, `"`, `\"`)
 
-// unescape reads bytes that are written as in most programming languages.
+// unescape decodes C-style escape sequences.
 func unescape(text string) (string, bool) {
 	out, err := strconv.Unquote(`"` + byteEscapes.Replace(text) + `"`)
 	return out, err == nil
 }
 
-// checkResume finds feeds to whose places nobody can come back.
+// checkResume finds kz:resume options that have no effect, and feeds that cannot be resumed.
 func (l *loader) checkResume(n *node, s *Service, p settings) {
 	b := s.Broadcast
 	if b.Resume == 0 {

@@ -8,15 +8,15 @@ import (
 )
 
 var (
-	placeRows = []Entry{
+	endpointRows = []Entry{
 		row("socks.transport", URIValue, "", "Tunnel endpoint for a `socks://` transport: a `ws`, `wss`, `tcp` or `ssl` URI").unset("host and port of the socks URI, with TLS for `socks+ssl`").perHost(),
 		word("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", "forward", "reverse"),
 		row("socks.ssl.ciphers", CSV, "", "Cipher suites of a TLS tunnel endpoint that does not share its port with accepts").unset("`ssl.ciphers`, if there is no other TLS layer").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
 		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
 	}
 
-	// innerRows stand in accept-options.
-	innerRows = slices.Concat(placeRows, []Entry{
+	// innerRows belong in accept-options.
+	innerRows = slices.Concat(endpointRows, []Entry{
 		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").unset("30 s; 2 s with `kz:reverse`"),
 		row("socks.timeout", Interval, "", "No meaning on an inner gateway").as(Ignored, "clients wait at the outer gateway, by this option in its connect-options"),
 		word("socks.ssl.verify-client", "none", "No meaning on an inner gateway", "none", "optional", "required").as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
@@ -25,8 +25,8 @@ var (
 		row("kz:reverse.proxy", Name, "", "HTTP proxy for reaching the tunnel endpoint: `http://[user:password@]host:port`").unset("`-Dhttp.proxyHost`, else `HTTPS_PROXY` or `HTTP_PROXY`"),
 	})
 
-	// outerRows stand in connect-options.
-	outerRows = slices.Concat(placeRows, []Entry{
+	// outerRows belong in connect-options.
+	outerRows = slices.Concat(endpointRows, []Entry{
 		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies"),
 		row("socks.retry.maximum.interval", Interval, "", "No meaning on an outer gateway").as(Ignored, "the inner gateway connects, by this option in its accept-options"),
 		word("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", "none", "optional", "required").or("socks.tls.verify-client"),
@@ -38,30 +38,30 @@ var (
 	})
 )
 
-// reverseOnly reports whether an option of a block means something only for reversed accepts or connects.
+// reverseOnly reports whether an option in a block applies only to reversed accepts or connects.
 func reverseOnly(b *block, tag string) bool {
 	return strings.HasPrefix(tag, "socks.") || strings.HasPrefix(tag, "kz:reverse") || b == connectBlock && (tag == "tcp.bind" || tag == "ssl.verify-client")
 }
 
-// own reports whether an option stands in the service itself, and not in service-defaults.
+// own reports whether an option is set in the service itself rather than in service-defaults.
 func (s settings) own(n *node, tag string) bool { return s.has(tag) && s.nodes[tag].parent.parent == n }
 
-// checkReverseAlone finds options beside kz:reverse that say in another way what it says.
+// checkReverseAlone finds transport options that conflict with kz:reverse.
 func (l *loader) checkReverseAlone(n *node, s settings) {
 	if !s.has("kz:reverse") {
 		return
 	}
 	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
-		socks := tag == "socks.mode" || tag == "socks.transport" // in service-defaults they may be for others
+		socks := tag == "socks.mode" || tag == "socks.transport" // in service-defaults they may be meant for other services
 		if socks && s.own(n, tag) || !socks && strings.HasSuffix(tag, ".transport") {
 			l.errorf(s.pos(tag), "KZ-23", "%s: <%s> does not go with <kz:reverse> (%s), which alone says how the two gateways are joined; remove one of the two", l.service(n), s.nodes[tag].tag(), s.pos("kz:reverse").from(s.pos(tag)))
 		}
 	}
 }
 
-// checkForgotten warns of options in a service's own block that lead to no meeting place, and notes which of
-// service-defaults do.
-func (l *loader) checkForgotten(n *node, s settings, t Transports, all []URI, reversed bool) {
+// checkUnusedReverse warns about tunnel options in the block of a service that is not reversed, and records which blocks of
+// service-defaults are in use.
+func (l *loader) checkUnusedReverse(n *node, s settings, t Transports, all []URI, reversed bool) {
 	if reversed {
 		l.reversing[s.block] = true
 		return
@@ -92,8 +92,8 @@ func (l *loader) checkForgotten(n *node, s settings, t Transports, all []URI, re
 	}
 }
 
-// checkForgottenDefaults warns of options in service-defaults when no service at all is reversed on their side.
-func (l *loader) checkForgottenDefaults() {
+// checkUnusedReverseDefaults warns about tunnel options in service-defaults if no service is reversed on that side.
+func (l *loader) checkUnusedReverseDefaults() {
 	for _, b := range []*block{acceptBlock, connectBlock} {
 		s := settingsOf(b, l.defaults.one(b.name))
 		for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
@@ -106,9 +106,9 @@ func (l *loader) checkForgottenDefaults() {
 	}
 }
 
-// placeTLS reads the options of a meeting place's TLS, and gives one that is written, if any. A service's own ssl
-// options count for it when no other TLS is on the way.
-func (l *loader) placeTLS(n *node, s settings, c Carrier) (o TLSOptions, from *node) {
+// endpointTLS returns an endpoint's TLS options, and one of the elements that set them, if any. A service's own ssl options
+// apply to the endpoint if it has no other TLS layer.
+func (l *loader) endpointTLS(n *node, s settings, c Carrier) (o TLSOptions, from *node) {
 	tagOf := func(tag string) string {
 		if plain := strings.TrimPrefix(tag, "socks."); !s.has(tag) && s.own(n, plain) && !c.TLS {
 			return plain
@@ -123,7 +123,7 @@ func (l *loader) placeTLS(n *node, s settings, c Carrier) (o TLSOptions, from *n
 	return o, cmp.Or(s.nodes[ciphers], s.nodes[protocols])
 }
 
-// reverseKeys reads the file of kz:reverse.key, each file once.
+// reverseKeys reads the file that kz:reverse.key names, and caches it.
 func (l *loader) reverseKeys(n *node, s settings) []ByteKey {
 	if !s.has("kz:reverse.key") {
 		return nil
@@ -132,7 +132,8 @@ func (l *loader) reverseKeys(n *node, s settings) []ByteKey {
 	keys, read := l.keyFiles[path]
 	if !read {
 		var err error
-		if keys, err = l.cfg.files.readKeys(path, 16, 24, 32); err != nil {
+		keys, err = l.cfg.files.readKeys(path, 16, 24, 32)
+		if err != nil {
 			l.errorf(at, "KZ-15", "%s: <kz:reverse.key> %s: %v", l.service(n), path, err)
 		}
 		l.keyFiles[path] = keys
@@ -143,10 +144,10 @@ func (l *loader) reverseKeys(n *node, s settings) []ByteKey {
 	return keys
 }
 
-// keyPrefix marks the items of kz:reverse.from that name keys.
+// keyPrefix marks the items of kz:reverse.from that are key ids.
 const keyPrefix = "key:"
 
-// reverseFrom reads kz:reverse.from. A space separates nothing: common names have them.
+// reverseFrom parses kz:reverse.from. Spaces are not separators, because common names contain them.
 func (l *loader) reverseFrom(n *node, s settings, keys []ByteKey) (from []string) {
 	at := s.pos("kz:reverse.from")
 	for item := range strings.FieldsFuncSeq(s.text("kz:reverse.from"), func(r rune) bool { return r == ',' || r == ';' || r == '\n' }) {
@@ -172,21 +173,21 @@ func (l *loader) reverseFrom(n *node, s settings, keys []ByteKey) (from []string
 }
 
 func keyNames(keys []ByteKey) string {
-	const most = 8
+	const maxShown = 8
 	var names []string
-	for _, k := range keys[:min(len(keys), most)] {
+	for _, k := range keys[:min(len(keys), maxShown)] {
 		names = append(names, keyPrefix+k.ID)
 	}
-	if len(keys) > most {
+	if len(keys) > maxShown {
 		names = append(names, "...")
 	}
 	return list(names)
 }
 
-// certified reports whether an item of kz:reverse.from names a certificate.
-func certified(item string) bool { return !strings.HasPrefix(item, keyPrefix) }
+// isCertName reports whether an item of kz:reverse.from is a certificate's name.
+func isCertName(item string) bool { return !strings.HasPrefix(item, keyPrefix) }
 
-// verifyClient gives the stricter of the two options that ask inner gateways for certificates.
+// verifyClient returns the stricter of the two options that request certificates from inner gateways.
 func verifyClient(s settings) (word, tag string) {
 	for _, word := range []string{"required", "optional"} {
 		for _, tag := range []string{"socks.ssl.verify-client", "ssl.verify-client"} {

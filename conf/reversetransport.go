@@ -5,39 +5,38 @@ import (
 	"strings"
 )
 
-// Keys of [Transports] beside the layers. Both have a meeting place.
+// Keys of [Transports] that are not layers. The value of each is a tunnel endpoint.
 const (
 	belowSocks = "socks"      // socks.transport
-	ownReverse = "kz:reverse" // moves the topmost layer of every URI
+	ownReverse = "kz:reverse" // applies to the topmost layer of every URI
 )
 
-// socksPorts are those that KAAZING Gateway's manual recommends, by scheme.
+// socksPorts are the default ports by scheme, as KAAZING Gateway's manual recommends.
 var socksPorts = map[string]int{"socks": 1080, "socks+ssl": 1443}
 
 func (u URI) socks() bool { return socksPorts[u.Scheme] != 0 }
 
-// A reversal is the end of a way down that leads to a meeting place.
+// A reversal is the bottom of a transport stack that ends at a tunnel endpoint.
 type reversal struct {
-	name  URI
-	place URI
-	socks URI        // the value of the option that leads there; zero for kz:reverse
-	below Transports // options that have not counted yet
+	name     URI
+	endpoint URI
+	socks    URI        // the SOCKS URI that leads there; zero for kz:reverse
+	below    Transports // options not applied yet
 }
 
-// reverse ends the way down from u, whose layer an option has put on SOCKS. TLS stays, and runs
-// through the tunnel.
+// reverse ends the transport stack at u, whose layer an option has put on SOCKS. TLS is kept, and runs in the tunnel.
 func (t Transports) reverse(c *Carrier, u, socks URI) *reversal {
 	if u.Scheme == "ssl" {
 		c.TLS, u = true, URI{Scheme: "tcp", Host: u.Host, Port: u.Port}
 	}
-	r := &reversal{name: u, place: t.place(socks), socks: socks, below: t}
+	r := &reversal{name: u, endpoint: t.endpoint(socks), socks: socks, below: t}
 	maps.DeleteFunc(t, func(key string, next URI) bool { return key == belowSocks || key == ownReverse || next.socks() })
 	c.URI, c.Reversed, c.Datagrams = URI{Scheme: "pipe", Host: r.pipe()}, true, u.Scheme == "udp"
 	return r
 }
 
-// place is where the two gateways meet. socks.transport takes the place of all below SOCKS, TLS included.
-func (t Transports) place(socks URI) URI {
+// endpoint returns the tunnel endpoint. socks.transport replaces everything below SOCKS, including TLS.
+func (t Transports) endpoint(socks URI) URI {
 	if u, ok := t[ownReverse]; ok {
 		return u
 	}
@@ -50,12 +49,12 @@ func (t Transports) place(socks URI) URI {
 	return URI{Scheme: "tcp", Host: socks.Host, Port: socks.Port}
 }
 
-// atPlace joins a name and its meeting place. No pipe of a file has a space in its name.
-const atPlace = " by "
+// endpointSep separates a name from its endpoint. It cannot collide, because configured pipe names have no spaces.
+const endpointSep = " by "
 
-func (r *reversal) pipe() string { return r.name.reverseName() + atPlace + r.place.String() }
+func (r *reversal) pipe() string { return r.name.reverseName() + endpointSep + r.endpoint.String() }
 
-// parseSocks reads socks://host[:port] and socks+ssl://host[:port].
+// parseSocks parses socks://host[:port] and socks+ssl://host[:port].
 func parseSocks(text string) (URI, error) {
 	scheme := strings.Replace(schemeOf(text), "+tls", "+ssl", 1)
 	_, rest, _ := strings.Cut(strings.TrimSpace(text), "://")
@@ -69,13 +68,13 @@ func parseSocks(text string) (URI, error) {
 	return URI{Scheme: scheme, Host: u.Host, Port: u.Port}, nil
 }
 
-// parsePlace reads the URI of a meeting place, which is an accept of the outer gateway.
-func parsePlace(text string) (URI, error) {
-	unfit := uriFault("KZ-23", "%s is no meeting place; write a URI with the scheme wss, ws, ssl or tcp, such as wss://edge.example.com/tunnel", shown(text))
+// parseEndpoint parses the URI of a tunnel endpoint, which is an accept of the outer gateway.
+func parseEndpoint(text string) (URI, error) {
+	invalid := uriFault("KZ-23", "%s is no meeting place; write a URI with the scheme wss, ws, ssl or tcp, such as wss://edge.example.com/tunnel", shown(text))
 	switch canonicalScheme(schemeOf(text)) {
 	case "ws", "wss", "tcp", "ssl":
 	default:
-		return URI{}, unfit
+		return URI{}, invalid
 	}
 	u, err := ParseURI(text)
 	switch {
@@ -89,7 +88,8 @@ func parsePlace(text string) (URI, error) {
 		return URI{}, uriFault("U-6", "the meeting place %s has a query; remove it", u)
 	}
 	u.Host = strings.TrimSuffix(u.Host, ".")
-	if u.Path, err = matchPath(u.Path); err != nil {
+	u.Path, err = matchPath(u.Path)
+	if err != nil {
 		return URI{}, uriFault("U-1", "%s: %v", shown(text), err)
 	}
 	return u, nil

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// yes and no are the words by which people switch something on or off.
+// yes and no are the accepted spellings of on and off.
 var (
 	yes = []string{"enabled", "on", "true", "yes"}
 	no  = []string{"disabled", "off", "false", "no"}
 )
 
-// spelled gives a word as the rest of the program knows it: in its letter case, and enabled for on or true.
-func (e *Entry) spelled(text string) string {
+// canonicalWord returns the canonical spelling of a value: in the option's own case, and enabled for on or true.
+func (e *Entry) canonicalWord(text string) string {
 	words := e.Values
 	switch e.Type {
 	case Switch:
@@ -33,7 +33,7 @@ func (e *Entry) spelled(text string) string {
 	return text
 }
 
-// grouped finds 1.500 or 1,500,000 at the start of a text: thousands to some, a fraction to others.
+// grouped matches a leading 1.500 or 1,500,000, which means thousands in some locales and a fraction in others.
 var grouped = regexp.MustCompile(`^[1-9]\d{0,2}(?:[.,\s'’_]\d{3})+(?:\D|$)`)
 
 var (
@@ -41,9 +41,8 @@ var (
 	fraction  = regexp.MustCompile(`^(\d+)[.,](\d*?)0*(\D|$)`)
 )
 
-// meant lists what somebody may mean by a number that is not written as a configuration has it, such as
-// 1,5 min or 10.000.
-func (e *Entry) meant(text string) (candidates []string) {
+// interpretations returns the valid values that may be meant by a number in a local notation, such as 1,5 min or 10.000.
+func (e *Entry) interpretations(text string) (candidates []string) {
 	if grouped.MatchString(text) {
 		plain := text
 		for separator.MatchString(plain) {

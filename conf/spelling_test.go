@@ -21,7 +21,7 @@ func TestSpelled(t *testing.T) {
 		{side, "enabled", "on"}, {side, "no", "off"}, {scheme, "application basic", "Application Basic"}, {scheme, "true", "true"},
 		{Entry{Type: Name}, "True", "True"},
 	} {
-		if got := c.e.spelled(c.text); got != c.want {
+		if got := c.e.canonicalWord(c.text); got != c.want {
 			t.Errorf("%q is taken for %q, want %q", c.text, got, c.want)
 		}
 	}
@@ -62,9 +62,9 @@ func FuzzValues(f *testing.F) {
 		s = unwrap(s)
 		for kind := Block + 1; kind <= Networks; kind++ {
 			e := &Entry{Name: "x", Type: kind}
-			value, ok := e.parse(e.spelled(s))
+			value, ok := e.parse(e.canonicalWord(s))
 			if !ok {
-				for _, m := range e.meant(s) {
+				for _, m := range e.interpretations(s) {
 					if _, ok := e.parse(m); !ok {
 						t.Errorf("%s %q: %q is proposed and refused", kind, s, m)
 					}

@@ -118,7 +118,7 @@ type syntaxError struct {
 // parseTree reads a whole file into a tree. Positions carry the name file.
 func parseTree(file string, data []byte) (*node, *syntaxError) {
 	top := Pos{File: file, Line: 1, Col: 1}
-	if len(data) > fileSize.most {
+	if len(data) > fileSize.max {
 		return nil, &syntaxError{pos: top, text: fileSize.exceeded()}
 	}
 	text, err := UTF8(data)
@@ -213,7 +213,7 @@ func (b *treeBuilder) start(t xml.StartElement, pos Pos) *syntaxError {
 		limit
 		count int
 	}{{nesting, b.depth}, {elementCount, b.count}, {serviceCount, b.many["service"]}, {userCount, b.many["user"]}} {
-		if x.count > x.most {
+		if x.count > x.max {
 			return &syntaxError{pos: pos, text: x.exceeded()}
 		}
 	}

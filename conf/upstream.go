@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// An Upstream says which back end of a service a client gets.
+// An Upstream configures how a service chooses a back end for a client.
 type Upstream struct {
 	Policy  string `conf:"kz:connect.policy"` // in-order, least-connections, round-robin, hash
 	Hash    string // with policy hash: address, cookie:NAME or header:NAME; else ""
 	Weights []int  // one for each of Service.Connects; nil: 1 each
-	Maximum int    `conf:"kz:connect.maximum"` // connections of this member to each back end; 0 any number
-	Rate    int    `conf:"kz:connect.rate"`    // new connections a second to each back end; 0 any number
-	Probe   string `conf:"kz:connect.probe"`   // path that answers 2xx while a back end works; "" it is enough that it can be connected
+	Maximum int    `conf:"kz:connect.maximum"` // this member's connections to each back end; 0 is unlimited
+	Rate    int    `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
+	Probe   string `conf:"kz:connect.probe"`   // health check path, which must respond with 2xx; if "", a successful connect suffices
 }
 
 var upstreamRows = []Entry{
@@ -26,14 +26,14 @@ var upstreamRows = []Entry{
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only backends that have failed are checked"),
 }
 
-const mostWeight = 65535
+const maxWeight = 65535
 
 func weightsFault(items []string, e *Entry) string {
 	sum := 0
 	for _, it := range items {
 		w, ok := parseDigits(it)
-		if !ok || w > mostWeight {
-			return fmt.Sprintf("%q in <%s> is not a whole number from 0 to %d; write numbers such as 2,1", shown(it), e.Name, mostWeight)
+		if !ok || w > maxWeight {
+			return fmt.Sprintf("%q in <%s> is not a whole number from 0 to %d; write numbers such as 2,1", shown(it), e.Name, maxWeight)
 		}
 		sum += int(w)
 	}
@@ -43,9 +43,9 @@ func weightsFault(items []string, e *Entry) string {
 	return ""
 }
 
-// checkUpstream adds what the rows do not say alone, and finds what does not fit the back ends.
+// checkUpstream completes u with what depends on several options, and finds options that do not fit the back ends.
 func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
-	switch by, ok := hashedBy(p.text("kz:connect.hash")); {
+	switch by, ok := parseHashKey(p.text("kz:connect.hash")); {
 	case u.Policy == "hash" && ok:
 		u.Hash = by
 	case u.Policy == "hash":
@@ -66,10 +66,11 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 	l.checkProbe(n, s, p, u.Probe)
 }
 
-// hashedBy reads kz:connect.hash, and reports whether it names something that requests have.
-func hashedBy(text string) (by string, ok bool) {
+// parseHashKey parses kz:connect.hash, and reports whether it names a part of a request.
+func parseHashKey(text string) (by string, ok bool) {
 	kind, name, named := strings.Cut(text, ":")
-	switch kind = strings.ToLower(strings.TrimSpace(kind)); kind {
+	kind = strings.ToLower(strings.TrimSpace(kind))
+	switch kind {
 	case "address":
 		return kind, !named
 	case "cookie", "header":
@@ -87,10 +88,10 @@ func (l *loader) checkProbe(n *node, s *Service, p settings, path string) {
 	if u, err := url.Parse(path); err != nil || path[0] != '/' || u.RequestURI() != path || strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		l.errorf(at, "E-4", "%s: <kz:connect.probe> %q is not the path of a request; write one such as /health", l.service(n), shown(path))
 	}
-	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !slices.Contains(askedSchemes, u.Scheme) }); i >= 0 {
+	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !slices.Contains(probeSchemes, u.Scheme) }); i >= 0 {
 		l.errorf(at, "KZ-16", "%s: <kz:connect.probe> does not go with %s, which answers no GET; remove one of the two", l.service(n), s.Connects[i])
 	}
 }
 
-// askedSchemes are those of back ends that answer requests.
-var askedSchemes = []string{"http", "https", "ws", "wss"}
+// probeSchemes are the schemes of back ends that can respond to a GET.
+var probeSchemes = []string{"http", "https", "ws", "wss"}

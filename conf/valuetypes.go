@@ -123,7 +123,7 @@ func (e *Entry) fault(text string) (fault, rule string) {
 	if text == "" {
 		return fmt.Sprintf("<%s> is empty; %s", e.Name, e.forms()), rule
 	}
-	if meant := e.meant(text); len(meant) > 0 {
+	if meant := e.interpretations(text); len(meant) > 0 {
 		return fmt.Sprintf("%q is not a valid %s for <%s>; write %s", shown(text), e.Type, e.Name, strings.Join(meant, " or ")), rule
 	}
 	return fmt.Sprintf("%q is not a valid %s for <%s>; %s", shown(text), e.Type, e.Name, e.forms()), rule
@@ -131,7 +131,7 @@ func (e *Entry) fault(text string) (fault, rule string) {
 
 // checkValue holds the text of a simple element against its row.
 func (l *loader) checkValue(c *node, e *Entry) {
-	c.text = e.spelled(c.text)
+	c.text = e.canonicalWord(c.text)
 	if fault, rule := e.fault(c.text); fault != "" {
 		c.bad = true
 		l.errorf(c.pos, rule, "%s%s", l.inService(c), fault)

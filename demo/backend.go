@@ -6,30 +6,29 @@ import (
 	"time"
 )
 
-// A backEnd is the process behind the members that answers their clients: a [ServeCounter]. Whenever it ends,
-// another takes its place.
+// A backEnd is the process that serves the members' clients, a [ServeCounter]. It is restarted whenever it exits.
 type backEnd struct {
 	child
-	restart *restart // under way, nil for none
+	restart *restart // in progress, or nil
 }
 
 type restart struct {
 	change
-	echoes  int64 // of the crowd, when the new process was started
-	crashed bool  // the old one left its clients to nobody
+	echoes  int64 // the crowd's count when the new process started
+	crashed bool  // the old process exited without handing its clients over
 }
 
-// absence is how long there is no back end between two, so that people see it.
-const absence = 2 * time.Second
+// restartDelay keeps the back end down long enough for viewers to notice.
+const restartDelay = 2 * time.Second
 
 func (s *show) startBackEnd() error {
 	args := []string{"demo", "back-end", s.members[0].backEnd().String()}
 	return s.backEnd.run(&s.o, s.room, "back-end", args,
-		func(line string) { s.post(func() { s.heardBackEnd(line) }) },
+		func(line string) { s.post(func() { s.handleBackEndLine(line) }) },
 		func(err error) { s.post(func() { s.backEndExited(err) }) })
 }
 
-// restartBackEnd has the back end leave its clients to the next one.
+// restartBackEnd makes the back end hand its clients over to its successor.
 func (s *show) restartBackEnd() {
 	b := &s.backEnd
 	if b.restart != nil {
@@ -46,8 +45,8 @@ func (s *show) beginRestart() {
 	s.backEnd.restart = &restart{change: s.begin()}
 }
 
-// heardBackEnd takes a line of the back end: a key that somebody has pressed on the page, or what is wrong.
-func (s *show) heardBackEnd(line string) {
+// handleBackEndLine handles a line of the back end's output: a key pressed on the page, or an error.
+func (s *show) handleBackEndLine(line string) {
 	if key := keyPressed.FindStringSubmatch(strings.TrimSpace(line)); key != nil {
 		s.press(key[1][0])
 		return
@@ -61,7 +60,7 @@ func (s *show) backEndExited(err error) {
 	b.enter(dead)
 	switch {
 	case was == draining && err == nil:
-		s.screen.say("  backend exited; restarting it in %v", absence)
+		s.screen.say("  backend exited; restarting it in %v", restartDelay)
 		return
 	case s.crowd.cancel == nil:
 		s.fault = fmt.Errorf("the back end could not start (%s):\n%s", ending(err), indent(b.tail))
@@ -70,28 +69,28 @@ func (s *show) backEndExited(err error) {
 		s.beginRestart()
 	}
 	b.restart.crashed = err != nil
-	s.screen.say("back end exited unexpectedly (%s); restarting it in %v", ending(err), absence)
+	s.screen.say("back end exited unexpectedly (%s); restarting it in %v", ending(err), restartDelay)
 	if len(b.tail) > 0 {
 		s.screen.say("%s", indent(b.tail))
 	}
 }
 
-// followBackEnd starts the next back end when it is time, and says what the restart has cost when all clients go on.
+// followBackEnd starts the next back end when it is due, and reports the restart's cost once all clients have resumed.
 func (s *show) followBackEnd() error {
 	b := &s.backEnd
 	r := b.restart
 	switch {
 	case r == nil:
-	case b.phase == dead && time.Since(b.since) >= absence:
+	case b.phase == dead && time.Since(b.since) >= restartDelay:
 		if err := s.startBackEnd(); err != nil {
 			return err
 		}
 		r.echoes = s.crowd.echoes.Load()
 		s.screen.say("  back end started again, pid %d", b.pid())
-	case b.alive() && (s.heardSince(r.echoes) || len(s.alive()) == 0):
+	case b.alive() && (s.echoedSince(r.echoes) || len(s.alive()) == 0):
 		b.restart = nil
 		if r.crashed {
-			return nil // its clients had to come back, and that is said
+			return nil // its clients had to reconnect, which was already reported
 		}
 		s.report.Restarts++
 		s.changed(r.change, time.Duration(s.crowd.longest.Load()), false)

@@ -2,35 +2,35 @@ package demo
 
 import "time"
 
-// A change is something that is to cost no connection: a reload of the members, or a restart of the back end.
+// A change is an operation that should lose no connection: a reload of the members, or a restart of the back end.
 type change struct {
 	began   time.Time
-	sockets int   // lost before it
-	echoes  int64 // the same
+	sockets int   // sockets lost before it
+	echoes  int64 // echoes lost before it
 }
 
-// A report is what the demo page reads of changes.
+// A report tells the demo page about changes.
 type report struct {
-	Reloads  int   `json:"reloads"` // so many so far
+	Reloads  int   `json:"reloads"` // total so far
 	Restarts int   `json:"restarts"`
-	From     int64 `json:"from"` // of the last change; Unix time in ms
+	From     int64 `json:"from"` // start of the last change, in Unix ms
 	To       int64 `json:"to"`
-	Pause    int64 `json:"pause"` // ms, the longest of a client
+	Pause    int64 `json:"pause"` // longest pause of any client, in ms
 	Failed   bool  `json:"failed"`
 }
 
-// reportFile is its name beside the page.
+// reportFile is the report's name in the page's directory.
 const reportFile = "changes.json"
 
 func (s *show) begin() change { return change{time.Now(), s.dropped, s.crowd.lost.Load()} }
 
-// changing reports whether a change is under way.
+// changing reports whether a change is in progress.
 func (s *show) changing() bool {
 	r := s.backEnd.restart
 	return s.reloading != nil || r != nil && !r.crashed
 }
 
-// changed says what a change has cost, once it is counted in the report.
+// changed prints and publishes the cost of a change, which the caller has already counted in the report.
 func (s *show) changed(c change, pause time.Duration, failed bool) {
 	s.report.From, s.report.To = c.began.UnixMilli(), time.Now().UnixMilli()
 	s.report.Pause, s.report.Failed = pause.Milliseconds(), failed
@@ -38,7 +38,7 @@ func (s *show) changed(c change, pause time.Duration, failed bool) {
 	s.tellPage(reportFile, s.report)
 }
 
-// heardSince reports whether all clients have had answers since the crowd had so many echoes.
-func (s *show) heardSince(echoes int64) bool {
+// echoedSince reports whether all clients have received echoes since the crowd's count was echoes.
+func (s *show) echoedSince(echoes int64) bool {
 	return s.crowd.echoes.Load()-echoes >= int64(2*s.o.Clients)
 }

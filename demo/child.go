@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// phase is what the demo wants of a process.
+// A phase is the state that the demo intends for a process.
 type phase uint8
 
 const (
@@ -21,22 +21,21 @@ const (
 	draining // SIGTERM sent
 )
 
-// A child is one process, or the place of one that ended. It belongs to the demo's goroutine.
+// A child is a running or exited process. It belongs to the demo's goroutine.
 type child struct {
 	phase phase
 	cmd   *exec.Cmd
-	since time.Time     // of the phase
+	since time.Time     // when the phase began
 	tail  []string      // the last lines of the log
 	ended chan struct{} // closed when the process has been waited for
 }
 
-// tailLines is how much of the log is shown when a process ends by itself.
+// tailLines is how much of the log is shown when a process exits unexpectedly.
 const tailLines = 8
 
 func (c *child) alive() bool { return c.phase == running }
 
-// run starts a process of kzfast, whose log gets this name. line is called for each line it writes, and then exited once, both
-// from a goroutine of this process.
+// run starts a kzfast process that logs to name.log. One goroutine calls line for each line of output, then exited.
 func (c *child) run(o *Options, r *room, name string, args []string, line func(string), exited func(error)) error {
 	log, err := os.Create(r.path(name + ".log"))
 	if err != nil {
@@ -62,7 +61,7 @@ func (c *child) run(o *Options, r *room, name string, args []string, line func(s
 
 func (c *child) enter(p phase) { c.phase, c.since = p, time.Now() }
 
-// pump is the goroutine of one child: it ends when the child has.
+// pump copies a child's output to its log until the child exits.
 func pump(cmd *exec.Cmd, out, log *os.File, ended chan struct{}, line func(string), exited func(error)) {
 	for r := bufio.NewReader(out); ; {
 		text, err := r.ReadString('\n')
@@ -83,13 +82,13 @@ func pump(cmd *exec.Cmd, out, log *os.File, ended chan struct{}, line func(strin
 
 func (c *child) pid() int { return c.cmd.Process.Pid }
 
-// drain is SIGTERM: a member withdraws, closes its sessions and leaves; the back end leaves its clients to the next.
+// drain sends SIGTERM. A member withdraws, closes its sessions and leaves; the back end hands its clients over.
 func (c *child) drain() {
 	c.enter(draining)
-	_ = c.cmd.Process.Signal(syscall.SIGTERM) // a process that has ended is reported
+	_ = c.cmd.Process.Signal(syscall.SIGTERM) // an exit is reported by pump
 }
 
-// finish waits for the end of the process, and forces it at the deadline.
+// finish waits for the process to exit, and kills it at the deadline.
 func (c *child) finish(deadline time.Time) {
 	t := time.NewTimer(time.Until(deadline))
 	defer t.Stop()

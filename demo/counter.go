@@ -15,26 +15,27 @@ import (
 	"github.com/gobwas/ws/wsutil"
 )
 
-// A counter is the back end of the demo: it says each message again, behind how many it has had from that client. The
-// count goes on after a restart, in the way that docs/zero-downtime.md shows. At /feed it says numbers.
+// A counter is the demo's back end. It echoes each message, prefixed with the number of messages from that client. The count
+// survives a restart, as described in docs/zero-downtime.md. At /feed it streams numbers.
 type counter struct {
-	began   time.Time
-	leaving context.Context
-	clients sync.WaitGroup
-	keys    io.Writer // for those that clients press
+	began    time.Time
+	stopping context.Context
+	clients  sync.WaitGroup
+	keys     io.Writer // receives the keys that clients press
 }
 
-// ServeCounter answers WebSockets at an address until ctx ends, and leaves its clients to the next counter there. Keys
-// of the demo that a client presses, by saying "/key b", are written to keys, one a line.
+// ServeCounter serves WebSockets at address until ctx ends, then hands its clients over to the next counter. When a client
+// presses a demo key by sending "/key b", that line is written to keys.
 func ServeCounter(ctx context.Context, address string, keys io.Writer) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}
-	c := &counter{began: time.Now(), leaving: ctx, keys: keys}
-	server := &http.Server{Handler: c, ReadHeaderTimeout: goodbye}
+	c := &counter{began: time.Now(), stopping: ctx, keys: keys}
+	server := &http.Server{Handler: c, ReadHeaderTimeout: handoverTimeout}
 	context.AfterFunc(ctx, func() { _ = l.Close() }) // ends Serve
-	if err = server.Serve(l); ctx.Err() == nil {
+	err = server.Serve(l)
+	if ctx.Err() == nil {
 		return err
 	}
 	err = server.Shutdown(context.Background())
@@ -42,13 +43,13 @@ func ServeCounter(ctx context.Context, address string, keys io.Writer) error {
 	return err
 }
 
-// goodbye is how long a client may take for its last answer and the Close frame.
-const goodbye = time.Second
+// handoverTimeout bounds the last echo and the closing handshake.
+const handoverTimeout = time.Second
 
 var keyPressed = regexp.MustCompile(`^/key ([12rdub])$`)
 
 func (c *counter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Origin") != "" { // the gateway lets in no pages of others, and sends none
+	if r.Header.Get("Origin") != "" { // the gateway checks origins and forwards none
 		http.Error(rw, "Pages connect to the members of the demo.", http.StatusForbidden)
 		return
 	}
@@ -56,7 +57,7 @@ func (c *counter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	defer c.clients.Done()
 	conn, _, _, err := ws.UpgradeHTTP(r, rw)
 	if err != nil {
-		return // it has been told
+		return // UpgradeHTTP has responded
 	}
 	defer conn.Close()
 	if r.URL.Path == "/feed" {
@@ -64,25 +65,25 @@ func (c *counter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	var turn sync.Mutex
-	total, _ := strconv.Atoi(r.Header.Get("Kz-Resume")) // what the last counter has left, or 0
-	taken, left := 0, false
-	defer context.AfterFunc(c.leaving, func() {
-		_ = conn.SetDeadline(time.Now().Add(goodbye))
-		turn.Lock() // the latest message has its answer
-		defer turn.Unlock()
-		left = true
+	var mu sync.Mutex
+	total, _ := strconv.Atoi(r.Header.Get("Kz-Resume")) // the previous counter's total, or 0
+	taken, handedOver := 0, false
+	defer context.AfterFunc(c.stopping, func() {
+		_ = conn.SetDeadline(time.Now().Add(handoverTimeout))
+		mu.Lock() // wait for the echo in progress
+		defer mu.Unlock()
+		handedOver = true
 		reason := fmt.Sprintf("#%d %d", taken, total)
 		_, _ = conn.Write(ws.MustCompileFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(1012, reason))))
 	})()
 
 	for {
 		text, err := wsutil.ReadClientText(conn)
-		if err != nil { // also when the client has answered the Close frame
+		if err != nil { // including the client's Close frame
 			return
 		}
-		turn.Lock()
-		if !left { // else the next counter gets it
+		mu.Lock()
+		if !handedOver { // otherwise the next counter gets the message
 			taken++
 			total++
 			_, _ = conn.Write(ws.MustCompileFrame(ws.NewTextFrame(fmt.Appendf(nil, "%d %s", total, text))))
@@ -90,18 +91,18 @@ func (c *counter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 				fmt.Fprintf(c.keys, "%s\n", text)
 			}
 		}
-		turn.Unlock()
+		mu.Unlock()
 	}
 }
 
-// feed says a number ten times a second, at any moment the same one to everybody.
+// feed sends a number ten times a second, the same one to every client.
 func (c *counter) feed(conn io.Writer) {
-	const pause = time.Second / 10
-	for n := int64(time.Since(c.began)/pause) + 1; ; n++ {
+	const interval = time.Second / 10
+	for n := int64(time.Since(c.began)/interval) + 1; ; n++ {
 		select {
-		case <-c.leaving.Done():
+		case <-c.stopping.Done():
 			return
-		case <-time.After(time.Until(c.began.Add(time.Duration(n) * pause))):
+		case <-time.After(time.Until(c.began.Add(time.Duration(n) * interval))):
 		}
 		if wsutil.WriteServerText(conn, strconv.AppendInt(nil, n, 10)) != nil {
 			return

@@ -26,7 +26,7 @@ func TestCounterGoesOnWhereTheLastOneLeft(t *testing.T) {
 		{"", "", "#0 4"},
 	} {
 		leaving, leave := context.WithCancel(t.Context())
-		c := &counter{leaving: leaving, keys: io.Discard}
+		c := &counter{stopping: leaving, keys: io.Discard}
 		s := httptest.NewServer(c)
 		d := ws.Dialer{Header: ws.HandshakeHeaderHTTP(http.Header{"Kz-Resume": {token}})}
 		conn, _, _, err := d.Dial(t.Context(), strings.Replace(s.URL, "http", "ws", 1))
@@ -67,7 +67,7 @@ func TestCounterGoesOnWhereTheLastOneLeft(t *testing.T) {
 
 // A page of another site may connect to any port of this machine, and must not press keys.
 func TestCounterRefusesPages(t *testing.T) {
-	s := httptest.NewServer(&counter{leaving: t.Context(), keys: io.Discard})
+	s := httptest.NewServer(&counter{stopping: t.Context(), keys: io.Discard})
 	defer s.Close()
 	d := ws.Dialer{Header: ws.HandshakeHeaderHTTP(http.Header{"Origin": {"http://localhost:8001"}})}
 	_, _, _, err := d.Dial(t.Context(), strings.Replace(s.URL, "http", "ws", 1))
@@ -78,7 +78,7 @@ func TestCounterRefusesPages(t *testing.T) {
 
 func TestCounterTellsKeys(t *testing.T) {
 	var keys strings.Builder
-	c := &counter{leaving: t.Context(), keys: &keys}
+	c := &counter{stopping: t.Context(), keys: &keys}
 	s := httptest.NewServer(c)
 	defer s.Close()
 	conn, _, _, err := ws.Dial(t.Context(), strings.Replace(s.URL, "http", "ws", 1))
@@ -101,7 +101,7 @@ func TestCounterTellsKeys(t *testing.T) {
 func TestCounterSaysTheSameToAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leaving, leave := context.WithCancel(t.Context())
-		c := &counter{began: time.Now(), leaving: leaving}
+		c := &counter{began: time.Now(), stopping: leaving}
 		var first, second bytes.Buffer
 		go c.feed(&first)
 		time.Sleep(250 * time.Millisecond)

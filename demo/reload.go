@@ -43,7 +43,7 @@ func (s *show) goOn() {
 	switch {
 	case r == nil:
 		return
-	case r.member != nil && r.member.alive() && !(r.done && s.heardSince(r.echoes)):
+	case r.member != nil && r.member.alive() && !(r.done && s.echoedSince(r.echoes)):
 		if time.Since(r.told) < stepTimeout {
 			return
 		}

@@ -100,7 +100,7 @@ func TestFdLimit(t *testing.T) {
 			for _, nc := range served {
 				nc.Close()
 			}
-			eventually(t, "recovery", func() bool {
+			testkit.Eventually(t, "recovery", func() bool {
 				ok, _ := flood(t, c.addr, 1)
 				return len(ok) == 1
 			})
@@ -133,7 +133,7 @@ func TestAcceptErrors(t *testing.T) {
 					return sysAccept(fd)
 				}
 			})
-			eventually(t, "a client served", func() bool {
+			testkit.Eventually(t, "a client served", func() bool {
 				ok, _ := flood(t, ln.Addr(), 1)
 				return len(ok) == 1 && left.Load() < 0
 			})
@@ -154,7 +154,7 @@ func TestSuspendedListenerDisturbsNobody(t *testing.T) {
 		sick.acceptors[0].accept = func(int) (int, syscall.Errno) { return -1, syscall.EMFILE }
 	})
 	waiting := dial(t, sick.Addr())
-	eventually(t, "an accept error", func() bool { return e.Stats().AcceptErrors > 0 })
+	testkit.Eventually(t, "an accept error", func() bool { return e.Stats().AcceptErrors > 0 })
 	roundTrip(t, old, []byte("during"))
 	roundTrip(t, dial(t, well.Addr()), []byte("during"))
 	onLoop(t, e.Loop(0), func() { sick.acceptors[0].accept = sysAccept })
@@ -183,7 +183,7 @@ func TestMaxConns(t *testing.T) {
 		t.Errorf("got %q, %v; want the refusal", all, err)
 	}
 	ncs[0].Close()
-	eventually(t, "room for one more", func() bool { return e.Stats().Conns == 2 })
+	testkit.Eventually(t, "room for one more", func() bool { return e.Stats().Conns == 2 })
 	roundTrip(t, dial(t, ln.Addr()), []byte("ping"))
 	if s := e.Stats(); s.Refused != 1 {
 		t.Errorf("refused %d, want 1", s.Refused)
@@ -204,7 +204,7 @@ func TestRefusalOf(t *testing.T) {
 	}
 	roundTrip(t, dial(t, ln.Addr()), []byte("ping"))
 	for request, want := range map[string]string{"": "503", "now": "503", "please": "later"} {
-		eventually(t, fmt.Sprintf("%q for who says %q", want, request), func() bool { // what was said may be late
+		testkit.Eventually(t, fmt.Sprintf("%q for who says %q", want, request), func() bool { // what was said may be late
 			goOn := e.HoldAccept()
 			c := dial(t, ln.Addr())
 			c.Write([]byte(request))
@@ -269,7 +269,7 @@ func TestMaxConnsCountsDetached(t *testing.T) {
 	nc.Close()
 	_, _ = io.ReadAll(first)
 	first.Close()
-	eventually(t, "no connection held", func() bool { return e.held() == 0 })
+	testkit.Eventually(t, "no connection held", func() bool { return e.held() == 0 })
 	dial(t, ln.Addr()).Write([]byte("x"))
 	receive(t, "detached after the first was closed", given).Close()
 }

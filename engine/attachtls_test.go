@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // A connection goes from its loop to a goroutine and back as often as it likes, with
@@ -55,7 +57,7 @@ func TestTLSDetachAndAttach(t *testing.T) {
 				wantRead(t, client, []byte("rest"))
 			}
 			client.Close()
-			eventually(t, "all conns have ended", func() bool { return e.held() == 0 })
+			testkit.Eventually(t, "all conns have ended", func() bool { return e.held() == 0 })
 		})
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // A carrier records what its conn does, and takes as much as the test gives it room for.
@@ -51,7 +53,7 @@ func turn(t *testing.T, l *Loop, fn func()) {
 // until waits for something on a loop.
 func until(t *testing.T, l *Loop, what string, ok func() bool) {
 	t.Helper()
-	eventually(t, what, func() (is bool) {
+	testkit.Eventually(t, what, func() (is bool) {
 		onLoop(t, l, func() { is = ok() })
 		return is
 	})
@@ -174,7 +176,7 @@ func TestCarriedDial(t *testing.T) {
 	})
 	until(t, l, "the rest", func() bool { return string(k.taken) == "uest, more" })
 	e.Advance(time.Minute)
-	eventually(t, "the timer", late.Load)
+	testkit.Eventually(t, "the timer", late.Load)
 }
 
 func TestCarriedLeavesItsLoop(t *testing.T) {
@@ -213,7 +215,7 @@ func TestCarriedLeavesItsLoop(t *testing.T) {
 			if !bytes.Equal(k.taken, said) || k.released != "closed" {
 				t.Errorf("%d of %d bytes came back, %q", len(k.taken), len(said), k.released)
 			}
-			eventually(t, "no conn is left", func() bool { return e.live.Load() == 0 })
+			testkit.Eventually(t, "no conn is left", func() bool { return e.live.Load() == 0 })
 		})
 	}
 }
@@ -232,7 +234,7 @@ func TestCarriedAnswerSurvivesWhatIsNotRead(t *testing.T) {
 	})
 	until(t, l, "the end", func() bool { return k.ended || k.released != "" })
 	turn(t, l, k.x.ReceiveEnd)
-	eventually(t, "no conn is left", func() bool { return e.live.Load() == 0 })
+	testkit.Eventually(t, "no conn is left", func() bool { return e.live.Load() == 0 })
 	if string(k.taken) != "no" || k.released != "closed" {
 		t.Errorf("the answer is %q, the conn %q", k.taken, k.released)
 	}

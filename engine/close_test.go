@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // Close delivers all bytes of a big answer to a slow reader that goes on sending.
@@ -231,7 +233,7 @@ func TestFdReuseInsideABatch(t *testing.T) {
 		defer nc.Write([]byte("x"))
 		go nc.Write([]byte("bytes for the victim"))
 	}
-	eventually(t, "victims accepted", func() bool {
+	testkit.Eventually(t, "victims accepted", func() bool {
 		k := 0
 		onLoop(t, l, func() { k = len(victims) })
 		return k == n

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"unsafe"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 func TestEcho(t *testing.T) {
@@ -56,7 +58,7 @@ func TestManyConns(t *testing.T) {
 	for _, nc := range ncs {
 		nc.Close()
 	}
-	eventually(t, "all conns gone", func() bool { return e.Stats().Conns == 0 })
+	testkit.Eventually(t, "all conns gone", func() bool { return e.Stats().Conns == 0 })
 }
 
 // All that handlers write in one turn leaves in one piece, in order.

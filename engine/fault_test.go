@@ -85,7 +85,7 @@ func TestPanicCostsOneConn(t *testing.T) {
 		e.Loop(0).Post(func() { panic("boom") })
 		onLoop(t, e.Loop(0), func() {})
 	})
-	eventually(t, "7 panics, no conn but the 4 echoing ones", func() bool {
+	testkit.Eventually(t, "7 panics, no conn but the 4 echoing ones", func() bool {
 		s := e.Stats()
 		return s.Panics == 7 && s.Conns <= 4
 	})

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // smallBuffers makes the kernel hold little of what c sends, so that queues form early.
@@ -101,7 +103,7 @@ func TestLend(t *testing.T) {
 			wantRead(t, nc, part)
 		}
 	}
-	eventually(t, "nothing is queued", func() bool { return e.Stats().Pending == 0 })
+	testkit.Eventually(t, "nothing is queued", func() bool { return e.Stats().Pending == 0 })
 	onLoop(t, e.Loop(0), func() {
 		for _, c := range list {
 			c.SetLimit(len(message))
@@ -109,7 +111,7 @@ func TestLend(t *testing.T) {
 			c.Lend(message)
 		}
 	})
-	eventually(t, "conns over their limit are reset", func() bool { s := e.Stats(); return s.SlowConsumers == conns && s.Pending == 0 })
+	testkit.Eventually(t, "conns over their limit are reset", func() bool { s := e.Stats(); return s.SlowConsumers == conns && s.Pending == 0 })
 }
 
 // A conn's own limit replaces the engine's: what fits below it is queued, more
@@ -249,7 +251,7 @@ func TestBackPressureKeepsMemoryFlat(t *testing.T) {
 	sent := make(chan error, 1)
 	msg := pattern(total)
 	go func() { _, err := nc.Write(msg); sent <- err }()
-	eventually(t, "a first pause", func() bool {
+	testkit.Eventually(t, "a first pause", func() bool {
 		paused := false
 		onLoop(t, e.Loop(0), func() { paused = pauses > 0 })
 		return paused

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // Peers that send without end do not keep the loops from standing still: what they send stays
@@ -32,7 +34,7 @@ func TestFreezeUnderFlood(t *testing.T) {
 		})
 	}
 	for range 20 {
-		eventually(t, "bytes are read", func() bool { return read.Swap(0) > 1<<20 })
+		testkit.Eventually(t, "bytes are read", func() bool { return read.Swap(0) > 1<<20 })
 		left := 0
 		thaw, ok := e.Freeze(func(l *Loop) {
 			l.mu.Lock()

@@ -103,7 +103,7 @@ func (c *Conn) Detach() (net.Conn, error) {
 		return nil, ErrPending
 	}
 	if c.isCarried() {
-		if err := c.plug(l); err != nil {
+		if err := c.attachSocket(l); err != nil {
 			return nil, err
 		}
 	}
@@ -247,7 +247,7 @@ func (c *Conn) Move(to *Loop, prefix []byte) {
 	}
 	l := c.loop.Load()
 	if c.isCarried() {
-		if err := c.plug(l); err != nil {
+		if err := c.attachSocket(l); err != nil {
 			c.fail(err)
 			return
 		}

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 func TestAttachWithPrefix(t *testing.T) {
@@ -141,7 +143,7 @@ func TestDetachToHTTP(t *testing.T) {
 	if err := receive(t, "Serve", served); !errors.Is(err, http.ErrServerClosed) {
 		t.Error(err)
 	}
-	eventually(t, "the lingering close ends", func() bool { return e.held() == 0 })
+	testkit.Eventually(t, "the lingering close ends", func() bool { return e.held() == 0 })
 	s := e.Stats()
 	if len(callbacks) > 0 || s.Detached != 1 {
 		t.Errorf("%d callbacks after Detach, stats %+v", len(callbacks), s)
@@ -261,7 +263,7 @@ func TestMoveDuringStop(t *testing.T) {
 			nc := dial(t, ln.Addr())
 			nc.Write([]byte("round and round"))
 		}
-		eventually(t, "conns", func() bool { return e.Stats().Conns == n })
+		testkit.Eventually(t, "conns", func() bool { return e.Stats().Conns == n })
 		stop(t, e)
 		if len(closed) != n || e.live.Load() != 0 {
 			t.Fatalf("%d Closed for %d conns, %d alive", len(closed), n, e.live.Load())

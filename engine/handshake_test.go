@@ -9,6 +9,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // Clients that begin a handshake and then say nothing hold up no other.
@@ -57,7 +59,7 @@ func TestTLSHandshakePanics(t *testing.T) {
 	if err := receive(t, "failure", failed); !errors.As(err, new(*PanicError)) {
 		t.Errorf("got %v", err)
 	}
-	eventually(t, "the panic is counted", func() bool { return e.Stats().Panics == 1 })
+	testkit.Eventually(t, "the panic is counted", func() bool { return e.Stats().Panics == 1 })
 }
 
 // A conn that is closed during its handshake does not begin any more.

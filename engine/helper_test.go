@@ -164,17 +164,6 @@ func wantRead(t testing.TB, r io.Reader, want []byte) {
 	}
 }
 
-// eventually waits for a condition that other goroutines bring about.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
 
 // receive waits for a value.
 func receive[T any](t testing.TB, what string, ch <-chan T) T {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // What conns were lent is kept once for all of them, and goes on behind and before what is their own.
@@ -46,6 +48,6 @@ func TestKeepLent(t *testing.T) {
 		if n, err := io.ReadFull(peer, got); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%d of %d bytes, %v", n, len(want), err)
 		}
-		eventually(t, "nothing pending", func() bool { return next.pending.Load() == 0 })
+		testkit.Eventually(t, "nothing pending", func() bool { return next.pending.Load() == 0 })
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // rawDial connects without putting anything on our heap.
@@ -48,7 +50,7 @@ func TestIdleConnMemory(t *testing.T) {
 		for range conns {
 			fds = append(fds, rawDial(t, ln.Addr()))
 		}
-		eventually(t, "conns", func() bool { return e.Stats().Conns == conns })
+		testkit.Eventually(t, "conns", func() bool { return e.Stats().Conns == conns })
 		return fds
 	}
 	reset := func(fds []int) {
@@ -56,7 +58,7 @@ func TestIdleConnMemory(t *testing.T) {
 			_ = unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 			unix.Close(fd)
 		}
-		eventually(t, "no conns", func() bool { return e.Stats().Conns == 0 })
+		testkit.Eventually(t, "no conns", func() bool { return e.Stats().Conns == 0 })
 	}
 	reset(open())
 	before := heapInUse()
@@ -93,7 +95,7 @@ func TestIdleTLSMemory(t *testing.T) {
 		for range n {
 			fds = append(fds, idleTLS(t, ln.Addr(), &tls.Config{RootCAs: pool, ServerName: "localhost"}))
 		}
-		eventually(t, "idle conns", func() (idle bool) {
+		testkit.Eventually(t, "idle conns", func() (idle bool) {
 			e.Advance(keysIdle)
 			onLoop(t, e.Loop(0), func() { idle = len(e.Loop(0).keys) == 0 })
 			return idle

@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // What a conn transfers counts for the address that it came to, also on another loop, while
@@ -38,7 +40,7 @@ func TestPortStats(t *testing.T) {
 	client := dial(t, ln.Addr())
 	wants := func(when string, conns, in, out int64) {
 		t.Helper()
-		eventually(t, when, func() bool {
+		testkit.Eventually(t, when, func() bool {
 			for _, p := range e.Stats().Ports {
 				if p.Addr == ln.Addr() {
 					return p.Kind == "tcp" && p.Accepted == 1 && p.Conns == conns && p.BytesIn == in && p.BytesOut == out

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // A probed is an idle connection whose peer can be made deaf.
@@ -71,9 +73,9 @@ func (p *probed) unanswered() (n uint8) {
 func (p *probed) survivesOne() {
 	p.t.Helper()
 	p.deaf(true)
-	eventually(p.t, "a probe is lost", func() bool { return p.unanswered() > 0 })
+	testkit.Eventually(p.t, "a probe is lost", func() bool { return p.unanswered() > 0 })
 	p.deaf(false)
-	eventually(p.t, "the next one is answered", func() bool { return p.unanswered() == 0 })
+	testkit.Eventually(p.t, "the next one is answered", func() bool { return p.unanswered() == 0 })
 	select {
 	case err := <-p.ended:
 		p.t.Fatalf("one lost probe ended the connection: %v", err)

@@ -5,6 +5,8 @@ package engine
 import (
 	"fmt"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // Nothing that arrives stays unread for want of another event: neither what fills
@@ -49,14 +51,14 @@ func TestEveryArrivalIsRead(t *testing.T) {
 					nc = dial(t, ln.Addr())
 				case "in one event":
 					c := dial(t, ln.Addr())
-					eventually(t, "accepted", func() bool { return e.live.Load() == 1 })
+					testkit.Eventually(t, "accepted", func() bool { return e.live.Load() == 1 })
 					e.Loop(0).Post(func() { <-gate })
 					nc = c
 				case "while reading":
 					c := dial(t, ln.Addr())
 					hold <- gate
 					c.Write([]byte{0})
-					eventually(t, "the handler holds the loop", func() bool { return len(hold) == 0 })
+					testkit.Eventually(t, "the handler holds the loop", func() bool { return len(hold) == 0 })
 					nc, total = c, size+1
 				}
 				if _, err := nc.Write(make([]byte, size)); err != nil {
@@ -67,7 +69,7 @@ func TestEveryArrivalIsRead(t *testing.T) {
 				if got := receive(t, "closed", arrivals); got != (arrival{total, 1}) {
 					t.Errorf("got %d bytes and %d ends, want %d and 1", got.n, got.eofs, total)
 				}
-				eventually(t, "gone", func() bool { return e.live.Load() == 0 })
+				testkit.Eventually(t, "gone", func() bool { return e.live.Load() == 0 })
 			})
 		}
 	}

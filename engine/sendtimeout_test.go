@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // A slowPeer is the client of one conn. Its receive buffer is small, so that what it reads shows at once.
@@ -141,7 +143,7 @@ func TestReaderThatStopsIsReset(t *testing.T) {
 					t.Errorf("Closed(%v), want ErrSendTimeout", err)
 				}
 			}
-			eventually(t, "the conn is gone", func() bool { return p.e.held() == 0 })
+			testkit.Eventually(t, "the conn is gone", func() bool { return p.e.held() == 0 })
 			if _, err := io.ReadAll(p); !errors.Is(err, syscall.ECONNRESET) {
 				t.Errorf("the peer sees %v, want a reset", err)
 			}
@@ -200,7 +202,7 @@ func TestLingeringIsBounded(t *testing.T) {
 			t.Fatalf("still lingering after %v", passed)
 		}
 		read := p.e.Stats().BytesIn
-		eventually(t, "more of the flood", func() bool { return p.e.Stats().BytesIn > read+1<<20 || len(p.closed) > 0 })
+		testkit.Eventually(t, "more of the flood", func() bool { return p.e.Stats().BytesIn > read+1<<20 || len(p.closed) > 0 })
 		roundTrip(t, other, []byte("served"))
 		p.pass(2 * time.Second)
 	}

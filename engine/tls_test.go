@@ -21,6 +21,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // transport is what a session needs of either kind of conn.
@@ -135,7 +137,7 @@ func (c *cutter) Write(p []byte) (int, error) {
 			return 0, err
 		}
 		if len(pieces) > 1 {
-			eventually(c.t, "piece read", func() bool { return c.e.Stats().BytesIn >= want })
+			testkit.Eventually(c.t, "piece read", func() bool { return c.e.Stats().BytesIn >= want })
 		}
 	}
 	return len(p), nil
@@ -266,7 +268,7 @@ func TestTLSHandshakesAreBounded(t *testing.T) {
 	for range silent {
 		quiet = append(quiet, dial(t, ln.Addr()))
 	}
-	eventually(t, "silent conns accepted", func() bool { return e.Stats().Accepted == silent+1 })
+	testkit.Eventually(t, "silent conns accepted", func() bool { return e.Stats().Accepted == silent+1 })
 	roundTrip(t, plain, []byte("plain goes on"))
 	for _, nc := range quiet {
 		_, _ = io.ReadAll(nc)
@@ -274,7 +276,7 @@ func TestTLSHandshakesAreBounded(t *testing.T) {
 			t.Errorf("failed with %v", err)
 		}
 	}
-	eventually(t, "a handshake after the silent ones", func() bool {
+	testkit.Eventually(t, "a handshake after the silent ones", func() bool {
 		client := tls.Client(dial(t, ln.Addr()), &tls.Config{RootCAs: pool, ServerName: "localhost"})
 		return client.Handshake() == nil
 	})
@@ -299,7 +301,7 @@ func TestTLSBackPressure(t *testing.T) {
 	msg := pattern(8 << 20)
 	sent := make(chan error, 1)
 	go func() { _, err := client.Write(msg); sent <- err }()
-	eventually(t, "a pause", func() bool {
+	testkit.Eventually(t, "a pause", func() bool {
 		n := 0
 		onLoop(t, e.Loop(0), func() { n = pauses })
 		return n > 0
@@ -374,7 +376,7 @@ func TestTLSStopDuringHandshakes(t *testing.T) {
 	for range 10 {
 		dial(t, ln.Addr())
 	}
-	eventually(t, "accepted", func() bool { return e.Stats().Accepted == 10 })
+	testkit.Eventually(t, "accepted", func() bool { return e.Stats().Accepted == 10 })
 	stop(t, e)
 	if n := h.slots.free; n != 3 {
 		t.Errorf("%d handshakes compute after Stop", 3-n)

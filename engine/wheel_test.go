@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // The wheel against a plain map, over several revolutions, with arming, lazy and
@@ -160,7 +162,7 @@ func TestTimeoutsTouchEachOther(t *testing.T) {
 	for range n {
 		dial(t, ln.Addr())
 	}
-	eventually(t, "conns", func() bool { return e.Stats().Conns == n })
+	testkit.Eventually(t, "conns", func() bool { return e.Stats().Conns == n })
 	onLoop(t, e.Loop(0), func() {
 		for _, c := range conns {
 			c.SetTimeout(time.Millisecond)

@@ -190,10 +190,10 @@ func (l *Loop) sendOut(c *Conn, o *outbound) (n, want int, errno syscall.Errno) 
 	return n, len(o.head()), errno
 }
 
-// sendFailed ends c, unless it is the socket of a joint or its handler still has something to read.
+// sendFailed ends c, unless it is the socket of a splice or its handler still has something to read.
 func (c *Conn) sendFailed(l *Loop, errno syscall.Errno) {
-	if j, ok := c.handler.(*joint); ok && !c.isCarried() {
-		j.unheard(l)
+	if j, ok := c.handler.(*spliceEnd); ok && !c.isCarried() {
+		j.peerClosed(l)
 	} else if (errno == syscall.EPIPE || errno == syscall.ECONNRESET) && c.readsToEnd() {
 		c.stopWriting(l)
 		if errno == syscall.ECONNRESET { // the kernel reports it only once, and the last read would look like a FIN

@@ -29,15 +29,15 @@ func BenchmarkEvents(b *testing.B) {
 	name := "abcdefghijklmnopqrstuvwxyz"
 	for _, c := range []struct {
 		name   string
-		places *session.Places
+		places *session.Positions
 	}{
 		{"plain", nil},
-		{"resume", &session.Places{Names: []string{name, name, name, name, name, name, name, name}}},
+		{"resume", &session.Positions{IDs: []string{name, name, name, name, name, name, name, name}}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				m := &session.Shared{Places: c.places}
+				m := &session.Shared{Positions: c.places}
 				for range 8 {
 					m.Add(wsproto.OpText, payload)
 				}

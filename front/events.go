@@ -80,7 +80,7 @@ func (s *eventStream) characters(payload []byte, op wsproto.Opcode) []byte {
 func (s *eventStream) SendShared(m *session.Shared) {
 	switch {
 	case s.State != session.StateOpen:
-	case m.Places != nil, s.cut.Empty() && !cutsCharacter(m):
+	case m.Positions != nil, s.cut.Empty() && !cutsCharacter(m):
 		s.SentShared(m)
 		s.afterWrite(s.share(m, asEvents(m)))
 	default:
@@ -104,18 +104,18 @@ func cutsCharacter(m *session.Shared) bool {
 // asEvents is a burst as server-sent events.
 func asEvents(m *session.Shared) []byte {
 	return m.As(framingEvents, func(dst []byte, m *session.Shared) []byte {
-		p := m.Places
+		p := m.Positions
 		if p != nil && p.Gap {
 			dst = sse.AppendGap(dst, p.Away.Milliseconds())
 		}
 		for i := range m.Messages {
 			if p != nil {
-				dst = sse.AppendID(dst, p.Names[i])
+				dst = sse.AppendID(dst, p.IDs[i])
 			}
 			dst = sse.AppendData(dst, m.Messages[i].Payload)
 		}
 		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its id counts
-			dst = append(sse.AppendID(dst, p.Names[0]), '\n')
+			dst = append(sse.AppendID(dst, p.IDs[0]), '\n')
 		}
 		return dst
 	})

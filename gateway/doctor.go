@@ -53,7 +53,7 @@ func (g *Gateway) doctor() *doctor {
 		{"udp", "members reach each other by UDP and TCP", g.members.CheckUDP},
 		{"member names", "each member has a name of its own", g.members.CheckMemberNames},
 	}
-	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.circles, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles}
+	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles}
 	return d
 }
 

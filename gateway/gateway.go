@@ -170,7 +170,7 @@ func (g *Gateway) buildSubjects(secret []byte) (err error) {
 		past = g.before.Member
 	}
 	if g.members, err = members.New(members.Options{
-		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.Hear, Remedy: g.remedy,
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
 		Moved: g.moved, Past: past,
 	}, g.given.Version); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// A loopState is a keptLoop whose tables are lists.
+// A loopState is a keptLoop with its columns decoded into slices.
 type loopState struct {
 	keptLoop
 	streams       []accept.KeptStream
@@ -34,7 +34,7 @@ func (l *loopState) decode(b []byte) error {
 	return err
 }
 
-// files are those that the new process gets with it.
+// files returns the descriptors that the new process inherits with l.
 func (l *loopState) files() (list []int) {
 	for i := range l.streams {
 		if fd := l.streams[i].Conn.FD; fd >= 0 {

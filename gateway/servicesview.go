@@ -74,7 +74,7 @@ func (l *services) measure(e metrics.Emitter) {
 			e.Value(metrics.ServiceUnbinds, float64(s.presence.unbinds[i].Load()), name, unbindReasons[i])
 		}
 		s.backEnds.Measure(e)
-		s.measureMoves(e)
+		s.measureFailovers(e)
 		if p, ok := s.run.(interface{ Waiting() (int, bool) }); ok {
 			if n, prepares := p.Waiting(); prepares {
 				e.Value(metrics.PreparedConnections, float64(n), name)

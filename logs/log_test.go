@@ -17,8 +17,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kzfast/kzfast/admin/metrics"
 	"gopkg.in/natefinch/lumberjack.v2"
+
+	"github.com/kzfast/kzfast/admin/metrics"
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 func TestLevelsOfComponents(t *testing.T) {
@@ -207,7 +209,7 @@ func TestAccessLogIsReopened(t *testing.T) {
 		t.Fatal(err)
 	}
 	access.Info("request", "status", 200)
-	eventually(t, "the first line", func() bool { return strings.Contains(read(file), "msg=request status=200\n") })
+	testkit.Eventually(t, "the first line", func() bool { return strings.Contains(read(file), "msg=request status=200\n") })
 	if text := read(file); !strings.HasPrefix(text, "ts=") || strings.Contains(text, "level") {
 		t.Errorf("got %q", text)
 	}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testkit"
 )
 
 // patience bounds the wait for what must happen.
@@ -51,7 +53,7 @@ func TestQueueKeepsOrderAndCountsDrops(t *testing.T) {
 				fmt.Fprintf(q, line, i) // must not block
 			}
 			close(out.open)
-			eventually(t, "the notice", func() bool { return strings.Contains(out.String(), "dropped\n") })
+			testkit.Eventually(t, "the notice", func() bool { return strings.Contains(out.String(), "dropped\n") })
 			io.WriteString(q, "afterwards\n")
 			q.Close(patience)
 
@@ -159,15 +161,4 @@ func TestLoggerTellsDropsInItsFormat(t *testing.T) {
 	if _, err := New(io.Discard, "xml", slog.LevelInfo); err == nil {
 		t.Error("the format xml was accepted")
 	}
-}
-
-// eventually waits until cond holds.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if cond() {
-			return
-		}
-	}
-	t.Fatalf("not within %v: %s", patience, what)
 }

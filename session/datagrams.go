@@ -5,15 +5,15 @@ import (
 	"net/netip"
 )
 
-// datagramStream carries datagrams over a stream, each behind two bytes of length. It is the transport of a [Stream],
-// and the handler of that below.
+// A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a [Stream] and
+// the handler of the underlying transport.
 type datagramStream struct {
 	Transport
 	Handler
-	part []byte // of a datagram
+	partial []byte // an incomplete datagram
 }
 
-// asDatagrams has open get a transport of datagrams in the place of the stream that it is opened with.
+// asDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
 func asDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	return func(t Transport) Handler {
 		d := &datagramStream{Transport: t}
@@ -22,24 +22,24 @@ func asDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	}
 }
 
-// AcceptDatagramStream is [Worker.AcceptStream] for a client whose datagrams come over the stream t.
+// AcceptDatagramStream is [Worker.AcceptStream] for a client whose datagrams arrive over the stream t.
 func (w *Worker) AcceptDatagramStream(t Transport, r *Route, o Open) Handler {
 	return asDatagrams(func(t Transport) Handler { return w.AcceptStream(t, r, Datagrams, o) })(t)
 }
 
-// DialDatagramStream is for [DialDatagrams], where the way to addr is a stream.
+// DialDatagramStream is [DialDatagrams] for an addr that is reached over a stream.
 func DialDatagramStream(w *Worker, addr netip.AddrPort, open func(Transport) Handler) {
 	w.Loop.Dial(addr, DialTimeout, asDatagrams(open))
 }
 
-// For is for [TLS.For].
+// For passes the client's address to the underlying transport; see [TLS.For].
 func (d *datagramStream) For(client netip.AddrPort) { tellFor(d.Transport, client) }
 
-// CutDatagrams gives each the whole datagrams of such a stream in part and p behind it, and returns what is left.
-func CutDatagrams(part, p []byte, each func([]byte)) (rest []byte) {
-	if len(part) > 0 {
-		part = append(part, p...)
-		p = part
+// CutDatagrams appends p to partial, calls each for every complete datagram, and returns the remainder.
+func CutDatagrams(partial, p []byte, each func([]byte)) (rest []byte) {
+	if len(partial) > 0 {
+		partial = append(partial, p...)
+		p = partial
 	}
 	for len(p) >= 2 {
 		end := 2 + int(binary.BigEndian.Uint16(p))
@@ -52,19 +52,19 @@ func CutDatagrams(part, p []byte, each func([]byte)) (rest []byte) {
 	if len(p) == 0 {
 		return nil
 	}
-	return append(part[:0], p...)
+	return append(partial[:0], p...)
 }
 
 // Data implements [Handler].
 func (d *datagramStream) Data(p []byte) {
-	d.part = CutDatagrams(d.part, p, func(datagram []byte) {
+	d.partial = CutDatagrams(d.partial, p, func(datagram []byte) {
 		if len(datagram) > 0 {
 			d.Handler.Data(datagram)
 		}
 	})
 }
 
-// Connected is called by the stream below, if that was dialled.
+// Connected is called by the underlying stream if it was dialed.
 func (d *datagramStream) Connected() {
 	if c, ok := d.Handler.(interface{ Connected() }); ok {
 		c.Connected()
@@ -74,7 +74,7 @@ func (d *datagramStream) Connected() {
 // SetHandler implements [Transport].
 func (d *datagramStream) SetHandler(h Handler) { d.Handler = h }
 
-// Write implements [Transport]: one datagram, or more when p does not fit one.
+// Write implements [Transport]. It sends p as one datagram, or as several if p exceeds MaxDatagram.
 func (d *datagramStream) Write(p []byte) {
 	for len(p) > 0 {
 		n := min(len(p), MaxDatagram)

@@ -22,8 +22,8 @@ type KeptShared struct {
 // Keep describes m, without a copy.
 func (m *Shared) Keep() KeptShared {
 	k := KeptShared{Frames: m.frames, Copied: m.Copied}
-	if p := m.Places; p != nil {
-		k.First, k.At, k.Names, k.Word, k.Gap, k.Away = p.First, p.At, strings.Join(p.Names, " "), p.Word, p.Gap, p.Away
+	if p := m.Positions; p != nil {
+		k.First, k.At, k.Names, k.Word, k.Gap, k.Away = p.First, p.At, strings.Join(p.IDs, " "), p.Token, p.Gap, p.Away
 	}
 	return k
 }
@@ -34,7 +34,7 @@ var keptLimits = wsproto.Limits{Client: true, MaxMessage: -1, NoUTF8: true}
 func (k *KeptShared) Continue() *Shared {
 	m := &Shared{frames: k.Frames, Copied: k.Copied}
 	if k.Names != "" {
-		m.Places = &Places{k.First, k.At, strings.Split(k.Names, " "), k.Word, k.Gap, k.Away}
+		m.Positions = &Positions{k.First, k.At, strings.Split(k.Names, " "), k.Word, k.Gap, k.Away}
 	}
 	var d wsproto.Decoder
 	var f wsproto.Frame

@@ -228,7 +228,7 @@ func (k *KeptStream) opening(open func(Transport) Handler) func(Transport) Handl
 		return open
 	}
 	return asDatagrams(func(t Transport) Handler {
-		t.(*datagramStream).part = k.Part
+		t.(*datagramStream).partial = k.Part
 		return open(t)
 	})
 }
@@ -258,7 +258,7 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	}
 	t := s.t
 	if d, framed := t.(*datagramStream); framed {
-		t, k.Framed, k.Part = d.Transport, true, slices.Clone(d.part)
+		t, k.Framed, k.Part = d.Transport, true, slices.Clone(d.partial)
 	}
 	k.Transport, ok = p.Keep(t)
 	return k, ok

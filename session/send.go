@@ -85,14 +85,14 @@ func (s *WebSocket) SendShared(m *Shared) {
 
 // framed is the burst as a client with x gets it.
 func (m *Shared) framed(x *extra) []byte {
-	deflates, marks := x.deflate != nil && !x.deflate.out.off, x.marks && m.Places != nil
+	deflates, marks := x.deflate != nil && !x.deflate.out.off, x.marks && m.Positions != nil
 	switch {
 	case deflates && marks:
-		return m.As(framings+2, func(dst []byte, m *Shared) []byte { return asMarked(dst, m.Places, m.deflated()) })
+		return m.As(framings+2, func(dst []byte, m *Shared) []byte { return appendMarked(dst, m.Positions, m.deflated()) })
 	case deflates:
 		return m.deflated()
 	case marks:
-		return m.As(framings+1, func(dst []byte, m *Shared) []byte { return asMarked(dst, m.Places, m.frames) })
+		return m.As(framings+1, func(dst []byte, m *Shared) []byte { return appendMarked(dst, m.Positions, m.frames) })
 	}
 	return m.frames
 }

@@ -23,10 +23,10 @@ type Shared struct {
 	// Copied makes each receiver that is slow queue a copy, which counts for the
 	// bound of all conns together. It is for bursts that a receiver may take as
 	// long as it likes to read: each could keep another one in memory.
-	Copied bool
-	Places *Places                              // nil for a feed to whose places nobody comes back
-	frames []byte                               // all messages as unmasked RFC 6455 frames
-	others [framings + 3]atomic.Pointer[framed] // the last are compressed, marked, and both
+	Copied    bool
+	Positions *Positions                           // nil unless clients can resume the feed
+	frames    []byte                               // all messages as unmasked RFC 6455 frames
+	others    [framings + 3]atomic.Pointer[framed] // the last are compressed, marked, and both
 
 	payload uint64 // bytes of all messages
 	first   alike
@@ -181,7 +181,7 @@ func (m *Shared) As(i int, write func(dst []byte, m *Shared) []byte) []byte {
 		m.others[i].CompareAndSwap(nil, new(framed))
 		f = m.others[i].Load()
 	}
-	f.once.Do(func() { f.b = write(make([]byte, 0, len(m.frames)+8*len(m.Messages)+m.Places.room()), m) })
+	f.once.Do(func() { f.b = write(make([]byte, 0, len(m.frames)+8*len(m.Messages)+m.Positions.sizeHint()), m) })
 	return f.b
 }
 

@@ -10,24 +10,23 @@ import (
 	"time"
 )
 
-// In a container without a folder to write to, no gateway has a socket for its operators. Its HEALTHCHECK asks
-// at an abstract one, which is no file. Whoever shares the network of the container may do so too, and
-// so there are answers to probes alone.
+// In a container without a writable directory, a gateway has no admin socket. Its HEALTHCHECK then uses an abstract socket,
+// which needs no file. Any process in the container's network namespace can connect to it, so it serves only probes.
 
-// ListenForProbes opens the abstract socket of a gateway that could not open the one at path.
+// ListenForProbes opens the abstract socket of a gateway that could not open its admin socket at path.
 func ListenForProbes(path string) (net.Listener, error) {
-	return net.Listen("unix", probeSockets()+filepath.Base(path))
+	return net.Listen("unix", socketPrefix()+filepath.Base(path))
 }
 
-// FindProbes gives the abstract socket in place of the one at path, "" when there is none. With path "" it is that
-// of the only gateway.
+// FindProbes returns the abstract socket that stands in for the one at path, or "" if there is none. If path is "", it returns
+// the socket of the only gateway.
 func FindProbes(path string) string {
-	prefix, only := probeSockets(), ""
+	prefix, only := socketPrefix(), ""
 	if path != "" {
 		only = prefix + filepath.Base(path)
 	} else {
 		table, _ := os.ReadFile("/proc/net/unix")
-		found := make(map[string]bool) // a socket stands there once for each connection too
+		found := make(map[string]bool) // the table also lists a socket once per connection
 		for line := range strings.Lines(string(table)) {
 			if i := strings.Index(line, prefix); i >= 0 {
 				only = strings.TrimSpace(line[i:])
@@ -44,14 +43,14 @@ func FindProbes(path string) string {
 	}
 	defer c.Close()
 	if uid, ok := peerID(c.(*net.UnixConn)); !ok || uid != 0 && int(uid) != os.Getuid() && os.Getuid() != 0 {
-		return "" // somebody else's trap
+		return "" // another user's socket
 	}
 	return only
 }
 
-// probeSockets begins the names of those in this container: others may have the same network.
-func probeSockets() string {
-	var here syscall.Stat_t
-	_ = syscall.Stat("/proc/self/ns/mnt", &here)
-	return fmt.Sprintf("@kzfast-%d-", here.Ino)
+// socketPrefix returns the name prefix for this container's sockets, since containers may share a network namespace.
+func socketPrefix() string {
+	var ns syscall.Stat_t
+	_ = syscall.Stat("/proc/self/ns/mnt", &ns)
+	return fmt.Sprintf("@kzfast-%d-", ns.Ino)
 }

@@ -7,8 +7,8 @@ import (
 	"net"
 )
 
-// ListenForProbes fails: only Linux has sockets that are no files.
+// ListenForProbes fails, because only Linux has abstract sockets.
 func ListenForProbes(string) (net.Listener, error) { return nil, errors.ErrUnsupported }
 
-// FindProbes finds none.
+// FindProbes returns "".
 func FindProbes(string) string { return "" }

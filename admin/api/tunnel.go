@@ -2,24 +2,24 @@ package api
 
 import "time"
 
-// A Tunnel is how one name of a meeting place is reached, as one member sees it.
+// A Tunnel is one member's view of one name at a tunnel endpoint.
 type Tunnel struct {
 	Member   string      `json:"member"`
-	End      End         `json:"end"` // that the member is
+	End      End         `json:"end"` // the member's side
 	Place    string      `json:"place"`
 	Name     string      `json:"name"`
-	Services []string    `json:"services,omitempty"` // none: an inner gateway asks for a name that no service connects to
+	Services []string    `json:"services,omitempty"` // empty if an inner gateway offers a name that no service connects to
 	Config   string      `json:"config,omitempty"`   // file and line
 	State    TunnelState `json:"state"`
-	Reason   string      `json:"reason,omitempty"` // of any other state than up
+	Reason   string      `json:"reason,omitempty"` // for any state but up
 	Remedy   string      `json:"remedy,omitempty"`
 
 	Clients    int     `json:"clients"`
-	Waiting    int     `json:"waiting"`     // clients, outside
-	Longest    float64 `json:"longestWait"` // seconds, of those that have no tunnel
-	Served     uint64  `json:"served"`      // this and what follows: since the start or the last reload
+	Waiting    int     `json:"waiting"`     // clients queued at the outer gateway
+	Longest    float64 `json:"longestWait"` // longest wait of a queued client, in seconds
+	Served     uint64  `json:"served"`      // this and the next counters start at the last start or reload
 	TimedOut   uint64  `json:"timedOut"`
-	TurnedAway uint64  `json:"turnedAway"` // because too many waited
+	TurnedAway uint64  `json:"turnedAway"` // rejected because the queue was full
 
 	Peers []TunnelPeer `json:"peers,omitempty"`
 }
@@ -29,37 +29,37 @@ type End string
 
 // The ends.
 const (
-	Outer End = "outer" // listens at the meeting place
-	Inner End = "inner" // connects to it
+	Outer End = "outer" // listens at the endpoint
+	Inner End = "inner" // dials the endpoint
 )
 
-// A TunnelState says whether clients get through, for a name or for one of its peers.
+// A TunnelState tells whether clients get through, for a name or for one of its peers.
 type TunnelState string
 
 // The states.
 const (
 	TunnelUp       TunnelState = "up"
-	TunnelDraining TunnelState = "draining" // the inner gateway takes no new clients
-	TunnelSilent   TunnelState = "silent"   // of a peer: nothing is heard of it
+	TunnelDraining TunnelState = "draining" // the inner gateway accepts no new clients
+	TunnelSilent   TunnelState = "silent"   // peers only: heartbeats are missing
 	TunnelRefused  TunnelState = "refused"  // the name is not bound
 	TunnelMissing  TunnelState = "missing"  // there is no tunnel
 )
 
-// Lacks reports whether a name of the configuration has no tunnel although it should.
+// Lacks reports whether a configured name has no tunnel.
 func (t *Tunnel) Lacks() bool {
 	return len(t.Services) > 0 && (t.State == TunnelMissing || t.State == TunnelRefused)
 }
 
-// A TunnelPeer is a gateway at the other end. Member, Release and Reason are what that one says.
+// A TunnelPeer is a gateway at the other end. Member, Release and Reason are reported by that gateway.
 type TunnelPeer struct {
-	Member      string      `json:"member,omitempty"` // "": it is known by its address alone
+	Member      string      `json:"member,omitempty"` // "" if only its address is known
 	Address     string      `json:"address,omitempty"`
-	Certificate string      `json:"certificate,omitempty"` // the first name in that of an inner gateway
+	Certificate string      `json:"certificate,omitempty"` // the first name in an inner gateway's certificate
 	Release     string      `json:"release,omitempty"`
-	Kind        string      `json:"kind,omitempty"` // shared: a tunnel carries many clients; single: one
+	Kind        string      `json:"kind,omitempty"` // shared (many clients per tunnel) or single (one)
 	State       TunnelState `json:"state"`
-	Reason      string      `json:"reason,omitempty"` // of refused and missing
+	Reason      string      `json:"reason,omitempty"` // for the states refused and missing
 	Tunnels     int         `json:"tunnels"`
-	Clients     int         `json:"clients"`        // inside, 0 for single tunnels
-	Since       time.Time   `json:"since,omitzero"` // it is connected, or was last refused
+	Clients     int         `json:"clients"`        // at the inner gateway, 0 for single tunnels
+	Since       time.Time   `json:"since,omitzero"` // when it connected, or was last refused
 }

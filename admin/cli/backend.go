@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/admin/api"
 )
 
-// A backEnd is the one that a command concerns instead of a member.
+// A backEnd is the target of a command that acts on a back end instead of a member.
 type backEnd struct{ uri, service, member string }
 
 func (a *asking) backEndFlags(b *backEnd, usage string) {
@@ -29,15 +29,15 @@ func backEndURIs(g *gateway) (uris []string) {
 	return uris
 }
 
-// named fails for flags that go with --backend and stand without it.
-func (b *backEnd) named() error {
+// validate rejects flags that require --backend when it is missing.
+func (b *backEnd) validate() error {
 	if b.service != "" && b.uri == "" {
 		return fail(Usage, "--service %s goes with --backend URI", b.service)
 	}
 	return nil
 }
 
-// A backEndChange is what is to be done to it.
+// A backEndChange is the body of a drain or undrain request.
 type backEndChange struct {
 	BackEnd  string `json:"backEnd"`
 	Service  string `json:"service,omitempty"`
@@ -46,29 +46,29 @@ type backEndChange struct {
 }
 
 func (t *talk) drainBackEnd(b *backEnd, deadline time.Duration, force, wait bool) error {
-	how := backEndChange{Force: force}
+	req := backEndChange{Force: force}
 	if deadline > 0 {
-		how.Deadline = deadline.String()
+		req.Deadline = deadline.String()
 	}
-	uri, err := t.changeBackEnd(b, "drain", how)
+	uri, err := t.changeBackEnd(b, "drain", req)
 	if err != nil || !wait {
 		return err
 	}
-	return t.waitLeft(b, uri)
+	return t.waitDrained(b, uri)
 }
 
-// changeBackEnd gives the URI by which the services list the back end. It fails if a member has not done what it
-// should: whoever restarts the back end then would cut off clients.
-func (t *talk) changeBackEnd(b *backEnd, what string, how backEndChange) (uri string, err error) {
+// changeBackEnd sends the request, and returns the URI under which services list the back end. It fails if any member did not
+// apply the change, because restarting the back end would then disconnect clients.
+func (t *talk) changeBackEnd(b *backEnd, action string, req backEndChange) (uri string, err error) {
 	q := url.Values{}
 	if b.member == "all" {
 		q.Set("member", b.member)
 	} else if err := t.of(b.member, q); err != nil {
 		return "", err
 	}
-	how.BackEnd, how.Service = b.uri, b.service
+	req.BackEnd, req.Service = b.uri, b.service
 	var done api.Done
-	if err := t.send(http.MethodPost, "backends/"+what, q, how, &done); err != nil {
+	if err := t.send(http.MethodPost, "backends/"+action, q, req, &done); err != nil {
 		return "", err
 	}
 	if t.json {
@@ -76,14 +76,15 @@ func (t *talk) changeBackEnd(b *backEnd, what string, how backEndChange) (uri st
 	} else {
 		t.println(clean(done.Text))
 	}
-	if t.missing(done.Missing); err == nil && len(done.Missing) > 0 {
+	t.missing(done.Missing)
+	if err == nil && len(done.Missing) > 0 {
 		err = errNo
 	}
 	return done.BackEnd, err
 }
 
-// waitLeft returns when a drained back end has no clients any more.
-func (t *talk) waitLeft(b *backEnd, uri string) error {
+// waitDrained waits until a drained back end has no clients left.
+func (t *talk) waitDrained(b *backEnd, uri string) error {
 	q := url.Values{}
 	if err := t.of(b.member, q); b.member != "all" && err != nil {
 		return err

@@ -34,7 +34,7 @@ backend has not acknowledged their messages: to keep such clients connected, omi
 		if deadline < 0 {
 			return fail(Usage, "--deadline %v: want a duration, such as 5m", deadline)
 		}
-		if err := of.named(); err != nil {
+		if err := of.validate(); err != nil {
 			return err
 		}
 		if of.uri != "" {
@@ -111,7 +111,7 @@ func newUndrain(o Options) *cobra.Command {
 		Short: "Put a drained member or backend back into service",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		if err := of.named(); err != nil {
+		if err := of.validate(); err != nil {
 			return err
 		}
 		if of.uri != "" {

@@ -11,27 +11,29 @@ import (
 	"github.com/kzfast/kzfast/admin/api"
 )
 
-// An inventory is what a member has before it goes on as another program.
+// An inventory is a member's state before it re-executes as another program.
 type inventory struct {
-	members  []api.Member // to which it has a connection
+	members  []api.Member // members that it has a link to
 	services map[string]conversations
-	open     int // conversations
-	last     int // the id of the latest
+	open     int // open conversations
+	last     int // id of the newest conversation
 }
 
-// conversations are those of a service.
+// conversations counts the conversations of one service.
 type conversations struct{ open, ended uint64 }
 
-// inventory takes the counts first: a conversation that ends meanwhile is in them later.
+// inventory reads the counters first, so that a conversation that ends meanwhile is counted as ended afterwards.
 func (t *talk) inventory() (i inventory, err error) {
-	if i.services, err = t.conversations(); err != nil {
+	i.services, err = t.conversations()
+	if err != nil {
 		return i, err
 	}
 	p, err := t.latest("id>0")
 	if err != nil {
 		return i, err
 	}
-	if i.open = p.Matched; len(p.Items) > 0 {
+	i.open = p.Matched
+	if len(p.Items) > 0 {
 		i.last = int(p.Items[0].ID)
 	}
 	c, err := get[api.Cluster](t.gateway, "cluster", nil)
@@ -43,8 +45,8 @@ func (t *talk) inventory() (i inventory, err error) {
 	return i, err
 }
 
-// latest asks for the latest conversation of those that a filter matches, and for their number. Requests are
-// none: they are over in a moment.
+// latest fetches the newest conversation that matches filter, and the number of matches. It excludes HTTP requests, which are
+// short-lived.
 func (t *talk) latest(filter string) (api.SessionPage, error) {
 	return get[api.SessionPage](t.gateway, "sessions", url.Values{"member": {"self"}, "filter": {"transport!=http", filter}, "sort": {"-id"}, "limit": {"1"}})
 }
@@ -59,9 +61,9 @@ func (t *talk) conversations() (map[string]conversations, error) {
 	return all, err
 }
 
-// complete says whether the conversations of before are there after a reload, or ended.
+// complete checks that every conversation in before survived the reload or ended normally.
 func (t *talk) complete(before *inventory, v api.Reload) error {
-	for look := 1; ; look++ {
+	for attempt := 1; ; attempt++ {
 		lost, err := t.lost(before, v)
 		switch {
 		case err == nil && lost <= 0:
@@ -69,15 +71,15 @@ func (t *talk) complete(before *inventory, v api.Reload) error {
 		case err == nil:
 			err = fmt.Errorf("%s of %d missing", count(lost, "conversation"), before.open)
 		}
-		if look == mostFaults { // a loop that was late is missing in the counts
+		if attempt == mostFaults { // retried because a slow loop is missing from the counts
 			return err
 		}
 		time.Sleep(watchPause)
 	}
 }
 
-// lost counts the conversations of before that are neither there nor ended: not by their clients, and not by
-// the reload. It may be too low, as later ones end too.
+// lost counts the conversations in before that are gone although neither their clients nor the reload closed them. It is a
+// lower bound, because newer conversations also end.
 func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	p, err := t.latest(fmt.Sprintf("id<=%d", before.last))
 	if err != nil {
@@ -85,14 +87,14 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	}
 	now, err := t.conversations()
 	lost := before.open - p.Matched
-	for why, closed := range v.Closed {
-		if why != api.NotTakenOver {
+	for reason, closed := range v.Closed {
+		if reason != api.NotTakenOver {
 			lost -= closed
 		}
 	}
 	for name, was := range before.services {
-		if is, there := now[name]; !there {
-			lost -= int(was.open) // the configuration has no such service any more
+		if is, present := now[name]; !present {
+			lost -= int(was.open) // the service was removed from the configuration
 		} else if is.ended > was.ended {
 			lost -= int(is.ended - was.ended)
 		}
@@ -100,23 +102,23 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	return max(lost, v.Closed[api.NotTakenOver]), err // which the member counts as ended
 }
 
-// away are those of the members to which there is no connection now although they live: they take
-// connections. One that has left or is paused has its own reasons.
+// away returns the members that accept connections but have no link to this one. Members that left or are paused are not
+// included.
 func (t *talk) away(members []api.Member) (names []string) {
 	c, err := get[api.Cluster](t.gateway, "cluster", nil)
 	for _, m := range members {
-		there := func(now api.Member) bool {
+		present := func(now api.Member) bool {
 			return now.ID == m.ID && (now.Linked && now.Alive() || now.State == api.Left || now.Paused)
 		}
-		if err == nil && !slices.ContainsFunc(c.Members, there) && listens(m.ID) {
+		if err == nil && !slices.ContainsFunc(c.Members, present) && isListening(m.ID) {
 			names = append(names, m.Title())
 		}
 	}
 	return names
 }
 
-// listens tells whether somebody takes connections at the address of a member.
-func listens(member string) bool {
+// isListening reports whether a member's address accepts connections.
+func isListening(member string) bool {
 	c, err := net.DialTimeout("tcp", strings.TrimPrefix(member, "tcp://"), time.Second)
 	if err == nil {
 		c.Close()

@@ -48,7 +48,7 @@ NAME is a name, a tunnel endpoint or a service. The exit status is 1 if a name h
 	return c.Command
 }
 
-// printTunnels prints a table for each meeting place and end, and below it what is wrong.
+// printTunnels prints a table for each endpoint and side, followed by its problems.
 func (t *talk) printTunnels(list []api.Tunnel) {
 	if len(list) == 0 {
 		t.println("None.")
@@ -61,14 +61,15 @@ func (t *talk) printTunnels(list []api.Tunnel) {
 		for n < len(list) && list[n].Place == list[0].Place && list[n].End == list[0].End {
 			n++
 		}
-		t.printPlace(list[:n])
-		if list = list[n:]; len(list) > 0 {
+		t.printEndpoint(list[:n])
+		list = list[n:]
+		if len(list) > 0 {
 			t.println("")
 		}
 	}
 }
 
-func (t *talk) printPlace(list []api.Tunnel) {
+func (t *talk) printEndpoint(list []api.Tunnel) {
 	head, peer := "Inner gateways connect to ", "INNER"
 	if list[0].End == api.Inner {
 		head, peer = "Offered at ", "OUTER"
@@ -82,7 +83,7 @@ func (t *talk) printPlace(list []api.Tunnel) {
 			out.add(v.Name, v.Member, string(v.State), "-", "-", "-", "-", "-", "0", fmt.Sprint(v.Clients), "-")
 		}
 		if v.Reason != "" {
-			notes = append(notes, about+": "+v.Reason+behind("; ", v.Remedy))
+			notes = append(notes, about+": "+v.Reason+prefixed("; ", v.Remedy))
 		}
 		for _, p := range v.Peers {
 			clients := fmt.Sprint(p.Clients)
@@ -104,8 +105,8 @@ func (t *talk) printPlace(list []api.Tunnel) {
 	}
 }
 
-// behind is text with a separator before it, or nothing.
-func behind(separator, text string) string {
+// prefixed returns separator + text, or "" if text is empty.
+func prefixed(separator, text string) string {
 	if text == "" {
 		return ""
 	}
@@ -115,7 +116,7 @@ func behind(separator, text string) string {
 func tunnelNames(g *gateway) (names []string) {
 	l, _ := get[api.List[api.Tunnel]](g, "tunnels", nil)
 	for _, v := range l.Items {
-		if len(v.Services) > 0 { // others are a stranger's text
+		if len(v.Services) > 0 { // other names are untrusted input
 			names = append(names, v.Name)
 		}
 	}

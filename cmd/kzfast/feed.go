@@ -16,15 +16,15 @@ import (
 	"github.com/kzfast/kzfast/client"
 )
 
-// feedFlags are what a person asks of 'kzfast feed'.
+// feedFlags are the flags of 'kzfast feed'.
 type feedFlags struct {
 	time   time.Duration
 	ignore string
 	header []string
 }
 
-// maxHeard bounds the bytes that are kept of one connection.
-const maxHeard = 64 << 20
+// maxCaptureBytes bounds the capture of one connection.
+const maxCaptureBytes = 64 << 20
 
 func newFeed() *cobra.Command {
 	var f feedFlags
@@ -53,7 +53,7 @@ Exit status: 0 if the feeds match, 1 if they differ, 255 if there is nothing to 
 	return cmd
 }
 
-// runFeed listens, until the time is over or ctx ends, and tells what it has heard.
+// runFeed captures both feeds until the time is up or ctx ends, and prints how they compare.
 func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Writer) error {
 	if f.time <= 0 {
 		return errors.New("--time: want more than 0")
@@ -64,7 +64,8 @@ func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Wr
 	}
 	var ignore *regexp.Regexp
 	if f.ignore != "" {
-		if ignore, err = regexp.Compile(f.ignore); err != nil {
+		ignore, err = regexp.Compile(f.ignore)
+		if err != nil {
 			return fmt.Errorf("--ignore: %w", err)
 		}
 	}
@@ -79,12 +80,12 @@ func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Wr
 		conns[i] = c
 	}
 	fmt.Fprintf(errOut, "listening for %v: A is %s, B is %s\n", f.time, conns[0].URI(), conns[1].URI())
-	heard := listen(ctx, conns, f.time, errOut)
-	if len(heard[0])+len(heard[1]) == 0 {
+	received := captureBoth(ctx, conns, f.time, errOut)
+	if len(received[0])+len(received[1]) == 0 {
 		fmt.Fprintln(errOut, "neither has heard anything: listen for a longer --time")
 		return errReported
 	}
-	same := tellFeed(out, heard[0], heard[1], ignore)
+	same := printComparison(out, received[0], received[1], ignore)
 	if conns[0].URI() == conns[1].URI() {
 		fmt.Fprintln(out, "One address has answered both. If it is a gateway, it hears its back end once for all clients: name two members.")
 	}
@@ -94,8 +95,8 @@ func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Wr
 	return nil
 }
 
-// listen gives what each connection hears in a time, and tells when one ends before that.
-func listen(ctx context.Context, conns [2]*client.Conn, d time.Duration, errOut io.Writer) (heard [2][]message) {
+// captureBoth returns the messages that each connection receives within d, and reports one that ends early.
+func captureBoth(ctx context.Context, conns [2]*client.Conn, d time.Duration, errOut io.Writer) (received [2][]message) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	var ends [2]chan error
@@ -103,7 +104,7 @@ func listen(ctx context.Context, conns [2]*client.Conn, d time.Duration, errOut 
 		ends[i] = make(chan error, 1)
 		go func() {
 			var err error
-			heard[i], err = hear(ctx, c)
+			received[i], err = capture(ctx, c)
 			ends[i] <- err
 		}()
 	}
@@ -112,21 +113,21 @@ func listen(ctx context.Context, conns [2]*client.Conn, d time.Duration, errOut 
 			fmt.Fprintf(errOut, "%s has ended: %v\n", c.URI(), err)
 		}
 	}
-	return heard
+	return received
 }
 
-// hear reads until ctx ends or there is enough; an error is the end of the connection before that.
-func hear(ctx context.Context, c *client.Conn) (heard []message, err error) {
-	for size := 0; size < maxHeard; {
+// capture reads until ctx ends or maxCaptureBytes is reached. It returns an error if the connection ends first.
+func capture(ctx context.Context, c *client.Conn) (received []message, err error) {
+	for size := 0; size < maxCaptureBytes; {
 		m, err := c.Read(ctx)
 		if err != nil {
-			if ctx.Err() != nil { // the time is over
+			if ctx.Err() != nil { // the time is up
 				err = nil
 			}
-			return heard, err
+			return received, err
 		}
-		heard = append(heard, message{m.Data, time.Now()})
+		received = append(received, message{m.Data, time.Now()})
 		size += len(m.Data)
 	}
-	return heard, nil
+	return received, nil
 }

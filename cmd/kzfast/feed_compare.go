@@ -10,28 +10,28 @@ import (
 	"time"
 )
 
-// A message is what one connection has heard, and when.
+// A message is a received payload and its time of arrival.
 type message struct {
 	data []byte
 	at   time.Time
 }
 
-// A comparison puts the messages of two connections side by side.
+// A comparison aligns the messages of two connections.
 type comparison struct {
-	a, b  []message // those that count
-	from  int       // the first message of a that b has too
-	till  int       // the first one behind it that b does not have in its place, or where one of them ends
-	shift int       // a[i] stands beside b[i+shift]
-	same  bool      // nothing differs
-	kinds int       // of messages that count
+	a, b  []message // without the ignored messages
+	from  int       // index of the first message of a that b also has
+	to    int       // index of the first mismatch after it, or of the end of either capture
+	shift int       // a[i] is aligned with b[i+shift]
+	same  bool      // the feeds match
+	kinds int       // distinct messages in a
 }
 
-// compare finds out whether two connections that have begun and ended at about the same time hear the same. What only
-// one has heard before the other began, or after it ended, is no difference.
+// compare checks whether two captures of about the same period hold the same feed. Messages that one received before the other
+// started, or after it ended, do not count as differences.
 func compare(a, b []message, ignore *regexp.Regexp) comparison {
 	seed := maphash.MakeSeed()
-	a, x := counted(a, ignore, seed)
-	b, y := counted(b, ignore, seed)
+	a, x := hashMessages(a, ignore, seed)
+	b, y := hashMessages(b, ignore, seed)
 	best := comparison{a: a, b: b}
 	for i, shift := range shifts(x, y) {
 		c := comparison{a: a, b: b, shift: shift}
@@ -48,49 +48,50 @@ func compare(a, b []message, ignore *regexp.Regexp) comparison {
 	return best
 }
 
-// counted leaves out messages without a rest, as kz:resume.ignore does, and gives the hashes of the others.
-func counted(all []message, ignore *regexp.Regexp, seed maphash.Seed) (some []message, hashes []uint64) {
+// hashMessages drops the messages that ignore matches entirely, as kz:resume.ignore does, and hashes the others.
+func hashMessages(all []message, ignore *regexp.Regexp, seed maphash.Seed) (kept []message, hashes []uint64) {
 	for _, m := range all {
 		rest := m.data
 		if ignore != nil {
-			if rest = ignore.ReplaceAll(rest, nil); len(rest) == 0 {
+			rest = ignore.ReplaceAll(rest, nil)
+			if len(rest) == 0 {
 				continue
 			}
 		}
-		some, hashes = append(some, m), append(hashes, maphash.Bytes(seed, rest))
+		kept, hashes = append(kept, m), append(hashes, maphash.Bytes(seed, rest))
 	}
-	return some, hashes
+	return kept, hashes
 }
 
-// run looks for the first difference.
+// run finds the first difference.
 func (c *comparison) run(x, y []uint64) {
 	end := min(len(x), len(y)-c.shift)
 	c.from = max(0, -c.shift)
 	for c.from < end && x[c.from] != y[c.from+c.shift] {
-		c.from++ // a greeting, or a picture of all that there is
+		c.from++ // skip a greeting or an initial snapshot
 	}
-	for c.till = c.from; c.till < end && x[c.till] == y[c.till+c.shift]; {
-		c.till++
+	for c.to = c.from; c.to < end && x[c.to] == y[c.to+c.shift]; {
+		c.to++
 	}
-	c.same = c.till == end && c.till > c.from && 2*(c.till-c.from) >= min(len(x), len(y))
+	c.same = c.to == end && c.to > c.from && 2*(c.to-c.from) >= min(len(x), len(y))
 }
 
-// better reports whether the first difference of c says more than that of d: it comes behind a few equal messages, and
-// early.
+// better reports whether the first difference of c is more informative than that of d: it follows a few equal messages, and
+// comes early.
 func (c *comparison) better(d *comparison) bool {
-	few, fewer := min(c.till-c.from, 8), min(d.till-d.from, 8)
+	few, fewer := min(c.to-c.from, 8), min(d.to-d.from, 8)
 	return few > fewer || few == fewer && c.from < d.from
 }
 
-// shifts are the likely ones, the best first: those by which most messages stand beside their like.
+// shifts returns the likely alignments, ordered by how many messages they match.
 func shifts(x, y []uint64) []int {
-	for _, width := range []int{8, 1} { // single messages are alike too often
-		votes, places := map[int]int{}, map[uint64][]int{}
-		for j, h := range rows(y, width) {
-			places[h] = append(places[h], j)
+	for _, width := range []int{8, 1} { // windows first, because single messages repeat too often
+		votes, indexes := map[int]int{}, map[uint64][]int{}
+		for j, h := range windowHashes(y, width) {
+			indexes[h] = append(indexes[h], j)
 		}
-		for i, h := range rows(x, width) {
-			p := places[h]
+		for i, h := range windowHashes(x, width) {
+			p := indexes[h]
 			near := sort.SearchInts(p, i)
 			for _, j := range p[max(near-16, 0):min(near+16, len(p))] {
 				votes[j-i]++
@@ -110,30 +111,30 @@ func shifts(x, y []uint64) []int {
 	return nil
 }
 
-// rows are the hashes of each so many messages in a row.
-func rows(hashes []uint64, width int) []uint64 {
-	var rows []uint64
+// windowHashes returns the hash of each run of width consecutive messages.
+func windowHashes(hashes []uint64, width int) []uint64 {
+	var windowHashes []uint64
 	for i := range len(hashes) - width + 1 {
 		h := uint64(0)
 		for _, one := range hashes[i : i+width] {
 			h = h*0x9E3779B97F4A7C13 + one
 		}
-		rows = append(rows, h)
+		windowHashes = append(windowHashes, h)
 	}
-	return rows
+	return windowHashes
 }
 
-// apart is how long the later one of two equal messages came after the other: of half of them at most, and of all.
-func (c *comparison) apart() (half, most time.Duration) {
+// delays returns the median and the maximum delay between the two arrivals of a message.
+func (c *comparison) delays() (median, longest time.Duration) {
 	var all []time.Duration
-	for i := c.from; i < c.till; i++ {
+	for i := c.from; i < c.to; i++ {
 		all = append(all, c.b[i+c.shift].at.Sub(c.a[i].at).Abs())
 	}
 	slices.Sort(all)
 	return quantile(all, 0.5), quantile(all, 1)
 }
 
-// sameBytes reports whether two connections hear the same with other ends of messages.
+// sameBytes reports whether two captures hold the same bytes with different message boundaries.
 func sameBytes(a, b []message) bool {
 	x, y := joined(a), joined(b)
 	const probe = 64

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// tellFeed says in words how two connections to a feed compare, and reports whether they hear the same.
-func tellFeed(out io.Writer, a, b []message, ignore *regexp.Regexp) (same bool) {
+// printComparison describes how two captures of a feed compare, and reports whether they match.
+func printComparison(out io.Writer, a, b []message, ignore *regexp.Regexp) (same bool) {
 	c := compare(a, b, ignore)
 	if c.same {
-		fmt.Fprintf(out, "Both hear the same, in the same order: %d messages.\n", c.till-c.from)
-		tellSkew(out, &c)
+		fmt.Fprintf(out, "Both hear the same, in the same order: %d messages.\n", c.to-c.from)
+		printSkew(out, &c)
 		if c.kinds == 1 {
 			fmt.Fprintln(out, "But all messages are equal, which says little: listen when the feed has more to say.")
 		}
@@ -26,46 +26,47 @@ func tellFeed(out io.Writer, a, b []message, ignore *regexp.Regexp) (same bool) 
 	case e != nil:
 		fmt.Fprintln(out, "Both hear the same but for what differs by connection:")
 		whole := c
-		if c = compare(a, b, e); c.unlike() < 0 { // only one hears some messages
-			tellDifference(out, &whole, whole.till)
+		c = compare(a, b, e)
+		if c.firstRawDiff() < 0 { // some messages reach only one connection
+			printDifference(out, &whole, whole.to)
 		} else {
-			tellDifference(out, &c, c.unlike())
+			printDifference(out, &c, c.firstRawDiff())
 		}
 		fmt.Fprintf(out, "If clients can do without it, this puts it right, with %d messages the same:\n  <kz:resume.ignore>%s</kz:resume.ignore>\n",
-			c.till-c.from, escaped.Replace(e.String()))
-		tellSkew(out, &c)
+			c.to-c.from, xmlEscaper.Replace(e.String()))
+		printSkew(out, &c)
 	case sameBytes(a, b):
 		fmt.Fprintln(out, "Both hear the same bytes, but their messages end elsewhere:")
-		tellDifference(out, &c, c.till)
+		printDifference(out, &c, c.to)
 		fmt.Fprintln(out, "Say by kz:message.end or kz:message.length where the messages of the back end end.")
 	default:
-		fmt.Fprintf(out, "They do not hear the same. After %d equal messages comes:\n", c.till-c.from)
-		tellDifference(out, &c, c.till)
+		fmt.Fprintf(out, "They do not hear the same. After %d equal messages comes:\n", c.to-c.from)
+		printDifference(out, &c, c.to)
 		fmt.Fprintln(out, "Clients of such a feed that come back to another member are told of a gap.")
 	}
 	return false
 }
 
-// escaped is text in an XML element.
-var escaped = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+// xmlEscaper escapes text for an XML element.
+var xmlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// defaultSkew is that of kz:resume.skew.
+// defaultSkew is the default of kz:resume.skew.
 const defaultSkew = time.Second
 
-// tellSkew says what kz:resume.skew has to be: twice what was seen, as there are worse moments and the members' clocks.
-func tellSkew(out io.Writer, c *comparison) {
-	half, most := c.apart()
-	fmt.Fprintf(out, "They are %v apart at most, half of them no more than %v: ", most.Round(100*time.Microsecond), half.Round(100*time.Microsecond))
-	if 2*most <= defaultSkew {
+// printSkew recommends a kz:resume.skew of twice the observed delay, to allow for worse moments and for clock skew.
+func printSkew(out io.Writer, c *comparison) {
+	median, longest := c.delays()
+	fmt.Fprintf(out, "They are %v apart at most, half of them no more than %v: ", longest.Round(100*time.Microsecond), median.Round(100*time.Microsecond))
+	if 2*longest <= defaultSkew {
 		fmt.Fprintf(out, "kz:resume.skew may stay %v, its default.\n", defaultSkew)
 	} else {
-		fmt.Fprintf(out, "set kz:resume.skew to %v.\n", (2*most + time.Second - 1).Truncate(time.Second))
+		fmt.Fprintf(out, "set kz:resume.skew to %v.\n", (2*longest + time.Second - 1).Truncate(time.Second))
 	}
 }
 
-// unlike is the first message that differs in what is ignored, -1 if none does.
-func (c *comparison) unlike() int {
-	for i := c.from; i < c.till; i++ {
+// firstRawDiff returns the index of the first message that differs in an ignored part, or -1.
+func (c *comparison) firstRawDiff() int {
+	for i := c.from; i < c.to; i++ {
 		if string(c.a[i].data) != string(c.b[i+c.shift].data) {
 			return i
 		}
@@ -73,27 +74,27 @@ func (c *comparison) unlike() int {
 	return -1
 }
 
-// tellDifference shows message number i of A, and the one beside it.
-func tellDifference(out io.Writer, c *comparison, i int) {
+// printDifference prints message i of A and the message of B that is aligned with it.
+func printDifference(out io.Writer, c *comparison, i int) {
 	for _, side := range []struct {
-		name  string
-		heard []message
-		i     int
+		name     string
+		received []message
+		i        int
 	}{{"A", c.a, i}, {"B", c.b, i + c.shift}} {
 		text := "(nothing)"
-		if side.i < len(side.heard) {
-			text = shortened(side.heard[side.i].data)
+		if side.i < len(side.received) {
+			text = shortened(side.received[side.i].data)
 		}
 		fmt.Fprintf(out, "  %s  %s\n", side.name, text)
 	}
 }
 
-// shortened is a message without the end of its line, of which the start is enough.
+// shortened returns the start of a message, without its line end.
 func shortened(b []byte) string {
-	const most = 400
+	const maxBytes = 400
 	b = bytes.TrimRight(b, "\r\n")
-	if len(b) <= most {
+	if len(b) <= maxBytes {
 		return printable(b)
 	}
-	return fmt.Sprintf("%s... (%d bytes)", printable(b[:most]), len(b))
+	return fmt.Sprintf("%s... (%d bytes)", printable(b[:maxBytes]), len(b))
 }

@@ -91,7 +91,7 @@ func TestFeedIsJudged(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out bytes.Buffer
-			same := tellFeed(&out, c.a, c.b, nil)
+			same := printComparison(&out, c.a, c.b, nil)
 			for _, want := range c.want {
 				if !strings.Contains(out.String(), want) {
 					t.Errorf("no %q in:\n%s", want, out.String())
@@ -107,7 +107,7 @@ func TestFeedIsJudged(t *testing.T) {
 // What is proposed is what --ignore takes.
 func TestFeedWithIgnore(t *testing.T) {
 	var out bytes.Buffer
-	if !tellFeed(&out, prices(0, 0, stamped(1)), prices(0, 0, stamped(2)), regexp.MustCompile(`"ts":\d+`)) {
+	if !printComparison(&out, prices(0, 0, stamped(1)), prices(0, 0, stamped(2)), regexp.MustCompile(`"ts":\d+`)) {
 		t.Error(out.String())
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/setup/draft"
 )
 
-// mayWriteBoth reports what keeps the outer gateway's file, or that of the inner one beside it, from being written.
+// mayWriteBoth returns the error that would prevent writing the outer gateway's file, or the inner one's next to it.
 func mayWriteBoth(outer string, force bool) error {
 	switch name := filepath.Base(outer); {
 	case isStream(outer):
@@ -30,8 +30,8 @@ func mayWriteBoth(outer string, force bool) error {
 	return nil
 }
 
-// writeInner writes the inner gateway's configuration and the key. A key that exists is used as it is: gateways
-// that run may have it.
+// writeInner writes the inner gateway's configuration and the key. It keeps an existing key, which running gateways may be
+// using.
 func writeInner(dir string, p *draft.Plan) error {
 	text, err := p.InnerText()
 	if err != nil {
@@ -49,7 +49,7 @@ func writeInner(dir string, p *draft.Plan) error {
 	return writeConfiguration(filepath.Join(dir, draft.InnerFile), text)
 }
 
-// writeTrusted writes what the inner gateway has to trust, unless the file has that already, with more or not.
+// writeTrusted writes the certificates that the inner gateway must trust, unless the file already contains them.
 func writeTrusted(file string, text []byte, force bool) error {
 	if old, err := os.ReadFile(file); err == nil && bytes.Contains(old, text) {
 		return nil
@@ -60,8 +60,8 @@ func writeTrusted(file string, text []byte, force bool) error {
 	return outfile.Write(file, text, 0o644, true)
 }
 
-// whichGoesWhere says which files each side of the firewall needs, and what is to be known about their connection.
-func whichGoesWhere(outer string, beside []string, p *draft.Plan) string {
+// deploymentNotes lists the files that each side of the firewall needs, with warnings about their connection.
+func deploymentNotes(outer string, beside []string, p *draft.Plan) string {
 	outside, inside := []string{filepath.Base(outer)}, []string{draft.InnerFile, draft.ReverseKeyFile}
 	outside = append(outside, slices.DeleteFunc(slices.Clone(beside), func(name string) bool { return name == p.TrustedFile() })...)
 	if p.TrustedFile() != "" {

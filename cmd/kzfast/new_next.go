@@ -32,7 +32,7 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 		gateway, members = "outer gateway", "outer members"
 		reload = "kzfast reload --config FILE"
 		beside = append([]string{draft.ReverseKeyFile}, beside...)
-		b.WriteString(whichGoesWhere(file, beside, p))
+		b.WriteString(deploymentNotes(file, beside, p))
 	}
 	switch {
 	case len(p.Members) == 0 && file == serviceFile:

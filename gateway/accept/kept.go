@@ -39,8 +39,8 @@ type Passage struct {
 
 	Incomplete bool // KeepRest has found work for [Passage.EndLeftovers]
 
-	begun []begun // by the present [Passage.Try]
-	lost  lost
+	restoring []restoring // by the present [Passage.Try]
+	lost      lost
 
 	carried []*engine.Carried // see Carry
 	numbers map[int]int       // of Streams without a socket, by fd
@@ -93,17 +93,17 @@ func (p *Passage) Continue(number int, open func(session.Transport) session.Hand
 		p.Resumed[number] = true
 		c := p.Streams[number].UDP
 		if k := p.Listeners.udpAt(c.Accept); k != nil && k.inherited != nil {
-			k.inherited.Resume(c, p.Listeners.Workers[p.Loop.Index()].Worker, p.noting(number, open))
+			k.inherited.Resume(c, p.Listeners.Workers[p.Loop.Index()].Worker, p.tracked(number, open))
 		}
 		return
 	}
 	if number >= 0 && number < len(p.Streams) && p.Streams[number].BackEnd.IsValid() {
 		p.Resumed[number] = true
 		s := &p.Streams[number]
-		datagrams.ResumeBackEnd(p.Loop, datagrams.KeptBackEnd{FD: s.Conn.FD, Addr: s.BackEnd, Paused: s.Paused}, p.noting(number, open))
+		datagrams.ResumeBackEnd(p.Loop, datagrams.KeptBackEnd{FD: s.Conn.FD, Addr: s.BackEnd, Paused: s.Paused}, p.tracked(number, open))
 		return
 	}
-	open = p.noting(number, open)
+	open = p.tracked(number, open)
 	p.resume(number, nil, func(t accepted) session.Handler { return open(t) })
 }
 
@@ -189,7 +189,7 @@ func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (k
 			p.Streams[q.Stream].Conn.Resume() // it may have waited for net/http
 			open := p.Listeners.opensAt(p.Streams[q.Stream].Conn.Port)
 			p.resume(q.Stream, q.Read, func(t accepted) session.Handler {
-				p.note(q.Stream, t)
+				p.track(q.Stream, t)
 				return open(t)
 			})
 		})
@@ -247,7 +247,7 @@ func (ls *Listeners) resumeArrival(p *Passage, q *KeptRequest) {
 		}
 		p.Resumed[q.Stream] = true
 		p.Loop.Continue(&s.Conn, q.Read, func(c *engine.Conn) engine.Handler {
-			p.note(q.Stream, c)
+			p.track(q.Stream, c)
 			return open(c)
 		})
 		return

@@ -5,43 +5,42 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// Nobody looks after a connection that does not go on after a reload, so its client would wait for ever. It is
-// closed here, and comes back.
+// A connection that is not restored after a reload has no handler, so its client would wait forever. It is closed here, so
+// that the client reconnects.
 
-// lost counts connections that did not go on, and the clients among them.
+// lost counts the connections that were not restored, and the clients among them.
 type lost struct{ streams, clients int }
 
-// A begun is a stream that somebody has begun to go on with.
-type begun struct {
+// A restoring is a stream whose restore has started.
+type restoring struct {
 	number int
 	t      session.Transport
 }
 
-// Try runs fn, which goes on with one conversation. If it panics, it reports false, and the streams of that
-// conversation are closed.
+// Try runs fn, which restores one conversation. If fn panics, Try closes that conversation's streams and returns false.
 func (p *Passage) Try(fn func()) bool {
-	p.begun = p.begun[:0]
+	p.restoring = p.restoring[:0]
 	if p.Panics.Run("reload", func() error { fn(); return nil }) == nil {
 		return true
 	}
-	for _, b := range p.begun {
+	for _, b := range p.restoring {
 		p.lose(b.number)
 		b.t.Abort()
 	}
 	return false
 }
 
-// noting is open for a stream that Try closes if it has to.
-func (p *Passage) noting(number int, open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
+// tracked wraps open so that Try can close the stream after a panic.
+func (p *Passage) tracked(number int, open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
 	return func(t session.Transport) session.Handler {
-		p.note(number, t)
+		p.track(number, t)
 		return open(t)
 	}
 }
 
-func (p *Passage) note(number int, t session.Transport) {
-	p.begun = append(p.begun, begun{number, t})
-	t.SetHandler(session.Ignore{}) // until it has got one
+func (p *Passage) track(number int, t session.Transport) {
+	p.restoring = append(p.restoring, restoring{number, t})
+	t.SetHandler(session.Ignore{}) // until the real handler is set
 }
 
 func (p *Passage) lose(number int) {
@@ -51,7 +50,7 @@ func (p *Passage) lose(number int) {
 	}
 }
 
-// dropRest closes the connections that nobody goes on with.
+// dropRest closes the connections that were not restored.
 func (p *Passage) dropRest() {
 	for i := range p.Streams {
 		if p.Resumed[i] {
@@ -60,7 +59,7 @@ func (p *Passage) dropRest() {
 		p.lose(i)
 		if p.Streams[i].UDP == nil {
 			p.Loop.Continue(&p.Streams[i].Conn, nil, func(c *engine.Conn) engine.Handler {
-				if c.Accepted() { // a response may be under way
+				if c.Accepted() { // a response may be in progress
 					c.Abort()
 				}
 				return nil

@@ -97,7 +97,7 @@ func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 		}
 	}
 	if c := ls.Config.Cluster; c != nil {
-		trust.NewMembership(c.Keys).Asked(t)
+		trust.NewMembership(c.Keys).ConfigureServer(t)
 	}
 	if ls.ACME != nil {
 		beforeClients(ls.ACME, t)

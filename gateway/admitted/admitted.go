@@ -1,7 +1,7 @@
-// Package admitted knows who has logged in, here and at the other members. When a member is lost, its clients come
-// back to the others all at once; they are believed for a short time, so that no login server gets that storm.
+// Package admitted is a cache of logins that is replicated across the cluster. When a member is lost, its clients reconnect to
+// the others all at once. For a short time they are admitted from the cache, which spares the login servers that load.
 //
-// Members tell one another a keyed hash of what a client has shown, with what the login server has answered.
+// Members exchange a keyed hash of each client's credentials, together with the login server's result.
 package admitted
 
 import (
@@ -19,17 +19,17 @@ import (
 )
 
 const (
-	// BelievedFor is how long the clients of a member that is gone are let in without a question.
-	BelievedFor = time.Minute
+	// GracePeriod is how long the clients of a lost member are admitted from the cache.
+	GracePeriod = time.Minute
 
-	// maxLogins bounds what is remembered of one other member, about 20 MB. Further clients are asked for.
+	// maxLogins bounds the cache for one other member, to about 20 MB. Further clients go to the login server.
 	maxLogins = 100_000
 )
 
-// A Key stands for what a client has shown. Nobody finds out what that was without a key of the cluster.
+// A Key is a keyed hash of a client's credentials. It reveals nothing about them without a cluster key.
 type Key [16]byte
 
-// A Login is what a login server has answered.
+// A Login is a login server's result.
 type Login struct {
 	Key   Key
 	User  string
@@ -37,49 +37,49 @@ type Login struct {
 	Ends  time.Time // zero for never
 }
 
-// Clients are those of this member that have logged in, and those of the others. A nil one knows nobody.
+// Clients holds the logins of this member and of the others. A nil *Clients is an empty cache.
 type Clients struct {
 	log    *slog.Logger
-	keys   [][]byte // the first is for new hashes
-	recent atomic.Pointer[[]lost]
-	own    own
+	keys   [][]byte // the first is used for new hashes
+	recent atomic.Pointer[[]lostMember]
+	local  local
 
-	mu     sync.Mutex // taken before that of own
-	others map[string]*other
+	mu      sync.Mutex // acquired before local.mu
+	remotes map[string]*remote
 }
 
-// An other is another member.
-type other struct {
-	told   bool // all that has not changed since
-	heard  bool
-	logins map[Key]*Login
-	shared bool // logins are in recent
+// A remote is the state kept for another member.
+type remote struct {
+	synced   bool // it has all our logins, except for pending changes
+	received bool
+	logins   map[Key]*Login
+	shared   bool // logins is referenced by recent, so copy it before writing
 }
 
-// A lost member was heard of last a short time ago.
-type lost struct {
+// A lostMember holds the logins of a member that recently became unreachable.
+type lostMember struct {
 	member string
 	logins map[Key]*Login
 	until  time.Time
 }
 
-// New is for a cluster with these keys; nil without any.
+// New returns a cache for a cluster with the given keys, or nil if there are none.
 func New(log *slog.Logger, keys [][]byte) *Clients {
 	if len(keys) == 0 {
 		return nil
 	}
 	return &Clients{
 		log: log, keys: trust.DeriveKeys(keys, "kzfast admitted client"),
-		others: make(map[string]*other), own: own{here: make(map[Key]*here), changed: make(map[Key]bool)},
+		remotes: make(map[string]*remote), local: local{logins: make(map[Key]*localLogin), changed: make(map[Key]bool)},
 	}
 }
 
-// KeyOf is for a client that has shown all this.
-func (c *Clients) KeyOf(shown ...[]byte) Key { return keyOf(c.keys[0], shown) }
+// KeyOf returns the key for a client's credentials.
+func (c *Clients) KeyOf(credentials ...[]byte) Key { return keyOf(c.keys[0], credentials) }
 
-func keyOf(secret []byte, shown [][]byte) (k Key) {
+func keyOf(secret []byte, credentials [][]byte) (k Key) {
 	h := hmac.New(sha256.New, secret)
-	for _, b := range shown {
+	for _, b := range credentials {
 		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(b))))
 		h.Write(b)
 	}
@@ -87,9 +87,8 @@ func keyOf(secret []byte, shown [][]byte) (k Key) {
 	return k
 }
 
-// Believe finds the login of a client whose member was lost a short time ago; nil for anybody else. It waits for
-// nobody.
-func (c *Clients) Believe(shown func() [][]byte) *Login {
+// Lookup returns the login of a client whose member was recently lost, or nil. It never blocks.
+func (c *Clients) Lookup(credentials func() [][]byte) *Login {
 	if c == nil {
 		return nil
 	}
@@ -97,7 +96,7 @@ func (c *Clients) Believe(shown func() [][]byte) *Login {
 	if recent == nil {
 		return nil
 	}
-	now, all := time.Now(), shown()
+	now, all := time.Now(), credentials()
 	for _, secret := range c.keys {
 		k := keyOf(secret, all)
 		for _, m := range *recent {
@@ -109,42 +108,42 @@ func (c *Clients) Believe(shown func() [][]byte) *Login {
 	return nil
 }
 
-// Hear takes news of another member.
-func (c *Clients) Hear(e cluster.Event) {
+// HandleEvent processes a cluster event about another member.
+func (c *Clients) HandleEvent(e cluster.Event) {
 	if c == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	id := e.Member.ID
-	o := c.others[id]
+	o := c.remotes[id]
 	switch {
 	case o == nil && e.Kind == cluster.Told:
-		o = new(other)
-		c.others[id] = o
+		o = new(remote)
+		c.remotes[id] = o
 		fallthrough
 	case e.Kind == cluster.Told:
-		if err := c.read(o, e.Advert); err != nil {
+		if err := c.applyUpdate(o, e.Advert); err != nil {
 			c.log.Warn("logins of another member not understood", "member", id, "err", err)
 		}
 	case o == nil:
-	case e.Kind == cluster.LinkUp && o.shared: // it lives
+	case e.Kind == cluster.LinkUp && o.shared: // the member is alive after all
 		o.logins, o.shared = maps.Clone(o.logins), false
-		c.keepRecent(nil, id)
+		c.updateRecent(nil, id)
 	case e.Kind == cluster.LinkDown, e.Kind == cluster.Gone:
 		if !o.shared && len(o.logins) > 0 {
 			o.shared = true
-			c.keepRecent(&lost{id, o.logins, time.Now().Add(BelievedFor)}, id)
+			c.updateRecent(&lostMember{id, o.logins, time.Now().Add(GracePeriod)}, id)
 		}
 		if e.Kind == cluster.Gone {
-			delete(c.others, id)
+			delete(c.remotes, id)
 		}
 	}
 }
 
-// keepRecent adds a lost member, and leaves out one and those whose time is over. The caller holds mu.
-func (c *Clients) keepRecent(add *lost, without string) {
-	var list []lost
+// updateRecent drops the member without and the expired ones, and appends add unless it is nil. The caller holds mu.
+func (c *Clients) updateRecent(add *lostMember, without string) {
+	var list []lostMember
 	if old := c.recent.Load(); old != nil {
 		for _, m := range *old {
 			if m.member != without && time.Now().Before(m.until) {

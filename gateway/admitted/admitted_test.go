@@ -37,14 +37,14 @@ func (r *resident) Tell(member string, b []byte) error {
 	if to == nil || to.deaf {
 		return errors.New("not reached")
 	}
-	to.Hear(cluster.Event{Kind: cluster.Told, Member: r.member(), Advert: b})
+	to.HandleEvent(cluster.Event{Kind: cluster.Told, Member: r.member(), Advert: b})
 	return nil
 }
 
 func (t town) settle(members ...*resident) {
 	for range 4 {
 		for _, m := range members {
-			m.tellAll(m)
+			m.sendUpdates(m)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func (t town) settle(members ...*resident) {
 func (t town) lose(m *resident) {
 	for _, o := range t {
 		if o != m {
-			o.Hear(cluster.Event{Kind: cluster.LinkDown, Member: m.member()})
+			o.HandleEvent(cluster.Event{Kind: cluster.LinkDown, Member: m.member()})
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (r *resident) login(user string) Key {
 }
 
 func (r *resident) believes(user string) bool {
-	l := r.Believe(func() [][]byte { return [][]byte{[]byte("realm"), []byte(user)} })
+	l := r.Lookup(func() [][]byte { return [][]byte{[]byte("realm"), []byte(user)} })
 	return l != nil && l.User == user && len(l.Roles) == 2
 }
 
@@ -86,7 +86,7 @@ func (r *resident) believes(user string) bool {
 func TestBelieved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, m := newTown(3, "0123456789abcdef")
-		for i := range 2*perWord + 1 {
+		for i := range 2*maxBatch + 1 {
 			m[0].login(fmt.Sprint("client ", i))
 		}
 		left := m[0].login("left")
@@ -102,19 +102,19 @@ func TestBelieved(t *testing.T) {
 		}
 		all.lose(m[0])
 		for _, o := range m[1:] {
-			for user, want := range map[string]bool{"client 0": true, fmt.Sprint("client ", 2*perWord): true, "left": false, "stranger": false, "elsewhere": false} {
+			for user, want := range map[string]bool{"client 0": true, fmt.Sprint("client ", 2*maxBatch): true, "left": false, "stranger": false, "elsewhere": false} {
 				if o.believes(user) != want {
 					t.Errorf("%s believes %s: %v", o.id, user, !want)
 				}
 			}
 		}
-		m[1].Hear(cluster.Event{Kind: cluster.LinkUp, Member: m[0].member()})
+		m[1].HandleEvent(cluster.Event{Kind: cluster.LinkUp, Member: m[0].member()})
 		if m[1].believes("client 1") {
 			t.Error("its member is back, and a client of it is believed")
 		}
-		time.Sleep(BelievedFor)
+		time.Sleep(GracePeriod)
 		if m[2].believes("client 1") {
-			t.Errorf("a client is believed after %v", BelievedFor)
+			t.Errorf("a client is believed after %v", GracePeriod)
 		}
 	})
 }
@@ -148,10 +148,10 @@ func TestOtherKeys(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add((&Login{User: "joe", Roles: []string{"A"}, Ends: time.Unix(1, 0)}).Append([]byte{1, tagCame, 29}))
+	f.Add((&Login{User: "joe", Roles: []string{"A"}, Ends: time.Unix(1, 0)}).Append([]byte{1, tagAdded, 29}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c := New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
-		_ = c.read(new(other), b)
+		_ = c.applyUpdate(new(remote), b)
 		if l, err := ReadLogin(b); err == nil {
 			again, err := ReadLogin(l.Append(nil))
 			if err != nil || again.User != l.User || again.Key != l.Key || len(again.Roles) > len(l.Roles) || !again.Ends.Equal(l.Ends) && l.Ends.Unix() != 0 {

@@ -12,15 +12,15 @@ import (
 func TestRecorded(t *testing.T) {
 	came := &Login{Key: Key{1}, User: "joe", Roles: []string{"TRADER", "ADMIN"}, Ends: time.Unix(1700000000, 0)}
 	recorded.Test(t, recorded.Format{Name: "logins", Write: func() []byte {
-		return wordsOf([]change{{came.Key, came}, {Key: Key{2}}}, true)[0]
+		return encodeUpdates([]change{{came.Key, came}, {Key: Key{2}}}, true)[0]
 	}, Read: func(b []byte) (any, error) {
 		c := New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
-		o := &other{told: true, logins: map[Key]*Login{{2}: {}}}
-		err := c.read(o, b)
+		o := &remote{synced: true, logins: map[Key]*Login{{2}: {}}}
+		err := c.applyUpdate(o, b)
 		l := o.logins[Key{1}]
 		if l == nil {
 			l = new(Login)
 		}
-		return map[string]any{"user": l.User, "roles": l.Roles, "ends": l.Ends.Unix(), "left": o.logins[Key{2}] == nil, "wants all": !o.told}, err
+		return map[string]any{"user": l.User, "roles": l.Roles, "ends": l.Ends.Unix(), "left": o.logins[Key{2}] == nil, "wants all": !o.synced}, err
 	}})
 }

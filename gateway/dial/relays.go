@@ -72,7 +72,7 @@ func (r *Relays) TLS(t *balance.Target, shown bool) session.TLS {
 	config := named(r.config, t.Host)
 	config.ClientSessionCache = tls.NewLRUClientSessionCache(0) // a resumed session has its certificate
 	if shown {
-		r.member.Shows(config)
+		r.member.ConfigureClient(config)
 	} else {
 		config.GetClientCertificate = nil
 	}

@@ -90,11 +90,11 @@ func (g *guard) Check(t session.Transport, authorization []byte, later func(fron
 	if res, ok := g.realm.checkAtOnce(client, authorization, g.roles); ok {
 		return g.decide(res, false), true
 	}
-	if l, ok := g.believe(client, authorization); ok {
+	if l, ok := g.cachedLogin(client, authorization); ok {
 		return l, true
 	}
 	authorization = bytes.Clone(authorization)
-	g.realm.logins.Go(func() { later(g.note(g.check(client, authorization, false), client, authorization)) })
+	g.realm.logins.Go(func() { later(g.withTicket(g.check(client, authorization, false), client, authorization)) })
 	return front.Login{}, false
 }
 

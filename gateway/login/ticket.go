@@ -14,27 +14,27 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A ticket is a login that a server has admitted: the other members know of it while its conversation lasts. It is
+// A ticket is a login that a login server accepted. The other members cache it for as long as its conversation lasts. It is
 // the Ticket of a [front.Login].
 type ticket struct {
 	admitted.Login
-	ask func(answer func(auth.Status)) // whether the server still admits it; nil if that was asked
+	recheck func(done func(auth.Status)) // checks the login with the server; nil unless it came from the cache
 }
 
-// shown is all on which an answer of the realm's servers hangs.
-func (g *guard) shown(client auth.Client, authorization []byte) [][]byte {
-	shown := [][]byte{[]byte(g.realm.identity), authorization}
+// credentials returns every input on which the result of the realm's servers depends.
+func (g *guard) credentials(client auth.Client, authorization []byte) [][]byte {
+	credentials := [][]byte{[]byte(g.realm.identity), authorization}
 	if client.Chain != nil {
-		shown = append(shown, client.Chain[0].Raw)
+		credentials = append(credentials, client.Chain[0].Raw)
 	}
 	for _, role := range g.roles {
-		shown = append(shown, []byte(role))
+		credentials = append(credentials, []byte(role))
 	}
-	return shown
+	return credentials
 }
 
-// note gives l the ticket by which others know it.
-func (g *guard) note(l front.Login, client auth.Client, authorization []byte) front.Login {
+// withTicket adds the ticket under which the other members cache l.
+func (g *guard) withTicket(l front.Login, client auth.Client, authorization []byte) front.Login {
 	if l.Status != 0 || g.clients == nil {
 		return l
 	}
@@ -42,43 +42,43 @@ func (g *guard) note(l front.Login, client auth.Client, authorization []byte) fr
 	if g.Timeout > 0 && (ends.IsZero() || time.Until(ends) > g.Timeout) {
 		ends = time.Now().Add(g.Timeout)
 	}
-	l.Ticket = &ticket{Login: admitted.Login{Key: g.clients.KeyOf(g.shown(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
+	l.Ticket = &ticket{Login: admitted.Login{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
 	return l
 }
 
-// believe admits a client whose member was lost a moment ago. Its login server is asked later, when it has time.
-func (g *guard) believe(client auth.Client, authorization []byte) (l front.Login, ok bool) {
-	known := g.clients.Believe(func() [][]byte { return g.shown(client, authorization) })
+// cachedLogin admits a client whose member was just lost. The login server is consulted later, when its load has passed.
+func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.Login, ok bool) {
+	known := g.clients.Lookup(func() [][]byte { return g.credentials(client, authorization) })
 	if known == nil {
 		return l, false
 	}
 	authorization = bytes.Clone(authorization)
-	ask := func(answer func(auth.Status)) {
-		g.realm.logins.Go(func() { answer(g.realm.check(client, authorization, g.roles).Status) })
+	recheck := func(done func(auth.Status)) {
+		g.realm.logins.Go(func() { done(g.realm.check(client, authorization, g.roles).Status) })
 	}
-	return front.Login{Principal: known.User, Roles: known.Roles, Expires: known.Ends, Ticket: &ticket{*known, ask}}, true
+	return front.Login{Principal: known.User, Roles: known.Roles, Expires: known.Ends, Ticket: &ticket{*known, recheck}}, true
 }
 
-// hold has the others know of a login until the conversation of r ends.
+// hold publishes a login to the other members until the conversation of r ends.
 func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *admitted.Clients) {
 	r.ticket, r.clients = t, clients
 	clients.Enter(&t.Login)
-	if t.ask != nil {
-		r.askLater(ch)
+	if t.recheck != nil {
+		r.scheduleRecheck(ch)
 	}
 }
 
-// askLater ends the conversation unless the server admits its user, who was let in without a question.
-func (r *timedReceiver) askLater(ch session.Channel) {
+// scheduleRecheck verifies a cached login after a random delay, and closes the conversation if the server rejects it.
+func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 	loop, stop := ch.Worker().Loop, r.stop
-	later := loop.After(admitted.BelievedFor/4+rand.N(admitted.BelievedFor*3/4), func() {
+	cancel := loop.After(admitted.GracePeriod/4+rand.N(admitted.GracePeriod*3/4), func() {
 		r.stop = stop
-		r.ticket.ask(func(s auth.Status) {
+		r.ticket.recheck(func(s auth.Status) {
 			loop.Post(func() {
 				switch {
 				case r.ticket == nil || s == auth.OK:
-				case s == auth.Unavailable, s == auth.Limited: // the server has not been heard
-					r.askLater(ch)
+				case s == auth.Unavailable, s == auth.Limited: // no verdict from the server
+					r.scheduleRecheck(ch)
 				default:
 					session.Because(ch, session.ByLogin)
 					ch.Close(wsproto.CodePolicyViolation, "login expired")
@@ -86,10 +86,10 @@ func (r *timedReceiver) askLater(ch session.Channel) {
 			})
 		})
 	})
-	r.stop = func() { stop(); later() }
+	r.stop = func() { stop(); cancel() }
 }
 
-// release is for a conversation that has ended.
+// release withdraws the login of a conversation that has ended.
 func (r *timedReceiver) release() {
 	if r.ticket != nil {
 		r.clients.Leave(r.ticket.Key)
@@ -97,11 +97,11 @@ func (r *timedReceiver) release() {
 	}
 }
 
-// identityOf tells realms apart that ask others, or ask otherwise.
+// identityOf distinguishes realms that use different servers or different options.
 func identityOf(c *conf.Realm) string {
 	text := c.Name + " " + c.Scheme
 	for _, m := range c.Modules {
-		text += fmt.Sprintf(" %q %q %q", m.Type, m.Success, m.Options) // maps in order
+		text += fmt.Sprintf(" %q %q %q", m.Type, m.Success, m.Options) // fmt sorts maps
 	}
 	return text
 }

@@ -68,7 +68,7 @@ func (d *desk) Members() []cluster.Member {
 }
 
 func (d *desk) Tell(_ string, b []byte) error {
-	d.other.clients.Hear(cluster.Event{Kind: cluster.Told, Member: cluster.Member{ID: d.id}, Advert: b})
+	d.other.clients.HandleEvent(cluster.Event{Kind: cluster.Told, Member: cluster.Member{ID: d.id}, Advert: b})
 	return nil
 }
 
@@ -107,7 +107,7 @@ func TestClientsOfALostMember(t *testing.T) {
 		if _, _, atOnce := two.enter("joe"); atOnce {
 			t.Error("while its member lives, somebody who shows the same as a client of it is believed")
 		}
-		two.clients.Hear(cluster.Event{Kind: cluster.LinkDown, Member: cluster.Member{ID: one.id}})
+		two.clients.HandleEvent(cluster.Event{Kind: cluster.LinkDown, Member: cluster.Member{ID: one.id}})
 		asked := p.asked.Load()
 		joe, l, atOnce := two.enter("joe")
 		ann, _, _ := two.enter("ann")
@@ -121,14 +121,14 @@ func TestClientsOfALostMember(t *testing.T) {
 		}
 		p.removed.Store("ann", true)
 		for range 3 { // both are asked for at the same time, for which this realm has no room
-			two.loop.Advance(admitted.BelievedFor)
+			two.loop.Advance(admitted.GracePeriod)
 			synctest.Wait()
 			for len(two.loop.Posted) > 0 {
 				(<-two.loop.Posted)()
 			}
 		}
 		if joe.Closed || !ann.Closed {
-			t.Errorf("after %v the client of joe is closed: %v, that of ann, whom the server has removed: %v", admitted.BelievedFor, joe.Closed, ann.Closed)
+			t.Errorf("after %v the client of joe is closed: %v, that of ann, whom the server has removed: %v", admitted.GracePeriod, joe.Closed, ann.Closed)
 		}
 		two.loop.Advance(time.Hour)
 		if !joe.Closed {
@@ -149,7 +149,7 @@ func TestThrottledCheckKeepsBelievedClient(t *testing.T) {
 		go one.clients.Run(ctx, one)
 		one.enter("joe")
 		time.Sleep(time.Second)
-		two.clients.Hear(cluster.Event{Kind: cluster.LinkDown, Member: cluster.Member{ID: one.id}})
+		two.clients.HandleEvent(cluster.Event{Kind: cluster.LinkDown, Member: cluster.Member{ID: one.id}})
 		joe, _, _ := two.enter("joe")
 
 		guess := []byte("Basic " + base64.StdEncoding.EncodeToString([]byte("joe:guess")))
@@ -160,7 +160,7 @@ func TestThrottledCheckKeepsBelievedClient(t *testing.T) {
 		if res := two.guard.realm.check(guesser, guess, nil); res.Status != auth.Limited {
 			t.Fatalf("the second guess gets %+v", res)
 		}
-		two.loop.Advance(admitted.BelievedFor)
+		two.loop.Advance(admitted.GracePeriod)
 		synctest.Wait()
 		if len(two.loop.Posted) == 0 {
 			t.Fatal("the login was not checked")

@@ -25,7 +25,7 @@ func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 				" to clients, in firewalls and by an address that they can reach; or give the balancer <kz:balancer.mode> relay, which sends no client there",
 		}})
 	}
-	return append(append(list, m.place.troubles(m.ID)...), m.ofReleases(now)...)
+	return append(append(list, m.addrWatch.troubles(m.ID)...), m.releaseAlarms(now)...)
 }
 
 // nameOf is how operators know a member.

@@ -9,13 +9,13 @@ import (
 	"github.com/kzfast/kzfast/admin/api"
 )
 
-// LeftOut has one alarm for all members that are left out.
+// LeftOut returns a single alarm for all members that the allow list excludes.
 func (m *Members) LeftOut(now time.Time) []api.Trouble {
 	var ids []string
-	for _, o := range m.leftOut.there(now) {
+	for _, o := range m.leftOut.active(now) {
 		ids = append(ids, o.ID)
 	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { // its port is not known, or that of another entry
+	ids = slices.DeleteFunc(ids, func(id string) bool { // drop a bare host that is also listed with a port
 		return slices.ContainsFunc(ids, func(other string) bool { return strings.HasPrefix(other, id+":") })
 	})
 	if len(ids) == 0 {

@@ -58,7 +58,7 @@ type Members struct {
 	Arrivals  balance.Arrivals
 	strangers outsiders // their release is not understood here
 	leftOut   outsiders // no connect names them
-	place     place
+	addrWatch addrWatcher
 	newcomers newcomers
 
 	mu     sync.Mutex // held by onEvent and settle; guards what follows
@@ -126,7 +126,7 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 	if kept != nil { // the process before has been there
 		began = began.Add(-time.Hour)
 	}
-	m.newcomers.begins(began)
+	m.newcomers.recordStart(began)
 	var err error
 	m.Joined, err = cluster.Start(ctx, m.joining)
 	defer close(m.settled)
@@ -139,7 +139,7 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 		m.claims = &claims{log: m.Log, self: self.Addr.Addr(), found: m.Joined.Found, others: m.others}
 		m.Tasks.Go(m.settle)
 	}
-	m.Tasks.Go(func() { m.place.watch(m) })
+	m.Tasks.Go(func() { m.addrWatch.watch(m) })
 	if m.ACME != nil {
 		m.expectChallenges()
 	}
@@ -207,9 +207,9 @@ func (m *Members) onEvent(e cluster.Event) {
 		}
 		m.Log.Debug("member link up", "member", id)
 	case cluster.Unnamed:
-		m.leftOut.hear(e)
+		m.leftOut.record(e)
 	case cluster.Refused:
-		m.strangers.hear(e)
+		m.strangers.record(e)
 		m.Log.Warn("member not taken: another release", "member", id, "release", e.Member.Product, "own", m.release, "err", e.Reason)
 	case cluster.Conflict:
 		m.Log.Error("member conflict", "event", "cluster.conflict", "member", id, "addr", e.Member.Addr.String())
@@ -223,7 +223,7 @@ func (m *Members) online(e cluster.Event) {
 	restarted := before != nil && before.instance != 0 && before.instance != e.Member.Instance
 	o := m.other(id)
 	o.instance, o.state, o.since, o.unlinked = e.Member.Instance, balance.Starting, time.Now(), false
-	m.newcomers.arrives(id, o.since)
+	m.newcomers.recordJoin(id, o.since)
 	m.HearChallenges(id, acme.Unheard)
 	if !m.news(e) {
 		return

@@ -6,56 +6,56 @@ import (
 	"time"
 )
 
-// Newcomers are members that have not heard the feeds for long enough to know the places that clients come back to.
+// newcomers tracks the members that have not received the feeds for long enough to resolve the positions of clients.
 type newcomers struct {
-	latest atomic.Int64 // when one came last, by the clock
+	latest atomic.Int64 // time of the latest join, in Unix ns
 
-	mu    sync.Mutex // guards what follows
-	began time.Time  // when this member came
-	came  map[string]time.Time
+	mu      sync.Mutex // guards the fields below
+	started time.Time  // when this member started
+	joined  map[string]time.Time
 }
 
-// meeting is how long a member meets others after its start that were there before.
-const meeting = 2 * time.Second
+// discoveryTime is how long after its start a member is still discovering members that were already running.
+const discoveryTime = 2 * time.Second
 
-// begins notes the start of this member.
-func (n *newcomers) begins(now time.Time) {
+// recordStart records the start of this member.
+func (n *newcomers) recordStart(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.began = now
+	n.started = now
 	n.latest.Store(now.UnixNano())
 }
 
-// arrives notes that another one has come online.
-func (n *newcomers) arrives(id string, now time.Time) {
+// recordJoin records that another member has come online.
+func (n *newcomers) recordJoin(id string, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.began.IsZero() || now.Sub(n.began) < meeting {
+	if n.started.IsZero() || now.Sub(n.started) < discoveryTime {
 		return
 	}
-	if n.came == nil {
-		n.came = make(map[string]time.Time)
+	if n.joined == nil {
+		n.joined = make(map[string]time.Time)
 	}
-	n.came[id] = now
+	n.joined[id] = now
 	n.latest.Store(now.UnixNano())
 }
 
-// Newcomers gives the members that came less than young ago, this one included. Most of the time it takes no lock.
-func (m *Members) Newcomers(young time.Duration) (list []string) {
+// Newcomers returns the members, including this one, that joined less than maxAge ago. It usually takes no lock.
+func (m *Members) Newcomers(maxAge time.Duration) (list []string) {
 	n, now := &m.newcomers, time.Now()
-	if now.UnixNano()-n.latest.Load() >= int64(young) {
+	if now.UnixNano()-n.latest.Load() >= int64(maxAge) {
 		return nil
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if now.Sub(n.began) < young {
+	if now.Sub(n.started) < maxAge {
 		list = append(list, m.ID)
 	}
-	for id, came := range n.came {
-		if now.Sub(came) < young {
+	for id, joined := range n.joined {
+		if now.Sub(joined) < maxAge {
 			list = append(list, id)
 		} else {
-			delete(n.came, id)
+			delete(n.joined, id)
 		}
 	}
 	return list

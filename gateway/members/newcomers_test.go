@@ -11,8 +11,8 @@ import (
 func TestNewcomers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &Members{ID: "own"}
-		m.newcomers.begins(time.Now())
-		m.newcomers.arrives("old", time.Now())
+		m.newcomers.recordStart(time.Now())
+		m.newcomers.recordJoin("old", time.Now())
 		for _, c := range []struct {
 			after time.Duration
 			comes string
@@ -20,7 +20,7 @@ func TestNewcomers(t *testing.T) {
 		}{{0, "", []string{"own"}}, {5 * time.Second, "new", []string{"new", "own"}}, {2 * time.Second, "", []string{"new"}}, {5 * time.Second, "", nil}} {
 			time.Sleep(c.after)
 			if c.comes != "" {
-				m.newcomers.arrives(c.comes, time.Now())
+				m.newcomers.recordJoin(c.comes, time.Now())
 			}
 			got := m.Newcomers(6 * time.Second)
 			if slices.Sort(got); !slices.Equal(got, c.want) {

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 )
 
-// outsiders are members that are heard but not taken into the cluster. Whoever reaches the port can be among them.
-// The zero value is ready.
+// outsiders are members that contact this one but are not admitted to the cluster. Any host that reaches the port can be among
+// them. The zero value is ready to use.
 type outsiders struct {
 	mu   sync.Mutex
 	list map[string]outsider // by id
@@ -19,16 +19,16 @@ type outsiders struct {
 
 type outsider struct {
 	cluster.Member
-	why string
-	at  time.Time // when it was heard last
+	reason   string
+	lastSeen time.Time // last contact
 }
 
 const (
-	outsiderFor  = 2 * time.Minute // since it was heard last; the cluster tells of it once a minute
+	outsiderTTL  = 2 * time.Minute // from the last contact; the cluster reports one at most once a minute
 	maxOutsiders = 16
 )
 
-func (s *outsiders) hear(e cluster.Event) {
+func (s *outsiders) record(e cluster.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.list == nil {
@@ -39,17 +39,17 @@ func (s *outsiders) hear(e cluster.Event) {
 	}
 }
 
-// forget is for a member that has joined.
+// forget removes a member that has joined.
 func (s *outsiders) forget(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.list, id)
 }
 
-// there lists those that are still heard, by id.
-func (s *outsiders) there(now time.Time) []outsider {
+// active returns the outsiders that have not expired, sorted by id.
+func (s *outsiders) active(now time.Time) []outsider {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.list, func(_ string, o outsider) bool { return now.Sub(o.at) > outsiderFor })
+	maps.DeleteFunc(s.list, func(_ string, o outsider) bool { return now.Sub(o.lastSeen) > outsiderTTL })
 	return slices.SortedFunc(maps.Values(s.list), func(a, b outsider) int { return strings.Compare(a.ID, b.ID) })
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/kzfast/kzfast/internal/formats"
 )
 
-const inOrder = "run the same release on all members, or two that follow each other (docs/zero-downtime.md)"
+const releaseRemedy = "run the same release on all members, or two that follow each other (docs/zero-downtime.md)"
 
-// ofReleases has an alarm for each member that is not understood because of its release, and for each to which
-// there is no connection, whatever the cause.
-func (m *Members) ofReleases(now time.Time) (list []api.Trouble) {
+// releaseAlarms returns an alarm for each member whose release is incompatible, and for each without a link, whatever the
+// cause.
+func (m *Members) releaseAlarms(now time.Time) (list []api.Trouble) {
 	if m.Joined == nil {
 		return nil
 	}
@@ -24,23 +24,23 @@ func (m *Members) ofReleases(now time.Time) (list []api.Trouble) {
 			Text: fmt.Sprintf("member %s runs release %s, and this one %s: ", strings.TrimPrefix(m.nameOf(o.ID), "tcp://"), o.Product, m.release) + text,
 		}})
 	}
-	for _, s := range m.strangers.there(now) {
-		raise("member_release", api.Critical, &s.Member, 0, "they do not form one cluster ("+s.why+")", inOrder)
+	for _, s := range m.strangers.active(now) {
+		raise("member_release", api.Critical, &s.Member, 0, "they do not form one cluster ("+s.reason+")", releaseRemedy)
 	}
 	for _, o := range m.Joined.Others() {
 		if !o.Online {
 			continue
 		}
 		for _, u := range formats.Unread([]byte(o.Writes)) {
-			raise("member_release", api.Critical, &o.Member, 0, "this one cannot read what the other says of "+u.Name, inOrder)
+			raise("member_release", api.Critical, &o.Member, 0, "this one cannot read what the other says of "+u.Name, releaseRemedy)
 		}
 		if !o.Linked {
-			raise("member_unlinked", api.Warning, &o.Member, unlinkedFor, "no connection between them stands, and few clients are sent from one to the other",
-				"let members reach each other's cluster port by TCP; if their releases differ, "+inOrder)
+			raise("member_unlinked", api.Warning, &o.Member, unlinkedGrace, "no connection between them stands, and few clients are sent from one to the other",
+				"let members reach each other's cluster port by TCP; if their releases differ, "+releaseRemedy)
 		}
 	}
 	return list
 }
 
-// unlinkedFor is how long two members may be without a connection: as long as it takes to find one dead.
-const unlinkedFor = 5 * time.Second
+// unlinkedGrace is how long two members may lack a link without an alarm: the time it takes to detect a dead member.
+const unlinkedGrace = 5 * time.Second

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/gateway/report"
 )
 
-// stores are those that are open.
+// stores returns the stores that are open.
 func (st *Stores) stores() (list []*certs.Store) {
 	for _, s := range []*certs.Store{st.Keys, st.Authorities.Load()} {
 		if s != nil {
@@ -19,12 +19,12 @@ func (st *Stores) stores() (list []*certs.Store) {
 	return list
 }
 
-// Troubles are files that have changed and cannot be used any more.
+// Troubles returns an alarm for each file that changed and can no longer be used.
 func (st *Stores) Troubles(time.Time) (list []api.Trouble) {
 	for _, s := range st.stores() {
-		for _, why := range s.Refused() {
+		for _, reason := range s.Refused() {
 			list = append(list, api.Trouble{Alarm: api.Alarm{
-				Name: "certificate_refused", Severity: api.Warning, About: why, Text: "a changed file is not used, what it held before is: " + why,
+				Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file is not used, what it held before is: " + reason,
 				Remedy: "correct the file; it is read again without a restart, and a restart would fail until then",
 			}})
 		}
@@ -32,11 +32,11 @@ func (st *Stores) Troubles(time.Time) (list []api.Trouble) {
 	return list
 }
 
-// Check finds parts of certificate files that are of no use.
+// Check reports the unusable parts of certificate files.
 func (st *Stores) Check(context.Context) (list []api.Finding) {
 	for _, s := range st.stores() {
-		for _, why := range s.Unused() {
-			list = append(list, report.Finding(api.Warning, "replace that part, or remove it", "not used: %s", why))
+		for _, reason := range s.Unused() {
+			list = append(list, report.Finding(api.Warning, "replace that part, or remove it", "not used: %s", reason))
 		}
 	}
 	return list

@@ -31,14 +31,14 @@ func TestWhatRelaysShow(t *testing.T) {
 			trusted := x509.NewCertPool()
 			trusted.AppendCertsFromPEM(own.PEM)
 			accept := &tls.Config{Certificates: []tls.Certificate{own.Cert}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trusted}
-			NewMembership(c.there).Asked(accept)
+			NewMembership(c.there).ConfigureServer(accept)
 			relay := &tls.Config{RootCAs: trusted, ServerName: "own", GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 				if err := r.SupportsCertificate(&own.Cert); err == nil {
 					return &own.Cert, nil
 				}
 				return new(tls.Certificate), nil
 			}}
-			NewMembership(c.here).Shows(relay)
+			NewMembership(c.here).ConfigureClient(relay)
 			a, b := net.Pipe()
 			defer a.Close()
 			defer b.Close()

@@ -43,7 +43,7 @@ func (st *Stores) View(member string) (list []api.Certificate) {
 
 // fault says what is wrong with a certificate, and what that means for clients.
 func fault(keys *certs.Store, c *tls.Certificate, alias string, now time.Time) (api.Severity, string) {
-	v, replaced := keys.Judge(c, now), keys.Replaced(c, now)
+	v, replaced := keys.Evaluate(c, now), keys.Replaced(c, now)
 	text := v.For(alias)
 	switch {
 	case v.State == certs.Early && replaced:
@@ -85,7 +85,7 @@ func (st *Stores) Measure(e metrics.Emitter) {
 			if names := certs.Names(c.Leaf); len(names) > 0 {
 				alias = names[0]
 			}
-			tell("keystore", alias, st.Keys.Judge(c, now).Until)
+			tell("keystore", alias, st.Keys.Evaluate(c, now).Until)
 		}
 	}
 	if s := st.Authorities.Load(); s != nil {

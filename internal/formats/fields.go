@@ -6,15 +6,15 @@ import (
 	"fmt"
 )
 
-// Fields are written one behind the other, each as
+// Fields are concatenated, each encoded as
 //
 //	tag (uvarint)  length (uvarint)  length bytes
 //
-// with numbers as uvarints. Those of zero value are left out.
+// with numbers as uvarints. Fields with a zero value are omitted.
 
 var errTruncated = errors.New("truncated field")
 
-// AppendText appends a field with a text or bytes.
+// AppendText appends a field that holds a string or bytes.
 func AppendText[T string | []byte](dst []byte, tag uint64, v T) []byte {
 	if len(v) == 0 {
 		return dst
@@ -24,7 +24,7 @@ func AppendText[T string | []byte](dst []byte, tag uint64, v T) []byte {
 	return append(dst, v...)
 }
 
-// AppendNumber appends a field with a number.
+// AppendNumber appends a field that holds a number.
 func AppendNumber(dst []byte, tag, n uint64) []byte {
 	if n == 0 {
 		return dst
@@ -33,7 +33,7 @@ func AppendNumber(dst []byte, tag, n uint64) []byte {
 	return AppendText(dst, tag, b[:binary.PutUvarint(b[:], n)])
 }
 
-// Each calls fn for each field of b, and ends with its first error. v is part of b.
+// Each calls fn for each field in b, and stops at the first error. v aliases b.
 func Each(b []byte, fn func(tag uint64, v []byte) error) error {
 	for len(b) > 0 {
 		tag, n := binary.Uvarint(b)
@@ -54,7 +54,7 @@ func Each(b []byte, fn func(tag uint64, v []byte) error) error {
 	return nil
 }
 
-// Number reads the number of a field.
+// Number parses a field's value as a number of at most limit.
 func Number(v []byte, limit uint64) (uint64, error) {
 	n, size := binary.Uvarint(v)
 	if size <= 0 || size != len(v) {

@@ -1,44 +1,44 @@
-// Package formats is how releases understand one another: members of two of them are one cluster while it
-// is upgraded, and a process leaves its clients to one of another release.
+// Package formats versions what releases exchange: during a rolling upgrade two releases form one cluster, and a
+// reload hands clients over to a process of another release.
 //
-// Each format has a number, and behind what it has always had come fields: tag, length, value. A reader skips
-// fields that it does not know, and their absence means what a release meant that did not have them.
+// Each format has a version number, and its fixed part is followed by tag-length-value fields. A reader skips unknown
+// fields, and an absent field means what it meant in releases that lacked it.
 //
 // To change a format:
 //
-//   - Add a field with a tag of its own. That is all.
-//   - For anything else raise Reads, and have this release read the new number and go on writing the one before.
-//     The next release writes it: so each of them can be rolled out member by member, and taken back.
+//   - Add a field with a new tag. Nothing else is needed.
+//   - For any other change, raise Reads: this release reads the new version but still writes the old one, and the
+//     next release writes the new one. Each release can then be rolled out member by member, and rolled back.
 //
-// testdata has what released programs wrote.
+// testdata holds what released programs wrote.
 package formats
 
 import "fmt"
 
-// A Format is one that other releases read.
+// A Format is an encoding that other releases read.
 type Format struct {
 	Name   string
-	Writes byte // the number that this release writes
-	Reads  byte // the highest that it reads, with all below
+	Writes byte // the version that this release writes
+	Reads  byte // the highest version that it reads; it also reads all lower ones
 }
 
-// What members tell one another.
+// The formats that members exchange.
 var (
-	Metadata  = Format{"metadata of members", 1, 1} // says which numbers a member writes of those below
+	Metadata  = Format{"metadata of members", 1, 1} // announces the versions that a member writes of the formats below
 	Record    = Format{"records", 1, 1}
 	Advert    = Format{"adverts", 1, 1}
-	Greeting  = Format{"links", 1, 2} // and its heartbeats
+	Greeting  = Format{"links", 1, 2} // including heartbeats
 	Statement = Format{"relayed clients", 1, 2}
 	Logins    = Format{"logins", 1, 1}
 )
 
-// Tunnel is what an inner gateway and an outer one tell each other.
+// Tunnel is the protocol between an inner and an outer gateway.
 var Tunnel = Format{"tunnels", 1, 1}
 
-// State is what a process leaves to the one that replaces it. gob names its fields.
+// State is the snapshot that a process hands to its successor. gob identifies its fields by name.
 var State = Format{"state of a reload", 1, 1}
 
-// An Unknown is the error of a number that this release does not read.
+// An Unknown is the error for a version that this release cannot read.
 type Unknown struct {
 	Format
 	Number byte
@@ -48,7 +48,7 @@ func (u *Unknown) Error() string {
 	return fmt.Sprintf("%s: format %d, this release reads up to %d", u.Name, u.Number, u.Reads)
 }
 
-// Known returns an [*Unknown] error for a number that this release does not read.
+// Known returns an [*Unknown] error if this release cannot read the given version.
 func (f Format) Known(number byte) error {
 	if number == 0 || number > f.Reads {
 		return &Unknown{f, number}
@@ -56,20 +56,21 @@ func (f Format) Known(number byte) error {
 	return nil
 }
 
-// told are the formats whose numbers members tell one another, in an order that stays.
-func told() []Format { return []Format{Record, Advert, Greeting, Statement, Logins} }
+// announced returns the formats whose versions members announce. The order is part of the protocol.
+func announced() []Format { return []Format{Record, Advert, Greeting, Statement, Logins} }
 
-// Written has the numbers that this release writes, for [Unread] of others.
+// Written returns the versions that this release writes, which other members pass to [Unread].
 func Written() (numbers []byte) {
-	for _, f := range told() {
+	for _, f := range announced() {
 		numbers = append(numbers, f.Writes)
 	}
 	return numbers
 }
 
-// Unread returns what this release does not read of one that writes these numbers. eb2d651 tells none.
+// Unread returns the formats that this release cannot read from a member that writes the given versions. Release eb2d651
+// announces none.
 func Unread(written []byte) (list []*Unknown) {
-	for i, f := range told() {
+	for i, f := range announced() {
 		if i < len(written) && written[i] > f.Reads {
 			list = append(list, &Unknown{f, written[i]})
 		}

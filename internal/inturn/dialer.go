@@ -11,46 +11,46 @@ import (
 
 // A Dialer connects to servers whose names may have several addresses. It is safe for any goroutine.
 type Dialer struct {
-	Timeout time.Duration                                                         // for all addresses of a name
-	LookUp  func(ctx context.Context, network, host string) ([]netip.Addr, error) // tests; nil = the system's
+	Timeout time.Duration                                                         // total for all addresses of a name
+	Lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error) // for tests; nil means the system's resolver
 
 	silent Silent[netip.AddrPort]
 }
 
-// Ask connects to one address of the server at host:port after the other, until ask returns nil. Each has its
-// time as in [Silent.Ask]. ask owns its connection.
-func (d *Dialer) Ask(ctx context.Context, server string, patience time.Duration, ask func(context.Context, net.Conn) error) error {
+// Try connects to each address of server (host:port) in turn until try returns nil, with timeouts as in [Silent.Try]. try owns
+// the connection.
+func (d *Dialer) Try(ctx context.Context, server string, timeout time.Duration, try func(context.Context, net.Conn) error) error {
 	list, err := d.addresses(ctx, server)
 	if err != nil {
 		return err
 	}
-	return d.silent.Ask(ctx, list, patience, func(ctx context.Context, addr netip.AddrPort) error {
+	return d.silent.Try(ctx, list, timeout, func(ctx context.Context, addr netip.AddrPort) error {
 		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr.String())
 		if err != nil {
 			return err
 		}
-		return ask(ctx, c)
+		return try(ctx, c)
 	})
 }
 
-// DialContext is for [net/http.Transport], which does not say how long a request may take. An address that
-// leaves a question without an answer counts as silent, too.
+// DialContext is for [net/http.Transport], which does not pass on the request's deadline. An address that accepts a request
+// and does not respond also counts as silent.
 func (d *Dialer) DialContext(ctx context.Context, _, server string) (c net.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
-	err = d.Ask(ctx, server, d.Timeout, func(_ context.Context, connected net.Conn) error {
+	err = d.Try(ctx, server, d.Timeout, func(_ context.Context, connected net.Conn) error {
 		c = &conn{Conn: connected, d: d, began: time.Now()}
 		return nil
 	})
 	return c, err
 }
 
-// A conn tells when its end has not answered.
+// A conn marks its peer as silent when it is closed while waiting for a response.
 type conn struct {
 	net.Conn
 	d     *Dialer
 	began time.Time
-	since atomic.Int64 // after began it has been asked; 0 when it has answered
+	since atomic.Int64 // when the unanswered request was written, relative to began; 0 if there is none
 }
 
 func (c *conn) Write(p []byte) (int, error) {
@@ -75,7 +75,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// addresses looks up those of a server, IPv4 first.
+// addresses resolves a server, IPv4 first.
 func (d *Dialer) addresses(ctx context.Context, server string) (list []netip.AddrPort, err error) {
 	host, service, err := net.SplitHostPort(server)
 	if err != nil {
@@ -85,11 +85,11 @@ func (d *Dialer) addresses(ctx context.Context, server string) (list []netip.Add
 	if err != nil {
 		return nil, err
 	}
-	lookUp := d.LookUp
-	if lookUp == nil {
-		lookUp = net.DefaultResolver.LookupNetIP
+	lookup := d.Lookup
+	if lookup == nil {
+		lookup = net.DefaultResolver.LookupNetIP
 	}
-	found, err := lookUp(ctx, "ip", host)
+	found, err := lookup(ctx, "ip", host)
 	for _, ip := range found {
 		list = append(list, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
 	}

@@ -28,7 +28,7 @@ func TestAddressesOfName(t *testing.T) {
 	defer s.Close()
 
 	d := &Dialer{Timeout: 10 * time.Second}
-	d.LookUp = func(_ context.Context, _, host string) ([]netip.Addr, error) {
+	d.Lookup = func(_ context.Context, _, host string) ([]netip.Addr, error) {
 		list := []netip.Addr{netip.IPv6Loopback(), netip.MustParseAddr("127.0.0.3"), netip.MustParseAddr("127.0.0.1")}
 		if host == "hangs" {
 			list[1] = netip.MustParseAddr("127.0.0.2")

@@ -1,5 +1,5 @@
-// Package inturn asks servers that stand in for one another, one after the other. Each gets its time, and one
-// that has not answered lately is asked last.
+// Package inturn fails over between equivalent servers. It tries them in order, each with its own timeout, and tries those
+// that recently timed out last.
 package inturn
 
 import (
@@ -10,40 +10,39 @@ import (
 	"time"
 )
 
-// Silent are servers that have not answered lately. The zero value has none, and is safe for any goroutine.
+// Silent is the set of servers that recently failed to respond. The zero value is empty, and safe for any goroutine.
 type Silent[K comparable] struct {
-	some atomic.Bool // there are any: nobody takes the lock as long as all work
-	mu   sync.Mutex
-	till map[K]time.Time // when one of those who come may ask in the usual order again
+	nonEmpty atomic.Bool // avoids the lock while all servers work
+	mu       sync.Mutex
+	retryAt  map[K]time.Time // when one caller may try the server in its usual order again
 }
 
 const (
-	pause     = 30 * time.Second
-	leastTime = 2 * time.Second // for an answer
-	long      = time.Second     // for a failure
-	maxSilent = 1024            // beyond it all are forgotten
+	retryInterval = 30 * time.Second
+	minTimeout    = 2 * time.Second // lower bound for the timeout of one server
+	slowFailure   = time.Second     // faster failures are ignored
+	maxSilent     = 1024            // beyond it the set is cleared
 )
 
-// Is reports whether k has not answered lately. After a while it says no to one who asks, who finds out.
+// Is reports whether k recently failed to respond. Once per retryInterval it returns false, so that one caller probes k.
 func (s *Silent[K]) Is(k K) bool {
-	if !s.some.Load() {
+	if !s.nonEmpty.Load() {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	till, silent := s.till[k]
+	retryAt, silent := s.retryAt[k]
 	now := time.Now()
-	if silent && !now.Before(till) {
-		s.till[k] = now.Add(pause)
+	if silent && !now.Before(retryAt) {
+		s.retryAt[k] = now.Add(retryInterval)
 		return false
 	}
 	return silent
 }
 
-// Last returns list with the silent ones at its end. It does not change list, and gives it back when nothing is
-// to be moved.
+// Last returns list with the silent servers moved to the end. It does not modify list, and returns it if none is silent.
 func (s *Silent[K]) Last(list []K) []K {
-	if len(list) < 2 || !s.some.Load() {
+	if len(list) < 2 || !s.nonEmpty.Load() {
 		return list
 	}
 	var first, last []K
@@ -60,46 +59,46 @@ func (s *Silent[K]) Last(list []K) []K {
 	return append(first, last...)
 }
 
-// Failed says that k has not answered, after so long. One that fails at once holds up nobody, and keeps its place.
+// Failed records that k failed after the given time. A server that fails fast delays nobody, and keeps its position.
 func (s *Silent[K]) Failed(k K, after time.Duration) {
-	if after < long {
+	if after < slowFailure {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.till == nil || len(s.till) >= maxSilent {
-		s.till = make(map[K]time.Time)
+	if s.retryAt == nil || len(s.retryAt) >= maxSilent {
+		s.retryAt = make(map[K]time.Time)
 	}
-	s.till[k] = time.Now().Add(pause)
-	s.some.Store(true)
+	s.retryAt[k] = time.Now().Add(retryInterval)
+	s.nonEmpty.Store(true)
 }
 
-// Answered says that k has answered.
-func (s *Silent[K]) Answered(k K) {
-	if !s.some.Load() {
+// Succeeded records that k has responded.
+func (s *Silent[K]) Succeeded(k K) {
+	if !s.nonEmpty.Load() {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.till, k)
-	s.some.Store(len(s.till) > 0)
+	delete(s.retryAt, k)
+	s.nonEmpty.Store(len(s.retryAt) > 0)
 }
 
-// Ask calls ask for one of list after the other until it returns nil. Each has the same part of the time that
-// ctx leaves, but at least two seconds and at most patience. The error has those of all.
-func (s *Silent[K]) Ask(ctx context.Context, list []K, patience time.Duration, ask func(context.Context, K) error) error {
+// Try calls try for each server in list until it returns nil. Each gets an equal share of the time left in ctx, but at least
+// two seconds and at most timeout. The error joins the errors of all attempts.
+func (s *Silent[K]) Try(ctx context.Context, list []K, timeout time.Duration, try func(context.Context, K) error) error {
 	var errs []error
 	for i, k := range s.Last(list) {
-		own, cancel := context.WithTimeout(ctx, part(ctx, len(list)-i, patience))
+		attempt, cancel := context.WithTimeout(ctx, timeShare(ctx, len(list)-i, timeout))
 		began := time.Now()
-		err := ask(own, k)
+		err := try(attempt, k)
 		cancel()
 		if err == nil {
-			s.Answered(k)
+			s.Succeeded(k)
 			return nil
 		}
 		errs = append(errs, err)
-		if ctx.Err() != context.Canceled { // by one who has left
+		if ctx.Err() != context.Canceled { // a caller that gave up is not the server's fault
 			s.Failed(k, time.Since(began))
 		}
 		if ctx.Err() != nil {
@@ -109,10 +108,10 @@ func (s *Silent[K]) Ask(ctx context.Context, list []K, patience time.Duration, a
 	return errors.Join(errs...)
 }
 
-// part is the time for one of n servers.
-func part(ctx context.Context, n int, patience time.Duration) time.Duration {
+// timeShare returns the timeout for one of n servers.
+func timeShare(ctx context.Context, n int, timeout time.Duration) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
-		return min(patience, max(time.Until(end)/time.Duration(n), leastTime))
+		return min(timeout, max(time.Until(end)/time.Duration(n), minTimeout))
 	}
-	return patience
+	return timeout
 }

@@ -21,7 +21,7 @@ func TestSilentServerIsAskedLast(t *testing.T) {
 			defer cancel()
 			began := time.Now()
 			asked = nil
-			err := s.Ask(ctx, servers, patience, func(ctx context.Context, server string) error {
+			err := s.Try(ctx, servers, patience, func(ctx context.Context, server string) error {
 				asked = append(asked, server)
 				if silent[server] {
 					<-ctx.Done()
@@ -40,12 +40,12 @@ func TestSilentServerIsAskedLast(t *testing.T) {
 		}{
 			{"first time", func() {}, time.Hour, 3 * time.Second, []string{"a", "b"}, false},
 			{"again", func() {}, time.Hour, 0, []string{"b"}, false},
-			{"after a while", func() { time.Sleep(pause) }, time.Second, time.Second, []string{"a", "b"}, false},
+			{"after a while", func() { time.Sleep(retryInterval) }, time.Second, time.Second, []string{"a", "b"}, false},
 			{"next to that", func() {}, time.Second, 0, []string{"b"}, false},
 			{"all silent", func() { silent["b"], silent["c"] = true, true }, time.Hour, 9 * time.Second, []string{"b", "c", "a"}, true},
 			{"one works again", func() { silent["c"] = false }, time.Second, 2 * time.Second, []string{"a", "b", "c"}, false},
 			{"it is preferred", func() {}, time.Second, 0, []string{"c"}, false},
-			{"all work", func() { clear(silent); time.Sleep(pause) }, time.Second, 0, []string{"a"}, false},
+			{"all work", func() { clear(silent); time.Sleep(retryInterval) }, time.Second, 0, []string{"a"}, false},
 		} {
 			c.before()
 			if took, err := ask(c.patience); took != c.took || !slices.Equal(asked, c.asked) || errors.Is(err, context.DeadlineExceeded) != c.fails {
@@ -59,7 +59,7 @@ func TestSilentServerIsAskedLast(t *testing.T) {
 func TestWhoLeavesBlamesNobody(t *testing.T) {
 	var s Silent[int]
 	ctx, cancel := context.WithCancel(t.Context())
-	_ = s.Ask(ctx, []int{1, 2}, time.Hour, func(ctx context.Context, _ int) error {
+	_ = s.Try(ctx, []int{1, 2}, time.Hour, func(ctx context.Context, _ int) error {
 		cancel()
 		return ctx.Err()
 	})

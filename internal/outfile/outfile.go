@@ -1,5 +1,5 @@
-// Package outfile writes to what users name: a new file, one that is there, a device, a pipe, or where a link leads.
-// Nothing but the text of a plain file is ever replaced.
+// Package outfile writes to a path given by the user: a new or existing file, a device, a pipe or a symbolic link. Only the
+// content of a regular file is ever replaced.
 package outfile
 
 import (
@@ -11,85 +11,87 @@ import (
 	"path/filepath"
 )
 
-// Stream reports whether a name stands for a device or a pipe, or for where the standard output goes: files cannot
-// stand beside it, and what is there already does not matter.
+// Stream reports whether name is a device, a pipe or the standard output. It then has no directory for related files, and no
+// content to protect.
 func Stream(name string) bool {
 	info, err := os.Stat(name)
-	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || standard(info))
+	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || isStdout(info))
 }
 
-func standard(info fs.FileInfo) bool {
+func isStdout(info fs.FileInfo) bool {
 	out, err := os.Stdout.Stat()
 	return err == nil && os.SameFile(info, out)
 }
 
-// Check reports what will keep [Write] from writing: before somebody has answered questions for nothing. The text
-// of a file is in the way unless it may be written over.
-func Check(name string, over bool) error {
+// Check returns the error that [Write] would meet, so that a command can fail before it prompts the user. An existing file is
+// an error unless overwrite is set.
+func Check(name string, overwrite bool) error {
 	info, err := os.Stat(name)
 	switch {
 	case Stream(name):
 		return nil
 	case err == nil && info.IsDir():
 		return fmt.Errorf("%s is a folder; name a file", name)
-	case err == nil && !over:
+	case err == nil && !overwrite:
 		return fmt.Errorf("%s %w and is not written over", name, errExists)
 	case err == nil:
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	trial, err := os.CreateTemp(filepath.Dir(target(name)), ".kzfast-*")
+	tmp, err := os.CreateTemp(filepath.Dir(target(name)), ".kzfast-*")
 	if err != nil {
-		return fmt.Errorf("%s cannot be written: %w", name, errors.Unwrap(err)) // without the name of the trial
+		return fmt.Errorf("%s cannot be written: %w", name, errors.Unwrap(err)) // omit the temporary file's name
 	}
-	return errors.Join(trial.Close(), os.Remove(trial.Name()))
+	return errors.Join(tmp.Close(), os.Remove(tmp.Name()))
 }
 
-// errExists is [fs.ErrExist] in words that fit behind a name.
-var errExists error = existing{}
+// errExists is [fs.ErrExist] with a text that reads well after a file name.
+var errExists error = existsError{}
 
-type existing struct{}
+type existsError struct{}
 
-func (existing) Error() string        { return "exists" }
-func (existing) Is(target error) bool { return target == fs.ErrExist }
+func (existsError) Error() string        { return "exists" }
+func (existsError) Is(target error) bool { return target == fs.ErrExist }
 
-// Write gives a text to what has that name. A plain file has all of it or is as it was before; one that is there
-// keeps its owner and its permissions, a new one gets the mode.
-func Write(name string, text []byte, mode fs.FileMode, over bool) error {
-	if err := Check(name, over); err != nil {
+// Write writes text to name. A regular file is replaced atomically and keeps its owner and permissions; mode applies to a new
+// file.
+func Write(name string, text []byte, mode fs.FileMode, overwrite bool) error {
+	if err := Check(name, overwrite); err != nil {
 		return err
 	}
 	info, err := os.Stat(name)
 	if err == nil && Stream(name) {
-		return through(name, info, text)
+		return writeInPlace(name, info, text)
 	}
 	name = target(name)
 	t, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*")
-	if err != nil && info != nil { // the folder takes no other file
-		return through(name, info, text)
+	if err != nil && info != nil { // the directory is not writable
+		return writeInPlace(name, info, text)
 	}
 	if err != nil {
 		return err
 	}
-	defer os.Remove(t.Name()) // fails when all went well
+	defer os.Remove(t.Name()) // fails after a successful rename
 	if info != nil {
 		mode = info.Mode().Perm()
 		keepOwner(t, info)
 	}
 	_, err = t.Write(text)
-	if err = errors.Join(err, t.Chmod(mode), t.Close()); err != nil {
+	err = errors.Join(err, t.Chmod(mode), t.Close())
+	if err != nil {
 		return err
 	}
-	if err = os.Rename(t.Name(), name); err != nil && info != nil { // somebody has mounted a file there
-		return through(name, info, text)
+	err = os.Rename(t.Name(), name)
+	if err != nil && info != nil { // the file is a mount point
+		return writeInPlace(name, info, text)
 	}
 	return err
 }
 
-// through writes into what is there.
-func through(name string, info fs.FileInfo, text []byte) error {
-	if standard(info) {
+// writeInPlace writes to an existing file without replacing it.
+func writeInPlace(name string, info fs.FileInfo, text []byte) error {
+	if isStdout(info) {
 		_, err := os.Stdout.Write(text)
 		return err
 	}
@@ -101,9 +103,9 @@ func through(name string, info fs.FileInfo, text []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// target follows links, also to a file that is not there yet.
+// target resolves symbolic links, including one to a file that does not exist yet.
 func target(name string) string {
-	for range 40 { // as many as the system follows
+	for range 40 { // the kernel's limit
 		link, err := os.Readlink(name)
 		if err != nil {
 			break

@@ -5,5 +5,5 @@ import (
 	"os"
 )
 
-// keepOwner has nothing to do: the folder decides.
+// keepOwner does nothing: files inherit from their directory.
 func keepOwner(*os.File, fs.FileInfo) {}

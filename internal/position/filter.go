@@ -1,13 +1,13 @@
 package position
 
-// A filter knows which windows it has been told, and sometimes believes that it has been told more (a Bloom filter):
-// four bits of a word of 64, and a word for each three that are expected.
+// A filter is a Bloom filter of window hashes, so it has false positives but no false negatives. Each entry sets four bits of
+// one 64-bit word, and there is one word for every three expected entries.
 type filter struct {
 	words []uint64
 	n     int
 }
 
-func (f *filter) renew(expected int) {
+func (f *filter) reset(expected int) {
 	size := 1024
 	for size*3 < expected {
 		size *= 2
@@ -29,7 +29,7 @@ func (f *filter) has(w uint64) bool {
 	return *p&bits == bits
 }
 
-// add reports whether w was there.
+// add inserts w and reports whether it was already present.
 func (f *filter) add(w uint64) bool {
 	p, bits := f.word(w)
 	was := *p&bits == bits

@@ -28,72 +28,72 @@ import (
 )
 
 const (
-	window = 8 // messages that a place is found by
-	// afterSilence is the Before of an anchor that ends a silence. That of other anchors is at least window.
+	window = 8 // messages hashed to locate an anchor
+	// afterSilence is the Before of an anchor that ends a silence. Other anchors have a Before of at least window.
 	afterSilence = 1
-	// base of the rolling hashes is odd and 3 mod 8, so that its powers less one have few factors of two.
+	// base of the rolling hashes is odd and 3 mod 8, so that base^n - 1 has few factors of two.
 	base = 0x9E3779B97F4A7C13
-	// found is the part of a window's hash that a name has. The hash of the rest is whole.
-	found = ^uint64(1<<24 - 1)
+	// windowMask selects the bits of a window's hash that an ID carries. Check is carried in full.
+	windowMask = ^uint64(1<<24 - 1)
 )
 
-// Options are the same for all receivers.
+// Options must be the same for all receivers.
 type Options struct {
-	Skew   time.Duration  // at most between two receipts of one message, clocks included
-	Ignore *regexp.Regexp // parts that differ by receiver; a message without a rest does not count. nil: none
+	Skew   time.Duration  // maximum delay between two receivers of one message, including clock skew
+	Ignore *regexp.Regexp // parts that differ between receivers; a message with nothing else is skipped. May be nil
 }
 
-// An ID names a message.
+// An ID identifies a message.
 type ID struct {
-	Window uint64 // hash of the last few messages up to the anchor
-	At     int64  // when the giver got the anchor, in ms
-	Before uint32 // messages up to the anchor that Check has
-	Since  uint32 // and those behind it
+	Window uint64 // hash of the window that ends at the anchor
+	At     int64  // when the issuer received the anchor, in Unix ms
+	Before uint32 // messages up to the anchor that Check covers
+	Since  uint32 // messages after the anchor that Check covers
 	Check  uint64
 }
 
-// A place is a message that counts.
-type place struct {
-	number uint64 // of the message
+// An entry records a message that was not skipped.
+type entry struct {
+	number uint64 // sequence number, which counts skipped messages too
 	window uint64
-	sum    uint64 // hash of all since the stream began
+	sum    uint64 // rolling hash of all entries so far
 	at     int64
-	anchor uint64 // the last one that has a name, by its count from 1; 0: none
-	fresh  uint64 // the last one whose window was new
-	before uint32 // see ID, of an anchor
+	anchor uint64 // 1-based index of the latest anchor; 0 if there is none
+	fresh  uint64 // 1-based index of the latest entry whose window was new
+	before uint32 // ID.Before, if this entry is an anchor
 }
 
-// A Track follows what one receiver gets since it listens. It belongs to one goroutine at a time.
+// A Track indexes the messages that one receiver has seen. It is not safe for concurrent use.
 type Track struct {
-	o      Options
-	skew   int64
-	places []place
-	gone   uint64 // places before places[0]
-	recent uint64 // the first within 2*Skew, by its count from 0
+	o       Options
+	skew    int64
+	entries []entry
+	dropped uint64 // entries dropped before entries[0]
+	recent  uint64 // 0-based index of the first entry within the last 2*Skew
 
-	messages uint64 // so far
-	count    uint64 // of those that count
+	messages uint64 // next sequence number
+	count    uint64 // entries ever added
 	hashes   [window]uint64
 	window   uint64
 	sum      uint64
 	began    int64 // since when no message has been missed
-	last     int64 // when the latest message came, or began
+	last     int64 // arrival of the latest message, or began
 	full     int64 // when the first window was complete
 	anchor   uint64
 	fresh    uint64
-	seen     [2]filter // of windows; they take turns
-	turned   int64
+	seen     [2]filter // recent windows: the current and the previous generation
+	rotated  int64
 }
 
-// New begins to follow a stream whose first message has a number. now is in ms, as all times here.
+// New returns a Track whose first message has the sequence number first. All times in this package are in Unix ms.
 func New(o Options, first uint64, now int64) *Track {
-	t := &Track{o: o, skew: o.Skew.Milliseconds(), messages: first, began: now, last: now, turned: now}
-	t.seen[0].renew(0)
-	t.seen[1].renew(0)
+	t := &Track{o: o, skew: o.Skew.Milliseconds(), messages: first, began: now, last: now, rotated: now}
+	t.seen[0].reset(0)
+	t.seen[1].reset(0)
 	return t
 }
 
-// Add takes the next message.
+// Add records the next message.
 func (t *Track) Add(message []byte, now int64) {
 	if t.o.Ignore != nil {
 		message = t.o.Ignore.ReplaceAll(message, nil)
@@ -110,11 +110,11 @@ func (t *Track) add(h uint64, now int64) {
 	*slot = h
 	t.sum = t.sum*base + h
 	t.count++
-	t.places = append(t.places, place{number: t.messages, sum: t.sum, at: now})
+	t.entries = append(t.entries, entry{number: t.messages, sum: t.sum, at: now})
 	for t.at(t.recent).at < now-2*t.skew {
 		t.recent++
 	}
-	p := &t.places[len(t.places)-1]
+	p := &t.entries[len(t.entries)-1]
 	if t.count >= window {
 		t.anchorByWindow(p, now)
 	}
@@ -125,11 +125,11 @@ func (t *Track) add(h uint64, now int64) {
 }
 
 // anchorByWindow makes p, the latest message, an anchor if its window is new.
-func (t *Track) anchorByWindow(p *place, now int64) {
+func (t *Track) anchorByWindow(p *entry, now int64) {
 	if t.full == 0 {
 		t.full = now
 	}
-	p.window = t.window & found
+	p.window = t.window & windowMask
 	if !t.isNew(p.window, now) {
 		return
 	}
@@ -139,16 +139,15 @@ func (t *Track) anchorByWindow(p *place, now int64) {
 	}
 }
 
-// at is the place with a count from 0.
-func (t *Track) at(i uint64) *place { return &t.places[i-t.gone] }
+// at returns the entry with the 0-based index i.
+func (t *Track) at(i uint64) *entry { return &t.entries[i-t.dropped] }
 
-// isNew reports whether a window has not been there for 2*Skew. It may say no where yes were right: an older anchor does
-// no harm.
+// isNew reports whether a window has not occurred for 2*Skew. A false negative is harmless: an older anchor is used.
 func (t *Track) isNew(w uint64, now int64) bool {
-	if now-t.turned >= 2*t.skew {
+	if now-t.rotated >= 2*t.skew {
 		t.seen[0], t.seen[1] = t.seen[1], t.seen[0]
-		t.seen[0].renew(t.seen[1].n)
-		t.turned = now
+		t.seen[0].reset(t.seen[1].n)
+		t.rotated = now
 	}
 	w ^= w >> 29
 	w *= base
@@ -156,46 +155,47 @@ func (t *Track) isNew(w uint64, now int64) bool {
 	return !t.seen[0].add(w) && !before
 }
 
-// Forget says that nobody asks for names of messages before number first any more.
+// Forget drops the entries that are only needed for the ids of messages before number first.
 func (t *Track) Forget(first uint64) {
 	oldest := t.upTo(first)
-	if oldest <= t.gone {
+	if oldest <= t.dropped {
 		return
 	}
-	// The name of the oldest message reaches back to what was there before it.
-	till := t.at(oldest-1).at - 5*t.skew
+	// The oldest message's id also covers entries that precede it.
+	cutoff := t.at(oldest-1).at - 5*t.skew
 	n := 0
-	for uint64(n)+t.gone+1 < min(oldest, t.recent) && t.places[n].at < till {
+	for uint64(n)+t.dropped+1 < min(oldest, t.recent) && t.entries[n].at < cutoff {
 		n++
 	}
-	t.places, t.gone = t.places[n:], t.gone+uint64(n)
+	t.entries, t.dropped = t.entries[n:], t.dropped+uint64(n)
 }
 
-// upTo is how many places there are up to a message.
+// upTo returns the number of entries up to and including a message.
 func (t *Track) upTo(number uint64) uint64 {
-	return t.gone + uint64(sort.Search(len(t.places), func(i int) bool { return t.places[i].number > number }))
+	return t.dropped + uint64(sort.Search(len(t.entries), func(i int) bool { return t.entries[i].number > number }))
 }
 
-// span is the hash of the n places up to number i, counted from 1.
+// span returns the hash of the n entries that end at the 1-based index i.
 func (t *Track) span(i uint64, n uint32) (h uint64, ok bool) {
 	from := i - uint64(n)
-	if uint64(n) > i || from < t.gone || from == t.gone && from > 0 {
+	if uint64(n) > i || from < t.dropped || from == t.dropped && from > 0 {
 		return 0, false
 	}
-	if h = t.at(i - 1).sum; from > 0 {
+	h = t.at(i - 1).sum
+	if from > 0 {
 		h -= t.at(from-1).sum * power(uint64(n))
 	}
 	return h, true
 }
 
-// ID names a message, or the one before it if that does not count. ok is false when it has no name.
+// ID returns the id of a message, or of the previous one if it was skipped. ok is false if it has no id.
 func (t *Track) ID(number uint64) (id ID, ok bool) {
 	i := t.upTo(number)
-	if i <= t.gone {
+	if i <= t.dropped {
 		return id, false
 	}
 	a := t.at(i - 1).anchor
-	if a <= t.gone {
+	if a <= t.dropped {
 		return id, false
 	}
 	p := t.at(a - 1)
@@ -215,35 +215,35 @@ func power(n uint64) uint64 {
 	return p
 }
 
-// A Verdict is what Find has found.
+// A Verdict is the result of Find.
 type Verdict uint8
 
 // The verdicts.
 const (
-	Gap     Verdict = iota // the receiver was not there, has forgotten, or has heard something else
-	Found                  // the place
-	Waiting                // nothing, but it may still come
+	Gap     Verdict = iota // the receiver missed the message, has dropped it, or received a different feed
+	Found                  // the message was found
+	Waiting                // the message may still arrive
 )
 
-// Find gives the number of the message that another receiver has named.
+// Find returns the sequence number of the message whose id another receiver issued.
 func (t *Track) Find(id ID, now int64) (number uint64, v Verdict) {
 	byWindow := id.Before != afterSilence
-	if t.began > id.At-t.skew || byWindow && (t.full == 0 || t.full > id.At-t.skew) || t.gone > 0 && t.places[0].at > id.At-t.skew {
+	if t.began > id.At-t.skew || byWindow && (t.full == 0 || t.full > id.At-t.skew) || t.dropped > 0 && t.entries[0].at > id.At-t.skew {
 		return 0, Gap
 	}
-	i := sort.Search(len(t.places), func(i int) bool { return t.places[i].at >= id.At-t.skew })
-	for ; i < len(t.places) && t.places[i].at <= id.At+t.skew; i++ {
-		if byWindow && t.places[i].window != id.Window {
+	i := sort.Search(len(t.entries), func(i int) bool { return t.entries[i].at >= id.At-t.skew })
+	for ; i < len(t.entries) && t.entries[i].at <= id.At+t.skew; i++ {
+		if byWindow && t.entries[i].window != id.Window {
 			continue
 		}
 		at := i + int(id.Since)
-		if at >= len(t.places) {
+		if at >= len(t.entries) {
 			return 0, Waiting
 		}
-		if h, ok := t.span(t.gone+uint64(at)+1, id.Before+id.Since); !ok || h != id.Check {
+		if h, ok := t.span(t.dropped+uint64(at)+1, id.Before+id.Since); !ok || h != id.Check {
 			return 0, Gap
 		}
-		return t.places[at].number, Found
+		return t.entries[at].number, Found
 	}
 	if now <= id.At+t.skew {
 		return 0, Waiting

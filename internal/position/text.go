@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// Append appends the name as it stands in an event stream: 26 characters, or a few more.
+// Append appends the text form of id, as used in event streams: 26 characters or a few more.
 func (id *ID) Append(dst []byte) []byte {
 	var b [48]byte
 	s := append(b[:0], byte(id.Window>>56), byte(id.Window>>48), byte(id.Window>>40), byte(id.Window>>32), byte(id.Window>>24),
@@ -18,7 +18,7 @@ func (id *ID) Append(dst []byte) []byte {
 	return base64.RawURLEncoding.AppendEncode(dst, s)
 }
 
-// Parse reads what Append writes. Of its time there are 34 years.
+// Parse is the inverse of Append. The text holds 40 bits of the time, 34 years; now supplies the higher bits.
 func Parse(text []byte, now int64) (id ID, ok bool) {
 	var buf [48]byte
 	if len(text) > 40 {

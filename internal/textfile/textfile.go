@@ -1,5 +1,5 @@
-// Package textfile reads text as people save it: with a byte order mark, in UTF-16, in a code page of Windows, and
-// with the line ends of any system.
+// Package textfile reads text as editors save it: with a byte order mark, in UTF-16 or a Windows code page, and with any
+// system's line ends.
 package textfile
 
 import (
@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// Read returns the text of a file in UTF-8, its lines ended by \n. A file of more than limit bytes is an error.
+// Read returns a file's text in UTF-8 with \n line ends. A file of more than limit bytes is an error.
 func Read(file string, limit int64) ([]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -30,26 +30,27 @@ func Read(file string, limit int64) ([]byte, error) {
 	if int64(len(b)) > limit {
 		return nil, fmt.Errorf("%s has more than %d bytes", file, limit)
 	}
-	if b, err = Text(b); err != nil {
+	b, err = Text(b)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return b, nil
 }
 
-// Text is what [Read] makes of a file that has b.
+// Text converts b as [Read] converts a file's content.
 func Text(b []byte) ([]byte, error) {
 	b, err := UTF8(b, "")
 	return Lines(b), err
 }
 
-// FirstLine returns the first line of [Text], which is the password in files of passwords.
+// FirstLine returns the first line of [Text], as used for password files.
 func FirstLine(b []byte) (string, error) {
 	b, err := Text(b)
 	line, _, _ := bytes.Cut(b, []byte("\n"))
 	return string(line), err
 }
 
-// Lines returns b with \n for each \r\n and \r.
+// Lines replaces each \r\n and \r in b with \n.
 func Lines(b []byte) []byte {
 	if bytes.IndexByte(b, '\r') < 0 {
 		return b
@@ -57,9 +58,8 @@ func Lines(b []byte) []byte {
 	return bytes.ReplaceAll(bytes.ReplaceAll(b, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 }
 
-// UTF8 returns text in UTF-8 without a byte order mark. A mark counts for more than the encoding that the text
-// declares ("" for none). Without either it is UTF-8 or, if it cannot be that, what Windows calls ANSI in western
-// countries.
+// UTF8 converts b to UTF-8 without a byte order mark. A byte order mark overrides the declared encoding ("" for none). Without
+// either, b is UTF-8 if it is valid as such, and Windows-1252 otherwise.
 func UTF8(b []byte, declared string) ([]byte, error) {
 	var from encoding.Encoding
 	switch rest, marked := bytes.CutPrefix(b, []byte("\xef\xbb\xbf")); {
@@ -71,13 +71,14 @@ func UTF8(b []byte, declared string) ([]byte, error) {
 		from = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
 	case bytes.HasPrefix(b, []byte("\xff\xfe")), len(b) > 1 && b[0] != 0 && b[1] == 0:
 		from = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case plain[fold(declared)]:
+	case readAsUTF8[fold(declared)]:
 		if utf8.Valid(b) {
 			return b, nil
 		}
 		from = charmap.Windows1252
 	default:
-		if from = codePage(declared); from == nil {
+		from = codePage(declared)
+		if from == nil {
 			return nil, fmt.Errorf("encoding %q is not supported; save the file as UTF-8", declared)
 		}
 	}
@@ -90,11 +91,11 @@ func UTF8(b []byte, declared string) ([]byte, error) {
 
 var errBroken = errors.New("the text has characters that are broken or not of its encoding; save the file again, as UTF-8")
 
-// plain are declarations of what is UTF-8. Programs that write text to memory first declare UTF-16, and save
-// it as something else: what is UTF-16 shows by its bytes.
-var plain = map[string]bool{"": true, "utf8": true, "usascii": true, "ascii": true, "utf16": true, "unicode": true}
+// readAsUTF8 lists the declared encodings that are read as UTF-8. Programs that build text in memory declare UTF-16 but save
+// another encoding; real UTF-16 is recognized by its bytes.
+var readAsUTF8 = map[string]bool{"": true, "utf8": true, "usascii": true, "ascii": true, "utf16": true, "unicode": true}
 
-// codePage finds one such as windows-1252 or ISO-8859-15.
+// codePage looks up an encoding such as windows-1252 or ISO-8859-15.
 func codePage(name string) encoding.Encoding {
 	name = fold(name)
 	if rest, ok := strings.CutPrefix(name, "latin"); ok {
@@ -103,7 +104,7 @@ func codePage(name string) encoding.Encoding {
 	if rest, ok := strings.CutPrefix(name, "cp12"); ok {
 		name = "windows12" + rest
 	}
-	if name == "iso88591" { // as on the web: the characters that tell the two apart are never meant
+	if name == "iso88591" { // as browsers do: the control characters in which the two differ are never intended
 		name = "windows1252"
 	}
 	for _, e := range charmap.All {
@@ -114,7 +115,7 @@ func codePage(name string) encoding.Encoding {
 	return nil
 }
 
-// fold leaves out what names of encodings are spelled with or without.
+// fold normalizes the case and punctuation of an encoding's name.
 func fold(name string) string {
 	return strings.ToLower(strings.NewReplacer("-", "", "_", "", " ", "").Replace(name))
 }

@@ -5,23 +5,23 @@ import (
 	"fmt"
 )
 
-// Bounds say where the messages of a raw back end end. Nothing is taken away from them, so that who joins the messages
-// has the stream. Without bounds, each read is a message.
+// Bounds describe how a raw back end delimits its messages. Delimiters and length prefixes stay in the messages, so that
+// concatenating the messages yields the original stream. With zero Bounds, each read is one message.
 type Bounds struct {
-	End    string // the bytes behind each message
-	Length int    // or the size of a big-endian number in front, which says how many bytes follow
+	End    string // the delimiter that ends each message,
+	Length int    // or the size in bytes of a big-endian length prefix, which does not count itself
 }
 
 func (b Bounds) none() bool { return b == Bounds{} }
 
-// A cutter finds the messages of one connection, wherever its reads end.
-type cutter struct {
-	rest     []byte // the beginning of a message
-	searched int    // bytes of rest in which no end begins
+// A splitter finds the messages of one connection, regardless of where its reads end.
+type splitter struct {
+	rest     []byte // an incomplete message
+	searched int    // leading bytes of rest in which no delimiter starts
 }
 
-// cut gives each complete message to f, which must not keep it. One of more than most bytes is an error.
-func (c *cutter) cut(b Bounds, p []byte, most int, f func(message []byte)) error {
+// split calls f for each complete message; f must not retain it. A message of more than maxSize bytes is an error.
+func (c *splitter) split(b Bounds, p []byte, maxSize int, f func(message []byte)) error {
 	if len(c.rest) > 0 {
 		c.rest = append(c.rest, p...)
 		p = c.rest
@@ -29,23 +29,24 @@ func (c *cutter) cut(b Bounds, p []byte, most int, f func(message []byte)) error
 	for {
 		n := b.size(p, c.searched)
 		if n == 0 || n > len(p) {
-			if len(p) > most || n > most {
-				return fmt.Errorf("a message of more than %d bytes: see <kz:message.end> and <kz:message.length>", most)
+			if len(p) > maxSize || n > maxSize {
+				return fmt.Errorf("a message of more than %d bytes: see <kz:message.end> and <kz:message.length>", maxSize)
 			}
 			break
 		}
 		f(p[:n])
 		p, c.searched = p[n:], 0
 	}
-	if c.searched = max(len(p)-len(b.End)+1, 0); len(p) == 0 {
-		c.rest = nil // a back end that is silent holds no memory
+	c.searched = max(len(p)-len(b.End)+1, 0)
+	if len(p) == 0 {
+		c.rest = nil // an idle back end holds no memory
 		return nil
 	}
 	c.rest = append(c.rest[:0], p...)
 	return nil
 }
 
-// size is that of the first message of p, 0 as long as nobody can tell. No end begins in the first bytes, searched.
+// size returns the length of the first message in p, or 0 if it is not known yet. No delimiter starts in p[:searched].
 func (b Bounds) size(p []byte, searched int) int {
 	if b.End != "" {
 		if i := bytes.Index(p[searched:], []byte(b.End)); i >= 0 {
@@ -63,38 +64,38 @@ func (b Bounds) size(p []byte, searched int) int {
 	return n + b.Length
 }
 
-// A review finds out whether the reads of a back end without bounds end within its messages.
-type review struct {
+// A tearDetector detects that reads from a back end without Bounds end in the middle of messages.
+type tearDetector struct {
 	reads, torn int
-	whole       [len(usualEnds)]int
-	told        bool
+	whole       [len(commonDelimiters)]int
+	reported    bool
 }
 
-// usualEnds are bytes that end the messages of many protocols: lines, STOMP, XML sockets.
-const usualEnds = "\n\x00"
+// commonDelimiters end the messages of many protocols: lines, STOMP, XML sockets.
+const commonDelimiters = "\n\x00"
 
 const (
-	reviewed  = 10000 // reads that are looked at
-	sureWhole = 50    // that end with the same byte, so that the others are torn
+	maxObserved = 10000 // reads that are inspected
+	minWhole    = 50    // reads that must end with the same delimiter before the others count as torn
 )
 
-// read looks at a read. It gives the end that its messages have, once, when reads end elsewhere too.
-func (r *review) read(p []byte) (end string) {
-	if r.told || r.reads == reviewed || len(p) == 0 {
+// observe inspects one read. The first time it detects torn messages, it returns their delimiter.
+func (r *tearDetector) observe(p []byte) (end string) {
+	if r.reported || r.reads == maxObserved || len(p) == 0 {
 		return ""
 	}
 	r.reads++
-	for i := range usualEnds {
-		if p[len(p)-1] == usualEnds[i] {
+	for i := range commonDelimiters {
+		if p[len(p)-1] == commonDelimiters[i] {
 			r.whole[i]++
 			return ""
 		}
 	}
 	r.torn++
-	for i := range usualEnds {
-		if r.whole[i] >= sureWhole && r.whole[i]+r.torn == r.reads {
-			r.told = true
-			return usualEnds[i : i+1]
+	for i := range commonDelimiters {
+		if r.whole[i] >= minWhole && r.whole[i]+r.torn == r.reads {
+			r.reported = true
+			return commonDelimiters[i : i+1]
 		}
 	}
 	return ""

@@ -30,10 +30,10 @@ func TestReadsEndAnywhere(t *testing.T) {
 			for i := range 1000 {
 				sent = append(sent, tt.frame(fmt.Sprintf(`{"seq":%d,"x":"%0*d"}`, i, r.IntN(longest), 0)))
 			}
-			var c cutter
+			var c splitter
 			for p := []byte(strings.Join(sent, "")); len(p) > 0; {
 				n := min(len(p), 1+r.IntN(longest))
-				if err := c.cut(tt.bounds, p[:n], 1<<16, func(m []byte) { got = append(got, string(m)) }); err != nil {
+				if err := c.split(tt.bounds, p[:n], 1<<16, func(m []byte) { got = append(got, string(m)) }); err != nil {
 					t.Fatal(err)
 				}
 				p = p[n:]
@@ -51,8 +51,8 @@ func TestMessageWithoutEnd(t *testing.T) {
 		bounds Bounds
 		says   string
 	}{{Bounds{End: "\n"}, strings.Repeat("x", 101)}, {Bounds{Length: 4}, "\x00\x00\x01\x00"}} {
-		var c cutter
-		if err := c.cut(tt.bounds, []byte(tt.says), 100, func([]byte) {}); err == nil || !strings.Contains(err.Error(), "kz:message.end") {
+		var c splitter
+		if err := c.split(tt.bounds, []byte(tt.says), 100, func([]byte) {}); err == nil || !strings.Contains(err.Error(), "kz:message.end") {
 			t.Errorf("%+v: %v", tt.bounds, err)
 		}
 	}
@@ -80,10 +80,10 @@ func TestBoundsOfABackEnd(t *testing.T) {
 // Who cuts lines in two is told so once, and nobody else.
 func TestTornLinesAreNoticed(t *testing.T) {
 	feed := func(reads ...string) (told []string) {
-		var r review
+		var r tearDetector
 		for range 200 {
 			for _, p := range reads {
-				if end := r.read([]byte(p)); end != "" {
+				if end := r.observe([]byte(p)); end != "" {
 					told = append(told, end)
 				}
 			}

@@ -56,7 +56,7 @@ type Service struct {
 	sources  []source
 	backends []*upstream.Backend // of all sources
 	pool     *upstream.Pool      // of those that are dialed; nil without any
-	register *register           // nil when nobody comes back to its place
+	index    *feedIndex          // nil when nobody comes back to its place
 
 	subscribers atomic.Int32 // of all hubs
 
@@ -85,7 +85,7 @@ func New(o Options) *Service {
 	}
 	s := &Service{o: o, hubs: make([]hub, max(o.Loops, 1))}
 	if o.Resume.Bytes > 0 {
-		s.register = newRegister(o.Resume)
+		s.index = newFeedIndex(o.Resume)
 	}
 	var dialled []BackEnd
 	for _, b := range o.BackEnds {
@@ -103,7 +103,7 @@ func New(o Options) *Service {
 
 // Start connects the back end, and keeps it connected.
 func (s *Service) Start() {
-	s.register.start()
+	s.index.start()
 	for _, src := range s.sources {
 		src.start()
 	}
@@ -123,8 +123,8 @@ func (s *Service) mark() int { return min(64<<10, max(s.o.MaxPending/2, 1)) }
 // Open implements [session.Service].
 func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
 	sub := s.subscribe(ch)
-	if s.register != nil && sub.follows() {
-		sub.returns(o.Since)
+	if s.index != nil && sub.follows() {
+		sub.resumeAt(o.Since)
 	}
 	return sub
 }
@@ -165,16 +165,16 @@ func (s *Service) Pool() *upstream.Pool {
 }
 
 // heard reports whether anybody wants a message. Safe for any goroutine.
-func (s *Service) heard() bool { return s.register != nil || s.subscribers.Load() > 0 }
+func (s *Service) heard() bool { return s.index != nil || s.subscribers.Load() > 0 }
 
 // publish hands a burst to every loop with subscribers. It is read-only from
 // now on, and counted in from until all have delivered it. Safe for any
 // goroutine.
 func (s *Service) publish(p *parcel, from *flow) {
-	if r := s.register; r != nil {
+	if r := s.index; r != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.name(&p.Shared, time.Now())
+		r.assignIDs(&p.Shared, time.Now())
 	}
 	s.hand(p, from)
 }
@@ -187,7 +187,7 @@ func (s *Service) hand(p *parcel, from *flow) {
 	p.left.Store(1)
 	for _, w := range s.o.Workers() {
 		h := &s.hubs[w.Index]
-		if h.count.Load() == 0 && s.register == nil {
+		if h.count.Load() == 0 && s.index == nil {
 			continue
 		}
 		p.left.Add(1)

@@ -26,14 +26,14 @@ type connector struct {
 	lease upstream.Lease
 	known int // the back end whose connection was logged last, counted from 1
 
-	ch    session.Channel // nil between connections
-	up    bool
-	began time.Time // when the dial began
-	said  assembly
-	cut   cutter
-	fault error // of what the back end has said; nil for none
+	ch       session.Channel // nil between connections
+	up       bool
+	began    time.Time // when the dial began
+	said     assembly
+	splitter splitter
+	fault    error // of what the back end has said; nil for none
 
-	review review
+	tears tearDetector
 }
 
 func newConnector(s *Service, list []BackEnd) *connector {
@@ -108,7 +108,7 @@ func (c *connector) dialLater() {
 // Connected implements [session.Connecter].
 func (c *connector) Connected(ch session.Channel) {
 	c.up = true
-	c.s.interrupted(&c.flow)
+	c.s.markGap(&c.flow)
 	c.lease.Connected(time.Since(c.began))
 	if number := c.lease.Backend().Index + 1; c.known != number {
 		c.known = number
@@ -121,13 +121,13 @@ func (c *connector) Frame(ch session.Channel, f *wsproto.Frame) {
 	raw := c.backEnd().WebSocket == nil
 	switch {
 	case raw && !c.s.o.Bounds.none():
-		c.fault = c.cut.cut(c.s.o.Bounds, f.Data, c.s.o.MaxPending, func(message []byte) { c.add(ch, wsproto.OpBinary, message) })
+		c.fault = c.splitter.split(c.s.o.Bounds, f.Data, c.s.o.MaxPending, func(message []byte) { c.add(ch, wsproto.OpBinary, message) })
 		if c.fault != nil {
 			ch.Abort()
 		}
 		return
 	case raw:
-		if end := c.review.read(f.Data); end != "" {
+		if end := c.tears.observe(f.Data); end != "" {
 			c.s.o.Logger.Warn("clients get parts of messages", "backend", c.lease.Backend().Figures().URI, "remedy", fmt.Sprintf("its messages seem to end with %q: say so by <kz:message.end>", end))
 		}
 	}
@@ -149,7 +149,7 @@ func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 		c.lease.Fail(causeOf(ch))
 	}
 	c.said.Release()
-	c.ch, c.said, c.cut, c.fault = nil, assembly{}, cutter{}, nil
+	c.ch, c.said, c.splitter, c.fault = nil, assembly{}, splitter{}, nil
 	if c.stopped.Load() {
 		return
 	}
@@ -158,7 +158,7 @@ func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 		return
 	}
 	c.up = false
-	c.s.register.away()
+	c.s.index.markDown()
 	c.dialLater()
 }
 

@@ -57,7 +57,7 @@ type parcel struct {
 func (p *parcel) arrived() {
 	if p.left.Add(-1) == 0 {
 		p.from.done(p.Footprint())
-		if p.Places != nil { // it is kept
+		if p.Positions != nil { // it is kept
 			p.Forget()
 		}
 	}

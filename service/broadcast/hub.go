@@ -19,8 +19,8 @@ type hub struct {
 	window int     // bytes that late may hold
 	keeps  int     // bytes of late that stay for clients that come back
 
-	seen  uint64 // number of the next message
-	place string // behind the last one
+	seen uint64 // number of the next message
+	pos  string // behind the last one
 
 	before *backlog // in which the subscribers of the old process have their positions
 
@@ -33,7 +33,7 @@ func (h *hub) begin(s *Service, w *session.Worker) {
 	h.from.s = s
 	h.from.begin(w)
 	h.window = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes)
-	h.keeps, h.place = s.o.Resume.Bytes, session.NoPlace
+	h.keeps, h.pos = s.o.Resume.Bytes, session.NoPosition
 }
 
 func (h *hub) add(s *subscriber) {
@@ -61,7 +61,7 @@ func (h *hub) remove(s *subscriber) {
 func (h *hub) deliver(m *session.Shared) {
 	h.delivering = true
 	defer h.delivered()
-	h.hears(m)
+	h.advance(m)
 	switch {
 	case h.behind > 0:
 		h.late.add(m, h.window)

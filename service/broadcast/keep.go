@@ -26,9 +26,9 @@ type KeptService struct {
 	Connection   *KeptConnection // nil between connections
 	Sockets      []KeptSocket
 	Dropped, Cut int64
-	Word         string // see session.Places
+	Word         string // see session.Positions
 	Next         uint64 // number of the next message
-	Began        int64  // see register.began
+	Began        int64  // see feedIndex.began
 	BackEnds     []outage.KeptBackEnd
 }
 
@@ -96,7 +96,7 @@ func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
 	}
 	if w.Index == 0 {
 		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Keep(upstream.StatsOf(s.backends))}
-		s.register.keep(k.Service)
+		s.index.snapshot(k.Service)
 		for _, src := range s.sources {
 			src.keep(k.Service, p)
 		}
@@ -117,7 +117,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) b
 	s.dropped.Add(k.Service.Dropped)
 	s.cut.Add(k.Service.Cut)
 	outage.Continue(upstream.StatsOf(s.backends), k.Service.BackEnds)
-	s.register.resume(k.Service, s.hub(w).late.bursts)
+	s.index.restore(k.Service, s.hub(w).late.bursts)
 	for _, src := range s.sources {
 		src.resume(k.Service, p)
 	}
@@ -136,10 +136,10 @@ func (h *hub) resume(k *KeptLoop) {
 	}
 	*h.before = backlog{first: k.First}
 	for i := range k.Late {
-		h.before.add(h.from.s.register.resumed(&k.Late[i]), h.window)
+		h.before.add(h.from.s.index.restoreBurst(&k.Late[i]), h.window)
 	}
 	if n := len(h.before.bursts); n > 0 {
-		h.hears(h.before.bursts[n-1])
+		h.advance(h.before.bursts[n-1])
 	}
 	h.from.w.Loop.Post(func() {
 		if h.before = nil; h.behind == 0 && h.keeps == 0 {
@@ -170,8 +170,8 @@ func (s *subscriber) Keep(session.Passage) (any, bool) {
 		return nil, true
 	}
 	k := &KeptSubscriber{Behind: s.pace == behind, Next: s.next, Said: said}
-	if s.claim != nil {
-		k.Since = s.claim.String()
+	if s.cursor != nil {
+		k.Since = s.cursor.String()
 	}
 	return k, s.pace != cut
 }
@@ -184,8 +184,8 @@ func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) sess
 		if k.Behind {
 			sub.h.rejoin(sub, k.Next)
 		}
-		if k.Since != "" && s.register != nil {
-			sub.returns([]byte(k.Since))
+		if k.Since != "" && s.index != nil {
+			sub.resumeAt([]byte(k.Since))
 		}
 	}
 	return sub

@@ -14,7 +14,7 @@ func (c *connector) keep(k *KeptService, p session.Passage) {
 	far, ok := c.ch.(session.Keeper).Keep(p)
 	if ok {
 		b := c.s.o.Bounds
-		k.Connection = &KeptConnection{c.backEnd().URI, far, c.said.keep(), b.End, b.Length, c.cut.rest}
+		k.Connection = &KeptConnection{c.backEnd().URI, far, c.said.keep(), b.End, b.Length, c.splitter.rest}
 	}
 }
 
@@ -22,7 +22,7 @@ func (c *connector) keep(k *KeptService, p session.Passage) {
 func (c *connector) resume(k *KeptService, p session.Passage) {
 	defer func() {
 		if !c.up { // what it says until it is connected again is missing
-			c.s.register.away()
+			c.s.index.markDown()
 		}
 	}()
 	conn := k.Connection
@@ -40,7 +40,7 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	}
 	c.up, c.known = true, i+1
 	c.said.resume(conn.Said)
-	c.cut.rest = conn.Rest
+	c.splitter.rest = conn.Rest
 	c.lease.AcquireAt(c.s.pool.Lookup(conn.BackEnd, c.ch.RemoteAddr()))
 	c.lease.Restored()
 }

@@ -8,83 +8,84 @@ import (
 	"github.com/kzfast/kzfast/session"
 )
 
-// seekPause is the time between two looks for a place that this member has yet to get to.
-const seekPause = 50 * time.Millisecond
+// seekInterval is how often a subscriber polls for a position that this member has not reached yet.
+const seekInterval = 50 * time.Millisecond
 
-// follows reports whether the client is told its places.
+// follows reports whether the client opted in to positions.
 func (s *subscriber) follows() bool {
 	f, ok := s.ch.(session.Follower)
 	return ok && f.Follows()
 }
 
-// returns has a client go on where it was, or tells it where it is.
-func (s *subscriber) returns(since []byte) {
+// resumeAt resumes the feed at the client's position, or sends the current position if the client has none.
+func (s *subscriber) resumeAt(since []byte) {
 	if len(since) == 0 {
-		s.tell(s.h.place, nil)
+		s.sendPosition(s.h.pos, nil)
 		return
 	}
 	now := time.Now()
-	c, ok := claimOf(since, now.UnixMilli())
+	c, ok := parseCursor(since, now.UnixMilli())
 	if !ok {
-		s.misses(0)
+		s.sendGap(0)
 		return
 	}
-	s.pace, s.claim = seeking, &c
+	s.pace, s.cursor = seeking, &c
 	s.seek(now.Add(2 * s.s.o.Resume.Skew))
 }
 
-// seek finds the place of a client, for which it may have to wait until this member has heard as much.
-func (s *subscriber) seek(until time.Time) {
+// seek resolves the client's cursor, retrying until the deadline if this member lags behind the client.
+func (s *subscriber) seek(deadline time.Time) {
 	if s.pace != seeking {
 		return
 	}
-	c, now := s.claim, time.Now()
-	n, v := s.s.register.find(c, now.UnixMilli(), s.h.payload)
+	c, now := s.cursor, time.Now()
+	n, v := s.s.index.find(c, now.UnixMilli(), s.h.payload)
 	switch {
 	case v == position.Found && n < s.h.seen:
-		s.pace, s.claim = steady, nil
-		s.goOn(n, c)
-	case v != position.Gap && now.Before(until):
-		s.h.from.w.Loop.After(seekPause, func() { s.seek(until) })
+		s.pace, s.cursor = steady, nil
+		s.replay(n, c)
+	case v != position.Gap && now.Before(deadline):
+		s.h.from.w.Loop.After(seekInterval, func() { s.seek(deadline) })
 	default:
-		s.pace, s.claim = steady, nil
-		s.misses(max(now.UnixMilli()-c.id.At, 1))
+		s.pace, s.cursor = steady, nil
+		s.sendGap(max(now.UnixMilli()-c.id.At, 1))
 	}
 }
 
-// tell says where the client is, and what it misses there; nil: nothing.
-func (s *subscriber) tell(place string, gap *time.Duration) {
-	p := &session.Places{First: s.h.seen, Names: []string{place}, Word: s.s.register.word}
+// sendPosition sends a position, preceded by a gap unless gap is nil.
+func (s *subscriber) sendPosition(pos string, gap *time.Duration) {
+	p := &session.Positions{First: s.h.seen, IDs: []string{pos}, Token: s.s.index.token}
 	if gap != nil {
 		p.Gap, p.Away = true, *gap
 	}
-	s.ch.SendShared(&session.Shared{Places: p})
+	s.ch.SendShared(&session.Shared{Positions: p})
 }
 
-// misses tells a client that comes back that something is missing, and for how many ms it was away; 0: nobody knows.
-func (s *subscriber) misses(away int64) {
+// sendGap notifies a reconnecting client of lost messages. away is its absence in ms, or 0 if unknown.
+func (s *subscriber) sendGap(away int64) {
 	gap := time.Duration(away) * time.Millisecond
-	s.tell(session.NoPlace, nil) // first of all, that it is told places; the present one comes with the gap
-	s.tell(s.h.place, &gap)
+	s.sendPosition(session.NoPosition, nil) // the first marker confirms support for positions; the current one follows the gap
+	s.sendPosition(s.h.pos, &gap)
 }
 
-// goOn sends what there is behind message number last, which the client has had.
-func (s *subscriber) goOn(last uint64, c *claim) {
+// replay sends the messages after number last, the last one that the client received.
+func (s *subscriber) replay(last uint64, c *cursor) {
 	late := &s.h.late
 	i := sort.Search(len(late.bursts), func(i int) bool { return late.bursts[i].End() > last+1 })
-	if i < len(late.bursts) && late.bursts[i].Places.First > last+1 {
-		s.misses(max(time.Now().UnixMilli()-c.id.At, 1))
+	if i < len(late.bursts) && late.bursts[i].Positions.First > last+1 {
+		s.sendGap(max(time.Now().UnixMilli()-c.id.At, 1))
 		return
 	}
-	place := c.name
+	pos := c.name
 	if c.count > 0 {
-		place = s.s.register.nameOf(last)
+		pos = s.s.index.idOf(last)
 	}
-	if s.tell(place, nil); i == len(late.bursts) {
-		return // it has had all
+	s.sendPosition(pos, nil)
+	if i == len(late.bursts) {
+		return // the client missed nothing
 	}
-	if m := late.bursts[i]; m.Places.First <= last {
-		s.ch.SendShared(m.After(int(last + 1 - m.Places.First)))
+	if m := late.bursts[i]; m.Positions.First <= last {
+		s.ch.SendShared(m.After(int(last + 1 - m.Positions.First)))
 		i++
 	}
 	s.pace, s.next = behind, late.first+uint64(i)
@@ -92,49 +93,49 @@ func (s *subscriber) goOn(last uint64, c *claim) {
 	s.catchUp()
 }
 
-// hears notes how far the loop has got.
-func (h *hub) hears(m *session.Shared) {
-	if p := m.Places; p != nil {
-		h.seen, h.place = m.End(), p.Names[len(p.Names)-1]
+// advance records the loop's position in the feed.
+func (h *hub) advance(m *session.Shared) {
+	if p := m.Positions; p != nil {
+		h.seen, h.pos = m.End(), p.IDs[len(p.IDs)-1]
 	}
 }
 
-// payload is that of a message that the loop has kept.
+// payload returns the payload of a message in the loop's replay buffer.
 func (h *hub) payload(number uint64) (p []byte, ok bool) {
 	late := h.late.bursts
 	i := sort.Search(len(late), func(i int) bool { return late[i].End() > number })
-	if i == len(late) || late[i].Places.First > number {
+	if i == len(late) || late[i].Positions.First > number {
 		return nil, false
 	}
-	return late[i].Messages[number-late[i].Places.First].Payload, true
+	return late[i].Messages[number-late[i].Positions.First].Payload, true
 }
 
-// interrupted says that the feed has a hole here: the back end was away.
-func (s *Service) interrupted(from *flow) {
-	r := s.register
+// markGap is called when the back end connects, and records a gap in the feed if it had been disconnected.
+func (s *Service) markGap(from *flow) {
+	r := s.index
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	if !r.lost.IsZero() {
-		r.follow(r.next, now.UnixMilli())
+	if !r.downSince.IsZero() {
+		r.startTrack(r.next, now.UnixMilli())
 		p := new(parcel)
-		r.name(&p.Shared, now)
-		p.Places.Gap, p.Places.Away = true, now.Sub(r.lost)
+		r.assignIDs(&p.Shared, now)
+		p.Positions.Gap, p.Positions.Away = true, now.Sub(r.downSince)
 		s.hand(p, from)
-	} else if r.next == 0 { // the first connection: the time before it was no silence
+	} else if r.next == 0 { // the first connection: the time before it is not a silence of the feed
 		r.restart()
 	}
-	r.lost = time.Time{}
+	r.downSince = time.Time{}
 }
 
-// away notes that the back end is.
-func (r *register) away() {
+// markDown records that the back end has disconnected. r may be nil.
+func (r *feedIndex) markDown() {
 	if r != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.lost = time.Now()
+		r.downSince = time.Now()
 	}
 }

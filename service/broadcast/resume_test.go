@@ -50,10 +50,10 @@ func (c *traveller) hears(t *testing.T, most int, misses bool) {
 	all := c.bursts[c.took:]
 	for i, m := range all[:min(len(all), most)] {
 		c.took++
-		if p := m.Places; !c.greets && (len(m.Messages) > 0 || p.Gap) {
+		if p := m.Positions; !c.greets && (len(m.Messages) > 0 || p.Gap) {
 			t.Fatal("the client is not told its place first")
 		}
-		if c.greets = true; m.Places.Gap {
+		if c.greets = true; m.Positions.Gap {
 			c.gaps++
 			c.heard = append(c.heard, "gap")
 		}
@@ -62,7 +62,7 @@ func (c *traveller) hears(t *testing.T, most int, misses bool) {
 			c.behind = append(c.behind, string(message.Payload))
 		}
 		if !misses || i < min(len(all), most)-1 || len(m.Messages) == 0 {
-			c.place, c.behind = m.Places.Names[len(m.Places.Names)-1], nil
+			c.place, c.behind = m.Positions.IDs[len(m.Positions.IDs)-1], nil
 		}
 	}
 }
@@ -179,7 +179,7 @@ func TestGapIsTold(t *testing.T) {
 			c.place = place
 			c.comes(r, 0)
 			c.hears(t, 9, false)
-			away := c.bursts[len(c.bursts)-1].Places.Away
+			away := c.bursts[len(c.bursts)-1].Positions.Away
 			if known := place != "-" && place != "nonsense"; known != (away > 3*time.Second && away < 4*time.Second) {
 				t.Errorf("back to %q: away for %v", place, away)
 			}

@@ -9,14 +9,14 @@ import (
 
 // A subscriber is one client. It belongs to its loop.
 type subscriber struct {
-	s     *Service
-	h     *hub
-	ch    session.Channel
-	index int
-	pace  pace
-	next  uint64   // number of the burst it gets next while it is behind
-	said  assembly // the client's messages, when these are broadcast
-	claim *claim   // its place, while that is looked for
+	s      *Service
+	h      *hub
+	ch     session.Channel
+	index  int
+	pace   pace
+	next   uint64   // number of the burst it gets next while it is behind
+	said   assembly // the client's messages, when these are broadcast
+	cursor *cursor  // its place, while that is looked for
 }
 
 // A pace is how a subscriber keeps up.
@@ -56,8 +56,8 @@ func (s *subscriber) catchUp() {
 		}
 		s.s.dropped.Add(int64(late.first - s.next))
 		s.next = late.first
-		if s.s.register != nil && s.follows() {
-			s.tell(session.NoPlace, new(time.Duration))
+		if s.s.index != nil && s.follows() {
+			s.sendPosition(session.NoPosition, new(time.Duration))
 		}
 	}
 	for s.pace == behind && s.next < late.end() {

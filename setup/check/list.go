@@ -50,11 +50,11 @@ func ListCertificates(cfg *conf.Config) (string, error) {
 				return "", err
 			}
 			given = append(given, c)
-			fmt.Fprintf(w, "%s\t%s\t%s\n", a.URI, strings.Join(certs.Names(c.Leaf), " "), until(keys.Judge(c, now), now))
+			fmt.Fprintf(w, "%s\t%s\t%s\n", a.URI, strings.Join(certs.Names(c.Leaf), " "), until(keys.Evaluate(c, now), now))
 		}
 		for _, c := range keys.Certificates() {
 			if !slices.Contains(given, c) {
-				fmt.Fprintf(w, "any, by name\t%s\t%s\n", strings.Join(certs.Names(c.Leaf), " "), until(keys.Judge(c, now), now))
+				fmt.Fprintf(w, "any, by name\t%s\t%s\n", strings.Join(certs.Names(c.Leaf), " "), until(keys.Evaluate(c, now), now))
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func ListCertificates(cfg *conf.Config) (string, error) {
 		defer trust.Close()
 		fmt.Fprintln(w, "TRUSTED\t\tUNTIL")
 		for _, c := range trust.Trusted() {
-			fmt.Fprintf(w, "%s\t\t%s\n", c.Subject, until(certs.Judge([]*x509.Certificate{c}, now), now))
+			fmt.Fprintf(w, "%s\t\t%s\n", c.Subject, until(certs.Evaluate([]*x509.Certificate{c}, now), now))
 		}
 	}
 	w.Flush()

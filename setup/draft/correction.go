@@ -2,13 +2,13 @@ package draft
 
 import "fmt"
 
-// A Correction is an error that comes with the answer that was probably meant.
+// A Correction is an error that suggests the answer that the user probably meant.
 type Correction struct {
 	Fault  error
 	Answer string
 }
 
-// correct says what is wrong with an answer, and offers another one.
+// correct returns an error that describes the problem and suggests answer instead.
 func correct(answer, format string, args ...any) error {
 	return &Correction{fmt.Errorf(format, args...), answer}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// The files of a plan with a firewall, all in one folder.
+// The files of a plan with a firewall, all in one directory.
 const (
 	OuterFile      = "outer.xml"
 	InnerFile      = "inner.xml"
@@ -21,10 +21,10 @@ const (
 	trustedFile    = "outer-trusted.pem"
 )
 
-// meetingPath is where the inner gateway connects, at the host and port of the clients.
-const meetingPath = "/kzfast/tunnel"
+// tunnelPath is where the inner gateway connects, on the same host and port as clients.
+const tunnelPath = "/kzfast/tunnel"
 
-// BehindFirewall takes the answer to whether a firewall keeps the gateway from the server: yes or no.
+// BehindFirewall records whether a firewall separates the gateway from the server. answer is yes or no.
 func (p *Plan) BehindFirewall(answer string) error {
 	switch strings.ToLower(answer) {
 	case "yes", "y":
@@ -37,18 +37,18 @@ func (p *Plan) BehindFirewall(answer string) error {
 	return nil
 }
 
-// InnerText is the configuration of the gateway behind the firewall.
+// InnerText returns the configuration of the gateway behind the firewall.
 func (p *Plan) InnerText() (string, error) { return p.fill(InnerFile) }
 
-// Meeting is the address that the inner gateway connects to.
+// Meeting returns the tunnel endpoint that the inner gateway connects to.
 func (p *Plan) Meeting() string {
 	f := p.front
-	f.Path = meetingPath
+	f.Path = tunnelPath
 	return new(Plan).address(f)
 }
 
-// Reversed is the name by which the two gateways know the service. For a TCP server that is a pipe. For others it is
-// the address of the clients, so that the inner gateway is asked for the same host, path and scheme as the outer one.
+// Reversed returns the name under which both gateways know the service. For a TCP server it is a pipe. Otherwise it is the
+// clients' address, so that the inner gateway sees the same host, path and scheme as the outer one.
 func (p *Plan) Reversed() string {
 	if p.back.Stream() {
 		return "pipe://" + p.back.Name
@@ -56,7 +56,7 @@ func (p *Plan) Reversed() string {
 	return p.Address()
 }
 
-// TrustedFile is the name of the file by which the inner gateway trusts the outer one, "" when it needs none.
+// TrustedFile returns the name of the inner gateway's trust store for the outer one, or "" if it needs none.
 func (p *Plan) TrustedFile() string {
 	switch {
 	case !p.Firewall:
@@ -69,11 +69,11 @@ func (p *Plan) TrustedFile() string {
 	return ""
 }
 
-// Trusted is the text of that file for a certificate that was named: the end of its chain, in PEM. It is nil when the
-// authorities of this system vouch for the certificate.
+// Trusted returns that file's content for a user-supplied certificate: the top of its chain, in PEM. It returns nil if the
+// system already trusts the certificate.
 func (p *Plan) Trusted() []byte { return p.certificate.trusted }
 
-// anchors are the ends of those chains for a host that the system does not trust, in PEM.
+// anchors returns, in PEM, the top certificate of each chain for host that the system does not trust.
 func (c certificate) anchors(host string) (text []byte, err error) {
 	store, err := certs.Open(certs.Options{File: c.File, Key: c.Key, Serving: true})
 	if err != nil {
@@ -103,7 +103,7 @@ func chainOf(c *tls.Certificate) ([]*x509.Certificate, error) {
 	return x509.ParseCertificates(slices.Concat(c.Certificate...))
 }
 
-// NewReverseKey is the text of a [ReverseKeyFile] with one new key.
+// NewReverseKey returns the content of a [ReverseKeyFile] with one new key.
 func NewReverseKey() []byte {
 	_, key, _ := bytes.Cut(conf.NewKeyFile(), []byte("\n"))
 	return append([]byte("# Key of an outer and an inner kzfast. Whoever has it is sent the clients of their services.\n"), key...)

@@ -74,8 +74,8 @@ func (p *Plan) Front(answer string) error {
 	if p.behindAt(f.Host, f.Port) {
 		return correct(p.here(8000), "%s is where the server behind the gateway is: the gateway would connect to itself", answer)
 	}
-	if path := strings.ToLower(u.Path) + "/"; p.Firewall && strings.HasPrefix(path, meetingPath+"/") {
-		return fmt.Errorf("%s: the inner gateway connects at %s; let clients connect to another path", answer, meetingPath)
+	if path := strings.ToLower(u.Path) + "/"; p.Firewall && strings.HasPrefix(path, tunnelPath+"/") {
+		return fmt.Errorf("%s: the inner gateway connects at %s; let clients connect to another path", answer, tunnelPath)
 	}
 	p.front, p.certificate = f, certificate{}
 	return nil

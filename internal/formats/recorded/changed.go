@@ -8,13 +8,13 @@ import (
 	"slices"
 )
 
-// Changed gives the struct t once for each field in it, also of structs that it has, with that field of another
-// type, and the name of the field. A reader into that has to say so.
+// Changed yields, for each field of the struct t and its nested structs, the field's name and a copy of t in which that field
+// has another type. Decoding into such a type must fail.
 func Changed(t reflect.Type) iter.Seq2[string, reflect.Type] {
 	return func(yield func(string, reflect.Type) bool) { change(anotherType, t, nil, yield) }
 }
 
-// Without gives it once without each field. A reader into that is of an earlier release, and misses nothing.
+// Without is like Changed, but omits the field, as an earlier release would. Decoding into such a type must succeed.
 func Without(t reflect.Type) iter.Seq2[string, reflect.Type] {
 	return func(yield func(string, reflect.Type) bool) { change(none, t, nil, yield) }
 }
@@ -23,7 +23,7 @@ func none(reflect.Type) reflect.Type { return nil }
 
 func anotherType(t reflect.Type) reflect.Type {
 	switch {
-	case encodes(t):
+	case hasMarshaler(t):
 		return reflect.TypeFor[bool]()
 	case t.Kind() == reflect.String:
 		return reflect.TypeFor[int]()
@@ -31,15 +31,15 @@ func anotherType(t reflect.Type) reflect.Type {
 	return reflect.TypeFor[string]()
 }
 
-// encodes reports whether t says itself how it is written.
-func encodes(t reflect.Type) bool {
+// hasMarshaler reports whether t defines its own encoding.
+func hasMarshaler(t reflect.Type) bool {
 	return slices.ContainsFunc([]reflect.Type{t, reflect.PointerTo(t)}, func(t reflect.Type) bool {
 		return t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) || t.Implements(reflect.TypeFor[gob.GobEncoder]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 	})
 }
 
-// change yields t, the type of a field in the structs within, with each value in it changed. The name is "" when that is
-// t itself, and the type nil when there is none.
+// change yields one variant of t for each value in it, whose type is replaced by value's result. within lists the enclosing
+// structs. The name is "" if t itself was replaced, and the type is nil if it was removed.
 func change(value func(reflect.Type) reflect.Type, t reflect.Type, within []reflect.Type, yield func(string, reflect.Type) bool) bool {
 	inside := func(wrap func(reflect.Type) reflect.Type) bool {
 		return change(value, t.Elem(), within, func(name string, e reflect.Type) bool {
@@ -52,7 +52,7 @@ func change(value func(reflect.Type) reflect.Type, t reflect.Type, within []refl
 	switch k := t.Kind(); {
 	case k == reflect.Interface || slices.Contains(within, t):
 		return true
-	case encodes(t):
+	case hasMarshaler(t):
 	case k == reflect.Struct:
 		return changeFields(value, t, append(within, t), yield)
 	case k == reflect.Pointer:
@@ -77,7 +77,8 @@ func changeFields(value func(reflect.Type) reflect.Type, t reflect.Type, within 
 	for i, f := range fields {
 		more := change(value, f.Type, within, func(name string, other reflect.Type) bool {
 			changed := slices.Clone(fields)
-			if changed[i].Type = other; other == nil {
+			changed[i].Type = other
+			if other == nil {
 				changed = slices.Delete(changed, i, i+1)
 			}
 			if name == "" {

@@ -9,11 +9,10 @@ import (
 	"strings"
 )
 
-// unset are the texts of values that a format may have left out.
+// unset lists the zero values, which a format may omit.
 var unset = []string{"0", `""`, "false", "nil"}
 
-// Dump lists all values in v, one a line: where it stands, and what it is. Fields that are not exported are
-// left out.
+// Dump returns one "path = value" line for each value in v. It skips unexported fields.
 func Dump(v any) []string {
 	var d dump
 	d.add("", reflect.ValueOf(v))
@@ -24,12 +23,12 @@ type dump []string
 
 func (d *dump) add(path string, v reflect.Value) {
 	if !v.IsValid() {
-		d.say(path, "nil")
+		d.emit(path, "nil")
 		return
 	}
 	if m, ok := v.Interface().(encoding.TextMarshaler); ok && v.Kind() != reflect.Pointer {
 		text, _ := m.MarshalText()
-		d.say(path, strconv.Quote(string(text)))
+		d.emit(path, strconv.Quote(string(text)))
 		return
 	}
 	switch v.Kind() {
@@ -38,33 +37,33 @@ func (d *dump) add(path string, v reflect.Value) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if f := v.Type().Field(i); f.IsExported() {
-				d.add(below(path, f.Name), v.Field(i))
+				d.add(joinPath(path, f.Name), v.Field(i))
 			}
 		}
 	case reflect.Map:
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 		for _, k := range keys {
-			d.add(below(path, fmt.Sprint(k)), v.MapIndex(k))
+			d.add(joinPath(path, fmt.Sprint(k)), v.MapIndex(k))
 		}
-		d.none(path, len(keys))
+		d.emitIfEmpty(path, len(keys))
 	case reflect.Slice, reflect.Array:
 		if v.Type().Elem().Kind() == reflect.Uint8 {
-			d.say(path, fmt.Sprintf("%q", v))
+			d.emit(path, fmt.Sprintf("%q", v))
 			return
 		}
 		for i := range v.Len() {
-			d.add(below(path, strconv.Itoa(i)), v.Index(i))
+			d.add(joinPath(path, strconv.Itoa(i)), v.Index(i))
 		}
-		d.none(path, v.Len())
+		d.emitIfEmpty(path, v.Len())
 	case reflect.String:
-		d.say(path, strconv.Quote(v.String()))
+		d.emit(path, strconv.Quote(v.String()))
 	default:
-		d.say(path, number(v))
+		d.emit(path, number(v))
 	}
 }
 
-// number is the text of a number, whatever its type calls it.
+// number formats a number, ignoring its type's String method.
 func number(v reflect.Value) string {
 	switch {
 	case v.CanInt():
@@ -75,16 +74,16 @@ func number(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-func (d *dump) say(path, value string) { *d = append(*d, path+" = "+value) }
+func (d *dump) emit(path, value string) { *d = append(*d, path+" = "+value) }
 
-// none says that a list is empty.
-func (d *dump) none(path string, n int) {
+// emitIfEmpty records an empty list or map as nil.
+func (d *dump) emitIfEmpty(path string, n int) {
 	if n == 0 {
-		d.say(path, "nil")
+		d.emit(path, "nil")
 	}
 }
 
-func below(path, name string) string {
+func joinPath(path, name string) string {
 	if path == "" {
 		return name
 	}

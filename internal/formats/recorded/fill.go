@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Fill sets every exported field of what p points to. Each gets a value of its own, which follows from its path
-// below name. Where any type may stand, it puts what inner points to, a struct, filled as well.
+// Fill sets every exported field of *p to a distinct value that is derived from its path below name. An interface field gets a
+// value of inner's type, a pointer to a struct, which is filled too.
 func Fill(name string, p, inner any) {
 	f := filler{inner: reflect.TypeOf(inner)}
 	f.fill(name, reflect.ValueOf(p).Elem(), 0)
@@ -19,13 +19,13 @@ func Fill(name string, p, inner any) {
 
 type filler struct{ inner reflect.Type }
 
-// maxDepth ends types that have themselves in them.
+// maxDepth bounds recursive types.
 const maxDepth = 12
 
 func (f *filler) fill(path string, v reflect.Value, depth int) {
 	h := fnv.New32a()
 	fmt.Fprint(h, path)
-	n := h.Sum32()%100 + 1 // what a byte with a sign can hold
+	n := h.Sum32()%100 + 1 // fits an int8
 	switch v.Interface().(type) {
 	case time.Time:
 		v.Set(reflect.ValueOf(time.Unix(1_800_000_000+int64(h.Sum32()%1_000_000), 0).UTC()))
@@ -51,7 +51,7 @@ func (f *filler) fill(path string, v reflect.Value, depth int) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if field := v.Type().Field(i); field.IsExported() {
-				f.fill(below(path, field.Name), v.Field(i), depth+1)
+				f.fill(joinPath(path, field.Name), v.Field(i), depth+1)
 			}
 		}
 	case reflect.Pointer:
@@ -66,8 +66,8 @@ func (f *filler) fill(path string, v reflect.Value, depth int) {
 		}
 	case reflect.Map:
 		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		f.fill(below(path, "key"), key, depth+1)
-		f.fill(below(path, "value"), value, depth+1)
+		f.fill(joinPath(path, "key"), key, depth+1)
+		f.fill(joinPath(path, "value"), value, depth+1)
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(key, value)
 	case reflect.Slice:
@@ -79,7 +79,7 @@ func (f *filler) fill(path string, v reflect.Value, depth int) {
 		fallthrough
 	case reflect.Array:
 		for i := range v.Len() {
-			f.fill(below(path, strconv.Itoa(i)), v.Index(i), depth+1)
+			f.fill(joinPath(path, strconv.Itoa(i)), v.Index(i), depth+1)
 		}
 	}
 }

@@ -1,12 +1,11 @@
-// Package recorded has what released programs wrote in each format that other releases read, and holds today's
-// readers to it. Only tests use it:
+// Package recorded checks the current decoders against what released programs wrote in each format. Only tests use it:
 //
 //	func TestRecorded(t *testing.T) {
 //		recorded.Test(t, recorded.Format{Name: "cookie", Write: write, Read: read})
 //	}
 //
-// With RECORD=1.0.0 in the environment, which 'make record RELEASE=1.0.0' sets, such a test writes what this
-// program writes: the bytes, and beside them each value that it reads in them.
+// With RECORD=1.0.0 in the environment, which 'make record RELEASE=1.0.0' sets, such a test records this
+// program's output: the bytes, and next to them each value that it decodes from them.
 package recorded
 
 import (
@@ -19,18 +18,18 @@ import (
 	"testing"
 )
 
-// A Format is one that other releases read.
+// A Format is an encoding that other releases read.
 type Format struct {
 	Name  string
 	Write func() []byte             // with every field set
 	Read  func([]byte) (any, error) // the value, for [Dump]
-	Other map[string]string         // why this program reads a value in another way than that which wrote it, by path
+	Other map[string]string         // by path: why this release reads a value differently from the one that wrote it
 }
 
-// Test reads what each release has written, and wants every value that was in it.
+// Test decodes each release's recording, and checks that none of its values is lost.
 func Test(t *testing.T, f Format) {
 	t.Helper()
-	dir := folder(t)
+	dir := testdataDir(t)
 	if release := os.Getenv("RECORD"); release != "" {
 		f.record(t, filepath.Join(dir, release))
 	}
@@ -58,14 +57,14 @@ func Test(t *testing.T, f Format) {
 			want = strings.TrimSuffix(want, "\n")
 			path, _, _ := strings.Cut(want, " = ")
 			if f.Other[path] == "" && !slices.Contains(got, want) {
-				t.Errorf("%s of %s: lost %s\nread: %s", f.Name, release, want, at(got, path))
+				t.Errorf("%s of %s: lost %s\nread: %s", f.Name, release, want, lineFor(got, path))
 			}
 		}
 	}
 }
 
-// at gives the lines of a path.
-func at(lines []string, path string) string {
+// lineFor returns the line for a path.
+func lineFor(lines []string, path string) string {
 	i := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, path+" = ") })
 	if i < 0 {
 		return "nothing"
@@ -92,8 +91,8 @@ func (f *Format) record(t *testing.T, dir string) {
 	}
 }
 
-// folder finds internal/formats/testdata from the folder of any package.
-func folder(t *testing.T) string {
+// testdataDir finds internal/formats/testdata from any package's directory.
+func testdataDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
 	if err != nil {

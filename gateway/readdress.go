@@ -2,8 +2,8 @@ package gateway
 
 import "os"
 
-// moved begins a reload, which gives this member the address by which the others reach it now. Where
-// that would bring a changed configuration or program as well, the alarm asks an operator for it.
+// moved starts a reload, so that this member advertises the address at which the others reach it. If the reload would also
+// pick up a changed configuration or executable, it is left to the operator, whom an alarm notifies.
 func (g *Gateway) moved() {
 	if g.given.Reloads == nil || g.cfg.Changed() || programChanged() {
 		return
@@ -13,7 +13,7 @@ func (g *Gateway) moved() {
 	}
 }
 
-// programChanged reports whether a reload would bring another program.
+// programChanged reports whether a reload would run a different executable.
 func programChanged() bool {
 	path, err := Program()
 	if err != nil {
@@ -23,6 +23,6 @@ func programChanged() bool {
 	if err != nil {
 		return true
 	}
-	runs, err := os.Stat("/proc/self/exe")
-	return err == nil && !os.SameFile(next, runs)
+	running, err := os.Stat("/proc/self/exe")
+	return err == nil && !os.SameFile(next, running)
 }

@@ -6,29 +6,28 @@ import (
 	"time"
 )
 
-// A State is how good a certificate is at one moment.
+// A State is a certificate's validity at one moment.
 type State int
 
-// States of certificates. From Early on clients refuse it.
+// The states, from best to worst. Clients reject Early and Expired.
 const (
 	Good    State = iota
-	Month         // it ends in 30 days or less, and a quarter of its life is left: programs renew at a third
-	Week          // in 7 days or less, and a twelfth
-	Early         // it is not valid yet
-	Expired       // it is not valid any more
+	Month         // at most 30 days and a quarter of its lifetime left; ACME clients renew at a third
+	Week          // at most 7 days and a twelfth left
+	Early         // not valid yet
+	Expired       // past its NotAfter
 )
 
-// A Verdict is how good a certificate is for clients: as good as the worst of it and of those between it and its root.
+// A Verdict is the state of a chain: the worst state among the leaf and its intermediates.
 type Verdict struct {
 	State State
-	Of    *x509.Certificate // the worst one
-	Until time.Time         // when the first of them ends
+	Of    *x509.Certificate // the certificate in that state
+	Until time.Time         // the earliest expiry in the chain
 	leaf  *x509.Certificate
 }
 
-// Judge judges a certificate and those that are served with it, of which there is at least one. Everybody who wants to
-// know whether a certificate is good asks here.
-func Judge(chain []*x509.Certificate, now time.Time) Verdict {
+// Evaluate returns the verdict on a chain, which must not be empty. All validity checks go through it.
+func Evaluate(chain []*x509.Certificate, now time.Time) Verdict {
 	v := Verdict{Of: chain[0], Until: chain[0].NotAfter, leaf: chain[0]}
 	for _, c := range chain {
 		if c.NotAfter.Before(v.Until) {
@@ -60,7 +59,7 @@ func stateOf(c *x509.Certificate, now time.Time) State {
 // Usable reports whether clients accept the certificate now.
 func (v Verdict) Usable() bool { return v.State < Early }
 
-// Authority names the authority whose certificate is worse than the one that it has signed; "" when none is.
+// Authority returns the name of the intermediate that is in a worse state than the leaf, or "" if there is none.
 func (v Verdict) Authority() string {
 	if v.Of == v.leaf {
 		return ""
@@ -68,8 +67,8 @@ func (v Verdict) Authority() string {
 	return name(v.Of)
 }
 
-// For says in words what is wrong for clients of host, as in "the certificate for gw.example.com expired on 2026-12-24";
-// "" when nothing is.
+// For describes the problem for clients of host, as in "the certificate for gw.example.com expired on 2026-12-24". It returns
+// "" if there is none.
 func (v Verdict) For(host string) string {
 	what := "the certificate for " + host
 	if by := v.Authority(); by != "" {

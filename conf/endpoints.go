@@ -8,67 +8,67 @@ import (
 	"time"
 )
 
-// What two gateways tell each other has bounds.
+// Limits of the tunnel protocol.
 const (
-	maxReversedNames = 1000 // at one meeting place
+	maxReversedNames = 1000 // per endpoint
 	maxReversedName  = 2048 // bytes
 	maxInnerKeys     = 8
 )
 
 const (
-	roamingRetry = 2 * time.Second // Meeting.Retry with kz:reverse
-	leastSpare   = 4
+	roamingRetry   = 2 * time.Second // Meeting.Retry with kz:reverse
+	minIdleTunnels = 4
 )
 
-// meetings are what a loader knows of meeting places.
-type meetings struct {
-	gathered   []*gathering // in the order of the file
-	gatherings map[side]*gathering
-	keyFiles   map[string][]ByteKey // by path; nil: the file has a fault
-	reversing  map[*block]bool      // a service is reversed by options of the block
+// endpointState is the loader's state for tunnel endpoints.
+type endpointState struct {
+	endpointList []*endpointBuilder // in file order
+	endpoints    map[side]*endpointBuilder
+	keyFiles     map[string][]ByteKey // by path; nil if the file has an error
+	reversing    map[*block]bool      // blocks whose options reverse at least one service
 }
 
-// A gathering is a Meeting while its services are read.
-type gathering struct {
+// An endpointBuilder accumulates a Meeting while its services are read.
+type endpointBuilder struct {
 	*Meeting
 	outer bool
-	names map[string]*wanted
+	names map[string]*nameDecl
 	proxy *node // kz:reverse.proxy
 
-	// Outside.
-	own     bool    // written as kz:reverse
-	socket  *Accept // as options say; nil: they say nothing
+	// Outer gateways only.
+	own     bool    // configured by kz:reverse
+	socket  *Accept // from explicit options; nil if there are none
 	plain   bool    // ssl.encryption is disabled
 	tls     TLSOptions
-	tlsFrom *node // an option that tls comes from
+	tlsFrom *node // an option that tls was taken from
 }
 
-// A side is a meeting place, and whether this gateway listens there.
+// A side is a tunnel endpoint, and whether this gateway listens on it.
 type side struct {
-	place URI
-	outer bool
+	endpoint URI
+	outer    bool
 }
 
-// terms are what a service says about who may bind its names.
-type terms struct {
+// A bindPolicy is a service's rule for who may bind its names.
+type bindPolicy struct {
 	keys     []ByteKey
 	from     []string
 	verify   string // none, optional, required
-	verifyBy string // the option that says so
+	verifyBy string // the option that set verify
 }
 
-// wanted is a Reversed with what its first service says.
-type wanted struct {
+// A nameDecl is a Reversed with the declaration of its first service.
+type nameDecl struct {
 	*Reversed
-	terms
+	bindPolicy
 	n       *node
 	options settings
 }
 
-// resolveReversed adds the reversed accepts and connects of a service to their meeting places.
+// resolveReversed adds a service's reversed accepts and connects to their tunnel endpoints.
 func (l *loader) resolveReversed(n *node, s *Service) {
-	l.gather(n, s, l.acceptSettings(n), s.AcceptOptions.Transports, acceptURIs(s))
-	l.gather(n, s, l.connectSettings(n), s.ConnectOptions.Transports, s.Connects)
+	l.addReversed(n, s, l.acceptSettings(n), s.AcceptOptions.Transports, acceptURIs(s))
+	l.addReversed(n, s, l.connectSettings(n), s.ConnectOptions.Transports, s.Connects)
 	for _, a := range s.Accepts {
 		if a.Reversed && (s.Type == "balancer" || len(s.Balances) > 0) {
 			l.errorf(a.Pos, "KZ-23", "%s: accept %s is reversed and has no address that a balancer could be asked at or send clients to; balance on the outer gateways, which give clients in turn to all inner ones that accept a name", l.service(n), a.URI)
@@ -77,42 +77,42 @@ func (l *loader) resolveReversed(n *node, s *Service) {
 	}
 }
 
-// gather does it for one side.
-func (l *loader) gather(n *node, s *Service, o settings, t Transports, all []URI) {
-	var says *terms
+// addReversed does that for either the accepts or the connects.
+func (l *loader) addReversed(n *node, s *Service, o settings, t Transports, all []URI) {
+	var policy *bindPolicy
 	var elements map[string]*node
 	for _, u := range all {
 		c, r, _ := t.descend(u)
 		if r == nil {
 			continue
 		}
-		if says == nil {
-			says, elements = &terms{keys: l.reverseKeys(n, o)}, elementsByName(n, o)
-			says.from = l.reverseFrom(n, o, says.keys)
+		if policy == nil {
+			policy, elements = &bindPolicy{keys: l.reverseKeys(n, o)}, elementsByName(n, o)
+			policy.from = l.reverseFrom(n, o, policy.keys)
 			if o.block == connectBlock {
-				says.verify, says.verifyBy = verifyClient(o)
+				policy.verify, policy.verifyBy = verifyClient(o)
 			}
 			l.checkSocks(n, o, c, r)
 		}
-		g := l.gatheringAt(n, o, c, r)
+		g := l.endpointFor(n, o, c, r)
 		if len(g.Names) > maxReversedNames {
-			break // which is refused
+			break // addName has reported the error
 		}
-		l.joinTLS(g, n, o, c)
+		l.mergeTLS(g, n, o, c)
 		if g.outer {
-			l.joinOutside(g, n, o, r)
+			l.mergeOuter(g, n, o, r)
 		} else {
-			l.joinInside(g, n, s, o, r)
+			l.mergeInner(g, n, s, o, r)
 		}
 		if d := o.interval("ws.inactivity.timeout"); d > 0 {
 			g.Inactivity = min(cmp.Or(g.Inactivity, d), d)
 		}
-		l.addName(g, s, &wanted{newReversed(s, elements, u, r), *says, n, o})
+		l.addName(g, s, &nameDecl{newReversed(s, elements, u, r), *policy, n, o})
 	}
-	l.checkForgotten(n, o, t, all, says != nil)
+	l.checkUnusedReverse(n, o, t, all, policy != nil)
 }
 
-// checkSocks looks at the options of KAAZING Gateway by which a service is reversed.
+// checkSocks validates the KAAZING Gateway options that reverse a service.
 func (l *loader) checkSocks(n *node, o settings, c Carrier, r *reversal) {
 	if !r.socks.socks() {
 		return
@@ -124,31 +124,31 @@ func (l *loader) checkSocks(n *node, o settings, c Carrier, r *reversal) {
 	case !n.one(o.block.name).spoilt("socks.mode") && !l.defaults.one(o.block.name).spoilt("socks.mode"):
 		l.errorf(at, "KZ-3", "%s: <%s> is on SOCKS without <socks.mode>, which means forward and is not supported; add <socks.mode>reverse</socks.mode> on both sides, or remove it and connect directly", l.service(n), c.Option)
 	}
-	if r.socks.Scheme == "socks+ssl" && !r.place.Secure() {
-		l.warnf(o.pos("socks.transport"), "KZ-24", "%s: <socks.transport> %s takes the place of the TLS of socks+ssl, so tunnels have none; write it with wss or ssl", l.service(n), r.place)
+	if r.socks.Scheme == "socks+ssl" && !r.endpoint.Secure() {
+		l.warnf(o.pos("socks.transport"), "KZ-24", "%s: <socks.transport> %s takes the place of the TLS of socks+ssl, so tunnels have none; write it with wss or ssl", l.service(n), r.endpoint)
 	}
 }
 
-func (l *loader) gatheringAt(n *node, o settings, c Carrier, r *reversal) *gathering {
-	at := side{r.place, o.block == connectBlock}
-	if g := l.gatherings[at]; g != nil {
+func (l *loader) endpointFor(n *node, o settings, c Carrier, r *reversal) *endpointBuilder {
+	at := side{r.endpoint, o.block == connectBlock}
+	if g := l.endpoints[at]; g != nil {
 		return g
 	}
 	pos := o.pos(c.Option)
 	if r.socks.socks() && o.has("socks.transport") {
 		pos = o.pos("socks.transport")
 	}
-	if !at.outer && floating(r.place) {
-		l.errorf(pos, "KZ-23", "%s: the meeting place %s names no host to connect to; write the name or address of the outer gateway", l.service(n), r.place)
+	if !at.outer && floating(r.endpoint) {
+		l.errorf(pos, "KZ-23", "%s: the meeting place %s names no host to connect to; write the name or address of the outer gateway", l.service(n), r.endpoint)
 	}
-	g := &gathering{Meeting: &Meeting{Place: r.place, Pos: pos}, outer: at.outer, names: make(map[string]*wanted)}
-	l.gatherings[at] = g
-	l.gathered = append(l.gathered, g)
+	g := &endpointBuilder{Meeting: &Meeting{Place: r.endpoint, Pos: pos}, outer: at.outer, names: make(map[string]*nameDecl)}
+	l.endpoints[at] = g
+	l.endpointList = append(l.endpointList, g)
 	l.cfg.Meetings = append(l.cfg.Meetings, g.Meeting)
 	return g
 }
 
-func (l *loader) joinInside(g *gathering, n *node, s *Service, o settings, r *reversal) {
+func (l *loader) mergeInner(g *endpointBuilder, n *node, s *Service, o settings, r *reversal) {
 	const tag = "socks.retry.maximum.interval"
 	retry, _ := parseInterval(o.block.row(tag).Default)
 	if !r.socks.socks() {
@@ -157,7 +157,7 @@ func (l *loader) joinInside(g *gathering, n *node, s *Service, o settings, r *re
 	if d, _ := o.value(tag).(time.Duration); d > 0 {
 		retry = d
 	}
-	g.Retry, g.Spare = min(cmp.Or(g.Retry, retry), retry), max(g.Spare, leastSpare)
+	g.Retry, g.Spare = min(cmp.Or(g.Retry, retry), retry), max(g.Spare, minIdleTunnels)
 	if s.Proxy != nil {
 		g.Spare = max(g.Spare, s.Proxy.PreparedConnections)
 	}
@@ -165,15 +165,15 @@ func (l *loader) joinInside(g *gathering, n *node, s *Service, o settings, r *re
 		l.warnOnce("paced "+s.Name, o.pos("tcp.maximum.outbound.rate"), "KZ-23", "%s: <tcp.maximum.outbound.rate> has no effect on clients in a tunnel, who have no socket here; set it at the accept of the outer gateway", l.service(n))
 	}
 	g.TLS = g.tls
-	l.joinProxy(g, n, o)
-	if c, _, _ := r.below.descend(r.place); c.Option != "" {
-		l.warnf(o.pos(c.Option), "KZ-23", "%s: <%s> has no effect on the way to the meeting place %s, whose own host and port are connected; write those of the outer gateway there", l.service(n), c.Option, r.place)
+	l.mergeProxy(g, n, o)
+	if c, _, _ := r.below.descend(r.endpoint); c.Option != "" {
+		l.warnf(o.pos(c.Option), "KZ-23", "%s: <%s> has no effect on the way to the meeting place %s, whose own host and port are connected; write those of the outer gateway there", l.service(n), c.Option, r.endpoint)
 	}
 }
 
-// joinTLS takes the TLS options of a meeting place from the services that have any.
-func (l *loader) joinTLS(g *gathering, n *node, o settings, c Carrier) {
-	tls, from := l.placeTLS(n, o, c)
+// mergeTLS sets an endpoint's TLS options from the services that have any, which must agree.
+func (l *loader) mergeTLS(g *endpointBuilder, n *node, o settings, c Carrier) {
+	tls, from := l.endpointTLS(n, o, c)
 	switch option, x, y := g.tls.Differs(tls); {
 	case g.tlsFrom == nil:
 		g.tls, g.tlsFrom = tls, from
@@ -182,14 +182,14 @@ func (l *loader) joinTLS(g *gathering, n *node, o settings, c Carrier) {
 	}
 }
 
-// elementsByName are those of one side of a service that have a URI, by its [ReverseName].
+// elementsByName indexes the URI elements of one side of a service by their [ReverseName].
 func elementsByName(n *node, o settings) map[string]*node {
 	all := slices.Concat(n.all(strings.TrimSuffix(o.block.name, "-options")), n.one("properties").all("connect"))
 	for _, layer := range layers {
 		all = append(all, o.nodes[layer+".transport"])
 	}
 	byName := make(map[string]*node)
-	for _, c := range slices.Backward(all) { // the first one counts
+	for _, c := range slices.Backward(all) { // the first one wins
 		if c != nil {
 			byName[ReverseName(c.text)] = c
 		}
@@ -197,7 +197,7 @@ func elementsByName(n *node, o settings) map[string]*node {
 	return byName
 }
 
-// newReversed makes the name that u, an accept or connect of s, goes by.
+// newReversed returns the tunnel name for u, an accept or connect of s.
 func newReversed(s *Service, elements map[string]*node, u URI, r *reversal) *Reversed {
 	name := r.name.HTTP()
 	name.Query, name.Emulated = "", false
@@ -205,14 +205,14 @@ func newReversed(s *Service, elements map[string]*node, u URI, r *reversal) *Rev
 	if c := elements[u.reverseName()]; c != nil {
 		x.Pos = c.pos
 	}
-	if c := elements[x.Name]; c != nil && name.Scheme == "pipe" { // KAAZING Gateway compares it in its letter case
+	if c := elements[x.Name]; c != nil && name.Scheme == "pipe" { // KAAZING Gateway compares pipe names case-sensitively
 		_, pipe, _ := strings.Cut(c.text, "://")
 		x.Written = "pipe://" + strings.TrimSuffix(pipe, "/")
 	}
 	return x
 }
 
-func (l *loader) addName(g *gathering, s *Service, w *wanted) {
+func (l *loader) addName(g *endpointBuilder, s *Service, w *nameDecl) {
 	first := g.names[w.Name]
 	if first == nil {
 		first, w.Keys, w.From = w, w.keys, w.from
@@ -223,7 +223,7 @@ func (l *loader) addName(g *gathering, s *Service, w *wanted) {
 		if size := max(len(w.Written), len(w.Name)); size > maxReversedName {
 			l.errorf(w.Pos, "KZ-23", "%s: the name %s has %d bytes, a meeting place takes at most %d; shorten it", l.service(w.n), shown(w.Written), size, maxReversedName)
 		}
-	} else if option := first.differ(w.terms); option != "" {
+	} else if option := first.differ(w.bindPolicy); option != "" {
 		l.errorf(w.Pos, "KZ-23", "%s and %s (%s) share the name %s at %s but differ in %s; make them equal, as in service-defaults, or use different names", l.service(w.n), l.service(first.n), first.Pos.from(w.Pos), shown(w.Name), g.Place, option)
 	}
 	if n := len(first.Services); n == 0 || first.Services[n-1] != s {
@@ -235,8 +235,8 @@ func (l *loader) addName(g *gathering, s *Service, w *wanted) {
 	}
 }
 
-// differ names an option in which two services do not agree; "" when there is none.
-func (t terms) differ(u terms) string {
+// differ returns an option on which two services disagree, or "".
+func (t bindPolicy) differ(u bindPolicy) string {
 	switch {
 	case !slices.EqualFunc(t.keys, u.keys, sameKey):
 		return "<kz:reverse.key>"
@@ -250,9 +250,9 @@ func (t terms) differ(u terms) string {
 
 func sameKey(a, b ByteKey) bool { return a.ID == b.ID && bytes.Equal(a.Key, b.Key) }
 
-// resolveMeetings completes the meeting places when all services have been read.
+// resolveMeetings completes the tunnel endpoints after all services have been read.
 func (l *loader) resolveMeetings() {
-	for _, g := range l.gathered {
+	for _, g := range l.endpointList {
 		if g.outer {
 			l.listenAt(g)
 			l.checkBinders(g)
@@ -261,13 +261,13 @@ func (l *loader) resolveMeetings() {
 			l.checkBothSides(g)
 			g.nest()
 		}
-		l.checkReadable(g)
+		l.checkPlaintext(g)
 	}
-	l.checkForgottenDefaults()
+	l.checkUnusedReverseDefaults()
 }
 
-// nest has the accepts of an inner gateway served by the names above their own too, as paths of one socket are.
-func (g *gathering) nest() {
+// nest makes an inner gateway's accepts reachable through their parent names too, like paths on one socket.
+func (g *endpointBuilder) nest() {
 	for _, r := range g.Names {
 		var pipes []string
 		for _, name := range r.above() {
@@ -285,7 +285,7 @@ func (g *gathering) nest() {
 	}
 }
 
-// above lists the names whose paths cover that of r.
+// above returns the parent names of r, whose paths are prefixes of its own.
 func (r *Reversed) above() (names []string) {
 	for name := r.Name; strings.Count(name, "/") > len("//"); {
 		name = name[:strings.LastIndexByte(name, '/')]
@@ -294,13 +294,13 @@ func (r *Reversed) above() (names []string) {
 	return names
 }
 
-// nestsIn reports whether the clients of a name above r may reach r: it takes the same keys to get there.
+// nestsIn reports whether clients of a parent name may reach r, which requires the same scheme and keys.
 func (r *Reversed) nestsIn(above *Reversed) bool {
 	return schemeOf(r.Written) == schemeOf(above.Written) && slices.EqualFunc(r.Keys, above.Keys, sameKey)
 }
 
-// ConnectsByTLS reports whether the gateway is the inner one at a meeting place over TLS, where it needs
-// its trust store and may show a certificate of its key store.
+// ConnectsByTLS reports whether this gateway is the inner one at a TLS endpoint, where it needs its trust store and may
+// present a certificate from its key store.
 func (c *Config) ConnectsByTLS() bool {
 	return slices.ContainsFunc(c.Meetings, func(m *Meeting) bool { return m.Service == nil && m.Place.Secure() })
 }

@@ -4,9 +4,9 @@ import (
 	"slices"
 )
 
-// checkBinders says which certificates are asked for and required at an outer meeting place, and finds
-// names that nobody could bind, or anybody.
-func (l *loader) checkBinders(g *gathering) {
+// checkBinders decides which certificates an outer tunnel endpoint requests and requires, and reports names that no gateway
+// could bind, or that any could.
+func (l *loader) checkBinders(g *endpointBuilder) {
 	a := g.Service.Accepts[0]
 	remedy := "write it with wss or ssl"
 	if g.Place.Secure() {
@@ -16,7 +16,7 @@ func (l *loader) checkBinders(g *gathering) {
 	var before *node
 	for _, r := range g.Names {
 		w := g.names[r.Name]
-		named := slices.ContainsFunc(r.From, certified)
+		named := slices.ContainsFunc(r.From, isCertName)
 		r.Certificate = a.TLS && w.verify == "required"
 		a.Asks = a.Asks || a.TLS && (named || w.verify != "none")
 		if r.Keys == nil && r.From == nil && !r.Certificate && !w.options.has("kz:reverse.key") {
@@ -25,7 +25,8 @@ func (l *loader) checkBinders(g *gathering) {
 		if w.n == before {
 			continue
 		}
-		switch before = w.n; {
+		before = w.n
+		switch {
 		case named && !a.TLS:
 			l.errorf(w.options.pos("kz:reverse.from"), "KZ-23", "%s: <kz:reverse.from> names certificates, and nobody can show one at the meeting place %s, which has no TLS; %s, or name keys as key:ID", l.service(w.n), g.Place, remedy)
 		case named && l.cfg.TrustStore == nil:
@@ -42,8 +43,8 @@ func (l *loader) checkBinders(g *gathering) {
 	}
 }
 
-// local reports whether only this machine can be at the other end.
-func (g *gathering) local() bool {
+// local reports whether the peer can only be on this machine.
+func (g *endpointBuilder) local() bool {
 	if !isLoopback(g.Place) || !g.outer {
 		return isLoopback(g.Place)
 	}
@@ -51,17 +52,17 @@ func (g *gathering) local() bool {
 	return b.Pipe != "" || b.loopback()
 }
 
-// checkReadable warns where a key may make somebody believe that a tunnel is encrypted.
-func (l *loader) checkReadable(g *gathering) {
+// checkPlaintext warns about a key on an endpoint without TLS, which could be mistaken for encryption.
+func (l *loader) checkPlaintext(g *endpointBuilder) {
 	i := slices.IndexFunc(g.Names, func(r *Reversed) bool { return r.Keys != nil })
 	if i >= 0 && !g.Place.Secure() && !g.local() {
 		l.warnf(g.Pos, "KZ-24", "the meeting place %s has no TLS: the key proves who connects, but whoever is on the way can read and change the traffic; write it with wss or ssl on both sides", g.Place)
 	}
 }
 
-// checkBothSides finds names that an inner gateway would bind at itself.
-func (l *loader) checkBothSides(g *gathering) {
-	outer := l.gatherings[side{g.Place, true}]
+// checkBothSides finds names that an inner gateway would bind at its own endpoint.
+func (l *loader) checkBothSides(g *endpointBuilder) {
+	outer := l.endpoints[side{g.Place, true}]
 	for _, r := range g.Names {
 		if outer != nil && outer.names[r.Name] != nil {
 			l.errorf(r.Pos, "KZ-23", "service %q accepts %s by the meeting place %s, and service %q of the same file connects to it there; put them into the files of two gateways, or join them by a pipe that is not reversed", shown(r.Services[0].Name), shown(r.Label()), g.Place, shown(outer.names[r.Name].Services[0].Name))
@@ -69,14 +70,14 @@ func (l *loader) checkBothSides(g *gathering) {
 	}
 }
 
-// reversedNames lists names for a message, not too many.
+// reversedNames lists the first few names, for a message.
 func reversedNames(all []*Reversed) string {
-	const most = 8
+	const maxShown = 8
 	var names []string
-	for _, r := range all[:min(len(all), most)] {
+	for _, r := range all[:min(len(all), maxShown)] {
 		names = append(names, shown(r.Label()))
 	}
-	if len(all) > most {
+	if len(all) > maxShown {
 		names = append(names, "...")
 	}
 	return list(names)

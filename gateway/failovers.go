@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/service/proxy"
 )
 
-// moves are the clients of s that change their back end, or wait for one; nil where none does.
-func (s *service) moves() *proxy.FailoverStats {
+// failovers returns the statistics of clients that change or wait for a back end, or nil if s has no such clients.
+func (s *service) failovers() *proxy.FailoverStats {
 	p, ok := s.run.(*proxy.Service)
 	if !ok {
 		return nil
@@ -22,8 +22,8 @@ func (s *service) moves() *proxy.FailoverStats {
 	return p.Failovers()
 }
 
-func (s *service) measureMoves(e metrics.Emitter) {
-	m := s.moves()
+func (s *service) measureFailovers(e metrics.Emitter) {
+	m := s.failovers()
 	if m == nil {
 		return
 	}
@@ -37,14 +37,14 @@ func (s *service) measureMoves(e metrics.Emitter) {
 	e.Histogram(metrics.UpstreamGap, counts, sum, name)
 }
 
-// circleTime is how long an alarm stays after the last client that went in circles.
-const circleTime = time.Minute
+// loopAlarmTime is how long the alarm lasts after the last failover loop.
+const loopAlarmTime = time.Minute
 
-// circles has an alarm for each service whose back ends send clients from one to the next.
-func (l *services) circles(now time.Time) (list []api.Trouble) {
+// failoverLoops returns an alarm for each service whose back ends keep handing clients over to one another.
+func (l *services) failoverLoops(now time.Time) (list []api.Trouble) {
 	for _, s := range l.list {
-		m := s.moves()
-		if m == nil || now.Sub(m.Totals().LastLoop) >= circleTime {
+		m := s.failovers()
+		if m == nil || now.Sub(m.Totals().LastLoop) >= loopAlarmTime {
 			continue
 		}
 		list = append(list, api.Trouble{Alarm: api.Alarm{

@@ -92,7 +92,7 @@ func TestChainIsValid(t *testing.T) {
 		for _, c := range []struct {
 			after time.Duration
 			want  *issued
-		}{{0, now}, {2*day - soon - time.Minute, now}, {2*day - time.Minute, next}, {30 * day, next}} {
+		}{{0, now}, {2*day - expiryMargin - time.Minute, now}, {2*day - time.Minute, next}, {30 * day, next}} {
 			time.Sleep(c.after - time.Since(leaf.NotBefore.Add(day)))
 			if err := f.load(time.Now()); err != nil {
 				t.Fatal(err)
@@ -117,7 +117,7 @@ func TestOldCrossCertificate(t *testing.T) {
 		t.Errorf("%d certificates for clients that may not know the root, want 3", got)
 	}
 	a.roots.AddCert(root.Certificate)
-	if chain := a.chain(leaf.Certificate, time.Now()); len(chain) != 2 || !Judge(chain, time.Now()).Usable() {
+	if chain := a.chain(leaf.Certificate, time.Now()); len(chain) != 2 || !Evaluate(chain, time.Now()).Usable() {
 		t.Errorf("%d certificates for clients that know the root, want 2", len(chain))
 	}
 }
@@ -139,7 +139,7 @@ func TestVerdict(t *testing.T) {
 	} {
 		above := issue(t, "between", c.above[0], c.above[1], root, nil)
 		leaf := issue(t, "gw.example.com", c.leaf[0], c.leaf[1], above, nil)
-		v := Judge([]*x509.Certificate{leaf.Certificate, above.Certificate}, time.Now())
+		v := Evaluate([]*x509.Certificate{leaf.Certificate, above.Certificate}, time.Now())
 		if got := v.For("gw.example.com"); v.Usable() != c.usable || !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%v below %v: usable %v, %q, want %q", c.leaf, c.above, v.Usable(), got, c.want)
 		}

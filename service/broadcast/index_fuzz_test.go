@@ -8,11 +8,11 @@ func FuzzClaim(f *testing.F) {
 	f.Add([]byte("-"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		const now = 1798000000000
-		c, ok := claimOf(text, now)
+		c, ok := parseCursor(text, now)
 		if !ok {
 			return
 		}
-		if again, ok := claimOf([]byte(c.String()), now); !ok || again != c {
+		if again, ok := parseCursor([]byte(c.String()), now); !ok || again != c {
 			t.Errorf("%q: %+v, and again %+v, %v", text, c, again, ok)
 		}
 	})

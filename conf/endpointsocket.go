@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// joinOutside takes what a service says about the socket of a meeting place.
-func (l *loader) joinOutside(g *gathering, n *node, o settings, r *reversal) {
+// mergeOuter merges a service's options for the listening socket of a tunnel endpoint.
+func (l *loader) mergeOuter(g *endpointBuilder, n *node, o settings, r *reversal) {
 	g.own = g.own || !r.socks.socks()
 	g.plain = g.plain || o.text("ssl.encryption") == "disabled"
 
@@ -14,12 +14,12 @@ func (l *loader) joinOutside(g *gathering, n *node, o settings, r *reversal) {
 	if b, ok := o.value("tcp.bind").(Bind); ok {
 		options.Binds = map[string]Bind{"tcp": b}
 	}
-	c, _, err := r.below.descend(r.place)
+	c, _, err := r.below.descend(r.endpoint)
 	if err != nil {
-		l.errorf(o.pos(c.Option), "O-3", "%s: meeting place %s: %v", l.service(n), r.place, err)
+		l.errorf(o.pos(c.Option), "O-3", "%s: meeting place %s: %v", l.service(n), r.endpoint, err)
 		return
 	}
-	a := &Accept{URI: r.place}
+	a := &Accept{URI: r.endpoint}
 	a.bindTo(c, &options)
 	a.Pos = o.pos(a.Bind.Option)
 	switch {
@@ -27,12 +27,12 @@ func (l *loader) joinOutside(g *gathering, n *node, o settings, r *reversal) {
 	case g.socket == nil:
 		g.socket = a
 	case a.Bind.Socket() != g.socket.Bind.Socket():
-		l.errorf(a.Pos, "KZ-23", "%s: the meeting place %s is bound to %s here and to %s at %s; make them equal, or remove one", l.service(n), r.place, a.Bind, g.socket.Bind, g.socket.Pos.from(a.Pos))
+		l.errorf(a.Pos, "KZ-23", "%s: the meeting place %s is bound to %s here and to %s at %s; make them equal, or remove one", l.service(n), r.endpoint, a.Bind, g.socket.Bind, g.socket.Pos.from(a.Pos))
 	}
 }
 
-// listenAt adds the service that accepts inner gateways at a meeting place.
-func (l *loader) listenAt(g *gathering) {
+// listenAt adds the service that accepts inner gateways at a tunnel endpoint.
+func (l *loader) listenAt(g *endpointBuilder) {
 	a := g.socket
 	if a == nil {
 		a = &Accept{URI: g.Place, Bind: l.bindOf(g), TLS: g.Place.Secure()}
@@ -43,31 +43,31 @@ func (l *loader) listenAt(g *gathering) {
 		l.errorf(other.Pos, "S-2", "service name %q is that of a meeting place (%s); rename the service", shown(s.Name), g.Pos.from(other.Pos))
 	}
 	settingsOf(connectBlock).fill(&s.ConnectOptions)
-	o, beside := &s.AcceptOptions, new(AcceptOptions)
+	o, shared := &s.AcceptOptions, new(AcceptOptions)
 	settingsOf(acceptBlock).fill(o)
 	o.Without = a.Without
 
 	if first := l.firstOn(a); first != nil {
-		beside = &first.AcceptOptions
-		if option, _, _ := g.tls.Differs(TLSOptions{Ciphers: beside.TLS.Ciphers, Protocols: beside.TLS.Protocols, VerifyClient: "none"}); option != "" && g.tlsFrom != nil {
+		shared = &first.AcceptOptions
+		if option, _, _ := g.tls.Differs(TLSOptions{Ciphers: shared.TLS.Ciphers, Protocols: shared.TLS.Protocols, VerifyClient: "none"}); option != "" && g.tlsFrom != nil {
 			l.warnf(g.tlsFrom.pos, "T-7", "<%s> has no effect, the meeting place %s shares %s with service %q and has its TLS options; set ssl.ciphers and ssl.protocols there, or use another port", g.tlsFrom.tag(), g.Place, a.Bind, shown(first.Name))
 		}
 	} else {
-		settingsOf(acceptBlock, l.defaults.one("accept-options")).fill(beside)
-		beside.TLS = g.tls
-		beside.TLS.Encryption = !g.plain
+		settingsOf(acceptBlock, l.defaults.one("accept-options")).fill(shared)
+		shared.TLS = g.tls
+		shared.TLS.Encryption = !g.plain
 	}
-	o.TLS, o.TrustedProxies, o.ProxyProtocol = beside.TLS, beside.TrustedProxies, beside.ProxyProtocol
-	o.ReusePort, o.ServerHeader = beside.ReusePort, beside.ServerHeader
+	o.TLS, o.TrustedProxies, o.ProxyProtocol = shared.TLS, shared.TrustedProxies, shared.ProxyProtocol
+	o.ReusePort, o.ServerHeader = shared.ReusePort, shared.ServerHeader
 	a.TLS = a.TLS && o.TLS.Encryption
 	g.Service = s
 	l.cfg.Services = append(l.cfg.Services, s)
 }
 
-// firstAccept finds among the accepts that listen for streams.
-func (l *loader) firstAccept(fits func(*Accept) bool) (*Service, *Accept) {
+// firstAccept returns the first stream listener that match accepts, and its service.
+func (l *loader) firstAccept(match func(*Accept) bool) (*Service, *Accept) {
 	for _, s := range l.cfg.Services {
-		i := slices.IndexFunc(s.Accepts, func(a *Accept) bool { return !a.Reversed && a.URI.Scheme != "udp" && fits(a) })
+		i := slices.IndexFunc(s.Accepts, func(a *Accept) bool { return !a.Reversed && a.URI.Scheme != "udp" && match(a) })
 		if i >= 0 && s.Tolerated == "" {
 			return s, s.Accepts[i]
 		}
@@ -75,8 +75,8 @@ func (l *loader) firstAccept(fits func(*Accept) bool) (*Service, *Accept) {
 	return nil, nil
 }
 
-// bindOf gives the socket of a meeting place whose options name none.
-func (l *loader) bindOf(g *gathering) Bind {
+// bindOf returns the listen address of an endpoint whose options give none.
+func (l *loader) bindOf(g *endpointBuilder) Bind {
 	u := g.Place
 	if _, a := l.firstAccept(func(a *Accept) bool { return a.URI.Host == u.Host && a.URI.Iface == u.Iface && a.URI.Port == u.Port }); a != nil {
 		return a.Bind
@@ -84,19 +84,19 @@ func (l *loader) bindOf(g *gathering) Bind {
 	if !g.own || isAddress(u.Host) || isLoopback(u) || u.Iface != "" {
 		return bindFor(u, nil)
 	}
-	for _, fits := range []func(*Accept) bool{
+	for _, match := range []func(*Accept) bool{
 		func(a *Accept) bool { return a.URI.Port == u.Port && a.Bind.Pipe == "" && !a.Bind.loopback() },
 		func(a *Accept) bool { return a.URI.Port == u.Port && a.Bind.Pipe == "" },
 		func(a *Accept) bool { return a.Bind.Port == u.Port },
 	} {
-		if _, a := l.firstAccept(fits); a != nil {
+		if _, a := l.firstAccept(match); a != nil {
 			return a.Bind
 		}
 	}
-	return Bind{Port: u.Port} // a machine in a cloud does not have the address of its public name
+	return Bind{Port: u.Port} // a cloud machine does not own the address of its public name
 }
 
-// firstOn gives a service that has an accept on the socket of a; nil when there is none.
+// firstOn returns a service that has an accept on the same socket as a, or nil.
 func (l *loader) firstOn(a *Accept) *Service {
 	socket := a.Bind.Socket()
 	same, _ := l.firstAccept(func(b *Accept) bool { return b.Bind.Port == a.Bind.Port && b.Bind.Socket() == socket })

@@ -1,0 +1,148 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A member that listens on a wildcard address must find out at which local address the others reach it. That is the source
+// address of its route to them.
+
+// findTimeout bounds the DNS lookups of the seeds.
+const findTimeout = time.Second
+
+// findAddress chooses the address that a member with a wildcard accept advertises.
+func (o *Options) findAddress() (netip.Addr, error) {
+	if p := o.Before; p != nil && o.canAdvertise(p.Reached) && isLocal(p.Reached) {
+		return p.Reached, nil
+	}
+	if o.Multicast.IsValid() && o.Interface != "" {
+		if i, err := net.InterfaceByName(o.Interface); err == nil {
+			addrs, _ := i.Addrs()
+			if a := o.firstUsable(addrs); a.IsValid() {
+				return a, nil
+			}
+		}
+	}
+	if a := o.commonSource(o.seedAddrs()); a.IsValid() {
+		return a, nil
+	}
+	for _, remote := range []string{"192.0.2.1:9", "[2001:db8::1]:9"} {
+		if a := o.sourceTo(netip.MustParseAddrPort(remote)); a.IsValid() {
+			return a, nil
+		}
+	}
+	addrs, _ := net.InterfaceAddrs()
+	if a := o.firstUsable(addrs); a.IsValid() {
+		return a, nil
+	}
+	return netip.Addr{}, fmt.Errorf("cluster accept %s: no address to advertise could be found; set an explicit one (this machine has %s)", o.Bind.Addr(), localAddrs())
+}
+
+// seedAddrs returns the addresses of the seeds that resolve in time, and the multicast group.
+func (o *Options) seedAddrs() (list []netip.AddrPort) {
+	ctx, cancel := context.WithTimeout(context.Background(), findTimeout)
+	defer cancel()
+	lookup := o.lookup
+	if lookup == nil {
+		lookup = net.DefaultResolver.LookupNetIP
+	}
+	found := make([][]netip.AddrPort, len(o.Seeds))
+	var lookups sync.WaitGroup
+	for i, text := range o.Seeds {
+		s, err := parseSeed(text)
+		if a, notIP := netip.ParseAddr(s.host); err == nil && notIP == nil {
+			found[i] = []netip.AddrPort{netip.AddrPortFrom(a.Unmap(), s.port)}
+		} else if err == nil {
+			lookups.Go(func() { found[i], _ = s.resolve(ctx, lookup) })
+		}
+	}
+	lookups.Wait()
+	list = slices.Concat(found...)
+	if o.Multicast.IsValid() {
+		list = append(list, o.Multicast)
+	}
+	return list
+}
+
+// commonSource returns the source address of most routes to others, or zero. It prefers any address to a loopback one.
+func (o *Options) commonSource(others []netip.AddrPort) (best netip.Addr) {
+	votes := make(map[netip.Addr]int)
+	for _, to := range others {
+		a := o.sourceTo(to)
+		if !a.IsValid() {
+			continue
+		}
+		votes[a]++
+		if !best.IsValid() || best.IsLoopback() && !a.IsLoopback() || best.IsLoopback() == a.IsLoopback() && votes[a] > votes[best] {
+			best = a
+		}
+	}
+	return best
+}
+
+// sourceTo returns the source address of the route to a host, or zero if there is none. No packet is sent.
+func (o *Options) sourceTo(to netip.AddrPort) netip.Addr {
+	if !o.canAdvertise(to.Addr()) {
+		return netip.Addr{}
+	}
+	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
+	if err != nil {
+		return netip.Addr{}
+	}
+	defer c.Close()
+	if a := c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(); o.canAdvertise(a) {
+		return a
+	}
+	return netip.Addr{}
+}
+
+// canAdvertise reports whether the wildcard accept listens on a, and a is usable by other hosts.
+func (o *Options) canAdvertise(a netip.Addr) bool {
+	return a.IsValid() && a.Zone() == "" && !a.IsLinkLocalUnicast() && (a.Is4() || o.Bind.Addr().Is6())
+}
+
+func (o *Options) firstUsable(addrs []net.Addr) netip.Addr {
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && o.canAdvertise(p.Addr()) && !p.Addr().IsLoopback() {
+			return p.Addr()
+		}
+	}
+	return netip.Addr{}
+}
+
+// Elsewhere returns the address at which the others reach this member if it differs from the advertised one. Otherwise, or if
+// the address is configured, it returns zero. It checks the routes to linked members and to recently joined seeds.
+func (c *Cluster) Elsewhere() netip.Addr {
+	if !c.o.found.IsValid() {
+		return netip.Addr{}
+	}
+	peers := c.heal.joinedAt(time.Now())
+	for _, m := range c.Others() {
+		if m.Linked {
+			peers = append(peers, m.Addr)
+		}
+	}
+	own := c.self.Addr.Addr()
+	if slices.ContainsFunc(peers, func(a netip.AddrPort) bool { return c.o.sourceTo(a) == own }) {
+		return netip.Addr{}
+	}
+	return c.o.commonSource(peers)
+}
+
+// joinedAt returns the addresses at which a join recently succeeded.
+func (h *healer) joinedAt(now time.Time) (list []netip.AddrPort) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for a, c := range h.known {
+		if now.Sub(c.met) < 2*satisfied {
+			list = append(list, a)
+		}
+	}
+	return list
+}
