@@ -81,7 +81,7 @@ func (c *connector) dial() {
 	if c.stopped.Load() || c.ch != nil {
 		return
 	}
-	if c.lease.Acquire() != nil {
+	if err := c.lease.Acquire(); err != nil {
 		for _, b := range c.s.pool.Backends() {
 			if len(b.Addrs()) == 0 {
 				b.Failed(outage.ErrUnknownName, 0)

@@ -28,11 +28,9 @@ type Backend struct {
 	// Addrs returns the current addresses. It is called on event loops and must not block.
 	Addrs func() []netip.AddrPort
 	// Probe is the health check. Without one, endpoints are never marked down, since nothing would mark them up.
-	Probe ProbeFunc
-	// Datagrams says that the backend speaks UDP, where a probe that succeeds proves nothing.
-	Datagrams bool
-	// HTTP says that clients wait for responses, not only for connections.
-	HTTP bool
+	Probe     ProbeFunc
+	Datagrams bool // it speaks UDP, where a probe that succeeds proves nothing
+	HTTP      bool // clients wait for responses, not only for connections
 	*Stats
 	Index int // in the pool; set by [New]
 

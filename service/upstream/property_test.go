@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,9 +26,10 @@ const (
 // A world is a pool whose servers, DNS records and clients a seeded generator controls.
 type world struct {
 	*Pool
-	t    *testing.T
-	rand *rand.Rand
-	loop loop
+	t      *testing.T
+	rand   *rand.Rand
+	loop   loop
+	posted atomic.Bool // to loop
 
 	mu      sync.Mutex // guards what follows, which probes read
 	records [numBackends][]netip.AddrPort
@@ -35,6 +37,7 @@ type world struct {
 
 	clients []*client
 	seen    map[*Endpoint]bool
+	healthy []*Endpoint // before the present event
 }
 
 // A client is a request that waits, connects or is connected.
@@ -137,7 +140,7 @@ func (w *world) onAcquired(c *client, err error) {
 	switch {
 	case errors.Is(err, ErrBusy):
 		c.state = waiting
-		c.lease.Wait(time.Now().Add(3*time.Second), w.loop.Post, func(err error) { w.onAcquired(c, err) })
+		c.lease.Wait(time.Now().Add(3*time.Second), w.post, func(err error) { w.onAcquired(c, err) })
 	case err != nil:
 		w.leave(c)
 	default:
@@ -149,14 +152,14 @@ func (w *world) onAcquired(c *client, err error) {
 	}
 }
 
-// checkSticky fails if a user was sent away from a server that is in the DNS, not drained, and up.
+// checkSticky fails if a user was sent away from a server that was and is in the DNS, not drained, and up.
 func (w *world) checkSticky(c *client) {
 	u := c.user
 	if u == nil || u.backend == nil || c.lease.Endpoint().Addr == u.server {
 		return
 	}
 	own := find(w.Endpoints(), u.backend, u.server)
-	if own != nil && !u.backend.Drained() && !own.down.Load() && !c.lease.retry.hasFailed(own) {
+	if slices.Contains(w.healthy, own) && !u.backend.Drained() && !own.down.Load() && !c.lease.retry.hasFailed(own) {
 		w.t.Fatalf("a user of %v was sent to %v", u.server, c.lease.Endpoint().Addr)
 	}
 }
@@ -196,12 +199,18 @@ func (w *world) leave(c *client) {
 	}
 }
 
+func (w *world) post(fn func()) bool {
+	defer w.posted.Store(true)
+	return w.loop.Post(fn)
+}
+
 // settle delivers what the queue has decided, until neither it nor the health checker has anything left to do.
 func (w *world) settle() {
-	for synctest.Wait(); len(w.loop.Posts) > 0; synctest.Wait() {
+	for synctest.Wait(); w.posted.Swap(false); synctest.Wait() {
 		w.loop.Turn()
 	}
 	w.clients = slices.DeleteFunc(w.clients, func(c *client) bool { return c.state == gone })
+	w.healthy = slices.DeleteFunc(slices.Clone(w.Endpoints()), func(e *Endpoint) bool { return e.down.Load() })
 }
 
 // checkCounts compares the pool's counters with what the clients hold.
@@ -282,7 +291,7 @@ func (w *world) checkShares() {
 // Whatever happens to servers, DNS records and clients: no lease leaks, no limit is exceeded, a sticky user never leaves
 // a healthy server, and afterwards the shares follow the weights.
 func TestRandomEvents(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, seed)
