@@ -51,8 +51,7 @@ func (a *authorities) chain(cert *x509.Certificate, now time.Time) []*x509.Certi
 	return chain
 }
 
-// rooted reports whether clients trust cert's issuer directly. An expired cross-certificate from an older root would then only
-// do harm.
+// rooted reports whether clients trust cert's issuer directly, in which case an expired cross-certificate only does harm.
 func (a *authorities) rooted(cert *x509.Certificate, now time.Time) bool {
 	_, err := cert.Verify(x509.VerifyOptions{Roots: a.roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	return err == nil
@@ -82,8 +81,7 @@ func (a *authorities) issuer(cert *x509.Certificate, now time.Time) (best *x509.
 	return best
 }
 
-// signed reports whether cert may have been signed by the given authority. Signatures with obsolete algorithms pass: rejecting
-// them is up to the client.
+// signed reports whether by may have signed cert. Obsolete signature algorithms pass: rejecting them is up to the client.
 func signed(cert, by *x509.Certificate) bool {
 	if a, b := cert.AuthorityKeyId, by.SubjectKeyId; len(a) > 0 && len(b) > 0 && !bytes.Equal(a, b) {
 		return false

@@ -9,8 +9,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// readPKCS12 tries the library's three decoders: for any number of RSA and ECDSA keys, for one key of any type, and for Java
-// trust stores.
+// readPKCS12 tries the library's three decoders: any number of RSA and ECDSA keys, one key of any type, Java trust stores.
 func (c *contents) readPKCS12(data []byte, password string) error {
 	if !hasBoundedMAC(data, maxRounds) {
 		return errors.New("the PKCS12 store is damaged or not protected by a password; make it anew with one, or use PEM")

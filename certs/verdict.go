@@ -67,8 +67,7 @@ func (v Verdict) Authority() string {
 	return name(v.Of)
 }
 
-// For describes the problem for clients of host, as in "the certificate for gw.example.com expired on 2026-12-24". It returns
-// "" if there is none.
+// For describes the problem for clients of host, if any: "the certificate for gw.example.com expired on 2026-12-24".
 func (v Verdict) For(host string) string {
 	what := "the certificate for " + host
 	if by := v.Authority(); by != "" {

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// checkRoles warns about required roles that no user can have, because all roles come from user files and none of the files
-// defines them.
+// checkRoles warns about required roles that no user can have: all roles come from user files, and none defines these.
 func (l *loader) checkRoles() {
 	for _, s := range l.cfg.Services {
 		if !s.Protected || s.Tolerated != "" {

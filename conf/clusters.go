@@ -25,8 +25,7 @@ func clustersOf(rep *report, cfgs []*Config) (groups [][]*Config) {
 	return groups
 }
 
-// belongsWith reports whether two files are meant for one cluster: both name it, or one has a cluster and both serve the same
-// tunnel names.
+// belongsWith reports whether two files are for one cluster: both name it, or one has it and both share a tunnel name.
 func (c *Config) belongsWith(d *Config) bool {
 	if c.Cluster == nil && d.Cluster == nil || oneCluster(c, d) {
 		return c.Cluster != nil

@@ -10,8 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/secrets"
 )
 
-// parseProxy parses http://[user:password@]host[:port], and returns nil for anything else. The password may contain any
-// character, escaped or not.
+// parseProxy parses http://[user:password@]host[:port], or returns nil. The password may hold any character, even unescaped.
 func parseProxy(text string) *url.URL {
 	scheme, rest, _ := strings.Cut(text, "://")
 	at := strings.LastIndexByte(rest, '@')
@@ -59,7 +58,8 @@ func (l *loader) chooseProxy(g *endpointBuilder) {
 	if g.Proxy != nil {
 		return
 	}
-	if g.Direct = matchesHosts(l.proxyProperty("http.nonProxyHosts"), g.Place.Host); g.Direct {
+	g.Direct = matchesHosts(l.proxyProperty("http.nonProxyHosts"), g.Place.Host)
+	if g.Direct {
 		return
 	}
 	kind, defaultPort := "http", "80"
@@ -71,7 +71,8 @@ func (l *loader) chooseProxy(g *endpointBuilder) {
 		return
 	}
 	port := cmp.Or(l.proxyProperty(kind+".proxyPort"), defaultPort)
-	if g.Proxy = parseProxy("http://" + net.JoinHostPort(strings.Trim(host, "[]"), port)); g.Proxy == nil || g.Proxy.User != nil {
+	g.Proxy = parseProxy("http://" + net.JoinHostPort(strings.Trim(host, "[]"), port))
+	if g.Proxy == nil || g.Proxy.User != nil {
 		l.errorf(g.Pos, "KZ-21", "system properties %s.proxyHost and %[1]s.proxyPort name no proxy on the way to the meeting place %s; write a host alone, without scheme, port or login, and a number from 1 to 65535", kind, g.Place)
 		return
 	}

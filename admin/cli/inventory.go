@@ -45,8 +45,7 @@ func (t *talk) inventory() (i inventory, err error) {
 	return i, err
 }
 
-// latest fetches the newest conversation that matches filter, and the number of matches. It excludes HTTP requests, which are
-// short-lived.
+// latest fetches the newest conversation that matches filter, and the match count. Short-lived HTTP requests are excluded.
 func (t *talk) latest(filter string) (api.SessionPage, error) {
 	return get[api.SessionPage](t.gateway, "sessions", url.Values{"member": {"self"}, "filter": {"transport!=http", filter}, "sort": {"-id"}, "limit": {"1"}})
 }
@@ -102,8 +101,7 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	return max(lost, v.Closed[api.NotTakenOver]), err // which the member counts as ended
 }
 
-// away returns the members that accept connections but have no link to this one. Members that left or are paused are not
-// included.
+// away returns the members that accept connections but have no link to this one, except those that left or are paused.
 func (t *talk) away(members []api.Member) (names []string) {
 	c, err := get[api.Cluster](t.gateway, "cluster", nil)
 	for _, m := range members {

@@ -76,8 +76,7 @@ func (c *comparison) run(x, y []uint64) {
 	c.same = c.to == end && c.to > c.from && 2*(c.to-c.from) >= min(len(x), len(y))
 }
 
-// better reports whether the first difference of c is more informative than that of d: it follows a few equal messages, and
-// comes early.
+// better reports whether c's first difference is more informative than d's: it follows a few matches, and comes early.
 func (c *comparison) better(d *comparison) bool {
 	few, fewer := min(c.to-c.from, 8), min(d.to-d.from, 8)
 	return few > fewer || few == fewer && c.from < d.from

@@ -30,8 +30,7 @@ func mayWriteBoth(outer string, force bool) error {
 	return nil
 }
 
-// writeInner writes the inner gateway's configuration and the key. It keeps an existing key, which running gateways may be
-// using.
+// writeInner writes the inner gateway's configuration and key. It keeps an existing key, which running gateways may use.
 func writeInner(dir string, p *draft.Plan) error {
 	text, err := p.InnerText()
 	if err != nil {

@@ -12,8 +12,7 @@ import (
 
 const releaseRemedy = "run the same release on all members, or two that follow each other (docs/zero-downtime.md)"
 
-// releaseAlarms returns an alarm for each member whose release is incompatible, and for each without a link, whatever the
-// cause.
+// releaseAlarms returns an alarm for each member with an incompatible release, and for each that lacks a link for any reason.
 func (m *Members) releaseAlarms(now time.Time) (list []api.Trouble) {
 	if m.Joined == nil {
 		return nil

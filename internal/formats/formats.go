@@ -67,8 +67,7 @@ func Written() (numbers []byte) {
 	return numbers
 }
 
-// Unread returns the formats that this release cannot read from a member that writes the given versions. Release eb2d651
-// announces none.
+// Unread returns the formats that this release cannot read, given a member's written versions. eb2d651 announces none.
 func Unread(written []byte) (list []*Unknown) {
 	for i, f := range announced() {
 		if i < len(written) && written[i] > f.Reads {

@@ -17,8 +17,7 @@ type Dialer struct {
 	silent Silent[netip.AddrPort]
 }
 
-// Try connects to each address of server (host:port) in turn until try returns nil, with timeouts as in [Silent.Try]. try owns
-// the connection.
+// Try connects to each address of server (host:port) until try returns nil, as in [Silent.Try]. try owns the connection.
 func (d *Dialer) Try(ctx context.Context, server string, timeout time.Duration, try func(context.Context, net.Conn) error) error {
 	list, err := d.addresses(ctx, server)
 	if err != nil {

@@ -11,8 +11,7 @@ import (
 	"path/filepath"
 )
 
-// Stream reports whether name is a device, a pipe or the standard output. It then has no directory for related files, and no
-// content to protect.
+// Stream reports whether name is a device, a pipe or stdout, which has no place for related files and no content to protect.
 func Stream(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || isStdout(info))
@@ -54,8 +53,7 @@ type existsError struct{}
 func (existsError) Error() string        { return "exists" }
 func (existsError) Is(target error) bool { return target == fs.ErrExist }
 
-// Write writes text to name. A regular file is replaced atomically and keeps its owner and permissions; mode applies to a new
-// file.
+// Write writes text to name. A regular file is replaced atomically and keeps its owner and mode; mode is for a new file.
 func Write(name string, text []byte, mode fs.FileMode, overwrite bool) error {
 	if err := Check(name, overwrite); err != nil {
 		return err

@@ -1,5 +1,4 @@
-// Package textfile reads text as editors save it: with a byte order mark, in UTF-16 or a Windows code page, and with any
-// system's line ends.
+// Package textfile reads text as editors save it: with a byte order mark, in UTF-16 or a code page, with any line ends.
 package textfile
 
 import (
