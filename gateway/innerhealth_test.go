@@ -64,10 +64,10 @@ func servedBy(t *testing.T, scheme, at string) string {
 
 func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ outerType, innerType, scheme, backScheme, outerOptions string }{
-		{"proxy", "proxy", "ws", "tcp", ""},
-		{"proxy", "broadcast", "ws", "tcp", ""},
-		{"http.proxy", "http.proxy", "http", "http", "<http.keepalive>disabled</http.keepalive>"},
+	for _, c := range []struct{ outerType, innerType, scheme, backScheme string }{
+		{"proxy", "proxy", "ws", "tcp"},
+		{"proxy", "broadcast", "ws", "tcp"},
+		{"http.proxy", "http.proxy", "http", "http"},
 	} {
 		t.Run(c.innerType, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +76,7 @@ func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
 			option := "<kz:reverse>tcp://" + freeport.At(t, "127.0.0.1") + "</kz:reverse>"
 			log := new(testkit.Log)
 			outer := startWith(t, log, fmt.Sprintf(service, c.scheme+"://"+at+"/", name, c.outerType,
-				"<connect-options>"+option+c.outerOptions+"<socks.timeout>2 seconds</socks.timeout></connect-options>"))
+				"<connect-options>"+option+"<socks.timeout>2 seconds</socks.timeout></connect-options>"))
 			backs, stop := map[string]string{}, map[string]func(){}
 			for _, letter := range []string{"a", "b"} {
 				backs[letter] = freeport.At(t, "127.0.0.1")
