@@ -290,3 +290,22 @@ func TestHalfCloseBehindAnUpgrade(t *testing.T) {
 	}
 	eventually(t, "the sessions to end", func() bool { return g.Sessions() == 0 })
 }
+
+// A back end that refuses an upload and closes without reading it resets its connection. The client still gets its status.
+func TestEarlyResponseOfAClosingBackEnd(t *testing.T) {
+	t.Parallel()
+	back := rawBackEnd(t, func(c *net.TCPConn, in *bufio.Reader, _ *http.Request) {
+		in.Peek(1)
+		io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+	})
+	at := freeport.At(t, "127.0.0.171")
+	start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
+	for i := range 20 {
+		conn, in := dialRaw(t, at)
+		fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n", at, 2<<20)
+		conn.Write(make([]byte, 2<<20))
+		if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != 413 {
+			t.Fatalf("upload %d: %+v, %v", i, r, err)
+		}
+	}
+}

@@ -265,6 +265,9 @@ func (c *connection) gone() {
 	}
 }
 
+// ReadsToEnd has the transport deliver an early response even if the back end has closed without reading the request body.
+func (c *connection) ReadsToEnd() {}
+
 // EOF implements [session.Handler].
 func (c *connection) EOF() {
 	c.keepAlive = false
