@@ -342,39 +342,41 @@ func (g *generator) carried(k *engine.KeptCarried) {
 	g.change(&joint.Conn.FD) // it is numbered anew
 }
 
-func (g *generator) wire(k *reverse.KeptWire) {
-	s := g.stream(&k.Transport, netip.AddrPort{})
+func (g *generator) wire(transport *int, decoder *wsproto.KeptDecoder) {
+	s := g.stream(transport, netip.AddrPort{})
 	s.Nobody = true
 	g.change(&s.Conn.Pending) // both sides bind their names again
-	g.decoder(k.Decoder)
+	g.decoder(decoder)
 }
 
-func (g *generator) tunnels(outer bool) *reverse.KeptLoop {
-	k := random[reverse.KeptLoop](g.sample)
+func (g *generator) tunnels(outer bool) *reverse.Snapshot {
+	k := random[reverse.Snapshot](g.sample)
 	link, single := &k.Links[0], &k.Singles[0]
 	if link.Wire == nil {
 		link.Open, link.Part, link.Begun = false, nil, true
 	} else {
-		g.wire(link.Wire)
+		g.wire(&link.Wire.Transport, link.Wire.Decoder)
 	}
 	link.Streams[0].Name, single.Name = tunnelName, tunnelName
 	g.carried(&link.Streams[0].Conn)
-	g.wire(&single.Wire)
+	g.wire(&single.Wire.Transport, single.Wire.Decoder)
 	if outer {
-		link.Door, link.Loop, link.Loops, link.Begun, link.Binding = reverse.Door{}, 0, 0, false, nil
-		single.Door, single.Bound = reverse.Door{}, false
+		link.Door, link.Loop, link.Loops, link.Begun, link.Binding = reverse.Endpoint{}, 0, 0, false, nil
+		single.Door, single.Bound = reverse.Endpoint{}, false
 		if g.coin() {
 			link.Binding = fmt.Appendf(nil, `{"names":[{"name":%q}]}`, tunnelName)
 			g.change(&link.Log, &link.News) // it is answered again
 		}
 	} else {
-		link.Peer, link.Binding, link.Next, single.Peer = reverse.KeptPeer{}, nil, 0, reverse.KeptPeer{}
+		link.Binding, link.Next = nil, 0
+		reflect.ValueOf(&link.Peer).Elem().SetZero()
+		single.Peer = link.Peer
 		g.change(&link.Log) // it binds its names again
 	}
 	switch {
 	case single.Conn != nil:
 		g.carried(single.Conn)
-		single.Door, single.Bound = reverse.Door{}, false
+		single.Door, single.Bound = reverse.Endpoint{}, false
 	case outer:
 		single.In, single.Out = nil, nil
 	default:
