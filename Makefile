@@ -69,8 +69,8 @@ cover: ## coverage of the unit tests, as bin/cover.html
 	$(GO) tool cover -html=bin/cover.out -o bin/cover.html
 
 golden: ## rewrite the golden files of the configuration and migration tests, what names the release, docs/reference/metrics.md, the files shown in docs/recipes and the pictures
-	$(GO) test ./conf ./setup/migrate -update
-	$(GO) test ./admin/metrics -run TestDocument -update
+	$(GO) test ./conf ./internal/setup/migrate -update
+	$(GO) test ./internal/admin/metrics -run TestDocument -update
 	$(GO) test ./internal/build -run TestReleaseIsNamed -update
 	$(GO) -C e2e test -run 'TestRecipePages|TestWithChromiumCommandCenter$$|TestWithChromiumGuide$$' -p 1 ./browser ./docs -args -update
 
@@ -82,16 +82,16 @@ docs: bin/sphinx ## make a site of the documents, with search: bin/docs/index.ht
 	@echo "open bin/docs/index.html, or put bin/docs on any web server"
 
 cross: ## build and vet for the other systems
-	GOOS=darwin GOARCH=arm64 $(GO) vet ./engine ./run ./cmd/kzfast
+	GOOS=darwin GOARCH=arm64 $(GO) vet ./engine ./internal/run ./cmd/kzfast
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
-	GOOS=freebsd GOARCH=amd64 $(GO) vet ./engine ./run ./cmd/kzfast
+	GOOS=freebsd GOARCH=amd64 $(GO) vet ./engine ./internal/run ./cmd/kzfast
 	GOOS=freebsd GOARCH=amd64 $(GO) build -o /dev/null ./cmd/kzfast
 	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
 	GOOS=windows GOARCH=amd64 $(GO) vet ./cmd/kzfast
 	GOOS=windows GOARCH=amd64 $(GO) build -o /dev/null ./cmd/kzfast
 
 libraries: ## fetch the libraries of the Command Center's page again (npm)
-	admin/page/libraries.sh
+	internal/admin/page/libraries.sh
 
 fuzz: ## every fuzz target for FUZZTIME each
 	@for pkg in $$($(GO) list ./...); do \

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/formats"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 	"pgregory.net/rapid"
 )
 

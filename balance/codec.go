@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kzfast/kzfast/internal/formats"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
 // The wire form of an advert is the number of its format, followed by fields (see package formats)

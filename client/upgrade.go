@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
 // maxAnswer bounds the head of the server's answer, in bytes.

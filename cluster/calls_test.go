@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // answer has n say to each caller who it is, whether it trusts the caller, and what it

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/formats"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
 func sampleMeta() meta {

@@ -5,7 +5,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A member whose image is replaced by one with another address has left the old one: nobody

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/backoff"
-	"github.com/kzfast/kzfast/internal/formats"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/delay"
+	"github.com/kzfast/kzfast/internal/latency"
 )
 
 // An Other is what this member knows of another one that was online in the last 24 hours.
@@ -23,7 +23,7 @@ type Other struct {
 	Skew   time.Duration // how far its clock is ahead of ours, give or take half of RTT
 	NoUDP  bool          // the connection stands, but no probe was answered for a while
 	Lag    time.Duration // how long a newer record of it has been announced that is not here
-	Probes *delay.Histogram
+	Probes *latency.Histogram
 }
 
 // Others lists them, oldest first.
@@ -110,7 +110,7 @@ func (r *registry) pinged(name string, rtt time.Duration, clock []byte, now time
 		return
 	}
 	if s.probes == nil {
-		s.probes = new(delay.Histogram)
+		s.probes = new(latency.Histogram)
 	}
 	s.probes.Add(rtt)
 	first := s.acked.IsZero()

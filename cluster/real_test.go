@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/freeport"
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // patience bounds waits on real sockets; reaching it is a failure, anything

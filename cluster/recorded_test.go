@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/formats/recorded"
+	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
 )
 
 // Members of earlier releases are understood.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/delay"
+	"github.com/kzfast/kzfast/internal/latency"
 )
 
 const (
@@ -35,7 +35,7 @@ type slot struct {
 	// Of probes.
 	acked     time.Time // the last answer
 	rtt, skew time.Duration
-	probes    *delay.Histogram // nil = none answered
+	probes    *latency.Histogram // nil = none answered
 
 	rec       *record   // best of any instance, nil = none
 	shown     []byte    // advert last reported
@@ -60,7 +60,7 @@ type registry struct {
 	bytes   int
 
 	updates     tally
-	convergence delay.Histogram
+	convergence latency.Histogram
 }
 
 func newRegistry(self Member, m meta) *registry {

@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/kzfast/kzfast/internal/delay"
+import "github.com/kzfast/kzfast/internal/latency"
 
 // Stats are what a member has counted since its start, and a few lengths of the moment.
 // The words are those of the metrics' labels.
@@ -12,11 +12,11 @@ type Stats struct {
 
 	UDPIn, UDPOut, TCPIn, TCPOut Traffic
 
-	Live, Hidden, Tombstones int              // records: in use, of nobody who is alive, of members that are gone
-	Convergence              *delay.Histogram // from the change of a record to its arrival
-	Queue                    int              // members that our newest record is still to be sent to
-	HealthScore              int              // 0 is best
-	Refuted                  uint64           // how often others took this member for dead
+	Live, Hidden, Tombstones int                // records: in use, of nobody who is alive, of members that are gone
+	Convergence              *latency.Histogram // from the change of a record to its arrival
+	Queue                    int                // members that our newest record is still to be sent to
+	HealthScore              int                // 0 is best
+	Refuted                  uint64             // how often others took this member for dead
 	Keys                     int
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // TestTexts lets two members of the library itself say what gossipLog and explain

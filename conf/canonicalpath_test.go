@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // load gives the path of an echo service's accept, "" when it is refused.

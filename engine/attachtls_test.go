@@ -9,7 +9,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A connection goes from its loop to a goroutine and back as often as it likes, with

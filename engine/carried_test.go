@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A carrier records what its conn does, and takes as much as the test gives it room for.

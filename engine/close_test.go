@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // Close delivers all bytes of a big answer to a slow reader that goes on sending.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // fullBacklog answers an address where connects hang, because nobody accepts and

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestEcho(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestAttachWithPrefix(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // Clients that begin a handshake and then say nothing hold up no other.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // What conns were lent is kept once for all of them, and goes on behind and before what is their own.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // rawDial connects without putting anything on our heap.

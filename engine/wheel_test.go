@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testkit"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // The wheel against a plain map, over several revolutions, with arming, lazy and

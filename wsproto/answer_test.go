@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 var testDate = []byte("Sun, 22 Nov 2026 11:00:00 GMT")

@@ -3,7 +3,7 @@ package wsproto
 import (
 	"fmt"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 const (

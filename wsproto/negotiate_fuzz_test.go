@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // FuzzAcceptDeflate requires that no offer makes us agree to what we do not do.

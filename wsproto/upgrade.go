@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 var (

@@ -39,7 +39,7 @@ func TestMadeCertificateIsListed(t *testing.T) {
 }
 
 func TestWrongPasswordHasItsPlace(t *testing.T) {
-	store, err := filepath.Abs("../../certs/testdata/trust.p12")
+	store, err := filepath.Abs("../../internal/certs/testdata/trust.p12")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"github.com/kzfast/kzfast/setup/check"
+	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/spf13/cobra"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

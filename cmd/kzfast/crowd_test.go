@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // The cost of a start and a reload is linear in the number of services, and services and users do not multiply it. The

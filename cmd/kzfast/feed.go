@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/admin/cli"
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/admin/cli"
 )
 
 // feedFlags are the flags of 'kzfast feed'.

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/run"
+	"github.com/kzfast/kzfast/internal/run"
 )
 
 // rehearsalFlag is hidden: a reload uses it.

@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/admin/cli"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/cli"
 )
 
 // rehearsalFlag is hidden, and the same on all systems.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/admin/access"
-	"github.com/kzfast/kzfast/admin/cli"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/admin/cli"
 	"github.com/kzfast/kzfast/internal/secrets"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/certs"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/outfile"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/admin/cli"
+	"github.com/kzfast/kzfast/internal/admin/cli"
 	"github.com/kzfast/kzfast/internal/outfile"
-	"github.com/kzfast/kzfast/setup/migrate"
+	"github.com/kzfast/kzfast/internal/setup/migrate"
 )
 
 const aboutMigrate = `Convert KAAZING Gateway configurations for kzfast.

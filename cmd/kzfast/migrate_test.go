@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // oldHome is a folder with a configuration of KAAZING Gateway and what belongs to it.
@@ -22,7 +22,7 @@ func oldHome(t *testing.T, config string) (conf string) {
 	conf = filepath.Join(home, "conf")
 	for name, from := range map[string]string{
 		"conf/gateway-config.xml": config,
-		"conf/users.xml":          "../../setup/migrate/testdata/users.xml",
+		"conf/users.xml":          "../../internal/setup/migrate/testdata/users.xml",
 		"conf/jaas-config.xml":    "../../conf/testdata/vendor/jaas-config.xml",
 		"web/base/index.html":     "",
 		"web/extras/index.html":   "",
@@ -48,7 +48,7 @@ func oldHome(t *testing.T, config string) (conf string) {
 // What 'kzfast migrate' writes starts and answers, whatever the release it was written for.
 func TestMigratedConfigurationsRun(t *testing.T) {
 	const vendor = "../../conf/testdata/vendor/"
-	files, err := filepath.Glob("../../setup/migrate/testdata/[2de]*.xml")
+	files, err := filepath.Glob("../../internal/setup/migrate/testdata/[2de]*.xml")
 	if err != nil || len(files) < 9 {
 		t.Fatal(files, err)
 	}
@@ -104,7 +104,7 @@ func TestMigrationPage(t *testing.T) {
 	}
 	port := strconv.Itoa(freeport.New(t))
 	t.Setenv("GATEWAY_OPTS", "-Dhost=127.0.0.1 -Dport="+port)
-	t.Chdir(oldHome(t, "../../setup/migrate/testdata/2014-09.xml"))
+	t.Chdir(oldHome(t, "../../internal/setup/migrate/testdata/2014-09.xml"))
 	for _, s := range steps[:2] {
 		p := launch(t, false, strings.Fields(s[1])...)
 		if text := p.rest(); p.exit() != 0 {
@@ -132,7 +132,7 @@ func TestMigrateToNewFolder(t *testing.T) {
 
 // What the user names as output gets the text, and stays what it is.
 func TestOutputStaysWhatItIs(t *testing.T) {
-	old := filepath.Join(oldHome(t, "../../setup/migrate/testdata/2014-09.xml"), "gateway-config.xml")
+	old := filepath.Join(oldHome(t, "../../internal/setup/migrate/testdata/2014-09.xml"), "gateway-config.xml")
 	t.Chdir(t.TempDir())
 	if err := errors.Join(os.WriteFile("real.xml", nil, 0o600), os.Symlink("real.xml", "link.xml"), os.Symlink(os.DevNull, "nowhere")); err != nil {
 		t.Fatal(err)

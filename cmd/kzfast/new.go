@@ -15,8 +15,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/outfile"
-	"github.com/kzfast/kzfast/setup/check"
-	"github.com/kzfast/kzfast/setup/draft"
+	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
 const aboutNew = `Generate a configuration from three answers: the backend, the address that clients connect

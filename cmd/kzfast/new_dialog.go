@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/kzfast/kzfast/setup/draft"
+	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
 // A dialog asks in plain lines, which every terminal, screen reader and pipe can take.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/outfile"
-	"github.com/kzfast/kzfast/setup/draft"
+	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
 // mayWriteBoth returns the error that would prevent writing the outer gateway's file, or the inner one's next to it.

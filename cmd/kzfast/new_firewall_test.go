@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/certs"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/setup/check"
-	"github.com/kzfast/kzfast/setup/draft"
+	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
 func contentOf(t *testing.T, file string) string {

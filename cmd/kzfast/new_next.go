@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kzfast/kzfast/setup/draft"
+	"github.com/kzfast/kzfast/internal/setup/draft"
 )
 
 // What the service of our packages runs, and where it may write.

@@ -26,11 +26,11 @@ import (
 
 	"github.com/creack/pty"
 
-	"github.com/kzfast/kzfast/certs"
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/freeport"
-	"github.com/kzfast/kzfast/setup/check"
+	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // connectLine is where 'kzfast new' says how to connect.

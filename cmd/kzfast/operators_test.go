@@ -19,10 +19,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/kzfast/kzfast/admin"
-	"github.com/kzfast/kzfast/admin/api"
-	"github.com/kzfast/kzfast/admin/record"
-	"github.com/kzfast/kzfast/logs"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/record"
+	"github.com/kzfast/kzfast/internal/logs"
 )
 
 // played is a member whose traffic a test makes up.

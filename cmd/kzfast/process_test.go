@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // asCommand makes the test binary behave as kzfast.

@@ -15,11 +15,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/admin"
-	"github.com/kzfast/kzfast/admin/access"
-	"github.com/kzfast/kzfast/admin/api"
-	"github.com/kzfast/kzfast/admin/record"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/record"
 )
 
 // A madeUp is a member whose gateway is made up and whose administration is real: the

@@ -14,8 +14,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // drawOverview makes the picture of a busy cluster.

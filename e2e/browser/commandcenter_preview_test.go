@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 var preview = flag.String("preview", "", "show the Command Center of a made-up cluster at an address, with the page's files as they are on the disk: make preview")
@@ -35,7 +35,7 @@ func showPreview() error {
 		}
 	}()
 	member := c.handler()
-	files := http.StripPrefix(center, http.FileServer(http.Dir("../admin/page/web")))
+	files := http.StripPrefix(center, http.FileServer(http.Dir("../internal/admin/page/web")))
 	server := &http.Server{Addr: *preview, ReadHeaderTimeout: time.Second, Handler: http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, center+"api/") {
 			member.ServeHTTP(rw, r)

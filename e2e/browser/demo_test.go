@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kzfast/kzfast/admin/access"
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/access"
 )
 
 // A demoRun is a 'kzfast demo' with a temporary directory of its own.

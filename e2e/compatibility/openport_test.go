@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // A cluster of f95c439 on public addresses, which had no key, starts again from the same files. It takes nobody

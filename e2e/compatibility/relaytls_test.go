@@ -14,9 +14,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // Members of two releases relay clients with certificates to one another, although they prove in different ways that they may.

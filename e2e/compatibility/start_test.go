@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // homeFiles are the configurations of 'kzfast init'.

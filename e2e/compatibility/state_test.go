@@ -62,19 +62,19 @@ func (s *succession) refused(from, to string, words ...string) {
 func TestReleasesLaterStateHasMore(t *testing.T) {
 	t.Parallel()
 	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.1.0",
-		harness.Change{File: "gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
-		harness.Change{File: "gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
-		harness.Change{File: "gateway/handover.go", Before: "	s.Files, s.Frozen = files, time.Now()\n",
+		harness.Change{File: "internal/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
+		harness.Change{File: "internal/gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
+		harness.Change{File: "internal/gateway/handover.go", Before: "	s.Files, s.Frozen = files, time.Now()\n",
 			After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.Files, s.Frozen = files, time.Now()\n"},
-		harness.Change{File: "gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
-		harness.Change{File: "gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
-		harness.Change{File: "gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
-		harness.Change{File: "gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
-		harness.Change{File: "gateway/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
-		harness.Change{File: "session/keep.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
-		harness.Change{File: "session/keep.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
-		harness.Change{File: "session/keepwebsocket.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
-		harness.Change{File: "session/keepwebsocket.go", Before: "	k := &KeptWebSocket{\n", After: "	k := &KeptWebSocket{Later: &KeptDeflate{Open: true},\n"},
+		harness.Change{File: "internal/gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
+		harness.Change{File: "internal/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
+		harness.Change{File: "internal/gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
+		harness.Change{File: "internal/gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
+		harness.Change{File: "internal/gateway/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
+		harness.Change{File: "internal/session/keep.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
+		harness.Change{File: "internal/session/keep.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
+		harness.Change{File: "internal/session/keepwebsocket.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
+		harness.Change{File: "internal/session/keepwebsocket.go", Before: "	k := &KeptWebSocket{\n", After: "	k := &KeptWebSocket{Later: &KeptDeflate{Open: true},\n"},
 	)
 	s := newSuccession(t, now)
 	file := filepath.Join(s.F.Dir, s.Name+".xml.later")
@@ -97,9 +97,9 @@ func TestReleasesLaterStateHasMore(t *testing.T) {
 func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 	t.Parallel()
 	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.2.0",
-		harness.Change{File: "gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
-		harness.Change{File: "gateway/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
-		harness.Change{File: "gateway/resume.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
+		harness.Change{File: "internal/gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
+		harness.Change{File: "internal/gateway/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
+		harness.Change{File: "internal/gateway/resume.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
 	)
 	newSuccession(t, now).refused(now, later, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
 	newSuccession(t, later).refused(later, now, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
@@ -108,7 +108,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 // One that writes another format reads this one; the way back is refused.
 func TestReleasesLaterStateFormat(t *testing.T) {
 	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/formats/formats.go", Before: `{"state of a reload", 1, 1}`, After: `{"state of a reload", 2, 2}`})
+	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/reload/formats/formats.go", Before: `{"state of a reload", 1, 1}`, After: `{"state of a reload", 2, 2}`})
 	s := newSuccession(t, now)
 	s.Upgrade(now, later)
 	s.undisturbed("to the later release")

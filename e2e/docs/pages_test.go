@@ -19,9 +19,9 @@ import (
 // unread are the pages whose code blocks are not run: they tell of another day or another product.
 var unread = []string{
 	"CHANGELOG.md",
-	"docs/dev/spec/",  // what KAAZING Gateway does
-	"conf/testdata/",  // the same
-	"front/testdata/", // the same
+	"docs/dev/spec/",           // what KAAZING Gateway does
+	"conf/testdata/",           // the same
+	"internal/front/testdata/", // the same
 }
 
 // TestPages runs the code blocks of every page as a reader does, from top to bottom, on a machine

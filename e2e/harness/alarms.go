@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // Operates runs a command of kzfast for m, and gives all that it says and its exit status.

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // A Lab is a network of namespaces: one per member, each with one cable to a

@@ -20,7 +20,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kzfast/kzfast/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // SeeOneAnother wants that each member has a link to every other one, and nothing to complain of.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/vendorclient"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
 var VendorKinds = []vendorclient.Kind{vendorclient.JavaScript, vendorclient.Java}

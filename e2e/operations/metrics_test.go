@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kzfast/kzfast/admin/metrics"
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/scenario"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
 )
 
 // unmoved are the metrics that stay 0 in TestWithPrometheus, with the reason.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/vendorclient"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/vendorclient"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
 // TestProxyToEcho sends messages of all sizes to a TCP echo.

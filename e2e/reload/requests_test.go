@@ -22,9 +22,9 @@ import (
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // A slowApp is a web application whose responses wait until it is released.

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
-	"github.com/kzfast/kzfast/internal/vendorclient"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
 // overVendor makes an echoer of a client of KAAZING Gateway.

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/vendorclient"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
 // TestWithJavaKeyStore runs the vendor's sample cluster with wss and https for ws and http.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/admin/api"
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 const (

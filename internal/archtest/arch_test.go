@@ -49,8 +49,8 @@ func quoted(cell string) (words []string) {
 
 // reach is who may have a package anywhere below it.
 var reach = map[string][]string{
-	"github.com/panjf2000/gnet/v2":    {"engine", "reverse", "gateway", "gateway/*", "run", "cmd/kzfast"},
-	"github.com/hashicorp/memberlist": {"cluster", "gateway", "gateway/*", "run", "cmd/kzfast"},
+	"github.com/panjf2000/gnet/v2":    {"engine", "internal/reverse", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
+	"github.com/hashicorp/memberlist": {"cluster", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
 }
 
 type pkg struct {
@@ -107,7 +107,7 @@ func allowed(list []string, name string) bool {
 }
 
 // basics are the packages that any other may import.
-var basics = []string{"internal/backoff", "internal/throttle"}
+var basics = []string{"backoff", "throttle"}
 
 func TestImports(t *testing.T) {
 	rules := table(t)
@@ -123,7 +123,7 @@ func TestImports(t *testing.T) {
 			imports = slices.Concat(imports, p.TestImports)
 		}
 		for _, imp := range imports {
-			if own, ok := strings.CutPrefix(imp, module); ok && !allowed(may, own) && !allowed(basics, own) {
+			if own, ok := strings.CutPrefix(imp, module); ok && !allowed(slices.Concat(may, basics), strings.TrimPrefix(own, "internal/")) {
 				t.Errorf("%s imports %s; it may import %v", name, own, may)
 			}
 		}
@@ -139,6 +139,16 @@ func TestPackagesHaveDocs(t *testing.T) {
 	for _, p := range list(t) {
 		if p.Doc == "" && len(p.GoFiles) > 0 {
 			t.Errorf("%s has no package comment", p.ImportPath)
+		}
+	}
+}
+
+// The top level shows the design: its seven folders, what is offered or shipped beside them, and internal for the rest.
+func TestTopLevelFolders(t *testing.T) {
+	want := []string{"balance", "bench", "client", "cluster", "cmd", "conf", "deploy", "docs", "e2e", "engine", "internal", "release", "wsproto"}
+	for _, p := range list(t) {
+		if top, _, _ := strings.Cut(strings.TrimPrefix(p.ImportPath, module), "/"); !slices.Contains(want, top) {
+			t.Errorf("%s is outside %v: a package that is not offered to others belongs below internal", p.ImportPath, want)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s has %d %s; %d are the most: cut it by subject", name, n, what, most)
 		}
 	}
-	for _, folder := range foldersBelow(t, "gateway", "admin") {
+	for _, folder := range foldersBelow(t, "internal/gateway", "internal/admin") {
 		files, types := measure(t, folder)
 		check(folder, "files", files, maxFiles)
 		for name, s := range types {

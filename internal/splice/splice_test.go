@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
 func spliced() (a, b *looptest.Conn, ends *[2]End) {

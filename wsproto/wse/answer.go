@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // A CreateRequest is what a create says about itself. A nil slice is an absent

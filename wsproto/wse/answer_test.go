@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
-	"github.com/kzfast/kzfast/wsproto/httpxe"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 )
 
 const date = "Fri, 02 Jan 2026 00:00:00 GMT"

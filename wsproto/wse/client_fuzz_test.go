@@ -3,7 +3,7 @@ package wse
 import (
 	"testing"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // FuzzCreated requires that whatever a back end answers, its requests go to paths.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
 // An Op says what a decoded frame is.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/vendorclient"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
 // golden reads the lines of a testdata table, cells trimmed.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kzfast/kzfast/wsproto/httpxe"
+	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 )
 
 // Bounds of what a client may ask for; larger wishes are cut to them.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 const testID = "abcdefghijklmnopqrstuvwxyz012345"

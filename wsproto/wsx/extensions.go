@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // Extensions are what a service can do, or what a client was granted.

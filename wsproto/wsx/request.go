@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kzfast/kzfast/wsproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // MaxRequest bounds an inner request in bytes; a session may stop collecting

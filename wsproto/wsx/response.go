@@ -1,8 +1,8 @@
 package wsx
 
 import (
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/http1"
 )
 
 var (

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/http1"
-	"github.com/kzfast/kzfast/wsproto/origin"
 )
 
 const (

@@ -1,0 +1,192 @@
+package access
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// An entry is what a listener knows of a request besides the operator.
+type entry struct {
+	at     *listener
+	folder string // below which the browser sees the API, for the path of its cookie
+	pass   pass   // the zero pass without a cookie
+
+	allowed func() bool // whether the operator still has the rights that he has now; nil: always
+}
+
+type entryKey struct{}
+
+func entryIn(ctx context.Context) entry {
+	e, _ := ctx.Value(entryKey{}).(entry)
+	return e
+}
+
+// admit finds out who asks before next answers. It lets nobody act in an operator's name:
+// neither pages of other sites nor forms in his browser.
+func (l *listener) admit(folder string, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		e := entry{at: l, folder: folder}
+		o, err := l.identify(r, &e)
+		op := "read"
+		if changes(r) {
+			op = "change"
+		}
+		w := &statusWriter{ResponseWriter: rw, status: http.StatusOK}
+		answered := l.c.o.Audit.Asked(kindOf(o), op)
+		defer func() { answered(w.status) }()
+		if err == nil {
+			err = proper(r, o)
+		}
+		if err == nil {
+			err = takeBody(rw, r)
+		}
+		if err != nil {
+			api.Refuse(w, err)
+			return
+		}
+		ctx, cancel := context.WithCancel(As(context.WithValue(r.Context(), entryKey{}, e), o))
+		defer cancel()
+		if e.allowed != nil {
+			defer l.c.open.enter(e.allowed, cancel)()
+		}
+		if e.pass.id != "" {
+			ctx, cancel = context.WithDeadline(ctx, e.pass.lastCall(time.Now()))
+			defer cancel()
+			l.renew(w, r, e)
+			if l.kind == invitedListener {
+				l.browsers.used()
+			}
+		}
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
+}
+
+// changes reports whether a request may change something.
+func changes(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
+
+// kindOf is the label of an operator in metrics.
+func kindOf(o api.Operator) string {
+	if o.Via == "login" {
+		return "ui"
+	}
+	return "api"
+}
+
+// identify tells who asks; the zero [api.Operator] has not logged in. A wrong token is refused even if the
+// request has a good cookie, so that the program learns of it.
+func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err error) {
+	if l.kind == socketListener {
+		name, _ := r.Context().Value(peerKey{}).(string)
+		return api.Operator{Name: cmp.Or(name, "local"), Role: api.Administrator, Via: "socket"}, nil
+	}
+	defer func() { o.From = r.RemoteAddr }()
+	if header := r.Header.Get("Authorization"); header != "" {
+		scheme, token, _ := strings.Cut(header, " ")
+		if strings.EqualFold(scheme, "Bearer") {
+			token = strings.TrimSpace(token)
+			o, ok, err := l.c.tokens.find(token)
+			if ok {
+				e.allowed = func() bool {
+					now, ok, _ := l.c.tokens.find(token)
+					return ok && now.Role == o.Role
+				}
+				return o, nil
+			}
+			why := "unknown token"
+			if err != nil {
+				why = "no token is good: " + err.Error()
+			}
+			l.c.o.Audit.Denied("", r.RemoteAddr, why)
+			return o, &api.Problem{Status: http.StatusUnauthorized, Title: "the token is not good"}
+		}
+	}
+	passes := l.c.passes
+	p, ok := passes.find(r, time.Now())
+	if ok && !passes.covers(p) {
+		l.c.o.HearLogouts(r.Context()) // another member may know that he has logged out
+		p, ok = passes.find(r, time.Now())
+	}
+	switch {
+	case !ok:
+	case passes.covers(p):
+		e.pass, e.allowed = p, func() bool { return !passes.hasEnded(p.id) }
+		return api.Operator{Name: p.user, Role: p.role, Via: "login"}, nil
+	case time.Since(l.c.began) < joinTime && !strings.HasSuffix(r.URL.Path, "/login"):
+		return o, &api.Problem{Status: http.StatusServiceUnavailable, Title: "this member has just started and has yet to hear who has logged out"}
+	}
+	return o, nil
+}
+
+// joinTime is how long a member that has started may take to find the others.
+const joinTime = 5 * time.Second
+
+// proper refuses what a page of another site asks for in the name of a browser's user.
+// Reading is no exception: the gateway may allow that site to read other services.
+func proper(r *http.Request, o api.Operator) error {
+	asChange := &http.Request{Method: http.MethodPost, Host: r.Host, Header: r.Header, URL: r.URL}
+	if err := new(http.CrossOriginProtection).Check(asChange); err != nil || r.Header.Get("X-Origin") != "" {
+		return &api.Problem{Status: http.StatusForbidden, Title: "pages of other sites may not use this"}
+	}
+	if changes(r) && o.Via != "token" && o.Via != "socket" && r.Header.Get("X-Requested-With") == "" {
+		return &api.Problem{Status: http.StatusForbidden, Title: "this needs the header X-Requested-With", Detail: "send X-Requested-With: kzfast"}
+	}
+	return nil
+}
+
+// bodyTime is how long a request's body may take.
+const bodyTime = 10 * time.Second
+
+// awaitBody bounds how long a request's body takes. Before it answers, the HTTP server reads what the
+// handler has not read, and would wait for ever.
+func awaitBody(rw http.ResponseWriter, r *http.Request) {
+	if r.Body != nil && r.Body != http.NoBody {
+		_ = http.NewResponseController(rw).SetReadDeadline(time.Now().Add(bodyTime))
+	}
+}
+
+// takeBody reads the whole body before the endpoint starts, so that no endpoint waits for a client.
+func takeBody(rw http.ResponseWriter, r *http.Request) error {
+	if r.Body == nil || r.Body == http.NoBody {
+		return nil
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(rw, r.Body, api.MaxBodyBytes))
+	if err == nil {
+		_ = http.NewResponseController(rw).SetReadDeadline(time.Time{})
+	}
+	if tooBig := (*http.MaxBytesError)(nil); errors.As(err, &tooBig) {
+		return &api.Problem{Status: http.StatusRequestEntityTooLarge, Title: "the request is too long"}
+	}
+	if err != nil {
+		return &api.Problem{Status: http.StatusBadRequest, Title: "the request did not arrive"}
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return nil
+}
+
+// A statusWriter remembers the status of an answer.
+type statusWriter struct {
+	http.ResponseWriter
+	status int
+}
+
+// WriteHeader implements [http.ResponseWriter].
+func (w *statusWriter) WriteHeader(status int) {
+	if status >= 200 {
+		w.status = status
+	}
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Unwrap is for [http.ResponseController].
+func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// Flush implements [http.Flusher].
+func (w *statusWriter) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }

@@ -1,0 +1,185 @@
+package alarms
+
+import (
+	"fmt"
+	"math"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// Facts are what one member knows at one moment, as far as alarms depend on it.
+type facts struct {
+	now          time.Time
+	cluster      string
+	members      []api.Member // this one first
+	balancers    []api.BalancerURI
+	plenty       map[string]time.Time // when a balancer URI had more than one target last
+	certificates []api.Certificate
+	opened       float64 // clients of the last minute that got in
+	refused      float64 // and that did not
+	gossip       gossip
+	troubles     []api.Trouble // that the gateway sees
+	configured   time.Time     // when any member's settings changed last, as far as that was seen
+}
+
+// ConfigurationsDiffer is the name of the alarm for members with different settings.
+const ConfigurationsDiffer = "configurations_differ"
+
+// judge says what is wrong.
+func (f *facts) judge() []cause {
+	return slices.Concat(f.judgeMembers(), f.judgeConfigurations(), f.judgeClocks(), f.judgeBalancers(), f.judgeCertificates(), f.judgeSelf(), f.judgeGossip(), f.judgeTroubles())
+}
+
+func (f *facts) cause(name string, severity api.Severity, about, text, remedy string) cause {
+	return cause{Alarm: api.Alarm{Name: name, Severity: severity, Member: f.members[0].ID, About: about, Text: text, Remedy: remedy}}
+}
+
+func (f *facts) judgeMembers() (list []cause) {
+	alive := 0
+	for _, m := range f.members {
+		if m.Alive() {
+			alive++
+		}
+		if m.State == api.Failed {
+			c := f.cause("member_failed", api.Critical, m.ID, "member "+m.Title()+" has failed", "read the end of its log and start it again, or let the cluster forget it")
+			if m.Paused {
+				c = f.cause("member_paused", api.Critical, m.ID, "member "+m.Title()+" is paused: its process is there and does not answer",
+					"let it go on: resume its virtual machine, or run 'kill -CONT' with its process id; if nothing is stopped, see what keeps its machine busy")
+			}
+			c.Since = m.Since
+			list = append(list, c)
+		}
+	}
+	if alive == 1 && len(f.members) > 1 {
+		list = append(list, f.cause("last_member", api.Critical, "", fmt.Sprintf("one member is left of %d: if it fails, nobody serves", len(f.members)), "start the others again"))
+	}
+	return list
+}
+
+func (f *facts) judgeConfigurations() []cause {
+	byHash := make(map[[2]string][]string) // and by version: each writes down the same settings in its own way
+	hashes := make(map[string]int)         // by version
+	for _, m := range f.members {
+		if m.Process != nil && m.Process.ConfigHash != "" {
+			key := [2]string{m.Version, m.Process.ConfigHash}
+			if byHash[key] == nil {
+				hashes[m.Version]++
+			}
+			byHash[key] = append(byHash[key], m.Title())
+		}
+	}
+	var groups []string
+	for key, ids := range byHash {
+		if hashes[key[0]] > 1 {
+			groups = append(groups, strings.Join(ids, ", "))
+		}
+	}
+	if groups == nil {
+		return nil
+	}
+	slices.Sort(groups)
+	c := f.cause(ConfigurationsDiffer, api.Warning, "", "members have different configurations: "+strings.Join(groups, " | "),
+		"see the differences in the Command Center or by 'kzfast config diff', and give all members the same settings")
+	c.lasts, c.from = time.Minute, f.configured // members are reloaded one after the other, and each is asked every 30 s
+	return []cause{c}
+}
+
+func (f *facts) judgeClocks() []cause {
+	worst := slices.MaxFunc(f.members, func(a, b api.Member) int { return int(1000 * (math.Abs(a.Skew) - math.Abs(b.Skew))) })
+	if math.Abs(worst.Skew) < 2 {
+		return nil
+	}
+	c := f.cause("clocks_differ", api.Warning, "", fmt.Sprintf("the clocks of members differ by %.0f s, that of %s for one", math.Abs(worst.Skew), worst.Title()),
+		"let all hosts follow the same time servers (chrony, systemd-timesyncd)")
+	c.lasts = 5 * time.Second
+	return []cause{c}
+}
+
+func (f *facts) judgeBalancers() (list []cause) {
+	for _, b := range f.balancers {
+		switch n := b.Usable(); {
+		case n == 0 && b.Reason != "": // the configuration makes it so, and the gateway says it at its start; or a missing tunnel, which has its own alarm
+		case n == 0:
+			list = append(list, f.cause("balancer_empty", api.Critical, b.URI, "no member serves clients of "+b.URI, "start a service that names it in <balance>, or enable a target"))
+		case n == 1 && f.now.Sub(f.plenty[b.URI]) < 24*time.Hour:
+			c := f.cause("balancer_single", api.Warning, b.URI, "one target is left for clients of "+b.URI, "see in the list of the balancer ('kzfast balancer') why the others get none")
+			c.lasts = 5 * time.Minute
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+func (f *facts) judgeCertificates() (list []cause) {
+	for _, c := range f.certificates {
+		if c.Fault != "" {
+			list = append(list, f.cause("certificate_expires", c.Severity, c.Store+" "+c.Alias, c.Fault, "renew it and put it, with its chain, into "+c.Store+"; the file is read again without a restart"))
+		}
+	}
+	return list
+}
+
+func (f *facts) judgeSelf() (list []cause) {
+	own := f.members[0].Figures
+	if own == nil {
+		return nil
+	}
+	add := func(name, text, remedy string) {
+		c := f.cause(name, api.Warning, "", text, remedy)
+		c.lasts = 10 * time.Second
+		list = append(list, c)
+	}
+	if own.FilesLimit > 0 && own.Files > own.FilesLimit*8/10 {
+		add("files_scarce", fmt.Sprintf("%d of %d file descriptors are in use", own.Files, own.FilesLimit), "raise LimitNOFILE of the unit, or ulimit -n")
+	}
+	if own.MemoryLimit > 0 && float64(own.Memory) > .9*float64(own.MemoryLimit) {
+		add("memory_scarce", fmt.Sprintf("%d of %d MB of memory are in use", own.Memory>>20, own.MemoryLimit>>20), "give the member more memory, or the cluster another member")
+	}
+	if all := f.opened + f.refused; f.refused >= 20 && f.refused > .05*all {
+		add("handshakes_fail", fmt.Sprintf("%.0f %% of the clients were turned away in the last minute", 100*f.refused/all), "the list of refusals ('kzfast refusals') names each reason with its remedy")
+	}
+	return list
+}
+
+func (f *facts) judgeGossip() (list []cause) {
+	if f.cluster == "" {
+		return nil
+	}
+	if f.gossip.health > 2 {
+		c := f.cause("gossip_slow", api.Warning, "", "this member answers others late and may be taken for dead", "look for a busy processor, a full network or a paused virtual machine")
+		c.lasts = 30 * time.Second
+		list = append(list, c)
+	}
+	for peer, lag := range f.gossip.lag {
+		if lag > 10 {
+			list = append(list, f.cause("record_late", api.Warning, peer, "what is known of "+peer+" is older than it announced", "check that members reach each other's cluster port by TCP"))
+		}
+	}
+	if f.gossip.readable && !local(f.members[0].ID) {
+		list = append(list, f.cause("gossip_open", api.Warning, "", "members talk to each other without a key", "make one with kzfast keys --make FILE and name it in <kz:key-file> on every member"))
+	}
+	return list
+}
+
+// local tells whether a member can only be reached from its own host.
+func local(id string) bool {
+	u, err := url.Parse(id)
+	if err != nil {
+		return false
+	}
+	a, err := netip.ParseAddr(u.Hostname())
+	return err == nil && a.IsLoopback()
+}
+
+func (f *facts) judgeTroubles() (list []cause) {
+	for _, t := range f.troubles {
+		t.Member = f.members[0].ID
+		list = append(list, cause{Alarm: t.Alarm, lasts: t.Lasts, from: t.Since})
+	}
+	return list
+}

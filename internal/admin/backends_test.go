@@ -1,0 +1,94 @@
+package admin
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// A back end is drained by the members that use it, unless one is named. One on localhost is another one on each host.
+func TestBackEndIsDrainedByItsUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		uses := func(uris ...string) (list []api.Service) {
+			for _, u := range uris {
+				list = append(list, api.Service{Name: "chat", Type: "proxy", BackEnds: []api.Target{{URI: u}}})
+			}
+			return list
+		}
+		g := newRig(t, 3, func(g *rig) {
+			g.members[0].services = uses("ws://b:80/", "ws://localhost:90/")
+			g.members[1].services = uses("ws://c:80/", "ws://localhost:90/")
+			g.members[2].services = uses("ws://b:80/")
+		})
+		for _, c := range []struct {
+			request, does string
+			by            [3]bool
+		}{
+			{`POST backends/drain {"backEnd":"ws://b:80/","service":"chat","deadline":"5m","force":true}`, "drain ws://b:80/chat5m0s true", [3]bool{0: true, 2: true}},
+			{`POST backends/drain?member=member-3 {"backEnd":"ws://b:80/"}`, "drain ws://b:80/0s false", [3]bool{2: true}},
+			{`POST backends/undrain {"backEnd":"ws://c:80/"}`, "undrain ws://c:80/", [3]bool{1: true}},
+			{`POST backends/drain {"backEnd":"ws://localhost:90/"}`, "drain ws://localhost:90/0s false", [3]bool{0: true}},
+			{`POST backends/undrain?member=all {"backEnd":"ws://localhost:90/"}`, "undrain ws://localhost:90/", [3]bool{0: true, 1: true}},
+		} {
+			var d api.Done
+			if code := g.ask(c.request, &d); code != http.StatusOK || d.Text == "" || d.BackEnd == "" || len(d.Missing) > 0 {
+				t.Errorf("%s: status %d, %+v", c.request, code, d)
+			}
+			for i, f := range g.members {
+				if f.did(c.does) != c.by[i] {
+					t.Errorf("%s: %q done by member %d: %v", c.request, c.does, i+1, !c.by[i])
+				}
+			}
+		}
+		for request, want := range map[string]string{
+			`POST backends/drain {"backEnd":"ws://d:80/"}`:                      "no service has the back end ws://d:80/: there are ws://b:80/ of chat, ws://c:80/ of chat, ws://localhost:90/ of chat",
+			`POST backends/drain {"backEnd":"ws://b:80/","service":"news"}`:     "service news has no back end ws://b:80/: there are",
+			`POST backends/undrain?member=member-3 {"backEnd":"ws://c:80/"}`:    "there are ws://b:80/ of chat",
+			`POST backends/drain {"backEnd":"ws://b:80/","deadline":"at noon"}`: "deadline is a duration",
+		} {
+			var p api.Problem
+			if g.ask(request, &p); !strings.Contains(p.Error(), want) {
+				t.Errorf("%s: %v, want %s", request, &p, want)
+			}
+		}
+	})
+}
+
+// A member of an earlier release lists its back ends, and does not know how to drain them. The operator is told: it goes on
+// to send clients there.
+func TestBackEndOfAnEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 2, func(g *rig) {
+			for _, f := range g.members {
+				f.services = []api.Service{{Name: "chat", Type: "proxy", BackEnds: []api.Target{{URI: "ws://b:80/"}}}}
+			}
+			g.members[1].impostor = func(c net.Conn) {
+				defer c.Close()
+				for in := bufio.NewReader(c); ; {
+					r, err := http.ReadRequest(in)
+					if err != nil {
+						return
+					}
+					_, _ = io.Copy(io.Discard, r.Body)
+					rec := &http.Response{StatusCode: http.StatusNotFound, ProtoMajor: 1, ProtoMinor: 1, Body: io.NopCloser(strings.NewReader("404 page not found\n")), ContentLength: 19}
+					if r.URL.Path == "/api/v1/services" {
+						text := `{"items":[{"name":"chat","type":"proxy","backEnds":[{"uri":"ws://b:80/"}]}]}`
+						rec.StatusCode, rec.Body, rec.ContentLength = http.StatusOK, io.NopCloser(strings.NewReader(text)), int64(len(text))
+					}
+					_ = rec.Write(c)
+				}
+			}
+		})
+		var d api.Done
+		code := g.ask(`POST backends/drain {"backEnd":"ws://b:80/"}`, &d)
+		if code != http.StatusOK || len(d.Missing) != 1 || d.Missing[0].Reason != "its release cannot do this: upgrade it first" {
+			t.Errorf("status %d, %+v", code, d)
+		}
+	})
+}

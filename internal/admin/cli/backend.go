@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// A backEnd is the target of a command that acts on a back end instead of a member.
+type backEnd struct{ uri, service, member string }
+
+func (a *asking) backEndFlags(b *backEnd, usage string) {
+	f := a.Flags()
+	f.StringVar(&b.uri, "backend", "", usage)
+	f.StringVar(&b.service, "service", "", "with --backend: only for the service with this `name`")
+	a.offerFor("backend", backEndURIs)
+	a.offerFor("service", serviceNames)
+}
+
+func backEndURIs(g *gateway) (uris []string) {
+	l, _ := get[api.List[api.Service]](g, "services", nil)
+	for _, s := range l.Items {
+		for _, b := range s.BackEnds {
+			uris = append(uris, b.URI+"\t"+s.Name)
+		}
+	}
+	return uris
+}
+
+// validate rejects flags that require --backend when it is missing.
+func (b *backEnd) validate() error {
+	if b.service != "" && b.uri == "" {
+		return fail(Usage, "--service %s goes with --backend URI", b.service)
+	}
+	return nil
+}
+
+// A backEndChange is the body of a drain or undrain request.
+type backEndChange struct {
+	BackEnd  string `json:"backEnd"`
+	Service  string `json:"service,omitempty"`
+	Deadline string `json:"deadline,omitempty"`
+	Force    bool   `json:"force,omitempty"`
+}
+
+func (t *talk) drainBackEnd(b *backEnd, deadline time.Duration, force, wait bool) error {
+	req := backEndChange{Force: force}
+	if deadline > 0 {
+		req.Deadline = deadline.String()
+	}
+	uri, err := t.changeBackEnd(b, "drain", req)
+	if err != nil || !wait {
+		return err
+	}
+	return t.waitDrained(b, uri)
+}
+
+// changeBackEnd sends the request, and returns the URI under which services list the back end. It fails if any member did not
+// apply the change, because restarting the back end would then disconnect clients.
+func (t *talk) changeBackEnd(b *backEnd, action string, req backEndChange) (uri string, err error) {
+	q := url.Values{}
+	if b.member == "all" {
+		q.Set("member", b.member)
+	} else if err := t.of(b.member, q); err != nil {
+		return "", err
+	}
+	req.BackEnd, req.Service = b.uri, b.service
+	var done api.Done
+	if err := t.send(http.MethodPost, "backends/"+action, q, req, &done); err != nil {
+		return "", err
+	}
+	if t.json {
+		err = t.printJSON(done)
+	} else {
+		t.println(clean(done.Text))
+	}
+	t.missing(done.Missing)
+	if err == nil && len(done.Missing) > 0 {
+		err = errNo
+	}
+	return done.BackEnd, err
+}
+
+// waitDrained waits until a drained back end has no clients left.
+func (t *talk) waitDrained(b *backEnd, uri string) error {
+	q := url.Values{}
+	if err := t.of(b.member, q); b.member != "all" && err != nil {
+		return err
+	}
+	last := -1
+	for tick := time.NewTicker(pollPause); ; {
+		l, err := get[api.List[api.Service]](t.gateway, "services", q)
+		if err != nil {
+			return err
+		}
+		drained, clients := false, 0
+		for _, s := range l.Items {
+			for _, e := range s.BackEnds {
+				if e.URI == uri && e.State == "drained" && (b.service == "" || b.service == s.Name) {
+					drained, clients = true, clients+e.Sessions
+				}
+			}
+		}
+		switch {
+		case !drained && len(l.Missing) == 0:
+			return fail(No, "%s takes clients again", clean(uri))
+		case drained && clients == 0 && len(l.Missing) == 0:
+			t.note("%s has no connection left", clean(uri))
+			return nil
+		case clients != last:
+			last = clients
+			t.note("%s left", count(last, "connection"))
+		}
+		select {
+		case <-tick.C:
+		case <-t.ctx.Done():
+			return t.ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+func newConfig(o Options) *cobra.Command {
+	var member string
+	var set bool
+	c := command(o, &cobra.Command{
+		Use:   "config",
+		Short: "Show the effective configuration, without secrets",
+		Args:  cobra.NoArgs,
+	}, func(t *talk, _ []string) error {
+		m, err := t.member(member)
+		if err != nil {
+			return err
+		}
+		return show(t, "config", url.Values{"member": {m.ID}}, func(l api.List[api.Configuration]) error {
+			if len(l.Items) == 0 {
+				t.missing(l.Missing)
+				return errNo
+			}
+			out := &table{titles: []string{">LINE", "SETTING", "VALUE"}}
+			for _, c := range l.Items {
+				t.println(clean(c.File) + "\n")
+				for _, s := range c.Settings {
+					line := "default"
+					if s.Line > 0 {
+						line = strings.TrimPrefix(fmt.Sprint(s.File, ":", s.Line), ":")
+					} else if set {
+						continue
+					}
+					out.add(line, s.Path, s.Value)
+				}
+			}
+			t.print(out)
+			return nil
+		})
+	})
+	c.Flags().BoolVar(&set, "set", false, "omit settings that have their default")
+	c.memberFlag(&member, "show the configuration of this `member`")
+	c.AddCommand(newConfigDiff(o))
+	return c.Command
+}
+
+func newConfigDiff(o Options) *cobra.Command {
+	return command(o, &cobra.Command{
+		Use:   "diff",
+		Short: "List settings that differ between members",
+		Long: `List settings that differ between members, except per-host settings. The exit status
+is 1 if there are differences.`,
+		Args: cobra.NoArgs,
+	}, func(t *talk, _ []string) error {
+		l, err := get[api.List[api.Difference]](t.gateway, "config/diff", nil)
+		if err != nil {
+			return err
+		}
+		switch {
+		case t.json:
+			err = t.printJSON(l)
+		case len(l.Items) == 0:
+			t.println("The configurations of all members that answered mean the same.")
+		default:
+			out := &table{titles: []string{"SETTING", "MEMBER", "VALUE"}}
+			for _, d := range l.Items {
+				for _, m := range slices.Sorted(maps.Keys(d.Values)) {
+					out.add(d.Path, m, d.Values[m])
+				}
+				if len(d.Values) == 1 {
+					out.add(d.Path, "others", "(not set)")
+				}
+			}
+			t.print(out)
+		}
+		t.missing(l.Missing)
+		if err == nil && len(l.Items) > 0 {
+			return errNo
+		}
+		return err
+	}).Command
+}

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+func newDoctor(o Options) *cobra.Command {
+	return command(o, &cobra.Command{
+		Use:   "doctor",
+		Short: "Diagnose the setup of all members and suggest fixes",
+		Long: `Check clocks, ports, host names, certificates, limits and connectivity on all members.
+The exit status is 1 if a problem is found.`,
+		Args: cobra.NoArgs,
+	}, func(t *talk, _ []string) error {
+		l, err := get[api.List[api.Finding]](t.gateway, "doctor", nil)
+		if err != nil {
+			return err
+		}
+		ill := slices.ContainsFunc(l.Items, isFault)
+		if t.json {
+			err = t.printJSON(l)
+		} else {
+			t.printFindings(l.Items)
+		}
+		t.missing(l.Missing)
+		if err == nil && ill {
+			return errNo
+		}
+		return err
+	}).Command
+}
+
+func isFault(f api.Finding) bool {
+	return f.Severity == api.Warning || f.Severity == api.Critical
+}
+
+// printFindings lists faults first, and what several members have found once.
+func (t *talk) printFindings(list []api.Finding) {
+	out := &table{titles: []string{"CHECK", "RESULT", "FOUND BY", "WHAT"}}
+	members := make(map[api.Finding][]string)
+	var different []api.Finding
+	for _, f := range list {
+		member := t.called(f.Member)
+		f.Member = ""
+		if members[f] == nil {
+			different = append(different, f)
+		}
+		members[f] = append(members[f], member)
+	}
+	for _, faults := range []bool{true, false} {
+		for _, f := range different {
+			if isFault(f) == faults {
+				out.add(f.Check, cmp.Or(string(f.Severity), "ok"), strings.Join(members[f], ", "), f.Text+remedy(f.Remedy))
+			}
+		}
+	}
+	t.print(out)
+}

@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+func newDrain(o Options) *cobra.Command {
+	var of backEnd
+	var deadline time.Duration
+	var wait, force bool
+	c := command(o, &cobra.Command{
+		Use:   "drain",
+		Short: "Stop sending new clients to a member or a backend",
+		Long: `Remove a member from every balancer, for example before maintenance. Clients that
+support moves (docs/clients.md) switch to other members without a gap. Other sessions stay
+until they disconnect, or are closed gradually until --deadline, when HTTP requests that
+are still open are aborted. The process keeps running, and 'kzfast undrain' puts the
+member back into service.
+
+With --backend, drain a backend server before you restart it. All members, or only the one
+named by --member, send new clients to their other backends. A backend on localhost is
+drained only on this host. Connected clients stay. With --deadline they are closed
+gradually with code 1012 and reconnect. This also applies with kz:handover, because the
+backend has not acknowledged their messages: to keep such clients connected, omit
+--deadline and restart the backend, which then hands them over.`,
+		Args: cobra.NoArgs,
+	}, func(t *talk, _ []string) error {
+		if deadline < 0 {
+			return fail(Usage, "--deadline %v: want a duration, such as 5m", deadline)
+		}
+		if err := of.validate(); err != nil {
+			return err
+		}
+		if of.uri != "" {
+			return t.drainBackEnd(&of, deadline, force, wait)
+		}
+		m, err := t.member(of.member)
+		if err != nil {
+			return err
+		}
+		how := struct {
+			Deadline string `json:"deadline,omitempty"`
+			Force    bool   `json:"force"`
+		}{Force: force}
+		if deadline > 0 {
+			how.Deadline = deadline.String()
+		}
+		if err := t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/drain", nil, how); err != nil || !wait {
+			return err
+		}
+		return t.waitEmpty(m)
+	})
+	f := c.Flags()
+	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions gradually within this `duration`; 0 leaves them open")
+	f.BoolVar(&wait, "wait", false, "wait until no session is left")
+	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
+	c.memberFlag(&of.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
+	c.backEndFlags(&of, "drain the backend with this `URI`, as written in the configuration or the Command Center")
+	return c.Command
+}
+
+// waitEmpty returns when a member has no sessions any more.
+func (t *talk) waitEmpty(m api.Member) error {
+	last := -1
+	for tick := time.NewTicker(pollPause); ; {
+		now, err := t.memberNow(m.ID)
+		if err != nil {
+			return err
+		}
+		switch {
+		case now == nil || now.State == api.Left || now.State == api.Failed:
+			return fail(No, "%s is gone", clean(m.Name))
+		case now.State == api.Up:
+			return fail(No, "%s takes clients again", clean(m.Name))
+		case now.Sessions == 0:
+			t.note("%s has no session left", clean(m.Name))
+			return nil
+		case now.Sessions != last:
+			last = now.Sessions
+			t.note("%s left", count(last, "session"))
+		}
+		select {
+		case <-tick.C:
+		case <-t.ctx.Done():
+			return t.ctx.Err()
+		}
+	}
+}
+
+// memberNow looks a member up by its id; nil when it is not known any more.
+func (g *gateway) memberNow(id string) (*api.Member, error) {
+	c, err := get[api.Cluster](g, "cluster", nil)
+	for i := range c.Members {
+		if c.Members[i].ID == id {
+			return &c.Members[i], err
+		}
+	}
+	return nil, err
+}
+
+func newUndrain(o Options) *cobra.Command {
+	var of backEnd
+	c := command(o, &cobra.Command{
+		Use:   "undrain",
+		Short: "Put a drained member or backend back into service",
+		Args:  cobra.NoArgs,
+	}, func(t *talk, _ []string) error {
+		if err := of.validate(); err != nil {
+			return err
+		}
+		if of.uri != "" {
+			_, err := t.changeBackEnd(&of, "undrain", backEndChange{})
+			return err
+		}
+		m, err := t.member(of.member)
+		if err != nil {
+			return err
+		}
+		return t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/undrain", nil, nil)
+	})
+	c.memberFlag(&of.member, "`member` to undrain (default: the local one); with --backend: apply to this member only, or all")
+	c.backEndFlags(&of, "undrain the backend with this `URI`")
+	return c.Command
+}

@@ -1,0 +1,217 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+const (
+	reloadTime  = time.Minute           // that a member may take
+	reloadPause = 20 * time.Millisecond // between two questions whether it is done
+)
+
+// faulty is the exit status of 'kzfast check' for a configuration with errors.
+const faulty = 255
+
+func newReload(o Options) *cobra.Command {
+	var member string
+	var dryRun bool
+	var c *asking
+	c = command(o, &cobra.Command{
+		Use:   "reload",
+		Short: "Reload the configuration and binary in place (Linux only)",
+		Long: `Re-execute the gateway with the configuration and binary on disk, like SIGHUP or
+'systemctl reload'. WebSockets and TCP connections stay open, except over TLS 1.2. HTTP
+requests in flight get one second to finish; longer ones, including event streams through
+http.proxy, are aborted (docs/zero-downtime.md). Reloading works on Linux only.
+
+If the configuration or binary is invalid, the gateway keeps running unchanged, the errors
+are printed as by 'kzfast check', and the exit status is 255. With --member all, members
+are reloaded one at a time, stopping at the first failure.
+
+--dry-run changes nothing. It lists the services and addresses that would be added or
+removed, and how many connections would be closed and why.`,
+		Args: cobra.NoArgs,
+	}, func(t *talk, _ []string) error {
+		members, err := t.members(member)
+		if err != nil {
+			return err
+		}
+		if member == "" && !c.namesGateway() && t.hasNeighbours() {
+			t.note("this is member %s at %s; choose another with --member, --config or --socket", t.called(members[0].ID), t.socket)
+		}
+		var done []api.Reload
+		for _, m := range members {
+			v, err := t.reload(m, dryRun, nil)
+			if err != nil {
+				return err
+			}
+			if done = append(done, v); !t.json {
+				t.printReload(v, len(members) > 1)
+			}
+			if v.State == api.Refused {
+				break
+			}
+		}
+		if t.json {
+			if err := t.printJSON(done); err != nil {
+				return err
+			}
+		}
+		return refused(done[len(done)-1])
+	})
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect of a reload without reloading")
+	c.memberFlag(&member, "`member` to reload, or all (default: the local one)")
+	return c.Command
+}
+
+// namesGateway reports whether a flag says which gateway is meant.
+func (w *where) namesGateway() bool { return w.socket != "" || w.config != "" || w.url != "" }
+
+// hasNeighbours reports whether the operator could have meant another gateway: of the same cluster, or of this machine.
+func (g *gateway) hasNeighbours() bool {
+	if all, err := g.members("all"); err == nil && len(all) > 1 {
+		return true
+	}
+	for _, dir := range append(socketFolders(), access.SocketFolder()) {
+		if live, _ := answering(dir); slices.ContainsFunc(live, func(s string) bool { return s != g.socket }) {
+			return true
+		}
+	}
+	return false
+}
+
+// isGone reports whether nobody listens at the socket of a local gateway, which stays open during a reload.
+func (g *gateway) isGone() bool {
+	if g.socket == "" {
+		return false
+	}
+	err := knock(g.socket)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// members is the one that an operator names, or all that run.
+func (g *gateway) members(name string) (list []api.Member, err error) {
+	if name != "all" {
+		m, err := g.member(name)
+		return []api.Member{m}, err
+	}
+	c, err := get[api.Cluster](g, "cluster", nil)
+	for _, m := range c.Members {
+		if m.State != api.Failed && m.State != api.Left {
+			list = append(list, m)
+		}
+	}
+	return list, err
+}
+
+// reload has a member reload, and waits until it tells how that went. The connection to it may
+// break meanwhile: only those of its clients stay. ended, if it is not nil, tells whether the process
+// is gone.
+func (g *gateway) reload(m api.Member, dryRun bool, ended func() bool) (v api.Reload, err error) {
+	path := "members/" + url.PathEscape(m.ID) + "/reload"
+	if err := g.send(http.MethodPost, path, nil, map[string]bool{"dryRun": dryRun}, &v); err != nil {
+		return v, err
+	}
+	asked := v.Number
+	for end := time.Now().Add(reloadTime); ; {
+		v, err = get[api.Reload](g, path, nil)
+		if err != nil && m.Self {
+			// It may have another id now. Another member may answer as well, if the address is that of several.
+			if own, e := get[api.Reload](g, "members/self/reload", nil); e == nil && own.Number >= asked {
+				v, err = own, nil
+			}
+		}
+		var f *Failure
+		switch {
+		case err == nil && v.Number < asked:
+			return v, fail(No, "the process was started anew before it had reloaded; 'kzfast logs' may say why")
+		case err == nil && v.State != api.Reloading, errors.As(err, &f) && f.Status == Refused:
+			return v, err
+		case ended != nil && ended():
+			return v, fail(No, "the process has ended")
+		case ended == nil && err != nil && g.isGone():
+			return v, fail(No, "the gateway has stopped, or listens at another socket; its log says whether it has reloaded")
+		case time.Now().After(end):
+			return v, fail(Unreached, "no word from the member within %v: %v", reloadTime, cmp.Or(err, errors.New("it still reloads")))
+		}
+		select {
+		case <-time.After(reloadPause):
+		case <-g.ctx.Done():
+			return v, g.ctx.Err()
+		}
+	}
+}
+
+// refused is the end of the command for a reload.
+func refused(v api.Reload) error {
+	switch {
+	case v.State != api.Refused:
+		return nil
+	case v.Check != "":
+		return &Failure{Status: faulty} // everything has been said
+	}
+	return errNo
+}
+
+func (t *talk) printReload(v api.Reload, named bool) {
+	name := ""
+	if named {
+		name = t.called(v.Member) + ": "
+	}
+	switch {
+	case v.Check != "":
+		for line := range strings.Lines(v.Check) {
+			t.println(name + clean(strings.TrimSuffix(line, "\n")))
+		}
+	case v.State == api.Refused:
+		t.println(name + "not reloaded, everything goes on as it was: " + clean(v.Text))
+	case v.Forecast != nil:
+		if named {
+			t.println(name)
+		}
+		t.printForecast(v.Forecast)
+	default:
+		t.println(name + clean(v.Text))
+	}
+}
+
+func (t *talk) printForecast(f *api.Forecast) {
+	l := &table{titles: []string{"SERVICE", "TYPE", "CHANGE", ">GO ON", ">CLOSED", "CODE", "REASON"}}
+	for _, s := range f.Services {
+		if len(s.Closed) == 0 {
+			l.add(s.Name, s.Type, or(s.Change), fmt.Sprint(s.Kept), "0", "-", "-")
+		}
+		for i, c := range s.Closed {
+			if i > 0 {
+				s.Name, s.Type, s.Change = "", "", " "
+			}
+			code := "-"
+			if c.Code != 0 {
+				code = fmt.Sprint(c.Code)
+			}
+			l.add(s.Name, s.Type, or(s.Change), fmt.Sprint(s.Kept), fmt.Sprint(c.Count), code, c.Reason)
+		}
+	}
+	t.print(l)
+	for _, a := range f.Opened {
+		t.println("new address: " + clean(a))
+	}
+	for _, a := range f.Abandoned {
+		t.println("no longer served: " + clean(a))
+	}
+	t.println("Program on the disk: kzfast " + clean(f.Version) + ". Nothing was changed.")
+}

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+func newServices(o Options) *cobra.Command {
+	c := command(o, &cobra.Command{
+		Use:   "services [NAME...]",
+		Short: "List services with their state and traffic",
+		Long: `List the services of all members, with their traffic since the start. A service is up
+while it accepts clients, impaired while a backend is unhealthy, and failing when all
+backends are.
+
+If no gateway is running, print the configuration options, like 'kzfast types'.`,
+	}, func(t *talk, names []string) error {
+		return show(t, "services", nil, func(l api.List[api.Service]) error {
+			out := &table{titles: []string{"SERVICE", "TYPE", "STATE", ">SESSIONS", ">OPENED", ">IN", ">OUT", ">REFUSED", ">ERRORS", "MEMBER", "ACCEPTS"}}
+			for _, s := range l.Items {
+				if !chosen(s.Name, names) {
+					continue
+				}
+				out.add(s.Name, s.Type, s.Condition(), fmt.Sprint(s.Sessions.Total()), size(s.Opened.Total()), size(s.BytesIn), size(s.BytesOut),
+					size(s.Refused), size(s.Errors), s.Member, strings.Join(s.Accepts, " "))
+			}
+			t.print(out)
+			for _, s := range l.Items {
+				if chosen(s.Name, names) && s.Reason != "" {
+					t.println(clean(fmt.Sprintf("%s on %s is %s: %s", s.Name, t.called(s.Member), s.State, s.Reason)))
+				}
+				for _, trouble := range s.Troubles {
+					if chosen(s.Name, names) {
+						t.println(clean(fmt.Sprintf("%s on %s is %s: %s", s.Name, t.called(s.Member), s.Condition(), trouble)))
+					}
+				}
+			}
+			for _, s := range l.Items {
+				for _, b := range s.BackEnds {
+					if chosen(s.Name, names) && b.State == "drained" {
+						t.println(clean(fmt.Sprintf("%s on %s: back end %s is drained, %s left", s.Name, t.called(s.Member), b.URI, count(b.Sessions, "connection"))))
+					}
+				}
+			}
+			t.missing(l.Missing)
+			if len(names) > 0 && len(out.rows) == 0 {
+				return fail(No, "no service has this name")
+			}
+			return nil
+		})
+	})
+	c.offer(serviceNames)
+	c.AddCommand(serviceCommands(o)...)
+	ask := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		err := ask(cmd, args)
+		if errors.Is(err, errNoGateway) && len(args) == 0 && cmd.Flags().NFlag() == 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "kzfast: no gateway runs here. This is what a configuration may name, as 'kzfast types' prints it.")
+			_, err = io.WriteString(cmd.OutOrStdout(), o.Types())
+		}
+		return err
+	}
+	return c.Command
+}
+
+// chosen reports whether name is among names, or whatever it is when there are none.
+func chosen(name string, names []string) bool {
+	for _, n := range names {
+		if n == name {
+			return true
+		}
+	}
+	return len(names) == 0
+}
+
+func serviceNames(g *gateway) (names []string) {
+	l, _ := get[api.List[api.Service]](g, "services", nil)
+	for _, s := range l.Items {
+		names = append(names, s.Name+"\t"+s.Type)
+	}
+	return names
+}

@@ -1,0 +1,158 @@
+package metrics
+
+import "github.com/kzfast/kzfast/internal/latency"
+
+// Buckets of histograms, in seconds or bytes.
+var (
+	Moments   = []float64{1e-7, 2.5e-7, 1e-6, 1e-5, 1e-4, 1e-3}
+	Delays    = latency.Seconds()
+	Lifetimes = []float64{1, 10, 60, 300, 1800, 3600, 14400, 86400}
+	Sizes     = []float64{64, 128, 256, 512, 1 << 10, 2 << 10, 4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10, 128 << 10, 256 << 10, 512 << 10, 1 << 20}
+)
+
+// The process.
+var (
+	BuildInfo         = gauge("build_info", "Build information; always 1. compat is the latest KAAZING Gateway release whose configurations and clients are supported.", "version", "revision", "goversion", "compat")
+	StartTime         = gauge("start_time_seconds", "Start time of the process, as a Unix timestamp.")
+	State             = gauge("state", "1 for the member's current state, 0 for the other states.", "state")
+	ReloadSuccessful  = gauge("config_last_reload_successful", "Whether the last reload succeeded.")
+	ReloadTime        = gauge("config_last_reload_success_timestamp_seconds", "Load time of the active configuration, as a Unix timestamp.")
+	ConfigHash        = gauge("config_hash", "Always 1. Members with equivalent configurations have the same hash.", "hash")
+	UpgradeGeneration = gauge("upgrade_generation", "Number of in-place reloads and upgrades of the process.")
+)
+
+// Listeners and TLS.
+var (
+	ListenerConnections      = gauge("listener_connections", "Open client connections.", "listener", "transport")
+	ListenerConnectionsTotal = counter("listener_connections_total", "Accepted connections.", "listener", "transport")
+	ListenerAcceptErrors     = counter("listener_accept_errors_total", "Failed accepts. error: emfile (the process is out of file descriptors), limit (the system is out of descriptors or memory), reset (the client had disconnected), other.", "listener", "error")
+	ListenerRejected         = counter("listener_rejected_total", "Connections rejected before use. reason: limit, acl (client certificate), draining (also for a withdrawn service).", "listener", "reason")
+	WireBytes                = counter("wire_bytes_total", "Bytes on the wire, including framing and TLS.", "listener", "dir")
+	TLSHandshakes            = counter("tls_handshakes_total", "TLS handshakes. result: ok, error. version is none if negotiation failed.", "listener", "result", "version")
+	TLSHandshakeDuration     = histogram(Delays, "tls_handshake_duration_seconds", "Duration of successful TLS handshakes, from the client's first byte.", "listener")
+	TLSResumed               = counter("tls_resumed_total", "TLS handshakes that resumed an earlier session.", "listener")
+	CertificateExpiry        = gauge("tls_certificate_expiry_timestamp_seconds", "Earliest expiry in a certificate's chain, as a Unix timestamp. store: keystore, truststore. alias is the certificate's first name.", "store", "alias")
+)
+
+// HTTP.
+var (
+	HTTPRequests        = counter("http_requests_total", "Completed HTTP requests, including upgrades.", "service", "transport", "code")
+	HTTPRequestDuration = histogram(Delays, "http_request_duration_seconds", "Latency from request headers to response headers.", "service", "transport")
+	HTTPInFlight        = gauge("http_requests_in_flight", "HTTP requests in flight.", "service")
+	HTTPParseErrors     = counter("http_parse_errors_total", "Malformed HTTP requests.", "listener", "reason")
+	HTTPFileBytes       = gauge("http_file_memory_bytes", "Size of the in-memory cache of static files.")
+	HTTPCORSRejected    = counter("http_cors_rejected_total", "Requests rejected because of their origin.", "service")
+)
+
+// Sessions: conversations, whatever carries them.
+var (
+	Sessions          = gauge("sessions", "Open sessions.", "service", "type", "transport", "side")
+	SessionsOpened    = counter("sessions_opened_total", "Sessions opened.", "service", "transport", "side")
+	SessionsClosed    = counter("sessions_closed_total", "Sessions closed. reason: client, server, idle, error, drain, killed, limit, auth.", "service", "transport", "side", "reason")
+	SessionDuration   = histogram(Lifetimes, "session_duration_seconds", "Duration of closed sessions.", "service", "transport")
+	HandshakeDuration = histogram(Delays, "handshake_duration_seconds", "Latency from handshake request to response.", "service", "transport")
+	HandshakeFailures = counter("handshake_failures_total", "Rejected clients. reason: bad_request, unauthorized, forbidden_origin, version, limit, timeout, upstream, no_target.", "service", "reason")
+	Bytes             = counter("bytes_total", "Payload bytes.", "service", "transport", "dir")
+	Messages          = counter("messages_total", "Messages received and sent.", "service", "transport", "dir", "kind")
+	MessageSize       = histogram(Sizes, "message_size_bytes", "Message sizes.", "service", "dir")
+	WSControlFrames   = counter("ws_control_frames_total", "WebSocket control frames. kind: ping, pong, close.", "service", "dir", "kind")
+	WSClose           = counter("ws_close_total", "Closed WebSockets, by close code.", "service", "side_initiated", "code")
+	WSProtocolErrors  = counter("ws_protocol_errors_total", "WebSockets closed because of a client's protocol error.", "service", "reason")
+	WSRTT             = histogram(Delays, "ws_rtt_seconds", "Round-trip time from the gateway's ping to the client's pong.", "service")
+	WSEReconnects     = counter("wse_reconnects_total", "Downstream reconnects of emulated WebSockets.", "service")
+	WSEBufferedBytes  = gauge("wse_buffered_bytes", "Bytes buffered for emulated WebSockets between downstream requests.", "service")
+	WriteQueueBytes   = gauge("session_write_queue_bytes", "Bytes queued for slow clients.", "service")
+	Backpressure      = counter("backpressure_seconds_total", "Time for which reading was paused by backpressure.", "service", "side")
+	SendTimeouts      = counter("send_timeouts_total", "Connections and HTTP/2 streams reset because the peer read nothing for kz:send.timeout.")
+	SlowConsumers     = counter("slow_consumers_closed_total", "Sessions closed because the client read too slowly.", "service")
+	SessionsLimit     = gauge("sessions_limit", "Session limit of a service; 0 if it has none.", "service")
+)
+
+// Back ends and services.
+var (
+	UpstreamConnections     = gauge("upstream_connections", "Open connections to a backend.", "service", "upstream")
+	UpstreamConnects        = counter("upstream_connects_total", "Connection attempts to a backend. result: ok, refused, timeout, tls, other.", "service", "upstream", "result")
+	UpstreamConnectDuration = histogram(Delays, "upstream_connect_duration_seconds", "Time to connect to a backend.", "service")
+	UpstreamUp              = gauge("upstream_up", "Whether a backend is reachable.", "service", "upstream")
+	UpstreamHeartbeats      = counter("upstream_heartbeats_total", "Health checks of a backend that is down. result: ok, failed.", "service", "upstream", "result")
+	UpstreamMoves           = counter("upstream_moves_total", "Backend handovers. result: moved, or why the client was closed: timeout (no backend in time), too-much (replay buffer exceeded), hops (too many handovers in a row).", "service", "result")
+	UpstreamWaiting         = gauge("upstream_waiting", "Clients waiting for a backend.", "service")
+	UpstreamResent          = counter("upstream_resent_total", "Messages replayed to the next backend after a handover.", "service")
+	UpstreamGap             = histogram(Delays, "upstream_gap_seconds", "Time that clients spent without a backend during a handover.", "service")
+	PreparedConnections     = gauge("prepared_connections", "Pre-opened backend connections waiting for a client.", "service")
+	ServiceUp               = gauge("service_up", "Whether a service accepts clients.", "service", "type")
+	ServiceBinds            = counter("service_binds_total", "Times a service started accepting clients. reason: start, upstream, admin, drain.", "service", "reason")
+	ServiceUnbinds          = counter("service_unbinds_total", "Times a service stopped accepting clients. reason: stop, upstream, admin, drain.", "service", "reason")
+	ServiceExceptions       = counter("service_exceptions_total", "Sessions that ended with an error.", "service")
+	BroadcastFanout         = counter("broadcast_fanout_total", "Broadcast deliveries: messages times subscribers.", "service")
+)
+
+// Tunnels.
+var (
+	TunnelUp             = gauge("tunnel_up", "Whether a name has a tunnel that takes clients. end: outer, inner. place is the tunnel endpoint.", "end", "place", "name")
+	Tunnels              = gauge("tunnels", "Tunnels per name. peer is the remote gateway's name or address, or other beyond 32 per name. state: up, draining, silent, refused.", "end", "place", "name", "peer", "state")
+	TunnelClients        = gauge("tunnel_clients", "Clients connected through tunnels.", "end", "place", "name")
+	TunnelClientsTotal   = counter("tunnel_clients_total", "Clients that needed a tunnel. result: served; on an outer gateway also timeout and turned_away (wait queue full).", "end", "place", "name", "result")
+	TunnelWaiting        = gauge("tunnel_waiting", "Clients waiting for a tunnel or its response.", "place", "name")
+	TunnelLongestWait    = gauge("tunnel_longest_wait_seconds", "Wait time of the oldest client without a tunnel.", "place", "name")
+	TunnelWait           = counter("tunnel_wait_seconds_total", "Total time that served clients waited for a tunnel and its response.", "place", "name")
+	TunnelOffersRepeated = counter("tunnel_offers_repeated_total", "Clients retried on another tunnel after a timeout or refusal.", "place", "name")
+	TunnelBindsRefused   = counter("tunnel_binds_refused_total", "Refused bind requests of inner gateways. reason: name (no service connects to it), certificate, key, from (kz:reverse.from), command (not a BIND).", "place", "reason")
+	TunnelReconnects     = counter("tunnel_reconnects_total", "Reconnects of multiplexed tunnels that kept their clients.", "end", "place")
+)
+
+// Security.
+var (
+	AuthAttempts        = counter("auth_attempts_total", "Authentication attempts. result: ok (even if a role is missing), denied, error (authentication server unreachable), expired.", "realm", "scheme", "result")
+	AuthDuration        = histogram(Delays, "auth_duration_seconds", "Authentication latency.", "realm")
+	AuthorizationDenied = counter("authorization_denied_total", "Users denied because they lack a role.", "service", "role")
+	SessionTimeouts     = counter("session_timeouts_total", "Sessions closed because their login expired.", "realm")
+)
+
+// The balancer.
+var (
+	BalancerRedirects = counter("balancer_redirects_total", "Clients routed to a target. via: http, handshake, wse, sse (redirects), relay (through this member), here (served locally).", "balance_uri", "target", "via")
+	BalancerNoTarget  = counter("balancer_no_target_total", "Clients for whom there was no target.", "balance_uri", "secure")
+	BalancerTargets   = gauge("balancer_targets", "Targets by state: active, suspect, ejected (no link to the member), full, draining, down, disabled, hidden, refused (the member is not allowed to offer it).", "balance_uri", "state")
+	BalancerSelection = histogram(Moments, "balancer_selection_duration_seconds", "Time to choose a target, sampled once in 64 choices.")
+	BalancerArrivals  = counter("balancer_arrivals_total", "Sessions by how the client arrived. via: balancer, direct.", "service", "via")
+	BalancerSticky    = counter("balancer_sticky_total", "Affinity cookie lookups (sticky sessions). result: hit, miss, invalid.", "balance_uri", "result")
+	BalancerTable     = gauge("balancer_table_version", "Number of rebuilds of the target table.")
+)
+
+// The cluster.
+var (
+	ClusterInfo            = gauge("cluster_info", "Identity of this member; always 1.", "cluster", "member_id", "instance_key")
+	ClusterMembers         = gauge("cluster_members", "Members by state, including this member.", "state")
+	ClusterMemberUp        = gauge("cluster_member_up", "Whether a peer is alive, for peers seen in the last 24 hours.", "peer")
+	ClusterMemberSessions  = gauge("cluster_member_sessions", "Sessions reported by a peer.", "peer")
+	ClusterEvents          = counter("cluster_events_total", "Membership changes. event: join, leave, fail, restart, update, conflict.", "event")
+	ClusterHealthScore     = gauge("cluster_health_score", "Gossip health score of this member. 0 is healthy; higher means that it responds late.")
+	ClusterSuspectSelf     = counter("cluster_suspect_self_total", "Times that peers suspected this member of having failed.")
+	ClusterProbeRTT        = histogram(Delays, "cluster_probe_rtt_seconds", "Round-trip time of gossip probes.", "peer")
+	ClusterRecords         = gauge("cluster_registry_records", "Member records. state: live, hidden, tombstone.", "state")
+	ClusterRegistryLag     = gauge("cluster_registry_lag_seconds", "Time since a peer announced a record that has not arrived yet.", "peer")
+	ClusterRegistryUpdates = counter("cluster_registry_updates_total", "Records received. path: direct, meta, pushpull; result: applied, stale, conflict.", "path", "result")
+	ClusterConvergence     = histogram(Delays, "cluster_convergence_seconds", "Propagation delay of records, including clock skew.")
+	ClusterMessages        = counter("cluster_messages_total", "Packets and streams between members.", "proto", "dir")
+	ClusterBytes           = counter("cluster_bytes_total", "Bytes between members.", "proto", "dir")
+	ClusterJoins           = counter("cluster_joins_total", "Join attempts. source: seed, dns, beacon, rejoin; result: ok, refused, timeout, label, key, other.", "source", "result")
+	ClusterBeacons         = counter("cluster_beacons_total", "Multicast announcements. result: ok, foreign, bad_mac, bad_version, own, malformed.", "dir", "result")
+	ClusterQueueDepth      = gauge("cluster_queue_depth", "Gossip messages queued for sending.")
+	ClusterLinkUp          = gauge("cluster_mesh_link_up", "Whether the TCP link to a peer is established.", "peer")
+	ClusterUDPBlocked      = gauge("cluster_udp_blocked", "Whether a peer is reachable by TCP but not by UDP.", "peer")
+	ClusterClockSkew       = gauge("cluster_clock_skew_seconds", "How far a peer's clock is ahead of this member's.", "peer")
+	ClusterEncrypted       = gauge("cluster_encrypted", "Whether cluster traffic is encrypted.")
+	ClusterKeys            = gauge("cluster_keys", "Number of cluster keys loaded.")
+)
+
+// Management.
+var (
+	ManagementSessions = gauge("management_sessions", "Open management sessions. kind: snmp, ui, api.", "kind")
+	ManagementRequests = counter("management_requests_total", "Management requests.", "kind", "op", "result")
+	ManagementActions  = counter("management_actions_total", "Changes made by operators.", "action", "result")
+	Alarms             = gauge("alarms", "1 while an alarm is active.", "alarm", "severity")
+	LogMessages        = counter("log_messages_total", "Log lines.", "level")
+	LogDropped         = counter("log_dropped_total", "Log lines dropped because the log's reader stalled.")
+	ShutdownRemaining  = gauge("shutdown_remaining_sessions", "Sessions left while the member drains.")
+)

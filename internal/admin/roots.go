@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/pprof"
+	"strconv"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// A Readiness is the answer of /ready?verbose.
+type Readiness struct {
+	Ready    bool          `json:"ready"`
+	Reason   string        `json:"reason,omitempty"`
+	Member   api.Member    `json:"member"`
+	Others   []api.Member  `json:"others"`
+	Services []api.Service `json:"services"`
+}
+
+func (s *Server) condition(r *http.Request) (any, error) {
+	if !r.URL.Query().Has("verbose") {
+		return http.HandlerFunc(s.ready), nil
+	}
+	v := Readiness{Ready: true, Member: s.o.Members.Self(), Others: s.o.Members.Others(), Services: s.o.Services.Services()}
+	status := http.StatusOK
+	if err := s.o.Condition.Ready(); err != nil {
+		v.Ready, v.Reason, status = false, err.Error(), http.StatusServiceUnavailable
+	}
+	return http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) { api.WriteJSON(rw, status, "application/json", v) }), nil
+}
+
+func (s *Server) version(*http.Request) (any, error) {
+	m := s.o.Members.Self()
+	v := map[string]string{"version": m.Version}
+	if m.Process != nil {
+		v["go"] = m.Process.Go
+	}
+	return v, nil
+}
+
+// maxProfileSeconds is how long a profile may take.
+const maxProfileSeconds = 60
+
+func (s *Server) profile(r *http.Request) (any, error) {
+	if !s.o.Profiles {
+		return nil, &api.Problem{Status: http.StatusNotFound, Title: "profiles are off", Detail: "switch them on with <kz:admin.pprof>enabled</kz:admin.pprof>"}
+	}
+	if text := r.FormValue("seconds"); text != "" {
+		if n, err := strconv.Atoi(text); err != nil || n < 1 || n > maxProfileSeconds {
+			return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("seconds is a number up to %d", maxProfileSeconds)}
+		}
+	}
+	switch r.URL.Path {
+	case "/debug/pprof/profile":
+		return http.HandlerFunc(pprof.Profile), nil
+	case "/debug/pprof/trace":
+		return http.HandlerFunc(pprof.Trace), nil
+	case "/debug/pprof/symbol":
+		return http.HandlerFunc(pprof.Symbol), nil
+	}
+	return http.HandlerFunc(pprof.Index), nil // without the command line, which may have secrets
+}

@@ -1,0 +1,209 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/selection"
+)
+
+// sessions has the endpoints for conversations.
+type sessions struct{ *others }
+
+// page is one page of the cluster's sessions. Each member sends its first rows, and
+// the first of those are the page.
+func (s sessions) page(r *http.Request) (any, error) {
+	chosen, err := selection.New(r.URL.Query(), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	self, others, err := s.scope(r, "all")
+	if err != nil {
+		return nil, err
+	}
+	var own sync.WaitGroup
+	if self {
+		own.Go(func() {
+			err = s.o.Panics.Run("sessions", func() error {
+				return s.choose(r.Context(), chosen)
+			})
+		})
+	}
+	replies := ask[api.SessionPage](r.Context(), s.others, others, asked(r, nil))
+	own.Wait()
+	if err != nil {
+		return nil, err
+	}
+	var missing []api.Missing
+	for _, a := range replies {
+		missing = a.missing(missing)
+		chosen.Merge(&a.value)
+	}
+	answer := chosen.Page()
+	answer.Missing = missing
+	return answer, nil
+}
+
+// choose makes a selection of this member's sessions. If it does not go by clients, their
+// addresses are found out for the chosen ones only.
+func (s sessions) choose(ctx context.Context, chosen *selection.Selection) error {
+	byClient := chosen.ByClient()
+	err := s.o.Sessions.Each(ctx, clientsIf(byClient), func(batch []api.Session) bool { chosen.Add(batch); return true })
+	rows := chosen.Chosen()
+	if err != nil || byClient || len(rows) == 0 {
+		return err
+	}
+	found := 0
+	return s.o.Sessions.Each(ctx, func(id uint32) bool { return rows[id] != nil }, func(batch []api.Session) bool {
+		for i := range batch {
+			if row := rows[batch[i].ID]; row != nil {
+				row.Client = batch[i].Client
+				found++
+			}
+		}
+		return found < len(rows)
+	})
+}
+
+// clientsIf is [AllClients] if their addresses are wanted, else nil.
+func clientsIf(wanted bool) func(uint32) bool {
+	if wanted {
+		return AllClients
+	}
+	return nil
+}
+
+// A closing names the sessions to close: those that all filters match, and only those of
+// ids if there are any.
+type closing struct {
+	Filter []string            `json:"filter,omitempty"`
+	IDs    map[string][]uint32 `json:"ids,omitempty"` // by member
+	Max    int                 `json:"max,omitempty"` // 0: no limit
+	DryRun bool                `json:"dryRun,omitempty"`
+}
+
+func (s sessions) closeMany(r *http.Request) (any, error) {
+	var c closing
+	if err := api.ReadBody(r, &c); err != nil {
+		return nil, err
+	}
+	if len(c.Filter) == 0 && len(c.IDs) == 0 && c.Max < 1 && !c.DryRun {
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "this would close every session", Detail: "name a filter, ids, or the largest number to close as max"}
+	}
+	return s.closeAll(r, c)
+}
+
+func (s sessions) closeUser(r *http.Request) (any, error) {
+	return s.closeAll(r, closing{Filter: []string{"user=" + r.PathValue("name")}})
+}
+
+func (s sessions) closeOne(r *http.Request) (any, error) {
+	id, err := strconv.ParseUint(r.PathValue("id"), 10, 32)
+	if err != nil {
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "the id of a session is a number"}
+	}
+	self, others, err := s.find(r, r.PathValue("member"))
+	if err != nil {
+		return nil, err
+	}
+	return s.changeOn(r, self, others, nil, fmt.Sprintf("close session %d", id), func() (api.Done, error) {
+		n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)})
+		if err == nil && n == 0 {
+			err = &api.Problem{Status: http.StatusNotFound, Title: "there is no such session any more"}
+		}
+		return closed(n, false), err
+	})
+}
+
+// closeAll asks one member after the other, so that there are never more than max.
+func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
+	if _, err := selection.Parse(c.Filter, time.Now()); err != nil {
+		return nil, err
+	}
+	self, others, err := s.scope(r, "all")
+	if err != nil {
+		return nil, err
+	}
+	limited := c.Max > 0
+	var replies []reply[api.Done]
+	if self {
+		done, err := s.closeOwn(r, &c)
+		replies = append(replies, reply[api.Done]{s.o.Members.Self().ID, done, err})
+		c.Max -= done.Count
+	}
+	for _, m := range others {
+		if limited && c.Max <= 0 {
+			break
+		}
+		q := question{http.MethodPost, pathOf("sessions", "close"), nil, c}
+		a := ask[api.Done](r.Context(), s.others, []api.Member{m}, q)[0]
+		replies = append(replies, a)
+		c.Max -= a.value.Count
+	}
+	done, err := sum(replies)
+	if all, ok := done.(api.Done); ok {
+		all.Text = closed(all.Count, c.DryRun).Text
+		return all, nil
+	}
+	return done, err
+}
+
+// closeOwn closes sessions of this member.
+func (s sessions) closeOwn(r *http.Request, c *closing) (api.Done, error) {
+	ids, err := s.idsOf(r.Context(), c)
+	if err != nil || c.DryRun || len(ids) == 0 {
+		return closed(len(ids), c.DryRun), err
+	}
+	what := "close " + count(len(ids))
+	if len(c.Filter) > 0 {
+		what += " with " + strings.Join(c.Filter, ", ")
+	}
+	return s.change(r, what, func() (api.Done, error) {
+		n, err := s.o.Sessions.Close(r.Context(), ids)
+		return closed(n, false), err
+	})
+}
+
+func (s sessions) idsOf(ctx context.Context, c *closing) (ids []uint32, err error) {
+	filters, err := selection.Parse(c.Filter, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	named := make(map[uint32]bool)
+	for _, id := range c.IDs[s.o.Members.Self().ID] {
+		named[id] = true
+	}
+	err = s.o.Sessions.Each(ctx, clientsIf(filters.ByClient()), func(batch []api.Session) bool {
+		for i := range batch {
+			b := &batch[i]
+			if b.Closing || len(c.IDs) > 0 && !named[b.ID] || !filters.Match(b) {
+				continue
+			}
+			if ids = append(ids, b.ID); c.Max > 0 && len(ids) == c.Max {
+				return false
+			}
+		}
+		return true
+	})
+	return ids, err
+}
+
+func closed(n int, dryRun bool) api.Done {
+	if dryRun {
+		return api.Done{Text: count(n) + " would be closed", Count: n}
+	}
+	return api.Done{Text: count(n) + " closed", Count: n}
+}
+
+func count(n int) string {
+	if n == 1 {
+		return "1 session"
+	}
+	return fmt.Sprintf("%d sessions", n)
+}

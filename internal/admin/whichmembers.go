@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// scope is who has to answer a request: this member, and others. The parameter member
+// names one by its id, name or instance; "self" and "all" are the other values. What
+// another member asks is answered by this one alone.
+func (s *others) scope(r *http.Request, fallback string) (self bool, others []api.Member, err error) {
+	which := r.URL.Query().Get("member") // FormValue would read a body that is JSON
+	if which == "" {
+		which = fallback
+	}
+	if which != "all" || access.Operator(r.Context()).Via == api.ViaMember {
+		return s.find(r, which)
+	}
+	for _, m := range s.o.Members.Others() {
+		if m.Alive() {
+			others = append(others, m)
+		}
+	}
+	slices.SortFunc(others, func(a, b api.Member) int { return strings.Compare(a.ID, b.ID) })
+	return true, others, nil
+}
+
+// find looks for one member.
+func (s *others) find(r *http.Request, which string) (self bool, other []api.Member, err error) {
+	if which == "self" || access.Operator(r.Context()).Via == api.ViaMember || s.o.Members.Self().Is(which) {
+		return true, nil, nil
+	}
+	for _, m := range s.o.Members.Others() {
+		switch {
+		case !m.Is(which):
+		case m.Paused:
+			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " cannot be asked: it is paused"}
+		case !m.Alive():
+			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " cannot be asked: it has " + string(m.State)}
+		default:
+			return false, []api.Member{m}, nil
+		}
+	}
+	return false, nil, &api.Problem{Status: http.StatusNotFound, Title: "there is no member " + which + "; 'kzfast members' lists them"}
+}

@@ -1,0 +1,201 @@
+package front
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// An outcome says what becomes of a connection after one of its requests.
+type outcome uint8
+
+const (
+	answered outcome = iota // the response is complete: it is sent, and the next request follows
+	waits                   // for more of the request, or for its answer
+	ended                   // the connection has another owner, or none
+)
+
+// A response is what a handler fills in; exchange.answer sends it. There is one per
+// worker, made anew for each request.
+type response struct {
+	http1.Reply
+	delivery
+	by author
+}
+
+// An author is who answers, which decides on Date and Server (protocol.md §1.5).
+type author uint8
+
+const (
+	byService author = iota // both, unless the service wants no Server
+	byParser                // a request was not understood: Date alone
+	byNobody                // no service was asked: neither
+)
+
+// A delivery is what an answer has to know of its request, also when it comes later.
+type delivery struct {
+	route   *Route // nil before one was found
+	via     httpxe.Via
+	legacy  bool // a 3.x-style client
+	upgrade bool // the request was one, and a connection that ends is to say so
+	close   bool // the connection ends with the answer
+	head    bool // the request was HEAD
+	source  bool // it came from an EventSource
+	relayed bool // by another member, which answers the client
+	carrier session.Carrier
+	cors    []http1.Field
+	varies  bool // another page may get another answer
+}
+
+// own replaces what d borrows from the request by copies.
+func (d *delivery) own() { d.cors = ownFields(d.cors) }
+
+func ownFields(fields []http1.Field) []http1.Field {
+	if len(fields) == 0 {
+		return nil
+	}
+	out := make([]http1.Field, len(fields))
+	for i, f := range fields {
+		out[i] = http1.Field{Name: f.Name, Value: bytes.Clone(f.Value)}
+	}
+	return out
+}
+
+func (r *response) begin(d delivery) {
+	r.Reset()
+	r.delivery, r.by = d, byService
+}
+
+// render appends the worker's response to w.Out, as its request asks for it.
+func (w *Worker) render() {
+	r := &w.res
+	if r.by != byNobody {
+		r.Date = w.Date()
+	}
+	if r.by == byService {
+		r.Server = w.server(r.route)
+	}
+	if r.upgrade && r.close {
+		r.Add(nameConnection, valueClose)
+	}
+	r.Fields = append(r.Fields, r.cors...)
+	if r.varies {
+		r.Add(nameVary, valueOrigin)
+	}
+	r.Head = r.head
+	w.Out = httpxe.Append(w.Out, &r.Reply, r.via.ForStatus(r.Status, r.legacy))
+}
+
+var (
+	nameConnection, valueClose = []byte("Connection"), []byte("close")
+	nameVary, valueOrigin      = []byte("Vary"), []byte("Origin")
+)
+
+// answer sends the worker's response. It reports whether the connection goes on. It
+// does not when a client is refused or sent on where others need the connection more.
+//
+// Every response that the gateway generates leaves here. If nobody has read the request body to its end, the connection
+// is closed, so that no part of a body can be parsed as a request (RFC 9112 §9.3).
+func (x *exchange) answer() bool {
+	w, r := x.w, &x.w.res
+	if x.unread && !r.close {
+		r.close, r.upgrade = true, true // and says so
+	}
+	if r.source && !r.relayed && Temporary(r.Status) {
+		ComeBack(&r.Reply)
+		r.close = true
+	}
+	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())
+	r.close = r.close || unneeded
+	w.Out = w.Out[:0]
+	w.render()
+	x.t.Send(w.Out)
+	x.served(&r.delivery, r.Status, len(r.Body), r.carrier == session.Emulations && r.Status == 201)
+	x.settled(r.route)
+	switch {
+	case unneeded:
+		x.done = true
+		x.release()
+		x.t.CloseFast()
+	case r.close:
+		x.end()
+	}
+	return !r.close
+}
+
+// settled forgets what was found out for a request of route, which is answered: the next shows anew who
+// sends it.
+func (x *exchange) settled(route *Route) {
+	x.endInquiry()
+	x.tried, x.logins, x.again = nil, nil, 0
+	if route != nil {
+		x.keep = route.KeepAlive
+	}
+}
+
+// server is the Server line of answers of r, nil when it wants none.
+func (w *Worker) server(r *Route) []byte {
+	if len(w.name) == 0 || r != nil && r.NoServer {
+		return nil
+	}
+	return w.name
+}
+
+// fail answers with the page of an error status.
+func (x *exchange) fail(status int, reason string) outcome {
+	x.w.res.Fail(status, reason)
+	return answered
+}
+
+// deny is fail before any service was asked: nothing is bound, the origin is refused,
+// credentials are wanted.
+func (x *exchange) deny(status int) outcome {
+	x.w.res.by = byNobody
+	return x.fail(status, "")
+}
+
+// nothing answers a request for which nothing is bound, and ends the connection, but not
+// that of an upgrade.
+func (x *exchange) nothing() outcome {
+	x.w.res.close = x.w.res.close || !x.w.res.upgrade
+	return x.deny(404)
+}
+
+// withdrawn answers a request for a service that is not offered for now: as if there were none,
+// unless the client would never ask again.
+func (x *exchange) withdrawn(c *call) outcome {
+	if c.identify(c.r); !c.source {
+		c.route = nil
+		x.refused(NothingBound, nil, c.r, nil)
+		return x.nothing()
+	}
+	if then, ok := x.allowed(c); !ok {
+		return then
+	}
+	x.refused(Withdrawn, c.route, c.r, nil)
+	return x.unavailable()
+}
+
+// refuse answers a request that breaks the protocol, and ends the connection.
+func (x *exchange) refuse(err error) outcome {
+	status := &http1.StatusError{Status: 400}
+	errors.As(err, &status)
+	r := &x.w.res
+	r.by, r.close, r.via, r.cors = byParser, true, httpxe.Plain, nil
+	r.Refuse(status)
+	return answered
+}
+
+// later tells a client of route that it may try again, here or elsewhere.
+func (x *exchange) later(route *Route, r *http1.Request) outcome {
+	x.refused(reasonClosed(route), route, r, nil)
+	return x.unavailable()
+}
+
+func (x *exchange) unavailable() outcome {
+	x.w.res.Add([]byte("Retry-After"), []byte("1"))
+	return x.fail(503, "")
+}

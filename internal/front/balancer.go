@@ -1,0 +1,191 @@
+package front
+
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+// A Balancer answers for a balancer URI.
+type Balancer interface {
+	// Balance fills a from q. It takes no lock and keeps nothing of either.
+	Balance(q *Query, a *Answer)
+}
+
+// A Query is what a balancer is asked.
+type Query struct {
+	Request   *http1.Request
+	Client    ClientKind
+	Secure    bool
+	Suffix    []byte   // path behind the balancer's own, from "/;e/" on
+	Transport Client   // when the client's address is needed
+	Avoid     []string // members that were tried for this request and did not let it in
+}
+
+// A ClientKind is how a client takes a redirect (protocol.md §4.3).
+type ClientKind uint8
+
+const (
+	ClientPlain     ClientKind = iota // P: 302 on the upgrade
+	ClientDirective                   // L and X with .kl=Y: in-band
+	ClientInner                       // X without .kl=Y: 302 inside
+	ClientEmulated                    // E: 302 on a WSE create
+	ClientHTTP                        // S and H: 302
+	ClientEvents                      // S, an EventSource: none
+)
+
+// An Action is what is done with a balanced request.
+type Action uint8
+
+const (
+	ActionNone     Action = iota // no member is available
+	ActionRedirect               // send the client to Location
+	ActionServe                  // serve here, by Local
+	ActionRelay                  // tunnel to Member
+)
+
+// An Answer is a balancer's decision. The slices are scratch: Balance appends
+// to them after truncating, and they are valid until the next Balance with
+// the same Answer.
+type Answer struct {
+	Action     Action
+	Location   []byte // Location value or R-URI
+	SetCookie  []byte // Set-Cookie value; empty for none
+	Local      *Route
+	Member     string         // relay: what Query.Avoid calls the member
+	Dial       netip.AddrPort // relay: where the member listens
+	TLS        session.TLS    // relay: nil when the member's accept URI is plain
+	Authority  string         // relay: Host of the member's accept URI
+	Path       string         // relay: path of the member's accept URI
+	Client     string         // relay: value of [RelayedClient] for the member
+	Patient    bool           // relay: the member may take its time
+	NoneStatus int            // status of a refusal: 503, 404 or 400
+}
+
+// balance answers an upgrade request at a balancer URI (protocol.md
+// §4.3). No session comes into being unless this member serves the client
+// itself.
+func (x *exchange) balance(route *Route, r *http1.Request, cors []http1.Field, p []byte, n int, extended bool) outcome {
+	if err := wsproto.CheckUpgrade(r); err != nil {
+		return x.reject(BadRequest, route, r, err)
+	}
+	kind := ClientPlain
+	if v, _ := r.QueryParam(".kl"); string(v) == "Y" {
+		kind = ClientDirective
+	} else if extended {
+		kind = ClientInner
+	}
+	a := x.ask(route, r, kind, nil)
+	switch {
+	case a.Action == ActionServe:
+		return x.serveHere(a, r, p[n:], extended)
+	case a.Action == ActionRelay:
+		return x.relay(route, a, r, p, n)
+	case extended:
+		return x.extend(route, r, cors, a, p[n:])
+	case kind == ClientDirective:
+		return x.directive(route, a, r, cors)
+	}
+	return x.redirect(nameInUpgrade, a)
+}
+
+// serveHere starts the session on this member, as if the client had come to
+// the service's own accept: that one's rules hold.
+func (x *exchange) serveHere(a *Answer, r *http1.Request, early []byte, extended bool) outcome {
+	extended = extended && !a.Local.NoExtended
+	if a.Local.NoPlain && !extended {
+		return x.nothing()
+	}
+	x.w.res.route = a.Local
+	if a.Local.Unbound.Load() {
+		return x.unavailable()
+	}
+	cors, ok := x.origin(a.Local, r)
+	if !ok {
+		return answered
+	}
+	if extended && x.w.closed(a.Local) {
+		return x.later(a.Local, r)
+	}
+	if extended {
+		return x.extend(a.Local, r, cors, a, early)
+	}
+	came := session.Balanced
+	if session.Mover(r) != "" { // to the address it came to
+		came = session.Returns
+	}
+	return x.accept(a.Local, r, came, cors, a.SetCookie, early)
+}
+
+// balancePlain answers a plain HTTP request at a balancer URI, in the way it
+// came. suffix is what of its path may be sent on.
+func (x *exchange) balancePlain(c *call, kind ClientKind, suffix []byte) outcome {
+	if c.place != placeWSE || c.wse.Kind != wse.Cookies {
+		if l, then := x.authorize(c); l == nil {
+			return then
+		}
+	}
+	return x.redirect(nameInHTTP, x.ask(c.route, c.r, kind, suffix))
+}
+
+// The header's name as KAAZING Gateway writes it (protocol.md §4.4).
+var (
+	nameInUpgrade = []byte("location")
+	nameInHTTP    = []byte("Location")
+)
+
+// redirect redirects a client by the header of that name, or tells it that no member is
+// available.
+func (x *exchange) redirect(name []byte, a *Answer) outcome {
+	r := &x.w.res
+	switch {
+	case a.Action == ActionRedirect:
+		r.Status = 302
+		r.Add(name, a.Location)
+		r.Cookies = append(r.Cookies, a.SetCookie)
+		return answered
+	case a.NoneStatus == 404, a.NoneStatus == 400 && r.upgrade:
+		return x.fail(a.NoneStatus, "")
+	}
+	return x.unavailable()
+}
+
+func (x *exchange) ask(route *Route, r *http1.Request, kind ClientKind, suffix []byte) *Answer {
+	w := x.w
+	w.query = Query{Request: r, Client: kind, Secure: x.port.Secure, Suffix: suffix, Transport: x.t, Avoid: x.tried}
+	route.Balancer.Balance(&w.query, &w.answer)
+	return &w.answer
+}
+
+// directive lets the handshake succeed and sends the client on inside the
+// WebSocket (protocol.md §3.2); without a member the URI is empty.
+func (x *exchange) directive(route *Route, a *Answer, r *http1.Request, cors []http1.Field) outcome {
+	w := x.w
+	protocol, _ := route.Subprotocols.choose(offeredBy(r))
+	if a.Action != ActionRedirect {
+		a.Location, a.SetCookie = a.Location[:0], a.SetCookie[:0]
+	}
+	answer := wsproto.Answer{
+		Protocol: protocol, Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
+		Headers: cors, SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(),
+	}
+	w.Out = answer.Append(w.Out[:0], r)
+	w.Out = wsx.AppendRedirect(w.Out, a.Location)
+	w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
+	x.t.Send(w.Out)
+	x.served(&w.res.delivery, 101, 0, false)
+	x.end()
+	return ended
+}
+
+// redirectHeader is how a client without the vendor's library says that it follows
+// redirects and comes back to the balancer when it loses its connection
+// ("follow"), and that it came by one ("followed").
+const redirectHeader = "Kz-Redirect"
+
+// Follows reports whether the client of r wants to be redirected.
+func Follows(r *http1.Request) bool { return r.HasToken(redirectHeader, "follow") }

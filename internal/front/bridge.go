@@ -1,0 +1,102 @@
+package front
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/splice"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A bridge splices a client to a server whose bytes are not decoded: a back end behind an upgrade, or another member.
+// To the splice it adds the byte counts of the conversation, and closing a WebSocket with a code.
+type bridge struct {
+	client, server splice.End
+	frames         passthrough // to the client
+	conn           session.Transport
+	entry          *session.Entry
+}
+
+// halfCloseLinger is how long a bridge may be silent after one side has half-closed.
+const halfCloseLinger = 5 * time.Second
+
+// join starts the splice; either transport may be nil if it has ended. framed says that the protocol shows truncation.
+func (b *bridge) join(e *session.Entry, client, server session.Transport, framed bool) {
+	b.conn, b.entry = client, e
+	b.client = splice.End{Framed: framed, Linger: halfCloseLinger}
+	b.server = splice.End{Framed: framed, Linger: halfCloseLinger}
+	if client != nil {
+		b.client.Conn = bridgedClient{client, &b.frames}
+	}
+	if server != nil {
+		b.server.Conn = server
+	}
+	splice.Join(&b.client, &b.server)
+}
+
+func (b *bridge) fromClient(p []byte) {
+	b.entry.Tunnelled(len(p), 0)
+	if !b.frames.overdue {
+		b.client.Data(p)
+	}
+}
+
+func (b *bridge) fromServer(p []byte) {
+	b.entry.Tunnelled(0, len(p))
+	b.server.Data(p)
+}
+
+// closeWebSocket starts the closing handshake. It reports false if the bridge carries no WebSocket.
+func (b *bridge) closeWebSocket(code wsproto.Code, reason string) bool {
+	if b.client.Conn == nil || b.server.Conn == nil || !b.frames.close(b.conn, code, reason, b.entry.Worker().CloseTimeout) {
+		return false
+	}
+	b.entry.Ends(session.ByServer)
+	b.entry.State = session.StateClosing
+	return true
+}
+
+// clientTimeout handles the timer of the client's connection.
+func (b *bridge) clientTimeout() {
+	switch {
+	case !b.frames.closing():
+		b.client.Timeout()
+	case b.frames.expired(b.conn, b.entry.Worker().CloseTimeout):
+		b.client.Close()
+	}
+}
+
+// A bridgedClient is the client's connection as the splice writes to it.
+type bridgedClient struct {
+	session.Transport
+	frames *passthrough
+}
+
+func (c bridgedClient) Send(p []byte) { c.frames.forward(c.Transport, p) }
+
+// Close does not wait for the client's FIN: a client that notices only failed writes must not be read from any more.
+func (c bridgedClient) Close() { c.CloseFast() }
+
+func (c bridgedClient) CloseWrite() {
+	if !closeWrite(c.Transport) {
+		c.Close()
+	}
+}
+
+// A bridgedServer is the handler of a back end's connection behind an upgrade.
+type bridgedServer struct {
+	*splice.End
+	b *bridge
+}
+
+func (s bridgedServer) Data(p []byte) { s.b.fromServer(p) }
+
+func (s bridgedServer) EOF() {
+	s.b.entry.Ends(session.ByServer)
+	s.End.EOF()
+}
+
+func (s bridgedServer) Closed(err error) {
+	s.b.entry.Ends(session.ByServer)
+	s.End.Closed(err)
+}

@@ -1,0 +1,97 @@
+package front
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// Bounds of content that is collected before its request is served. All other
+// content is served as it arrives.
+const (
+	// MaxEnvelope bounds a request inside a request, in bytes.
+	MaxEnvelope = 256 << 10
+
+	maxContent = 4 << 10 // what helpers, creates and polls are sent
+)
+
+// contentTimeout bounds the wait for collected content, and the silence within
+// content that is served as it arrives.
+const contentTimeout = 30 * time.Second
+
+// An await is the content of a request of which a part has arrived.
+type await struct {
+	body http1.Body
+	seen int // bytes of the held request that body has taken
+	room int // bytes of content that may still come
+}
+
+// reached reports whether p, which starts with the request, now holds all of
+// it, or what cannot belong to it.
+func (a *await) reached(p []byte) bool {
+	for !a.body.Done() && a.seen < len(p) {
+		data, n, err := a.body.Next(p[a.seen:])
+		if a.room -= len(data); err != nil || a.room < 0 {
+			return true
+		}
+		a.seen += n
+	}
+	return a.body.Done()
+}
+
+var errContent = &http1.StatusError{Status: 413, Reason: "Request Entity Too Large"}
+
+// content collects the whole content of a request whose head is p[:n]. It is nil when
+// there is no content to serve: then says why. Chunks are joined within p, unless a
+// guard may have to be asked: then the request is served from p again.
+func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []byte, then outcome) {
+	if !r.HasBody() {
+		return p[n:n], answered
+	}
+	if r.ContentLength > int64(limit) {
+		x.refused(BadRequest, nil, r, errContent)
+		return nil, x.refuse(errContent)
+	}
+	b := http1.BodyOf(r)
+	size, at := 0, n
+	for !b.Done() && at < len(p) {
+		data, m, err := b.Next(p[at:])
+		at += m
+		size += len(data)
+		if err == nil && size > limit {
+			err = errContent
+		}
+		if err != nil {
+			x.refused(BadRequest, nil, r, err)
+			return nil, x.refuse(err)
+		}
+	}
+	if !b.Done() {
+		if len(p) == n {
+			x.proceed(r)
+		}
+		x.keepBytes(p)
+		x.wait, x.gathers = await{body: b, seen: len(p), room: limit - size}, true
+		x.t.SetTimeout(contentTimeout)
+		return nil, waits
+	}
+	b, content, x.next = http1.BodyOf(r), p[n:n], n
+	if r.Chunked && x.w.call.route != nil && x.w.call.route.Guard != nil {
+		content = make([]byte, 0, size)
+	}
+	for !b.Done() {
+		data, m, _ := b.Next(p[x.next:])
+		x.next += m
+		content = append(content, data...)
+	}
+	x.unread = false
+	return content, answered
+}
+
+// proceed tells a client that waits for it to send its content, none of which has come
+// (RFC 9110 §10.1.1).
+func (x *exchange) proceed(r *http1.Request) {
+	if r.Expect100 {
+		x.t.Send([]byte("HTTP/1.1 100 Continue\r\n\r\n"))
+	}
+}

@@ -1,0 +1,256 @@
+package front
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// An eventStream is a conversation with an EventSource client, to which a
+// service can only write (protocol.md §7). It belongs to the loop that
+// its id names and, for KAAZING Gateway's client, survives the loss of its response for a minute.
+type eventStream struct {
+	session.Entry
+	outlet
+	recv session.Receiver
+	out  session.Assembler
+
+	id     sse.ID
+	remote netip.AddrPort
+	code   wsproto.Code // reported to the service, 0 while open
+	cut    sse.Cut      // of what a back end says that has no messages, but a stream of bytes
+	source bool         // the client is an EventSource, which never returns to a stream
+	once   bool         // each response ends with the first event
+	block  bool         // each event is followed by padding
+}
+
+// Follows implements [session.Follower].
+func (s *eventStream) Follows() bool { return true }
+
+// Served is for [session.Served].
+func (s *eventStream) Served() any { return s.recv }
+
+// eventsKeepAlive is the silence after which a stream gets a comment.
+const eventsKeepAlive = 30 * time.Second
+
+// eventsBound is what is kept for a client that has lost its response. Most
+// never come back for it, because they do not know the stream's own URL.
+const eventsBound = 64 << 10
+
+// SendFrame implements [session.Channel].
+func (s *eventStream) SendFrame(f *wsproto.Frame) {
+	if s.State != session.StateOpen || f.Op.Control() {
+		return
+	}
+	payload, op, ok := s.out.Add(f)
+	if !ok {
+		if s.out.Len() > queueBound {
+			s.Ends(session.ByLimit)
+			s.Abort()
+		}
+		return
+	}
+	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
+	w := s.w
+	message := s.characters(payload, op)
+	w.Out = sse.AppendData(w.Out[:0], message)
+	s.out.Release()
+	if len(message) > 0 || len(payload) == 0 {
+		s.afterWrite(s.put(w.Out))
+	}
+}
+
+// characters is payload with whole characters: bytes may be the piece of a stream.
+func (s *eventStream) characters(payload []byte, op wsproto.Opcode) []byte {
+	if !s.cut.Empty() {
+		s.w.text = append(append(s.w.text[:0], s.cut.Bytes()...), payload...)
+		payload = s.w.text
+	}
+	if op == wsproto.OpText {
+		s.cut = sse.Cut{}
+		return payload
+	}
+	return s.cut.Keep(payload)
+}
+
+// SendShared implements [session.Channel].
+func (s *eventStream) SendShared(m *session.Shared) {
+	switch {
+	case s.State != session.StateOpen:
+	case m.Positions != nil, s.cut.Empty() && !cutsCharacter(m):
+		s.SentShared(m)
+		s.afterWrite(s.share(m, asEvents(m)))
+	default:
+		for i := range m.Messages {
+			p := m.Messages[i].Payload
+			s.SendFrame(&wsproto.Frame{Op: m.Messages[i].Op, Fin: true, Len: int64(len(p)), Data: p})
+		}
+	}
+}
+
+// cutsCharacter reports whether a message of m ends in the middle of a character.
+func cutsCharacter(m *session.Shared) bool {
+	for i := range m.Messages {
+		if sse.Ends(m.Messages[i].Payload) {
+			return true
+		}
+	}
+	return false
+}
+
+// asEvents is a burst as server-sent events.
+func asEvents(m *session.Shared) []byte {
+	return m.As(framingEvents, func(dst []byte, m *session.Shared) []byte {
+		p := m.Positions
+		if p != nil && p.Gap {
+			dst = sse.AppendGap(dst, p.Away.Milliseconds())
+		}
+		for i := range m.Messages {
+			if p != nil {
+				dst = sse.AppendID(dst, p.IDs[i])
+			}
+			dst = sse.AppendData(dst, m.Messages[i].Payload)
+		}
+		if len(m.Messages) == 0 && p != nil { // an event without data is none, but its id counts
+			dst = append(sse.AppendID(dst, p.IDs[0]), '\n')
+		}
+		return dst
+	})
+}
+
+func (s *eventStream) afterWrite(ok bool) {
+	switch {
+	case !ok:
+		s.Ends(session.BySlowness)
+		s.Abort()
+	case s.t == nil:
+	case s.once || s.full():
+		s.w.Out = sse.AppendReconnect(s.w.Out[:0], nil)
+		s.t.Write(s.w.Out)
+		s.detach()
+		s.await(&s.w.waiting.expected, s, detachTimeout)
+	case s.block:
+		s.w.Out = sse.AppendBlockPadding(s.w.Out[:0])
+		s.put(s.w.Out)
+	}
+}
+
+// Pause implements [session.Channel]: a client says nothing.
+func (s *eventStream) Pause() {}
+
+// Resume implements [session.Channel].
+func (s *eventStream) Resume() {}
+
+// RemoteAddr implements [session.Channel]: where the first request came from.
+func (s *eventStream) RemoteAddr() netip.AddrPort { return s.remote }
+
+// Close implements [session.Channel]. The client comes back after the time that it is told.
+func (s *eventStream) Close(code wsproto.Code, _ string) {
+	if s.State != session.StateOpen {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.State = session.StateEnded
+	if s.t != nil {
+		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
+		s.t.Write(s.w.Out)
+		s.detach()
+	}
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, wsproto.CodeNormal) })
+}
+
+// Abort implements [session.Channel]. The service is told later, as by a connection.
+func (s *eventStream) Abort() {
+	if s.State == session.StateEnded {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.State = session.StateEnded
+	s.disarm()
+	if t := s.t; t != nil {
+		s.t = nil
+		t.SetHandler(session.Ignore{})
+		t.Abort()
+	}
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal, wsproto.CodeAbnormal) })
+}
+
+// remove ends the stream for good. code is counted, and the service is told serviceCode.
+func (s *eventStream) remove(code, serviceCode wsproto.Code) {
+	if s.code != 0 {
+		return
+	}
+	s.State, s.code = session.StateEnded, code
+	delete(s.w.streams, s.id)
+	s.w.forget(&s.id)
+	s.w.Remove(s)
+	s.disarm()
+	s.out.Release()
+	s.emptied()
+	s.w.Over(s, code)
+	s.recv.Closed(s, serviceCode, nil)
+}
+
+// Data implements [session.Handler].
+func (s *eventStream) Data([]byte) {}
+
+// EOF implements [session.Handler]: the client has gone, and may come back.
+func (s *eventStream) EOF() {
+	s.detach()
+	s.onResponseLost()
+}
+
+// Closed implements [session.Handler].
+func (s *eventStream) Closed(error) {
+	s.lose()
+	s.onResponseLost()
+}
+
+// onResponseLost waits for the client to come back, or releases what the service holds for one that will not.
+func (s *eventStream) onResponseLost() {
+	if s.source {
+		s.clientLeft()
+		return
+	}
+	s.await(&s.w.waiting.lost, s, detachTimeout)
+}
+
+// clientLeft ends the stream. To the service that is a normal end, since the client has no other way to close it.
+func (s *eventStream) clientLeft() {
+	s.Ends(session.ByClient)
+	s.remove(wsproto.CodeAbnormal, wsproto.CodeNormal)
+}
+
+// Drained implements [session.Handler].
+func (s *eventStream) Drained() {
+	if s.State == session.StateOpen {
+		s.recv.Drained(s)
+	}
+}
+
+// Timeout implements [session.Handler].
+func (s *eventStream) Timeout() {
+	if s.t == nil {
+		s.clientLeft()
+		return
+	}
+	if s.held {
+		s.held = false
+		s.t.Write(s.queued())
+		s.wrote(len(s.queued()))
+		s.flushed()
+		return
+	}
+	if session.DurationOf(s.w.Ticks()-s.lastWrite) >= eventsKeepAlive-session.Tick {
+		s.w.Out = sse.AppendKeepAlive(s.w.Out[:0])
+		s.put(s.w.Out)
+	}
+	s.arm()
+}
+
+func (s *eventStream) arm() {
+	s.t.SetTimeout(max(eventsKeepAlive-session.DurationOf(s.w.Ticks()-s.lastWrite), time.Millisecond))
+}

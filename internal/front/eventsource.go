@@ -1,0 +1,136 @@
+package front
+
+import (
+	"bytes"
+	"math/rand/v2"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// An EventSource is how pages read event streams (HTML standard, §9.2). Two things set it apart
+// from the vendor's client:
+//
+//   - It gives up for good after any answer but a stream. So what is only refused for now is
+//     answered by a stream that ends at once, after which it comes back.
+//   - After a loss some browsers return to where a redirect has led, not to the balancer. So it
+//     is not redirected.
+
+// NamesPlace reports whether the client of r comes back to its place in a feed.
+func NamesPlace(r *http1.Request) bool {
+	id, _ := r.Header("Last-Event-ID")
+	return len(lastEventID(r, id)) > 0
+}
+
+// lastEventID returns the id with which a client returns to an event stream, given its Last-Event-ID header. Polyfills and
+// pages that open a new EventSource cannot set headers, and use the query. The header wins: a browser reconnects with the
+// URL that it began with.
+func lastEventID(r *http1.Request, header []byte) []byte {
+	if len(header) > 0 {
+		return header
+	}
+	for _, name := range [...]string{"lastEventId", "evs_last_event_id"} {
+		if id, _ := r.QueryParam(name); len(id) > 0 {
+			return id
+		}
+	}
+	return session.Position(r)
+}
+
+// readerHeaders are the request headers with which libraries built on fetch read an event stream.
+var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position"}
+
+// allowReaderHeaders adds those that the preflight c asks for to its response.
+func (c *call) allowReaderHeaders() {
+	if c.place != placeEvents && c.place != placeBalance || len(c.cors) == 0 {
+		return
+	}
+	for _, name := range readerHeaders {
+		if c.r.HasToken("Access-Control-Request-Headers", name) {
+			c.cors = append(c.cors, http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte(name)})
+		}
+	}
+}
+
+// IsEventSource reports whether r comes from one, or from a library that is like it. The vendor's
+// client does not name the type, or has reserved parameters in its query (protocol.md §0).
+func IsEventSource(r *http1.Request) bool {
+	if string(r.Method) != "GET" || r.HasBody() || !r.HasToken("Accept", "text/event-stream") {
+		return false
+	}
+	_, wrapped := r.Header("X-Origin")
+	count := func(part string) int { return bytes.Count(r.Target, []byte(part)) }
+	return !wrapped && count("?.k")+count("&.k") == count("?.kpos")+count("&.kpos")
+}
+
+// identify notes whether c comes from an EventSource, and whether another member passes it on.
+func (c *call) identify(r *http1.Request) {
+	if c.source = IsEventSource(r); c.source {
+		_, c.relayed = r.Header(RelayedClient)
+	}
+}
+
+// balanceEvents answers an EventSource at a balancer URI, whose request is p[:n].
+func (x *exchange) balanceEvents(c *call, p []byte, n int) outcome {
+	if then, ok := x.allowed(c); !ok {
+		return then
+	}
+	if l, then := x.authorize(c); l == nil {
+		return then
+	}
+	switch a := x.ask(c.route, c.r, ClientEvents, nil); a.Action {
+	case ActionServe:
+		return x.eventsHere(c, a)
+	case ActionRelay:
+		return x.relay(c.route, a, c.r, p, n)
+	default:
+		return x.redirect(nameInHTTP, a)
+	}
+}
+
+// eventsHere begins the stream on this member, as if the client had come to the service's own
+// accept: that one's rules hold.
+func (x *exchange) eventsHere(c *call, a *Answer) outcome {
+	if !a.Local.Events {
+		return x.nothing()
+	}
+	c.route, c.carrier, c.place = a.Local, session.EventStream, placeEvents
+	c.balanced, c.cookie, c.events = true, a.SetCookie, sse.Path{Service: []byte(a.Local.Path)}
+	return x.dispatch(c)
+}
+
+// notToBeKept is the Cache-Control of streams for an EventSource: what lies between must neither
+// record one that has no end, nor compress it, which holds messages back.
+var notToBeKept = []byte("no-store, no-transform")
+
+// Temporary reports whether the request that got this status may find another answer in a moment.
+func Temporary(status int) bool {
+	return status == 429 || status == 502 || status == 503 || status == 504
+}
+
+// ComeBack makes r the answer after which an EventSource asks again: a stream that ends at once.
+// The connection is to end with it.
+func ComeBack(r *http1.Reply) {
+	r.Reset()
+	sse.Head(r, &wse.Params{CacheControl: notToBeKept})
+	r.Body, r.Length = sse.AppendRetry(nil, retryTime()), http1.LengthLast
+}
+
+// retryTime is the time in milliseconds after which an EventSource connects again: it knows no
+// random waits of its own, and all clients of a member that dies lose it in one moment. Browsers
+// would wait for 3 s or more. Firefox makes 500 ms of anything less.
+func retryTime() int64 { return 500 + rand.Int64N(500) }
+
+// retryAfter is the same for a client whose stream we end with that code.
+func retryAfter(code wsproto.Code) int64 {
+	switch code {
+	case wsproto.CodeNormal:
+		return sse.CloseRetry
+	case wsproto.CodeInternalError, wsproto.CodeTryAgainLater: // the back end will not be there at once
+		return 1000 + rand.Int64N(4000)
+	}
+	return retryTime()
+}

@@ -1,0 +1,388 @@
+package front
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+// An inner is the vendor's handshake inside a WebSocket (protocol.md §3), which it
+// receives the messages of: they are HTTP requests, and ours the answers. It ends as
+// the conversation of its route or, at a balancer, with a redirect.
+type inner struct {
+	ws         *session.WebSocket
+	t          session.Transport
+	w          *Worker
+	route      *Route
+	outer      outerRequest
+	held       *bytebufferpool.ByteBuffer // an unfinished request
+	target     []byte                     // where a balancer sends the client; nil without a member
+	challenges int                        // 401s that are out
+	frames     int                        // so far
+	login      Login                      // of the request at the front of held, once known
+	known      bool                       // the guard has said login
+	asks       bool                       // it is about to
+	done       bool                       // nothing further is expected
+}
+
+const (
+	// innerTimeout bounds the wait for the first inner request, challengeTimeout
+	// that for credentials, for which somebody may have to be asked.
+	innerTimeout     = 30 * time.Second
+	challengeTimeout = 5 * time.Minute
+	// maxChallenges is the number of logins that may fail, maxInnerFrames that of
+	// frames.
+	maxChallenges  = 10
+	maxInnerFrames = 1024
+)
+
+var (
+	errChallenges  = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many failed logins")}
+	errInnerFrames = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too many frames for a request")}
+	// errEarlyData is for a client that sends application data before it has been
+	// told that it may (protocol.md §3.4).
+	errEarlyData = &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: errors.New("data before the inner answer")}
+	// innerEnd ends the WebSocket of a client that has got its answer.
+	innerEnd = &wsproto.CloseError{Code: wsproto.CodeNormal}
+)
+
+// extend answers the outer request and goes on inside. a is the decision of a
+// balancer, nil for a client that has come to the service itself.
+func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a *Answer, early []byte) outcome {
+	w := x.w
+	if route.Forwards {
+		page, _ := r.Header("Origin")
+		if then, ok := x.sheltered(r, new(Login), page); !ok {
+			return then
+		}
+	}
+	var params wse.Params
+	params.Parse(r.RawQuery)
+	balancer := a != nil && a.Action != ActionServe
+	member := balancer && a.Action == ActionRedirect
+	directive := wsx.AfterOuter(true, params.Directives, balancer, member)
+
+	granted := wsx.Negotiate(r, route.extensions())
+	answer := wsproto.Answer{Protocol: wsx.Subprotocol, Extensions: granted.Lines(), Headers: cors, Server: w.server(route), Date: w.Date()}
+	if a != nil {
+		answer.SetCookie = a.SetCookie
+	}
+	w.Out = answer.Append(w.Out[:0], r)
+	switch directive {
+	case wsx.Continue:
+		w.Out = wsx.AppendContinue(w.Out)
+	case wsx.NoMember:
+		w.Out = wsx.AppendRedirect(w.Out, nil)
+		w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
+	}
+	x.t.Send(w.Out)
+	x.served(&w.res.delivery, 101, 0, !balancer)
+	if directive == wsx.NoMember {
+		x.end()
+		return ended
+	}
+	i := &inner{t: x.t, w: w, route: route, outer: outerOf(r, cors, &params)}
+	i.outer.authorization = bytes.Clone(route.credentials(r))
+	if route.Forwards {
+		i.outer.request = x.requestFor(route, r, r.Headers()).Clone()
+	}
+	if member {
+		i.target = bytes.Clone(a.Location)
+	}
+	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Open: session.Open{Origin: i.outer.page}, Extensions: granted})
+	x.t.SetHandler(innerConn{i})
+	i.arm()
+	if len(early) > 0 {
+		innerConn{i}.Data(early)
+	}
+	x.leave() // early may stand in a buffer of x
+	return ended
+}
+
+// A phase is what the WebSockets to one route belong to until the inner 101. It is no
+// session that anybody is shown.
+type phase struct {
+	session.Route
+	route *Route
+	next  *inner // whose WebSocket begins
+}
+
+func (w *Worker) phase(i *inner) *session.Route {
+	p := w.phases[i.route]
+	if p == nil {
+		p = &phase{route: i.route}
+		p.Service = p
+		p.Options = session.Options{Limits: wsproto.Limits{MaxMessage: wsx.MaxRequest}, Inactivity: i.route.Options.Inactivity}
+		w.phases[i.route] = p
+	}
+	p.next = i
+	return &p.Route
+}
+
+// Open implements [session.Service].
+func (p *phase) Open(session.Channel, *session.Open) session.Receiver {
+	i := p.next
+	p.next = nil
+	return i
+}
+
+// Frame implements [session.Receiver]: it collects a message, and answers the requests
+// once it has ended.
+func (i *inner) Frame(_ session.Channel, f *wsproto.Frame) {
+	if f.Start() {
+		i.frames++
+	}
+	if i.held == nil {
+		i.held = bytebufferpool.Get()
+	}
+	i.held.B = append(i.held.B, f.Data...)
+	switch {
+	case i.frames > maxInnerFrames:
+		i.fail(errInnerFrames)
+	case i.asks && (f.Len == 0 || len(i.held.B) > wsx.MaxRequest): // an empty frame leaves no trace in held
+		i.fail(errEarlyData)
+	case i.asks:
+	case !likeRequest(i.held.B):
+		i.fail(errEarlyData)
+	case f.Last():
+		i.requests()
+	}
+}
+
+// requests answers the inner requests collected so far.
+func (i *inner) requests() {
+	for len(i.held.B) > 0 {
+		if !likeRequest(i.held.B) {
+			i.fail(errEarlyData)
+			return
+		}
+		var r wsx.Request
+		n, err := r.Parse(i.held.B)
+		if err == nil && n == 0 {
+			return
+		}
+		if err == nil {
+			err = r.CheckPath(i.outer.path, true)
+		}
+		switch {
+		case err != nil:
+			i.refuse(err)
+			return
+		case !i.enters(&r):
+		case i.done, i.asks:
+			return
+		case i.route.Balancer != nil:
+			i.redirect(&r)
+			return
+		case n < len(i.held.B):
+			i.fail(errEarlyData)
+			return
+		default:
+			i.serve(&r)
+			return
+		}
+		i.held.B = append(i.held.B[:0], i.held.B[n:]...)
+	}
+	i.release()
+}
+
+// likeRequest reports whether b may be the beginning of an HTTP request: a
+// method in capitals and a blank.
+func likeRequest(b []byte) bool {
+	for i, c := range b {
+		if c == ' ' {
+			return i > 0
+		}
+		if c < 'A' || c > 'Z' {
+			return false
+		}
+	}
+	return true
+}
+
+// redirect sends the client to another member, in the way it understands.
+func (i *inner) redirect(r *wsx.Request) {
+	granted := r.Extensions(i.route.extensions())
+	var resp http1.Reply
+	if !i.outer.directives {
+		wsx.Found(&resp, i.target, granted)
+		i.stamp(&resp)
+		i.respond(&resp)
+	} else {
+		wsx.Upgrade(&resp, i.outer.accept, nil, i.outer.upgrade, granted)
+		i.stamp(&resp)
+		i.respond(&resp)
+		i.w.Out = wsx.AppendRedirect(i.w.Out[:0], i.target)
+		i.ws.SendFrames(i.w.Out)
+	}
+	i.fail(innerEnd)
+}
+
+// serve sends the inner 101, behind which the WebSocket is a conversation of the route.
+func (i *inner) serve(r *wsx.Request) {
+	if i.w.closed(i.route) {
+		i.w.refused(reasonClosed(i.route), i.route, i.t, nil, nil)
+		i.refuse(&http1.StatusError{Status: 503})
+		return
+	}
+	protocol, ok := i.protocol(r)
+	if !ok {
+		i.w.refused(NoSubprotocol, i.route, i.t, nil, nil)
+		i.refuse(errSubprotocol)
+		return
+	}
+	granted := r.Extensions(i.route.extensions())
+	var resp http1.Reply
+	wsx.Upgrade(&resp, i.outer.accept, []byte(protocol), i.outer.upgrade, granted)
+	resp.Fields = append(resp.Fields, i.outer.cors...)
+	i.stamp(&resp)
+	i.respond(&resp)
+	if wsx.AfterInner(i.outer.directives, false, true) == wsx.Continue {
+		i.ws.SendFrames(wsx.AppendContinue(nil))
+	}
+	i.done = true
+	i.release()
+	i.t.Resume()
+	i.t.SetTimeout(0)
+	i.t.SetHandler(i.ws)
+	i.ws.Continue(&i.route.Route, &session.Upgrade{
+		Open:       session.Open{Protocol: protocol, Principal: i.login.Principal, Expires: i.login.Expires, Ticket: i.login.Ticket, Origin: i.outer.page, Client: i.t, Vendor: true, Request: i.outer.request},
+		Extensions: granted,
+	})
+}
+
+// protocol negotiates the application's subprotocol.
+func (i *inner) protocol(r *wsx.Request) (chosen string, ok bool) {
+	var offered []byte
+	r.Protocols(i.outer.protocols, func(name []byte) bool {
+		if len(offered) > 0 {
+			offered = append(offered, ',')
+		}
+		offered = append(offered, name...)
+		return true
+	})
+	return i.route.Subprotocols.choose(offered)
+}
+
+// stamp adds what answers of a bound service carry.
+func (i *inner) stamp(r *http1.Reply) {
+	r.Date = bytes.Clone(i.w.Date())
+	r.Server = i.w.server(i.route)
+}
+
+// respond sends an inner answer, with the end marker for clients that wait
+// for it.
+func (i *inner) respond(r *http1.Reply) {
+	i.w.Out = wsx.AppendResponse(i.w.Out[:0], r)
+	if i.outer.marker {
+		i.w.Out = wsx.AppendMarker(i.w.Out)
+	}
+	i.ws.SendFrames(i.w.Out)
+}
+
+// refuse answers an inner request that cannot be served, and ends the WebSocket.
+func (i *inner) refuse(err error) {
+	status := &http1.StatusError{Status: 400, Reason: "Bad Request"}
+	errors.As(err, &status)
+	var resp http1.Reply
+	resp.Refuse(status)
+	i.respond(&resp)
+	i.fail(innerEnd)
+}
+
+func (i *inner) fail(err error) {
+	i.done = true
+	i.ws.Fail(err)
+}
+
+// Drained implements [session.Receiver].
+func (i *inner) Drained(session.Channel) {}
+
+// Closed implements [session.Receiver].
+func (i *inner) Closed(session.Channel, wsproto.Code, []byte) { i.release() }
+
+func (i *inner) release() {
+	if i.held != nil {
+		bytebufferpool.Put(i.held)
+		i.held = nil
+	}
+}
+
+// arm bounds the handshake where silence does not: a service without an inactivity
+// timeout.
+func (i *inner) arm() {
+	switch {
+	case i.route.Options.Inactivity > 0:
+	case i.challenges > 0:
+		i.t.SetTimeout(challengeTimeout)
+	default:
+		i.t.SetTimeout(innerTimeout)
+	}
+}
+
+// An innerConn handles the connection during the handshake. A client that does not read
+// our answers is not read from either. Its silence then counts as any other: it has yet
+// to say who it is.
+type innerConn struct{ *inner }
+
+// Data implements [session.Handler].
+func (c innerConn) Data(p []byte) {
+	c.ws.Data(p)
+	if !c.done && c.t.Over() {
+		c.t.Pause()
+	}
+}
+
+// EOF implements [session.Handler].
+func (c innerConn) EOF() { c.ws.EOF() }
+
+// Drained implements [session.Handler].
+func (c innerConn) Drained() {
+	c.t.Resume()
+	c.ws.Drained()
+}
+
+// Closed implements [session.Handler].
+func (c innerConn) Closed(err error) { c.ws.Closed(err) }
+
+// Timeout implements [session.Handler].
+func (c innerConn) Timeout() {
+	if c.route.Options.Inactivity > 0 {
+		c.ws.Timeout()
+	} else {
+		c.t.Abort()
+	}
+}
+
+// An outerRequest is what of the outer request the inner one inherits.
+type outerRequest struct {
+	path          []byte
+	protocols     []byte
+	authorization []byte
+	accept        []byte // Sec-WebSocket-Accept, inside and outside alike
+	upgrade       []byte
+	page          []byte           // its origin
+	request       *session.Request // for a back end that is told of it; nil for others
+	cors          []http1.Field
+	directives    bool // the client knows them (.kl=Y)
+	marker        bool // it waits for a marker behind each answer
+}
+
+// outerOf copies what outlives the request.
+func outerOf(r *http1.Request, cors []http1.Field, p *wse.Params) outerRequest {
+	key, _ := r.Header("Sec-WebSocket-Key")
+	page, _ := r.Header("Origin")
+	return outerRequest{
+		path: bytes.Clone(r.Path), protocols: bytes.Clone(offeredBy(r)),
+		accept: wsproto.AppendAccept(nil, key), upgrade: []byte(wsproto.UpgradeValue(r)),
+		page: bytes.Clone(page), cors: ownFields(cors), directives: p.Directives, marker: p.EndMarker,
+	}
+}

@@ -1,0 +1,89 @@
+package front
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A Passage brings the streams of one loop into the new process, and knows where
+// their clients came in.
+type Passage interface {
+	session.Passage
+	// Port is where the client of t, the stream of that number, came in; nil if nothing
+	// listens there any more.
+	Port(number int, t session.Transport) *Port
+}
+
+// RouteOf is the route that c belongs to, or will when its handshake is complete.
+func (w *Worker) RouteOf(c session.Conversation) *session.Route {
+	r := w.Worker.RouteOf(c)
+	if p, ok := r.Service.(*phase); ok {
+		return &p.route.Route
+	}
+	return r
+}
+
+// GoOn continues a conversation of the old process on r.
+func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
+	switch what := about.What.(type) {
+	case *session.KeptWebSocket:
+		if i, ok := what.Receiver.(*KeptInner); ok {
+			i.goOn(w, about, what, r, p)
+			return
+		}
+		what.Continue(w.Worker, about, &r.Route, p)
+	case interface {
+		Continue(w *session.Worker, about *session.Kept, r *session.Route, p session.Passage)
+	}:
+		what.Continue(w.Worker, about, &r.Route, p)
+	case interface {
+		goOn(w *Worker, about *session.Kept, r *Route, p Passage)
+	}:
+		what.goOn(w, about, r, p)
+	}
+}
+
+// Unanswered returns the connection that h has between two requests, or with one that can be
+// served from its beginning, and what has been read of it. The new process opens
+// the connection anew and reads that first.
+func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
+	switch h := h.(type) {
+	case *exchange:
+		if h.done || h.up != nil || h.poll != nil || h.at != nil && (h.at.kept == 0 || h.at.status != 0) {
+			return nil, nil, false
+		}
+		if h.held != nil {
+			read = slices.Clone(h.held.B)
+		}
+		return h.t, read, true
+	case *relayEnd:
+		if y := h.r; h == &y.near && y.asks() {
+			return h.t, slices.Clone(y.sent), true
+		}
+	}
+	return nil, nil, false
+}
+
+// IsClosing reports whether h handles a connection whose conversation has announced its end, as by a Close frame.
+func IsClosing(h session.Handler) bool {
+	switch h := h.(type) {
+	case *exchange:
+		return h.at != nil && h.at.IsClosing()
+	case *relayEnd:
+		return h.r.IsClosing()
+	case interface{ IsClosing() bool }:
+		return h.IsClosing()
+	}
+	return false
+}
+
+// keepUnanswered is Keep for a conversation that has no state but its request, on the connection that h handles. The new
+// process can serve that only from its beginning.
+func keepUnanswered(h session.Handler, p session.Passage) (any, bool) {
+	t, _, ok := Unanswered(h)
+	if ok {
+		_, ok = p.Keep(t)
+	}
+	return nil, ok
+}

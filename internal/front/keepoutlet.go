@@ -1,0 +1,77 @@
+package front
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A KeptOutlet is an [outlet] on its way into the new process.
+type KeptOutlet struct {
+	Stream      int // number of the response under way; -1 for none
+	Sent, Limit int64
+	Queue       []byte
+	High        int
+	Quiet       time.Duration // since the last write
+	Held        bool
+	WasOver     bool
+	Padding     int // of a response with padding; 0 for others
+	Sum, Size   uint32
+	Waits       time.Duration // for the client's next request; 0 while there is a response
+	Expected    bool          // the client has been told to come back
+}
+
+func (o *outlet) keep(p session.Passage) (k KeptOutlet, ok bool) {
+	k = KeptOutlet{
+		Stream: -1, Sent: o.sent, Limit: o.limit, Queue: slices.Clone(o.queued()), High: int(o.high),
+		Quiet: session.DurationOf(o.w.Ticks() - o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
+	}
+	if o.listed != nil {
+		k.Waits = max(session.DurationOf(o.due-o.w.Ticks()), session.Tick)
+	}
+	t := o.t
+	if t == nil {
+		return k, true
+	}
+	if z, is := t.(*padded); is {
+		t, k.Padding = z.Transport, z.block
+		k.Sum, k.Size = z.gzip.Keep()
+	}
+	k.Stream, ok = p.Keep(t)
+	return k, ok
+}
+
+// goOn makes o, which writes to the client of ch, what k was. Without a response ch waits.
+func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p Passage) {
+	o.limit, o.sent, o.high, o.wasOver = k.Limit, k.Sent, int32(k.High), k.WasOver
+	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
+	if len(k.Queue) > 0 {
+		o.queue = bytebufferpool.Get()
+		o.queue.B = append(o.queue.B, k.Queue...)
+		o.w.queued += len(k.Queue)
+		o.tally.Buffered += int64(len(k.Queue))
+	}
+	if k.Stream >= 0 {
+		p.Continue(k.Stream, func(t session.Transport) session.Handler {
+			r.Tune(t)
+			if o.t, o.held = t, k.Held; k.Padding > 0 {
+				z := &padded{Transport: t, block: k.Padding}
+				z.gzip.Continue(k.Sum, k.Size)
+				o.t = z
+			}
+			return h
+		})
+	}
+	if o.t == nil {
+		l := &o.w.waiting.lost
+		if k.Expected {
+			l = &o.w.waiting.expected
+		}
+		o.await(l, ch, cmp.Or(k.Waits, o.w.options.DetachTimeout))
+		l.MoveToFront(o.listed) // the latest conversation was kept first
+	}
+}

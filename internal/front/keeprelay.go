@@ -1,0 +1,100 @@
+package front
+
+import (
+	"cmp"
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+func init() { columns.Register("relay", new(KeptRelay)) }
+
+// A KeptRelay is a [relay] on its way into the new process.
+type KeptRelay struct {
+	Near, Far int // numbers of the streams; -1 for one that has ended
+	Client    netip.AddrPort
+	Member    string
+	Refused   bool          // the client is not listened to
+	Life      time.Duration // until the login of its client expires; 0 for never
+
+	EndCode         wsproto.Code // at the end of Life; 0 is 1000
+	EndReason       string
+	Frames          []byte // see passthrough.snapshot
+	Unframed        bool   // the protocol does not show truncation
+	NearEOF, FarEOF bool   // that side has half-closed
+	BackEnd         string // URI, of an upgrade through a site
+}
+
+// Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
+func (k *KeptRelay) Busy() bool { return true }
+
+// Evict is for [session.Evict]. Only a WebSocket can be told that it is cut; anything else is reset.
+func (y *relay) Evict() {
+	if y.open && y.frames.state == passOpaque && y.near.t != nil {
+		y.Ends(session.ByServer)
+		y.near.t.Abort()
+	}
+	y.Close(wsproto.CodeServiceRestart, "")
+}
+
+// Keep implements [session.Keeper]. A relay that still asks a member is none yet: its client's
+// request is [Unanswered].
+func (y *relay) Keep(p session.Passage) (any, bool) {
+	if y.asks() {
+		return keepUnanswered(&y.near, p)
+	}
+	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.deaf}, &y.expiry, p)
+}
+
+// keep adds the state of b and the end of the login to k.
+func (b *bridge) keep(k *KeptRelay, expiry *loginEnd, p session.Passage) (_ any, ok bool) {
+	if !expiry.at.IsZero() {
+		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
+	}
+	k.Frames, k.Unframed, k.NearEOF, k.FarEOF = b.frames.snapshot(), !b.client.Framed, b.client.SawEOF, b.server.SawEOF
+	k.Near, k.Far, ok = -1, -1, true
+	if b.client.Conn != nil {
+		k.Near, ok = p.Keep(b.conn)
+	}
+	if server, open := b.server.Conn.(session.Transport); ok && open {
+		k.Far, ok = p.Keep(server)
+	}
+	return k, ok
+}
+
+func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
+	y := w.newRelay()
+	y.remote, y.member, y.open, y.deaf = k.Client, k.Member, true, k.Refused
+	upgrade := &upgradeRelay{relay: y}
+	if k.BackEnd == "" {
+		w.Continue(y, about, &r.Route)
+	} else {
+		w.Continue(upgrade, about, &r.Route)
+	}
+	for _, end := range []struct {
+		*relayEnd
+		stream int
+	}{{&y.near, k.Near}, {&y.far, k.Far}} {
+		if end.stream >= 0 {
+			p.Continue(end.stream, func(t session.Transport) session.Handler {
+				end.t = t
+				return end.relayEnd
+			})
+		}
+	}
+	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
+	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
+	y.frames.restore(k.Frames)
+	upgrade.reclaim(k.BackEnd, p)
+	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
+		y.Close(f.Farewell())
+	} else if r.Balancer == nil && !r.HTTP {
+		y.Close(wsproto.CodeGoingAway, "")
+	} else if k.Life > 0 {
+		y.expiry = loginEnd{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}
+		y.expiry.arm(y, &y.Entry, 0)
+	}
+}

@@ -1,0 +1,82 @@
+package front
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A KeptRequest is a request of which something has been served, on its way into
+// the new process.
+type KeptRequest struct {
+	Stream int
+	Held   []byte // read and not served
+
+	Via                          uint8
+	Legacy, Upgrade, Close, Head bool
+	Carrier                      session.Carrier
+	CORS                         []byte
+
+	Took                      time.Duration // so far
+	Recorded                  bool          // for the access log, with what follows
+	Method, Path, Agent, User string
+}
+
+// describe describes the request that x has, whose answer d delivers.
+func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok bool) {
+	k = KeptRequest{
+		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.head, Carrier: d.carrier, CORS: linesOf(d.cors),
+		Took: time.Since(x.since),
+	}
+	if x.held != nil {
+		k.Held = slices.Clone(x.held.B)
+	}
+	if r := x.record; r != nil {
+		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, r.Method, r.Path, r.Agent, r.User
+	}
+	k.Stream, ok = p.Keep(x.t)
+	return k, ok
+}
+
+// goOn opens the connection of k again; begin gives the request to s.
+func (k *KeptRequest) goOn(s *emulated, p Passage, begin func(*exchange, delivery)) {
+	p.Continue(k.Stream, func(t session.Transport) session.Handler {
+		port := p.Port(k.Stream, t)
+		if port == nil {
+			return nil
+		}
+		x := s.w.takeExchange()
+		x.t, x.w, x.port, x.since = t, s.w, port, time.Now().Add(-k.Took)
+		if k.Recorded {
+			x.record = &Served{Method: k.Method, Path: k.Path, Agent: k.Agent, User: k.User, Client: t}
+		}
+		if len(k.Held) > 0 {
+			x.keepBytes(k.Held)
+		}
+		begin(x, delivery{
+			route: s.route, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, head: k.Head,
+			carrier: k.Carrier, cors: fieldsOf(k.CORS),
+		})
+		return x
+	})
+}
+
+// linesOf writes fields as header lines, and fieldsOf reads them.
+func linesOf(fields []http1.Field) (lines []byte) {
+	for _, f := range fields {
+		lines = append(append(append(append(lines, f.Name...), ':'), f.Value...), '\n')
+	}
+	return lines
+}
+
+func fieldsOf(lines []byte) (fields []http1.Field) {
+	for line := range bytes.Lines(lines) {
+		name, value, _ := bytes.Cut(bytes.TrimSuffix(line, []byte{'\n'}), []byte{':'})
+		fields = append(fields, http1.Field{Name: name, Value: value})
+	}
+	return fields
+}

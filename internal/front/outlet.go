@@ -1,0 +1,180 @@
+package front
+
+import (
+	"container/list"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// An outlet is where a session writes that outlives its HTTP responses: the
+// body of the response that is under way, or a queue until the next one.
+type outlet struct {
+	w         *Worker
+	t         session.Transport          // of the streaming response; nil while there is none
+	previous  session.Transport          // of the response that has ended, while the client may still be reading it
+	queue     *bytebufferpool.ByteBuffer // what no response has carried yet
+	sent      int64                      // bytes of the body under way
+	limit     int64                      // bytes at which the body ends (.kb); 0 is never
+	bound     int32                      // bytes that may be queued
+	high      int32                      // high-water mark in bytes; 0 is queueHigh
+	lastWrite uint32                     // ticks
+	held      bool                       // nothing is written yet (.kf)
+	listed    *list.Element              // in Worker.waiting, while there is no response
+	stop      func()                     // of the timer, while there is no response
+	due       uint32                     // ticks at which that fires
+	expected  bool                       // the client was told to come back
+	lagged    bool                       // the client had not received the previous response at the last timeout
+	wasOver   bool                       // Over was true without a transport that will tell its end
+	tally     *session.Tally             // where what is queued is counted
+}
+
+const (
+	queueHigh  = 64 << 10
+	queueBound = 1 << 20  // without maximum.pending.bytes
+	maxQueued  = 64 << 20 // by all sessions of a loop together
+)
+
+// put sends p as part of the body, or queues a copy of it. It reports false
+// when that is more than may be queued.
+func (o *outlet) put(p []byte) bool {
+	if o.t != nil && !o.held {
+		o.t.Write(p)
+		o.wrote(len(p))
+		return true
+	}
+	return o.enqueue(p)
+}
+
+// share is put for p, which is m in one of its framings.
+func (o *outlet) share(m *session.Shared, p []byte) bool {
+	if o.t != nil && !o.held {
+		m.Send(o.t, p)
+		o.wrote(len(p))
+		return true
+	}
+	return o.enqueue(p)
+}
+
+func (o *outlet) wrote(n int) {
+	o.sent += int64(n)
+	o.lastWrite = o.w.Ticks()
+}
+
+func (o *outlet) enqueue(p []byte) bool {
+	if o.queue == nil {
+		o.queue = bytebufferpool.Get()
+	}
+	if len(o.queue.B)+len(p) > int(o.bound) || o.w.queued+len(p) > maxQueued {
+		return false
+	}
+	o.w.queued += len(p)
+	o.tally.Buffered += int64(len(p))
+	o.queue.B = append(o.queue.B, p...)
+	o.wasOver = o.wasOver || len(o.queue.B) > o.highWater()
+	return true
+}
+
+func (o *outlet) highWater() int {
+	if o.high > 0 {
+		return int(o.high)
+	}
+	return queueHigh
+}
+
+// queued are the bytes that wait for a response, valid until emptied.
+func (o *outlet) queued() []byte {
+	if o.queue == nil {
+		return nil
+	}
+	return o.queue.B
+}
+
+// emptied drops the queue. It reports whether a producer that saw Over is to
+// be told that it may go on.
+func (o *outlet) emptied() (drained bool) {
+	if o.queue != nil {
+		o.w.queued -= len(o.queue.B)
+		o.tally.Buffered -= int64(len(o.queue.B))
+		bytebufferpool.Put(o.queue)
+		o.queue = nil
+	}
+	drained, o.wasOver = o.wasOver, false
+	return drained && (o.t == nil || !o.t.Over())
+}
+
+// attach makes t, whose head has been sent, the response under way; sent bytes
+// of its body are out.
+func (o *outlet) attach(t session.Transport, sent int, limit int64) {
+	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), limit, o.w.Ticks()
+	o.previous = nil
+	t.SetHighWater(int(o.high))
+}
+
+// detach ends the response under way in order. Its transport has no further
+// meaning to the session.
+func (o *outlet) detach() {
+	t := o.t
+	o.lose()
+	t.SetHandler(session.Ignore{})
+	t.Close()
+	o.previous = t
+}
+
+// lose forgets the response under way. A producer that saw its transport over
+// the mark is told the end of it by whatever empties the queue next.
+func (o *outlet) lose() {
+	o.wasOver = o.wasOver || o.t.Over()
+	o.t, o.held = nil, false
+}
+
+// await puts ch, which writes to o, on l until its client comes for a response.
+// It is told when the client has not come for d after receiving the previous one.
+func (o *outlet) await(l *list.List, ch awaiting, d time.Duration) {
+	o.disarm()
+	o.due, o.expected = o.w.Ticks()+session.TicksOf(d), l == &o.w.waiting.expected
+	o.stop = o.w.Loop.After(d, func() {
+		sending := session.Sending(o.previous)
+		if !sending && !o.lagged {
+			o.previous = nil
+			ch.Timeout()
+			return
+		}
+		o.lagged = sending
+		o.await(l, ch, d)
+	})
+	o.listed = o.w.waiting.add(l, ch)
+}
+
+type awaiting interface {
+	session.Channel
+	Timeout()
+}
+
+// disarm ends what await began.
+func (o *outlet) disarm() {
+	o.w.waiting.remove(o.listed)
+	o.listed = nil
+	if o.stop != nil {
+		o.stop()
+		o.stop = nil
+	}
+}
+
+// full reports that the body has the size at which it ends.
+func (o *outlet) full() bool { return o.t != nil && o.limit > 0 && o.sent >= o.limit }
+
+// Over implements [session.Channel].
+func (o *outlet) Over() bool {
+	return len(o.queued()) > o.highWater() || o.t != nil && o.t.Over()
+}
+
+// SetHighWater implements [session.Channel].
+func (o *outlet) SetHighWater(n int) {
+	o.high = int32(min(n, 1<<30))
+	if o.t != nil {
+		o.t.SetHighWater(n)
+	}
+}

@@ -1,0 +1,110 @@
+package front
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A passthrough writes a server's bytes to a client without decoding them: behind an upgrade through a site, or in a
+// relay. If they are WebSocket frames it tracks their boundaries, so that the gateway can close the WebSocket with a
+// code of its own. The client's Close frame then reaches the server like any other frame, and tells it the same code.
+type passthrough struct {
+	cursor     wsproto.Cursor
+	closeFrame []byte // to be sent at the next frame boundary
+	state      passState
+	progressed bool // bytes were forwarded since the close timer was set
+	overdue    bool // the close timer has fired: the client's bytes are dropped
+}
+
+// A passState is how far a passthrough is with closing. The numbers are part of its snapshot.
+type passState uint8
+
+const (
+	passOpaque    passState = iota // not a WebSocket, or the frame boundaries are unknown
+	passOpen                       // frames are forwarded
+	passClosing                    // the current frame is forwarded, then closeFrame
+	passCloseSent                  // the client has a Close frame; the server's frames are dropped
+)
+
+// forward sends the server's bytes p to the client t.
+func (f *passthrough) forward(t session.Transport, p []byte) {
+	switch f.state {
+	case passOpaque:
+		t.Send(p)
+	case passOpen:
+		f.cursor.Skip(p)
+		t.Send(p)
+	case passClosing:
+		n := f.cursor.SkipFrame(p)
+		t.Write(p[:n])
+		f.progressed = true
+		if f.sendClose(t); n < len(p) {
+			f.forward(t, p[n:])
+		}
+	case passCloseSent:
+		if f.cursor.Skip(p); f.cursor.SawClose() { // the server has replied to the client's Close frame
+			closeWrite(t)
+		}
+	}
+}
+
+// close starts the closing handshake and sets the timer of t, whose handler then asks expired. It reports false if the
+// bytes are not known to be WebSocket frames.
+func (f *passthrough) close(t session.Transport, code wsproto.Code, reason string, timeout time.Duration) bool {
+	if f.state == passOpen {
+		f.state, f.closeFrame = passClosing, wsproto.AppendClose(nil, code, []byte(reason))
+		f.sendClose(t)
+		t.SetTimeout(timeout)
+	}
+	return f.closing()
+}
+
+func (f *passthrough) closing() bool { return f.state >= passClosing }
+
+// sendClose sends the Close frame if the stream is at a frame boundary, unless the server has sent its own.
+func (f *passthrough) sendClose(t session.Transport) {
+	if !f.cursor.AtBoundary() {
+		return
+	}
+	if !f.cursor.SawClose() {
+		t.Write(f.closeFrame)
+	}
+	f.state, f.closeFrame = passCloseSent, nil
+}
+
+// expired handles the close timer, and reports whether the connection is to end. A slow client gets more time for the
+// frame that it is receiving.
+func (f *passthrough) expired(t session.Transport, timeout time.Duration) bool {
+	if f.state == passCloseSent || !f.progressed && !t.Over() {
+		return true
+	}
+	f.progressed, f.overdue = false, true
+	t.SetTimeout(timeout)
+	return false
+}
+
+// snapshot returns the state for the next process; nil if the bytes are opaque.
+func (f *passthrough) snapshot() []byte {
+	if f.state == passOpaque {
+		return nil
+	}
+	return append(append(f.cursor.Append(nil), byte(f.state)), f.closeFrame...)
+}
+
+// restore reads a snapshot. Without one, as after an upgrade from release 1.1.0, the bytes are opaque.
+func (f *passthrough) restore(snapshot []byte) {
+	if rest, ok := f.cursor.Restore(snapshot); ok && len(rest) > 0 && passState(rest[0]) <= passCloseSent {
+		f.state, f.closeFrame, f.progressed = passState(rest[0]), rest[1:], true
+	}
+}
+
+// closeWrite half-closes t, and reports whether t supports that.
+func closeWrite(t session.Transport) bool {
+	half, ok := t.(interface{ CloseWrite() })
+	if ok {
+		half.CloseWrite()
+	}
+	return ok
+}

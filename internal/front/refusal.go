@@ -1,0 +1,114 @@
+package front
+
+import (
+	"errors"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A Reason says why a client was turned away.
+type Reason uint8
+
+// The reasons.
+const (
+	NothingBound  Reason = iota // no service accepts the host and path
+	PathBeyond                  // a WebSocket for a path below that of the service
+	Withdrawn                   // the service is not offered while its back end is gone
+	OriginRefused               // the page that the client runs in may not use the service
+	LoginRefused                // the credentials are not good enough
+	LoginPutOff                 // the login server is away, or too many logins have failed
+	NoSubprotocol               // the client offers none that the service speaks
+	BadRequest                  // the request breaks the rules of its protocol
+	Draining                    // the member is being stopped
+	NoRoom                      // the member holds as many connections as it may
+	NoTLS                       // the TLS handshake failed
+	BadVersion                  // the client speaks another version of the WebSocket protocol
+	Late                        // the request did not come in time
+	NoTarget                    // the balancer has no member for the client
+	NotUpgraded                 // plain HTTP for a WebSocket service
+	NumReasons
+)
+
+// status is that of the answer, 0 when there is none.
+func (r Reason) status() int {
+	switch r {
+	case NothingBound, PathBeyond, NoSubprotocol:
+		return 404
+	case OriginRefused:
+		return 403
+	case LoginRefused:
+		return 401
+	case Withdrawn, LoginPutOff, Draining, NoRoom:
+		return 503
+	case BadRequest:
+		return 400
+	case NotUpgraded:
+		return 426
+	}
+	return 0
+}
+
+// A Client knows its address.
+type Client interface{ RemoteAddr() netip.AddrPort }
+
+// A Refusal is a client that was turned away. It and its slices are valid until
+// the call that gets it returns.
+type Refusal struct {
+	Reason Reason
+	Route  *Route // nil when none was found
+	Client Client
+	Host   []byte // that the client asked for
+	Path   []byte
+	Origin []byte // nil for none
+	Err    error  // what is wrong with a bad request
+	Status int    // of the answer; 0 for that which goes with the reason
+}
+
+// Answer is the status that the client gets, 0 for none.
+func (f *Refusal) Answer() int {
+	var e *http1.StatusError
+	switch {
+	case f.Status != 0:
+		return f.Status
+	case errors.As(f.Err, &e):
+		return e.Status
+	}
+	return f.Reason.status()
+}
+
+// refused tells the gateway why the client of r is turned away.
+func (x *exchange) refused(why Reason, route *Route, r *http1.Request, err error) {
+	x.w.refused(why, route, x.t, r, err)
+}
+
+func (w *Worker) refused(why Reason, route *Route, t session.Transport, r *http1.Request, err error) {
+	w.tell(Refusal{Reason: why, Route: route, Client: t, Err: err}, r)
+}
+
+// notAdmitted tells the gateway about a client whose login was refused.
+func (w *Worker) notAdmitted(l *Login, route *Route, t session.Transport, r *http1.Request) {
+	w.tell(Refusal{Reason: l.Reason(), Route: route, Client: t, Status: l.Status}, r)
+}
+
+func (w *Worker) tell(f Refusal, r *http1.Request) {
+	if w.options.Refused == nil {
+		return
+	}
+	if r != nil {
+		f.Host, f.Path = r.Authority, r.Path
+		if f.Origin == nil {
+			f.Origin, _ = r.Header("Origin")
+		}
+	}
+	w.options.Refused(&f)
+}
+
+// reasonClosed is why w.closed holds for r.
+func reasonClosed(r *Route) Reason {
+	if r.Draining.Load() {
+		return Draining
+	}
+	return NoRoom
+}

@@ -1,0 +1,57 @@
+package front
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Meeting takes over the connections that inner gateways open to a rendezvous endpoint. They do not count as clients: a
+// member that is draining or full still accepts them, because its existing clients depend on them.
+type Meeting interface {
+	// Meet returns the handler for t, which has already been upgraded if the route is a WebSocket route. nil closes t.
+	Meet(t session.Transport) session.Handler
+	// Subprotocol returns the subprotocol to select when the peer offers it.
+	Subprotocol() string
+}
+
+var errCrossOrigin = &http1.StatusError{Status: 403, Err: errors.New("pages of other sites cannot open a tunnel")}
+
+// meet completes the handshake at a rendezvous endpoint.
+func (x *exchange) meet(route *Route, r *http1.Request, early []byte) outcome {
+	if err := wsproto.CheckUpgrade(r); err != nil {
+		return x.reject(BadRequest, route, r, err)
+	}
+	if origin, ok := r.Header("Origin"); ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority))) {
+		return x.reject(OriginRefused, route, r, errCrossOrigin)
+	}
+	w, protocol := x.w, route.Meeting.Subprotocol()
+	a := wsproto.Answer{Protocol: first(offeredBy(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
+	w.Out = a.Append(w.Out[:0], r)
+	x.served(&w.res.delivery, 101, 0, true)
+	x.t.Write(w.Out)
+	h := route.Meeting.Meet(x.t)
+	if h == nil {
+		x.end()
+		return ended
+	}
+	x.t.SetHandler(h)
+	if len(early) > 0 {
+		h.Data(early)
+	}
+	x.leave() // last, because early may point into a buffer of x
+	return ended
+}
+
+// hostOf returns a URL's host without the port. KAAZING Gateway sends the endpoint itself as Origin, with any scheme.
+func hostOf(text string) string {
+	u, err := url.Parse(text)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}

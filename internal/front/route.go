@@ -1,0 +1,127 @@
+package front
+
+import (
+	"net"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+// A Port is one listening address and the routes behind it. Its fields are
+// set before the first connection; Routes may be replaced at any time.
+type Port struct {
+	Secure bool // the clients' side is TLS, here or in front of us
+	Routes atomic.Pointer[Routes]
+	// Head bounds request heads; the zero value is [Options.Head].
+	Head http1.Limits
+	// Idle bounds the wait for the first byte of a connection; 0 is
+	// [Options.IdleTimeout].
+	Idle time.Duration
+	// Forwarded gives the connection of a request the address of the client that a
+	// proxy in front of us, or another member, names in r. nil: every peer is the client itself.
+	Forwarded func(t session.Transport, r *http1.Request) session.Transport
+	// Believes reports whether the peer that speaks for the client of r also knows how that has come
+	// to us. nil: none does.
+	Believes func(t session.Transport, r *http1.Request) bool
+	// Lend gives net/http a connection whose next request is for a route with
+	// Route.HTTP. It is called on the loop and must not block.
+	Lend func(c *LentConn)
+	// TakeBack continues on a loop with what was lent; received has been read
+	// from c already. It is called on any goroutine and owns c.
+	TakeBack func(c net.Conn, received []byte)
+	Faults   Faults
+}
+
+// head is Head, or what holds for all.
+func (p *Port) head(all *http1.Limits) http1.Limits {
+	if p.Head == (http1.Limits{}) {
+		return *all
+	}
+	return p.Head
+}
+
+// Routes is what can be reached through one port. It is immutable.
+type Routes struct {
+	Router
+	Bridge *Route // of the vendor's bridge pages, a route for net/http; nil has none
+	// Policies are the access policy files by authority; "" is for those without their own.
+	Policies map[string]AccessPolicy
+	// Proof gives what a certificate authority that asks for path is to be told, nil for
+	// all other paths. It is called on every loop; nil: no authority asks.
+	Proof func(path []byte) []byte
+}
+
+// A Router finds what serves a request.
+type Router interface {
+	// Route looks up the authority and the decoded path of an [http1.Request]
+	// (config.md §6.3). rest is what of the path lies
+	// behind the route's own. A nil route means that nothing is bound.
+	Route(authority, path []byte, kind Kind) (r *Route, rest []byte)
+	// Guards returns nil for nearly all requests. Otherwise the back end of the route that Route finds
+	// may understand path as one below another accept, whose Guard and Origins hold as well.
+	Guards(authority, path []byte, kind Kind) *Route
+}
+
+// A Kind is what a request asks for.
+type Kind uint8
+
+const (
+	KindHTTP      Kind = iota // plain HTTP
+	KindWebSocket             // an upgrade request of RFC 6455
+)
+
+// A Route is one bound accept URI. All but its counters is immutable.
+type Route struct {
+	session.Route
+	Direct   string         // Accept as others are told, where that is a wildcard address; empty: Accept
+	Balancer Balancer       // instead of Service
+	Meeting  Meeting        // instead of Service: inner gateways come here
+	HTTP     bool           // instead of all these: requests are for pages
+	Site     session.Site   // answers those on the loops; nil leaves them to net/http
+	Passes   bool           // Site takes what is unusual in a request
+	Events   bool           // Service gets event streams
+	Asks     session.Asker  // Service, where its back end may answer the requests of clients; nil for others
+	Forwards bool           // Asks is asked for every client, whose path may lie below that of the route
+	Sibling  string         // the same service over TLS as an https URL; empty for none
+	Guard    Guard          // nil admits everybody
+	Origins  *origin.Policy // which pages may use it; never nil
+
+	KeepAlive    time.Duration // http.keepalive.timeout
+	Subprotocols Subprotocols
+	Compression  bool // permessage-deflate is negotiated
+	Strict       bool // emulated WebSockets to the letter of their specification
+	NoPlain      bool // clients may not speak RFC 6455 alone,
+	NoExtended   bool // nor with the vendor's handshake inside,
+	NoEmulated   bool // nor by HTTP requests
+	NoCookieAPI  bool // there is no cookie helper
+	NoServer     bool // answers carry no Server header
+}
+
+// extensions are the vendor's that r can grant.
+func (r *Route) extensions() wsx.Extensions {
+	return wsx.Extensions{PingPong: true, Idle: r.Options.Inactivity}
+}
+
+// webSocket reports whether the accept URI is one for WebSockets.
+func (r *Route) webSocket() bool { return strings.HasPrefix(r.Accept, "ws") }
+
+// secure reports whether the accept URI is one over TLS.
+func (r *Route) secure() bool {
+	return strings.HasPrefix(r.Accept, "wss:") || strings.HasPrefix(r.Accept, "https:") || strings.HasPrefix(r.Accept, "sse+ssl:")
+}
+
+// appendBase appends the external URL of the route that c is for, as the
+// client spells its authority, which is that of the accept URI.
+func appendBase(dst []byte, c *call) []byte {
+	if c.route.secure() {
+		dst = append(dst, "https://"...)
+	} else {
+		dst = append(dst, "http://"...)
+	}
+	return append(append(dst, c.r.Authority...), c.route.Path...)
+}

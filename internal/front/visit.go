@@ -1,0 +1,351 @@
+package front
+
+import (
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A visit is a request that a site answers in its own time, and a conversation until then. It is
+// the site's view of the exchange, which waits meanwhile. The worker reuses it.
+type visit struct {
+	session.Entry
+	delivery
+	w       *Worker
+	x       *exchange
+	visitor session.Visitor
+
+	// Until the site knows the request.
+	r            *http1.Request
+	method, path []byte
+
+	login   Login
+	body    http1.Body // of the request, as far as it has not come
+	status  int        // of the answer, once its head has left
+	old     bool       // the client speaks HTTP/1.0
+	kept    int        // bytes of the request at the front of what the exchange holds, to begin anew
+	whole   bool       // the site has the last of the content
+	tunnels bool       // all bytes pass
+	counted bool       // see needed
+	busy    bool       // the site is being told something
+	over    bool       // and has ended the visit meanwhile
+
+	wholeAt  time.Time // when a body that came after the head was complete
+	paused   bool      // by the site
+	duplex   bool      // see Duplex
+	unframed bool      // see setUnframed
+	bridge             // behind a 101
+	expiry   loginEnd
+}
+
+var _ session.Visit = (*visit)(nil)
+
+func (w *Worker) takeVisit() *visit {
+	if n := len(w.visits); n > 0 {
+		v := w.visits[n-1]
+		w.visits = w.visits[:n-1]
+		v.Entry = session.Entry{}
+		return v
+	}
+	return &visit{w: w}
+}
+
+// forget takes the visit off the lists. It is another's from now on.
+func (v *visit) forget(why session.End) {
+	w := v.w
+	v.expiry.disarm()
+	v.unneeded()
+	v.Ends(why)
+	w.Answered(v)
+	w.Remove(v)
+	*v = visit{w: w, Entry: v.Entry} // by which those who listed it see that it is over
+	if len(w.visits) < maxIdleExchanges {
+		w.visits = append(w.visits, v)
+	}
+}
+
+// Tunnels reports whether all bytes pass, as for a WebSocket, until one side ends it.
+func (v *visit) Tunnels() bool { return v.tunnels }
+
+// Served is for [session.Served].
+func (v *visit) Served() any { return v.visitor }
+
+// Request implements [session.Visit], as the following methods do.
+func (v *visit) Request() *http1.Request { return v.r }
+
+func (v *visit) Method() []byte { return v.method }
+
+func (v *visit) Path() []byte { return v.path }
+
+func (v *visit) Worker() *session.Worker { return v.w.Worker }
+
+// RemoteAddr is also for [session.Conversation].
+func (v *visit) RemoteAddr() netip.AddrPort {
+	if v.x == nil {
+		return netip.AddrPort{}
+	}
+	return v.x.t.RemoteAddr()
+}
+
+func (v *visit) LocalAddr() netip.AddrPort {
+	if t, ok := v.x.t.(interface{ LocalAddr() netip.AddrPort }); ok {
+		return t.LocalAddr()
+	}
+	return netip.AddrPort{}
+}
+
+func (v *visit) Public() (host []byte, secure bool) { return v.x.publicly(v.r) }
+
+func (v *visit) User() (name string, roles []string) { return v.login.Principal, v.login.Roles }
+
+func (v *visit) Expires() time.Time { return v.login.Expires }
+
+// Reply begins the answer anew. The worker may be about to answer another request only when the site
+// knows this one already: that response is complete by then.
+func (v *visit) Reply() *http1.Reply {
+	if v.r == nil {
+		v.w.res.begin(v.delivery)
+	}
+	return &v.w.res.Reply
+}
+
+func (v *visit) Answer() {
+	x, kept := v.x, v.kept
+	x.at = nil
+	v.replies()
+	if x.answer() {
+		x.goesOn(kept)
+	}
+}
+
+// replies ends the visit with the worker's response, which is to be sent.
+func (v *visit) replies() {
+	r := &v.w.res
+	r.close = v.isLast() || v.old // who is not told that it stays
+	r.upgrade = r.close           // and says so
+	if !r.head {
+		v.Tunnelled(0, len(r.Body))
+	}
+	v.forget(session.ByServer)
+}
+
+// isLast reports whether the connection ends with this response, whatever becomes of the request body.
+func (v *visit) isLast() bool {
+	x := v.x
+	pipelined := x.held != nil && len(x.held.B) > v.kept
+	return v.close || x.half && !pipelined || v.Route().Draining.Load()
+}
+
+func (v *visit) Duplex() { v.duplex = true }
+
+func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
+	if v.old {
+		return
+	}
+	v.w.Out = appendHead(v.w.Out[:0], status, reason, fields)
+	v.x.t.Send(append(v.w.Out, '\r', '\n'))
+}
+
+func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframed bool) {
+	v.close = unframed || v.isLast() || v.x.unread && !v.duplex
+	v.setUnframed(unframed)
+	v.limitStream(fields)
+	status, reason, fields = v.toPage(status, reason, fields)
+	v.answers(status)
+	out := appendHead(v.w.Out[:0], status, reason, fields)
+	switch {
+	case v.close:
+		out = append(out, "Connection: close\r\n"...)
+	case v.old:
+		out = append(out, "Connection: keep-alive\r\n"...)
+	}
+	v.w.Out = append(out, '\r', '\n')
+	v.x.t.Write(v.w.Out)
+}
+
+func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
+	v.answers(101)
+	v.tunnels, v.close = true, true
+	v.unneeded()
+	protocol, _ := http1.Find(fields, "Upgrade")
+	if http1.EqualFold(protocol, "websocket") {
+		v.frames.state = passOpen
+	}
+	v.expiry.arm(v, &v.Entry, 0)
+	x, early := v.x, v.x.held
+	v.w.Out = appendHead(v.w.Out[:0], 101, reason, fields)
+	x.t.Write(append(v.w.Out, '\r', '\n'))
+	x.t.SetTimeout(0)
+	v.join(&v.Entry, x.t, server, v.frames.state == passOpen)
+	server.SetHandler(bridgedServer{&v.server, &v.bridge})
+	if len(first) > 0 {
+		v.fromServer(first)
+	}
+	if early != nil {
+		x.held = nil
+		x.t.Resume()
+		if p := early.B[v.kept:]; len(p) > 0 { // the client has been quick
+			v.fromClient(p)
+		}
+		bytebufferpool.Put(early)
+	}
+	if x.half {
+		v.client.EOF()
+	}
+}
+
+// appendHead appends a head without its last line.
+func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []byte {
+	dst = strconv.AppendInt(append(dst, "HTTP/1.1 "...), int64(status), 10)
+	dst = append(append(append(dst, ' '), reason...), '\r', '\n')
+	for i := range fields {
+		dst = append(append(dst, fields[i].Name...), ':', ' ')
+		dst = append(append(dst, fields[i].Value...), '\r', '\n')
+	}
+	return dst
+}
+
+// answers counts the answer, whose head leaves now.
+func (v *visit) answers(status int) {
+	v.status = status
+	v.needed()
+	v.Tally.Statuses.Count(status, 1)
+	v.Tally.Answers.Observe(time.Since(v.x.since))
+}
+
+// needed has the old process wait for the answer: the new one could not begin it anew.
+func (v *visit) needed() {
+	if !v.counted {
+		v.counted = true
+		v.w.answering.Add(1)
+	}
+}
+
+func (v *visit) unneeded() {
+	if v.counted {
+		v.counted = false
+		v.w.answering.Add(-1)
+	}
+}
+
+func (v *visit) Write(p []byte) {
+	v.Tunnelled(0, len(p))
+	v.x.t.Send(p)
+	if !v.paused {
+		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
+	}
+}
+
+func (v *visit) CloseWrite() {
+	v.close = true
+	v.setUnframed(false)
+	closeWrite(v.x.t)
+}
+
+func (v *visit) Over() bool { return v.x.t.Over() }
+
+// Pause stops the time for the content too: the client cannot send any.
+func (v *visit) Pause() {
+	v.paused = true
+	v.x.t.Pause()
+	v.awaits(0)
+}
+
+func (v *visit) Resume() {
+	v.paused = false
+	v.x.t.Resume()
+	v.awaits(contentTimeout)
+}
+
+// awaits bounds the wait for more of the content, if there is more.
+func (v *visit) awaits(d time.Duration) {
+	if !v.whole {
+		v.x.t.SetTimeout(d)
+	}
+}
+
+func (v *visit) End() {
+	if v.busy {
+		v.over = true
+		return
+	}
+	x, closes, kept := v.x, v.isLast() || v.x.unread, v.kept
+	v.setUnframed(false)
+	x.settled(v.route)
+	v.record()
+	v.forget(session.ByServer)
+	x.at, x.since = nil, time.Time{}
+	if closes {
+		x.end()
+		return
+	}
+	x.goesOn(kept)
+}
+
+func (v *visit) Instead(other session.Visitor) { v.visitor = other }
+
+// mostAgain is how often a request is served anew: a server may end a connection that has waited, and the next one as it
+// stops.
+const mostAgain = 2
+
+// Again is for a request that nobody has answered, and that may be sent twice.
+func (v *visit) Again() bool {
+	x := v.x
+	if v.kept == 0 || v.status != 0 || x.again == mostAgain {
+		return false
+	}
+	v.forget(session.ByServer)
+	x.at = nil
+	x.again++
+	x.goOn()
+	return true
+}
+
+func (v *visit) Repeated() bool { return v.x.again > 0 }
+
+// record tells of the request whose answer is complete.
+func (v *visit) record() {
+	s := v.x.record
+	if s == nil {
+		return
+	}
+	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.login.Principal, v.route, v.status, int(v.Out.Bytes), time.Since(v.x.since)
+	v.w.options.Served(s)
+	v.x.record = nil
+}
+
+func (v *visit) Attach(c session.Companion) {
+	if former := v.x.companion; former != nil && former != c {
+		former.Close()
+	}
+	v.x.companion = c
+}
+
+func (v *visit) Attached() session.Companion { return v.x.companion }
+
+// goesOn serves what the client has asked for behind a request that is answered, and that is still
+// at the front of held with that many bytes.
+func (x *exchange) goesOn(answered int) {
+	x.again = 0
+	if x.held != nil && len(x.held.B) == answered {
+		x.release()
+	} else if x.held != nil {
+		x.keepBytes(x.held.B[answered:])
+	}
+	if x.t.Over() {
+		x.full = true
+		x.t.Pause()
+		x.t.SetTimeout(0)
+		return
+	}
+	x.t.SetTimeout(x.idleTimeout())
+	x.t.Resume()
+	if x.held != nil {
+		x.goOn()
+	}
+}

@@ -1,0 +1,121 @@
+package front
+
+import (
+	"io"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// data is what comes from the client.
+func (v *visit) data(p []byte) {
+	if v.tunnels {
+		v.fromClient(p)
+		return
+	}
+	x, wasWhole := v.x, v.whole
+	v.busy = true
+	rest := v.content(p)
+	if x.at != v {
+		return
+	}
+	if v.whole && !wasWhole {
+		v.wholeAt = time.Now()
+	}
+	if len(rest) > 0 {
+		x.parking(rest)
+	}
+	if v.busy = false; v.over {
+		v.End()
+	}
+}
+
+// content gives the site what belongs to the request, and returns what does not.
+func (v *visit) content(p []byte) (rest []byte) {
+	x := v.x
+	if v.whole {
+		return p
+	}
+	n := 0
+	for n < len(p) && !v.body.Done() {
+		_, m, err := v.body.Next(p[n:])
+		n += m
+		if err != nil {
+			v.breaks(err)
+			return nil
+		}
+	}
+	v.whole = v.body.Done()
+	x.unread = !v.whole
+	v.Tunnelled(n, 0)
+	timeout := contentTimeout
+	if v.whole || v.paused {
+		timeout = 0
+	}
+	x.t.SetTimeout(timeout)
+	v.visitor.Content(p[:n], v.whole)
+	return p[n:]
+}
+
+// breaks ends the visit of a client whose content breaks the protocol.
+func (v *visit) breaks(err error) {
+	x, d := v.x, v.delivery
+	x.port.Faults.count(err)
+	if v.status != 0 {
+		v.cancel(session.ByFault)
+		return
+	}
+	x.leaves(session.ByFault)
+	x.w.res.begin(d)
+	x.refuse(err)
+	x.w.res.upgrade = true // and says that it ends
+	x.answer()
+}
+
+// halfTime is how long after the end of its request a client may end its direction and still wait for the answer
+// (RFC 9112 §9.6). One that does so later has gone: the two look alike.
+const halfTime = 250 * time.Millisecond
+
+// eof is the end of what the client sends.
+func (v *visit) eof() {
+	x := v.x
+	switch {
+	case v.tunnels:
+		v.Ends(session.ByClient)
+		v.client.EOF()
+	case v.whole && min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime:
+		x.half = true
+	case !v.whole:
+		v.breaks(io.ErrUnexpectedEOF)
+	default:
+		v.cancel(session.ByClient)
+	}
+}
+
+// drained says that the client has read what was queued for it.
+func (v *visit) drained() {
+	if v.tunnels {
+		v.client.Drained()
+		return
+	}
+	v.visitor.Drained()
+}
+
+// endUpgrade passes the end of an upgraded connection on to the back end, whose connection outlives the visit.
+func (v *visit) endUpgrade(err error) {
+	if server, ok := v.server.Conn.(session.Transport); ok {
+		server.SetHandler(session.Ignore{})
+	}
+	v.client.Closed(err)
+}
+
+// leaves ends the visit of a client that goes, or has to.
+func (x *exchange) leaves(why session.End) {
+	v := x.at
+	x.at = nil
+	visitor := v.visitor
+	v.x = x
+	v.record()
+	v.forget(why)
+	visitor.Left()
+}

@@ -1,0 +1,91 @@
+package front
+
+import (
+	"net"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the ways in which a visit ends before its response is complete. The client can always tell: a response
+// with a length or with chunks lacks its end, and one that ends with the connection ends in a reset.
+
+// Cut implements [session.Visit].
+func (v *visit) Cut() {
+	x, reset := v.x, v.unframed
+	x.at = nil
+	v.record()
+	v.forget(session.ByFault)
+	x.abort(reset)
+}
+
+// cancel is Cut for a visit whose site has yet to be told.
+func (v *visit) cancel(why session.End) {
+	x, reset := v.x, v.unframed
+	x.leaves(why)
+	x.abort(reset)
+}
+
+// Close implements [session.Conversation]. A WebSocket gets the code; anything else is reset.
+func (v *visit) Close(code wsproto.Code, reason string) {
+	if v.closeWebSocket(code, reason) {
+		return
+	}
+	if v.tunnels {
+		v.endUpgrade(net.ErrClosed)
+	}
+	x, reset := v.x, !v.client.Framed
+	x.leaves(session.ByServer)
+	x.abort(reset)
+}
+
+// timeout handles the connection's timer. Before an upgrade it means that the request body has stalled.
+func (v *visit) timeout() {
+	if v.tunnels {
+		v.clientTimeout()
+		return
+	}
+	v.x.refused(Late, nil, nil, nil)
+	v.cancel(session.ByIdling)
+}
+
+// abort ends a connection whose response is incomplete, by a reset or behind what is queued.
+func (x *exchange) abort(reset bool) {
+	if !reset {
+		x.end()
+		return
+	}
+	x.done = true
+	x.release()
+	x.t.Abort()
+}
+
+// setUnframed notes whether an orderly close would pass for the end of the response. While it would, the socket is set
+// to reset the connection even if the process dies.
+func (v *visit) setUnframed(unframed bool) {
+	if reset := v.w.options.ResetOnExit; reset != nil && unframed != v.unframed {
+		reset(v.x.t, unframed)
+	}
+	v.unframed = unframed
+}
+
+// EndsIn implements [session.Visit].
+func (v *visit) EndsIn(d time.Duration, code wsproto.Code, reason string) {
+	v.expiry = loginEnd{at: time.Now().Add(d), code: code, reason: reason}
+}
+
+// loginGrace is the least time that a response gets from its head on. A page of unknown length whose request came just
+// before the login expired is not a stream.
+const loginGrace = time.Second
+
+// limitStream has a response without a Content-Length end with the client's login.
+func (v *visit) limitStream(fields []http1.Field) {
+	if v.expiry.at.IsZero() {
+		return
+	}
+	if _, sized := http1.Find(fields, "Content-Length"); !sized {
+		v.expiry.arm(v, &v.Entry, loginGrace)
+	}
+}

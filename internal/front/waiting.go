@@ -1,0 +1,121 @@
+package front
+
+import (
+	"container/list"
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/clientaddr"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A waitingList has the emulated WebSockets and event streams of a loop that wait for
+// their client's next request. Those with a response are bounded by their connections;
+// one that waits costs its client nothing, so their number has a bound of its own.
+// At it a newcomer takes the place of one whose client has more
+// than its share of them, or else of the oldest that nobody has come for. It is turned
+// away when its own client is the one with too many, or when all that wait are between
+// two responses.
+type waitingList struct {
+	lost     list.List // nobody has come for them yet, or their client has left without a word
+	expected list.List // their client has been told to come back
+	byClient map[netip.Addr]int32
+	places   int
+
+	refusing bool      // clients are being turned away
+	refused  time.Time // the latest
+}
+
+const (
+	// maxShare is the part of all places that are one client's own, whoever
+	// else wants one: an eighth.
+	maxShare = 8
+	// maxLook bounds the search for the one that has to go.
+	maxLook = 256
+	// calmAfter is the time without a client turned away that ends an episode.
+	calmAfter = 10 * time.Second
+)
+
+// ClientOf is what counts as one client.
+func ClientOf(a netip.AddrPort) netip.Addr { return clientaddr.Of(a.Addr()) }
+
+func (l *waitingList) len() int { return l.lost.Len() + l.expected.Len() }
+
+// add makes ch the newest of in, which is one of l's lists.
+func (l *waitingList) add(in *list.List, ch session.Channel) *list.Element {
+	l.byClient[ClientOf(ch.RemoteAddr())]++
+	return in.PushBack(ch)
+}
+
+// remove takes e off, unless it is nil.
+func (l *waitingList) remove(e *list.Element) {
+	if e == nil {
+		return
+	}
+	client := ClientOf(e.Value.(session.Channel).RemoteAddr())
+	if l.byClient[client]--; l.byClient[client] == 0 {
+		delete(l.byClient, client)
+	}
+	l.lost.Remove(e)
+	l.expected.Remove(e)
+}
+
+// above is the oldest in a list whose client has more than share.
+func (l *waitingList) above(in *list.List, share int32) *list.Element {
+	e := in.Front()
+	for n := 0; e != nil && n < maxLook; n++ {
+		if l.byClient[ClientOf(e.Value.(session.Channel).RemoteAddr())] > share {
+			return e
+		}
+		e = e.Next()
+	}
+	return nil
+}
+
+// room reports whether a session for the client at addr may begin, and makes
+// room for it.
+func (w *Worker) room(addr netip.AddrPort) bool {
+	l := &w.waiting
+	if l.len() < l.places {
+		return true
+	}
+	share := int32(l.places / maxShare)
+	e := l.above(&l.lost, share)
+	if e == nil && l.byClient[ClientOf(addr)] <= share {
+		if e = l.above(&l.expected, share); e == nil {
+			e = l.lost.Front()
+		}
+	}
+	if e == nil {
+		w.turnAway()
+		return false
+	}
+	ch := e.Value.(session.Channel)
+	session.Exceeds(ch, session.ErrTooManyWaiting)
+	ch.Abort()
+	return true
+}
+
+// turnAway logs the first client of an episode that is turned away.
+func (w *Worker) turnAway() {
+	l := &w.waiting
+	l.refused = w.Loop.Now()
+	if l.refusing {
+		return
+	}
+	l.refusing = true
+	w.options.Logger.Warn("session refused", "component", "session", "loop", w.Index,
+		"reason", "too many sessions without a response", "limit", l.places)
+	w.Loop.After(calmAfter, w.calm)
+}
+
+// calm ends the episode after a while without refusals.
+func (w *Worker) calm() {
+	l := &w.waiting
+	if w.Loop.Now().Sub(l.refused) < calmAfter {
+		w.Loop.After(calmAfter, w.calm)
+		return
+	}
+	l.refusing = false
+	w.options.Logger.Info("sessions accepted again", "component", "session", "loop", w.Index)
+}

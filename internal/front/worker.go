@@ -1,0 +1,161 @@
+package front
+
+import (
+	"log/slog"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// Options of a gateway that concern every connection. Shared by all workers; what is
+// exported is immutable.
+type Options struct {
+	// Server is the Server header of answers; empty leaves it out.
+	Server string
+	// Head bounds request heads.
+	Head http1.Limits
+	// HeadTimeout bounds the time from a request's first byte to its last;
+	// 0 is 5 s.
+	HeadTimeout time.Duration
+	// IdleTimeout bounds the wait for a request's first byte; 0 is 30 s.
+	IdleTimeout time.Duration
+	// DetachTimeout bounds the life of an emulated WebSocket without a downstream; 0 is 60 s.
+	DetachTimeout time.Duration
+	// Full reports that there is no room for another conversation. It is called
+	// on every loop; nil means that there always is.
+	Full func() bool
+	// Holding reports that a connection may not be lent for now: its request waits. It is
+	// called on every loop; nil means that each always may.
+	Holding func(t session.Transport) bool
+	// ResetOnExit sets whether the kernel resets the connection, instead of closing it in order, when the process ends.
+	// nil does nothing.
+	ResetOnExit func(t session.Transport, reset bool)
+	// Refused is told of every client that is turned away, on its loop; nil for
+	// nobody.
+	Refused func(*Refusal)
+	// Served is told of every answered request, on its loop; nil for nobody. It keeps
+	// nothing.
+	Served func(*Served)
+	// Arrived is told of every client that comes to a service's own address, whether it gets in or
+	// not, on its loop; nil for nobody.
+	Arrived func(Client)
+	// Logger receives the few log lines of workers; nil is slog.Default().
+	Logger *slog.Logger
+
+	strays strays
+}
+
+func (o *Options) fill() {
+	if o.HeadTimeout == 0 {
+		o.HeadTimeout = 5 * time.Second
+	}
+	if o.IdleTimeout == 0 {
+		o.IdleTimeout = 30 * time.Second
+	}
+	if o.DetachTimeout == 0 {
+		o.DetachTimeout = detachTimeout
+	}
+	if o.Logger == nil {
+		o.Logger = slog.Default()
+	}
+}
+
+// A Worker serves the requests of one loop. Beside what its conversations share, it
+// has scratch memory that is borrowed for the length of one call. It belongs to its
+// loop.
+type Worker struct {
+	*session.Worker
+	Loops int // number of all loops; 0 is one
+	// MoveTo continues a connection on the loop of that index: a worker
+	// there opens it at p, and a copy of prefix is the first it reads. nil:
+	// there is no other loop.
+	MoveTo func(t session.Transport, p *Port, loop int, prefix []byte)
+
+	options *Options
+
+	name    []byte // Options.Server
+	req     http1.Request
+	frame   wsproto.Frame
+	query   Query
+	answer  Answer
+	cors    []http1.Field
+	upgrade session.Upgrade
+	login   Login
+	agreed  session.Answer // of nobody, where no back end is asked
+	idle    []*exchange    // ended exchanges, reused by the next connection
+	visits  []*visit       // the same for requests at sites
+
+	call    call
+	res     response
+	url     []byte
+	text    []byte
+	uploads []*upload // ended ones
+
+	date     [dateLen]byte
+	dateUnix int64
+
+	phases   map[*Route]*phase // of inner handshakes
+	emulated map[wse.ID]*emulated
+	streams  map[sse.ID]*eventStream
+	queued   int // bytes in the queues of sessions without a response
+	waiting  waitingList
+
+	redirects redirectRate
+	silent    atomic.Int32 // see Silent
+	answering atomic.Int32 // see Answering
+}
+
+// Silent is the number of connections that have not brought a request yet. It is safe for any
+// goroutine.
+func (w *Worker) Silent() int { return int(w.silent.Load()) }
+
+// Answering is the number of requests at sites that could not begin anew. It is safe for any goroutine.
+func (w *Worker) Answering() int { return int(w.answering.Load()) }
+
+// NewWorker makes the worker of loop number index.
+func NewWorker(l session.Loop, index int, o *Options) *Worker {
+	o.fill()
+	w := &Worker{
+		Worker:   session.NewWorker(l, index, o.HeadTimeout),
+		options:  o,
+		phases:   make(map[*Route]*phase),
+		emulated: make(map[wse.ID]*emulated), streams: make(map[sse.ID]*eventStream),
+		waiting: waitingList{places: 8192, byClient: make(map[netip.Addr]int32)},
+	}
+	w.name = []byte(o.Server)
+	return w
+}
+
+// full reports that the gateway has no room for another conversation.
+func (w *Worker) full() bool { return w.options.Full != nil && w.options.Full() }
+
+// arrived tells of a client that has come to a service by itself, and not through another member.
+func (w *Worker) arrived(c Client, r *http1.Request) {
+	if w.options.Arrived == nil {
+		return
+	}
+	if _, relayed := r.Header(RelayedClient); !relayed {
+		w.options.Arrived(c)
+	}
+}
+
+// closed reports that no new conversation may begin on r for now.
+func (w *Worker) closed(r *Route) bool { return r.Draining.Load() || w.full() }
+
+const dateLen = len("Mon, 02 Jan 2006 15:04:05 GMT")
+
+// Date is the current IMF-fixdate (RFC 9110 §5.6.7), rendered once a second.
+func (w *Worker) Date() []byte {
+	now := w.Loop.Now()
+	if u := now.Unix(); u != w.dateUnix {
+		w.dateUnix = u
+		now.UTC().AppendFormat(w.date[:0], "Mon, 02 Jan 2006 15:04:05 GMT")
+	}
+	return w.date[:]
+}

@@ -1,0 +1,202 @@
+package front
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// Close implements [session.Channel]: the downstream under way, or else the next one,
+// carries our CLOSE, and the client's is awaited (protocol.md §6.7). A
+// code cannot be told.
+func (s *emulated) Close(wsproto.Code, string) {
+	if s.State != session.StateOpen {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.Resume()
+	if !s.sayClose() {
+		return
+	}
+	switch {
+	case s.t != nil:
+		s.reconnect()
+	case s.poll != nil:
+		s.w.Loop.Post(s.answerPolled)
+	default:
+		s.after(s.w.options.DetachTimeout)
+	}
+}
+
+// sayClose queues or sends our CLOSE, behind which nothing follows.
+func (s *emulated) sayClose() bool {
+	s.out.Release()
+	s.w.Out = wse.AppendClose(s.w.Out[:0])
+	if !s.put(s.w.Out) {
+		s.Ends(session.BySlowness)
+		s.Abort()
+		return false
+	}
+	s.State = session.StateClosing
+	return true
+}
+
+// peerClosed is told of the client's CLOSE.
+func (s *emulated) peerClosed() {
+	s.set(modePeerClosed, true)
+	if s.State == session.StateOpen {
+		s.Ends(session.ByClient)
+		if !s.sayClose() {
+			return
+		}
+	} else if len(s.queued()) == 0 {
+		s.finish(wsproto.CodeNoStatus)
+		s.remove()
+		return
+	}
+	s.finish(wsproto.CodeNoStatus)
+	if s.t == nil && s.poll == nil {
+		s.after(s.w.CloseTimeout)
+		return
+	}
+	s.reconnect()
+}
+
+// Abort implements [session.Channel]. The service is told later, as by a connection.
+func (s *emulated) Abort() {
+	if s.State != session.StateEnded {
+		s.Ends(session.ByServer)
+		s.State = session.StateEnded
+		s.disarm()
+		s.w.Loop.Post(s.reset)
+	}
+}
+
+// reset ends the session at once: the client has broken a rule, or is gone. Its downstream
+// ends as that of any other (protocol.md §6.4).
+func (s *emulated) reset() {
+	if s.w.emulated[s.id] != s {
+		return
+	}
+	if u := s.up; u != nil {
+		u.s, s.up = nil, nil
+		if s.is(modePaused) {
+			u.x.unpause()
+		}
+	}
+	if s.t != nil || s.poll != nil {
+		s.w.Out = wse.AppendClose(s.w.Out[:0])
+		s.put(s.w.Out)
+		s.reconnect()
+	}
+	s.remove()
+	s.finish(wsproto.CodeAbnormal)
+}
+
+// remove makes the session unknown.
+func (s *emulated) remove() {
+	if s.w.emulated[s.id] != s {
+		return
+	}
+	s.State = session.StateEnded
+	delete(s.w.emulated, s.id)
+	s.w.forget(&s.id)
+	s.w.Remove(s)
+	s.disarm()
+	s.out.Release()
+	s.emptied()
+	if s.code == 0 {
+		s.finish(wsproto.CodeAbnormal)
+	}
+}
+
+// finish tells the service, once, that the conversation is over.
+func (s *emulated) finish(code wsproto.Code) {
+	if s.code == 0 {
+		s.code = code
+		s.w.Over(s, code)
+		s.recv.Closed(s, code, nil)
+	}
+}
+
+// detachTimeout is [Options.DetachTimeout] where nothing is set (§6.8).
+const detachTimeout = 60 * time.Second
+
+// arm sets the timer for what comes next when nothing happens: a sign of life
+// while there is a downstream, the end of the session while there is none.
+func (s *emulated) arm() {
+	switch {
+	case s.State != session.StateOpen:
+	case s.t != nil:
+		s.t.SetTimeout(s.next())
+	case s.poll != nil:
+		s.poll.t.SetTimeout(s.next())
+	default:
+		s.after(s.w.options.DetachTimeout)
+	}
+}
+
+// next is the time until a heartbeat or a ping is due.
+func (s *emulated) next() time.Duration {
+	d := s.period - s.since(s.lastWrite)
+	if half := s.route.Options.Inactivity / 2; half > 0 && s.is(modePing) {
+		d = min(d, half-s.since(s.pingTick))
+	}
+	return max(d, time.Millisecond)
+}
+
+func (s *emulated) since(ticks uint32) time.Duration { return session.DurationOf(s.w.Ticks() - ticks) }
+
+// after sets the timer of a session without a downstream.
+func (s *emulated) after(d time.Duration) {
+	l := &s.w.waiting.lost
+	if s.is(modeServed) {
+		l = &s.w.waiting.expected
+	}
+	s.await(l, s, d)
+}
+
+// Timeout implements [session.Handler].
+func (s *emulated) Timeout() {
+	switch {
+	case s.State == session.StateEnded:
+		return
+	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
+		s.Ends(session.ByIdling)
+		s.reset()
+		return
+	case s.held:
+		s.held = false
+		s.t.Write(s.queued())
+		s.wrote(len(s.queued()))
+		s.flushed()
+		return
+	}
+	s.beat()
+	s.arm()
+}
+
+// beat sends what is due to a client that hears nothing.
+func (s *emulated) beat() {
+	half := s.route.Options.Inactivity / 2
+	switch {
+	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
+		if s.is(modePinged) {
+			s.Ends(session.ByIdling)
+			s.set(modePeerClosed, true)
+			s.sayClose()
+			s.finish(wsproto.CodeAbnormal)
+			s.reconnect()
+			return
+		}
+		s.set(modePinged, true)
+		s.pingTick = s.w.Ticks()
+		s.w.Out = wse.AppendPing(s.w.Out[:0], s.enc)
+		s.write(s.w.Out)
+	case s.since(s.lastWrite) >= s.period-session.Tick:
+		s.w.Out = wse.AppendNOP(s.w.Out[:0])
+		s.write(s.w.Out)
+	}
+}

@@ -1,0 +1,218 @@
+package front
+
+import (
+	"bytes"
+	"strings"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// downstream answers the request for a downstream (protocol.md §6.5).
+func (x *exchange) downstream(c *call) outcome {
+	s, err := x.w.sessionOf(c)
+	if err != nil {
+		return x.refuseWSE(err)
+	}
+	polls := c.params.Proxy || strings.EqualFold(string(c.header("X-Kaazing-Proxy-Buffering")), "on")
+	if err = s.startDownstream(c, polls); err != nil {
+		return x.refuseWSE(err)
+	}
+	if c.params.Proxy && !c.params.SameScheme && c.route.Sibling != "" {
+		return x.toSibling(s, c)
+	}
+	s.supersede()
+	if v := c.header("User-Agent"); v != nil {
+		c.params.ForBrowser(v)
+	}
+	s.beatEvery(c.params.Heartbeat)
+	if polls {
+		return x.longPoll(s, c)
+	}
+	return x.stream(s, c)
+}
+
+// startDownstream judges a downstream request; a bad one ends the session.
+func (s *emulated) startDownstream(c *call, polls bool) error {
+	err := s.number(c, &s.downSeq)
+	switch m := string(c.method); {
+	case err != nil:
+	case m != "GET" && m != "POST" || c.head:
+		err = wse.MethodError(c.method)
+	case polls && !s.is(modeSequenced):
+		err = errUpstream
+	}
+	if err != nil {
+		s.reset()
+	}
+	return err
+}
+
+// idle is the silence after which the client gives us up. A heartbeat leaves
+// in good time before.
+func (s *emulated) idle() time.Duration { return wse.IdleTimeout(s.route.Options.Inactivity) }
+
+// beatEvery sets the heartbeat to what the client wishes, 0 for nothing, but in
+// time for all that it was promised.
+func (s *emulated) beatEvery(wish time.Duration) {
+	limit := s.idle()
+	if s.is(modePromised) {
+		limit = min(limit, s.route.Options.Inactivity)
+	}
+	s.period = limit - limit/4
+	if wish > 0 {
+		s.period = min(s.period, wish)
+	}
+}
+
+// toSibling sends a client behind a buffering proxy to our TLS address. The
+// request has used its number up.
+func (x *exchange) toSibling(s *emulated, c *call) outcome {
+	w := x.w
+	w.url = append(w.url[:0], c.route.Sibling...)
+	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, s.enc, &s.id)
+	w.url = wse.AppendQuery(w.url, c.r.RawQuery)
+	r := &w.res.Reply
+	r.Status = 301
+	r.Add([]byte("Location"), w.url)
+	return answered
+}
+
+// supersede ends the downstream under way in favour of a new one.
+func (s *emulated) supersede() {
+	s.reconnect()
+	s.disarm()
+	if s.is(modeServed) {
+		s.Tally.Reconnects++
+	}
+	s.set(modeServed, true)
+	if !s.is(modePinged) {
+		s.pingTick = s.w.Ticks()
+	}
+}
+
+// stream begins a response that lasts. The connection carries nothing else
+// from now on.
+func (x *exchange) stream(s *emulated, c *call) outcome {
+	w := x.w
+	p := &c.params
+	r := &w.res.Reply
+	w.Out = w.Out[:0]
+	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
+	var t session.Transport = x.t
+	if p.BlockPadding > 0 && c.via == httpxe.Plain {
+		z := &padded{Transport: x.t, block: p.BlockPadding}
+		r.Add([]byte("Content-Encoding"), []byte("gzip"))
+		w.render()
+		x.t.Write(z.gzip.AppendHead(w.Out))
+		w.Out, t = w.Out[:0], z
+	} else {
+		w.render()
+	}
+	head := len(w.Out)
+	if !s.route.Strict {
+		w.Out = wse.AppendNOP(w.Out)
+	}
+	wait := p.FirstFlush > 0 && len(s.queued()) > 0 && s.State == session.StateOpen
+	if !wait {
+		w.Out = append(w.Out, s.queued()...)
+	}
+	w.Out = wse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
+	t.Send(w.Out)
+	x.served(c.delivery, r.Status, len(w.Out)-head, false)
+
+	t.SetTimeout(0)
+	t.SetHandler(s)
+	s.Route().Tune(x.t)
+	s.attach(t, len(w.Out)-head, p.Buffer)
+	x.leave()
+	if wait {
+		s.held = true
+		t.SetTimeout(min(p.FirstFlush, s.period))
+		return ended
+	}
+	s.flushed()
+	return ended
+}
+
+// flushed follows a response that has taken all that was queued.
+func (s *emulated) flushed() {
+	drained := s.emptied()
+	switch {
+	case s.State != session.StateOpen || s.full():
+		s.reconnect()
+	default:
+		s.arm()
+	}
+	if drained {
+		s.Drained()
+	}
+}
+
+// reconnect ends the downstream under way; the session goes on with another,
+// unless it is closing.
+func (s *emulated) reconnect() {
+	switch {
+	case s.poll != nil:
+		s.answerPoll()
+	case s.t != nil:
+		if s.held {
+			s.t.Write(s.queued())
+			s.emptied()
+		}
+		s.w.Out = wse.AppendReconnect(s.w.Out[:0])
+		s.t.Write(s.w.Out)
+		s.detach()
+		s.responded()
+	}
+}
+
+// responded follows the end of a downstream.
+func (s *emulated) responded() {
+	switch {
+	case s.State == session.StateOpen:
+		s.arm()
+	case s.is(modePeerClosed):
+		s.remove()
+	case s.State == session.StateClosing:
+		s.after(s.w.CloseTimeout)
+	}
+}
+
+// A padded is the transport of a downstream whose client sees nothing before a
+// block of some kilobytes has come: gzip, and padding behind each write
+// (protocol.md §6.5, ".kbp").
+type padded struct {
+	session.Transport
+	gzip  wse.Gzip
+	block int // bytes of padding
+}
+
+// Write implements [session.Transport].
+func (t *padded) Write(p []byte) { t.pass(p, t.Transport.Write) }
+
+// Send implements [session.Transport].
+func (t *padded) Send(p []byte) { t.pass(p, t.Transport.Send) }
+
+// Lend implements [session.Transport]; what goes out is this client's own.
+func (t *padded) Lend(p []byte) { t.Send(p) }
+
+// Close implements [session.Transport].
+func (t *padded) Close() {
+	t.Transport.Write(t.gzip.AppendEnd(nil))
+	t.Transport.Close()
+}
+
+// Sending is for [session.Sending].
+func (t *padded) Sending() bool { return session.Sending(t.Transport) }
+
+func (t *padded) pass(p []byte, write func([]byte)) {
+	b := bytebufferpool.Get()
+	b.B = t.gzip.Append(b.B, p, t.block)
+	write(b.B)
+	bytebufferpool.Put(b)
+}

@@ -1,0 +1,314 @@
+package front
+
+import (
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// An upload is an upstream request whose content is served as it arrives
+// (protocol.md §6.4). The worker reuses it.
+type upload struct {
+	s    *emulated // nil once the session has ended under it
+	x    *exchange
+	dec  wse.Decoder
+	opts wse.Options
+	body http1.Body
+	delivery
+	late  int  // bytes since the session has ended under it
+	owned bool // delivery owns its bytes
+}
+
+// maxLate bounds them: what is left of a body that was in order is RECONNECT, in any encoding.
+const maxLate = 32
+
+var errUpstream = &http1.StatusError{Status: 400, Reason: "Bad Request"}
+
+// upstream begins an upstream request whose head is p[:n].
+func (x *exchange) upstream(c *call, p []byte, n int) outcome {
+	switch x.judge(c) {
+	case origin.Refuse:
+		c.close = true
+		return x.forbid()
+	case origin.Preflight:
+		c.close = c.close || c.r.HasBody()
+		return x.preflight()
+	}
+	s, err := x.w.sessionOf(c)
+	if err == nil {
+		err = s.startUpstream(c)
+	}
+	if err != nil {
+		c.close = c.close || c.r.HasBody()
+		return x.refuseWSE(err)
+	}
+	u := x.begin(s, c, http1.BodyOf(c.r))
+	if s.is(modePaused) {
+		u.own()
+		x.keepBytes(p[n:])
+		x.stall()
+		return waits
+	}
+	if n == len(p) {
+		x.proceed(c.r)
+	}
+	return x.receive(p, n)
+}
+
+// enveloped serves an upstream request that came in an envelope.
+func (x *exchange) enveloped(c *call) outcome {
+	s, err := x.w.sessionOf(c)
+	if err == nil {
+		err = s.startUpstream(c)
+	}
+	if err != nil {
+		return x.refuseWSE(err)
+	}
+	x.begin(s, c, http1.Body{Left: int64(len(c.body))})
+	next := x.next
+	then := x.receive(c.body, 0)
+	x.next = next
+	return then
+}
+
+// sessionOf finds the session of a data URL.
+func (w *Worker) sessionOf(c *call) (*emulated, error) {
+	s := w.emulated[c.wse.ID]
+	if s == nil || s.enc != c.wse.Encoding || s.route.Name != c.route.Name {
+		return nil, wse.ErrGone
+	}
+	return s, nil
+}
+
+// startUpstream judges an upstream request; a bad one ends the session.
+func (s *emulated) startUpstream(c *call) error {
+	err := s.number(c, &s.upSeq)
+	switch {
+	case err != nil:
+	case string(c.method) != "POST":
+		err = wse.MethodError(c.method)
+	case s.up != nil, s.is(modePeerClosed):
+		err = errUpstream
+	}
+	if err != nil {
+		s.reset()
+	}
+	return err
+}
+
+// number checks the sequence number of a request.
+func (s *emulated) number(c *call, q *wse.Sequence) error {
+	n, present, err := wse.RequestSequence(c.header("X-Sequence-No"), &c.params)
+	if err != nil {
+		return err
+	}
+	return q.Advance(n, present)
+}
+
+// begin starts to read the content of an upstream request.
+func (x *exchange) begin(s *emulated, c *call, b http1.Body) *upload {
+	w := x.w
+	var u *upload
+	if n := len(w.uploads); n > 0 {
+		u, w.uploads = w.uploads[n-1], w.uploads[:n-1]
+	} else {
+		u = new(upload)
+	}
+	u.s, u.x, u.body, u.delivery = s, x, b, *c.delivery
+	u.opts = s.uploadOptions(s.enc.Upstream(c.contentType()))
+	s.up, x.up = u, u
+	return u
+}
+
+func (s *emulated) uploadOptions(layers wse.Layers) wse.Options {
+	r := s.route
+	return wse.Options{Layers: layers, MaxMessage: maxMessage(r), Ping: s.is(modePing), NoUTF8: r.Options.Limits.NoUTF8}
+}
+
+func maxMessage(r *Route) int64 {
+	switch n := r.Options.Limits.MaxMessage; {
+	case n < 0:
+		return 0
+	case n == 0:
+		return wsproto.DefaultMaxMessage
+	default:
+		return n
+	}
+}
+
+// receive serves the content that begins at p[at:].
+func (x *exchange) receive(p []byte, at int) outcome {
+	u := x.up
+	for !u.body.Done() && at < len(p) {
+		data, n, err := u.body.Next(p[at:])
+		at += n
+		if err == nil && len(data) > 0 {
+			err = u.decode(data)
+		}
+		if err != nil {
+			return x.breakUpload(err)
+		}
+	}
+	if !u.body.Done() {
+		u.own()
+		x.release()
+		if u.s != nil && u.s.is(modePaused) {
+			x.stall()
+		} else {
+			x.t.SetTimeout(contentTimeout)
+		}
+		return waits
+	}
+	if err := u.dec.End(); err != nil {
+		return x.breakUpload(err)
+	}
+	x.next, x.unread = at, false
+	x.w.res.begin(u.delivery)
+	x.endUpload()
+	wse.Accepted(&x.w.res.Reply)
+	return answered
+}
+
+// decode delivers the messages in p.
+func (u *upload) decode(p []byte) error {
+	var f wse.Frame
+	for {
+		f = wse.Frame{}
+		held := u.dec.Held()
+		n, ok, err := u.dec.Next(p, &u.opts, &f)
+		switch {
+		case err != nil:
+			return err
+		case u.s == nil:
+			if u.late += n; u.late > maxLate || f.Op == wse.OpText || f.Op == wse.OpBinary {
+				return errUpstream
+			}
+		case u.s.floods(p[:n], &f, u.dec.Held()-held, u.opts.Layers):
+			return errCommands
+		}
+		if !ok {
+			return nil
+		}
+		p = p[n:]
+		if u.s != nil {
+			u.s.frame(&f)
+		}
+	}
+}
+
+// frame handles one frame from the client.
+func (s *emulated) frame(f *wse.Frame) {
+	switch f.Op {
+	case wse.OpPing:
+		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)
+		if s.State == session.StateOpen && !s.Over() {
+			s.write(s.w.Out)
+		}
+	case wse.OpPong:
+		s.set(modePinged, false)
+	case wse.OpClose:
+		s.peerClosed()
+	case wse.OpText, wse.OpBinary:
+		if s.State != session.StateOpen {
+			return
+		}
+		op := wsproto.OpBinary
+		if f.Op == wse.OpText {
+			op = wsproto.OpText
+		}
+		m := &s.w.frame
+		*m = wsproto.Frame{Op: op, Fin: true, Len: int64(len(f.Data)), Data: f.Data}
+		s.Received(m)
+		s.recv.Frame(s, m)
+	}
+}
+
+// breakUpload refuses the request under way, which ends its session and its
+// connection.
+func (x *exchange) breakUpload(err error) outcome {
+	s := x.up.s
+	x.w.res.begin(x.up.delivery)
+	x.w.res.close = true
+	x.endUpload()
+	if s != nil {
+		s.Fails(err)
+		s.reset()
+	}
+	return x.refuseWSE(err)
+}
+
+// endUpload lets go of the upload.
+func (x *exchange) endUpload() {
+	u := x.up
+	x.up = nil
+	if s := u.s; s != nil {
+		s.up = nil
+		if s.is(modePaused) {
+			x.t.Resume()
+		}
+	}
+	u.dec.Reset()
+	buffer := u.dec.TakeBuffer()
+	if cap(buffer) > maxIdleBuffer {
+		buffer = nil
+	}
+	*u = upload{}
+	u.dec.SetBuffer(buffer)
+	if len(x.w.uploads) < maxIdleUploads {
+		x.w.uploads = append(x.w.uploads, u)
+	}
+}
+
+// Bounds of what a worker keeps of ended uploads.
+const (
+	maxIdleUploads = 64
+	maxIdleBuffer  = 64 << 10 // bytes of each
+)
+
+// uploading handles what arrives while an upload is under way.
+func (x *exchange) uploading(p []byte) {
+	if x.held != nil {
+		x.held.B = append(x.held.B, p...)
+		p = x.held.B
+	}
+	if s := x.up.s; s != nil && s.is(modePaused) {
+		x.keepBytes(p)
+		x.stall()
+		return
+	}
+	if x.receive(p, 0) == answered && x.answer() {
+		x.requests(p[x.next:])
+	}
+}
+
+// own makes the answer independent of the bytes the request stands in.
+func (u *upload) own() {
+	if !u.owned {
+		u.delivery.own()
+		u.owned = true
+	}
+}
+
+// stall stops reading an upload for a service that takes no more. However
+// long it takes, that is not the client's fault.
+func (x *exchange) stall() {
+	x.t.Pause()
+	x.t.SetTimeout(0)
+}
+
+// unpause goes on with an upload whose session may be delivered to again.
+func (x *exchange) unpause() {
+	x.t.Resume()
+	x.t.SetTimeout(contentTimeout)
+	if x.held == nil {
+		return
+	}
+	gen := x.gen
+	x.w.Loop.Post(func() {
+		if x.gen == gen && x.up != nil && x.held != nil {
+			x.uploading(nil)
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package accept
+
+import (
+	"crypto/x509"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// proxies are the networks of the proxies in front of an accept. What they say about
+// their clients is believed, and what anybody else says is not.
+type proxies []netip.Prefix
+
+func (n proxies) trust(a netip.Addr) bool {
+	a = a.Unmap().WithZone("")
+	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// A forwarded is a connection whose peer speaks for its clients.
+type forwarded struct {
+	accepted
+	client netip.AddrPort
+	chain  []*x509.Certificate // that the client has shown to a peer which says so, see [CertificateOn]
+}
+
+// RemoteAddr implements [session.Transport].
+func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
+
+// clientOf is [front.Port.Forwarded]. The request before may have been another client's.
+func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport {
+	if f, ok := t.(forwarded); ok {
+		t = f.accepted
+	}
+	c, relayed, ok := p.vouchers.Relayed(r)
+	if ok {
+		return forwarded{t.(accepted), c.Addr, c.Chain}
+	}
+	peer := t.RemoteAddr()
+	if !relayed && !p.proxies.trust(peer.Addr()) {
+		return t
+	}
+	return forwarded{t.(accepted), p.proxies.client(peer, login.ValuesOf(r)), nil}
+}
+
+// believes is [front.Port.Believes].
+func (p *port) believes(t session.Transport, r *http1.Request) bool {
+	f, ok := t.(forwarded)
+	if !ok {
+		return false
+	}
+	_, _, vouched := p.vouchers.Relayed(r)
+	return vouched || p.proxies.trust(f.accepted.RemoteAddr().Addr())
+}
+
+// client is whom a request from peer is for. A proxy may add to one of the two headers
+// and pass on the other as its client wrote it: when they disagree, neither counts.
+func (n proxies) client(peer netip.AddrPort, header func(name string) []string) netip.AddrPort {
+	if !n.trust(peer.Addr()) {
+		return peer
+	}
+	common, standard := header("X-Forwarded-For"), header("Forwarded")
+	a, b := n.follow(peer, common, parseNode), n.follow(peer, standard, parseForwarded)
+	switch {
+	case standard == nil:
+		return a
+	case common == nil:
+		return b
+	case a.Addr() != b.Addr():
+		return peer
+	}
+	return a
+}
+
+// follow goes back from proxy to proxy as long as they are ours. Each has added at the
+// end of the list where its request came from.
+func (n proxies) follow(from netip.AddrPort, lines []string, parse func(string) (netip.AddrPort, bool)) netip.AddrPort {
+	list := strings.Join(lines, ",")
+	for list != "" && n.trust(from.Addr()) {
+		var last string
+		list, last = cutLast(list)
+		before, ok := parse(last)
+		if !ok {
+			break
+		}
+		from = before
+	}
+	return from
+}
+
+// cutLast cuts the last element off a list, at a comma outside quotes.
+func cutLast(list string) (rest, last string) {
+	quoted := false
+	for i := len(list) - 1; i >= 0; i-- {
+		switch {
+		case list[i] == '"':
+			quoted = !quoted
+		case list[i] == ',' && !quoted:
+			return list[:i], list[i+1:]
+		}
+	}
+	return "", list
+}
+
+// parseForwarded reads the address in an element of Forwarded (RFC 7239 §4). Addresses
+// need no escapes. An element with one may have been cut in the middle of a text that
+// the client chose.
+func parseForwarded(element string) (client netip.AddrPort, ok bool) {
+	if strings.Contains(element, `\`) {
+		return client, false
+	}
+	for rest := []byte(element); len(rest) > 0; {
+		var name, value []byte
+		name, value, rest = http1.NextParam(rest)
+		if !http1.EqualFold(name, "for") {
+			continue
+		}
+		if ok {
+			return client, false
+		}
+		if client, ok = parseNode(string(value)); !ok {
+			return client, false
+		}
+	}
+	return client, ok
+}
+
+// parseNode reads an address with or without a port, which is 0 then (RFC 7239 §6).
+func parseNode(s string) (netip.AddrPort, bool) {
+	s = strings.Trim(s, " \t")
+	node, err := netip.ParseAddrPort(s)
+	if err != nil {
+		var a netip.Addr
+		a, err = netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"))
+		node = netip.AddrPortFrom(a, 0)
+	}
+	return netip.AddrPortFrom(node.Addr().Unmap().WithZone(""), node.Port()), err == nil
+}

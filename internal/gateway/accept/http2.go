@@ -1,0 +1,100 @@
+package accept
+
+import (
+	"cmp"
+	"crypto/tls"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/h2server"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A TLS port with pages speaks HTTP/2 with clients that want it. Each request is served as one that
+// comes over a connection of its own over HTTP/1.1.
+
+const protocolHTTP2 = "h2"
+
+// withoutHTTP2 has clients agree on HTTP/1.1 while held is true: their connections can go on in
+// the new process.
+func withoutHTTP2(config *tls.Config, held func() bool) {
+	others := config.GetConfigForClient
+	config.GetConfigForClient = func(h *tls.ClientHelloInfo) (own *tls.Config, err error) {
+		if others != nil {
+			own, err = others(h)
+		}
+		if err != nil || !held() {
+			return own, err
+		}
+		own = cmp.Or(own, config).Clone()
+		own.NextProtos = slices.DeleteFunc(slices.Clone(own.NextProtos), func(p string) bool { return p == protocolHTTP2 })
+		return own, nil
+	}
+}
+
+func (k *socket) hasPages() bool {
+	for _, p := range k.ports {
+		if p.pages {
+			return true
+		}
+	}
+	return false
+}
+
+// idleHTTP2 is how long a connection stays at least without a request: it costs little, and a new one
+// a handshake.
+const idleHTTP2 = 30 * time.Second
+
+// overHTTP2 is for the connections over HTTP/2 of a port.
+func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
+	return &h2server.Options{
+		Head: cmp.Or(p.Head.MaxBytes, 64<<10), Idle: max(p.Idle, p.keep, idleHTTP2),
+		Open: func(s *h2server.Stream) session.Handler {
+			t := stream{s}
+			return ls.Workers[t.Loop().Index()].Open(t, &p.Port)
+		},
+		SendTimeout:   ls.Engine.SendTimeout(),
+		OnSendTimeout: func(c session.Transport) { c.(accepted).Loop().ReportSendTimeout(c.RemoteAddr()) },
+		Broken: func(c session.Transport, err error) {
+			ls.Refused(&front.Refusal{Reason: front.BadRequest, Client: c, Err: err})
+		},
+	}
+}
+
+// leaveHTTP2 asks all clients over HTTP/2 to go on with new connections, and returns how many there
+// still are. Their requests under way are answered.
+func (ls *Listeners) leaveHTTP2() (left int) {
+	for i, w := range ls.streams {
+		if n := w.Count(); n > 0 {
+			left += n
+			ls.Engine.Loop(i).Post(w.Leave)
+		}
+	}
+	return left
+}
+
+// A stream is a request over HTTP/2, as a connection of its own.
+type stream struct{ *h2server.Stream }
+
+func (s stream) under() accepted { return s.Under().(accepted) }
+
+// Loop implements [accepted].
+func (s stream) Loop() *engine.Loop { return s.under().Loop() }
+
+// LocalAddr implements [accepted].
+func (s stream) LocalAddr() netip.AddrPort { return s.under().LocalAddr() }
+
+// Control implements [accepted]: the socket is not for this request alone.
+func (stream) Control(func(fd int) error) error { return errShared }
+
+// streamOf returns the stream that t is, whoever it speaks for.
+func streamOf(t session.Transport) (s stream, ok bool) {
+	if f, is := t.(forwarded); is {
+		t = f.accepted
+	}
+	s, ok = t.(stream)
+	return s, ok
+}

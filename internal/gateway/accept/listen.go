@@ -1,0 +1,212 @@
+package accept
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// Listen opens the planned pipes, or all other sockets.
+func (ls *Listeners) Listen(pipes bool) error {
+	for _, k := range ls.sockets {
+		if pipes != (engine.PipeName(k.addr) != "") {
+			continue
+		}
+		if k.raw != nil && k.raw.Unbound.Load() {
+			k.shut = true // its service is withdrawn
+			continue
+		}
+		err := ls.open(k)
+		if err != nil && k.optional(err) {
+			ls.Log.Warn("listener skipped", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err)
+			continue
+		}
+		if err != nil {
+			return k.openFault(err, ls.Continued)
+		}
+	}
+	return nil
+}
+
+// Reserve opens the addresses that the old process did not have, while it can still go on.
+func (ls *Listeners) Reserve() error {
+	for _, k := range ls.sockets {
+		if k.udp {
+			continue
+		}
+		if err := ls.Engine.Reserve(k.addr, k.options()); err != nil && !k.optional(err) {
+			return k.openFault(err, ls.Continued)
+		}
+	}
+	return nil
+}
+
+// options are those that the kernel is told of k.
+func (k *socket) options() engine.ListenOptions {
+	return engine.ListenOptions{ReusePort: k.reusePort, IPv6Only: k.ipv6Only, Wide: k.meets}
+}
+
+// optional reports whether the gateway does without k, which err has kept from opening: without an
+// IPv6 address that this host may lack, but not without one that clients are to use and another
+// program has taken. Of a port alone, IPv4 is enough.
+func (k *socket) optional(err error) bool {
+	taken := errors.Is(err, syscall.EADDRINUSE) && k.accept.URI.Host == k.addr.Addr().String()
+	return k.ipv6Only || k.addr.Addr().Is6() && k.accept.Bind.Option == "" && !taken
+}
+
+func (ls *Listeners) open(k *socket) (err error) {
+	if k.udp {
+		k.datagrams, err = ls.listenDatagrams(k)
+	} else {
+		o := k.options()
+		o.Open, o.Kind = ls.behindProxies(k), k.kind()
+		if k.raw == nil && k.shaker == nil {
+			o.Refusal, o.RefusalOf = []byte(refusal), nethttp.RefusalOf
+		}
+		k.listener, err = ls.Engine.Listen(k.addr, o)
+	}
+	return err
+}
+
+// refusal is the answer to HTTP clients for which there is not even a
+// connection to ask for something.
+const refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\nRetry-After: 1\r\n\r\n"
+
+// openOn makes sessions of a socket's connections.
+func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
+	if k.raw != nil && k.raw.Meeting != nil {
+		return func(c accepted) engine.Handler { return k.raw.Meeting.Meet(c) }
+	}
+	if k.raw != nil {
+		return func(c accepted) engine.Handler {
+			switch {
+			case k.raw.Unbound.Load(), k.raw.Draining.Load():
+				k.counts.Draining.Add(1)
+				return nil
+			case ls.Engine.Full(0):
+				k.counts.Full.Add(1)
+				return nil
+			}
+			l, ok := ls.enters(c, k)
+			if !ok {
+				k.counts.barred.Add(1)
+				return nil
+			}
+			w, o := ls.Workers[c.Loop().Index()], session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket}
+			if k.accept.URI.Scheme == "udp" { // through a tunnel
+				return w.AcceptDatagramStream(c, &k.raw.Route, o)
+			}
+			return w.AcceptStream(c, &k.raw.Route, session.Raw, o)
+		}
+	}
+	if len(k.ports) == 1 {
+		for _, p := range k.ports {
+			return ls.opener(p)
+		}
+	}
+	return func(c accepted) engine.Handler {
+		p := k.portOf(c.LocalAddr())
+		if p == nil {
+			return nil
+		}
+		return ls.Workers[c.Loop().Index()].Open(c, &p.Port)
+	}
+}
+
+// enters judges a client of a raw accept, which cannot be asked for credentials, by its certificate.
+func (ls *Listeners) enters(c accepted, k *socket) (l front.Login, ok bool) {
+	if k.raw.Guard == nil {
+		return l, true
+	}
+	if at := c.RemoteAddr(); proxies(k.owner.AcceptOptions.TrustedProxies).trust(at.Addr()) {
+		c = forwarded{c, at, nil}
+	}
+	l, _ = k.raw.Guard.Check(c, nil, nil) // at once: there is nothing to ask a login server about
+	if l.Status != 0 {
+		ls.Refused(&front.Refusal{Reason: front.LoginRefused, Route: k.raw, Client: c})
+	}
+	return l, l.Status == 0
+}
+
+func (ls *Listeners) opener(p *port) func(accepted) engine.Handler {
+	return func(c accepted) engine.Handler {
+		return ls.Workers[c.Loop().Index()].Open(c, &p.Port)
+	}
+}
+
+// Addrs lists the listening addresses.
+func (ls *Listeners) Addrs() []string {
+	ls.binding.Lock()
+	defer ls.binding.Unlock()
+	var list []string
+	for _, k := range ls.sockets {
+		if k.listener != nil {
+			list = append(list, report.Address(k.listener.Addr()))
+		}
+		if k.datagrams != nil {
+			list = append(list, k.datagrams.Addr().String())
+		}
+	}
+	return list
+}
+
+// Close ends the listeners: no new connection is taken.
+func (ls *Listeners) Close() {
+	ls.binding.Lock()
+	defer ls.binding.Unlock()
+	ls.closed = true
+	for _, k := range ls.sockets {
+		if k.listener != nil {
+			k.listener.Close()
+		}
+	}
+}
+
+// Stop ends the servers of pages, and waits for answers under way.
+func (ls *Listeners) Stop(ctx context.Context) {
+	for ctx.Err() == nil && ls.leaveHTTP2() > 0 {
+		tasks.Pause(ctx, 5*time.Millisecond)
+	}
+	for _, k := range ls.sockets {
+		for _, p := range k.ports {
+			p.web.Stop(ctx)
+		}
+	}
+	ls.webs.Wait()
+}
+
+// CloseDatagrams ends the conversations by UDP.
+func (ls *Listeners) CloseDatagrams() {
+	for _, k := range ls.sockets {
+		if k.datagrams != nil {
+			k.datagrams.Close()
+		}
+	}
+}
+
+// takeBack returns a connection that net/http had to a loop.
+func (ls *Listeners) takeBack(p *port, c net.Conn, received []byte) {
+	open, err := ls.opener(p), error(nil)
+	var client netip.AddrPort
+	if p, ok := c.(*proxyClientConn); ok {
+		c, client = p.Conn, p.client
+	}
+	if p.tls {
+		err = ls.Engine.AttachTLS(c, received, func(t *engine.TLS) engine.Handler { return open(asClient(client, t)) })
+	} else {
+		err = ls.Engine.Attach(c, received, func(c *engine.Conn) engine.Handler { return open(asClient(client, c)) })
+	}
+	if err != nil {
+		ls.Log.Debug("connection not taken back", "err", err)
+	}
+}

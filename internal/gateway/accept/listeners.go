@@ -1,0 +1,73 @@
+// Package accept is where clients come in: it listens, finds out who a client is and which service he wants, and
+// opens his connection on an event loop.
+package accept
+
+import (
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/certs/acme"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/h2server"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// options of the listeners of a gateway.
+type Options struct {
+	Config    *conf.Config
+	Log       *slog.Logger
+	Tasks     *tasks.Group
+	Stores    *trust.Stores
+	Pages     *nethttp.Pages
+	Vouchers  login.Vouchers
+	Bridge    *front.Route // of the vendor's bridge pages; nil without
+	ACME      *acme.Manager
+	Obtained  *acme.Options
+	Secret    []byte // of this process, for session tickets where the cluster has no key
+	Continued bool   // clients of the process before wait
+	Refused   func(*front.Refusal)
+	RouteFor  func(*conf.Service, *conf.Accept) (*front.Route, error)
+}
+
+// Listeners are all sockets at which clients arrive.
+type Listeners struct {
+	Options
+	Engine  *engine.Engine
+	Workers []*front.Worker    // by loop index
+	streams []*h2server.Worker // by loop index
+
+	sockets []*socket
+	both    map[uint16]bool // ports at which one socket for [::] hears IPv4 too
+	binding sync.Mutex      // guards what sockets listen with, and closed; loops never take it
+	closed  bool            // nothing listens any more
+	webs    sync.WaitGroup  // servers of pages, and readers of datagrams
+	holding atomic.Bool     // net/http gets no connections for now
+}
+
+// Run gives the listeners the loops on which connections live.
+func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
+	ls.Engine, ls.Workers = e, workers
+	for _, w := range workers {
+		ls.streams = append(ls.streams, h2server.NewWorker(w.Loop))
+	}
+	for _, k := range ls.sockets {
+		for _, p := range k.ports {
+			p.http2 = ls.overHTTP2(p)
+		}
+	}
+}
+
+// ServeWeb has net/http take the connections that loops lend it.
+func (ls *Listeners) ServeWeb() {
+	for _, k := range ls.sockets {
+		for _, p := range k.ports {
+			ls.webs.Go(p.web.Serve)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package accept
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// An accepted is a client's connection: a socket, or TLS over one.
+type accepted interface {
+	session.Transport
+	CloseWrite()
+	Sending() bool
+	Loop() *engine.Loop
+	LocalAddr() netip.AddrPort
+	Move(to *engine.Loop, prefix []byte)
+	Control(fn func(fd int) error) error // for [session.Route.Tune]
+}
+
+// Move continues a connection on another loop, where the session lives that
+// its request is for.
+func (ls *Listeners) Move(t session.Transport, p *front.Port, loop int, prefix []byte) {
+	if s, ok := streamOf(t); ok {
+		s.moveTo(ls.Engine.Loop(loop), ls.Workers[loop], p, prefix)
+		return
+	}
+	m := t.(accepted)
+	m.SetHandler(&arrival{ls: ls, t: t, port: p})
+	m.Move(ls.Engine.Loop(loop), prefix)
+}
+
+// An arrival is a connection between two loops. Its worker there opens it
+// anew; what it had not served before is the first it reads.
+type arrival struct {
+	ls   *Listeners
+	t    session.Transport
+	port *front.Port
+}
+
+// Moved implements [engine.Moved].
+func (a *arrival) Moved(l *engine.Loop) {
+	a.t.SetHandler(a.ls.Workers[l.Index()].Open(a.t, a.port))
+}
+
+// Data, EOF, Drained, Timeout and Closed implement [engine.Handler]: nothing
+// is read on the way.
+func (a *arrival) Data([]byte)  {}
+func (a *arrival) EOF()         {}
+func (a *arrival) Drained()     {}
+func (a *arrival) Timeout()     {}
+func (a *arrival) Closed(error) {}
+
+// Loop lends an engine loop to the sessions on it.
+type Loop struct{ *engine.Loop }
+
+// After implements [session.Loop].
+func (l Loop) After(d time.Duration, fn func()) (stop func()) {
+	t := l.Loop.After(d, fn)
+	return func() { t.Stop() }
+}
+
+// Dial implements [session.Loop].
+func (l Loop) Dial(addr netip.AddrPort, timeout time.Duration, open func(session.Transport) session.Handler) {
+	l.Loop.Dial(addr, timeout, func(c *engine.Conn) engine.Handler { return open(c) })
+}

@@ -1,0 +1,52 @@
+package accept
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+)
+
+// NewPolicy is what an accept URI says about the pages that may use it.
+func NewPolicy(c *conf.Service, a *conf.Accept) *origin.Policy {
+	p := &origin.Policy{Accept: canonicalOrigin(a.URI), AnyHost: a.URI.Anywhere(), Open: c.Type == "http.proxy" && len(c.CrossSite) == 0}
+	for _, b := range c.Balances {
+		p.Balance = append(p.Balance, canonicalOrigin(b))
+	}
+	for _, x := range c.CrossSite {
+		p.Constraints = append(p.Constraints, origin.Constraint{
+			Origin: x.Origin, Methods: x.Methods, Headers: x.Headers,
+			MaxAge: int64(x.MaxAge / time.Second), HasMaxAge: x.HasAge,
+		})
+	}
+	return p
+}
+
+// canonicalOrigin is a URI's origin as policies hold it.
+func canonicalOrigin(u conf.URI) string {
+	h := u.HTTP()
+	return h.Scheme + "://" + h.Authority()
+}
+
+// policyFiles are the access policy files of one port (protocol.md §1.2).
+// They are immutable once built.
+type policyFiles struct {
+	access map[string][]origin.Access
+	files  map[string]front.AccessPolicy // by authority
+}
+
+func newPolicyFiles() policyFiles {
+	return policyFiles{make(map[string][]origin.Access), make(map[string]front.AccessPolicy)}
+}
+
+// add puts the path of an accept URI into the file of its authority.
+func (p *policyFiles) add(u conf.URI, a origin.Access, secure bool) {
+	for _, name := range slices.Concat(namesOf(u, secure)) {
+		p.access[name] = append(p.access[name], a)
+		if body, maxAge, ok := origin.AppendAccessPolicy(nil, p.access[name]); ok {
+			p.files[name] = front.AccessPolicy{Body: body, MaxAge: maxAge}
+		}
+	}
+}

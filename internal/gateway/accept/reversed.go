@@ -1,0 +1,114 @@
+package accept
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// An Inlet is the listener for clients that arrive through a reverse tunnel under one name. Any loop may call its methods.
+type Inlet struct {
+	ls     *Listeners
+	socket *socket
+	routes []inletRoute
+	open   func(accepted) engine.Handler
+}
+
+type inletRoute struct {
+	*front.Route
+	isHealthy func() bool
+}
+
+// A HealthMonitor starts checking the back ends of a service. Its result reports whether one of them is healthy; it is
+// called on the loops.
+type HealthMonitor func(*conf.Service) (isHealthy func() bool)
+
+// NewInlet returns the inlet of the pipe at addr. It must be called after Plan.
+func NewInlet(ls *Listeners, addr netip.AddrPort, monitor HealthMonitor) *Inlet {
+	k, _ := ls.socketFor(addr, false)
+	in := &Inlet{ls: ls, socket: k, open: ls.openOn(k)}
+	if k.raw != nil {
+		in.routes = append(in.routes, inletRoute{k.raw, monitor(k.owner)})
+		return in
+	}
+	for _, x := range k.portOf(addr).placed {
+		r, _ := ls.RouteFor(x.service, x.accept) // Plan has made it
+		in.routes = append(in.routes, inletRoute{r, monitor(x.service)})
+	}
+	return in
+}
+
+// Ready reports whether a new client would be served: the gateway has room, and a service of the name is open and has a
+// healthy back end.
+func (in *Inlet) Ready() bool {
+	return !in.ls.Full() && slices.ContainsFunc(in.routes, func(r inletRoute) bool { return !r.Unbound.Load() && !r.Draining.Load() && r.isHealthy() })
+}
+
+// Open starts serving a client.
+func (in *Inlet) Open(c *engine.Conn, client netip.AddrPort) engine.Handler {
+	return in.ls.overTLS(in.socket, client, in.open)(c)
+}
+
+// SocketOf strips the wrappers that give t a proxied client's address. It returns nil for an HTTP/2 stream.
+func SocketOf(t session.Transport) session.Transport {
+	switch t := t.(type) {
+	case proxyClient:
+		return SocketOf(t.accepted)
+	case forwarded:
+		return SocketOf(t.accepted)
+	case *engine.Conn, *engine.TLS:
+		return t
+	}
+	return nil
+}
+
+// Carry makes x the carrier of the socketless conn that had this fd in the old process.
+func (p *Passage) Carry(fd int, x *engine.Carried) {
+	if p.numbers == nil {
+		p.numbers = make(map[int]int)
+		for i := range p.Streams {
+			if k := &p.Streams[i].Conn; k.IsCarried() {
+				p.numbers[k.FD] = i
+			}
+		}
+	}
+	if i, kept := p.numbers[fd]; kept {
+		p.Streams[i].Conn.CarriedBy(x)
+	}
+	p.carried = append(p.carried, x)
+}
+
+// OfNoClient is the passage for the connections of tunnels, which do not count as lost clients if they are not restored.
+type OfNoClient struct{ *Passage }
+
+// Keep implements [session.Passage].
+func (p OfNoClient) Keep(t session.Transport) (int, bool) {
+	n, ok := p.Passage.Keep(t)
+	if ok {
+		p.Streams[n].Nobody = true
+	}
+	return n, ok
+}
+
+// keepJoint saves a socketless conn and the socket that it is spliced to.
+func (p *Passage) keepJoint(c, socket *engine.Conn) {
+	if n, ok := p.Keep(c); ok {
+		if other, ok := p.Keep(socket); ok {
+			p.Streams[n].Joined = other + 1
+		}
+	}
+}
+
+// resumeJoints restores what keepJoint has saved.
+func (p *Passage) resumeJoints() {
+	for i := range p.Streams {
+		if other := p.Streams[i].Joined - 1; other >= 0 && other < len(p.Streams) {
+			p.Resumed[i], p.Resumed[other] = true, true
+			p.Try(func() { p.Loop.ContinueJoined(&p.Streams[i].Conn, &p.Streams[other].Conn) })
+		}
+	}
+}

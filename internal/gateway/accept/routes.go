@@ -1,0 +1,162 @@
+package accept
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+)
+
+// routes finds what serves a request on one socket (config.md §6.3).
+// It is immutable once built.
+type routes struct {
+	named     map[string]*host
+	others    map[string]*host // the same for what an authority stands for besides itself, see namesOf
+	inOrder   []*host          // those in named, for clients that name no host
+	protected map[string]bool  // of all hosts, see shelter.loosest
+}
+
+// A host is what is bound under one authority.
+type host struct {
+	bindings  []binding // longest path first
+	protected []shelter // longest path first
+}
+
+type binding struct {
+	path  string
+	kind  front.Kind
+	route *front.Route
+}
+
+func newRoutes() *routes {
+	return &routes{named: make(map[string]*host), others: make(map[string]*host), protected: make(map[string]bool)}
+}
+
+// add binds the path of an accept URI.
+func (t *routes) add(u conf.URI, b binding, secure bool) {
+	written, others := namesOf(u, secure)
+	for _, name := range written {
+		if t.named[name] == nil {
+			t.named[name] = new(host)
+			t.inOrder = append(t.inOrder, t.named[name])
+		}
+		t.named[name].insert(b)
+	}
+	for _, name := range others {
+		if t.others[name] == nil {
+			t.others[name] = new(host)
+		}
+		t.others[name].insert(b)
+	}
+	if p, ok := b.shelter(); ok {
+		t.protected[p.loosest] = true
+	}
+}
+
+// namesOf lists what a Host header may call the authority of an accept URI: as written, where the
+// port may be left out when it is the scheme's own, and otherwise. localhost is also known by its
+// addresses, and a wildcard address by any name, which is "" here.
+func namesOf(u conf.URI, secure bool) (written, others []string) {
+	if u.Anywhere() {
+		others = []string{""}
+	}
+	if u.Host == "localhost" {
+		for _, u.Host = range []string{"127.0.0.1", "::1"} {
+			others = append(others, spellings(u.Authority(), secure)...)
+		}
+		u.Host = "localhost"
+	}
+	return spellings(u.Authority(), secure), others
+}
+
+func spellings(authority string, secure bool) []string {
+	own := ":80"
+	if secure {
+		own = ":443"
+	}
+	if host, ok := strings.CutSuffix(authority, own); ok {
+		return []string{authority, host}
+	}
+	return []string{authority}
+}
+
+func (h *host) insert(b binding) {
+	i, _ := slices.BinarySearchFunc(h.bindings, b, func(a, b binding) int {
+		if len(a.path) >= len(b.path) {
+			return -1
+		}
+		return 1
+	})
+	h.bindings = slices.Insert(h.bindings, i, b)
+	h.protect(b)
+}
+
+// Route implements [front.Router]. An accept that is written with the host of the request comes
+// before others.
+func (t *routes) Route(authority, path []byte, kind front.Kind) (route *front.Route, rest []byte) {
+	_, route, rest = t.find(authority, path, kind)
+	return route, rest
+}
+
+// find is Route, and tells under which authority the route is bound.
+func (t *routes) find(authority, path []byte, kind front.Kind) (h *host, route *front.Route, rest []byte) {
+	if len(authority) == 0 {
+		for _, h = range t.inOrder {
+			if route, rest = h.choose(path, kind); route != nil {
+				return h, route, rest
+			}
+		}
+		return nil, nil, nil
+	}
+	if h = t.named[string(authority)]; h != nil {
+		if route, rest = h.choose(path, kind); route != nil {
+			return h, route, rest
+		}
+	}
+	if len(t.others) == 0 {
+		return nil, nil, nil
+	}
+	for _, h = range [...]*host{t.others[string(authority)], t.others[""]} {
+		if h != nil {
+			if route, rest = h.choose(path, kind); route != nil {
+				return h, route, rest
+			}
+		}
+	}
+	return nil, nil, nil
+}
+
+// choose finds the binding for a request. An upgrade that no WebSocket service is
+// bound for is routed as plain HTTP, so that http.proxy can tunnel it; nor does
+// a WebSocket service keep one to itself that it would refuse, for what is
+// behind its path, if an HTTP service with a longer path covers it.
+func (h *host) choose(path []byte, kind front.Kind) (*front.Route, []byte) {
+	route, rest := h.longest(path, kind)
+	if kind == front.KindHTTP || route != nil && (len(rest) == 0 || string(rest) == "/") {
+		return route, rest
+	}
+	if http, below := h.longest(path, front.KindHTTP); route == nil || http != nil && http.HTTP && len(below) < len(rest) {
+		return http, below
+	}
+	return route, rest
+}
+
+// longest is the longest binding of a kind that covers path.
+func (h *host) longest(path []byte, kind front.Kind) (route *front.Route, rest []byte) {
+	for i := range h.bindings {
+		if b := &h.bindings[i]; b.kind == kind && matches(b.path, path) {
+			return b.route, path[len(b.path):]
+		}
+	}
+	return nil, nil
+}
+
+// matches reports whether path lies at or below an accept path: /echo covers
+// /echo, /echo/x and /echo;x, never /echo2.
+func matches(accept string, path []byte) bool {
+	if len(path) < len(accept) || string(path[:len(accept)]) != accept {
+		return false
+	}
+	return len(path) == len(accept) || strings.HasSuffix(accept, "/") || strings.IndexByte("/;&?", path[len(accept)]) >= 0
+}

@@ -1,0 +1,30 @@
+package accept
+
+import (
+	"cmp"
+
+	"github.com/kzfast/kzfast/internal/gateway/datagrams"
+)
+
+// listenDatagrams opens the socket of a udp accept, unless a reload has left it open, and starts to read it.
+func (ls *Listeners) listenDatagrams(k *socket) (d *datagrams.Socket, err error) {
+	if d = k.inherited; d == nil {
+		if d, err = datagrams.Listen(ls.datagramOptions(k)); err != nil {
+			return nil, err
+		}
+	}
+	k.inherited = nil
+	ls.webs.Go(d.Read)
+	return d, nil
+}
+
+func (ls *Listeners) datagramOptions(k *socket) datagrams.Options {
+	o := datagrams.Options{
+		Log: ls.Log, Tasks: ls.Tasks, Route: k.raw, Accept: k.addr, Interface: k.owner.AcceptOptions.UDPInterface,
+		Idle: cmp.Or(k.owner.AcceptOptions.InactivityTimeout, ls.Config.Gateway.DatagramIdle), Counts: &k.counts.Counts,
+	}
+	for _, w := range ls.Workers {
+		o.Workers = append(o.Workers, w.Worker)
+	}
+	return o
+}

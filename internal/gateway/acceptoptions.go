@@ -1,0 +1,119 @@
+package gateway
+
+import (
+	"fmt"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// routeFor is the one route of an accept URI of a service, on however many
+// sockets. When several services have the URI, its target is the first's.
+func (g *Gateway) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error) {
+	s := g.services.byConf[c]
+	if r := s.byAccept[a]; r != nil {
+		return r, nil
+	}
+	r, err := g.newRoute(s, a)
+	if err != nil {
+		return nil, fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
+	}
+	for _, uri := range []string{r.Accept, r.Direct} {
+		if g.services.routeOf[uri] == nil {
+			g.services.routeOf[uri] = r
+		}
+	}
+	s.byAccept[a] = r
+	s.routes = append(s.routes, r)
+	return r, nil
+}
+
+func (g *Gateway) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error) {
+	c := s.conf
+	o := c.AcceptOptions
+	r := &front.Route{
+		Route: session.Route{
+			Accept: a.URI.String(), Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
+			Options: session.Options{
+				Limits:       wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
+				Inactivity:   o.InactivityTimeout,
+				PendingLimit: int(o.MaximumPendingBytes),
+				Plain:        !o.Compression,
+			},
+		},
+		Direct: g.members.Direct(a.URI).String(),
+		HTTP:   s.hasPages() && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP),
+		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: sibling(c, a),
+		Asks:         s.asks,
+		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
+		KeepAlive:    o.KeepaliveTimeout,
+		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols},
+		Compression:  o.Compression,
+		Strict:       o.WSEStrict,
+		NoPlain:      a.Without&conf.Native != 0,
+		NoExtended:   a.Without&conf.Extended != 0,
+		NoEmulated:   a.Without&conf.Emulated != 0,
+		NoCookieAPI:  !o.CookieAPI,
+		NoServer:     !o.ServerHeader,
+	}
+	if rate := nethttp.Limited(o.MaximumOutboundRate); rate > 0 {
+		r.Options.Tune = nethttp.Pace(rate)
+	}
+	if r.Meeting = g.tunnels.MeetingOf(c); r.Meeting != nil {
+		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
+	}
+	if c.Type == "balancer" {
+		b := g.balancers.NewBalancer(c, a)
+		b.Route, r.Balancer = r, b
+	}
+	r.Origins = accept.NewPolicy(c, a)
+	r.Origins.Bridged = g.cfg.Gateway.BridgeDirectory != ""
+	g.refusals.Watch(r, c, a)
+	g.traffic.ServiceOf[&r.Route] = c
+	gd, err := g.logins.NewGuard(c)
+	if err != nil {
+		return nil, err
+	}
+	if gd != nil {
+		r.Guard = gd
+	}
+	if !r.HTTP {
+		return r, nil
+	}
+	if s.site != nil {
+		r.Site, r.Passes = login.SiteWithTimeout(s.site(a), c), c.HTTPProxy != nil
+	}
+	if s.http == nil {
+		return r, nil
+	}
+	h, err := s.http(a)
+	if err != nil {
+		return nil, err
+	}
+	page := &nethttp.Handler{
+		Requests: &g.pages.Requests, Route: r, Anonymous: !o.ServerHeader, Rate: nethttp.Limited(o.MaximumOutboundRate), Plain: s.plain, Next: h,
+	}
+	if gd != nil {
+		page.Guarded, page.Timeout = true, gd.Timeout
+	}
+	g.pages.Handlers[r] = page
+	return r, nil
+}
+
+// sibling is the https URL under which a service is also reached by the host
+// and path of its plain accept a; empty when it is not, or when that has no host.
+func sibling(c *conf.Service, a *conf.Accept) string {
+	for _, b := range c.Accepts {
+		if !a.URI.Secure() && b.URI.Secure() && !b.URI.Anywhere() && b.URI.Host == a.URI.Host && b.URI.Path == a.URI.Path &&
+			balance.ClassOf(b.URI.Scheme) == balance.ClassOf(a.URI.Scheme) {
+			return b.URI.HTTP().String()
+		}
+	}
+	return ""
+}

@@ -1,0 +1,204 @@
+package gateway
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+)
+
+// A Log is that of the process.
+type Log interface {
+	admin.Log
+	// Keep describes what operators have made of the log and see of it, and Resume takes it over in
+	// the new process.
+	Keep() []byte
+	Resume([]byte) error
+	// Flush waits a moment until everything is written.
+	Flush()
+}
+
+// administer lets operators in, and shows them each subject.
+func (g *Gateway) administer() error {
+	seen := g.tunnels.View()
+	g.backEnds.Through(seen.Reached)
+	d, with := g.doctor(), withTunnels{g.services, g.balancers, seen}
+	if len(g.cfg.Meetings) > 0 {
+		d.examinations = append(d.examinations, examination{"tunnels", "all names have their tunnels, but for those with a finding of their own", seen.Check})
+		d.troubles = append(d.troubles, seen.Troubles)
+	}
+	o := &g.cfg.Gateway.Operators
+	options := admin.Options{
+		Members: view{g.members, g.self}, Services: with, Balancer: with, Sessions: g.traffic, Tunnels: seen,
+		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
+		Condition: &condition{tasks: g.tasks, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own},
+		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
+		Users: g.management.users, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
+		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
+		Changes: g.management.changes.RLocker(), Before: g.resumeBackground(),
+	}
+	if g.given.Log != nil {
+		options.Levels, options.Log = g.given.Log, g.given.Log
+	}
+	var calls net.Listener
+	if c := g.cfg.Cluster; c != nil {
+		options.Keys, calls = c.Keys, g.members.Joined.Calls()
+	}
+	if err := g.management.serve(options, calls); err != nil {
+		return err
+	}
+	g.management.openCenters(g.services.list)
+	g.management.serveSocket()
+	return nil
+}
+
+// How long a reload waits for operators' requests in flight: at first, when a command may be asking other members, and
+// once clients wait too.
+const (
+	commandGrace     = 3 * time.Second
+	lastCommandGrace = 100 * time.Millisecond
+)
+
+// pause has new commands wait in the kernel's accept queue until resume is called or the new process serves them, and
+// lets those in flight finish.
+func (m *management) pause() (resume func()) {
+	resume = m.listeners.Pause()
+	m.listeners.Wait(commandGrace)
+	return resume
+}
+
+// blockChanges makes sure that nothing is confirmed that the snapshot lacks. Commands can also come from other members,
+// and through a directory service.
+func (m *management) blockChanges() (unblock func()) {
+	m.listeners.Wait(lastCommandGrace)
+	m.changes.Lock()
+	return m.changes.Unlock
+}
+
+// sources are read at each scrape. None takes a lock that a loop waits for.
+func (g *Gateway) sources() []metrics.Source {
+	return []metrics.Source{
+		g.measure, g.listeners.Measure, g.stores.Measure, g.services.measure, g.logins.Measure, g.balancers.Measure, g.members.Measure,
+		g.traffic.Measure, g.refusals.Measure,
+	}
+}
+
+// measure is the [metrics.Source] of the process.
+func (g *Gateway) measure(e metrics.Emitter) {
+	g.process.measure(e)
+	refused := g.given.Reloads != nil && g.given.Reloads.Reloaded().State == api.Refused
+	e.Value(metrics.ReloadSuccessful, report.Number(!refused))
+
+	now := g.members.Own.Now()
+	if now == api.Full {
+		now = api.Up
+	}
+	for _, s := range []api.State{api.Starting, api.Up, api.Draining, api.Stopping} {
+		e.Value(metrics.State, report.Number(s == now), string(s))
+	}
+	left := 0
+	if now == api.Draining || now == api.Stopping {
+		left = g.Sessions()
+	}
+	e.Value(metrics.ShutdownRemaining, float64(left))
+}
+
+// self describes this member to operators.
+func (g *Gateway) self() api.Member {
+	m := api.Member{
+		ID: g.members.ID, Self: true, Linked: true, Version: g.given.Version, Started: g.process.began,
+		Sessions: g.services.served(), Process: g.process.about(), Management: g.services.managedAt(), Figures: new(api.Figures),
+		MeetingPlaces: len(g.cfg.Meetings),
+	}
+	if g.members.Joined != nil {
+		m.Instance = g.members.Joined.Self().InstanceKey()
+	}
+	g.traffic.Sum(m.Figures)
+	g.process.vitals(m.Figures)
+	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
+	m.State = g.members.Own.Now()
+	m.Name, m.Since = g.members.Own.Told()
+	return m
+}
+
+// A view is what operators see of the members.
+type view struct {
+	*members.Members
+	self func() api.Member
+}
+
+// Self implements [admin.Members].
+func (v view) Self() api.Member { return v.self() }
+
+// withTunnels are the services and balancers, with what missing tunnels mean for them.
+type withTunnels struct {
+	services admin.Services
+	admin.Balancer
+	tunnels *tunnels.View
+}
+
+// Services implements [admin.Services].
+func (w withTunnels) Services() []api.Service {
+	list := w.services.Services()
+	w.tunnels.ShowServices(list)
+	return list
+}
+
+// Balancers implements [admin.Balancer].
+func (w withTunnels) Balancers() []api.BalancerURI {
+	list := w.Balancer.Balancers()
+	w.tunnels.ShowBalancers(list)
+	return list
+}
+
+// butMeetingPlaces steers all but the services that stand for meeting places: stopping one would end no tunnel.
+type butMeetingPlaces struct {
+	admin.Steering
+	cfg *conf.Config
+}
+
+// StopService implements [admin.Steering].
+func (s butMeetingPlaces) StopService(name string) error {
+	return s.steer(name, s.Steering.StopService)
+}
+
+// StartService implements [admin.Steering].
+func (s butMeetingPlaces) StartService(name string) error {
+	return s.steer(name, s.Steering.StartService)
+}
+
+func (s butMeetingPlaces) steer(name string, do func(string) error) error {
+	if c := s.cfg.Service(name); c != nil && c.Type == conf.ReverseType {
+		return errors.New("a meeting place is open for as long as services connect through it; stop those, or drain the inner gateway")
+	}
+	return do(name)
+}
+
+// settings are what operators see of the configuration.
+type settings struct {
+	member string
+	cfg    *conf.Config
+	stores *trust.Stores
+}
+
+// Configuration implements [admin.Settings].
+func (s settings) Configuration() api.Configuration {
+	c := api.Configuration{Member: s.member, File: s.cfg.File, Hash: s.cfg.Hash()}
+	for _, at := range s.cfg.Settings {
+		c.Settings = append(c.Settings, api.Setting(at))
+	}
+	return c
+}
+
+// Certificates implements [admin.Settings].
+func (s settings) Certificates() []api.Certificate { return s.stores.View(s.member) }

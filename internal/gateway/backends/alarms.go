@@ -1,0 +1,140 @@
+package backends
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/upstream"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// mostNamed is how many back ends of a service an alarm names.
+const mostNamed = 5
+
+// failing are the alarms for the conditions of back ends.
+var failing = []struct {
+	condition  outage.Condition
+	name, verb string
+}{
+	{outage.Down, "back_end_down", "is down"},
+	{outage.Unsteady, "back_end_unsteady", "fails again and again"},
+	{outage.Faulty, "back_end_faulty", "does not do its work"},
+	{outage.Slow, "back_end_slow", "is slow"},
+}
+
+// Troubles has an alarm for each service and condition.
+func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
+	for _, s := range w.all {
+		of := make(map[outage.Condition][]*BackEnd)
+		for _, b := range s.List {
+			b.Look(now)
+			if c := b.Health().Condition; c != "" && !b.Drained() {
+				of[c] = append(of[c], b)
+			}
+		}
+		for _, f := range failing {
+			if ill := of[f.condition]; len(ill) > 0 {
+				t := s.trouble(ill, f.verb)
+				t.Name, t.Lasts = f.name, report.MishapTime
+				if ill[0].local() { // it is another one on each member
+					t.About += " of " + w.Member
+				}
+				list = append(list, t)
+			}
+		}
+	}
+	return list
+}
+
+// trouble describes back ends of one service that have the same condition.
+func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
+	first := ill[0].Health()
+	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.Since
+	var which []string
+	for i, b := range ill {
+		h := b.Health()
+		if h.Since.Before(t.Since) {
+			t.Since = h.Since
+		}
+		if i < mostNamed {
+			which = append(which, fmt.Sprintf("%s (%s)", b.uri, cmp.Or(h.Reason, "no reason is known")))
+		}
+	}
+	if len(ill) > mostNamed {
+		which = append(which, fmt.Sprintf("and %d more", len(ill)-mostNamed))
+	}
+	switch all := len(s.List); {
+	case all == 1:
+		t.Text = fmt.Sprintf("the back end of service %s %s: %s", s.Config.Name, verb, which[0])
+	case len(ill) == 1:
+		t.Text = fmt.Sprintf("one of %d back ends of service %s %s: %s", all, s.Config.Name, verb, which[0])
+	default:
+		t.Text = fmt.Sprintf("%d of %d back ends of service %s: each %s: %s", len(ill), all, s.Config.Name, verb, strings.Join(which, ", "))
+	}
+	if first.Condition == outage.Down && !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.Drained() && !b.lacksTunnel() && b.Health().Condition != outage.Down }) {
+		var means string
+		t.Severity, means = s.withoutBackEnd()
+		t.Text += "; " + means
+	}
+	t.Remedy = ill[0].remedy(first)
+	return t
+}
+
+// withoutBackEnd says what it means that no back end of s works.
+func (s *Service) withoutBackEnd() (api.Severity, string) {
+	switch {
+	case s.Config.Broadcast != nil:
+		return api.Critical, "its clients get no messages"
+	case s.Withdrawn.Load() && len(s.Config.Balances) > 0:
+		return api.Warning, "clients are sent to other members until it answers"
+	}
+	if p := s.Config.Proxy; p != nil && p.Handover != "never" {
+		return api.Critical, fmt.Sprintf("its clients wait for %v, and are turned away then", p.HandoverWait)
+	}
+	return api.Critical, "its clients are turned away"
+}
+
+// remedy says what to do about a back end, and where it stands in the configuration.
+func (b *BackEnd) remedy(h upstream.Health) string {
+	at := b.all.connectAt(b.service.Config, b.uri)
+	switch h.Condition {
+	case outage.Slow:
+		return "see what keeps it busy; <connect> is at " + report.Place(at)
+	case outage.Faulty:
+		return "read its log, and see whether what it needs is there; <connect> is at " + report.Place(at)
+	}
+	if b.reversed {
+		return "its tunnel stands: 'kzfast doctor' at the inner gateway says what fails behind it; <connect> is at " + report.Place(at)
+	}
+	return report.RemedyAt(h.Reason, "<connect>", at)
+}
+
+// local tells whether a back end is on this host, as others of the same URI are on others.
+func (b *BackEnd) local() bool {
+	a, err := netip.ParseAddr(b.uri.Host)
+	return !b.reversed && (b.uri.Host == "localhost" || b.uri.Scheme == "pipe" || err == nil && a.IsLoopback())
+}
+
+// connectAt is where a connect URI of a service stands, or the service if the file writes it in another way.
+func (w *BackEnds) connectAt(c *conf.Service, u conf.URI) conf.Pos {
+	at, written := c.Pos, secrets.Hide(u.String())
+	for _, s := range w.Config.Settings {
+		number, ok := strings.CutPrefix(s.Path, "service "+c.Name+"/connect")
+		if ok && (number == "" || number[0] == ' ') && (s.Value == written || at == c.Pos) {
+			at = conf.Pos{File: cmp.Or(s.File, w.Config.File), Line: s.Line}
+			if s.Value == written {
+				break
+			}
+		}
+	}
+	return at
+}

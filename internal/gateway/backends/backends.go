@@ -1,0 +1,70 @@
+// Package backends shows operators the health of the back ends of services, which package upstream keeps: it raises
+// alarms, and says what helps.
+package backends
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// BackEnds are those of all services of one member.
+type BackEnds struct {
+	Config  *conf.Config
+	Member  string
+	all     []*Service
+	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // see Through
+}
+
+// Through says how to find out whether a reversed back end has a tunnel. While it has none it is not judged: that has
+// an alarm of its own.
+func (w *BackEnds) Through(reached func(*conf.Service, conf.URI) bool) { w.reached.Store(&reached) }
+
+// Service are those of one service.
+type Service struct {
+	Config    *conf.Service
+	Withdrawn *atomic.Bool // the service is, because of them
+	List      []*BackEnd
+}
+
+// A BackEnd is one of a service, with its place in the configuration.
+type BackEnd struct {
+	*upstream.Backend
+	all      *BackEnds
+	service  *Service
+	uri      conf.URI
+	reversed bool // an inner gateway serves it
+}
+
+// Watch adds the back ends of a service.
+func (w *BackEnds) Watch(s *Service, list []*upstream.Backend) {
+	connects := s.Config.Connects
+	for i, b := range list {
+		uri := connects[i] // an http.proxy knows it by another scheme
+		if at := slices.IndexFunc(connects, func(u conf.URI) bool { return u.String() == b.URI }); at >= 0 {
+			uri = connects[at]
+		}
+		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, reversed: s.Config.Carrier(uri).Reversed})
+	}
+	w.all = append(w.all, s)
+}
+
+// lacksTunnel reports whether b is reversed, and no inner gateway takes its clients.
+func (b *BackEnd) lacksTunnel() bool {
+	reached := b.all.reached.Load()
+	return b.reversed && reached != nil && !(*reached)(b.service.Config, b.uri)
+}
+
+// excuseTime is how long it takes to serve the clients that have waited for a tunnel, and at least one look.
+const excuseTime = 2500 * time.Millisecond
+
+// Look brings the health of b up to date.
+func (b *BackEnd) Look(now time.Time) {
+	if b.lacksTunnel() {
+		b.Excuse(now.Add(excuseTime))
+	}
+	b.Evaluate(now)
+}

@@ -1,0 +1,65 @@
+package backends
+
+import (
+	"fmt"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// Show fills in what an operator sees of the back ends of s.
+func (s *Service) Show(to *api.Service) {
+	none := len(s.List) > 0 // takes clients
+	for _, b := range s.List {
+		f, h, lacks := b.Figures(), b.Health(), b.lacksTunnel()
+		t := api.Target{URI: f.URI, State: "active", Sessions: int(f.Connections), Sent: f.Connects[outage.OK]}
+		switch {
+		case b.Drained():
+			t.State, t.Reason = "drained", "an operator has taken it out"
+		case lacks:
+			t.State, t.Reason = "down", "it has no tunnel"
+			to.Health = api.Impaired
+			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s has no tunnel to an inner gateway; 'kzfast tunnels' says why", f.URI))
+		case h.Condition != "":
+			t.State, t.Reason = string(h.Condition), h.Reason
+			to.Health = api.Impaired
+			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s is %s: %s; %s", f.URI, h.Condition, h.Reason, b.remedy(h)))
+		case !f.Up:
+			t.State, t.Reason = "down", f.Error
+		}
+		none = none && (t.State == "drained" || lacks || h.Condition == outage.Down)
+		to.BackEnds = append(to.BackEnds, t)
+		if f.ErrorAt.After(to.LastErrorAt) {
+			to.LastError, to.LastErrorAt = f.URI+": "+f.Error, f.ErrorAt
+		}
+	}
+	if none {
+		to.Health = api.Failing
+		if len(to.Troubles) == 0 {
+			to.Troubles = []string{"all back ends are drained: clients are turned away; take one back with kzfast undrain --backend"}
+		}
+	}
+}
+
+// Measure is for a [metrics.Source].
+func (s *Service) Measure(e metrics.Emitter) {
+	for _, b := range s.List {
+		measureBackEnd(e, s.Config.Name, b.Stats)
+	}
+}
+
+func measureBackEnd(e metrics.Emitter, service string, b *outage.BackEnd) {
+	f := b.Figures()
+	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
+	e.Value(metrics.UpstreamConnections, float64(f.Connections), service, f.URI)
+	for result, n := range f.Connects {
+		e.Value(metrics.UpstreamConnects, float64(n), service, f.URI, outage.Result(result).String())
+	}
+	e.Value(metrics.UpstreamHeartbeats, float64(f.Probes[0]), service, f.URI, "failed")
+	e.Value(metrics.UpstreamHeartbeats, float64(f.Probes[1]), service, f.URI, "ok")
+	counts, sum := b.Took()
+	e.Histogram(metrics.UpstreamConnectDuration, counts, sum, service)
+}

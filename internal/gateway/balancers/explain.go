@@ -1,0 +1,116 @@
+package balancers
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// trials is how many clients are imagined to tell the chance of each target.
+const trials = 1000
+
+var actions = map[front.Action]string{
+	front.ActionNone: "none", front.ActionRedirect: "redirect", front.ActionServe: "serve", front.ActionRelay: "relay",
+}
+
+// Explain implements [admin.Balancer]. The balancer itself answers, as it would a client,
+// but counts nothing.
+func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
+	i := slices.IndexFunc(l.list, func(b *balancer) bool { return b.uri == question.Balancer })
+	if i < 0 {
+		return c, &api.Problem{Status: http.StatusNotFound, Title: fmt.Sprintf("this member has no balancer %q", question.Balancer), Detail: "name it by its accept URI, as 'kzfast balancer' lists it"}
+	}
+	b := l.list[i]
+	sq, err := imagine(&question, b.class)
+	if err != nil {
+		return c, &api.Problem{Status: http.StatusBadRequest, Title: err.Error()}
+	}
+	q, a, stays := b.query(sq, time.Now()), new(front.Answer), b.stays(sq)
+	ask := func(q balance.Query, trial uint32) *balance.Target {
+		q.Trial = trial
+		return b.choose(&q, sq, a, stays)
+	}
+	chosen := ask(q, 1)
+	here := a.Action == front.ActionServe
+	c.Action = actions[a.Action]
+	if chosen != nil {
+		c.Target = chosen.URI
+	}
+	fresh, sent := q, make(map[*balance.Target]int)
+	fresh.Cookie = balance.Cookie{}
+	for n := range uint32(trials) {
+		sent[ask(fresh, n+1)]++
+	}
+	_, prospects := l.Table.Survey()
+	for _, p := range prospects[b.uri] {
+		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / trials, Reason: l.Table.Why(&q, &p)}
+		if verdict.Reason == "" {
+			verdict.Reason = b.speaks(&q, &p, p.Target == chosen, here, verdict.Chance)
+		}
+		c.Reasons = append(c.Reasons, verdict)
+	}
+	return c, nil
+}
+
+// speaks says what decides between the targets that are in order. here means that this
+// member serves the client.
+func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, chosen, here bool, chance float64) string {
+	switch {
+	case q.Cookie.Outcome(p.Target) == balance.Hit && chosen:
+		return "the client's cookie names its member"
+	case q.Cookie.Outcome(p.Target) == balance.Hit && here && b.affinity == balance.ByFreeCookie:
+		return "the client's cookie names its member, but that is not worth a tunnel; <kz:balancer.affinity> cookie changes it"
+	case q.Cookie.Outcome(p.Target) == balance.Hit:
+		return "the client's cookie names its member, but the client has just come back from there, or the member is busier than the others"
+	case here && chosen && (b.policy == balance.Auto || b.policy == balance.Local):
+		return "this member serves the clients that come to it"
+	case here && chosen:
+		return "this member serves the client itself, as it is not busier than the others"
+	case here:
+		return "the client is served where it has come"
+	case chance == 0:
+		return "its member is busier than the others, or cannot be reached from here"
+	case b.affinity == balance.ByCookieOrAddress && q.Client.IsValid():
+		return "the client's address belongs to its member"
+	}
+	return "the policy " + b.conf.Policy + " may choose it"
+}
+
+// An imagined client has an address and nothing else.
+type imagined netip.Addr
+
+// RemoteAddr implements [front.Client].
+func (i imagined) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(netip.Addr(i), 0) }
+
+// imagine makes the request of the client that is asked about. It follows redirects only
+// when it is no plain WebSocket.
+func imagine(question *api.Question, class balance.Class) (*front.Query, error) {
+	sq := &front.Query{Request: new(http1.Request), Secure: question.Secure, Transport: imagined(question.Client)}
+	switch kind := question.Kind; {
+	case kind != "" && kind != "ws" && kind != "http" && kind != "sse":
+		return nil, fmt.Errorf("kind %q is none of ws, http and sse", kind)
+	case kind == "sse", kind == "" && class == balance.SSE:
+		sq.Client = front.ClientEvents
+	case kind == "http", kind == "" && class == balance.HTTP:
+		sq.Client = front.ClientHTTP
+	}
+	if strings.ContainsAny(question.Cookie, "\r\n") {
+		return nil, errors.New("a cookie has one line")
+	}
+	head := "GET / HTTP/1.1\r\nHost: balancer\r\n"
+	if question.Cookie != "" {
+		head += "Cookie: " + question.Cookie + "\r\n"
+	}
+	_, err := sq.Request.Parse([]byte(head+"\r\n"), http1.Limits{})
+	return sq, err
+}

@@ -1,0 +1,39 @@
+package balancers
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/refusals"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// kz:balancer.secure decides whether clients are taken for TLS clients.
+func TestBalancerSecure(t *testing.T) {
+	for _, c := range []struct {
+		setting    string
+		port, want bool
+	}{
+		{"auto", false, false}, {"auto", true, true}, {"true", false, true}, {"false", true, false},
+	} {
+		table := balance.New(balance.Options{SelfID: "self"})
+		table.Set("self", &balance.Advert{State: balance.Up, Entries: []balance.Entry{
+			{Balance: "ws://b:80/", Service: "s", Type: "echo", Targets: []string{"ws://plain:80/", "wss://tls:443/"}, Weight: 1},
+		}})
+		l := slog.New(slog.DiscardHandler)
+		all := &Balancers{Options: Options{Table: table, Log: l, Refusals: refusals.New("", l, nil, nil), Sent: func(*balance.Target) {}}}
+		b := &balancer{all: all, uri: "ws://b:80/", class: balance.WS, mode: "redirect", secure: c.setting}
+		var r http1.Request
+		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\n\r\n"), http1.Limits{}); err != nil {
+			t.Fatal(err)
+		}
+		var a front.Answer
+		b.Balance(&front.Query{Request: &r, Secure: c.port, Transport: imagined{}}, &a)
+		if got := strings.Contains(string(a.Location), "tls"); got != c.want {
+			t.Errorf("secure %s on a port with TLS %v: sent to %s", c.setting, c.port, a.Location)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// A condition tells probes whether this member lives, and whether it takes clients. It implements [admin.Condition].
+type condition struct {
+	tasks    *tasks.Group
+	panics   *panics.Catcher
+	sessions []*session.Worker
+	own      *members.Advert
+	pulse    singleflight.Group // see Alive
+}
+
+// Alive implements [admin.Condition]. However often it is asked, one question at a time is
+// under way to the loops.
+func (c *condition) Alive(ctx context.Context) error {
+	answer := c.pulse.DoChan("", func() (any, error) { return nil, c.panics.Run("question whether the loops live", c.touchLoops) })
+	select {
+	case a := <-answer:
+		return a.Err
+	case <-ctx.Done():
+		return errors.New("an event loop does not answer")
+	}
+}
+
+// touchLoops waits until every loop has answered, or the gateway ends.
+func (c *condition) touchLoops() error {
+	done := make(chan struct{}, len(c.sessions))
+	for i, w := range c.sessions {
+		if !w.Loop.Post(func() { done <- struct{}{} }) {
+			return fmt.Errorf("event loop %d has ended", i)
+		}
+	}
+	for range c.sessions {
+		select {
+		case <-done:
+		case <-c.tasks.Ctx.Done():
+			return errors.New("the member has stopped")
+		}
+	}
+	return nil
+}
+
+// Ready implements [admin.Condition]. A member without a tunnel is ready: inner gateways may have to come through the
+// load balancer that asks.
+func (c *condition) Ready() error {
+	switch c.own.Now() {
+	case api.Up:
+		return nil
+	case api.Full:
+		return errors.New("the member has no room for another client")
+	case api.Starting:
+		return errors.New("the member starts")
+	case api.Draining:
+		return errors.New("the member drains")
+	}
+	return errors.New("the member is about to stop")
+}

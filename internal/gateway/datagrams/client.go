@@ -1,0 +1,169 @@
+package datagrams
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// maxHeldDatagrams bounds in bytes what a client sends while its service is
+// not ready for it; what is more is lost, as datagrams are.
+const maxHeldDatagrams = 64 << 10
+
+// A Client is one client address of a udp accept as a [session.Transport]. What
+// does not fit the socket at once is lost, so nothing is ever pending. It
+// belongs to its loop.
+type Client struct {
+	unqueued
+	d    *Socket
+	addr netip.AddrPort
+	w    *session.Worker
+
+	handler session.Handler
+	last    time.Time // of the last datagram in either direction
+	held    [][]byte  // received while paused
+	size    int       // their bytes
+	paused  bool
+	ended   bool
+
+	inFlight atomic.Int32 // datagrams posted to the loop
+}
+
+func (c *Client) open() {
+	c.last = c.w.Loop.Now()
+	c.handler = c.w.AcceptStream(c, &c.d.Route.Route, session.Datagrams, session.Open{})
+	c.w.Loop.After(c.d.Idle, c.expire)
+}
+
+// expire ends the conversation when it has been silent for long enough.
+func (c *Client) expire() {
+	if c.ended {
+		return
+	}
+	if left := c.d.Idle - c.w.Loop.Now().Sub(c.last); left > 0 {
+		c.w.Loop.After(left, c.expire)
+		return
+	}
+	if ch, ok := c.handler.(session.Channel); ok {
+		session.Because(ch, session.ByIdling)
+	}
+	c.Close()
+}
+
+func (c *Client) receive(data []byte) {
+	if c.ended {
+		return
+	}
+	c.last = c.w.Loop.Now()
+	switch {
+	case !c.paused:
+		c.handler.Data(data)
+	case c.size+len(data) <= maxHeldDatagrams:
+		c.held = append(c.held, data)
+		c.size += len(data)
+	}
+}
+
+// Write implements [session.Transport].
+func (c *Client) Write(b []byte) { c.Send(b) }
+
+// Send implements [session.Transport]: one datagram, or more when b does not
+// fit one.
+func (c *Client) Send(b []byte) {
+	if c.ended {
+		return
+	}
+	c.last = c.w.Loop.Now()
+	for len(b) > 0 {
+		n := min(len(b), session.MaxDatagram)
+		_ = c.d.raw.Write(func(fd uintptr) bool {
+			if unix.Sendto(int(fd), b[:n], unix.MSG_DONTWAIT, sockaddr(c.addr)) == nil {
+				c.d.Counts.bytesOut.Add(uint64(n))
+			}
+			return true
+		})
+		b = b[n:]
+	}
+}
+
+// Lend implements [session.Transport].
+func (c *Client) Lend(b []byte) { c.Send(b) }
+
+func sockaddr(a netip.AddrPort) unix.Sockaddr {
+	if ip := a.Addr(); ip.Is4() {
+		return &unix.SockaddrInet4{Port: int(a.Port()), Addr: ip.As4()}
+	}
+	sa := &unix.SockaddrInet6{Port: int(a.Port()), Addr: a.Addr().As16()}
+	zone, _ := strconv.Atoi(a.Addr().Zone()) // as package udp gives it
+	sa.ZoneId = uint32(zone)
+	return sa
+}
+
+// Pause implements [session.Transport].
+func (c *Client) Pause() { c.paused = true }
+
+// Resume implements [session.Transport].
+func (c *Client) Resume() {
+	c.paused = false
+	if len(c.held) > 0 {
+		c.w.Loop.Post(c.deliver)
+	}
+}
+
+func (c *Client) deliver() {
+	for len(c.held) > 0 && !c.paused && !c.ended {
+		data := c.held[0]
+		c.held = c.held[1:]
+		c.size -= len(data)
+		c.handler.Data(data)
+	}
+}
+
+// Close implements [session.Transport].
+func (c *Client) Close() {
+	if c.ended {
+		return
+	}
+	c.ended, c.held = true, nil
+	c.d.forget(c)
+	c.w.Loop.Post(func() { c.handler.Closed(nil) })
+}
+
+// CloseFast and Abort implement [session.Transport].
+func (c *Client) CloseFast() { c.Close() }
+func (c *Client) Abort()     { c.Close() }
+
+// SetHandler implements [session.Transport].
+func (c *Client) SetHandler(h session.Handler) { c.handler = h }
+
+// RemoteAddr implements [session.Transport].
+func (c *Client) RemoteAddr() netip.AddrPort {
+	return netip.AddrPortFrom(c.addr.Addr().Unmap(), c.addr.Port())
+}
+
+var _ session.Transport = (*Client)(nil)
+
+// unqueued is what the transports of datagrams have in common: nothing waits to be sent, and
+// nothing is a stream.
+type unqueued struct{}
+
+// Pending and Over implement [session.Transport].
+func (unqueued) Pending() int { return 0 }
+func (unqueued) Over() bool   { return false }
+
+// SetHighWater, SetLimit and SetTimeout implement [session.Transport]; streams arm no timer.
+func (unqueued) SetHighWater(int)         {}
+func (unqueued) SetLimit(int)             {}
+func (unqueued) SetTimeout(time.Duration) {}
+
+var errNoStream = errors.New("datagrams cannot be detached")
+
+// Detach implements [session.Transport].
+func (unqueued) Detach() (net.Conn, error) { return nil, errNoStream }

@@ -1,0 +1,95 @@
+package datagrams
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/udp"
+)
+
+// A KeptSocket is that of a udp accept on its way into the new process. The kernel
+// keeps what arrives meanwhile.
+type KeptSocket struct {
+	Addr      netip.AddrPort
+	Interface string
+	FD        int
+
+	Draining, Full, Accepted, BytesIn, BytesOut uint64
+}
+
+// A KeptClient is a [Client] in the same way.
+type KeptClient struct {
+	Accept netip.AddrPort
+	Client netip.AddrPort
+	Silent time.Duration
+	Paused bool
+	Held   []keptDatagram
+}
+
+type keptDatagram struct{ Data []byte }
+
+// Keep describes the socket; ok is false when it is closed.
+func (d *Socket) Keep() (s KeptSocket, ok bool) {
+	c := d.Counts
+	s = KeptSocket{
+		d.Accept, d.Interface, d.Conn.FD(),
+		c.Draining.Load(), c.Full.Load(), c.accepted.Load(), c.bytesIn.Load(), c.bytesOut.Load(),
+	}
+	return s, s.FD >= 0
+}
+
+// Inherit goes on with a socket, of which nothing is read yet.
+func Inherit(o Options, s *KeptSocket) (*Socket, error) {
+	conn, err := udp.Inherit(s.FD)
+	if err != nil {
+		return nil, err
+	}
+	c := o.Counts
+	c.Draining.Add(s.Draining)
+	c.Full.Add(s.Full)
+	c.accepted.Add(s.Accepted)
+	c.bytesIn.Add(s.BytesIn)
+	c.bytesOut.Add(s.BytesOut)
+	return newSocket(o, conn)
+}
+
+// Keep describes the client.
+func (c *Client) Keep() *KeptClient {
+	k := &KeptClient{Accept: c.d.Accept, Client: c.addr, Silent: c.w.Loop.Now().Sub(c.last), Paused: c.paused}
+	for _, data := range c.held {
+		k.Held = append(k.Held, keptDatagram{data})
+	}
+	return k
+}
+
+// Resume goes on with a client on the loop of w.
+func (d *Socket) Resume(k *KeptClient, w *session.Worker, open func(session.Transport) session.Handler) {
+	c := &Client{d: d, addr: k.Client, w: w, last: w.Loop.Now().Add(-k.Silent), paused: k.Paused}
+	for _, h := range k.Held {
+		c.held = append(c.held, h.Data)
+		c.size += len(h.Data)
+	}
+	d.add(c)
+	c.handler = open(c)
+	w.Loop.After(max(d.Idle-k.Silent, 1), c.expire)
+}
+
+// A KeptBackEnd is the socket of a client at its back end.
+type KeptBackEnd struct {
+	FD     int
+	Addr   netip.AddrPort
+	Paused bool // and nobody reads
+}
+
+// Keep describes b, unless it has ended.
+func (b *BackEnd) Keep() (KeptBackEnd, bool) { return KeptBackEnd{b.fd, b.addr, b.paused}, !b.ended }
+
+// ResumeBackEnd goes on with it on a loop.
+func ResumeBackEnd(l watcher, k KeptBackEnd, open func(session.Transport) session.Handler) {
+	b := &BackEnd{loop: l, fd: k.FD, addr: k.Addr, paused: k.Paused}
+	b.handler = open(b)
+	if err := l.Watch(b.fd, b.read); err != nil {
+		b.end(err)
+	}
+}

@@ -1,0 +1,198 @@
+// Package datagrams serves clients and back ends by UDP: each client address is a conversation of its own, each
+// datagram a message.
+package datagrams
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/udp"
+)
+
+// Bounds of a udp accept.
+const (
+	maxClients   = 8192 // client addresses at once; others are not heard
+	maxInFlight  = 64   // datagrams of one client between the socket and its loop
+	datagramIdle = time.Minute
+)
+
+// Options of a udp accept.
+type Options struct {
+	Log       *slog.Logger
+	Tasks     *tasks.Group
+	Route     *front.Route
+	Accept    netip.AddrPort // whose port may be 0
+	Interface string         // that it joins groups on; "" for the system's choice
+	Idle      time.Duration  // of silence, after which a conversation ends
+	Workers   []*session.Worker
+	Counts    *Counts
+}
+
+// Socket is the socket of a udp accept. Each client address is a
+// conversation of its own, on one loop; a datagram from it is a message, and
+// what is sent to it is a datagram each.
+type Socket struct {
+	Options
+	Conn *udp.Socket
+	raw  syscall.RawConn
+
+	mu      sync.Mutex // guards the three below; a leaf of the lock order
+	clients map[netip.AddrPort]*Client
+	leaving bool // the socket is closed with the last conversation
+	left    bool // it has been
+
+	next int // loop of the next client; reading goroutine only
+}
+
+// Listen opens the socket of a udp accept.
+func Listen(o Options) (*Socket, error) {
+	conn, err := udp.Listen(o.Accept, o.Interface)
+	if err != nil {
+		return nil, err
+	}
+	s, err := udp.NewSocket(conn)
+	if err != nil {
+		return nil, err
+	}
+	return newSocket(o, s)
+}
+
+func newSocket(o Options, conn *udp.Socket) (*Socket, error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	o.Idle = cmp.Or(o.Idle, datagramIdle)
+	return &Socket{Options: o, Conn: conn, raw: raw, clients: make(map[netip.AddrPort]*Client)}, nil
+}
+
+// Addr is where the socket listens.
+func (d *Socket) Addr() netip.AddrPort { return d.Conn.LocalAddr().(*net.UDPAddr).AddrPort() }
+
+// Close ends all conversations.
+func (d *Socket) Close() { d.Conn.Close() }
+
+// Read is the one goroutine of the accept.
+func (d *Socket) Read() {
+	buf := make([]byte, session.MaxDatagram+1)
+	for {
+		err := d.Conn.Receive(buf, d.received)
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			d.Log.Debug("datagram not read", "addr", d.Addr().String(), "err", err)
+			tasks.Pause(d.Tasks.Ctx, 10*time.Millisecond)
+		}
+	}
+}
+
+// received gives a datagram to the loop of its client.
+func (d *Socket) received(data []byte, from netip.AddrPort) {
+	d.Counts.bytesIn.Add(uint64(len(data)))
+	p := d.client(from)
+	if p == nil || p.inFlight.Load() >= maxInFlight {
+		return
+	}
+	data = append([]byte(nil), data...)
+	p.inFlight.Add(1)
+	p.w.Loop.Post(func() {
+		p.inFlight.Add(-1)
+		p.receive(data)
+	})
+}
+
+// client finds the conversation of a client address, or begins one; nil when
+// there is no room or the service takes nobody.
+func (d *Socket) client(from netip.AddrPort) *Client {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p := d.clients[from]; p != nil {
+		return p
+	}
+	switch {
+	case len(d.clients) >= maxClients:
+		d.Counts.Full.Add(1)
+		return nil
+	case d.Route.Unbound.Load(), d.Route.Draining.Load():
+		d.Counts.Draining.Add(1)
+		return nil
+	}
+	d.next = (d.next + 1) % len(d.Workers)
+	p := &Client{d: d, addr: from, w: d.Workers[d.next]}
+	d.clients[from] = p
+	d.Counts.accepted.Add(1)
+	d.Counts.open.Add(1)
+	p.w.Loop.Post(p.open)
+	return p
+}
+
+// add lists a client of the old process.
+func (d *Socket) add(p *Client) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.clients[p.addr] = p
+	d.Counts.open.Add(1)
+}
+
+func (d *Socket) forget(p *Client) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.clients[p.addr] == p {
+		delete(d.clients, p.addr)
+		d.Counts.open.Add(-1)
+		d.closeEmpty()
+	}
+}
+
+// Leave closes the socket when no conversation needs it any more. New ones are
+// not begun meanwhile: the route is unbound.
+func (d *Socket) Leave() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.leaving = true
+	d.closeEmpty()
+}
+
+// Stay undoes leave; false means that it is too late.
+func (d *Socket) Stay() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.leaving = false
+	return !d.left
+}
+
+// closeEmpty is called with mu held.
+func (d *Socket) closeEmpty() {
+	if d.leaving && len(d.clients) == 0 && !d.left {
+		d.left = true
+		d.Conn.Close()
+	}
+}
+
+// Counts are what a udp accept counts, whose clients are no connections of the engine.
+type Counts struct {
+	Draining, Full              atomic.Uint64 // clients that were turned away
+	open                        atomic.Int64
+	accepted, bytesIn, bytesOut atomic.Uint64
+}
+
+// Emit is for a metrics.Source.
+func (c *Counts) Emit(e metrics.Emitter, at string) {
+	e.Value(metrics.ListenerConnections, float64(c.open.Load()), at, "udp")
+	e.Value(metrics.ListenerConnectionsTotal, float64(c.accepted.Load()), at, "udp")
+	e.Value(metrics.WireBytes, float64(c.bytesIn.Load()), at, "in")
+	e.Value(metrics.WireBytes, float64(c.bytesOut.Load()), at, "out")
+}

@@ -1,0 +1,188 @@
+// Package dial connects to back ends and to other members: it looks up their addresses, and speaks TLS and
+// the PROXY protocol to them as the configuration says.
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// A Dialer connects to back ends. Safe for any goroutine.
+type Dialer struct {
+	Log    *slog.Logger
+	Tasks  *tasks.Group
+	Stores *trust.Stores
+	Names  Names
+	Pipes  func(netip.AddrPort) (net.Conn, error) // connects a pipe of this process
+	// Reversed gives what connects to a pipe that leads through a tunnel, for a client or nobody; nil for other addresses.
+	Reversed func(netip.AddrPort) func(ctx context.Context, client netip.AddrPort) (net.Conn, error)
+	Client   clientOfRequest
+
+	proxies map[string]*forwardProxy // by the host and port of a meeting place
+}
+
+// A clientOfRequest tells for whose request something is done with ctx: the two ends of his connection, and who
+// has logged in. ok is false when there is none, as for a probe.
+type clientOfRequest func(ctx context.Context) (client, local netip.AddrPort, user string, ok bool)
+
+// At is what is dialled for a connect URI of a service: what carries it, or a proxy on the way.
+func (d *Dialer) At(c *conf.Service, connect conf.URI) conf.URI {
+	if p := d.proxyFor(c, connect); p != nil {
+		return p.at
+	}
+	return c.Carrier(connect).URI
+}
+
+// Addrs gives the addresses of that, for use on event
+// loops: a literal, a pipe or an interface of this host at once, a name from the cache.
+func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPort {
+	u := d.At(c, connect)
+	port := uint16(u.Port)
+	var fixed []netip.AddrPort
+	switch ip, literal := u.Addr(); {
+	case u.Scheme == "pipe":
+		fixed = []netip.AddrPort{engine.PipeAddr(u.Host)}
+	case literal:
+		fixed = []netip.AddrPort{netip.AddrPortFrom(ip, port)}
+	case u.Iface != "":
+		fixed, _ = u.Resolve(conf.SystemResolver{}) // without addresses its clients are told so
+	default:
+		d.Names.Prime(u.Host)
+		return func() (list []netip.AddrPort) {
+			for _, ip := range d.Names.all(u.Host) {
+				list = append(list, netip.AddrPortFrom(ip, port))
+			}
+			return list
+		}
+	}
+	return func() []netip.AddrPort { return fixed }
+}
+
+// TLSTo says how to put TLS over connections to u, behind the request to a proxy if there is one; nil when they are plain.
+func (d *Dialer) TLSTo(u conf.URI, c *conf.Service) (over session.TLS, config *tls.Config, err error) {
+	if c.Carrier(u).TLS {
+		if config, err = d.config(c); err != nil {
+			return nil, nil, err
+		}
+		config = named(config, u.Host)
+		over = tlsClient(config, d.Stores.Roots, nil)
+	}
+	if p := d.proxyFor(c, u); p != nil {
+		over = p.under(over, u.Authority())
+	}
+	return over, config, nil
+}
+
+// config is how the TLS back ends of a service are spoken to, but for what is trusted: see
+// [trust.Stores.Roots]. Those that ask for a certificate get one of the key store. Sessions are
+// resumed, since a proxy connects for each client.
+func (d *Dialer) config(c *conf.Service) (*tls.Config, error) {
+	return d.configOf(c, c.ConnectOptions.TLS)
+}
+
+func (d *Dialer) configOf(c *conf.Service, o conf.TLSOptions) (*tls.Config, error) {
+	t := d.Stores.Config(c, o)
+	t.ClientSessionCache = tls.NewLRUClientSessionCache(0)
+	t.GetClientCertificate = d.Stores.CertificateFor
+	return t, d.Stores.OpenTrust()
+}
+
+// Connector connects a back end of a service for an owner that blocks, as far as it does for a client
+// that says nothing. The head of the PROXY protocol names the client of a request; a probe has none.
+func (d *Dialer) Connector(c *conf.Service, u conf.URI, config *tls.Config) func(context.Context, netip.AddrPort) (net.Conn, error) {
+	network := "tcp"
+	if c.Carrier(u).URI.Scheme == "udp" {
+		network = "udp"
+	}
+	open := func(ctx context.Context, socket net.Conn) (net.Conn, error) {
+		if p := d.proxyFor(c, u); p != nil {
+			defer context.AfterFunc(ctx, func() { socket.Close() })()
+			if err := p.ask(socket, u.Authority()); err != nil {
+				return nil, err
+			}
+		}
+		if c.ConnectOptions.ProxyProtocol {
+			head := ownHead()
+			if client, local, user, ok := d.Client(ctx); ok {
+				head = headFor(client, local, user)
+			}
+			if _, err := socket.Write(head); err != nil {
+				return nil, err
+			}
+		}
+		if config == nil {
+			return socket, nil
+		}
+		now := config.Clone()
+		now.RootCAs = d.Stores.Roots()
+		over := tls.Client(socket, now)
+		return over, over.HandshakeContext(ctx)
+	}
+	return func(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
+		socket, err := d.connect(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		c, err := open(ctx, socket)
+		if err != nil {
+			socket.Close()
+		}
+		return c, err
+	}
+}
+
+// Dialing says how to speak to a ws back end of c, of which as many redirects are followed; nil
+// for others.
+func (d *Dialer) Dialing(u conf.URI, c *conf.Service, over session.TLS, redirects int) *session.Dialing {
+	if u.Scheme != "ws" && u.Scheme != "wss" {
+		return nil
+	}
+	target := u.Path
+	if u.Query != "" {
+		target += "?" + u.Query
+	}
+	how := &session.Dialing{Host: u.Authority(), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, TLS: over, Emulated: u.Emulated}
+	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // the next one would miss its head
+		how.Redirected = func(w *session.Worker, location string, then func(netip.AddrPort, *session.Dialing)) {
+			d.Tasks.Go(func() {
+				addr, to := d.redirected(u, location, c, redirects-1)
+				w.Loop.Post(func() { then(addr, to) })
+			})
+		}
+	}
+	return how
+}
+
+// connect opens a connection to a back end for an owner that blocks.
+func (d *Dialer) connect(ctx context.Context, network string, addr netip.AddrPort) (net.Conn, error) {
+	if engine.PipeName(addr) == "" {
+		return new(net.Dialer).DialContext(ctx, network, addr.String())
+	}
+	if through := d.Reversed(addr); through != nil {
+		client, _, _, _ := d.Client(ctx)
+		return through(ctx, client)
+	}
+	return d.Pipes(addr)
+}
+
+// Address gives the address of a host, which may be a name. One that is not yet
+// known is looked up meanwhile.
+func (d *Dialer) Address(host string, port uint16) (netip.AddrPort, bool) {
+	ip, err := netip.ParseAddr(host)
+	if err != nil {
+		var known bool
+		if ip, known = d.Names.get(host); !known {
+			return netip.AddrPort{}, false
+		}
+	}
+	return netip.AddrPortFrom(ip, port), true
+}

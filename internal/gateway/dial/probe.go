@@ -1,0 +1,170 @@
+package dial
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/textproto"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// dropTime is how long a probe that sends nothing waits for the server to drop the connection, as a port forwarder
+// does whose target is gone.
+const dropTime = 300 * time.Millisecond
+
+// Probe returns the health check for a backend of c. It connects as for a client, and then expects
+//
+//   - with kz:connect.probe, a 2xx response for that path;
+//   - of another backend that speaks HTTP, any response for its own path, since the kernel accepts connections for a
+//     process that hangs;
+//   - of a TCP backend, that the connection stays open for a moment.
+func (d *Dialer) Probe(c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
+	connect, healthPath := d.Connector(c, u, config), healthPathOf(c)
+	run := func(ctx context.Context, addr netip.AddrPort, check func(net.Conn) error) error {
+		conn, err := connect(ctx, addr)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+		err = check(conn)
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return upstream.ErrNoResponse
+		case errors.Is(err, io.EOF):
+			return io.ErrUnexpectedEOF
+		}
+		return err
+	}
+	return func(ctx context.Context, addr netip.AddrPort) error {
+		switch {
+		case healthPath != "":
+			return run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, healthPath), healthPath) })
+		case c.Carrier(u).URI.Scheme == "udp":
+			return run(ctx, addr, func(net.Conn) error { return nil })
+		case u.Raw():
+			return run(ctx, addr, expectOpen)
+		}
+		dropped := false
+		err := run(ctx, addr, func(conn net.Conn) error {
+			err := expectResponse(conn, probeRequest(c, u, targetOf(u)))
+			dropped = err != nil && ctx.Err() == nil
+			return err
+		})
+		if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // some WebSocket servers drop all but a handshake
+			return run(ctx, addr, expectOpen)
+		}
+		return err
+	}
+}
+
+// healthPathOf returns kz:connect.probe, or "".
+func healthPathOf(c *conf.Service) string {
+	switch {
+	case c.Proxy != nil:
+		return c.Proxy.Upstream.Probe
+	case c.HTTPProxy != nil:
+		return c.HTTPProxy.Upstream.Probe
+	}
+	return ""
+}
+
+// targetOf returns the path and the query of u.
+func targetOf(u conf.URI) string {
+	if u.Query == "" {
+		return cmp.Or(u.Path, "/")
+	}
+	return cmp.Or(u.Path, "/") + "?" + u.Query
+}
+
+// probeRequest returns a GET with the host and the scheme that the backend u sees in the requests of clients. Frameworks
+// refuse a host that they do not know, and redirect what seems to have come without TLS.
+func probeRequest(c *conf.Service, u conf.URI, target string) string {
+	host, forwarded := u.Authority(), ""
+	publicHost, secure := publicOrigin(c)
+	if c.ConnectOptions.PublicHost {
+		host = cmp.Or(publicHost, host)
+	}
+	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.UseForwarded == "inject" {
+		forwarded = "X-Forwarded-Proto: " + session.Proto(secure) + "\r\n"
+		if publicHost != "" {
+			forwarded += "X-Forwarded-Host: " + publicHost + "\r\n"
+		}
+	}
+	return "GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nUser-Agent: " + http1.Agent + "\r\nAccept: */*\r\n" + forwarded + "Connection: close\r\n\r\n"
+}
+
+// publicOrigin returns the Host header that clients of c send, "" if the service accepts any, and whether they use TLS.
+// Of several accepts, a secure one is preferred.
+func publicOrigin(c *conf.Service) (host string, secure bool) {
+	hostIsSecure := false
+	for _, a := range c.Accepts {
+		u := a.URI
+		secure = secure || u.Secure()
+		switch {
+		case u.Raw() || u.Anywhere() || u.Iface != "":
+		case u.Secure() && !hostIsSecure:
+			host, hostIsSecure = strings.TrimSuffix(u.Authority(), ":443"), true
+		case host == "":
+			host = strings.TrimSuffix(u.Authority(), ":80")
+		}
+	}
+	return host, secure
+}
+
+// expectOpen fails if the server closes the connection at once.
+func expectOpen(conn net.Conn) error {
+	_ = conn.SetReadDeadline(time.Now().Add(dropTime))
+	_, err := conn.Read(make([]byte, 1))
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	return err
+}
+
+// expectResponse sends a request and waits for the first byte of the response.
+func expectResponse(conn net.Conn, request string) error {
+	_, err := io.WriteString(conn, request)
+	if err == nil {
+		_, err = conn.Read(make([]byte, 1))
+	}
+	return err
+}
+
+// expectSuccess sends a request for path and fails unless the final response has a 2xx status.
+func expectSuccess(conn net.Conn, request, path string) error {
+	if _, err := io.WriteString(conn, request); err != nil {
+		return err
+	}
+	lines, status := textproto.NewReader(bufio.NewReader(conn)), 0
+	for status < 200 {
+		line, err := lines.ReadLine()
+		if err != nil {
+			return err
+		}
+		if _, err = fmt.Sscanf(line, "HTTP/1.%d %d", new(int), &status); err != nil {
+			return fmt.Errorf("it answers %.64q", line)
+		}
+		if _, err = lines.ReadMIMEHeader(); err != nil {
+			return err
+		}
+	}
+	if status/100 != 2 {
+		return fmt.Errorf("it answers %s with %d %s", path, status, http.StatusText(status))
+	}
+	return nil
+}

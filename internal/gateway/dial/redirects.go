@@ -1,0 +1,91 @@
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Elsewhere connects to where an http back end of c redirects us. Our certificate is for the back
+// end alone.
+func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) (net.Conn, error) {
+	return func(ctx context.Context, address string, secure bool) (net.Conn, error) {
+		dialer := &net.Dialer{Timeout: session.DialTimeout}
+		if !secure {
+			return dialer.DialContext(ctx, "tcp", address)
+		}
+		config, err := d.config(c)
+		if err != nil {
+			return nil, err
+		}
+		config.RootCAs, config.GetClientCertificate = d.Stores.Roots(), nil
+		return (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", address)
+	}
+}
+
+// redirected finds where a ws back end sends us, and how to speak there; nil when that is no
+// WebSocket or cannot be resolved. It may block.
+func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, redirects int) (addr netip.AddrPort, to *session.Dialing) {
+	base, err := url.Parse(from.String())
+	if err != nil {
+		return addr, nil
+	}
+	next, err := base.Parse(location)
+	if err != nil {
+		return addr, nil
+	}
+	next.Fragment = ""
+	if scheme, ok := strings.CutPrefix(next.Scheme, "http"); ok {
+		next.Scheme = "ws" + scheme
+	}
+	u, err := conf.ParseURI(next.String())
+	if err != nil {
+		return addr, nil
+	}
+	away := u.Authority() != from.Authority()
+	if away {
+		own := *c
+		own.ConnectOptions.Transports = nil // they lead to the first back end
+		c = &own
+	}
+	u.Emulated = from.Emulated
+	over, config, err := d.TLSTo(u, c)
+	if away && config != nil {
+		config.GetClientCertificate = nil // it is for the first back end
+	}
+	if addrs := d.Addrs(c, u)(); err == nil && len(addrs) > 0 {
+		return addrs[0], d.Dialing(u, c, over, redirects)
+	}
+	return addr, nil
+}
+
+// PageElsewhere finds how to reach where an http.proxy's back end redirects us. Our certificate is for
+// the back end alone.
+func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, func([]netip.AddrPort, session.TLS, error)) {
+	own := *c
+	own.ConnectOptions.Transports = nil // they lead to the back end
+	return func(w *session.Worker, to *url.URL, then func([]netip.AddrPort, session.TLS, error)) {
+		at := to.String()
+		d.Tasks.Go(func() {
+			var addrs []netip.AddrPort
+			var over session.TLS
+			u, err := conf.ParseURI(at)
+			if err == nil {
+				config, failed := d.config(&own)
+				if err = failed; err == nil && u.Secure() {
+					config = named(config, u.Host)
+					config.GetClientCertificate = nil
+					over = tlsClient(config, d.Stores.Roots, nil)
+				}
+				addrs = d.Addrs(&own, u)()
+			}
+			w.Loop.Post(func() { then(addrs, over, err) })
+		})
+	}
+}

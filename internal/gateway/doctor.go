@@ -1,0 +1,143 @@
+package gateway
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/setup/check"
+)
+
+// A doctor looks for faults: thoroughly when an operator asks, and once a second for alarms.
+type doctor struct {
+	cfg          *conf.Config
+	panics       *panics.Catcher
+	member       string
+	examinations []examination
+	troubles     []func(time.Time) []api.Trouble
+}
+
+// An examination looks for one kind of fault and gives what it finds, nothing when all is well. It
+// may ask the network, and ends with ctx.
+type examination struct {
+	name string // as operators see it
+	well string // what it means that nothing was found
+	run  func(context.Context) []api.Finding
+}
+
+// doctor lists what is looked for. Each subject knows its own faults.
+//
+// To add an alarm, write a function that gives what is wrong now: a name of its own for the alarm, what it is
+// About, so that two of them can be told apart, the cause and the remedy. Lasts keeps a mishap from
+// raising it. What several members see the same is one alarm, unless its name is in ownAlarms of
+// admin/api/alarm.go. Then add the name to the table in docs/reference/api.md.
+func (g *Gateway) doctor() *doctor {
+	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
+	d.examinations = []examination{
+		{"open files", "the limit of open files leaves room for clients", d.checkFiles},
+		{"addresses", "the hosts that clients are given can be looked up", d.checkNames},
+		{"public names", "the names of the balancers lead to this member, and to no stranger", g.members.CheckPublicNames},
+		{"client ports", "this member reaches all ports to which clients are sent", g.members.Reach.Check},
+		{"certificates", "all parts of the certificate files are used", g.stores.Check},
+		{"back ends", "all back ends answer, but for those with a finding of their own", g.backEnds.Check},
+		{"seeds", "all configured members have joined", g.members.CheckSeeds},
+		{"multicast", "members hear each other's announcements", g.members.CheckMulticast},
+		{"udp", "members reach each other by UDP and TCP", g.members.CheckUDP},
+		{"member names", "each member has a name of its own", g.members.CheckMemberNames},
+	}
+	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles}
+	return d
+}
+
+// failingBackEnds has the answers of web servers counted first.
+func (g *Gateway) failingBackEnds(now time.Time) []api.Trouble {
+	if g.proxies() > 0 {
+		g.traffic.Take()
+	}
+	return g.backEnds.Troubles(now)
+}
+
+// Examine implements [admin.Doctor].
+func (d *doctor) Examine(ctx context.Context) []api.Finding {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return d.examine(ctx, d.examinations)
+}
+
+func (d *doctor) examine(ctx context.Context, each []examination) (list []api.Finding) {
+	found := make([][]api.Finding, len(each))
+	var all sync.WaitGroup
+	for i, c := range each {
+		all.Go(func() {
+			err := d.panics.Run("doctor, "+c.name, func() error { found[i] = c.run(ctx); return nil })
+			switch {
+			case err != nil:
+				found[i] = []api.Finding{report.Finding(api.Warning, panics.Remedy, "not examined: %v", err)}
+			case len(found[i]) == 0:
+				found[i] = []api.Finding{{Text: c.well}}
+			}
+			for j := range found[i] {
+				found[i][j].Member, found[i][j].Check = d.member, c.name
+			}
+		})
+	}
+	all.Wait()
+	for _, f := range found {
+		list = append(list, f...)
+	}
+	return list
+}
+
+// Troubles implements [admin.Troubles].
+func (d *doctor) Troubles(now time.Time) (list []api.Trouble) {
+	for _, look := range d.troubles {
+		_ = d.panics.Run("alarms of the gateway", func() error {
+			list = append(list, look(now)...)
+			return nil
+		})
+	}
+	return list
+}
+
+// fewFiles is a limit of open files that systems have by default, and that a gateway has
+// outgrown on its first busy day.
+const fewFiles = 4096
+
+func (d *doctor) checkFiles(context.Context) []api.Finding {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || uint64(limit.Cur) >= max(fewFiles, uint64(d.cfg.Gateway.MaximumConnections)) {
+		return nil
+	}
+	return []api.Finding{report.Finding(api.Warning, "raise it: LimitNOFILE=1048576 in the systemd unit, or ulimit -n before the start",
+		"the process may open %d files, and each client is one", limit.Cur)}
+}
+
+// checkNames looks up the hosts of our accepts: clients are sent to them, or come by them.
+func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
+	seen := make(map[string]bool)
+	for _, s := range d.cfg.Services {
+		if s.Tolerated != "" {
+			continue
+		}
+		for _, a := range s.Accepts {
+			host := a.URI.Host
+			if _, err := netip.ParseAddr(host); err == nil || seen[host] || check.Unnamed(a.URI) || a.Bind.Pipe != "" {
+				continue
+			}
+			seen[host] = true
+			if _, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil {
+				list = append(list, report.Finding(api.Critical, "add it to the DNS, or to the hosts files of members and clients",
+					"the host of %s cannot be looked up: %v", a.URI, err))
+			}
+		}
+	}
+	return list
+}

@@ -1,0 +1,125 @@
+package gateway
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/service/httpproxy"
+	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A drainable is a service whose backends an operator can take out of rotation.
+type drainable interface {
+	// CloseIdle closes the connections to drained backends that no client uses.
+	CloseIdle()
+	// TargetOf returns the index of a client's backend, or -1. served is what [session.Served] returns for the client's
+	// conversation, on whose loop TargetOf must be called.
+	TargetOf(served any) int
+}
+
+var (
+	_ drainable = (*proxy.Service)(nil)
+	_ drainable = (*httpproxy.Handler)(nil)
+)
+
+// A backEnd is one backend of a drainable service.
+type backEnd struct {
+	*upstream.Backend
+	service *service
+}
+
+// BackEnd implements [admin.Steering].
+func (*steering) BackEnd(typed string) string {
+	if u, err := conf.ParseURI(typed); err == nil {
+		typed = u.String()
+	}
+	return secrets.Hide(typed)
+}
+
+// eachBackEnd yields the backends of all drainable services.
+func (l *services) eachBackEnd(yield func(backEnd) bool) {
+	for _, s := range l.list {
+		if _, ok := s.run.(drainable); !ok {
+			continue
+		}
+		for _, b := range s.upstreams() {
+			if !yield(backEnd{b, s}) {
+				return
+			}
+		}
+	}
+}
+
+// backEnds returns the backends with a URI as operators see it, of the named service or, without a name, of all.
+func (l *services) backEnds(uri, service string) (list []backEnd) {
+	for b := range l.eachBackEnd {
+		if b.uri() == uri && (service == "" || service == b.service.conf.Name) {
+			list = append(list, b)
+		}
+	}
+	return list
+}
+
+func (b *backEnd) uri() string { return b.Figures().URI }
+
+// hasAlternative reports whether another backend of the service is up and takes clients.
+func (b *backEnd) hasAlternative() bool {
+	return slices.ContainsFunc(b.service.upstreams(), func(other *upstream.Backend) bool {
+		return other != b.Backend && !other.Drained() && other.Up()
+	})
+}
+
+func (b *backEnd) connections() int { return int(b.Figures().Connections) }
+
+// serves reports whether the client of c uses the backend. It must be called on the loop of c.
+func (b *backEnd) serves(c session.Conversation) bool {
+	return b.service.run.(drainable).TargetOf(session.Served(c)) == b.Index
+}
+
+// drain takes the backend out of rotation. Its clients stay.
+func (b *backEnd) drain() {
+	b.SetDrained(true)
+	b.service.run.(drainable).CloseIdle()
+}
+
+// DrainBackEnd implements [admin.Steering].
+func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
+	list := s.services.backEnds(uri, service)
+	if len(list) == 0 {
+		return fmt.Errorf("no service of this member chooses whether %s gets clients", uri)
+	}
+	for _, b := range list {
+		if !force && !b.hasAlternative() {
+			return fmt.Errorf("service %s has no other back end that works: its clients would be turned away; drain with --force if that is meant", b.service.conf.Name)
+		}
+	}
+	until := time.Time{}
+	if deadline > 0 {
+		until = time.Now().Add(deadline)
+	}
+	for _, b := range list {
+		s.log.Info("back end drained", "service", b.service.conf.Name, "backend", uri, "connections", b.connections(), "deadline", deadline.String())
+		b.drain()
+		s.evictBy(b, until)
+	}
+	return nil
+}
+
+// UndrainBackEnd implements [admin.Steering].
+func (s *steering) UndrainBackEnd(uri, service string) error {
+	list := s.services.backEnds(uri, service)
+	if len(list) == 0 {
+		return fmt.Errorf("no service of this member chooses whether %s gets clients", uri)
+	}
+	for _, b := range list {
+		s.evictBy(b, time.Time{})
+		b.SetDrained(false)
+		s.log.Info("back end takes clients again", "service", b.service.conf.Name, "backend", uri)
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package gateway
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// requestCut is the farewell of a request that is still in flight after [accept.HandoverGrace]. It has no close code.
+var requestCut = farewell{reason: "requests that took too long"}
+
+// closeGrace is how long a reload waits for the closing handshakes of the WebSockets that it evicts.
+const closeGrace = 100 * time.Millisecond
+
+// snapshot describes a conversation for the new process, or says why that cannot continue it. The reload and its dry run
+// both decide by it. Both results are nil if there is nothing to continue: the conversation is over, or it is a request
+// that the new process serves from its beginning.
+func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*session.Kept, *farewell) {
+	streams := len(p.Streams)
+	p.Refused = ""
+	k, ok := w.Keep(c, p)
+	if ok && k != nil && k.What != nil {
+		return k, nil
+	}
+	p.Streams = p.Streams[:streams]
+	switch {
+	case ok:
+		return nil, nil
+	case session.IsRequest(c):
+		return nil, &requestCut
+	case p.Refused != "":
+		return nil, &farewell{wsproto.CodeServiceRestart, p.Refused}
+	}
+	return nil, &farewell{wsproto.CodeServiceRestart, k.Carrier.String()}
+}
+
+// A doomed is a conversation that a reload ends.
+type doomed struct {
+	session.Conversation
+	id  uint32 // tells it from a later request that reuses its memory
+	why *farewell
+}
+
+// doom returns the entry for c, which cannot be continued.
+func doom(w *session.Worker, c session.Conversation, why *farewell) doomed {
+	about, _ := w.About(c)
+	return doomed{c, about.ID, why}
+}
+
+// state reports whether d has yet to end, and whether it has yet to be told to.
+func (d doomed) state(w *session.Worker) (alive, open bool) {
+	about, alive := w.About(d.Conversation)
+	alive = alive && about.ID == d.id
+	return alive, alive && !about.Closing
+}
+
+// findDoomed lists for each loop the requests, or else the other conversations, that cannot be continued.
+func findDoomed(ctx context.Context, loops []*session.Worker, requests bool) [][]doomed {
+	lists := make([][]doomed, len(loops))
+	for i, w := range loops {
+		onLoop(ctx, w, func() {
+			p := new(accept.Passage)
+			for c := range w.All() {
+				if session.IsRequest(c) != requests {
+					continue
+				}
+				p.Streams = p.Streams[:0]
+				if _, why := snapshot(w, c, p); why != nil {
+					lists[i] = append(lists[i], doom(w, c, why))
+				}
+			}
+		})
+	}
+	return lists
+}
+
+// awaitEnd waits until the conversations of lists have ended, or until deadline.
+func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]doomed, deadline time.Time) {
+	for i, w := range loops {
+		for len(lists[i]) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
+			tasks.Pause(ctx, 5*time.Millisecond)
+			onLoop(ctx, w, func() {
+				lists[i] = slices.DeleteFunc(lists[i], func(d doomed) bool {
+					alive, _ := d.state(w)
+					return !alive
+				})
+			})
+		}
+	}
+}
+
+// evictSessions closes the conversations other than requests that cannot be continued, with the code after which clients
+// come back, and counts them in closed by reason.
+func evictSessions(ctx context.Context, loops []*session.Worker, closed map[string]int) {
+	lists := findDoomed(ctx, loops, false)
+	for i, w := range loops {
+		onLoop(ctx, w, func() { evict(w, lists[i], session.Evict, closed) })
+	}
+	awaitEnd(ctx, loops, lists, time.Now().Add(closeGrace))
+}
+
+// evict ends the conversations of list on their loop. It counts those that were not closing already.
+func evict(w *session.Worker, list []doomed, end func(session.Conversation), closed map[string]int) {
+	for _, d := range list {
+		alive, open := d.state(w)
+		if open {
+			closed[d.why.reason]++
+		}
+		if alive {
+			end(d.Conversation)
+		}
+	}
+}
+
+// onLoop runs fn on the loop of w, unless ctx has ended or the loop has stopped. fn is not running when onLoop returns.
+func onLoop(ctx context.Context, w *session.Worker, fn func()) {
+	if ctx.Err() == nil {
+		_ = session.On(context.WithoutCancel(ctx), w, fn) // a stopped loop makes the freeze fail
+	}
+}

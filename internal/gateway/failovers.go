@@ -1,0 +1,57 @@
+package gateway
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/service/proxy"
+)
+
+// failovers returns the statistics of clients that change or wait for a back end, or nil if s has no such clients.
+func (s *service) failovers() *proxy.FailoverStats {
+	p, ok := s.run.(*proxy.Service)
+	if !ok {
+		return nil
+	}
+	if c := s.conf.Proxy; c.Handover == "never" && c.Upstream.Maximum == 0 && c.Upstream.Rate == 0 {
+		return nil
+	}
+	return p.Failovers()
+}
+
+func (s *service) measureFailovers(e metrics.Emitter) {
+	m := s.failovers()
+	if m == nil {
+		return
+	}
+	name, f := s.conf.Name, m.Totals()
+	for i, n := range f.Results {
+		e.Value(metrics.UpstreamMoves, float64(n), name, proxy.FailoverResult(i).String())
+	}
+	e.Value(metrics.UpstreamWaiting, float64(s.pool().Waiting()), name)
+	e.Value(metrics.UpstreamResent, float64(f.Replayed), name)
+	counts, sum := m.Gaps()
+	e.Histogram(metrics.UpstreamGap, counts, sum, name)
+}
+
+// loopAlarmTime is how long the alarm lasts after the last failover loop.
+const loopAlarmTime = time.Minute
+
+// failoverLoops returns an alarm for each service whose back ends keep handing clients over to one another.
+func (l *services) failoverLoops(now time.Time) (list []api.Trouble) {
+	for _, s := range l.list {
+		m := s.failovers()
+		if m == nil || now.Sub(m.Totals().LastLoop) >= loopAlarmTime {
+			continue
+		}
+		list = append(list, api.Trouble{Alarm: api.Alarm{
+			Name: "back_end_circles", Severity: api.Warning, About: s.conf.Name, Since: m.Totals().LastLoop,
+			Text:   fmt.Sprintf("back ends of service %s hand clients over as soon as they get them; after five in a row, a client is closed", s.conf.Name),
+			Remedy: "read the logs of its back ends: they close WebSockets with 1012 within a second; <service> is at " + report.Place(s.conf.Pos),
+		}})
+	}
+	return list
+}

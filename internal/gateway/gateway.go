@@ -1,0 +1,249 @@
+package gateway
+
+import (
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"runtime"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/record"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/certs/acme"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/gateway/balancers"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/logincache"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/gateway/refusals"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/gateway/traffic"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// Options of a gateway besides its configuration.
+type Options struct {
+	Logger  *slog.Logger     // nil discards
+	Version string           // software version told to other members
+	Access  *slog.Logger     // gets a record of every HTTP request and every session that ends; nil for none
+	Log     Log              // what operators see of the log, and change; nil: nothing
+	Metrics []metrics.Source // of the process around the gateway
+	Before  []byte           // state of the old process, which has called HandOver; nil: there was none
+	Commit  func()           // called before anything of Before is changed; until then the old process could go on
+
+	Reloads  admin.Reloads    // replace the process; nil: nobody does
+	Reloaded func(api.Reload) // is told how it went when all of Before goes on
+	Returned string           // why the new process has given Before back, if it has
+}
+
+// A Gateway is one running member, or a standalone gateway. It joins its subjects, of which each has its own
+// counts, view and state. Its methods are safe for any goroutine, each of New, Start, Drain and Stop in that order.
+type Gateway struct {
+	cfg   *conf.Config
+	log   *slog.Logger
+	given Options      // to New
+	tasks *tasks.Group // that end with Stop
+
+	panics   panics.Catcher // of whatever answers operators, probes and other members
+	report   *report.Reporter
+	bulletin *bulletin
+	process  process
+
+	stores    *trust.Stores
+	dial      *dial.Dialer
+	logins    *login.Logins
+	acme      *acme.Manager // obtains certificates; nil without
+	members   *members.Members
+	traffic   *traffic.Traffic
+	refusals  *refusals.Counter
+	pages     *nethttp.Pages
+	listeners *accept.Listeners
+	balancers *balancers.Balancers
+	backEnds  *backends.BackEnds
+	tunnels   *tunnels.Tunnels
+	services  *services
+
+	drain      *drain
+	management *management
+
+	before    *wholeState // from which Start goes on after a reload; nil: from nothing
+	committed bool        // the old process cannot go on any more
+}
+
+// New builds a gateway of cfg. Nothing listens yet, but names are resolved.
+func New(cfg *conf.Config, o Options) (*Gateway, error) {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Reloaded == nil {
+		o.Reloaded = func(api.Reload) {}
+	}
+	g := &Gateway{cfg: cfg, log: o.Logger, given: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
+	if err := g.build(); err != nil {
+		g.stores.Close()
+		g.tasks.Cancel()
+		return nil, err
+	}
+	return g, nil
+}
+
+func (g *Gateway) build() (err error) {
+	g.report = &report.Reporter{Log: g.log, Journal: new(record.Journal)}
+	g.panics.Logger, g.panics.Tell = g.log, g.report.Panicked
+	secret, err := g.inherit()
+	if err != nil {
+		return err
+	}
+	if err = g.buildSubjects(secret); err != nil {
+		return err
+	}
+	if err = g.buildServices(); err != nil {
+		return err
+	}
+	if g.listeners.Bridge, err = g.buildBridge(); err != nil {
+		return err
+	}
+	if err = g.buildACME(); err != nil {
+		return err
+	}
+	if err = g.listeners.Plan(); err != nil {
+		return err
+	}
+	g.stores.OpenClientKeys()
+	g.balancers.Relays = g.dial.NewRelays(g.cfg)
+	for _, s := range g.services.list {
+		g.backEnds.Watch(&s.backEnds, s.upstreams())
+	}
+	if g.cfg.Gateway.Operators.Profiles && runtime.MemProfileRate == 0 {
+		runtime.MemProfileRate = 512 << 10 // a process without profiles has switched it off
+	}
+	g.management.users, err = g.logins.NewOperators(g.cfg)
+	return err
+}
+
+// inherit reads what a reload has left, and returns the secret of this process.
+func (g *Gateway) inherit() (secret []byte, err error) {
+	if g.given.Before != nil {
+		if g.before, err = readWhole(g.given.Before, g.given.Version, &g.panics); err != nil {
+			return nil, err
+		}
+		g.report.Journal.Continue(&g.before.Journal)
+		g.given.Before = nil
+		if g.given.Log != nil {
+			if err = g.given.Log.Resume(g.before.Log); err != nil {
+				return nil, cannotGoOn(g.given.Version, g.before.Release, err)
+			}
+		}
+		secret = g.before.Secret
+	}
+	if secret == nil {
+		secret = make([]byte, 32)
+		rand.Read(secret) // never fails
+	}
+	return secret, nil
+}
+
+// buildSubjects makes all subjects, and tells them of each other.
+func (g *Gateway) buildSubjects(secret []byte) (err error) {
+	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Client: nethttp.ClientOf}
+	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
+	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
+		g.logins.Clients = logincache.New(g.log, c.Keys)
+	}
+	var past *cluster.Past
+	if g.before != nil {
+		past = g.before.Member
+	}
+	if g.members, err = members.New(members.Options{
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
+		Moved: g.moved, Past: past,
+	}, g.given.Version); err != nil {
+		return err
+	}
+	g.report.Member = g.members.ID
+	access := report.AccessLog{Logger: g.given.Access}
+	g.pages = &nethttp.Pages{Log: g.log, Access: access, Server: g.cfg.Gateway.ServerHeader, Handlers: make(map[*front.Route]http.Handler)}
+	g.traffic = &traffic.Traffic{Member: g.members.ID, Requests: &g.pages.Requests, ServiceOf: map[*session.Route]*conf.Service{nil: nil}}
+	g.refusals = refusals.New(g.members.ID, g.log, g.report.Journal, g.traffic.Opened)
+	var vouchers login.Vouchers
+	if c := g.cfg.Cluster; c != nil {
+		vouchers = login.NewVouchers(c.Keys)
+	}
+	g.listeners = &accept.Listeners{Options: accept.Options{
+		Config: g.cfg, Log: g.log, Tasks: g.tasks, Stores: g.stores, Pages: g.pages, Vouchers: vouchers, Secret: secret, Continued: g.before != nil,
+		Refused: g.refusals.Add, RouteFor: g.routeFor,
+	}}
+	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
+	if g.tunnels, err = tunnels.New(tunnels.Options{
+		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
+		Monitor: func(c *conf.Service) func() bool {
+			s := g.services.byConf[c]
+			s.monitorHealth()
+			return s.isHealthy
+		},
+	}); err != nil {
+		return err
+	}
+	g.services = newServices(g)
+	g.members.Own.Offer = g.services.offer
+	g.refusals.Closed = g.services.closedTo
+	g.drain = &drain{
+		cfg: &g.cfg.Gateway, log: g.log, tasks: g.tasks, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
+		lent: &g.pages.Requests,
+	}
+	g.process = process{version: g.given.Version, cfg: g.cfg}
+	g.bulletin = &bulletin{cfg: g.cfg, report: g.report, member: g.members.ID}
+	g.management = &management{cfg: g.cfg, log: g.log, tasks: g.tasks, stores: g.stores, remedy: g.remedy}
+	g.management.visits.begin(g.tasks.Ctx)
+	g.balancers, err = balancers.New(balancers.Options{
+		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
+		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, Sent: g.members.Reach.SentTo, Refused: g.members.Refused, Health: g.services.health,
+		Newcomers: g.members.Newcomers,
+	})
+	return err
+}
+
+// full reports that there is no room for a client that needs a tunnel to another member.
+func (g *Gateway) full() bool { return g.listeners.Full() || g.members.Own.Full.Load() }
+
+// remedy says what to do about an address at which the gateway cannot listen.
+func (g *Gateway) remedy(network string, addr netip.AddrPort, err error) string {
+	return accept.Remedy(network, addr, err, g.before != nil)
+}
+
+// verifyTunnels has all loops find out whether clients still reach a member.
+func (g *Gateway) verifyTunnels(member string) {
+	for _, w := range g.listeners.Workers {
+		w.Loop.Post(func() { w.VerifyTunnels(member) })
+	}
+}
+
+// buildACME makes what obtains certificates, and the folders that it will put them in.
+func (g *Gateway) buildACME() error {
+	o, found := check.Obtaining(g.cfg)
+	if err := check.Failure(found); err != nil || o == nil {
+		return err
+	}
+	if err := o.MakeFolders(); err != nil {
+		return fmt.Errorf("%s: <kz:storage>: %w; make the folder writable for the gateway", g.cfg.ACME.Pos, err)
+	}
+	o.Log, o.Changed = g.log, g.members.Own.Republish
+	g.acme = acme.New(*o)
+	g.listeners.Obtained, g.listeners.ACME, g.members.ACME, g.services.acme = o, g.acme, g.acme, g.acme
+	return nil
+}

@@ -1,0 +1,126 @@
+package gateway
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// HandOver gives all connections to the new process, whose configuration is config.
+// replace puts that in the place of this one, with these files open. If it returns, with an error, this
+// process goes on, without the connections that a reload ends: see snapshot. number is that of the reload.
+func (g *Gateway) HandOver(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
+	return newHandover(g).run(ctx, number, config, replace)
+}
+
+// A handover is the old process's side of a reload.
+type handover struct {
+	*Gateway
+	sockets accept.Handover
+}
+
+func newHandover(g *Gateway) handover { return handover{g, accept.Handover{Listeners: g.listeners}} }
+
+func (g handover) run(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
+	defer g.management.pause()()
+	defer g.holdRequests(ctx)()
+	late := g.listeners.Answering()
+	s := &state{
+		Format: int(formats.State.Writes), Release: g.given.Version, Config: config, Previous: g.cfg.Files(), Number: number,
+		Closed: make(map[string]int), Realms: realmsOf(g.cfg),
+	}
+	defer g.listeners.Engine.HoldAccept()()
+	evictSessions(ctx, g.traffic.Sessions, s.Closed)
+	handshakes, cancel := context.WithTimeout(ctx, accept.HandoverGrace)
+	defer cancel()
+	g.sockets.AwaitHandshakes(handshakes, late)
+	if g.members.Joined != nil {
+		defer g.members.Joined.Hold(ctx)()
+	}
+	defer g.management.blockChanges()()
+	if n := g.sockets.EvictLent(); n > 0 {
+		s.Closed[requestCut.reason] = n
+	}
+	routes := g.services.numberRoutes(s)
+	files, err := g.keepKnowledge(s, routes)
+	defer inherit.Close(files...)
+	if err != nil {
+		return err
+	}
+	defer g.services.hold()()
+	var open []int
+	s.Listeners, s.Datagrams, open = g.sockets.Keep()
+	files = slices.Concat(files, open)
+	open, thaw, err := g.keepLoops(handshakes, s, late, routes)
+	if err != nil {
+		return err
+	}
+	defer thaw()
+	files = append(files, open...)
+	s.LastID = session.LastID()
+	if g.members.Joined != nil {
+		s.Member = g.members.Joined.Past()
+		defer s.Member.Close()
+		files = append(files, s.Member.Files()...)
+	}
+	s.Journal = g.report.Journal.Keep()
+	s.Files, s.Frozen = files, time.Now()
+	var b bytes.Buffer
+	if err := gob.NewEncoder(&b).Encode(s); err != nil {
+		return fmt.Errorf("state not written: %w", err)
+	}
+	return replace(b.Bytes(), files)
+}
+
+// holdRequests has new requests wait until goOn is called, and gives those in flight [accept.HandoverGrace] to finish.
+// Operators' streams leave in order and come back.
+func (g handover) holdRequests(ctx context.Context) (goOn func()) {
+	deadline := time.Now().Add(accept.HandoverGrace)
+	release := g.sockets.Hold(ctx, g.management.visits.end)
+	awaitEnd(ctx, g.traffic.Sessions, findDoomed(ctx, g.traffic.Sessions, true), deadline)
+	return func() {
+		g.management.visits.begin(g.tasks.Ctx)
+		release()
+	}
+}
+
+// keepKnowledge describes what this gateway knows besides its conversations, while the loops run.
+// It returns the files that the new process has to get, which the caller closes if there will be none.
+func (g handover) keepKnowledge(s *state, routes *kept.Routes) (files []int, err error) {
+	s.Began, s.Reloads, s.Secret = g.process.began, g.process.reloads+1, g.listeners.Secret
+	s.Steering, s.Members = g.steering().Keep(routes), g.members.Keep(routes)
+	s.Background, err = g.keepBackground(routes)
+	s.Doors = g.management.listeners.Keep()
+	for _, k := range s.Doors {
+		files = append(files, k.FD)
+	}
+	if g.given.Log != nil {
+		s.Log = g.given.Log.Keep()
+		g.given.Log.Flush()
+	}
+	return files, err
+}
+
+// keepBackground is called while the loops run, as it asks them for their counts.
+func (g handover) keepBackground(routes *kept.Routes) ([]byte, error) {
+	counts := keptCounts{
+		Requests: g.pages.Requests.Keep(routes), Refusals: g.refusals.Keep(routes), SentOn: g.balancers.Keep(routes),
+		Sent: g.members.Table.KeepSent(), Failures: g.logins.Keep(routes),
+	}
+	var b bytes.Buffer
+	err := gob.NewEncoder(&b).Encode(&background{g.management.server.Keep(), counts})
+	if err != nil {
+		err = fmt.Errorf("what operators see: %w", err)
+	}
+	return b.Bytes(), err
+}

@@ -1,0 +1,159 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"runtime/debug"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/service/directory"
+	"github.com/kzfast/kzfast/internal/service/httpproxy"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+func makeHTTPProxy(g *Gateway, s *service) error {
+	c, p := s.conf, s.conf.HTTPProxy
+	o := httpproxy.Options{
+		Upstream: upstreamOptions(&p.Upstream), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
+		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
+		Forwarded:    httpproxy.Forwarded(p.UseForwarded),
+		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations),
+		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
+		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),
+		UserHeader: p.UserHeader, RolesHeader: p.RolesHeader, Relayed: front.RelayedClient, Hidden: access.IsPass,
+		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
+		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c),
+		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout,
+		KeepAliveConnections: cmp.Or(c.ConnectOptions.KeepaliveConnections, idleConnections(readUsage().filesLimit, g.proxies())),
+		Logger:               g.log.With("service", c.Name),
+	}
+	if !g.cfg.Own {
+		o.Name = "kaazing"
+	}
+	for _, u := range c.Connects {
+		t, err := webServer(g, c, u)
+		if err != nil {
+			return err
+		}
+		if o.Targets = append(o.Targets, t); t.TLS != nil {
+			o.Trust = func() any { return g.stores.Roots() }
+		}
+	}
+	if o.Trust == nil && o.Redirects > 0 { // one may lead to TLS
+		if err := g.stores.OpenTrust(); err != nil {
+			o.Logger.Warn("truststore not read: redirects lead to servers of public authorities only", "err", err)
+		}
+	}
+	h := httpproxy.New(o)
+	s.run = h
+	s.site = func(a *conf.Accept) session.Site {
+		u, _ := url.Parse(a.URI.String()) // conf has read it
+		return h.At(u)
+	}
+	return nil
+}
+
+// webServer is a back end of an http.proxy.
+func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
+	if t.Connect, err = url.Parse(u.String()); err != nil {
+		return t, err
+	}
+	if !c.Carrier(u).TLS {
+		t.Connect.Scheme = "http"
+	}
+	over, config, err := g.dial.TLSTo(u, c)
+	t.Addrs, t.TLS, t.Probe, t.Reversed = g.dial.Addrs(c, u), over, makeProbe(g, c, u, config), c.Carrier(u).Reversed
+	return t, err
+}
+
+// idleConnections is how many idle connections to its back end an http.proxy keeps, when there are
+// so many of them: together they use a twentieth of the files that this process may open.
+func idleConnections(files, proxies int) int { return min(200, max(files/20/proxies, 2)) }
+
+// proxies counts the services of type http.proxy.
+func (g *Gateway) proxies() (n int) {
+	for _, s := range g.cfg.Services {
+		if s.Type == "http.proxy" {
+			n++
+		}
+	}
+	return n
+}
+
+func mappings(list []conf.Mapping) []httpproxy.Mapping {
+	var out []httpproxy.Mapping
+	for _, m := range list {
+		out = append(out, httpproxy.Mapping{From: m.From, To: m.To})
+	}
+	return out
+}
+
+// makeDirectory builds a directory service, with one handler for each accept
+// path. A base directory that does not exist is no reason not to start the
+// others: it is said once, and every request is answered 404.
+func makeDirectory(g *Gateway, s *service) error {
+	p := s.conf.Directory
+	if g.management.hasCenter(s.conf) {
+		g.management.makeCenter(s)
+		return nil
+	}
+	o := directory.Options{
+		Dir: p.Directory, Welcome: p.WelcomeFile, ErrorPages: p.ErrorPages,
+		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
+		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery,
+	}
+	for _, l := range p.Locations {
+		at := directory.Location{Patterns: l.Patterns}
+		for _, d := range l.CacheControl {
+			at.CacheControl = append(at.CacheControl, directory.Directive(d))
+		}
+		o.Locations = append(o.Locations, at)
+	}
+	if _, err := os.Stat(p.Directory); errors.Is(err, fs.ErrNotExist) {
+		g.log.Warn("directory missing", "service", s.conf.Name, "directory", p.Directory)
+	}
+	if g.services.files == nil {
+		g.services.files = directory.NewMemory(min(mostInMemory, debug.SetMemoryLimit(-1)/16))
+	}
+	o.Memory = g.services.files
+	if s.conf.AcceptOptions.ServerHeader {
+		o.Server = g.cfg.Gateway.ServerHeader
+	}
+	byPath := make(map[string]*directory.Handler) // accepts that differ in scheme or host share one
+	of := func(a *conf.Accept) (*directory.Handler, error) {
+		o := o
+		o.Prefix = a.URI.Path
+		if h := byPath[o.Prefix]; h != nil {
+			return h, nil
+		}
+		h, err := directory.New(o)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		byPath[o.Prefix] = h
+		return h, nil
+	}
+	s.http = func(a *conf.Accept) (http.Handler, error) {
+		h, err := of(a)
+		return nethttp.Bodiless(h), err
+	}
+	if nethttp.Limited(s.conf.AcceptOptions.MaximumOutboundRate) == 0 { // which only net/http keeps
+		s.site = func(a *conf.Accept) session.Site {
+			h, _ := of(a) // http tells the error
+			return h
+		}
+	}
+	return nil
+}
+
+// mostInMemory is how many bytes of files a gateway keeps in memory, if its memory limit does not
+// ask for less.
+const mostInMemory = 64 << 20

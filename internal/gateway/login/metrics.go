@@ -1,0 +1,71 @@
+package login
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/auth"
+	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/latency"
+)
+
+// loginResults are the values of the label result.
+var loginResults = [...]string{"ok", "denied", "error", "expired"}
+
+// loginCounts are the logins of a realm. Any goroutine adds to them.
+type loginCounts struct {
+	results [len(loginResults)]atomic.Uint64
+	took    latency.Histogram
+}
+
+// count adds a login. That of a user who lacks a role is good: see [guard].lacking.
+func (c *loginCounts) count(r *auth.Result, took time.Duration) {
+	i := 1
+	switch {
+	case r.Status == auth.OK, r.Lacks != "":
+		i = 0
+	case r.Status == auth.Unavailable:
+		i = 2
+	case r.Expired:
+		i = 3
+	}
+	c.results[i].Add(1)
+	c.took.Add(took)
+}
+
+// Measure is a [metrics.Source].
+func (l *Logins) Measure(e metrics.Emitter) {
+	for c, r := range l.realms {
+		scheme := c.Scheme
+		if scheme == "" {
+			scheme = "certificate"
+		}
+		for i, result := range loginResults {
+			e.Value(metrics.AuthAttempts, float64(r.results[i].Load()), c.Name, scheme, result)
+		}
+		counts, sum := r.took.Read()
+		e.Histogram(metrics.AuthDuration, counts, sum, c.Name)
+	}
+	for _, g := range l.guards {
+		for i, role := range g.roles {
+			e.Value(metrics.AuthorizationDenied, float64(g.lacking[i].Load()), g.service, role)
+		}
+	}
+}
+
+// Keep implements [kept.Subject]: the logins that have failed lately, by realm.
+func (l *Logins) Keep(*kept.Routes) map[string][]auth.KeptFailures {
+	all := make(map[string][]auth.KeptFailures)
+	for c, r := range l.realms {
+		all[c.Name] = r.Failures.Keep()
+	}
+	return all
+}
+
+// Resume implements [kept.Subject].
+func (l *Logins) Resume(all map[string][]auth.KeptFailures, _ *kept.Routes) {
+	for c, r := range l.realms {
+		r.Failures.Resume(all[c.Name])
+	}
+}

@@ -1,0 +1,57 @@
+package login
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/auth"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+type deadServer struct{}
+
+func (deadServer) Login(context.Context, *auth.Credentials) ([]string, error) {
+	return nil, errors.New("no answer")
+}
+
+// Credentials that no server is asked about say nothing of the server.
+func TestBadCredentialsDoNotEndAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		r := &realm{
+			Realm: auth.Realm{Modules: []auth.Module{{Login: deadServer{}}}}, ctx: t.Context(),
+			queue: make(chan struct{}, 1), asking: make(chan struct{}, 1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
+		}
+		defer r.end()
+		r.check(auth.Client{}, []byte("Basic am9lOng="), nil)
+		time.Sleep(2 * time.Second)
+		r.check(auth.Client{}, []byte("Basic ?"), nil)
+		synctest.Wait()
+		if got := log.String(); !strings.Contains(got, "back end failed") || strings.Contains(got, "works again") {
+			t.Errorf("logged %q", got)
+		}
+	})
+}
+
+// Nor does a user whom another module knows.
+func TestUserOfFileSaysNothingOfServer(t *testing.T) {
+	r := &realm{
+		Realm: auth.Realm{Modules: []auth.Module{
+			{Success: auth.Sufficient, Login: auth.NewUsers([]auth.User{{Name: "joe", Password: "secret"}})}, {Login: deadServer{}},
+		}},
+		ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
+		queue: make(chan struct{}, 1), asking: make(chan struct{}, 1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
+	}
+	defer r.end()
+	stranger := r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("stranger:secret"))), nil)
+	joe, _ := r.checkAtOnce(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("joe:secret"))), nil)
+	if worked, failed, _ := r.down.Trials(); stranger.Status != auth.Unavailable || joe.Status != auth.OK || worked != 0 || failed != 1 {
+		t.Errorf("stranger %v, joe %v; the server is said to have worked %d times, and failed %d times", stranger.Status, joe.Status, worked, failed)
+	}
+}

@@ -1,0 +1,179 @@
+package login
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/logincache"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A timedService ends each conversation when its login does, by the realm's
+// session-timeout or the end of the client's token, whatever carries it.
+type timedService struct {
+	session.Service
+	life time.Duration // 0: no limit
+	open bool          // nobody has to log in, though some did before a reload
+
+	clients *logincache.Clients // of all members; nil if none is known
+}
+
+// maxLife is what a loop's timer can hold with certainty; tokens may name any year.
+const maxLife = 365 * 24 * time.Hour
+
+// WithTimeout is s with the timeout of its realm, if it has one.
+func (l *Logins) WithTimeout(s session.Service, c *conf.Service) session.Service {
+	switch {
+	case s == nil:
+		return nil
+	case !c.Protected:
+		return &timedService{Service: s, open: true}
+	}
+	return &timedService{Service: s, life: c.Realm.SessionTimeout, clients: l.Clients}
+}
+
+// Life is how long a conversation may last: until its login expires, but not longer than
+// the session-timeout of its realm. 0 is no limit.
+func Life(timeout time.Duration, expires time.Time) time.Duration {
+	if expires.IsZero() {
+		return timeout
+	}
+	left := min(max(time.Until(expires), 1), maxLife)
+	if timeout > 0 {
+		return min(left, timeout)
+	}
+	return left
+}
+
+// closeCode is what a WebSocket is told at the end of its life: its session-timeout is over, or its login expired earlier.
+func closeCode(life, timeout time.Duration) (code wsproto.Code, reason string) {
+	if life != timeout {
+		return wsproto.CodePolicyViolation, "login expired"
+	}
+	return wsproto.CodeNormal, ""
+}
+
+// Open implements [session.Service].
+func (s *timedService) Open(ch session.Channel, o *session.Open) session.Receiver {
+	t, _ := o.Ticket.(*ticket)
+	return s.limit(ch, s.Service.Open(ch, o), o.Principal, 0, o.Expires, t)
+}
+
+// Continue implements [session.Continuer].
+func (s *timedService) Continue(ch session.Channel, kept any, p session.Passage) session.Receiver {
+	next, ok := s.Service.(session.Continuer)
+	if !ok {
+		ch.Close(wsproto.CodeServiceRestart, "")
+		return nil
+	}
+	var expires time.Time
+	var t *ticket
+	if k, timed := kept.(*keptLife); timed {
+		kept = k.Inner
+		if l, err := logincache.ReadLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
+			t = &ticket{Login: *l}
+		}
+		if k.Login > 0 {
+			expires = time.Now().Add(k.Login)
+		}
+	}
+	user, age := session.LoginOf(ch)
+	return s.limit(ch, next.Continue(ch, kept, p), user, age, expires, t)
+}
+
+// limit ends a conversation of user, whose login was age ago and expires, in time.
+func (s *timedService) limit(ch session.Channel, recv session.Receiver, user string, age time.Duration, expires time.Time, t *ticket) session.Receiver {
+	timeout := s.life
+	if timeout > 0 {
+		timeout = max(timeout-age, 1)
+	}
+	life := Life(timeout, expires)
+	code, reason := closeCode(life, timeout)
+	if recv == nil || user == "" || life == 0 && t == nil || s.open {
+		return recv
+	}
+	r := &timedReceiver{Receiver: recv, expires: expires, stop: func() {}}
+	if life > 0 {
+		r.stop = ch.Worker().Loop.After(life, func() {
+			session.Because(ch, session.ByLogin)
+			ch.Close(code, reason)
+		})
+	}
+	if t != nil {
+		r.hold(ch, t, s.clients)
+	}
+	return r
+}
+
+// A timedReceiver has the timer that ends its conversation.
+type timedReceiver struct {
+	session.Receiver
+	expires time.Time // the login; zero for never
+	stop    func()
+
+	ticket  *ticket // nil: no other member knows of it
+	clients *logincache.Clients
+}
+
+func init() { columns.Register("life", new(keptLife)) }
+
+// A keptLife is a timedReceiver on its way into the new process.
+type keptLife struct {
+	Login  time.Duration // until it expires; 0 for never
+	Ticket []byte        // an [logincache.Login]; nil without
+	Inner  any
+}
+
+// Keep implements [session.Keeper].
+func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
+	k := new(keptLife)
+	if !r.expires.IsZero() {
+		k.Login = max(time.Until(r.expires), 1)
+	}
+	if r.ticket != nil {
+		k.Ticket = r.ticket.Append(nil)
+	}
+	inner, ok := r.Receiver.(session.Keeper)
+	if ok {
+		k.Inner, ok = inner.Keep(p)
+	}
+	return k, ok
+}
+
+// SaidAll implements [session.Replier].
+func (r *timedReceiver) SaidAll(ch session.Channel) bool {
+	next, ok := r.Receiver.(session.Replier)
+	return ok && next.SaidAll(ch)
+}
+
+// Closed implements [session.Receiver].
+func (r *timedReceiver) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
+	r.stop()
+	r.release()
+	r.Receiver.Closed(ch, code, reason)
+}
+
+// A timedSite ends the upgraded connections and streaming responses of a site when the login of their client does.
+type timedSite struct {
+	session.Site
+	life time.Duration // 0: no limit
+}
+
+// SiteWithTimeout is s with the timeout of its realm, if it has one.
+func SiteWithTimeout(s session.Site, c *conf.Service) session.Site {
+	if !c.Protected {
+		return s
+	}
+	return &timedSite{s, c.Realm.SessionTimeout}
+}
+
+// Visit implements [session.Site].
+func (s *timedSite) Visit(v session.Visit) session.Visitor {
+	if life := Life(s.life, v.Expires()); life > 0 {
+		code, reason := closeCode(life, s.life)
+		v.EndsIn(life, code, reason)
+	}
+	return s.Site.Visit(v)
+}

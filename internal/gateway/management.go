@@ -1,0 +1,172 @@
+package gateway
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// management lets operators in: the commands of kzfast by a unix socket, others at addresses of their own and at
+// directory services.
+type management struct {
+	cfg    *conf.Config
+	log    *slog.Logger
+	tasks  *tasks.Group
+	stores *trust.Stores
+	remedy func(network string, addr netip.AddrPort, err error) string
+
+	server    *admin.Server
+	users     access.Users // nil: none has a password
+	centers   []*center
+	visits    visits            // at centers; they end with Stop, before the gateway's tasks
+	listeners inherit.Listeners // for operators and probes
+	changes   sync.RWMutex      // read-locked for each change by an operator, locked by a reload
+}
+
+// serve has the API answer. calls are those of other members; nil in no cluster.
+func (m *management) serve(o admin.Options, calls net.Listener) error {
+	operators := &m.cfg.Gateway.Operators
+	m.server = admin.New(o)
+	m.tasks.Go(func() { m.server.Run(m.tasks.Ctx) })
+	if calls != nil {
+		m.tasks.Go(func() { _ = m.server.ServeMembers(calls) })
+	}
+	if err := m.serveOperators(operators); err != nil {
+		return err
+	}
+	return m.serveProbes(operators)
+}
+
+// serveSocket opens the unix socket for the commands of kzfast. A gateway that cannot have
+// one serves its clients all the same. While another gateway has it, which may be the one
+// that this one takes over from, it tries again.
+func (m *management) serveSocket() {
+	path := cmp.Or(m.cfg.Gateway.Operators.Socket, access.SocketPath(m.cfg.File))
+	wait, err := m.server.ServeSocket(m.tasks.Ctx, path)
+	if errors.Is(err, access.ErrBusy) {
+		m.log.Warn("admin socket taken", "path", path, "remedy", "end the other gateway of this configuration, or name another path in <kz:admin.socket>")
+		m.tasks.Go(func() {
+			for errors.Is(err, access.ErrBusy) && m.tasks.Ctx.Err() == nil {
+				m.tasks.Pause(time.Second)
+				wait, err = m.server.ServeSocket(m.tasks.Ctx, path)
+			}
+			if err == nil {
+				m.log.Info("admin socket", "path", path)
+				wait()
+			}
+		})
+		return
+	}
+	if err != nil {
+		m.log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
+		m.serveWithoutFiles(path)
+		return
+	}
+	m.tasks.Go(wait)
+	m.log.Info("admin socket", "path", path)
+}
+
+// serveWithoutFiles answers 'kzfast healthcheck' where there can be no socket at path.
+func (m *management) serveWithoutFiles(path string) {
+	l, err := access.ListenForProbes(path)
+	if err != nil {
+		m.log.Debug("no socket for probes", "err", err)
+		return
+	}
+	m.tasks.Go(m.server.ServeProbes(m.tasks.Ctx, l, false))
+}
+
+// serveOperators opens the address of the Command Center.
+func (m *management) serveOperators(o *conf.Operators) error {
+	var secure *tls.Config
+	if o.TLS {
+		if m.stores.Keys == nil {
+			return fmt.Errorf("<kz:admin.listen> %s: there is no certificate", o.Listen.Socket())
+		}
+		secure = &tls.Config{GetCertificate: m.stores.Keys.For(o.Listen.Host), CipherSuites: accept.Suites, CurvePreferences: accept.Curves}
+	}
+	return m.listen(o.Listen, func(l net.Listener) (func(), error) {
+		if at := l.Addr().(*net.TCPAddr); secure == nil && !at.IP.IsLoopback() {
+			return nil, fmt.Errorf("%s is reached from other machines, so passwords need TLS; write 127.0.0.1", at)
+		}
+		m.log.Info("command center", "addr", l.Addr().String(), "tls", secure != nil)
+		return m.server.Serve(m.tasks.Ctx, l, secure), nil
+	})
+}
+
+// serveProbes opens the address of load balancers and orchestrators.
+func (m *management) serveProbes(o *conf.Operators) error {
+	return m.listen(o.Probe, func(l net.Listener) (func(), error) {
+		m.listeners.Exempt(l) // a probe that waits for a reload would fail
+		m.log.Info("probes", "addr", l.Addr().String(), "metrics", o.Metrics)
+		return m.server.ServeProbes(m.tasks.Ctx, l, o.Metrics), nil
+	})
+}
+
+// reserve opens the addresses that the old process did not have, while it can still go on.
+func (m *management) reserve() error {
+	for _, b := range []conf.Bind{m.cfg.Gateway.Operators.Listen, m.cfg.Gateway.Operators.Probe} {
+		if err := m.listen(b, func(l net.Listener) (func(), error) { return func() {}, l.Close() }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listen has serve answer at the addresses of a bind, if there is one.
+func (m *management) listen(b conf.Bind, serve func(net.Listener) (wait func(), err error)) error {
+	if b.Port == 0 {
+		return nil
+	}
+	addrs, err := b.Resolve(conf.SystemResolver{})
+	if err != nil {
+		return fmt.Errorf("<%s>: %w", b.Option, err)
+	}
+	if b.Host == "" && b.Iface == "" {
+		addrs = addrs[:1] // with package net, 0.0.0.0 is for IPv6 too
+	}
+	for _, addr := range addrs {
+		l, err := m.listeners.Listen("tcp", addr.String(), func() (net.Listener, error) { return net.Listen("tcp", addr.String()) })
+		if err != nil {
+			return fmt.Errorf("<%s>: %w%s", b.Option, err, m.remedy("tcp", addr, err))
+		}
+		wait, err := serve(l)
+		if err != nil {
+			l.Close()
+			return fmt.Errorf("<%s>: %w", b.Option, err)
+		}
+		m.tasks.Go(wait)
+	}
+	return nil
+}
+
+// knownHosts are the names by which browsers may call the operators' address.
+func knownHosts(cfg *conf.Config) []string {
+	hosts := slices.Clone(cfg.Gateway.Operators.Hosts)
+	if host := cfg.Gateway.Operators.Listen.Host; host != "" {
+		hosts = append(hosts, host)
+	}
+	for _, s := range cfg.Services {
+		for _, a := range s.Accepts {
+			hosts = append(hosts, strings.ToLower(a.URI.Host))
+		}
+	}
+	return hosts
+}

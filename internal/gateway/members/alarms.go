@@ -1,0 +1,51 @@
+package members
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/balance"
+)
+
+// Troubles has an alarm for each member that takes clients, and that those who are redirected there do
+// not reach, as members see no fault in it: they have another way to one another. Others are about releases.
+func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
+	for _, u := range m.Table.Unreached() {
+		whose := "a part of the clients that are sent there does not reach it"
+		if u.Missing == u.Sent {
+			whose = "no client that is sent there reaches it"
+		}
+		list = append(list, api.Trouble{Alarm: api.Alarm{
+			Name: "member_unreached", Severity: api.Warning, About: u.Member,
+			Text: fmt.Sprintf("member %s takes clients, but %s; they come back and are sent to others", strings.TrimPrefix(m.nameOf(u.Member), "tcp://"), whose),
+			Remedy: "open " + strings.Join(m.addressesOf(u.Member), ", ") +
+				" to clients, in firewalls and by an address that they can reach; or give the balancer <kz:balancer.mode> relay, which sends no client there",
+		}})
+	}
+	return append(append(list, m.addrWatch.troubles(m.ID)...), m.releaseAlarms(now)...)
+}
+
+// nameOf is how operators know a member.
+func (m *Members) nameOf(id string) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if o := m.others[id]; o != nil {
+		return o.name
+	}
+	return id
+}
+
+// addressesOf are those at which the clients of another member arrive.
+func (m *Members) addressesOf(id string) (list []string) {
+	m.Table.Doors(func(member string, doors []balance.Door, _ uint64) {
+		for _, d := range doors {
+			if member == id {
+				list = append(list, fmt.Sprintf("port %d of %s", d.Port, d.Host))
+			}
+		}
+	})
+	return list
+}

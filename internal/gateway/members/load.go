@@ -1,0 +1,96 @@
+package members
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
+)
+
+// loadPeriod is how often a member tells the others how many sessions it has,
+// when that has changed. balance believes a sample for five of them.
+const loadPeriod = time.Second
+
+// Run keeps the others informed until the gateway stops, and finds out how they do. Without a cluster there is
+// nothing to do.
+func (m *Members) Run(l Load, hasRoom func() bool) {
+	if m.Joined != nil {
+		m.Tasks.Go(func() { m.tellLoad(l) })
+		m.Tasks.Go(func() { m.watchRoom(hasRoom) })
+		m.Tasks.Go(m.Reach.watch)
+	}
+}
+
+// Arrived counts a client of ours.
+func (m *Members) Arrived(c front.Client) { m.Arrivals.Add(balance.VisitorAt(c.RemoteAddr().Addr())) }
+
+// A Load says what the members tell each other about their clients.
+type Load struct {
+	Sessions func() int  // of our own services: those that balancers tunnel to other members count there
+	Release  func(n int) // sends so many of our clients back to the balancers; nil keeps them
+}
+
+// tellLoad runs until the gateway stops. A sample is the number of sessions
+// as a varint, which the next one corrects, and who has arrived since the last (see [balance.Arrivals]).
+func (m *Members) tellLoad(l Load) {
+	t := time.NewTicker(loadPeriod)
+	defer t.Stop()
+	for {
+		select {
+		case <-m.Tasks.Ctx.Done():
+			return
+		case <-t.C:
+			n := uint64(l.Sessions())
+			b := binary.AppendUvarint(nil, n)
+			size := len(b)
+			b = m.Arrivals.Append(b)
+			m.Joined.Load(b)
+			m.Table.HearArrivals(m.ID, b[size:])
+			m.Own.republishLoad(uint32(n))
+			if l.Release != nil { // when we have more than our share of them, as after a restart of another member
+				l.Release(m.Table.Surplus())
+			}
+		}
+	}
+}
+
+// onLoad takes another member's sample.
+func (m *Members) onLoad(id string, b []byte) {
+	n, size := binary.Uvarint(b)
+	o := m.others[id]
+	if size <= 0 || n > 1<<31 || o == nil || o.advert == nil {
+		return
+	}
+	sample := *o.advert
+	sample.Conns = uint32(n)
+	o.advert = &sample
+	m.Table.Set(id, &sample)
+	m.Table.HearArrivals(id, b[size:])
+}
+
+// roomPeriod is how often a member looks whether it is full.
+const roomPeriod = 100 * time.Millisecond
+
+// roomAgain is how long there must be room for a full member to say so: each
+// change of mind is an advert to everybody.
+const roomAgain = time.Second
+
+// watchRoom tells everybody when the member has become full and when it has room
+// again, until the gateway stops.
+func (m *Members) watchRoom(hasRoom func() bool) {
+	t := time.NewTicker(roomPeriod)
+	defer t.Stop()
+	var last time.Time // when there was no room
+	for {
+		select {
+		case <-m.Tasks.Ctx.Done():
+			return
+		case now := <-t.C:
+			if !hasRoom() {
+				last = now
+			}
+			m.Own.setFull(now.Sub(last) < roomAgain)
+		}
+	}
+}

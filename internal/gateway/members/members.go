@@ -1,0 +1,293 @@
+// Package members is what a member knows of the others in its cluster, and what it tells them: who is there, which
+// of their offers count, and whether clients get in at them.
+package members
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/certs/acme"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// StandaloneID is the member id of a gateway without a cluster.
+const StandaloneID = "tcp://standalone:0"
+
+// Options say who this member is and whom its news concern.
+type Options struct {
+	Config   *conf.Config
+	Log      *slog.Logger
+	Report   *report.Reporter
+	Tasks    *tasks.Group
+	Panics   *panics.Catcher
+	Dialer   *dial.Dialer
+	LinkDown func(id string)
+	Heard    func(cluster.Event)                                         // every event, in order
+	Moved    func()                                                      // the others reach this member elsewhere than it says
+	Past     *cluster.Past                                               // of a reload; nil: none
+	Remedy   func(network string, addr netip.AddrPort, err error) string // for an address that cannot be opened
+}
+
+// Members are all of a cluster, as this one knows them. Events come one at a time and in order.
+type Members struct {
+	Options
+	ID      string           // of this one
+	release string           // that it runs
+	joining cluster.Options  // how the cluster is joined
+	settled chan struct{}    // closed when cluster is set; events wait for it
+	Joined  *cluster.Cluster // nil: standalone
+	Table   *balance.Directory
+	Own     *Advert
+	Reach   *reach
+	Listing *listing
+	ACME    *acme.Manager // whose challenges members answer for each other; nil without
+	ownHost func() string // see findHost
+
+	Arrivals  balance.Arrivals
+	strangers outsiders // their release is not understood here
+	leftOut   outsiders // no connect names them
+	addrWatch addrWatcher
+	newcomers newcomers
+
+	mu     sync.Mutex // held by onEvent and settle; guards what follows
+	claims *claims    // nil: every target counts
+	// banner are the members of the first banner until the events have come
+	// that far; then nil.
+	banner []cluster.Member
+	others map[string]*other
+}
+
+// An other is another member, under its id. What it said of itself is remembered when it is gone.
+type other struct {
+	instance uint64
+	name     string        // kz:name, else the id
+	state    balance.State // Starting until it has said something
+	since    time.Time     // of state
+	unlinked bool
+
+	advert *balance.Advert // what counts of its offers; nil while there is none
+	claim  *claim          // all that it offers, if not everything counts
+}
+
+// maxOthers bounds the members remembered that are gone.
+const maxOthers = 4096
+
+// other finds or makes what is known of a member. mu is held.
+func (m *Members) other(id string) *other {
+	o := m.others[id]
+	if o == nil {
+		if len(m.others) >= maxOthers {
+			maps.DeleteFunc(m.others, func(_ string, o *other) bool { return o.advert == nil && o.claim == nil })
+		}
+		o = &other{name: id}
+		m.others[id] = o
+	}
+	return o
+}
+
+// New makes those of a configuration.
+func New(o Options, version string) (m *Members, err error) {
+	m = &Members{Options: o, ID: StandaloneID, settled: make(chan struct{}), others: make(map[string]*other), release: version}
+	m.ownHost = sync.OnceValue(m.findHost)
+	if o.Config.Cluster != nil {
+		if m.joining, err = clusterOptions(o.Config.Cluster, o.Log, version); err != nil {
+			return nil, err
+		}
+		m.joining.Before = o.Past
+		m.ID, _ = m.joining.MemberID() // the start says what is wrong with them
+	}
+	m.Table = balance.New(balance.Options{SelfID: m.ID, Even: o.Config.Gateway.RebalanceRate > 0, Logger: o.Log})
+	m.Listing = &listing{log: o.Log, report: o.Report, tasks: o.Tasks, table: m.Table}
+	m.Reach = newReach(o.Dialer, m.Table, o.Panics)
+	m.Own = &Advert{member: m.ID, table: m.Table, listing: m.Listing, off: make(map[[2]string]bool), send: m.advertise}
+	return m, nil
+}
+
+// Join starts the membership; it does not wait for other members. kept is what a reload has left; nil: nothing.
+func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
+	c := m.Config.Cluster
+	if c == nil {
+		return nil
+	}
+	m.joining.Events = m.onEvent
+	began := time.Now()
+	if kept != nil { // the process before has been there
+		began = began.Add(-time.Hour)
+	}
+	m.newcomers.recordStart(began)
+	var err error
+	m.Joined, err = cluster.Start(ctx, m.joining)
+	defer close(m.settled)
+	if err != nil {
+		m.Log.Error(fmt.Sprintf("Unable to initialize cluster due to an exception: %v", err), "event", "cluster.join_failed")
+		return m.joinFault(c.Pos, err)
+	}
+	self := m.Joined.Self()
+	if m.Joined.Open() && !c.Insecure {
+		m.claims = &claims{log: m.Log, self: self.Addr.Addr(), found: m.Joined.Found, others: m.others}
+		m.Tasks.Go(m.settle)
+	}
+	m.Tasks.Go(func() { m.addrWatch.watch(m) })
+	if m.ACME != nil {
+		m.expectChallenges()
+	}
+	if kept != nil {
+		m.Listing.members(m.Joined.Members())
+		m.Resume(*kept, nil)
+	} else {
+		m.greet(m.Joined.Members())
+	}
+	m.Report.Mark("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
+	return nil
+}
+
+// greet prints the first banner. Members in it are no news any more.
+func (m *Members) greet(list []cluster.Member) {
+	m.Listing.members(list)
+	if len(list) > 1 {
+		m.banner = list
+	}
+}
+
+// news reports whether a coming or going is not in the first banner already.
+func (m *Members) news(e cluster.Event) bool {
+	if m.banner == nil {
+		return true
+	}
+	same := len(e.Members) == len(m.banner)
+	for _, x := range e.Members {
+		same = same && slices.ContainsFunc(m.banner, func(y cluster.Member) bool { return x.ID == y.ID && x.Instance == y.Instance })
+	}
+	if same {
+		m.banner = nil
+	}
+	return false
+}
+
+func (m *Members) onEvent(e cluster.Event) {
+	<-m.settled
+	if m.Joined == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.chronicle(e)
+	if m.Heard != nil {
+		m.Heard(e)
+	}
+	switch id := e.Member.ID; e.Kind {
+	case cluster.Online:
+		m.online(e)
+	case cluster.Gone:
+		m.gone(e)
+	case cluster.Changed:
+		m.changed(e)
+	case cluster.Load:
+		m.onLoad(id, e.Advert)
+	case cluster.LinkDown:
+		m.Table.SetLink(id, false)
+		m.LinkDown(id)
+		m.Log.Debug("member link down", "member", id)
+	case cluster.LinkUp:
+		m.Table.SetLink(id, true)
+		if m.claims != nil {
+			m.judgeAgain()
+		}
+		m.Log.Debug("member link up", "member", id)
+	case cluster.Unnamed:
+		m.leftOut.record(e)
+	case cluster.Refused:
+		m.strangers.record(e)
+		m.Log.Warn("member not taken: another release", "member", id, "release", e.Member.Product, "own", m.release, "err", e.Reason)
+	case cluster.Conflict:
+		m.Log.Error("member conflict", "event", "cluster.conflict", "member", id, "addr", e.Member.Addr.String())
+	}
+}
+
+func (m *Members) online(e cluster.Event) {
+	id := e.Member.ID
+	m.strangers.forget(id)
+	before := m.others[id]
+	restarted := before != nil && before.instance != 0 && before.instance != e.Member.Instance
+	o := m.other(id)
+	o.instance, o.state, o.since, o.unlinked = e.Member.Instance, balance.Starting, time.Now(), false
+	m.newcomers.recordJoin(id, o.since)
+	m.HearChallenges(id, acme.Unheard)
+	if !m.news(e) {
+		return
+	}
+	m.Listing.members(e.Members)
+	m.Report.Mark("cluster.member_up", "Cluster member %s is now online", id)
+	if restarted {
+		m.Report.Detail("Cluster member %s restarted", id)
+	}
+	m.Report.Detail("Firing member added for : %s", id)
+	m.Report.Say("Member Added")
+	m.Listing.Print()
+}
+
+// changed takes over what a member says about itself.
+func (m *Members) changed(e cluster.Event) {
+	id := e.Member.ID
+	a, err := balance.DecodeAdvert(e.Advert)
+	if err != nil {
+		m.Log.Warn("advert refused", "member", id, "err", err)
+		return
+	}
+	m.hear(id, a)
+	m.HearChallenges(id, a.Challenges)
+	if m.claims != nil {
+		a = m.claims.take(e.Member, a)
+	}
+	m.offered(id, a)
+}
+
+// offered makes an advert count. mu is held.
+func (m *Members) offered(id string, a *balance.Advert) {
+	o := m.other(id)
+	was := o.advert
+	o.advert = a
+	m.Table.Set(id, a)
+	m.Table.Doors(func(_ string, doors []balance.Door, _ uint64) {
+		for _, d := range doors { // so that their names are known when the first client is tunnelled
+			m.Dialer.Address(d.Host, d.Port)
+		}
+	})
+	if a.State == balance.Draining && (was == nil || was.State != balance.Draining) {
+		m.Report.Mark("cluster.member_draining", "Cluster member %s is draining", id)
+	}
+	m.Listing.soon()
+}
+
+// Leave takes this member out of the cluster.
+func (m *Members) Leave(ctx context.Context) {
+	if err := m.Joined.Leave(ctx); err != nil {
+		m.Log.Debug("leave not confirmed", "err", err)
+	}
+	m.Joined.Shutdown()
+	m.Table.Drop(m.ID)
+	m.Report.Say("Member Removed")
+	m.Listing.Print()
+}
+
+// advertise tells the others what this member offers.
+func (m *Members) advertise(advert []byte) {
+	if m.Joined != nil {
+		_ = m.Joined.Advertise(advert) // which logs what is too long
+	}
+}
+
+// Alone reports whether there is no other member.
+func (m *Members) Alone() bool { return m.Joined == nil || len(m.Joined.Members()) < 2 }

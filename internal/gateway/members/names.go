@@ -1,0 +1,122 @@
+package members
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+)
+
+// CheckPublicNames compares where the names of the balancers lead with the members. A name that leads to
+// none of them is that of a load balancer in front, or of an address that members take turns to have.
+func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
+	if m.Joined == nil {
+		return nil
+	}
+	others := m.addressesOfOthers(ctx)
+	seen := make(map[string]bool)
+	for _, a := range m.balancerAccepts() {
+		host, bind := a.URI.Host, a.Bind
+		if _, literal := a.URI.Addr(); literal || host == "localhost" || a.URI.Iface != "" || bind.Pipe != "" || seen[host+bind.Socket()] {
+			continue
+		}
+		seen[host+bind.Socket()] = true
+		leads := m.everyAddress(ctx, host)
+		own := ownAddresses(bind)
+		hit := func(addrs []netip.Addr) bool {
+			return slices.ContainsFunc(leads, func(a netip.Addr) bool { return slices.Contains(addrs, a) })
+		}
+		if !hit(others) && !hit(own) {
+			continue
+		}
+		if len(own) > 0 && !hit(own) {
+			list = append(list, report.Finding(api.Warning, "add the address of this member to the name in the DNS",
+				"%s leads to %s and not to member %s: clients never come there first", host, addresses(leads), m.ID))
+		}
+		strangers := slices.DeleteFunc(slices.Clone(leads), func(a netip.Addr) bool { return slices.Contains(others, a) || slices.Contains(own, a) })
+		if len(strangers) > 0 && hit(others) {
+			list = append(list, report.Finding(api.Warning, "take it out of the DNS, or start a member there",
+				"%s also leads to %s, where no member is: clients who try it find nobody", host, addresses(strangers)))
+		}
+	}
+	return list
+}
+
+// balancerAccepts are where clients come who are sent to a member.
+func (m *Members) balancerAccepts() (list []*conf.Accept) {
+	for _, s := range m.Config.Services {
+		if s.Type == "balancer" && s.Tolerated == "" {
+			list = append(list, s.Accepts...)
+		}
+	}
+	return list
+}
+
+// everyAddress looks a name up until it brings nothing new: some servers give one address at a time.
+func (m *Members) everyAddress(ctx context.Context, host string) (all []netip.Addr) {
+	for {
+		found, err := m.Dialer.Names.LookUp(ctx, host)
+		before := len(all)
+		if all = conf.InOrder(append(all, found...)); err != nil || len(all) == before {
+			return all
+		}
+	}
+}
+
+// addressesOfOthers are those by which the other members are known: to members, and to clients that are sent
+// there. One that is gone for a moment keeps its place.
+func (m *Members) addressesOfOthers(ctx context.Context) (list []netip.Addr) {
+	for _, o := range m.Joined.Others() {
+		list = append(list, o.Addr.Addr())
+	}
+	var hosts []string
+	m.Table.Doors(func(_ string, doors []balance.Door, _ uint64) {
+		for _, d := range doors {
+			hosts = append(hosts, d.Host)
+		}
+	})
+	slices.Sort(hosts)
+	for _, host := range slices.Compact(hosts) {
+		if a, err := netip.ParseAddr(host); err == nil {
+			list = append(list, a)
+		} else if found, err := m.Dialer.Names.LookUp(ctx, host); err == nil {
+			list = append(list, found...)
+		}
+	}
+	return list
+}
+
+// ownAddresses are those of this host at which a socket takes clients.
+func ownAddresses(b conf.Bind) (list []netip.Addr) {
+	if !b.Any() {
+		at, _ := b.Resolve(conf.SystemResolver{})
+		for _, a := range at {
+			list = append(list, a.Addr())
+		}
+		return list
+	}
+	return HostAddresses()
+}
+
+// HostAddresses are those of this host's interfaces.
+func HostAddresses() (list []netip.Addr) {
+	all, _ := net.InterfaceAddrs()
+	for _, a := range all {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			list = append(list, p.Addr())
+		}
+	}
+	return list
+}
+
+func addresses(list []netip.Addr) string {
+	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ", "), "[]")
+}

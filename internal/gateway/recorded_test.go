@@ -1,0 +1,131 @@
+package gateway
+
+import (
+	"bytes"
+	"encoding/gob"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// What processes of earlier releases leave is read as they meant it.
+func TestRecorded(t *testing.T) {
+	recorded.Test(t, recorded.Format{Name: "state", Write: func() []byte { return fullState(t) }, Read: func(b []byte) (any, error) {
+		s, err := readWhole(b, "later", new(panics.Catcher))
+		if err != nil {
+			return nil, err
+		}
+		s.Loops, s.Background = [][]byte{[]byte("below")}, []byte("below")
+		l := s.loops[0]
+		return map[string]any{
+			"state": s.state, "loop": l.lists(), "streams": l.streams, "conversations": l.conversations, "services": l.services, "background": s.seen,
+		}, nil
+	}, Other: map[string]string{
+		"loop.4.0.Counts.LastFault": "its text is in Fault", "background.Counts.Requests.0.Counts.LastFault": "its text is in Fault",
+	}})
+}
+
+// lists are the fields of l that are no tables.
+func (l *loopState) lists() any {
+	return []any{l.Uptime, l.Requests, l.Arrivals, l.Endings, l.Tallies}
+}
+
+// fullState has every field set, and each type that may stand in a conversation.
+func fullState(t *testing.T) []byte {
+	var s state
+	var l loopState
+	var b background
+	recorded.Fill("state", &s, nil)
+	recorded.Fill("loop", &l.keptLoop, nil)
+	recorded.Fill("streams", &l.streams, nil)
+	recorded.Fill("services", &l.services, new(session.KeptMessage))
+	recorded.Fill("background", &b, nil)
+	for _, what := range columns.Registered() {
+		var list []session.Kept
+		recorded.Fill("conversation", &list, nil)
+		recorded.Fill("what", what, new(session.KeptMessage))
+		list[0].What = what
+		l.conversations = append(l.conversations, list...)
+	}
+	loop, err := l.encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Format, s.Loops, s.Background = int(formats.State.Writes), [][]byte{loop}, encoded(t, &b)
+	return encoded(t, &s)
+}
+
+func encoded(t *testing.T, v any) []byte {
+	var b bytes.Buffer
+	if err := gob.NewEncoder(&b).Encode(v); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+// A part of a state is one that is read by itself.
+type part struct {
+	row  reflect.Type
+	read func(rows reflect.Type) error // into rows of that type, or of a similar one
+}
+
+func partsOf(t *testing.T, b []byte) (list []part) {
+	var s state
+	var l keptLoop
+	if err := errors.Join(decode(b, &s), decode(s.Loops[0], &l)); err != nil {
+		t.Fatal(err)
+	}
+	coded := func(b []byte, v any) {
+		list = append(list, part{reflect.TypeOf(v), func(row reflect.Type) error { return decode(b, reflect.New(row).Interface()) }})
+	}
+	coded(b, s)
+	coded(s.Loops[0], l)
+	coded(s.Background, background{})
+	table := func(from *columns.Table, row reflect.Type) {
+		list = append(list, part{row, func(row reflect.Type) error { return columns.Into(from, reflect.New(reflect.SliceOf(row)).Interface()) }})
+	}
+	table(l.Streams, reflect.TypeFor[accept.KeptStream]())
+	table(l.Conversations, reflect.TypeFor[session.Kept]())
+	table(l.Services, reflect.TypeFor[keptService]())
+	whats := columns.Registered()
+	for _, c := range l.Conversations.Columns {
+		if c.Type != "" {
+			table(c.Structs, reflect.TypeOf(whats[c.Rows[0]]).Elem())
+		}
+	}
+	return list
+}
+
+// When a field of what is left gets another type, the next process says which, whatever it is: it never takes it for a
+// zero, and the old process can go on.
+func TestChangedTypes(t *testing.T) {
+	n := 0
+	for _, p := range partsOf(t, fullState(t)) {
+		for field, row := range recorded.Changed(p.row) {
+			if err := p.read(row); err == nil || !strings.Contains(err.Error(), field) {
+				t.Errorf("%s as %.200v: %v", field, row, err)
+			}
+			n++
+		}
+	}
+	t.Logf("%d fields", n)
+}
+
+// A field that only later releases have does no harm, whatever it is.
+func TestLaterFields(t *testing.T) {
+	for _, p := range partsOf(t, fullState(t)) {
+		for field, row := range recorded.Without(p.row) {
+			if err := p.read(row); err != nil {
+				t.Errorf("without %s, in %.200v: %v", field, row, err)
+			}
+		}
+	}
+}

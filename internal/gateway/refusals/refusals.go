@@ -1,0 +1,216 @@
+// Package refusals counts the clients that were turned away, and tells operators why, and what lets them in.
+// It reports the clients that a limit closes in the same way.
+package refusals
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/record"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/throttle"
+)
+
+// A Counter has the refusals of all accept URIs of one member.
+type Counter struct {
+	log     *slog.Logger
+	member  string
+	journal *record.Journal
+	opened  func(*front.Route) uint64                         // conversations that have begun there
+	Closed  func(r *front.Route, page string) []*conf.Service // that a client of r meets and that refuse its page
+
+	ByRoute map[*front.Route]*OfAccept // of every route, and of clients that found none
+	order   []*front.Route
+	routes  map[*session.Route]*front.Route
+}
+
+// New makes the counter of one member. opened counts the conversations that have begun at a route.
+func New(member string, log *slog.Logger, journal *record.Journal, opened func(*front.Route) uint64) *Counter {
+	return &Counter{member: member, log: log, journal: journal, opened: opened,
+		ByRoute: map[*front.Route]*OfAccept{nil: new(OfAccept)}, routes: make(map[*session.Route]*front.Route)}
+}
+
+// Watch counts the refusals of an accept.
+func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
+	c.ByRoute[r] = &OfAccept{Service: s, Accept: a}
+	c.order = append(c.order, r)
+	c.routes[&r.Route] = r
+}
+
+// OfAccept counts the clients turned away at one accept URI. Each reason has a line in the
+// log and in the journal a second at most. Any goroutine may use it.
+type OfAccept struct {
+	Service *conf.Service // nil for clients that found none
+	Accept  *conf.Accept
+	byWhy   [front.NumReasons]struct {
+		all atomic.Uint64
+	}
+	pages refusedPages
+
+	logged    throttle.Throttle // by reason and status, or by limit
+	oversized refusedPages      // by the reason of a limit in place of an origin
+}
+
+// Total is the number of clients that were turned away, whatever the reason.
+func (r *OfAccept) Total() (n uint64) {
+	for i := range r.byWhy {
+		n += r.byWhy[i].all.Load()
+	}
+	return n
+}
+
+// Add counts a client that was turned away, and notes it for the operator, with the place in
+// the configuration that decided it and what to do if he should get in.
+func (c *Counter) Add(f *front.Refusal) {
+	r := c.ByRoute[f.Route]
+	if r == nil {
+		return
+	}
+	why := &r.byWhy[f.Reason]
+	why.all.Add(1)
+	page := ""
+	if f.Reason == front.OriginRefused {
+		if page = origin.Canonical(f.Origin); page != "" {
+			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
+		}
+	}
+	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer()), 1, time.Second, time.Now())
+	if !ok {
+		return
+	}
+	text, remedy, at := r.explain(f)
+	if f.Reason == front.OriginRefused {
+		remedy = c.letIn(f.Route, page)
+	}
+	c.note(f, r.Service, text, remedy, at, others+1)
+	if f.Reason == front.NoTarget {
+		return // the balancer has a line of its own for that
+	}
+	about := []any{"reason", text, "client", report.Address(f.Client.RemoteAddr())}
+	if len(f.Host) > 0 {
+		about = append(about, "uri", report.Excerpt(f.Host)+report.Path(string(f.Path)))
+	}
+	if f.Origin != nil {
+		about = append(about, "origin", report.Excerpt(f.Origin))
+	}
+	if f.Err != nil {
+		about = append(about, "err", f.Err)
+	}
+	if r.Service != nil {
+		about = append(about, "service", r.Service.Name)
+	}
+	if at.Line > 0 {
+		about = append(about, "config", report.Place(at))
+	}
+	if remedy != "" {
+		about = append(about, "remedy", remedy)
+	}
+	if others > 0 {
+		about = append(about, "others", others)
+	}
+	c.log.Log(context.Background(), levelOf(f.Reason), "client refused", append(about, "see", "kzfast refusals")...)
+}
+
+// note puts a client, or several of the last second, into the journal.
+func (c *Counter) note(f *front.Refusal, s *conf.Service, text, remedy string, at conf.Pos, count int) {
+	e := api.Refusal{
+		Member: c.member, Reason: text, Status: f.Answer(), Client: report.Address(f.Client.RemoteAddr()), URI: report.Excerpt(f.Host) + report.Path(string(f.Path)),
+		Origin: report.Excerpt(f.Origin), Remedy: remedy, Count: count,
+	}
+	if s != nil {
+		e.Service = s.Name
+	}
+	if at.Line > 0 {
+		e.Config = report.Place(at)
+	}
+	c.journal.Refused(e)
+}
+
+// levelOf is Info for what any stranger or a planned stop can bring about.
+func levelOf(why front.Reason) slog.Level {
+	switch why {
+	case front.NothingBound, front.BadRequest, front.BadVersion, front.Late, front.Draining, front.NoTLS, front.NotUpgraded:
+		return slog.LevelInfo
+	}
+	return slog.LevelWarn
+}
+
+// Total is the number of clients that were turned away.
+func (c *Counter) Total() (n uint64) {
+	for _, r := range c.ByRoute {
+		n += r.Total()
+	}
+	return n
+}
+
+// failures are the labels of refusals.
+var failures = [front.NumReasons]string{
+	front.NothingBound: "bad_request", front.PathBeyond: "bad_request", front.NoSubprotocol: "bad_request", front.BadRequest: "bad_request",
+	front.NoTLS: "bad_request", front.NotUpgraded: "bad_request", front.BadVersion: "version", front.OriginRefused: "forbidden_origin",
+	front.LoginRefused: "unauthorized", front.LoginPutOff: "unauthorized", front.Draining: "limit", front.NoRoom: "limit",
+	front.Late: "timeout", front.Withdrawn: "upstream", front.NoTarget: "no_target",
+}
+
+// Measure is a metrics.Source.
+func (c *Counter) Measure(e metrics.Emitter) {
+	for _, r := range c.ByRoute {
+		service := ""
+		if r.Service != nil {
+			service = r.Service.Name
+			e.Value(metrics.HTTPCORSRejected, float64(r.byWhy[front.OriginRefused].all.Load()), service)
+		}
+		for why := range r.byWhy {
+			if n := r.byWhy[why].all.Load(); n > 0 {
+				e.Value(metrics.HandshakeFailures, float64(n), service, failures[why])
+			}
+		}
+	}
+}
+
+// Kept are those of one route.
+type Kept struct {
+	Route int // -1: of clients that found none
+	ByWhy []uint64
+}
+
+// Keep implements [kept.Subject].
+func (c *Counter) Keep(routes *kept.Routes) (list []Kept) {
+	for route, r := range c.ByRoute {
+		if r.Total() == 0 {
+			continue
+		}
+		of := Kept{Route: -1}
+		if route != nil {
+			of.Route = routes.NumberOf(&route.Route)
+		}
+		for i := range r.byWhy {
+			of.ByWhy = append(of.ByWhy, r.byWhy[i].all.Load())
+		}
+		list = append(list, of)
+	}
+	return list
+}
+
+// Resume implements [kept.Subject].
+func (c *Counter) Resume(list []Kept, routes *kept.Routes) {
+	for _, of := range list {
+		r := routes.Route(of.Route)
+		if r == nil && of.Route >= 0 || c.ByRoute[r] == nil {
+			continue // of a service that is gone
+		}
+		for why, n := range of.ByWhy[:min(len(of.ByWhy), int(front.NumReasons))] {
+			c.ByRoute[r].byWhy[why].all.Add(n)
+		}
+	}
+}

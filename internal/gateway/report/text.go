@@ -1,0 +1,69 @@
+package report
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// MishapTime is how long something may fail until an alarm is raised: it may only be restarted.
+const MishapTime = 5 * time.Second
+
+// Excerpt is the beginning of what a client sent, as much as belongs in a log.
+func Excerpt(b []byte) string { return string(b[:min(len(b), 256)]) }
+
+// Place is where something stands in the configuration, as editors take it.
+func Place(at conf.Pos) string { return fmt.Sprintf("%s:%d", at.File, at.Line) }
+
+// Address is an address for people: a pipe has a URI instead.
+func Address(addr netip.AddrPort) string {
+	if name := engine.PipeName(addr); name != "" {
+		return conf.Bind{Pipe: name}.Socket()
+	}
+	return addr.String()
+}
+
+// Path is path as far as others may read it: what stands behind "/;e/" or ";s/" is the
+// key to a session.
+func Path(path string) string {
+	if i := strings.IndexByte(path, ';'); i >= 0 {
+		path = path[:min(len(path), i+len(";e/"))]
+	}
+	return Excerpt([]byte(path))
+}
+
+// RemedyAt says what to do about a reason for which something fails that stands in the configuration.
+func RemedyAt(reason, what string, at conf.Pos) string {
+	remedy := outage.Remedy(reason)
+	if remedy == "" {
+		remedy = "see to it there"
+	}
+	return fmt.Sprintf("%s; %s is at %s", remedy, what, Place(at))
+}
+
+// Finding makes a finding of [admin.Doctor].
+func Finding(severity api.Severity, remedy, format string, args ...any) api.Finding {
+	return api.Finding{Severity: severity, Text: secrets.Hide(fmt.Sprintf(format, args...)), Remedy: remedy}
+}
+
+// Number is 1 for true, in a metric.
+func Number(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// Without gives what of list is not in others.
+func Without(list, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
+}

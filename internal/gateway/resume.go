@@ -1,0 +1,183 @@
+package gateway
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// resumeKnowledge takes over what counts before the first client goes on.
+func (g *Gateway) resumeKnowledge(s *wholeState) {
+	g.process.began, g.process.reloads = s.Began, s.Reloads
+	g.management.listeners.Resume(s.Doors)
+	g.management.changes.Lock() // until disown has restored all that operators have ordered
+	g.steering().Resume(s.Steering, nil)
+}
+
+// goOn continues what the old process has done, and waits until every loop does.
+func (g *Gateway) goOn() {
+	s := g.before
+	if s == nil {
+		return
+	}
+	routes, strangers := g.services.successors(s.state), s.strangers()
+	g.given.Commit()
+	g.committed = true
+	inherit.Close(strangers...)
+	session.SetLastID(s.LastID)
+	g.listeners.Inherit(s.Datagrams)
+	loops := make([]resumption, len(s.loops))
+	each := func(fn func(*engine.Loop, *resumption)) func(*engine.Loop) {
+		return func(l *engine.Loop) {
+			for i := l.Index(); i < len(loops); i += len(g.listeners.Workers) {
+				_ = g.panics.Run("reload", func() error { fn(l, &loops[i]); return nil }) // the other connections go on
+			}
+		}
+	}
+	for i := range loops {
+		loops[i].loopState = s.loops[i]
+	}
+	s.loops = nil
+	// A request may be for a conversation of another loop.
+	thaw, ok := g.listeners.Engine.Freeze(each(func(l *engine.Loop, r *resumption) { g.resumeConversations(l, r, routes) }), each(g.resumeRequests))
+	if !ok {
+		return
+	}
+	thaw()
+	if s.Closed == nil {
+		s.Closed = make(map[string]int)
+	}
+	kept := -countEndings(g.log, routes, s.Closed)
+	for i := range loops {
+		kept += loops[i].kept
+		if n := loops[i].lost; n > 0 {
+			s.Closed[api.NotTakenOver] += n
+		}
+	}
+	g.tellReload(api.Reload{Number: s.Number, Took: time.Since(s.Frozen).Seconds(), Kept: kept, Closed: s.Closed, From: s.Release, To: g.given.Version})
+}
+
+// tellReload tells operators how a reload went.
+func (g *Gateway) tellReload(r api.Reload) {
+	if r.Finish(); g.given.Returned != "" {
+		r = api.Reload{Number: r.Number, State: api.Refused, Text: g.given.Returned}
+		g.NotReloaded(r.Text)
+	} else {
+		if n := g.cfg.Skipped; n > 0 {
+			r.Text += fmt.Sprintf("; %d element(s) of the configuration without effect, see kzfast check", n)
+		}
+		g.report.Tell(api.Event{Kind: "config.reloaded", Severity: api.Info, Text: r.Text}, "reloaded")
+	}
+	g.given.Reloaded(r)
+}
+
+// NotReloaded tells operators why a reload was refused.
+func (g *Gateway) NotReloaded(why string) {
+	g.report.Tell(api.Event{
+		Kind: "config.rejected", Severity: api.Warning, Text: "not reloaded, all goes on as it was: " + why, Remedy: "correct it and reload again: a restart may fail as well",
+	}, "not reloaded")
+}
+
+// A resumption is what a loop goes on with.
+type resumption struct {
+	loopState
+	passage *accept.Passage
+	kept    int // connections
+	lost    int // clients
+}
+
+func (g *Gateway) resumeConversations(l *engine.Loop, r *resumption, routes []*successor) {
+	w := g.listeners.Workers[l.Index()]
+	p := &accept.Passage{Listeners: g.listeners, Loop: l, Streams: r.streams, Resumed: make([]bool, len(r.streams)), Panics: &g.panics}
+	r.passage = p
+	w.SetUptime(r.Uptime)
+	counts := func(number int) *session.Route {
+		if number < 0 {
+			return nil
+		}
+		return routes[number].counts()
+	}
+	w.ContinueTallies(r.Tallies, counts, func() { g.resumeLoop(w, r, routes) })
+}
+
+func (g *Gateway) resumeLoop(w *front.Worker, r *resumption, routes []*successor) {
+	p := r.passage
+	g.services.resumeLoop(w.Worker, r.services, p)
+	for i := range r.conversations {
+		before := w.Count()
+		if p.Try(func() { g.resumeConversation(w, &r.conversations[i], routes, p) }) {
+			continue
+		}
+		for c := range w.All() { // the latest first
+			if w.Count() > before {
+				w.Discontinue(c)
+			}
+		}
+	}
+}
+
+func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []*successor, p *accept.Passage) {
+	route := nobody
+	if k.Route >= 0 {
+		route = routes[k.Route].of(k)
+	}
+	if _, relay := k.What.(*front.KeptRelay); relay {
+		if s := g.services.byConf[g.traffic.ServiceOf[&route.Route]]; s != nil {
+			if site, ok := s.run.(session.Reclaimer); ok {
+				w.GoOn(k, route, reclaiming{p, site})
+				return
+			}
+		}
+	}
+	w.GoOn(k, route, p)
+}
+
+// reclaiming is the passage of an upgrade through http.proxy, which counts it with its back end.
+type reclaiming struct {
+	*accept.Passage
+	session.Reclaimer
+}
+
+func (g *Gateway) resumeRequests(_ *engine.Loop, r *resumption) {
+	if r.passage != nil {
+		kept, lost := r.passage.ResumeRest(r.Requests, r.Arrivals, r.Endings)
+		*r = resumption{kept: kept, lost: lost}
+	}
+}
+
+// resumeBackground gives what operators saw in the old process; nil: there was none.
+func (g *Gateway) resumeBackground() *admin.Kept {
+	if g.before == nil {
+		return nil
+	}
+	b, routes := &g.before.seen, g.services.heirs(g.before.state)
+	g.pages.Requests.Resume(b.Counts.Requests, routes)
+	g.refusals.Resume(b.Counts.Refusals, routes)
+	g.balancers.Resume(b.Counts.SentOn, routes)
+	g.members.Table.ResumeSent(b.Counts.Sent)
+	g.logins.Resume(b.Counts.Failures, routes)
+	return b.Operators
+}
+
+// disown closes what the old process has left and nobody needs, and forgets that process.
+func (g *Gateway) disown() {
+	s := g.before
+	if s == nil {
+		return
+	}
+	g.before = nil
+	g.management.listeners.Disown()
+	if s.Member != nil {
+		s.Member.Close()
+	}
+	g.drain.resume(s.Steering.Drain)
+	g.drain.emptyOn(s.Steering.BackEnds)
+	g.management.changes.Unlock()
+}

@@ -1,0 +1,148 @@
+package gateway
+
+import (
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A service is one running service element.
+type service struct {
+	conf      *conf.Service
+	ws        session.Service                            // nil for balancers and HTTP services
+	http      func(a *conf.Accept) (http.Handler, error) // the handler of one accept; nil for others
+	site      func(a *conf.Accept) session.Site          // what answers it on the loops; nil when only http does
+	protocols []string                                   // subprotocols of the service itself
+	pass      bool                                       // agrees to the client's subprotocol
+	asks      session.Asker                              // ws, if its back end answers the requests of clients
+	plain     bool                                       // see access
+	routes    []*front.Route
+	byAccept  map[*conf.Accept]*front.Route
+	withdrawn atomic.Bool // not advertised, for one of the reasons below
+
+	changing sync.Mutex // guards what follows, and the changes that come of it
+	gone     bool       // its back end is
+	halted   bool       // by an operator
+
+	run      runner // nil when there is nothing to start
+	backEnds backends.Service
+	presence presence
+}
+
+// A runner is a service that does something of its own besides answering.
+type runner interface {
+	Start()
+	Stop()
+}
+
+func (s *service) start() {
+	if s.run != nil {
+		s.run.Start()
+	}
+}
+
+func (s *service) stop() {
+	if s.run != nil {
+		s.run.Stop()
+	}
+}
+
+// hasPages reports whether the service answers plain HTTP requests.
+func (s *service) hasPages() bool { return s.http != nil || s.site != nil }
+
+func (s *service) sessions() int {
+	n := int64(0)
+	for _, r := range s.routes {
+		n += r.Sessions.Load()
+	}
+	return int(n)
+}
+
+// unbind closes the service's accepts to new conversations, or opens them.
+func (s *service) unbind(closed bool) {
+	for _, r := range s.routes {
+		r.Unbound.Store(closed)
+	}
+}
+
+// pool returns the pool of the service's back ends, nil for a service that dials none.
+func (s *service) pool() *upstream.Pool {
+	if r, ok := s.run.(interface{ Pool() *upstream.Pool }); ok {
+		return r.Pool()
+	}
+	return nil
+}
+
+// upstreams returns the back ends of the service, those that it only listens to included.
+func (s *service) upstreams() []*upstream.Backend {
+	if r, ok := s.run.(interface{ BackEnds() []*upstream.Backend }); ok {
+		return r.BackEnds()
+	}
+	if p := s.pool(); p != nil {
+		return p.Backends()
+	}
+	return nil
+}
+
+// isHealthy reports whether the service has a back end that is up and not drained, or needs none. Safe for any
+// goroutine, as monitorHealth is.
+func (s *service) isHealthy() bool {
+	p := s.pool()
+	return p == nil || p.Healthy()
+}
+
+// monitorHealth keeps isHealthy current while no clients come.
+func (s *service) monitorHealth() {
+	if p := s.pool(); p != nil {
+		p.Monitor()
+	}
+}
+
+// A cause is why a service begins or ceases to take clients.
+type cause uint8
+
+// The causes.
+const (
+	byProcess  cause = iota // its start or stop
+	byUpstream              // a back end that is gone or back
+	byAdmin                 // an operator
+	byDrain                 // of the member
+	numCauses
+)
+
+// Values of the label reason.
+var (
+	bindReasons   = [numCauses]string{"start", "upstream", "admin", "drain"}
+	unbindReasons = [numCauses]string{"stop", "upstream", "admin", "drain"}
+)
+
+// A presence is whether a service takes clients, and how often that has changed. Safe for
+// any goroutine.
+type presence struct {
+	up             atomic.Bool
+	binds, unbinds [numCauses]atomic.Uint64
+}
+
+// set notes that the service takes clients or not, for the given cause.
+func (p *presence) set(up bool, why cause) {
+	switch {
+	case p.up.Swap(up) == up:
+	case up:
+		p.binds[why].Add(1)
+	default:
+		p.unbinds[why].Add(1)
+	}
+}
+
+// takes notes whether s takes clients after something has changed.
+func (s *service) takes(why cause) {
+	drains := slices.ContainsFunc(s.routes, func(r *front.Route) bool { return r.Draining.Load() })
+	s.presence.set(!drains && !s.withdrawn.Load(), why)
+}

@@ -1,0 +1,71 @@
+package gateway
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A keptService is what a service has on a loop besides its conversations.
+type keptService struct {
+	Name string
+	What any
+}
+
+// hold has everything wait that gives the loops something to do, besides the kernel.
+func (l *services) hold() (goOn func()) {
+	var held []func()
+	for _, s := range l.list {
+		if h, ok := s.ws.(session.Holder); ok {
+			held = append(held, h.Hold())
+		}
+	}
+	held = append(held, accept.Handover{Listeners: l.listeners}.HoldDatagrams()...)
+	return func() {
+		for _, goOn := range held {
+			goOn()
+		}
+	}
+}
+
+// keepLoop describes what services and tunnels have on the loop of w.
+func (l *services) keepLoop(w *session.Worker, p *accept.Passage) (list []keptService) {
+	l.tunnels.KeepLoop(l.listeners.Engine.Loop(w.Index), accept.OfNoClient{Passage: p}, func(name string, what any) { list = append(list, keptService{name, what}) })
+	for _, s := range l.list {
+		k, ok := s.ws.(session.LoopKeeper)
+		if !ok {
+			continue
+		}
+		if what := k.KeepLoop(w, p); what != nil {
+			list = append(list, keptService{s.conf.Name, what})
+		}
+	}
+	return list
+}
+
+func filesOf(what any) []int {
+	if f, ok := what.(interface{ Files() []int }); ok {
+		return f.Files()
+	}
+	return nil
+}
+
+// resumeLoop goes on with it.
+func (l *services) resumeLoop(w *session.Worker, list []keptService, p *accept.Passage) {
+	for _, k := range list {
+		p.Try(func() {
+			if l.tunnels.ContinueLoop(p.Loop, k.Name, k.What, p) {
+				return
+			}
+			i := slices.IndexFunc(l.list, func(s *service) bool { return s.conf.Name == k.Name })
+			if i >= 0 {
+				if s, ok := l.list[i].ws.(session.LoopKeeper); ok && s.ContinueLoop(w, k.What, p) {
+					return
+				}
+			}
+			inherit.Close(filesOf(k.What)...)
+		})
+	}
+}

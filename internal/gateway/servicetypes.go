@@ -1,0 +1,221 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/front"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/gateway/datagrams"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/service/broadcast"
+	"github.com/kzfast/kzfast/internal/service/echo"
+	"github.com/kzfast/kzfast/internal/service/httpredirect"
+	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// makers builds each service type that is served here. A type that is not in
+// the table was refused or tolerated by conf.
+var makers = map[string]func(g *Gateway, s *service) error{
+	"balancer":      makeBalancer,
+	"echo":          makeEcho,
+	"proxy":         makeProxy,
+	"amqp.proxy":    makeProxy,
+	"broadcast":     makeBroadcast,
+	"directory":     makeDirectory,
+	"http.proxy":    makeHTTPProxy,
+	"http.redirect": makeRedirect,
+
+	"management.snmp": makeSNMP,
+}
+
+// makeBalancer has nothing to build. The member a client is sent to decides on
+// its subprotocol, so the balancer agrees to any.
+func makeBalancer(_ *Gateway, s *service) error {
+	s.pass = true
+	return nil
+}
+
+func makeEcho(_ *Gateway, s *service) error {
+	s.ws, s.http = echo.New(echo.Options{Repeat: s.conf.Echo.Repeat}), always(echo.Handler)
+	return nil
+}
+
+// always is one handler for all accepts of a service.
+func always(h http.Handler) func(*conf.Accept) (http.Handler, error) {
+	return func(*conf.Accept) (http.Handler, error) { return h, nil }
+}
+
+func makeRedirect(_ *Gateway, s *service) error {
+	p := s.conf.Redirect
+	h, err := httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl})
+	s.http = always(h)
+	return err
+}
+
+var strategies = map[string]proxy.Strategy{
+	"immediate": proxy.Immediate, "prepared": proxy.Prepared, "deferred": proxy.Deferred,
+}
+
+var outages = map[string]proxy.Outage{
+	"any-end": proxy.AnyEnd, "failure": proxy.Failure, "never": proxy.Never,
+}
+
+var handovers = map[string]proxy.Handover{
+	"never": proxy.NoHandover, "resume": proxy.OnResume, "restart": proxy.OnRestart, "any-end": proxy.OnAnyEnd,
+}
+
+var policies = map[string]upstream.Policy{
+	"in-order": upstream.InOrder, "least-connections": upstream.LeastConnections, "round-robin": upstream.RoundRobin, "hash": upstream.Hash,
+}
+
+// upstreamOptions say how a service chooses among its back ends.
+func upstreamOptions(u *conf.Upstream) upstream.Options {
+	o := upstream.Options{Policy: policies[u.Policy], Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != ""}
+	switch kind, name, _ := strings.Cut(u.Hash, ":"); kind {
+	case "cookie":
+		o.Sticky.Cookie = name
+	case "header":
+		o.Sticky.Header = name
+	}
+	return o
+}
+
+// makeProbe returns the health check for a back end of c. A panic in it counts as a failure.
+func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
+	probe := g.dial.Probe(c, u, config)
+	return func(ctx context.Context, addr netip.AddrPort) error {
+		return g.panics.Run("try of back end "+u.String(), func() error { return probe(ctx, addr) })
+	}
+}
+
+func makeProxy(g *Gateway, s *service) error {
+	c := s.conf
+	o := proxy.Options{
+		Loops:      g.loops(),
+		Workers:    func() []*session.Worker { return g.traffic.Sessions },
+		MaxPending: int(c.Proxy.MaximumPendingBytes),
+		MaxMessage: int(min(c.AcceptOptions.MaximumMessageSize, 1<<30)),
+		Strategy:   strategies[c.Proxy.ConnectStrategy], Prepared: c.Proxy.PreparedConnections,
+		Outage:   outages[c.Proxy.Outage],
+		Handover: handovers[c.Proxy.Handover], Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
+		Logger:   g.log.With("service", c.Name),
+		Upstream: upstreamOptions(&c.Proxy.Upstream),
+	}
+	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {
+		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.services.available(s, up) }
+	}
+	redirects := c.ConnectOptions.MaximumRedirects
+	if c.ConnectOptions.ClientRequest {
+		redirects = 0 // the client is told where to
+	}
+	for _, u := range c.Connects {
+		over, config, err := g.dial.TLSTo(u, c)
+		if err != nil {
+			return err
+		}
+		t := proxy.Target{
+			Addrs: g.dial.Addrs(c, u), URI: u.String(), WebSocket: g.dial.Dialing(u, c, over, redirects), TLS: over,
+			Dial: g.dial.Connector(c, u, config), Probe: makeProbe(g, c, u, config), Reversed: c.Carrier(u).Reversed,
+		}
+		switch carrier := c.Carrier(u); {
+		case carrier.URI.Scheme == "udp":
+			t.Datagrams = datagrams.Dial
+		case carrier.Datagrams:
+			t.Datagrams = session.DialDatagramStream
+		}
+		if balance.ClassOf(u.Scheme) == balance.HTTP {
+			if t.HTTP, err = url.Parse(u.String()); err != nil {
+				return err
+			}
+			t.Redirects, t.Elsewhere = c.ConnectOptions.MaximumRedirects, g.dial.Elsewhere(c)
+		}
+		o.Targets = append(o.Targets, t)
+	}
+	if c.ConnectOptions.ProxyProtocol {
+		o.Head = dial.ProxyHead
+	}
+	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: access.IsPass}
+	s.pass = true
+	if c.Type == "amqp.proxy" && c.AcceptOptions.Protocols == nil {
+		s.protocols = []string{amqpProtocol, ""}
+	}
+	p := proxy.New(o)
+	s.ws, s.http, s.run = p, always(p), p
+	if (o.Forwarding.Client || o.Strategy == proxy.Immediate && o.Head == nil) && !slices.ContainsFunc(o.Targets, func(t proxy.Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated }) {
+		s.asks = p
+	}
+	return nil
+}
+
+// amqpProtocol is what AMQP clients in a browser ask for (protocol.md
+// §1.7).
+const amqpProtocol = "amqp/0.9.1"
+
+func makeBroadcast(g *Gateway, s *service) error {
+	c := s.conf
+	o := broadcast.Options{
+		Loops:     g.loops(),
+		Workers:   func() []*session.Worker { return g.traffic.Sessions },
+		Interface: c.ConnectOptions.UDPInterface,
+		// A delay of 0 is the next turn of the clock, not the default.
+		ReconnectDelay: max(c.Broadcast.ReconnectDelay, time.Millisecond),
+		Resume:         broadcast.Resume{Bytes: int(c.Broadcast.Resume), Skew: c.Broadcast.ResumeSkew},
+		Bounds:         broadcast.Bounds{End: c.Broadcast.MessageEnd, Length: c.Broadcast.MessageLength},
+		EchoClients:    c.Broadcast.EchoClients, MaxPending: int(c.Broadcast.MaximumPendingBytes),
+		DropOldest: c.Broadcast.DropOldest, Logger: g.log.With("service", c.Name),
+	}
+	if c.Broadcast.ResumeIgnore != "" {
+		o.Resume.Ignore = regexp.MustCompile(c.Broadcast.ResumeIgnore) // conf has compiled it
+	}
+	for _, u := range c.Connects {
+		over, _, err := g.dial.TLSTo(u, c)
+		if err != nil {
+			return err
+		}
+		o.BackEnds = append(o.BackEnds, broadcast.BackEnd{
+			URI: u.String(), Addrs: g.dial.Addrs(c, u), WebSocket: g.dial.Dialing(u, c, over, c.ConnectOptions.MaximumRedirects), TLS: over, UDP: c.Carrier(u).URI.Scheme == "udp",
+		})
+	}
+	b := broadcast.New(o)
+	s.ws, s.run = b, b
+	return nil
+}
+
+// buildServices makes every service of the configuration.
+func (g *Gateway) buildServices() error {
+	for _, c := range g.cfg.Services {
+		if c.Tolerated != "" {
+			continue // the findings of the configuration say it
+		}
+		s := &service{conf: c, byAccept: make(map[*conf.Accept]*front.Route)}
+		s.backEnds = backends.Service{Config: c, Withdrawn: &s.withdrawn}
+		mk := makers[c.Type]
+		switch {
+		case c.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
+		case mk == nil:
+			return fmt.Errorf("%s: service %q: type %q is not served", c.Pos, c.Name, c.Type)
+		default:
+			if err := mk(g, s); err != nil {
+				return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
+			}
+		}
+		g.services.list = append(g.services.list, s)
+		g.services.byConf[c] = s
+	}
+	return nil
+}

@@ -1,0 +1,432 @@
+package gateway
+
+import (
+	"crypto/ed25519"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"math/big"
+	"net"
+	"net/netip"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/datagrams"
+	"github.com/kzfast/kzfast/internal/gateway/logincache"
+	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reverse"
+	"github.com/kzfast/kzfast/internal/service/broadcast"
+	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+// A generator makes the snapshot of an event loop for the gateway of a snapshotRig.
+type generator struct {
+	*sample
+	*snapshotRig
+	loop loopState
+}
+
+// The bits of engine.Kept.State that a sample uses.
+const connPaused, connClosing = 1 << 0, 1 << 4
+
+// socket returns the descriptor of a new connection to the back end.
+func (g *generator) socket(network string) int {
+	c, err := net.Dial(network, g.backEnd.String())
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	defer c.Close()
+	return inherit.Copy(c)
+}
+
+// add puts k among the streams, and its number into a field.
+func (g *generator) add(number *int, k *accept.KeptStream) *accept.KeptStream {
+	*number, g.numbers[number] = len(g.streams), true
+	g.streams = append(g.streams, *k) // there is room: the marks of its fields stay valid
+	return &g.streams[*number]
+}
+
+// stream adds a connection whose timer and limits are up to whoever continues it.
+func (g *generator) stream(number *int, port netip.AddrPort) *accept.KeptStream {
+	k := g.add(number, &accept.KeptStream{Conn: engine.Kept{FD: g.socket("tcp"), Port: port}})
+	g.change(&k.Conn.Timer, &k.Conn.High, &k.Conn.Limit, &k.Conn.State)
+	return k
+}
+
+// busyStream adds a connection with all that the engine knows of one.
+func (g *generator) busyStream(number *int) {
+	k := random[accept.KeptStream](g.sample)
+	k.UDP, k.BackEnd, k.Paused, k.Joined, k.Nobody = nil, netip.AddrPort{}, false, 0, false
+	c := &k.Conn
+	c.FD, c.Port, c.State, c.Limit, c.High = g.socket("tcp"), g.web, connPaused, c.Limit<<16, c.High<<8
+	c.Lent[0].Bytes, c.Lent[0].Sent, c.Lent[0].Lent = slices.Repeat(c.Lent[0].Bytes, 4096), 0, true
+	if c.TLS != nil {
+		c.TLS.Suite, c.TLS.Told, c.TLS.Chain = tls.TLS_AES_128_GCM_SHA256, c.TLS.Ended, g.certificate()
+	}
+	g.add(number, k)
+}
+
+func (g *generator) certificate() []byte {
+	key, template := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), &x509.Certificate{SerialNumber: big.NewInt(g.Int64())}
+	der, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return der
+}
+
+// conversation adds what as one of a service.
+func (g *generator) conversation(service string, by session.Carrier, what any) {
+	k := random[session.Kept](g.sample)
+	k.ID, k.Route, k.Carrier, k.What = uint32(len(g.loop.conversations)+1), g.routeOf(service), by, what
+	k.State, k.Arrival, k.Origin = session.StateOpen, k.Arrival%3, "https://"+k.Origin+".example"
+	g.loop.conversations = append(g.loop.conversations, *k)
+}
+
+func (g *generator) message() any { return random[session.KeptMessage](g.sample) }
+
+func (g *generator) decoder(k *wsproto.KeptDecoder) {
+	if k != nil {
+		k.Head, k.UTF8, k.Flags = append(k.Head, 1), [3]uint8{2, 0xA0, 0xBF}, k.Flags|0x07
+	}
+}
+
+func (g *generator) anyWebSocket(port netip.AddrPort) *session.KeptWebSocket {
+	k := random[session.KeptWebSocket](g.sample)
+	g.stream(&k.Transport, port)
+	g.decoder(k.Decoder)
+	if !k.PongOwed {
+		k.Pong = nil
+	}
+	return k
+}
+
+func (g *generator) webSocket(receiver any) *session.KeptWebSocket {
+	k := g.anyWebSocket(g.web)
+	k.Receiver, k.Deflates, k.Mask, k.State = receiver, false, [4]byte{}, 0
+	if k.Deflate != nil && !k.Deflate.Open {
+		k.Deflate.Message = nil
+	}
+	if k.Extension != nil {
+		k.Extension.Out.Held %= 4
+	}
+	return k
+}
+
+func (g *generator) dialedWebSocket() *session.KeptWebSocket {
+	k := g.anyWebSocket(netip.AddrPort{})
+	k.Heartbeat, k.Mover, k.Deflate, k.Extension, k.State = nil, "", nil, nil, k.State%2
+	return k
+}
+
+func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptStream {
+	k := random[session.KeptStream](g.sample)
+	g.stream(&k.Transport, port)
+	if k.Receiver = receiver; k.Datagrams {
+		k.Message = g.message()
+	}
+	if !k.Framed {
+		k.Part = nil
+	}
+	return k
+}
+
+// udp adds a client by datagrams, whose back end is one too.
+func (g *generator) udp() {
+	near, far := &session.KeptStream{Datagrams: true}, &session.KeptStream{Datagrams: true}
+	near.Receiver = g.pair("udp", far)
+	client := random[datagrams.KeptClient](g.sample)
+	client.Accept = g.datagrams
+	g.add(&near.Transport, &accept.KeptStream{Conn: engine.Kept{FD: -1}, UDP: client})
+	g.add(&far.Transport, &accept.KeptStream{Conn: engine.Kept{FD: g.socket("udp")}, BackEnd: g.backEnd, Paused: g.coin()})
+	g.conversation("udp", session.Datagrams, near)
+}
+
+func (g *generator) dialedEmulated() *session.KeptEmulated {
+	k := random[session.KeptEmulated](g.sample)
+	k.State, k.Message = k.State%2, g.message()
+	g.wseDecoder(&k.Decoder)
+	g.stream(&k.Down.Transport, netip.AddrPort{})
+	if k.Up != nil {
+		g.stream(&k.Up.Transport, netip.AddrPort{})
+	}
+	return k
+}
+
+func (g *generator) wseDecoder(k *wse.KeptDecoder) {
+	k.State = 2 // inside a payload, where it holds bytes
+}
+
+func (g *generator) fields() []byte { return fmt.Appendf(nil, "Name:%d\n", g.Uint32()) }
+
+func (g *generator) inner() *front.KeptInner {
+	k := random[front.KeptInner](g.sample)
+	if k.CORS, k.Fields = g.fields(), g.fields(); !k.Request {
+		k.Fields, k.Host, k.Below, k.Query, k.Secure = nil, nil, nil, nil, false
+	}
+	return k
+}
+
+func (g *generator) outlet(k *front.KeptOutlet) {
+	if g.coin() { // the client is between two requests
+		k.Stream, k.Held, k.Padding, k.Sum, k.Size = -1, false, 0, 0, 0
+		return
+	}
+	g.stream(&k.Stream, g.web)
+	k.Waits, k.Expected = 0, false
+}
+
+func (g *generator) request(k *front.KeptRequest) {
+	g.stream(&k.Stream, g.web)
+	if k.CORS = g.fields(); !k.Recorded {
+		k.Method, k.Path, k.Agent, k.User = "", "", "", ""
+	}
+}
+
+func (g *generator) events(receiver any) *front.KeptEvents {
+	k := random[front.KeptEvents](g.sample)
+	k.Receiver, k.Partial, k.Cut = receiver, g.message(), []byte("€")[:2]
+	g.outlet(&k.Outlet)
+	g.change(&k.Outlet.High) // by its service
+	return k
+}
+
+func (g *generator) emulated(receiver any) *front.KeptEmulated {
+	k := random[front.KeptEmulated](g.sample)
+	k.Receiver, k.Partial = receiver, g.message()
+	if g.outlet(&k.Outlet); receiver != nil {
+		g.change(&k.Outlet.High) // by its service
+	}
+	if k.Poll != nil {
+		g.request(&k.Poll.Request)
+		g.change(&k.Outlet.Waits, &k.Outlet.Expected) // a poll ends the wait for the client
+	}
+	if k.Upload != nil {
+		g.request(&k.Upload.Request)
+		g.wseDecoder(&k.Upload.Decoder)
+	}
+	return k
+}
+
+func (g *generator) relay(backEnd string) *front.KeptRelay {
+	k := random[front.KeptRelay](g.sample)
+	var cursor wsproto.Cursor
+	cursor.Skip([]byte{0x82, 126, 1, 0, 0}[:g.IntN(6)])
+	k.BackEnd, k.Frames = backEnd, append(cursor.Append(nil), byte(1+g.IntN(3)))
+	g.busyStream(&k.Near)
+	g.stream(&k.Far, netip.AddrPort{})
+	return k
+}
+
+// life is the state of a login with a limit. Package login does not export its type.
+func (g *generator) life(inner any) any {
+	all := columns.Registered()
+	k := all[slices.IndexFunc(all, func(k any) bool { return fmt.Sprintf("%T", k) == "*login.keptLife" })]
+	v := reflect.ValueOf(k).Elem()
+	g.fill(v)
+	v.FieldByName("Ticket").SetBytes(random[logincache.Login](g.sample).Append(nil))
+	v.FieldByName("Inner").Set(reflect.ValueOf(inner))
+	return k
+}
+
+func (g *generator) pair(scheme string, far any) *proxy.KeptPair {
+	k := random[proxy.KeptPair](g.sample)
+	g.fitPair(k, scheme, far)
+	k.Left = nil
+	return k
+}
+
+func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
+	k.Far, k.BackEnd, k.Dialing, k.Closing = far, g.backEndAt(scheme), true, false
+	if !k.HasHead {
+		k.Head = nil
+	}
+	if scheme != "ws" { // only that service hands clients over
+		k.Trip = nil
+	}
+	if k.Trip != nil {
+		if k.Trip.Travels = false; k.Trip.NoToken {
+			k.Trip.Token = nil
+		}
+	}
+}
+
+// closingPair has let its back end go.
+func (g *generator) closingPair() *proxy.KeptPair {
+	k := g.pair("ws", nil)
+	k.BackEnd, k.Dialing, k.Closing, k.Trip = "", false, true, nil
+	return k
+}
+
+// travellingPair is between two back ends, and dials the next one.
+func (g *generator) travellingPair() *proxy.KeptPair {
+	k := g.pair("ws", &session.KeptWebSocket{Transport: -1})
+	k.Trip, k.BackEnd = random[proxy.FailoverSnapshot](g.sample), ""
+	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
+	g.change(&k.Dialing)
+	return k
+}
+
+func (g *generator) histogram() []byte {
+	var h latency.Histogram
+	h.Add(time.Duration(g.IntN(1000)) * time.Millisecond)
+	return h.Keep()
+}
+
+func (g *generator) outage(list []outage.KeptBackEnd, uri string) {
+	k := &list[0]
+	if k.URI, k.Took = uri, g.histogram(); !k.Untold {
+		k.Clients = 0
+	}
+}
+
+func (g *generator) proxyLoop() *proxy.KeptLoop {
+	k, uri := random[proxy.KeptLoop](g.sample), g.backEndAt("tcp")
+	gone := &k.Leaving[0]
+	g.fitPair(gone, "tcp", g.byteStream(netip.AddrPort{}, nil))
+	gone.Left = random[proxy.KeptLeaver](g.sample)
+	if gone.Left.Service, gone.Left.Accept = "tcp", "tcp://"+g.raw.String(); !gone.Left.HasBye {
+		gone.Left.Code, gone.Left.Reason = 0, ""
+	}
+	k.Prepared[0].BackEnd, k.Prepared[0].Far = uri, g.byteStream(netip.AddrPort{}, nil)
+	g.outage(k.BackEnds, uri)
+	k.Places, k.Moves = random[upstream.Snapshot](g.sample), random[proxy.FailoverStatsSnapshot](g.sample)
+	k.Places.Places[0].URI, k.Places.Places[0].Addr, k.Moves.Gaps = uri, g.backEnd, g.histogram()
+	return k
+}
+
+func (g *generator) feedLoop(scheme string) *broadcast.KeptLoop {
+	k := random[broadcast.KeptLoop](g.sample)
+	k.Late[0].Frames = append([]byte{0x82, 3}, k.Late[0].Frames...)
+	s := random[broadcast.KeptService](g.sample)
+	k.Service = s
+	g.outage(s.BackEnds, g.backEndAt(scheme))
+	if scheme == "udp" {
+		s.Connection, s.BackEnds[0].URI = nil, "udp://"+g.feed.String()
+		s.Sockets[0].BackEnd, s.Sockets[0].Interface, s.Sockets[0].FD = s.BackEnds[0].URI, "", g.socket("udp")
+		g.change(&s.Word, &s.Next, &s.Began, &k.Late) // it has no kz:resume
+		return k
+	}
+	s.Sockets, s.Connection = nil, random[broadcast.KeptConnection](g.sample)
+	c := s.Connection
+	c.BackEnd, c.Far, c.Said.Message, c.End, c.Length = g.backEndAt(scheme), g.byteStream(netip.AddrPort{}, nil), g.message(), "\n", 0
+	return k
+}
+
+func (g *generator) subscriber(feed *broadcast.KeptLoop) *broadcast.KeptSubscriber {
+	k := random[broadcast.KeptSubscriber](g.sample)
+	k.Said.Message, k.Next, k.Since = g.message(), 0, ""
+	if k.Behind {
+		k.Next = feed.First
+	}
+	return k
+}
+
+// carried adds the client of a tunnel, as a joint to a socket.
+func (g *generator) carried(k *engine.KeptCarried) {
+	var socket, conn int
+	g.stream(&socket, netip.AddrPort{})
+	k.FD = -2 - len(g.streams)
+	joint := g.add(&conn, &accept.KeptStream{Conn: engine.Kept{FD: k.FD}, Joined: socket + 1})
+	g.change(&joint.Conn.FD) // it is numbered anew
+}
+
+func (g *generator) wire(transport *int, decoder *wsproto.KeptDecoder) {
+	s := g.stream(transport, netip.AddrPort{})
+	s.Nobody = true
+	g.change(&s.Conn.Pending) // both sides bind their names again
+	g.decoder(decoder)
+}
+
+func (g *generator) tunnels(outer bool) *reverse.Snapshot {
+	k := random[reverse.Snapshot](g.sample)
+	link, single := &k.Links[0], &k.Singles[0]
+	if link.Wire == nil {
+		link.Open, link.Part, link.Begun = false, nil, true
+	} else {
+		g.wire(&link.Wire.Transport, link.Wire.Decoder)
+	}
+	link.Streams[0].Name, single.Name = tunnelName, tunnelName
+	g.carried(&link.Streams[0].Conn)
+	g.wire(&single.Wire.Transport, single.Wire.Decoder)
+	if outer {
+		link.Door, link.Loop, link.Loops, link.Begun, link.Binding = reverse.Endpoint{}, 0, 0, false, nil
+		single.Door, single.Bound = reverse.Endpoint{}, false
+		if g.coin() {
+			link.Binding = fmt.Appendf(nil, `{"names":[{"name":%q}]}`, tunnelName)
+			g.change(&link.Log, &link.News) // it is answered again
+		}
+	} else {
+		link.Binding, link.Next = nil, 0
+		reflect.ValueOf(&link.Peer).Elem().SetZero()
+		single.Peer = link.Peer
+		g.change(&link.Log) // it binds its names again
+	}
+	switch {
+	case single.Conn != nil:
+		g.carried(single.Conn)
+		single.Door, single.Bound = reverse.Endpoint{}, false
+	case outer:
+		single.In, single.Out = nil, nil
+	default:
+		single.Out = nil
+	}
+	return k
+}
+
+func (g *generator) tally(service string, by session.Carrier, dialed bool) session.KeptTally {
+	k := random[session.KeptTally](g.sample)
+	c := &k.Counts
+	k.Route, k.Carrier, k.Dialed = g.routeOf(service), by, dialed
+	c.Opened -= c.Open()
+	c.Buffered, c.Queued, c.LastFaultAt = 0, 0, time.Time{}
+	for _, codes := range []*session.Codes{&c.ClientCodes, &c.ServerCodes, &c.Faults, &c.Statuses} {
+		clear(codes[1:])
+	}
+	return *k
+}
+
+// all generates something of every kind.
+func (g *generator) all() {
+	l := &g.loop
+	l.Uptime = *random[time.Duration](g.sample)
+	feed := g.feedLoop("tcp")
+	l.services = []keptService{
+		{"tcp", g.proxyLoop()}, {"feed", feed}, {"udp feed", g.feedLoop("udp")},
+		{"at " + g.meeting, g.tunnels(true)}, {"to " + g.backEndAt("ws"), g.tunnels(false)},
+	}
+	g.conversation("echo", session.WebSockets, g.webSocket(nil))
+	g.conversation("echo", session.WebSockets, g.webSocket(g.inner()))
+	g.conversation("ws", session.WebSockets, g.webSocket(g.life(g.pair("ws", g.dialedWebSocket()))))
+	g.conversation("ws", session.WebSockets, g.webSocket(g.life(g.closingPair())))
+	g.conversation("ws", session.WebSockets, g.webSocket(g.life(g.travellingPair())))
+	g.conversation("wse", session.Emulations, g.emulated(g.pair("wse", g.dialedEmulated())))
+	g.conversation("tcp", session.Raw, g.byteStream(g.raw, g.pair("tcp", g.byteStream(netip.AddrPort{}, nil))))
+	g.conversation("feed", session.EventStream, g.events(g.subscriber(feed)))
+	g.conversation("echo", session.Emulations, g.emulated(nil))
+	g.conversation("balancer", session.Relays, g.relay(""))
+	l.conversations[len(l.conversations)-1].State = session.State(g.IntN(2))
+	g.conversation("http", session.Requests, g.relay(g.backEndAt("http")))
+	g.udp()
+	l.Tallies = []session.KeptTally{g.tally("feed", session.WebSockets, g.coin()), g.tally("tcp", session.Raw, true)}
+	l.Tallies[1].Counts.Opened += 2 // for its client, and for one that has left
+
+	l.Requests, l.Arrivals, l.Endings = make([]accept.KeptRequest, 1), make([]accept.KeptRequest, 1), make([]int, 1)
+	l.Requests[0].Read, l.Arrivals[0].Read = fmt.Append(nil, "GET /", g.Uint32()), []byte("PROXY TCP4 ")[:1+g.IntN(10)]
+	g.stream(&l.Requests[0].Stream, g.web)
+	g.stream(&l.Arrivals[0].Stream, g.behindProxy)
+	ending := g.stream(&l.Endings[0], g.web)
+	ending.Conn.State, ending.Conn.Pending = connClosing, g.fields()
+	l.streams = g.streams
+}

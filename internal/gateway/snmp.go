@@ -1,0 +1,33 @@
+package gateway
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/internal/service/snmp"
+)
+
+func makeSNMP(g *Gateway, s *service) error {
+	o := snmp.Options{
+		Members: view{g.members, g.self}, Services: g.services, Balancer: g.balancers, Sessions: g.traffic,
+		Settings: settings{g.members.ID, g.cfg, g.stores}, Role: api.Viewer, Logger: g.log.With("service", s.conf.Name), Panics: &g.panics,
+		Change: func(by api.Operator, method, path string) error {
+			return g.management.server.Do(context.Background(), by, method, path)
+		},
+	}
+	o.Asked = func(op string) func(int) { return g.management.server.Asked(op) }
+	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 &&
+		!slices.ContainsFunc(roles, func(role string) bool { return !slices.Contains(s.conf.RequireRoles, role) }) {
+		o.Role = api.Administrator // whoever is let in has the roles of one
+	}
+	if c := g.cfg.Cluster; c != nil && len(c.Keys) == 0 {
+		g.log.Warn("operators' passwords may reach strangers", "service", s.conf.Name,
+			"reason", "the page of KAAZING Gateway sends them to every member, and without a key anybody can be one",
+			"remedy", "make a key with kzfast keys --make FILE and name it in <kz:key-file> on every member")
+	}
+	m := snmp.New(o)
+	s.ws, s.run = m, m
+	return nil
+}

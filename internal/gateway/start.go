@@ -1,0 +1,182 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"runtime"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+const productTitle = "kzfast"
+
+// Start joins the cluster, opens every listener and publishes what is
+// balanced. On an error everything opened is closed again.
+func (g *Gateway) Start(ctx context.Context) (err error) {
+	g.process.loaded = time.Now()
+	g.process.began = g.process.loaded
+	defer func() {
+		if err != nil && (g.before == nil || g.committed) { // else the old process can go on, and the cluster hears nothing
+			_ = g.stop(ctx)
+		}
+	}()
+	g.report.Say("%s (%s)", productTitle, g.given.Version)
+	g.report.Say("Configuration file: %s", g.cfg.File)
+	if err = g.startLoops(); err != nil {
+		return err
+	}
+	if err = g.joinCluster(ctx); err != nil {
+		return err
+	}
+	if err = g.listen(); err != nil {
+		return err
+	}
+	if err = g.administer(); err != nil { // before the services by which operators come in
+		return err
+	}
+	for _, s := range g.services.list {
+		s.takes(byProcess)
+		s.start()
+	}
+	g.tunnels.Start()
+	g.members.Own.Publish(g.members.Own.Begins())
+	g.disown()
+	g.bulletin.bound("bound")
+	g.bulletin.started(g.process.loaded)
+	g.members.Listing.Print()
+	if g.acme != nil {
+		g.acme.Start()
+	}
+	if all, clients := g.members.Joined, g.logins.Clients; all != nil && clients != nil {
+		g.tasks.Go(func() { clients.Run(g.tasks.Ctx, all) })
+	}
+	g.members.Run(members.Load{Sessions: g.services.served, Release: g.release()}, g.listeners.HasRoom)
+	return nil
+}
+
+func (g *Gateway) startLoops() error {
+	e, err := engine.New(engine.Options{
+		Loops:    g.loops(),
+		MaxConns: g.cfg.Gateway.MaximumConnections,
+		// What is 0 here is negative there.
+		KernelBuffer:  cmp.Or(int(g.cfg.Gateway.KernelBuffer), -1),
+		SendTimeout:   g.cfg.Gateway.SendTimeout,
+		OnSendTimeout: g.refusals.AddSendTimeout,
+		Logger:        g.log,
+	})
+	if err != nil {
+		return err
+	}
+	if g.before != nil {
+		e.Inherit(g.before.Listeners)
+	}
+	o := &front.Options{
+		Server:        g.cfg.Gateway.ServerHeader,
+		Head:          http1.Limits{},
+		HeadTimeout:   g.cfg.Gateway.HandshakeTimeout,
+		IdleTimeout:   g.cfg.Gateway.HandshakeTimeout,
+		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
+		Full:          g.listeners.Full,
+		Holding:       g.listeners.Holds,
+		ResetOnExit:   accept.ResetOnExit,
+		Refused:       g.refusals.Add,
+		Served:        g.pages.Access.Served(),
+		Arrived:       g.members.Arrived,
+		Logger:        g.log,
+	}
+	var workers []*front.Worker
+	var sessions []*session.Worker
+	for i := range e.NumLoops() {
+		w := front.NewWorker(accept.Loop{Loop: e.Loop(i)}, i, o)
+		w.Loops, w.MoveTo = e.NumLoops(), g.listeners.Move
+		w.CloseTimeout = cmp.Or(g.cfg.Gateway.CloseTimeout, w.CloseTimeout)
+		w.EndBy, w.Ended = endBy, g.pages.Access.Ended()
+		w.CutOff = g.refusals.AddCutoff
+		workers, sessions = append(workers, w), append(sessions, w.Worker)
+	}
+	g.listeners.Run(e, workers)
+	g.traffic.Run(sessions)
+	g.tunnels.Run(e)
+	g.dial.Pipes, g.process.engine = e.DialPipe, e
+	return nil
+}
+
+// loops is the number of event loops: one per processor unless the configuration says
+// how many.
+func (g *Gateway) loops() int { return cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0)) }
+
+// endBy tells why a conversation has ended whose connection failed.
+func endBy(err error) session.End {
+	switch {
+	case errors.Is(err, engine.ErrSlowConsumer), errors.Is(err, engine.ErrMaxPending), errors.Is(err, engine.ErrSendTimeout):
+		return session.BySlowness
+	case errors.Is(err, engine.ErrStopped):
+		return session.ByDrain
+	}
+	return session.ByFault
+}
+
+func (g *Gateway) joinCluster(ctx context.Context) (err error) {
+	if g.before == nil {
+		err = g.members.Join(ctx, nil)
+	} else {
+		g.resumeKnowledge(g.before)
+		err = g.members.Join(ctx, &g.before.Members)
+	}
+	if err != nil {
+		return err
+	}
+	for _, s := range g.services.list {
+		if s.conf.Type == "balancer" {
+			g.report.Say("Finished  HttpBalancerService.init()")
+			g.members.Listing.Print()
+		}
+	}
+	g.members.Own.FillTable()
+	return nil
+}
+
+// listen takes clients. Those who were there before a reload go on first.
+func (g *Gateway) listen() error {
+	if g.before != nil {
+		if err := g.listeners.Reserve(); err != nil {
+			return err
+		}
+		if err := g.management.reserve(); err != nil {
+			return err
+		}
+	}
+	g.listeners.ServeWeb()
+	if err := g.listeners.Listen(true); err != nil { // conversations that go on may need a pipe at once
+		return err
+	}
+	g.goOn()
+	if err := g.listeners.Listen(false); err != nil {
+		return err
+	}
+	g.listeners.Engine.Disown()
+	return nil
+}
+
+// release gives what sends clients back to the balancers when this member has more than its share; nil if it keeps them.
+func (g *Gateway) release() func(surplus int) {
+	rate := g.cfg.Gateway.RebalanceRate
+	if rate == 0 {
+		return nil
+	}
+	return func(surplus int) {
+		workers := g.listeners.Workers
+		for i, w := range workers {
+			if share, most := (surplus+i)/len(workers), (rate+i)/len(workers); min(share, most) > 0 {
+				w.Loop.Post(func() { w.Release(min(share, most+w.Leaving())) })
+			}
+		}
+	}
+}

@@ -1,0 +1,199 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/record"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/auth"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/balancers"
+	"github.com/kzfast/kzfast/internal/gateway/datagrams"
+	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/gateway/refusals"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A state, in a format of [formats.State], is what goes on in the new process. Each subject has its part, and reads it by [kept.Subject].
+type state struct {
+	Format     int
+	Release    string
+	Config     conf.Files // the configuration that counts from now on
+	Previous   conf.Files // and the one before
+	Frozen     time.Time
+	Number     int64          // of the reload
+	Closed     map[string]int // connections that could not go on, by reason
+	Journal    record.KeptJournal
+	LastID     uint32
+	Member     *cluster.Past // nil: standalone
+	Members    members.KeptMembers
+	Began      time.Time // the process
+	Reloads    int       // of it so far
+	Secret     []byte    // of the process, for session tickets
+	Log        []byte    // see [Log]
+	Steering   keptSteering
+	Doors      []inherit.Kept // listeners for operators and probes
+	Background []byte         // a background
+	Routes     []keptRoute
+	Realms     map[string]*keptRealm
+	Listeners  []engine.KeptListener
+	Datagrams  []datagrams.KeptSocket
+	Loops      [][]byte // a keptLoop each
+	Files      []int    // all that the new process gets
+}
+
+// A wholeState is a state of which nothing is left to read.
+type wholeState struct {
+	*state
+	loops []loopState
+	seen  background
+}
+
+// A keptRoute names the route of conversations.
+type keptRoute struct {
+	Service, Accept string
+	Rules           *keptRules
+	Paced           bool // its sockets have a rate
+}
+
+// A keptLoop is what one event loop does.
+type keptLoop struct {
+	Uptime        time.Duration  // of its worker
+	Streams       *columns.Table // of KeptStream
+	Conversations *columns.Table // of session.Kept
+	Requests      []accept.KeptRequest
+	Arrivals      []accept.KeptRequest // of which it is not clear yet who they are, or that speak TLS
+	Endings       []int                // streams that only have to be closed
+	Tallies       []session.KeptTally
+	Services      *columns.Table // of keptService
+}
+
+// A background is what the new process takes over when its clients have gone on already.
+type background struct {
+	Operators *admin.Kept
+	Counts    keptCounts
+}
+
+// keptCounts are the counts that the Command Center shows, and those by which somebody has to wait.
+// What only Prometheus gets is in [admin.Kept].
+type keptCounts struct {
+	Requests []session.KeptTally
+	Refusals []refusals.Kept
+	SentOn   map[string]uint64 // by balancer
+	Sent     []balance.KeptSent
+	Failures map[string][]auth.KeptFailures // by realm
+}
+
+// Each subject keeps and resumes its part in the same way.
+var (
+	_ kept.Subject[members.KeptMembers]            = (*members.Members)(nil)
+	_ kept.Subject[keptSteering]                   = (*steering)(nil)
+	_ kept.Subject[[]session.KeptTally]            = (*nethttp.Requests)(nil)
+	_ kept.Subject[[]refusals.Kept]                = (*refusals.Counter)(nil)
+	_ kept.Subject[map[string]uint64]              = (*balancers.Balancers)(nil)
+	_ kept.Subject[map[string][]auth.KeptFailures] = (*login.Logins)(nil)
+)
+
+// ConfigOf returns the configuration with which the gateway of a state goes on: the previous one
+// if the new process could not. release is that of this process.
+func ConfigOf(b []byte, returned bool, release string) (conf.Files, error) {
+	s, err := readState(b, release)
+	switch {
+	case err != nil:
+		return nil, err
+	case returned:
+		return s.Previous, nil
+	}
+	return s.Config, nil
+}
+
+// readState reads a state, but not what its loops and operators go on with: see readWhole.
+func readState(b []byte, release string) (*state, error) {
+	s := new(state)
+	if err := decode(b, s); err != nil {
+		var by struct{ Release string }
+		_ = decode(b, &by)
+		return nil, cannotGoOn(release, by.Release, err)
+	}
+	if err := formats.State.Known(byte(s.Format)); err != nil {
+		return nil, cannotGoOn(release, s.Release, err)
+	}
+	return s, nil
+}
+
+// readWhole is called while the old process can still go on if that fails. release is that of this process.
+func readWhole(b []byte, release string, p *panics.Catcher) (*wholeState, error) {
+	read, err := readState(b, release)
+	if err != nil {
+		return nil, err
+	}
+	s := &wholeState{state: read, loops: make([]loopState, len(read.Loops))}
+	errs := make([]error, len(s.Loops)+1)
+	var all sync.WaitGroup
+	for i := range s.Loops {
+		all.Go(func() { errs[i] = p.Run("reload", func() error { return s.loops[i].decode(s.Loops[i]) }) })
+	}
+	all.Go(func() { errs[len(s.Loops)] = p.Run("reload", func() error { return decode(s.Background, &s.seen) }) })
+	all.Wait()
+	s.Loops, s.Background = nil, nil
+	if err := cmp.Or(errs...); err != nil {
+		return nil, cannotGoOn(release, s.Release, err)
+	}
+	return s, nil
+}
+
+func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
+
+// cannotGoOn is told to the operator by the old process, which goes on.
+func cannotGoOn(release, before string, why error) error {
+	return fmt.Errorf("release %s cannot go on where release %s is: %w; drain the member, and restart it with the other program", release, before, why)
+}
+
+// strangers are files for which this release has no field.
+func (s *wholeState) strangers() []int {
+	if len(s.Files) == 0 {
+		return nil
+	}
+	known := make([]bool, slices.Max(s.Files)+1) // there may be thousands, and clients wait
+	note := func(files ...int) {
+		for _, fd := range files {
+			if 0 <= fd && fd < len(known) {
+				known[fd] = true
+			}
+		}
+	}
+	for _, d := range s.Doors {
+		note(d.FD)
+	}
+	for _, l := range s.Listeners {
+		note(l.FDs...)
+	}
+	for _, d := range s.Datagrams {
+		note(d.FD)
+	}
+	if s.Member != nil {
+		note(s.Member.Files()...)
+	}
+	for i := range s.loops {
+		note(s.loops[i].files()...)
+	}
+	return slices.DeleteFunc(slices.Clone(s.Files), func(fd int) bool { return fd < 0 || known[fd] })
+}

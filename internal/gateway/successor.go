@@ -1,0 +1,151 @@
+package gateway
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A successor is where the conversations of a route of the old process go on.
+type successor struct {
+	route    *front.Route // nil: nowhere
+	review   *review
+	partings map[*farewell]*ending // for those that do not go on
+}
+
+// An ending is the route of conversations that end for one reason.
+type ending struct {
+	front.Route
+	clients atomic.Int64
+}
+
+// numberRoutes lists all routes in s, and names them by their numbers.
+func (l *services) numberRoutes(s *state) *kept.Routes {
+	numbers := make(map[*session.Route]int)
+	for _, v := range l.list {
+		for _, r := range v.routes {
+			numbers[&r.Route] = len(s.Routes)
+			s.Routes = append(s.Routes, keptRoute{r.Name, r.Accept, l.rulesOf(r), nethttp.Limited(v.conf.AcceptOptions.MaximumOutboundRate) > 0})
+		}
+	}
+	return &kept.Routes{Numbers: numbers}
+}
+
+// heirs are where the counts of each route of s go on.
+func (l *services) heirs(s *state) *kept.Routes {
+	routes := make([]*front.Route, len(s.Routes))
+	for i := range s.Routes {
+		routes[i] = l.heirOf(&s.Routes[i])
+	}
+	return &kept.Routes{Successors: routes}
+}
+
+// successors are where the conversations of each route of s go on, by its number.
+func (l *services) successors(s *state) []*successor {
+	list, realms := make([]*successor, len(s.Routes)), realmsOf(l.cfg)
+	for i := range s.Routes {
+		list[i] = l.successorOf(&s.Routes[i], s.Realms, realms)
+	}
+	return list
+}
+
+// successorOf also has the route forget what was set on the sockets of r.
+func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptRealm) *successor {
+	s := &successor{partings: make(map[*farewell]*ending)}
+	now := l.heirOf(r)
+	if now == nil {
+		s.end(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
+		return s
+	}
+	if r.Paced && now.Options.Tune == nil {
+		now.Options.Tune = nethttp.Pace(nethttp.Unpaced)
+	}
+	s.route = now
+	if s.review = newReview(r.Rules, l.rulesOf(now), realms, realmsNow); s.review != nil {
+		for _, f := range farewells {
+			l.traffic.ServiceOf[s.end(f, now)] = l.traffic.ServiceOf[&now.Route]
+		}
+	}
+	return s
+}
+
+// heirOf finds the route of the same service and accept URI, or else of that URI.
+func (l *services) heirOf(r *keptRoute) *front.Route {
+	for _, s := range l.list {
+		if s.conf.Name != r.Service {
+			continue
+		}
+		for _, now := range s.routes {
+			if now.Accept == r.Accept {
+				return now
+			}
+		}
+	}
+	return l.routeOf[r.Accept]
+}
+
+func (s *successor) end(f *farewell, r *front.Route) *session.Route {
+	from := r.Service
+	if s.review != nil && !s.review.sameType() {
+		from = nil // it would begin with the client
+	}
+	e := &ending{Route: front.Route{
+		Route:  session.Route{Accept: r.Accept, Name: r.Name, Path: r.Path, Options: r.Options, Service: parting{*f, from}},
+		Events: r.Events, Guard: r.Guard, Origins: r.Origins, Strict: r.Strict,
+	}}
+	s.partings[f] = e
+	return &e.Route.Route
+}
+
+// of returns the route of a conversation. That of one that does not go on says goodbye.
+func (s *successor) of(k *session.Kept) *front.Route {
+	f := &serviceGone
+	if s.route != nil {
+		f = s.review.of(k)
+	}
+	if f == nil {
+		return s.route
+	}
+	e := s.partings[f]
+	e.clients.Add(1)
+	return &e.Route
+}
+
+// counts is the route to which belongs what was counted before.
+func (s *successor) counts() *session.Route {
+	if s.route == nil {
+		return &s.partings[&serviceGone].Route.Route
+	}
+	return &s.route.Route
+}
+
+// countEndings adds the clients that a change has cost the connection to closed, by reason, and
+// returns their number.
+func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
+	count := func(r *front.Route, f *farewell, n int64) {
+		if n > 0 {
+			all += int(n)
+			closed[f.reason] += int(n)
+			log.Info("clients closed", "service", r.Name, "uri", r.Accept, "reason", f.reason, "code", int(f.code), "clients", n)
+		}
+	}
+	for _, s := range list {
+		for f, e := range s.partings {
+			count(&e.Route, f, e.clients.Load())
+		}
+		if s.route != nil {
+			count(s.route, &notContinued, s.route.Lost.Swap(0)) // several may have this successor
+		}
+	}
+	return all
+}
+
+// Farewell is for relays, which have no receiver that a service could close.
+func (p parting) Farewell() (wsproto.Code, string) { return p.code, p.reason }
+
+var nobody = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}

@@ -1,0 +1,43 @@
+package trust
+
+import (
+	"context"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+)
+
+// stores returns the stores that are open.
+func (st *Stores) stores() (list []*certs.Store) {
+	for _, s := range []*certs.Store{st.Keys, st.Authorities.Load()} {
+		if s != nil {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// Troubles returns an alarm for each file that changed and can no longer be used.
+func (st *Stores) Troubles(time.Time) (list []api.Trouble) {
+	for _, s := range st.stores() {
+		for _, reason := range s.Refused() {
+			list = append(list, api.Trouble{Alarm: api.Alarm{
+				Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file is not used, what it held before is: " + reason,
+				Remedy: "correct the file; it is read again without a restart, and a restart would fail until then",
+			}})
+		}
+	}
+	return list
+}
+
+// Check reports the unusable parts of certificate files.
+func (st *Stores) Check(context.Context) (list []api.Finding) {
+	for _, s := range st.stores() {
+		for _, reason := range s.Unused() {
+			list = append(list, report.Finding(api.Warning, "replace that part, or remove it", "not used: %s", reason))
+		}
+	}
+	return list
+}

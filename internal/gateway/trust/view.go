@@ -1,0 +1,96 @@
+package trust
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/certs"
+)
+
+// View describes the certificates to operators.
+func (st *Stores) View(member string) (list []api.Certificate) {
+	now := time.Now()
+	add := func(s *conf.Store, c *x509.Certificate) *api.Certificate {
+		names := certs.Names(c)
+		alias := c.Subject.CommonName
+		if alias == "" && len(names) > 0 {
+			alias = names[0]
+		}
+		list = append(list, api.Certificate{
+			Member: member, Store: storeName(s), Alias: alias, Names: names, Subject: c.Subject.String(), Issuer: c.Issuer.String(),
+			From: c.NotBefore, Until: c.NotAfter,
+		})
+		return &list[len(list)-1]
+	}
+	if st.Keys != nil {
+		for _, c := range st.Keys.Certificates() {
+			shown := add(st.cfg.KeyStore, c.Leaf)
+			shown.Severity, shown.Fault = fault(st.Keys, c, shown.Alias, now)
+		}
+	}
+	if trust := st.Authorities.Load(); trust != nil {
+		for _, c := range trust.Trusted() {
+			add(st.cfg.TrustStore, c).Trusted = true
+		}
+	}
+	return list
+}
+
+// fault says what is wrong with a certificate, and what that means for clients.
+func fault(keys *certs.Store, c *tls.Certificate, alias string, now time.Time) (api.Severity, string) {
+	v, replaced := keys.Evaluate(c, now), keys.Replaced(c, now)
+	text := v.For(alias)
+	switch {
+	case v.State == certs.Early && replaced:
+		return api.Warning, text + "; clients get the one before until then"
+	case v.State == certs.Good || replaced:
+		return "", ""
+	case v.State == certs.Month:
+		return api.Warning, text
+	case v.State == certs.Week:
+		return api.Critical, text
+	}
+	return api.Critical, text + ": clients are turned away by their own checks"
+}
+
+// storeName is how operators know a store: by its file, or that of its first certificate.
+func storeName(st *conf.Store) string {
+	switch {
+	case st == nil:
+		return "obtained automatically"
+	case st.File == "":
+		return st.Pairs[0].File
+	}
+	return st.File
+}
+
+// Measure is a [metrics.Source]. It tells of certificates that clients and back
+// ends are shown, and of the authorities that are trusted.
+func (st *Stores) Measure(e metrics.Emitter) {
+	told, now := make(map[[2]string]bool), time.Now()
+	tell := func(store, alias string, until time.Time) {
+		if k := [2]string{store, alias}; !told[k] {
+			told[k] = true
+			e.Value(metrics.CertificateExpiry, float64(until.Unix()), store, alias)
+		}
+	}
+	if st.Keys != nil {
+		for _, c := range st.Keys.Certificates() {
+			alias := c.Leaf.Subject.CommonName
+			if names := certs.Names(c.Leaf); len(names) > 0 {
+				alias = names[0]
+			}
+			tell("keystore", alias, st.Keys.Evaluate(c, now).Until)
+		}
+	}
+	if s := st.Authorities.Load(); s != nil {
+		for _, c := range s.Trusted() {
+			tell("truststore", c.Subject.String(), c.NotAfter)
+		}
+	}
+}

@@ -1,0 +1,266 @@
+package h2server
+
+import (
+	"errors"
+	"io"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+	"golang.org/x/net/http2/hpack"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http2"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A Conn is a connection over HTTP/2 on its loop, and the handler of its transport.
+type Conn struct {
+	w       *Worker
+	t       session.Transport
+	options *Options
+	remote  netip.AddrPort
+	fields  *hpack.Decoder
+	in      *bytebufferpool.ByteBuffer // the beginning of a frame; nil without
+
+	heading http2.Header // of the header block under way, whose end is to come; Stream 0: there is none
+	block   []byte       // of it so far
+
+	streams []*Stream // by number
+	active  int       // streams that the client counts
+	last    uint32    // number of the latest stream
+
+	// What we send.
+	waiting    []*Stream // that have something to send and may, in turn
+	window     int64     // bytes of content that the client takes
+	first      int64     // window of a new stream
+	lastWriter uint32    // the stream that sent the latest DATA frame
+	queued     int       // bytes that wait in all streams
+
+	// What we receive.
+	room   int // bytes of content that the client may send
+	spent  int // of it, which the client has not been given back
+	growth int // of the windows of all streams; see maxGrowth
+
+	due         time.Time // of the timer; zero: it is not set
+	idle        time.Time // when the wait for a request ends; zero: there is one
+	goodbye     time.Time // when a client that was asked to leave has heard; zero: none was
+	touched     []*Stream // that have to be told something
+	settleLater func()
+	posted      bool // settleLater is
+
+	strain   int // see strained
+	strainAt time.Time
+
+	greeted bool // the preface has come
+	spoken  bool // and a request
+	noTable bool // the next header block begins with [http2.NoTable]
+	parting parting
+	full    bool // nothing is read until the client has taken what was written
+	ended   bool // no frame is read or written any more
+}
+
+// Data implements [session.Handler].
+func (c *Conn) Data(p []byte) {
+	if c.ended {
+		return
+	}
+	c.w.busy = c
+	defer c.settle()
+	if c.in != nil {
+		c.in.B = append(c.in.B, p...)
+		p = c.in.B
+	}
+	n, err := c.read(p)
+	switch rest := p[n:]; {
+	case err != nil:
+		c.fail(err)
+	case c.ended:
+	case len(rest) > 0:
+		if c.in == nil {
+			c.in = bytebufferpool.Get()
+		}
+		c.in.B = append(c.in.B[:0], rest...)
+		return
+	}
+	c.release()
+}
+
+func (c *Conn) release() {
+	if c.in != nil {
+		bytebufferpool.Put(c.in)
+		c.in = nil
+	}
+}
+
+// read serves the whole frames at the front of p, whose length is n.
+func (c *Conn) read(p []byte) (n int, err error) {
+	if !c.greeted {
+		most := min(len(p), len(http2.Preface))
+		if string(p[:most]) != http2.Preface[:most] {
+			return 0, http2.Error{Code: http2.ProtocolError, Text: "no preface"}
+		}
+		if most < len(http2.Preface) {
+			return 0, nil
+		}
+		c.greeted, n, c.idle = true, most, time.Time{}
+	}
+	for !c.ended && len(p)-n >= http2.HeaderLen {
+		h := http2.ParseHeader(p[n:])
+		if h.Length > http2.MinFrame {
+			return n, http2.Error{Code: http2.FrameSizeError, Text: "a frame that is too long"}
+		}
+		end := n + http2.HeaderLen + h.Length
+		if end > len(p) {
+			break
+		}
+		if err = c.frame(h, p[n:end:end]); err != nil {
+			return n, err
+		}
+		n = end
+	}
+	return n, nil
+}
+
+// speaks notes that the client has asked for something, or will not.
+func (c *Conn) speaks() {
+	if !c.spoken {
+		c.spoken = true
+		c.w.silent.Add(-1)
+	}
+}
+
+// stream finds an open stream.
+func (c *Conn) stream(number uint32) *Stream {
+	i, ok := slices.BinarySearchFunc(c.streams, number, func(s *Stream, n uint32) int { return int(s.number) - int(n) })
+	if !ok || c.streams[i].dead {
+		return nil
+	}
+	return c.streams[i]
+}
+
+// EOF implements [session.Handler]. Without a client that reads no stream can go on.
+func (c *Conn) EOF() {
+	c.w.busy = c
+	defer c.settle()
+	c.end(io.EOF)
+}
+
+// Closed implements [session.Handler].
+func (c *Conn) Closed(err error) {
+	c.w.busy = c
+	defer c.settle()
+	c.end(err)
+}
+
+// Drained implements [session.Handler].
+func (c *Conn) Drained() {
+	c.w.busy = c
+	defer c.settle()
+	if c.full {
+		c.full = false
+		c.t.Resume()
+	}
+	c.send()
+}
+
+// fail tells the client why the connection ends.
+func (c *Conn) fail(err error) {
+	broken := http2.Error{Code: http2.InternalError}
+	errors.As(err, &broken)
+	if c.options.Broken != nil {
+		c.options.Broken(c.t, err)
+	}
+	c.goAway(c.last, broken.Code)
+	c.end(err)
+}
+
+// end closes the connection behind what has been written. All streams end with err.
+func (c *Conn) end(err error) {
+	if c.ended {
+		return
+	}
+	c.flush()
+	c.ended = true
+	delete(c.w.conns, c)
+	c.w.count.Add(-1)
+	c.speaks()
+	c.release()
+	c.block, c.waiting = nil, nil
+	c.t.Close()
+	for _, s := range c.streams {
+		s.lose(err)
+	}
+}
+
+// maxBacklog is how many bytes may wait for a client who goes on asking. Content waits in its stream, so
+// these are answers without any, and what answers the client's own frames.
+const maxBacklog = 256 << 10
+
+// buffer is where frames are written to; wrote has them sent.
+func (c *Conn) buffer() []byte {
+	if c.w.busy != c {
+		return c.w.alone[:0]
+	}
+	return c.w.frames
+}
+
+// gathered is how many bytes of one event are written at once.
+const gathered = 32 << 10
+
+func (c *Conn) wrote(frames []byte) {
+	if c.w.busy != c {
+		c.w.alone = frames
+		c.t.Write(frames)
+		return
+	}
+	if c.w.frames = frames; len(frames) >= gathered {
+		c.flush()
+	}
+}
+
+// flush writes what the event at hand has gathered.
+func (c *Conn) flush() {
+	if c.w.busy == c && len(c.w.frames) > 0 {
+		c.t.Write(c.w.frames)
+		c.w.frames = c.w.frames[:0]
+	}
+}
+
+// touch has s told what it is owed once its present caller has returned.
+func (c *Conn) touch(s *Stream) {
+	if !s.touched {
+		s.touched = true
+		c.touched = append(c.touched, s)
+	}
+	if c.w.busy != c && !c.posted {
+		c.posted = c.w.loop.Post(c.settleLater)
+	}
+}
+
+func (c *Conn) settlePosted() {
+	c.posted = false
+	c.w.busy = c
+	c.settle()
+}
+
+// settle ends an event: it tells streams what they are owed, and sends what was written.
+func (c *Conn) settle() {
+	defer func() { // a handler may panic
+		c.flush()
+		c.w.busy = nil
+		if !c.full && !c.ended && c.t.Pending() > maxBacklog {
+			c.full = true
+			c.t.Pause()
+		}
+	}()
+	for len(c.touched) > 0 {
+		s := c.touched[0]
+		c.touched = slices.Delete(c.touched, 0, 1)
+		s.touched = false
+		s.settle()
+	}
+	if len(c.streams) == 0 && !c.ended {
+		c.rest()
+	}
+}

@@ -1,0 +1,27 @@
+package h2server
+
+import (
+	"errors"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http2"
+)
+
+var errReload = errors.New("the gateway reloads")
+
+// Evict ends all connections, none of which a reload can carry over. Unfinished streams get RST_STREAM, and what has been
+// written of the others is delivered.
+func (w *Worker) Evict() {
+	for c := range w.conns {
+		c.evict()
+	}
+}
+
+func (c *Conn) evict() {
+	c.w.busy = c
+	defer c.settle()
+	for _, s := range c.streams {
+		s.Abort()
+	}
+	c.goAway(c.last, http2.NoError)
+	c.end(errReload)
+}

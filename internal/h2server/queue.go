@@ -1,0 +1,56 @@
+package h2server
+
+import "github.com/valyala/bytebufferpool"
+
+// A queue has bytes that are to be sent.
+type queue struct {
+	b   *bytebufferpool.ByteBuffer // nil when empty
+	off int                        // bytes of b that are gone
+}
+
+func (q *queue) len() int {
+	if q.b == nil {
+		return 0
+	}
+	return len(q.b.B) - q.off
+}
+
+// add copies p behind what is there.
+func (q *queue) add(p []byte) {
+	if len(p) == 0 {
+		return
+	}
+	if q.b == nil {
+		q.b = bytebufferpool.Get()
+	}
+	if q.off > len(q.b.B)/2 {
+		q.b.B = append(q.b.B[:0], q.b.B[q.off:]...)
+		q.off = 0
+	}
+	q.b.B = append(q.b.B, p...)
+}
+
+// head is what is there.
+func (q *queue) head() []byte {
+	if q.b == nil {
+		return nil
+	}
+	return q.b.B[q.off:]
+}
+
+// consume drops n bytes from the front.
+func (q *queue) consume(n int) {
+	if n > 0 {
+		q.off += n
+	}
+	if q.len() == 0 {
+		q.drop()
+	}
+}
+
+func (q *queue) drop() {
+	if q.b != nil {
+		bytebufferpool.Put(q.b)
+	}
+	*q = queue{}
+}

@@ -1,0 +1,254 @@
+package h2server
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http2"
+)
+
+const (
+	// connWindow is how much content a client may send before it has to wait, for all streams.
+	connWindow = 1 << 20
+	// maxStreamWindow is the window of a stream that has taken as much as fast as it came.
+	maxStreamWindow = 512 << 10
+	// maxGrowth is by how much the windows of all streams together may exceed their first size.
+	maxGrowth = 2 << 20
+	// maxQueued is how much may wait for a client in all streams while it opens new ones.
+	maxQueued = 4 << 20
+)
+
+func (c *Conn) headers(h http2.Header, p []byte) error {
+	if h.Stream%2 == 0 {
+		return http2.Error{Code: http2.ProtocolError, Text: "a request on a stream that is not the client's"}
+	}
+	p, err := h.Content(p)
+	if err != nil {
+		return err
+	}
+	if h.Has(http2.EndHeaders) {
+		return c.fieldBlock(h, p)
+	}
+	c.heading, c.block = h, append(c.block[:0], p...)
+	return nil
+}
+
+func (c *Conn) continuation(h http2.Header, p []byte) error {
+	if c.heading.Stream == 0 {
+		return http2.Error{Code: http2.ProtocolError, Text: "a continuation of nothing"}
+	}
+	if c.block = append(c.block, p...); len(c.block) > 2*c.options.Head {
+		return http2.Error{Code: http2.EnhanceYourCalm, Text: "a header block without end"}
+	}
+	if h.Has(http2.EndHeaders) {
+		first, block := c.heading, c.block
+		c.heading, c.block = http2.Header{}, nil
+		return c.fieldBlock(first, block)
+	}
+	return c.strained(1)
+}
+
+// fieldBlock serves a request, or ends one by its trailers. Whatever becomes of the stream, the
+// block has to be read: later ones refer to it.
+func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
+	r, s := &c.w.request, c.stream(h.Stream)
+	r.Begin(c.options.Head)
+	if s != nil {
+		r.BeginTrailers(c.options.Head)
+	}
+	_, err := c.fields.Write(block)
+	if err == nil {
+		err = c.fields.Close()
+	}
+	switch {
+	case err != nil:
+		return http2.Error{Code: http2.CompressionError, Text: err.Error()}
+	case s != nil:
+		return s.trailers(h, r)
+	case h.Stream <= c.last:
+		return c.refuse(h.Stream, http2.StreamClosed)
+	}
+	c.last = h.Stream
+	if c.parting == gone || c.active >= maxStreams || len(c.streams) >= 2*maxStreams || c.queued > maxQueued {
+		return c.refuse(h.Stream, http2.RefusedStream)
+	}
+	if err = r.End(h.Has(http2.EndStream)); err != nil {
+		if c.options.Broken != nil {
+			c.options.Broken(c.t, err)
+		}
+		return c.refuse(h.Stream, http2.ProtocolError)
+	}
+	c.open(h, r)
+	return nil
+}
+
+// refuse resets a stream that is not open. That it has ended is a fault of the stream alone: we may have
+// ended it, and the client may not have heard yet.
+func (c *Conn) refuse(stream uint32, code http2.Code) error {
+	c.wrote(http2.AppendWord(c.buffer(), http2.ResetStream, stream, uint32(code)))
+	return c.strained(1)
+}
+
+func (c *Conn) open(h http2.Header, r *http2.Request) {
+	s := &Stream{c: c, number: h.Stream, window: c.first, room: http2.FirstWindow, size: http2.FirstWindow, left: r.Length, toHead: r.IsHead, complete: h.Has(http2.EndStream)}
+	c.streams = append(c.streams, s)
+	c.active++
+	c.idle = time.Time{}
+	c.speaks()
+	if s.h = c.options.Open(s); s.h == nil {
+		s.reset(http2.RefusedStream)
+		return
+	}
+	s.deliver(r.Text, 0)
+}
+
+// content takes a frame of Data.
+func (c *Conn) content(h http2.Header, frame []byte) error {
+	p, err := h.Content(frame[http2.HeaderLen:])
+	if err != nil {
+		return err
+	}
+	if c.room -= h.Length; c.room < 0 {
+		return http2.Error{Code: http2.FlowControlError, Text: "more content than the window allows"}
+	}
+	c.spent += h.Length
+	if len(p) == 0 && !h.Has(http2.EndStream) {
+		err = c.strained(1)
+	}
+	switch s := c.stream(h.Stream); {
+	case s != nil:
+		s.content(h, frame, p)
+	case h.Stream > c.last, h.Stream%2 == 0:
+		return http2.Error{Code: http2.ProtocolError, Text: "content for a stream that was never open"}
+	default:
+		err = c.refuse(h.Stream, http2.StreamClosed)
+	}
+	c.giveRoom()
+	return err
+}
+
+// giveRoom opens the window of the connection again.
+func (c *Conn) giveRoom() {
+	if c.spent >= connWindow/2 && !c.ended {
+		c.wrote(http2.AppendWord(c.buffer(), http2.WindowUpdate, 0, uint32(c.spent)))
+		c.room, c.spent = c.room+c.spent, 0
+	}
+}
+
+// content takes p, the content in a frame.
+func (s *Stream) content(h http2.Header, frame, p []byte) {
+	s.room -= h.Length
+	end := h.Has(http2.EndStream)
+	switch {
+	case s.complete:
+		s.reset(http2.StreamClosed)
+		return
+	case s.room < 0:
+		s.reset(http2.FlowControlError)
+		return
+	case s.left >= 0:
+		if s.left -= int64(len(p)); s.left < 0 || end && s.left > 0 {
+			s.reset(http2.ProtocolError)
+			return
+		}
+		s.complete = end
+		s.deliver(p, h.Length)
+		return
+	}
+	s.complete = end
+	if len(p) > 0 {
+		s.deliver(s.chunk(h, frame, p), h.Length)
+	} else {
+		s.took(h.Length)
+	}
+	if end {
+		s.lastChunk("\r\n")
+	}
+}
+
+// chunk returns p as a chunk, whose first line takes the place of the frame's header. The end of the
+// chunk before stands in front of it.
+func (s *Stream) chunk(h http2.Header, frame, p []byte) []byte {
+	var space [http2.HeaderLen]byte
+	line := space[:0]
+	if s.chunked {
+		line = append(line, "\r\n"...)
+	}
+	s.chunked = true
+	line = append(strconv.AppendUint(line, uint64(len(p)), 16), "\r\n"...)
+	start := http2.HeaderLen
+	if h.Has(http2.Padded) {
+		start++
+	}
+	copy(frame[start-len(line):], line)
+	return frame[start-len(line) : start+len(p)]
+}
+
+// lastChunk ends chunked content. trailers are lines and the blank one.
+func (s *Stream) lastChunk(trailers string) {
+	text := s.c.w.text[:0]
+	if s.chunked {
+		text = append(text, "\r\n"...)
+	}
+	s.c.w.text = append(append(text, "0\r\n"...), trailers...)
+	s.deliver(s.c.w.text, 0)
+}
+
+func (s *Stream) trailers(h http2.Header, r *http2.Request) error {
+	err := r.EndTrailers()
+	switch {
+	case s.complete:
+		s.reset(http2.StreamClosed)
+	case err != nil, !h.Has(http2.EndStream), s.left > 0:
+		s.reset(http2.ProtocolError)
+	case s.left < 0:
+		s.complete = true
+		s.lastChunk(string(r.Text))
+	default: // content with a length has no place for them
+		s.complete = true
+	}
+	return nil
+}
+
+// deliver gives p to the handler, or keeps a copy while that has paused. It took cost bytes of the
+// window.
+func (s *Stream) deliver(p []byte, cost int) {
+	if s.dead || s.closing {
+		return
+	}
+	if s.paused || len(s.in) > 0 {
+		s.in = append(s.in, p...)
+		s.owed += cost
+		return
+	}
+	if len(p) > 0 {
+		s.h.Data(p)
+	}
+	s.took(cost)
+}
+
+// goOn delivers what was held while the handler had paused.
+func (s *Stream) goOn() {
+	if s.paused || s.dead {
+		return
+	}
+	p, owed := s.in, s.owed
+	s.in, s.owed = nil, 0
+	if len(p) > 0 {
+		s.h.Data(p)
+	}
+	s.took(owed)
+}
+
+// took opens the window of the stream again, and wider, unless its handler has paused.
+func (s *Stream) took(cost int) {
+	if s.spent += cost; s.complete || s.dead || s.paused || s.spent < s.size/2 {
+		return
+	}
+	growth := min(s.size, maxStreamWindow-s.size, maxGrowth-s.c.growth)
+	s.spent += growth
+	s.size += growth
+	s.c.growth += growth
+	s.c.wrote(http2.AppendWord(s.c.buffer(), http2.WindowUpdate, s.number, uint32(s.spent)))
+	s.room, s.spent = s.room+s.spent, 0
+}

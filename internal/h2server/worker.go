@@ -1,0 +1,102 @@
+package h2server
+
+import (
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/http2/hpack"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/http2"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Options of the connections of a port. They do not change.
+type Options struct {
+	// Open makes the handler of a new stream, whose request follows. nil refuses it.
+	Open func(*Stream) session.Handler
+	// Head bounds the head of a request, in bytes.
+	Head int
+	// Idle bounds the time without a request.
+	Idle time.Duration
+	// SendTimeout is how long a client may keep the window of a stream shut while a response waits; 0 is no limit.
+	SendTimeout time.Duration
+	// OnSendTimeout is called before such a stream is reset; it may be nil.
+	OnSendTimeout func(client session.Transport)
+	// Broken is told of a client that breaks the protocol, and why.
+	Broken func(client session.Transport, err error)
+}
+
+// A Worker serves the connections of one loop, to which it belongs.
+type Worker struct {
+	loop   session.Loop
+	conns  map[*Conn]struct{}
+	count  atomic.Int32 // of conns
+	silent atomic.Int32 // see Silent
+
+	// Scratch memory, borrowed for the length of one call.
+	request  http2.Request
+	response http1.Response
+	text     []byte
+	busy     *Conn  // whose event is being handled
+	frames   []byte // that it has gathered
+	alone    []byte // one that belongs to no event
+	add      func(hpack.HeaderField)
+}
+
+// NewWorker makes the worker of l.
+func NewWorker(l session.Loop) *Worker {
+	w := &Worker{loop: l, conns: make(map[*Conn]struct{})}
+	w.add = w.request.Add
+	return w
+}
+
+// Count is the number of connections. It is safe for any goroutine.
+func (w *Worker) Count() int { return int(w.count.Load()) }
+
+// Silent is the number of connections that have not brought a request yet. It is safe for any
+// goroutine.
+func (w *Worker) Silent() int { return int(w.silent.Load()) }
+
+// Unfinished is the number of streams whose response is complete, and waits for the client to take it.
+func (w *Worker) Unfinished() (n int) {
+	for c := range w.conns {
+		for _, s := range c.streams {
+			if s.closing && !s.dead {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// Leave asks all clients to go on with new connections. Requests under way are answered.
+func (w *Worker) Leave() {
+	for c := range w.conns {
+		c.leave()
+	}
+}
+
+// Open serves a new connection whose client has chosen HTTP/2. o.Open finds t by [Stream.Under].
+func (w *Worker) Open(t session.Transport, o *Options) session.Handler {
+	c := &Conn{
+		w: w, t: t, options: o, remote: t.RemoteAddr(), fields: hpack.NewDecoder(tableSize, w.add),
+		window: http2.FirstWindow, first: http2.FirstWindow, room: connWindow,
+	}
+	c.settleLater = c.settlePosted
+	w.conns[c] = struct{}{}
+	w.count.Add(1)
+	w.silent.Add(1)
+	out := http2.AppendSettings(nil,
+		http2.Setting{ID: http2.MaxConcurrentStreams, Value: maxStreams}, http2.Setting{ID: http2.MaxHeaderListSize, Value: uint32(o.Head)})
+	t.Write(http2.AppendWord(out, http2.WindowUpdate, 0, connWindow-http2.FirstWindow))
+	c.await(prefaceTimeout)
+	return c
+}
+
+const (
+	tableSize  = 4096 // of HPACK, in bytes
+	maxStreams = 250  // at once
+
+	prefaceTimeout = 5 * time.Second
+)

@@ -1,0 +1,52 @@
+package origin
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+var (
+	hCredentials = []byte("Access-Control-Allow-Credentials")
+	hHeaders     = []byte("Access-Control-Allow-Headers")
+	hMethods     = []byte("Access-Control-Allow-Methods")
+	hOrigin      = []byte("Access-Control-Allow-Origin")
+	hACMaxAge    = []byte("Access-Control-Max-Age")
+	hMaxAge      = []byte("Max-Age")
+	vTrue        = []byte("true")
+
+	// x-origin must never be here: any page could forge origins.
+	fixedHeaders = [...][]byte{[]byte("content-type"), []byte("authorization"), []byte("x-websocket-extensions"),
+		[]byte("x-websocket-version"), []byte("x-websocket-protocol")}
+)
+
+// Fields appends the lines that the answer to the request must carry: none for
+// most, the Access-Control block for an allowed foreign origin, and more on a
+// preflight. They hold the origin as it was received, which they alias.
+func (d *Decision) Fields(dst []http1.Field) []http1.Field {
+	if d.origin == nil {
+		return dst
+	}
+	if d.Verdict == Preflight {
+		dst = d.preflight(dst)
+	}
+	dst = append(dst, http1.Field{Name: hCredentials, Value: vTrue})
+	for _, h := range fixedHeaders {
+		dst = append(dst, http1.Field{Name: hHeaders, Value: h})
+	}
+	return append(dst, http1.Field{Name: hOrigin, Value: d.origin})
+}
+
+func (d *Decision) preflight(dst []http1.Field) []http1.Field {
+	c := d.constraint
+	dst = append(dst, http1.Field{Name: hMethods, Value: []byte(strings.Join(c.methods(), ","))})
+	if len(c.Headers) > 0 {
+		dst = append(dst, http1.Field{Name: hHeaders, Value: []byte(strings.Join(c.Headers, ","))})
+	}
+	if c.HasMaxAge {
+		age := strconv.AppendInt(nil, c.MaxAge, 10)
+		dst = append(dst, http1.Field{Name: hACMaxAge, Value: age}, http1.Field{Name: hMaxAge, Value: age})
+	}
+	return dst
+}

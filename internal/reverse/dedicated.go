@@ -1,0 +1,163 @@
+package reverse
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A dedicatedTunnel is a connection that carries exactly one client; before the client came, it was an [outerIdleConn]
+// or an [innerIdleConn]. It is the handler of that connection and the [engine.Carrier] of the conn that the service uses.
+type dedicatedTunnel struct {
+	pinger
+	shard   *shard
+	name    *Name
+	peer    Peer // at the outer gateway
+	client  *engine.Carried
+	in, out []byte // incomplete datagrams
+}
+
+// A shard has what [outerShard] and [innerShard] have in common. Only its loop may use it.
+type shard struct {
+	loop       *engine.Loop
+	inactivity time.Duration
+	dedicated  map[*dedicatedTunnel]struct{}
+}
+
+func newShard(l *engine.Loop, inactivity time.Duration) shard {
+	return shard{l, inactivity, make(map[*dedicatedTunnel]struct{})}
+}
+
+// idleTimeout returns how long the peer of an idle connection may be silent. The Ping after half of that time keeps
+// firewalls from dropping the connection.
+func (sh *shard) idleTimeout() time.Duration { return cmp.Or(sh.inactivity, 50*time.Second) }
+
+// newDedicated takes over c. The caller sets the tunnel's client.
+func (sh *shard) newDedicated(c *tunnelConn, name *Name, peer Peer) *dedicatedTunnel {
+	t := &dedicatedTunnel{shard: sh, name: name, peer: peer}
+	t.attach(c, t, sh.inactivity)
+	sh.dedicated[t] = struct{}{}
+	name.clients.Add(1)
+	return t
+}
+
+// framesDatagrams reports whether each datagram travels as one WebSocket message, without its length prefix.
+func (t *dedicatedTunnel) framesDatagrams() bool { return t.name.Datagrams && t.conn.webSocket }
+
+// Data implements [session.Handler].
+func (t *dedicatedTunnel) Data(p []byte) {
+	t.handlePong()
+	if t.framesDatagrams() {
+		t.in = append(t.in, p...)
+		if len(t.in) > session.MaxDatagram {
+			t.conn.fail(fmt.Errorf("a datagram of more than %d bytes", session.MaxDatagram))
+			return
+		}
+		if !t.conn.endOfMessage {
+			return
+		}
+		p = append(binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(t.in)), uint16(len(t.in))), t.in...)
+		t.in = t.in[:0]
+	}
+	t.client.Receive(p)
+	if t.client.Unread() > 0 {
+		t.conn.Pause()
+	}
+}
+
+// EOF, Drained and Closed implement [session.Handler].
+func (t *dedicatedTunnel) EOF()             { t.client.ReceiveEnd() }
+func (t *dedicatedTunnel) Drained()         { t.client.Writable() }
+func (t *dedicatedTunnel) Closed(err error) { t.client.Fail(cmp.Or(err, io.ErrUnexpectedEOF)) }
+
+// Timeout implements [session.Handler]. Silence does not count while reading is paused.
+func (t *dedicatedTunnel) Timeout() {
+	if t.client.Unread() > 0 {
+		t.handlePong()
+	}
+	t.pinger.Timeout()
+}
+
+// Take implements [engine.Carrier].
+func (t *dedicatedTunnel) Take(p []byte) (n int, ok bool) {
+	switch {
+	case t.conn.Over():
+		return 0, true
+	case t.framesDatagrams():
+		t.out = session.CutDatagrams(t.out, p, t.conn.write)
+		return len(p), true
+	}
+	for ; n < len(p) && !t.conn.Over(); n += maxDataSize { // KAAZING Gateway limits messages to 128 KiB
+		t.conn.write(p[n:min(n+maxDataSize, len(p))])
+	}
+	return min(n, len(p)), true
+}
+
+// Delivered implements [engine.Carrier].
+func (t *dedicatedTunnel) Delivered(int) {
+	if t.client.Unread() == 0 {
+		t.conn.Resume()
+	}
+}
+
+// Release implements [engine.Carrier].
+func (t *dedicatedTunnel) Release(reset bool) {
+	delete(t.shard.dedicated, t)
+	t.name.clients.Add(-1)
+	if reset {
+		t.conn.discard()
+	} else {
+		t.conn.shutdown()
+	}
+}
+
+// End, Addr and Lasts implement [engine.Carrier].
+func (t *dedicatedTunnel) End()                 { t.conn.halfClose() }
+func (t *dedicatedTunnel) Addr() netip.AddrPort { return t.name.Addr }
+func (t *dedicatedTunnel) Lasts() bool          { return t.conn.survivesReload() }
+
+// Sending reports whether the peer has yet to receive something.
+func (t *dedicatedTunnel) Sending() bool { return session.Sending(t.conn.Socket) }
+
+// A pinger pings a WebSocket that has been silent for half of its timeout, and fails it after the other half.
+type pinger struct {
+	session.Ignore
+	conn    *tunnelConn
+	timeout time.Duration // 0: none
+	expired bool          // the next Timeout fails the connection
+}
+
+// attach makes h the handler of c and starts the timer. Raw connections have no Ping, and so no timeout.
+func (p *pinger) attach(c *tunnelConn, h session.Handler, timeout time.Duration) {
+	if !c.webSocket {
+		timeout = 0
+	}
+	p.conn, p.timeout, p.expired, c.handler = c, timeout, false, h
+	c.SetTimeout(timeout / 2)
+}
+
+// handlePong restarts the timer. Data counts as a Pong too.
+func (p *pinger) handlePong() {
+	p.expired = false
+	if p.timeout > 0 {
+		p.conn.SetTimeout(p.timeout / 2)
+	}
+}
+
+// Timeout implements [session.Handler].
+func (p *pinger) Timeout() {
+	if p.expired {
+		p.conn.fail(os.ErrDeadlineExceeded)
+		return
+	}
+	p.expired = true
+	p.conn.ping()
+	p.conn.SetTimeout(p.timeout / 2)
+}

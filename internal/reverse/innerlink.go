@@ -1,0 +1,203 @@
+package reverse
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/reload/formats"
+)
+
+// An innerLink is the inner gateway's side of a [link].
+type innerLink struct {
+	link
+	shard                 *innerShard
+	ref                   *linkRef // identifies the link to the connector, which alone may change it
+	outer                 Gateway
+	endpoint              Endpoint
+	outerLoop, outerLoops int
+	nonce, peerNonce      []byte
+
+	resumable bool                // the outer gateway has answered a hello, and so knows the link
+	needsConn bool                // as last reported to the connector
+	closed    []bool              // by name: the outer gateway knows that it accepts no clients
+	lastReply []byte              // payload of the last bind reply
+	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
+}
+
+const (
+	// How long a link waits to be resumed: longer than the outer gateway does.
+	innerDownTimeout    = 3 * time.Second
+	innerSilenceTimeout = 20 * time.Second
+
+	helloTimeout = 2 * time.Second // after which another connection is tried
+	maxStreams   = 1 << 20
+)
+
+// unprovenKey is the refusal of a name whose key the outer gateway has not proved.
+const unprovenKey = "the outer gateway has no key of this <kz:reverse.key>; give both gateways the same file"
+
+func (sh *innerShard) newLink(ref *linkRef) *innerLink {
+	k := &innerLink{shard: sh, ref: ref, closed: make([]bool, len(sh.inner.opts.Names))}
+	k.init(ref.id, sh.loop, k)
+	sh.links[ref] = k
+	return k
+}
+
+func (sh *innerShard) openLink(ref *linkRef, c *tunnelConn, e Endpoint, w *welcome, outerLoop int) {
+	k := sh.newLink(ref)
+	k.outer, k.outerLoop, k.outerLoops, k.nonce, k.peerNonce = w.Gateway, outerLoop, w.Loops, []byte(rand.Text()), w.Nonce
+	k.sendBind(true)
+	k.sendHello(c, e)
+}
+
+// resumeLink gives a link its next connection, unless it has closed or its old connection has recovered.
+func (sh *innerShard) resumeLink(ref *linkRef, c *tunnelConn, e Endpoint) {
+	if k := sh.links[ref]; k != nil && k.needsConn {
+		k.sendHello(c, e)
+	} else {
+		c.shutdown()
+	}
+}
+
+func (k *innerLink) sendHello(c *tunnelConn, e Endpoint) {
+	k.attach(c)
+	k.endpoint, k.needsConn = e, false
+	c.write(jsonFrame(typeHello, hello{
+		Gateway: k.shard.inner.opts.Self, Format: formats.Tunnel.Writes, Link: k.id, Loop: k.outerLoop, Again: k.resumable, Received: k.received, Nonce: k.nonce,
+	}).append(nil))
+}
+
+// sendBind sends a bind request if a name has started or stopped accepting clients, or if forced.
+func (k *innerLink) sendBind(force bool) {
+	in := k.shard.inner
+	for i, n := range in.opts.Names {
+		if closed := !in.accepts(n); closed != k.closed[i] {
+			k.closed[i], force = closed, true
+		}
+	}
+	if !force {
+		return
+	}
+	var req bindRequest
+	for i, n := range in.opts.Names {
+		req.Names = append(req.Names, bindName{n.URI, k.closed[i] || k.awaitsProof(n)})
+		for _, key := range n.Keys {
+			req.Proofs = key.appendProof(req.Proofs, roleInner, k.peerNonce)
+		}
+	}
+	k.send(jsonFrame(typeBind, req))
+}
+
+// awaitsProof reports whether the outer gateway has yet to prove a key of the name. Until then its clients are refused.
+func (k *innerLink) awaitsProof(n *InnerName) bool { return len(n.Keys) > 0 && !k.verified[n] }
+
+// handleFrame implements [linkSide].
+func (k *innerLink) handleFrame(f frame) error {
+	switch {
+	case k.state != linkEstablished:
+		return k.handleHelloReply(f)
+	case f.typ == typeBindReply:
+		return k.handleBindReply(f)
+	case f.typ == typeOpen:
+		return k.handleOpen(f)
+	}
+	return nil
+}
+
+func (k *innerLink) handleHelloReply(f frame) error {
+	var reply helloReply
+	if err := f.decode(typeHelloReply, &reply); err != nil {
+		return err
+	}
+	if in := k.shard.inner; k.resumable {
+		in.reconnects.Add(1)
+		if in.log.allow("again", k.outer.Instance) {
+			in.log.Info("tunnel connected again", "member", k.outer.Member, "addr", k.endpoint.At.String())
+		}
+	}
+	k.resumable = true
+	return k.establish(reply.Received)
+}
+
+// handleBindReply binds again if the reply has changed which keys are proved, and passes it on to the connector.
+func (k *innerLink) handleBindReply(f frame) error {
+	in, before := k.shard.inner, k.verified
+	k.lastReply = slices.Clone(f.payload)
+	reply, err := k.verifyReply()
+	if err != nil {
+		return err
+	}
+	k.sendBind(slices.ContainsFunc(in.opts.Names, func(n *InnerName) bool { return len(n.Keys) > 0 && k.verified[n] != before[n] }))
+	in.notify(func(c *connector) { c.recordBindReply(k.ref, reply) })
+	return nil
+}
+
+// verifyReply parses lastReply and updates verified. In the result, a name whose key is not proved counts as refused.
+func (k *innerLink) verifyReply() (*bindReply, error) {
+	reply, names := new(bindReply), k.shard.inner.names
+	if err := (frame{typ: typeBindReply, payload: k.lastReply}).decode(typeBindReply, reply); err != nil {
+		return nil, err
+	}
+	k.outerLoop, k.outerLoops, k.verified = reply.Loop, reply.Loops, make(map[*InnerName]bool)
+	reply.Names = slices.DeleteFunc(reply.Names, func(r bindResult) bool { return names[r.Name] == nil })
+	for i := range reply.Names {
+		r, name := &reply.Names[i], names[reply.Names[i].Name]
+		r.Refused = truncate(r.Refused)
+		if r.isBound() && len(name.Keys) > 0 && !slices.ContainsFunc(name.Keys, func(key Key) bool { return key.verify(reply.Proofs, roleOuter, k.nonce) }) {
+			r.Refused = unprovenKey
+		}
+		k.verified[name] = r.isBound()
+	}
+	return reply, nil
+}
+
+// handleOpen accepts or refuses a client.
+func (k *innerLink) handleOpen(f frame) error {
+	m, n, err := parseSOCKS(f.payload)
+	if n == 0 || k.streams[f.stream] != nil {
+		return errors.Join(errors.New("the other gateway offers a client in a way that is not known here"), err)
+	}
+	in := k.shard.inner
+	name := in.names[string(f.payload[n:])]
+	if name == nil || k.awaitsProof(name) || !in.accepts(name) || len(k.streams) >= maxStreams {
+		k.send(frame{typ: typeRefuse, stream: f.stream})
+		if i := slices.Index(in.opts.Names, name); i >= 0 {
+			k.closed[i] = true // a refusal closes the name until the next bind request
+		}
+		return nil
+	}
+	s := k.newStream(f.stream, &name.Name)
+	s.conn = k.loop.Carry(s)
+	s.send(typeAccept, nil)
+	name.accept(s.conn, m.client(k.endpoint.At))
+	return nil
+}
+
+func (k *innerLink) tick() {
+	k.keepalive(innerDownTimeout, innerSilenceTimeout)
+	if k.state != linkEstablished {
+		k.stateChanged()
+	}
+}
+
+// stateChanged implements [linkSide]. It tells the connector whether the link needs a new connection.
+func (k *innerLink) stateChanged() {
+	needsConn := !k.isAlive() && (k.state != linkHandshaking || k.silentTicks > toTicks(helloTimeout))
+	switch {
+	case k.state == linkClosed || needsConn == k.needsConn:
+	case needsConn && !k.resumable:
+		k.close(cmp.Or(k.downErr, errSilent))
+	default:
+		k.needsConn = needsConn
+		k.shard.inner.notify(func(*connector) { k.ref.needsConn = needsConn })
+	}
+}
+
+// linkClosed implements [linkSide].
+func (k *innerLink) linkClosed(err error) {
+	delete(k.shard.links, k.ref)
+	k.shard.inner.notify(func(c *connector) { c.removeLink(k.ref, err) })
+}

@@ -1,0 +1,53 @@
+package reverse
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+type nopSide struct{}
+
+func (nopSide) handleFrame(frame) error { return nil }
+func (nopSide) stateChanged()           {}
+func (nopSide) linkClosed(error)        {}
+
+// A lateReader tells what it has read when its conn ends, or how that has failed.
+type lateReader struct {
+	session.Ignore
+	read   string
+	result chan string
+}
+
+func (r *lateReader) Data(p []byte) { r.read += string(p) }
+func (r *lateReader) EOF()          { r.result <- r.read }
+func (r *lateReader) Closed(error)  { r.result <- "reset" }
+
+// A slow client gets a response that had arrived whole when the tunnel ended, and a reset for one that had not.
+func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
+	t.Parallel()
+	for want, last := range map[string]frameType{"response": typeCloseWrite, "reset": typeWindowUpdate} {
+		e, _ := newEngine(t, 1)
+		l, r := e.Loop(0), &lateReader{result: make(chan string, 2)}
+		l.Post(func() {
+			var k link
+			k.init("link", l, nopSide{})
+			s := k.newStream(1, new(Name))
+			s.conn = l.Carry(s)
+			s.conn.Accept(engine.PipeAddr("office"), func(c *engine.Conn) engine.Handler {
+				c.Pause()
+				l.Post(c.Resume)
+				return r
+			})
+			_ = s.handleFrame(frame{typ: typeData, payload: []byte("response")})
+			_ = s.handleFrame(frame{typ: last})
+			k.close(errBye)
+		})
+		testkit.Eventually(t, "the end of the conn", func() bool { return len(r.result) > 0 })
+		if got := <-r.result; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package reverse
+
+import (
+	"container/list"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// A waiter is a client of the outer gateway that no inner gateway has accepted yet. It is either queued or offered to
+// one tunnel, and meanwhile the [engine.Carrier] of the connecting conn that its service has dialed.
+//
+// What the service wrote right after dialing, such as a WebSocket handshake, is early data: it goes out with every offer
+// and must be safe to repeat. Later writes wait until the client is accepted, so they arrive only once.
+type waiter struct {
+	shard   *outerShard
+	name    *OuterName
+	conn    *engine.Carried
+	client  netip.AddrPort // zero for a health check
+	started time.Time
+	timer   *engine.Timer // nil once the wait is over
+
+	element   *list.Element // while queued
+	offer     offer         // while offered
+	sentEarly int           // bytes sent with the offer
+	offers    int
+}
+
+// An offer is a stream or an idle connection on which a client has been announced.
+type offer interface{ cancelOffer() }
+
+const maxWaiters = 10_000 // for one name
+
+func (sh *outerShard) dial(n *OuterName, open func(*engine.Conn) engine.Handler) {
+	w := &waiter{shard: sh, name: n, started: time.Now()}
+	w.conn = sh.loop.Carry(w)
+	w.timer = sh.loop.After(n.Timeout, w.expire)
+	waiting := n.waiting.Add(1)
+	w.conn.Dial(open)
+	switch {
+	case w.timer == nil: // open has closed the conn
+	case waiting > maxWaiters:
+		n.turnedAway.Add(1)
+		w.conn.Fail(outage.Unavailable(fmt.Sprintf("%d clients wait already for an inner gateway for %s", maxWaiters, n.Label)))
+	default:
+		w.element = w.queue().PushBack(w)
+		w.countQueued(1)
+		sh.dispatch(n)
+	}
+}
+
+func (w *waiter) queue() *list.List { return &w.shard.queues[w.name.index].waiters }
+
+func (w *waiter) countQueued(delta int64) {
+	w.name.perLoop[w.shard.loop.Index()].waiters.Add(delta)
+	w.shard.scheduleTick()
+}
+
+func (w *waiter) dequeue() {
+	if w.element != nil {
+		w.queue().Remove(w.element)
+		w.element = nil
+		w.countQueued(-1)
+	}
+}
+
+// startOffer dequeues the waiter and returns its early data, which the caller must not retain.
+func (w *waiter) startOffer(o offer) []byte {
+	w.dequeue()
+	early := w.conn.Queued()
+	w.offer, w.sentEarly = o, len(early)
+	if w.offers > 0 {
+		w.name.retries.Add(1)
+	}
+	w.offers++
+	return early
+}
+
+// requeue cancels the offer and puts the waiter at the front of the queue.
+func (w *waiter) requeue() {
+	w.offer.cancelOffer()
+	w.offer, w.element = nil, w.queue().PushFront(w)
+	w.countQueued(1)
+}
+
+// connect completes the dial, and hands the conn to the tunnel that has accepted it.
+func (w *waiter) connect(tunnel engine.Carrier) {
+	w.stopWaiting()
+	w.name.served.Add(1)
+	w.name.totalWait.Add(int64(time.Since(w.started)))
+	w.conn.Connect(tunnel, w.sentEarly)
+}
+
+func (w *waiter) stopWaiting() {
+	w.timer.Stop()
+	w.timer = nil
+	w.name.waiting.Add(-1)
+}
+
+func (w *waiter) expire() {
+	w.name.timedOut.Add(1)
+	w.conn.Fail(w.name.noTunnelError())
+}
+
+// For receives the client's address from [engine.Conn.For].
+func (w *waiter) For(client netip.AddrPort) { w.client = client }
+
+// Release implements [engine.Carrier]: the dial has failed or was canceled.
+func (w *waiter) Release(bool) {
+	w.stopWaiting()
+	w.dequeue()
+	if w.offer != nil {
+		w.offer.cancelOffer()
+	}
+}
+
+// The rest of [engine.Carrier]. A connecting conn transfers nothing, and its service dials again after a reload.
+func (w *waiter) Addr() netip.AddrPort    { return w.name.Addr }
+func (w *waiter) Lasts() bool             { return false }
+func (w *waiter) Take([]byte) (int, bool) { return 0, true }
+func (w *waiter) Delivered(int)           {}
+func (w *waiter) End()                    {}
+
+// DialContext connects to a name for a caller that blocks, such as net/http. client may be zero.
+func (o *Outer) DialContext(ctx context.Context, n *OuterName, client netip.AddrPort) (net.Conn, error) {
+	sh := o.shards[n.served.Load()%uint64(len(o.shards))]
+	d := &blockingDial{ctx: ctx, result: make(chan dialResult)}
+	posted := sh.loop.Post(func() {
+		sh.dial(n, func(c *engine.Conn) engine.Handler {
+			d.conn = c
+			c.For(client)
+			return d
+		})
+	})
+	if !posted {
+		return nil, engine.ErrStopped
+	}
+	select {
+	case r := <-d.result:
+		return r.conn, r.err
+	case <-ctx.Done():
+		sh.loop.Post(func() { d.conn.Abort() })
+		return nil, ctx.Err()
+	}
+}
+
+// A blockingDial detaches a conn from its loop once it is connected, and passes it to DialContext.
+type blockingDial struct {
+	session.Ignore
+	ctx    context.Context
+	conn   *engine.Conn
+	result chan dialResult
+}
+
+type dialResult struct {
+	conn net.Conn
+	err  error
+}
+
+// Connected implements [engine.Connected].
+func (d *blockingDial) Connected() {
+	c, err := d.conn.Detach()
+	if err != nil {
+		d.conn.SetHandler(session.Ignore{})
+		d.conn.Abort()
+	}
+	d.finish(dialResult{c, err})
+}
+
+// Closed implements [engine.Handler].
+func (d *blockingDial) Closed(err error) {
+	if err != nil {
+		d.finish(dialResult{err: err})
+	}
+}
+
+// finish does not block the loop: DialContext is receiving unless ctx has ended.
+func (d *blockingDial) finish(r dialResult) {
+	select {
+	case d.result <- r:
+	case <-d.ctx.Done():
+		if r.conn != nil {
+			r.conn.Close()
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package run
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/setup/check"
+)
+
+// rehearsalTime bounds how long a program may take to check a configuration.
+const rehearsalTime = 30 * time.Second
+
+// RehearsalFlag is the flag with which a program calls [Rehearse] for a state of that format.
+const RehearsalFlag = "rehearse"
+
+// A faulty is the error of a configuration: what 'kzfast check' prints.
+type faulty string
+
+func (f faulty) Error() string { return strings.TrimSpace(string(f)) }
+
+// rehearse has program build a gateway of the configuration, in a process of its own. With a
+// [faulty] error it also returns what was read. release is that of this process.
+func rehearse(ctx context.Context, program, release string) (*gateway.Outlook, error) {
+	within, cancel := context.WithTimeout(ctx, rehearsalTime)
+	defer cancel()
+	cmd := exec.CommandContext(within, program, append(os.Args[1:], fmt.Sprintf("--%s=%d", RehearsalFlag, formats.State.Writes))...)
+	cmd.WaitDelay = time.Second // for what the program may have started itself
+	var out, problem bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &problem
+	err := cmd.Run()
+	next := new(gateway.Outlook)
+	said := json.Unmarshal(out.Bytes(), next) == nil && next.Release != ""
+	var failed *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		return nil, errStopping
+	case within.Err() != nil:
+		return nil, fmt.Errorf("%s did not check the configuration within %v", program, rehearsalTime)
+	case said && next.Faults != "":
+		return next, faulty(next.Faults)
+	case errors.As(err, &failed):
+		return nil, fmt.Errorf("%s cannot take over from release %s (%w): %s", program, release, err, firstLine(problem.Bytes()))
+	case err != nil:
+		return nil, fmt.Errorf("%s cannot be started: %w", program, err)
+	case !said:
+		return nil, fmt.Errorf("%s is no kzfast that can take over", program)
+	}
+	return next, nil
+}
+
+func firstLine(b []byte) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
+	return line
+}
+
+// Rehearse answers rehearse on the standard output.
+func Rehearse(format int, o Options) error {
+	if err := formats.State.Known(byte(format)); err != nil {
+		lastWords(fmt.Sprintf("release %s cannot go on: %v; go by way of a release between the two, or drain the member and restart it with the other program\n", o.Version, err)) // the first line counts
+		return ErrReported
+	}
+	o.Reading.Files = make(conf.Files)
+	cfg, _ := check.Load(o.Config, o.Reading)
+	var g *gateway.Gateway
+	var err error
+	if cfg != nil {
+		g, err = gateway.New(cfg, gateway.Options{Version: o.Version})
+	}
+	if g != nil {
+		next := g.Outlook()
+		next.Blocked = g.BlockedAddresses()
+		return json.NewEncoder(os.Stdout).Encode(next)
+	}
+	var faults strings.Builder
+	if check.Report(&faults, []string{o.Config}, o.Reading, true) {
+		fmt.Fprintln(&faults, err)
+	}
+	return json.NewEncoder(os.Stdout).Encode(&gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faults.String()})
+}

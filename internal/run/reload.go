@@ -1,0 +1,212 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/reload/takeover"
+)
+
+// A reloader replaces the process by its program and configuration as they lie on
+// the disk now. It implements [admin.Reloads].
+//
+//	SIGHUP, operators ─▶ serve ─▶ attempt: rehearse, hand over, execve
+//	SIGTERM ───────────▶   ▲ ◀── may the process be replaced now? ──┘
+type reloader struct {
+	log     *slog.Logger
+	release string // of this process
+	panics  panics.Catcher
+	signals *signals
+	asked   chan request
+	ready   chan chan error // an attempt wants to know whether it may replace the process
+
+	supported bool // by this system
+	inUse     conf.Files
+
+	mu       sync.Mutex
+	last     api.Reload
+	stopping bool
+	tried    conf.Files // the latest configuration that was loaded, or could not be
+}
+
+// A request is for a reload, or for what it would do.
+type request struct {
+	number int64
+	dryRun bool
+}
+
+var (
+	errStopping  = errors.New("the gateway is being stopped")
+	errReloading = errors.New("a reload is under way")
+)
+
+func newReloader(log *slog.Logger, release string, s *signals) *reloader {
+	return &reloader{
+		log: log, release: release, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported,
+		asked: make(chan request, 1), ready: make(chan chan error),
+	}
+}
+
+// Reload implements [admin.Reloads].
+func (r *reloader) Reload(dryRun bool) (api.Reload, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.stopping:
+		return r.last, errStopping
+	case r.last.State == api.Reloading:
+		return r.last, errReloading
+	}
+	q := r.next(dryRun)
+	select {
+	case r.asked <- q:
+		return r.last, nil
+	default:
+		return r.last, errReloading
+	}
+}
+
+// next numbers a request. A process that has been started anew continues with higher numbers.
+func (r *reloader) next(dryRun bool) request {
+	r.last = api.Reload{Number: max(r.last.Number+1, time.Now().UnixMilli()), State: api.Reloading}
+	return request{r.last.Number, dryRun}
+}
+
+// Reloaded implements [admin.Reloads].
+func (r *reloader) Reloaded() api.Reload {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.last
+}
+
+// ended says how a reload went, to whoever wants to know.
+func (r *reloader) ended(v api.Reload) {
+	switch v.State {
+	case api.Reloaded:
+		r.log.Info(v.Text, "event", "config.reloaded")
+	case api.Refused:
+		r.log.Error("not reloaded, everything goes on as it was", "event", "config.rejected", "err", v.Text)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last = v
+}
+
+// serve reloads whenever somebody wants it, and returns when a signal ends the gateway.
+func (r *reloader) serve(ctx context.Context, g *gateway.Gateway) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	done := make(chan struct{}, 1)
+	for busy := false; ; {
+		hangups, asked := r.signals.reload, r.asked
+		if busy {
+			hangups, asked = nil, nil
+		}
+		var q request
+		select {
+		case <-r.signals.stop:
+			if stop(); busy {
+				<-done
+			}
+			r.refuseAll()
+			return
+		case answer := <-r.ready:
+			answer <- r.signals.pause()
+			continue
+		case <-done:
+			busy = false
+			continue
+		case q = <-asked:
+		case <-hangups:
+			r.mu.Lock()
+			q = r.next(false)
+			r.mu.Unlock()
+		}
+		busy = true
+		go func() {
+			r.attempt(ctx, g, q)
+			done <- struct{}{}
+		}()
+	}
+}
+
+// refuseAll refuses the request that waits, if there is one, and all later ones.
+func (r *reloader) refuseAll() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopping = true; r.last.State == api.Reloading {
+		r.last.State, r.last.Text = api.Refused, errStopping.Error()
+	}
+}
+
+// attempt only returns when the gateway goes on as it is.
+func (r *reloader) attempt(ctx context.Context, g *gateway.Gateway, q request) {
+	v := api.Reload{Number: q.number, State: api.Foreseen}
+	if !q.dryRun {
+		tellManager(daemon.SdNotifyReloading, "reloading")
+	}
+	err := r.panics.Run("reload", func() error { return r.replace(ctx, g, q, &v) })
+	if err != nil {
+		v.State, v.Text = api.Refused, err.Error()
+		var f faulty
+		if errors.As(err, &f) {
+			v.Check = string(f)
+		}
+	}
+	if !q.dryRun {
+		g.NotReloaded(v.Text)
+		tellManager(daemon.SdNotifyReady, "not reloaded: "+v.Text)
+	}
+	r.ended(v)
+}
+
+func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v *api.Reload) error {
+	if !r.supported {
+		return takeover.ErrUnsupported
+	}
+	program, err := gateway.Program()
+	if err != nil {
+		return err
+	}
+	next, err := rehearse(ctx, program, r.release)
+	if next != nil && !q.dryRun {
+		r.try(next.Config)
+	}
+	if err == nil {
+		err = cmp.Or(g.CutOff(next), g.CheckAddresses(next))
+	}
+	if err != nil {
+		return err
+	}
+	if q.dryRun {
+		v.Forecast, err = g.Foresee(ctx, next)
+		return err
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // clients wait
+	return g.HandOver(ctx, q.number, next.Config, func(state []byte, files []int) error {
+		defer r.signals.resume()
+		return takeover.Replace(program, state, files, func() error { return r.mayReplace(ctx) })
+	})
+}
+
+// mayReplace fails when the gateway is to stop. No signal is taken after it has succeeded.
+func (r *reloader) mayReplace(ctx context.Context) error {
+	answer := make(chan error, 1)
+	select {
+	case r.ready <- answer:
+		return <-answer
+	case <-ctx.Done():
+		return errStopping
+	}
+}

@@ -1,0 +1,192 @@
+// Package run is one gateway as a process: it loads a configuration, serves until a signal, and
+// reloads by replacing itself. It looks after the memory of the process, and tells the
+// service manager how things stand.
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/reload/takeover"
+	"github.com/kzfast/kzfast/internal/setup/check"
+)
+
+// Options is what a gateway takes from the command line.
+type Options struct {
+	Config    string // file
+	Reading   conf.Options
+	Version   string
+	Log       io.Writer
+	LogFormat string // text or json
+	Verbose   bool   // log debug messages
+	Profiles  string // where Go profiles are served: a loopback address or unix:PATH; "" nowhere
+}
+
+// ErrReported is the error of a gateway that has said itself why it ends.
+var ErrReported = errors.New("reported")
+
+// Gateway runs a gateway until a signal ends it.
+func Gateway(ctx context.Context, o Options) error {
+	level := slog.LevelInfo
+	if o.Verbose {
+		level = slog.LevelDebug
+	}
+	log, err := logs.New(o.Log, o.LogFormat, level)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	if o.Profiles == "" {
+		runtime.MemProfileRate = 0 // the samples that nobody reads take about 1 MB
+	} else {
+		close, err := serveProfiles(o.Profiles, log.Logger())
+		if err != nil {
+			return err
+		}
+		defer close()
+	}
+	return serve(ctx, o, log)
+}
+
+// serve loads, starts and serves until a signal: the first SIGTERM or SIGINT
+// drains, a second cuts. What is said to the standard error comes after the log.
+func serve(ctx context.Context, o Options, all *logs.Log) error {
+	log := all.Logger()
+	signals := watchSignals(all)
+	defer signals.end()
+	percent := debug.SetGCPercent(100)
+	before, err := takeover.Receive()
+	if err != nil {
+		log.Error("connections lost", "err", err)
+	}
+	if before != nil {
+		tellManager(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
+		debug.SetGCPercent(-1)                             // clients wait until the gateway goes on
+		if o.Reading.Files, err = gateway.ConfigOf(before.State, before.Returned, o.Version); err != nil {
+			return giveBack(before, err, all)
+		}
+	}
+	cfg, faults := check.Load(o.Config, o.Reading)
+	var said strings.Builder
+	for _, d := range faults {
+		fmt.Fprintln(&said, d)
+	}
+	if cfg == nil {
+		if before != nil {
+			return giveBack(before, errors.New(strings.TrimSpace(said.String())), all)
+		}
+		all.Close()
+		lastWords(said.String() + "Gateway failed to launch\n")
+		return ErrReported
+	}
+	if cfg.Skipped > 0 {
+		fmt.Fprintf(&said, "%s: %d element(s) without effect, as said above\n", o.Config, cfg.Skipped)
+	}
+	lastWords(said.String())
+
+	limitMemory(log)
+	r := newReloader(log, o.Version, signals)
+	g, err := start(ctx, cfg, all, before, r, o.Version)
+	if err != nil && before != nil && before.State != nil {
+		return giveBack(before, err, all)
+	}
+	if err != nil {
+		log.Error("Error starting Gateway: caught exception " + err.Error())
+		all.Close()
+		lastWords(fmt.Sprintf("kzfast: %v\nGateway failed to launch\n", err))
+		return ErrReported
+	}
+	debug.SetGCPercent(percent)
+	defer tendHeap()()
+	if before != nil && !before.Returned && cfg.Changed() { // while it was loaded
+		select {
+		case signals.reload <- syscall.SIGHUP:
+		default: // one waits already
+		}
+	}
+	r.use(cfg.Files(), before != nil && before.Returned)
+	if cfg.Gateway.ReloadOnChange {
+		defer r.follow(cfg.Cluster != nil)()
+	}
+	tellManager(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
+	r.serve(ctx, g)
+	tellManager(daemon.SdNotifyStopping, "clients are sent to other members")
+
+	drain, cut := context.WithCancel(ctx)
+	go cutBy(signals.stop, drain, cut)
+	g.Drain(drain)
+	cut()
+	stop, cancel := context.WithTimeout(ctx, stopTimeout)
+	defer cancel()
+	if err := g.Stop(stop); err != nil {
+		log.Error("stop incomplete", "err", err)
+		return ErrReported
+	}
+	return nil
+}
+
+// giveBack has the old process go on, if this one cannot.
+func giveBack(before *takeover.Received, why error, log *logs.Log) error {
+	if !before.Returned {
+		log.Flush() // what is not written yet would be lost
+		why = errors.Join(why, before.Return(why.Error()))
+	}
+	log.Logger().Error("connections lost", "err", why)
+	return ErrReported
+}
+
+func start(ctx context.Context, cfg *conf.Config, log *logs.Log, before *takeover.Received, r *reloader, version string) (*gateway.Gateway, error) {
+	o := gateway.Options{Logger: log.Logger(), Version: version, Log: log, Metrics: []metrics.Source{log.Metrics}, Reloads: r, Reloaded: r.ended}
+	if file := cfg.Gateway.AccessLog; file != "" {
+		var err error
+		if o.Access, err = log.Access(file, cfg.Gateway.AccessLogJSON); err != nil {
+			return nil, err
+		}
+	}
+	if before != nil {
+		o.Before, o.Commit, o.Returned = before.State, before.Commit, before.Why
+	}
+	var g *gateway.Gateway
+	begin := func() (err error) {
+		if g, err = gateway.New(cfg, o); err == nil {
+			err = g.Start(ctx)
+		}
+		return err
+	}
+	if before == nil {
+		err := begin()
+		return g, err
+	}
+	err := r.panics.Run("reload", begin) // the old process may still go on
+	return g, err
+}
+
+// cutBy calls cut at a signal that ends a gateway; it ends with drain.
+func cutBy(signals <-chan os.Signal, drain context.Context, cut func()) {
+	for drain.Err() == nil {
+		select {
+		case <-signals:
+			cut()
+		case <-drain.Done():
+		}
+	}
+}
+
+// stopTimeout bounds the end of a gateway after its drain.
+const stopTimeout = 5 * time.Second

@@ -1,0 +1,203 @@
+package broadcast
+
+import (
+	"log/slog"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// Options of a broadcast service.
+type Options struct {
+	Loops int // number of event loops; 0 is one
+	// Workers are the workers of all loops, by index. The back end is
+	// connected from the first one's loop.
+	Workers func() []*session.Worker
+	// BackEnds are the sources, at least one. TCP and WebSocket back ends are
+	// tried in order, and one is connected at a time; datagrams are taken from
+	// all.
+	BackEnds  []BackEnd
+	Interface string // of multicast groups; empty is the system's choice
+	Bounds    Bounds // of the messages of raw back ends
+	Resume    Resume
+
+	ReconnectDelay time.Duration // after a failure or loss; 0 is 3 s
+	EchoClients    bool          // clients' messages go to all clients too
+	// MaxPending is the number of bytes waiting for one subscriber at which it
+	// is disconnected or, with DropOldest, misses the oldest messages; 0 is 16
+	// MiB. The subscribers of a loop share these bytes.
+	MaxPending int
+	DropOldest bool
+	Logger     *slog.Logger // nil discards
+}
+
+// A BackEnd is one source of messages.
+type BackEnd struct {
+	URI string // as the configuration has it, for the log
+	// Addrs gives the addresses of the back end now. It is called on an
+	// event loop and must not block.
+	Addrs func() []netip.AddrPort
+	// WebSocket is how to speak to the back end; nil is a raw stream, over TLS
+	// unless that is nil too. UDP makes the service listen on the address instead,
+	// joining it when it is a multicast group.
+	WebSocket *session.Dialing
+	TLS       session.TLS
+	UDP       bool
+}
+
+// A Service is a broadcast service.
+type Service struct {
+	o        Options
+	hubs     []hub // by worker index; each touched on its loop only
+	sources  []source
+	backends []*upstream.Backend // of all sources
+	pool     *upstream.Pool      // of those that are dialed; nil without any
+	index    *feedIndex          // nil when nobody comes back to its place
+
+	subscribers atomic.Int32 // of all hubs
+
+	dropped atomic.Int64 // bursts that a slow subscriber missed
+	cut     atomic.Int64 // subscribers cut as too slow
+}
+
+// A source receives the messages of a back end.
+type source interface {
+	start()
+	stop()
+	keep(*KeptService, session.Passage)
+	resume(*KeptService, session.Passage) // before start
+}
+
+// New makes a broadcast service.
+func New(o Options) *Service {
+	if o.ReconnectDelay == 0 {
+		o.ReconnectDelay = 3 * time.Second
+	}
+	if o.MaxPending == 0 {
+		o.MaxPending = 16 << 20
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	s := &Service{o: o, hubs: make([]hub, max(o.Loops, 1))}
+	if o.Resume.Bytes > 0 {
+		s.index = newFeedIndex(o.Resume)
+	}
+	var dialled []BackEnd
+	for _, b := range o.BackEnds {
+		if b.UDP {
+			s.sources = append(s.sources, newListener(s, b))
+		} else {
+			dialled = append(dialled, b)
+		}
+	}
+	if len(dialled) > 0 {
+		s.sources = append(s.sources, newConnector(s, dialled))
+	}
+	return s
+}
+
+// Start connects the back end, and keeps it connected.
+func (s *Service) Start() {
+	s.index.start()
+	for _, src := range s.sources {
+		src.start()
+	}
+}
+
+// Stop disconnects from the back end. Subscribers stay.
+func (s *Service) Stop() {
+	for _, src := range s.sources {
+		src.stop()
+	}
+}
+
+// mark is the number of bytes queued for a subscriber above which the rest waits
+// in the backlog of its hub.
+func (s *Service) mark() int { return min(64<<10, max(s.o.MaxPending/2, 1)) }
+
+// Open implements [session.Service].
+func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
+	sub := s.subscribe(ch)
+	if s.index != nil && sub.follows() {
+		sub.resumeAt(o.Since)
+	}
+	return sub
+}
+
+func (s *Service) hub(w *session.Worker) *hub {
+	h := &s.hubs[w.Index]
+	if h.from.s == nil {
+		h.begin(s, w)
+	}
+	return h
+}
+
+func (s *Service) subscribe(ch session.Channel) *subscriber {
+	h := s.hub(ch.Worker())
+	sub := &subscriber{s: s, h: h, ch: ch}
+	ch.SetHighWater(s.mark())
+	h.add(sub)
+	return sub
+}
+
+// follow returns what reports outages of a back end to the operator.
+func (s *Service) follow(b BackEnd) *upstream.Backend {
+	stats := outage.NewShared(s.o.Logger, b.URI, func() int { return int(s.subscribers.Load()) })
+	backend := &upstream.Backend{URI: b.URI, Addrs: b.Addrs, Stats: stats}
+	s.backends = append(s.backends, backend)
+	return backend
+}
+
+// BackEnds are the sources with what is known of them. Safe for any goroutine.
+func (s *Service) BackEnds() []*upstream.Backend { return s.backends }
+
+// Pool returns the pool of the back ends; nil if any of them sends datagrams, and so needs no connection.
+func (s *Service) Pool() *upstream.Pool {
+	if len(s.sources) > 1 {
+		return nil
+	}
+	return s.pool
+}
+
+// heard reports whether anybody wants a message. Safe for any goroutine.
+func (s *Service) heard() bool { return s.index != nil || s.subscribers.Load() > 0 }
+
+// publish hands a burst to every loop with subscribers. It is read-only from
+// now on, and counted in from until all have delivered it. Safe for any
+// goroutine.
+func (s *Service) publish(p *parcel, from *flow) {
+	if r := s.index; r != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.assignIDs(&p.Shared, time.Now())
+	}
+	s.hand(p, from)
+}
+
+// hand is publish for a burst whose places have names, if they have any.
+func (s *Service) hand(p *parcel, from *flow) {
+	p.from = from
+	p.Copied = s.o.DropOldest // nobody is cut then, however long it takes to read
+	from.add(p.Footprint())
+	p.left.Store(1)
+	for _, w := range s.o.Workers() {
+		h := &s.hubs[w.Index]
+		if h.count.Load() == 0 && s.index == nil {
+			continue
+		}
+		p.left.Add(1)
+		posted := w.Loop.Post(func() {
+			defer p.arrived()
+			s.hub(w).deliver(&p.Shared)
+		})
+		if !posted {
+			p.arrived()
+		}
+	}
+	p.arrived()
+}

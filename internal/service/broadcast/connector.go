@@ -1,0 +1,173 @@
+package broadcast
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A connector keeps one connection to one of the back ends, on the first
+// loop. Each message of a WebSocket back end is one; those of a TCP back end have [Bounds]. When the connection is lost or fails, the next address is tried,
+// and after the last one, when the delay has passed, the first again.
+type connector struct {
+	gatherer
+	backEnds []BackEnd
+	started  atomic.Bool
+	stopped  atomic.Bool
+
+	lease upstream.Lease
+	known int // the back end whose connection was logged last, counted from 1
+
+	ch       session.Channel // nil between connections
+	up       bool
+	began    time.Time // when the dial began
+	said     assembly
+	splitter splitter
+	fault    error // of what the back end has said; nil for none
+
+	tears tearDetector
+}
+
+func newConnector(s *Service, list []BackEnd) *connector {
+	c := &connector{gatherer: gatherer{s: s}, backEnds: list}
+	var backends []*upstream.Backend
+	for _, b := range list {
+		backends = append(backends, s.follow(b)) // without a probe: each round begins with the first
+	}
+	s.pool = upstream.New(backends, upstream.Options{}, s.o.Logger)
+	c.lease = s.pool.NewLease(upstream.Request{})
+	return c
+}
+
+// backEnd is the one that is connected, or being dialed.
+func (c *connector) backEnd() *BackEnd { return &c.backEnds[c.lease.Backend().Index] }
+
+func (c *connector) worker() *session.Worker { return c.s.o.Workers()[0] }
+
+func (c *connector) start() {
+	c.started.Store(true)
+	c.worker().Loop.Post(func() {
+		if c.w == nil {
+			c.begin(c.worker())
+		}
+		c.dial()
+	})
+}
+
+func (c *connector) stop() {
+	c.stopped.Store(true)
+	c.s.pool.Stop()
+	if !c.started.Load() {
+		return
+	}
+	c.worker().Loop.Post(func() {
+		if c.ch != nil {
+			c.ch.Close(wsproto.CodeNormal, "")
+		}
+	})
+}
+
+// dial connects to the next address, unless the old process has done so; after
+// the last one it waits.
+func (c *connector) dial() {
+	if c.stopped.Load() || c.ch != nil {
+		return
+	}
+	if err := c.lease.Acquire(); err != nil {
+		for _, b := range c.s.pool.Backends() {
+			if len(b.Addrs()) == 0 {
+				b.Failed(outage.ErrUnknownName, 0)
+			}
+		}
+		c.dialLater()
+		return
+	}
+	c.began = time.Now()
+	w, addr := c.worker(), c.lease.Endpoint().Addr
+	if b := c.backEnd(); b.WebSocket != nil {
+		c.ch = b.WebSocket.Dial(w, addr, "", c)
+	} else {
+		c.ch = session.DialStream(w, addr, b.TLS, c)
+	}
+}
+
+// dialLater begins again with the first back end after the delay.
+func (c *connector) dialLater() {
+	c.lease = c.s.pool.NewLease(upstream.Request{})
+	c.worker().Loop.After(c.s.o.ReconnectDelay, c.dial)
+}
+
+// Connected implements [session.Connecter].
+func (c *connector) Connected(ch session.Channel) {
+	c.up = true
+	c.s.markGap(&c.flow)
+	c.lease.Connected(time.Since(c.began))
+	if number := c.lease.Backend().Index + 1; c.known != number {
+		c.known = number
+		c.s.o.Logger.Info("back end connected", "addr", ch.RemoteAddr().String())
+	}
+}
+
+// Frame implements [session.Receiver].
+func (c *connector) Frame(ch session.Channel, f *wsproto.Frame) {
+	raw := c.backEnd().WebSocket == nil
+	switch {
+	case raw && !c.s.o.Bounds.none():
+		c.fault = c.splitter.split(c.s.o.Bounds, f.Data, c.s.o.MaxPending, func(message []byte) { c.add(ch, wsproto.OpBinary, message) })
+		if c.fault != nil {
+			ch.Abort()
+		}
+		return
+	case raw:
+		if end := c.tears.observe(f.Data); end != "" {
+			c.s.o.Logger.Warn("clients get parts of messages", "backend", c.lease.Backend().Figures().URI, "remedy", fmt.Sprintf("its messages seem to end with %q: say so by <kz:message.end>", end))
+		}
+	}
+	c.said.frame(&c.gatherer, ch, f)
+}
+
+// Drained implements [session.Receiver].
+func (c *connector) Drained(session.Channel) {}
+
+// Closed implements [session.Receiver]: the back end is gone, or never came.
+// Clients stay. A back end that was lost is given the delay before it is
+// tried again.
+func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
+	c.gone(ch)
+	if c.up {
+		c.lease.Release()
+		c.lease.Backend().Failed(cmp.Or(c.fault, causeOf(ch)), 0)
+	} else {
+		c.lease.Fail(causeOf(ch))
+	}
+	c.said.Release()
+	c.ch, c.said, c.splitter, c.fault = nil, assembly{}, splitter{}, nil
+	if c.stopped.Load() {
+		return
+	}
+	if !c.up {
+		c.dial()
+		return
+	}
+	c.up = false
+	c.s.index.markDown()
+	c.dialLater()
+}
+
+// causeOf returns why the connection to a back end has ended. Every end is a
+// failure, since the connection is meant to last.
+func causeOf(ch session.Channel) error {
+	cause := ch.(session.Dialed).Cause()
+	if cause == nil || errors.Is(cause, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return cause
+}

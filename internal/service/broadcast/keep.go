@@ -1,0 +1,199 @@
+package broadcast
+
+import (
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+func init() {
+	columns.Register("broadcast", new(KeptLoop))
+	columns.Register("subscriber", new(KeptSubscriber))
+}
+
+// A KeptLoop is what the service has on a loop, on its way into the new process.
+// Loops stand still only when all that was published has been delivered, so there
+// is nothing between a source and the hubs.
+type KeptLoop struct {
+	First   uint64 // number of Late[0]
+	Late    []session.KeptShared
+	Service *KeptService // with the first loop
+}
+
+// A KeptService is what belongs to no loop in particular.
+type KeptService struct {
+	Connection   *KeptConnection // nil between connections
+	Sockets      []KeptSocket
+	Dropped, Cut int64
+	Word         string // see session.Positions
+	Next         uint64 // number of the next message
+	Began        int64  // see feedIndex.began
+	BackEnds     []outage.KeptBackEnd
+}
+
+// A KeptConnection is that to the back end.
+type KeptConnection struct {
+	BackEnd string // its URI
+	Far     any
+	Said    KeptAssembly
+	End     string // bounds of its messages
+	Length  int
+	Rest    []byte // of a message that is not complete
+}
+
+// A KeptSocket receives datagrams.
+type KeptSocket struct {
+	BackEnd, Interface string
+	FD                 int
+}
+
+// A KeptAssembly is a message of which something is missing.
+type KeptAssembly struct {
+	Message any
+	Unheard bool
+}
+
+// A KeptSubscriber is a [subscriber] that is not up to date, or has said half a message.
+type KeptSubscriber struct {
+	Behind bool
+	Next   uint64
+	Said   KeptAssembly
+	Since  string // its place, which is looked for; "" for none
+}
+
+// Files are the descriptors of sockets that are not the engine's.
+func (k *KeptLoop) Files() (list []int) {
+	if k.Service != nil {
+		for _, s := range k.Service.Sockets {
+			list = append(list, s.FD)
+		}
+	}
+	return list
+}
+
+// Hold implements [session.Holder].
+func (s *Service) Hold() (goOn func()) {
+	var held []func()
+	for _, src := range s.sources {
+		if l, ok := src.(*listener); ok {
+			held = append(held, l.hold())
+		}
+	}
+	return func() {
+		for _, goOn := range held {
+			goOn()
+		}
+	}
+}
+
+// KeepLoop implements [session.LoopKeeper].
+func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
+	late := &s.hubs[w.Index].late
+	k := &KeptLoop{First: late.first}
+	for _, m := range late.bursts {
+		k.Late = append(k.Late, m.Keep())
+	}
+	if w.Index == 0 {
+		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Keep(upstream.StatsOf(s.backends))}
+		s.index.snapshot(k.Service)
+		for _, src := range s.sources {
+			src.keep(k.Service, p)
+		}
+	}
+	return k
+}
+
+// ContinueLoop implements [session.LoopKeeper].
+func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) bool {
+	k, ok := kept.(*KeptLoop)
+	if !ok {
+		return false
+	}
+	s.hub(w).resume(k)
+	if k.Service == nil {
+		return true
+	}
+	s.dropped.Add(k.Service.Dropped)
+	s.cut.Add(k.Service.Cut)
+	outage.Continue(upstream.StatsOf(s.backends), k.Service.BackEnds)
+	s.index.restore(k.Service, s.hub(w).late.bursts)
+	for _, src := range s.sources {
+		src.resume(k.Service, p)
+	}
+	for _, socket := range k.Service.Sockets { // of back ends that are none any more
+		socket.close()
+	}
+	return true
+}
+
+// resume takes over a backlog. That of a second loop, of which this one has the subscribers as
+// well, is only for them to be sent at once.
+func (h *hub) resume(k *KeptLoop) {
+	h.before = &h.late
+	if h.behind > 0 {
+		h.before = new(backlog)
+	}
+	*h.before = backlog{first: k.First}
+	for i := range k.Late {
+		h.before.add(h.from.s.index.restoreBurst(&k.Late[i]), h.window)
+	}
+	if n := len(h.before.bursts); n > 0 {
+		h.advance(h.before.bursts[n-1])
+	}
+	h.from.w.Loop.Post(func() {
+		if h.before = nil; h.behind == 0 && h.keeps == 0 {
+			h.late.empty()
+		}
+	})
+}
+
+// rejoin puts s where it was in the backlog of the old process.
+func (h *hub) rejoin(s *subscriber, next uint64) {
+	switch h.before {
+	case nil:
+	case &h.late:
+		s.pace, s.next = behind, next
+		h.waits(next)
+		h.from.w.Loop.Post(func() { s.Drained(s.ch) }) // the limits may be others now
+	default:
+		for n := max(next, h.before.first); n < h.before.end(); n++ {
+			s.ch.SendShared(h.before.at(n))
+		}
+	}
+}
+
+// Keep implements [session.Keeper].
+func (s *subscriber) Keep(session.Passage) (any, bool) {
+	said := s.said.keep()
+	if s.pace == steady && said == (KeptAssembly{}) {
+		return nil, true
+	}
+	k := &KeptSubscriber{Behind: s.pace == behind, Next: s.next, Said: said}
+	if s.cursor != nil {
+		k.Since = s.cursor.String()
+	}
+	return k, s.pace != cut
+}
+
+// Continue implements [session.Continuer].
+func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) session.Receiver {
+	sub := s.subscribe(ch)
+	if k, ok := kept.(*KeptSubscriber); ok {
+		sub.said.resume(k.Said)
+		if k.Behind {
+			sub.h.rejoin(sub, k.Next)
+		}
+		if k.Since != "" && s.index != nil {
+			sub.resumeAt([]byte(k.Since))
+		}
+	}
+	return sub
+}
+
+func (a *assembly) keep() KeptAssembly { return KeptAssembly{a.Assembler.Keep(), a.unheard} }
+
+func (a *assembly) resume(k KeptAssembly) {
+	a.unheard = k.Unheard
+	a.Assembler.Continue(k.Message)
+}

@@ -1,0 +1,80 @@
+package broadcast
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/udp"
+)
+
+func (c *connector) keep(k *KeptService, p session.Passage) {
+	if !c.up {
+		return // it is dialled again
+	}
+	far, ok := c.ch.(session.Keeper).Keep(p)
+	if ok {
+		b := c.s.o.Bounds
+		k.Connection = &KeptConnection{c.backEnd().URI, far, c.said.keep(), b.End, b.Length, c.splitter.rest}
+	}
+}
+
+// resume goes on with the connection, unless it leads to what is no back end any more.
+func (c *connector) resume(k *KeptService, p session.Passage) {
+	defer func() {
+		if !c.up { // what it says until it is connected again is missing
+			c.s.index.markDown()
+		}
+	}()
+	conn := k.Connection
+	if conn == nil {
+		return
+	}
+	i := slices.IndexFunc(c.backEnds, func(b BackEnd) bool { return b.URI == conn.BackEnd })
+	if i < 0 || c.s.o.Bounds != (Bounds{conn.End, conn.Length}) && c.backEnds[i].WebSocket == nil { // nobody knows where a message begins
+		return
+	}
+	w := c.worker()
+	c.begin(w)
+	if c.ch = session.ContinueDialed(w, conn.Far, c.backEnds[i].WebSocket, c, p); c.ch == nil {
+		return
+	}
+	c.up, c.known = true, i+1
+	c.said.resume(conn.Said)
+	c.splitter.rest = conn.Rest
+	c.lease.AcquireAt(c.s.pool.Lookup(conn.BackEnd, c.ch.RemoteAddr()))
+	c.lease.Restored()
+}
+
+// hold has no socket opened, closed or read until goOn is called.
+func (l *listener) hold() (goOn func()) {
+	l.opening.Lock()
+	if l.socket == nil {
+		return l.opening.Unlock
+	}
+	read := l.socket.Hold()
+	return func() {
+		read()
+		l.opening.Unlock()
+	}
+}
+
+func (l *listener) keep(k *KeptService, _ session.Passage) {
+	if l.socket != nil {
+		k.Sockets = append(k.Sockets, KeptSocket{l.uri, l.s.o.Interface, l.socket.FD()})
+	}
+}
+
+func (l *listener) resume(k *KeptService, _ session.Passage) {
+	i := slices.IndexFunc(k.Sockets, func(s KeptSocket) bool { return s.BackEnd == l.uri && s.Interface == l.s.o.Interface })
+	if i < 0 {
+		return
+	}
+	l.socket, _ = udp.Inherit(k.Sockets[i].FD) // or it is opened anew
+	k.Sockets = slices.Delete(k.Sockets, i, i+1)
+}
+
+func (s *KeptSocket) close() {
+	if c, err := udp.Inherit(s.FD); err == nil {
+		c.Close()
+	}
+}

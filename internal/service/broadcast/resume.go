@@ -1,0 +1,141 @@
+package broadcast
+
+import (
+	"sort"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/position"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// seekInterval is how often a subscriber polls for a position that this member has not reached yet.
+const seekInterval = 50 * time.Millisecond
+
+// follows reports whether the client opted in to positions.
+func (s *subscriber) follows() bool {
+	f, ok := s.ch.(session.Follower)
+	return ok && f.Follows()
+}
+
+// resumeAt resumes the feed at the client's position, or sends the current position if the client has none.
+func (s *subscriber) resumeAt(since []byte) {
+	if len(since) == 0 {
+		s.sendPosition(s.h.pos, nil)
+		return
+	}
+	now := time.Now()
+	c, ok := parseCursor(since, now.UnixMilli())
+	if !ok {
+		s.sendGap(0)
+		return
+	}
+	s.pace, s.cursor = seeking, &c
+	s.seek(now.Add(2 * s.s.o.Resume.Skew))
+}
+
+// seek resolves the client's cursor, retrying until the deadline if this member lags behind the client.
+func (s *subscriber) seek(deadline time.Time) {
+	if s.pace != seeking {
+		return
+	}
+	c, now := s.cursor, time.Now()
+	n, v := s.s.index.find(c, now.UnixMilli(), s.h.payload)
+	switch {
+	case v == position.Found && n < s.h.seen:
+		s.pace, s.cursor = steady, nil
+		s.replay(n, c)
+	case v != position.Gap && now.Before(deadline):
+		s.h.from.w.Loop.After(seekInterval, func() { s.seek(deadline) })
+	default:
+		s.pace, s.cursor = steady, nil
+		s.sendGap(max(now.UnixMilli()-c.id.At, 1))
+	}
+}
+
+// sendPosition sends a position, preceded by a gap unless gap is nil.
+func (s *subscriber) sendPosition(pos string, gap *time.Duration) {
+	p := &session.Positions{First: s.h.seen, IDs: []string{pos}, Token: s.s.index.token}
+	if gap != nil {
+		p.Gap, p.Away = true, *gap
+	}
+	s.ch.SendShared(&session.Shared{Positions: p})
+}
+
+// sendGap notifies a reconnecting client of lost messages. away is its absence in ms, or 0 if unknown.
+func (s *subscriber) sendGap(away int64) {
+	gap := time.Duration(away) * time.Millisecond
+	s.sendPosition(session.NoPosition, nil) // the first marker confirms support for positions; the current one follows the gap
+	s.sendPosition(s.h.pos, &gap)
+}
+
+// replay sends the messages after number last, the last one that the client received.
+func (s *subscriber) replay(last uint64, c *cursor) {
+	late := &s.h.late
+	i := sort.Search(len(late.bursts), func(i int) bool { return late.bursts[i].End() > last+1 })
+	if i < len(late.bursts) && late.bursts[i].Positions.First > last+1 {
+		s.sendGap(max(time.Now().UnixMilli()-c.id.At, 1))
+		return
+	}
+	pos := c.name
+	if c.count > 0 {
+		pos = s.s.index.idOf(last)
+	}
+	s.sendPosition(pos, nil)
+	if i == len(late.bursts) {
+		return // the client missed nothing
+	}
+	if m := late.bursts[i]; m.Positions.First <= last {
+		s.ch.SendShared(m.After(int(last + 1 - m.Positions.First)))
+		i++
+	}
+	s.pace, s.next = behind, late.first+uint64(i)
+	s.h.waits(s.next)
+	s.catchUp()
+}
+
+// advance records the loop's position in the feed.
+func (h *hub) advance(m *session.Shared) {
+	if p := m.Positions; p != nil {
+		h.seen, h.pos = m.End(), p.IDs[len(p.IDs)-1]
+	}
+}
+
+// payload returns the payload of a message in the loop's replay buffer.
+func (h *hub) payload(number uint64) (p []byte, ok bool) {
+	late := h.late.bursts
+	i := sort.Search(len(late), func(i int) bool { return late[i].End() > number })
+	if i == len(late) || late[i].Positions.First > number {
+		return nil, false
+	}
+	return late[i].Messages[number-late[i].Positions.First].Payload, true
+}
+
+// markGap is called when the back end connects, and records a gap in the feed if it had been disconnected.
+func (s *Service) markGap(from *flow) {
+	r := s.index
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	if !r.downSince.IsZero() {
+		r.startTrack(r.next, now.UnixMilli())
+		p := new(parcel)
+		r.assignIDs(&p.Shared, now)
+		p.Positions.Gap, p.Positions.Away = true, now.Sub(r.downSince)
+		s.hand(p, from)
+	} else if r.next == 0 { // the first connection: the time before it is not a silence of the feed
+		r.restart()
+	}
+	r.downSince = time.Time{}
+}
+
+// markDown records that the back end has disconnected. r may be nil.
+func (r *feedIndex) markDown() {
+	if r != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.downSince = time.Now()
+	}
+}

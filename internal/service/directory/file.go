@@ -1,0 +1,144 @@
+package directory
+
+import (
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// A file is what answers say about a regular file, as it was at one moment. It is safe for
+// any goroutine.
+type file struct {
+	size     int64
+	mtime    time.Time
+	tag      []byte
+	modified []byte // Last-Modified
+	media    []byte // Content-Type; empty for none
+	policy   *policy
+	lifetime atomic.Pointer[lifetime] // of the last answer
+}
+
+func (h *Handler) describe(name string, info fs.FileInfo) *file {
+	f := &file{size: info.Size(), mtime: info.ModTime(), media: []byte(h.mediaType(name)), policy: h.policy(name)}
+	f.tag = entityTag(name, f.size, f.mtime)
+	f.modified = f.mtime.UTC().AppendFormat(nil, http.TimeFormat)
+	return f
+}
+
+func decimal[N int | int64](n N) []byte { return strconv.AppendInt(nil, int64(n), 10) }
+
+var (
+	acceptRanges  = http1.Field{Name: []byte("Accept-Ranges"), Value: []byte("bytes")}
+	cacheControl  = []byte("Cache-Control")
+	contentLength = []byte("Content-Length")
+	contentRange  = []byte("Content-Range")
+	contentType   = []byte("Content-Type")
+	date          = []byte("Date")
+	etag          = []byte("ETag")
+	expires       = []byte("Expires")
+	lastModified  = []byte("Last-Modified")
+	server        = []byte("Server")
+)
+
+// answer decides what a request for f gets at the time now: the status, the part of the file,
+// and the lines about it, which are appended to head in the order of [http1.InOrder]. A status
+// of 400 and above wants the page of that error.
+func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []http1.Field) (status int, part span, _ []http1.Field) {
+	status, part = precondition(c, f.tag, f.mtime), span{0, f.size}
+	if status == http.StatusPreconditionFailed {
+		return status, part, head
+	}
+	if status == 0 {
+		status = http.StatusOK
+		if h.ranges {
+			head = append(head, acceptRanges)
+			if get {
+				part, status = rangeOf(c, f.size, f.mtime)
+			}
+		}
+	}
+	if status == http.StatusRequestedRangeNotSatisfiable {
+		return status, part, append(head, http1.Field{Name: contentRange, Value: strconv.AppendInt([]byte("bytes */"), f.size, 10)})
+	}
+	if status == http.StatusNotModified {
+		part.length = 0
+	}
+	lasts := f.lasts(now)
+	if lasts != nil {
+		head = append(head, http1.Field{Name: cacheControl, Value: lasts.control})
+	}
+	if status == http.StatusPartialContent {
+		head = append(head, http1.Field{Name: contentRange, Value: []byte(part.contentRange(f.size))})
+	}
+	if len(f.media) > 0 && status != http.StatusNotModified {
+		head = append(head, http1.Field{Name: contentType, Value: f.media})
+	}
+	head = append(head, http1.Field{Name: etag, Value: f.tag})
+	if lasts != nil && lasts.expires != nil {
+		head = append(head, http1.Field{Name: expires, Value: lasts.expires})
+	}
+	return status, part, append(head, http1.Field{Name: lastModified, Value: f.modified})
+}
+
+// lasts is how long f may be cached; nil leaves it to the client.
+func (f *file) lasts(now time.Time) *lifetime {
+	if f.policy == nil {
+		return nil
+	}
+	l := f.lifetime.Load()
+	if l == nil || l.second != now.Unix() {
+		l = f.policy.at(now, f.mtime)
+		f.lifetime.Store(l)
+	}
+	return l
+}
+
+// serveFile answers a request for path with the regular file opened. io.CopyN hands the file itself to
+// the response writer, so net/http uses sendfile; a file that shrinks meanwhile
+// ends the connection, because fewer bytes than announced were written.
+func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, info fs.FileInfo) {
+	f := h.describe(name, info)
+	var k *kept
+	e, onLoop := w.(*errand)
+	if onLoop {
+		k = h.keep(path, f, name, opened)
+	}
+	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
+	head := w.Header()
+	head["Content-Type"] = nil
+	for _, l := range lines {
+		head[string(l.Name)] = []string{string(l.Value)}
+	}
+	switch status {
+	case http.StatusNotModified:
+		h.empty(w, r, status)
+		return
+	case http.StatusPreconditionFailed, http.StatusRequestedRangeNotSatisfiable:
+		h.fail(w, r, status)
+		return
+	}
+	head.Set("Content-Length", strconv.FormatInt(part.length, 10))
+	h.date(w)
+	w.WriteHeader(status)
+	if r.Method == http.MethodHead {
+		return
+	}
+	if onLoop {
+		e.take(opened, part, k)
+	} else if _, err := opened.Seek(part.start, io.SeekStart); err == nil {
+		io.CopyN(w, opened, part.length)
+	}
+}
+
+// mediaType is the media type of a file name, "" when its extension is unmapped.
+func (h *Handler) mediaType(name string) string {
+	return h.mime[strings.ToLower(strings.TrimPrefix(path.Ext(name), "."))]
+}

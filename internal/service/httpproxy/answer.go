@@ -1,0 +1,117 @@
+package httpproxy
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// fail fills in the answer for a back end that has failed with err.
+func (h *Handler) fail(r *http1.Reply, err error) {
+	status := outage.Status(err)
+	if h.o.CompatErrors {
+		status = http.StatusGatewayTimeout
+	}
+	if status == http.StatusServiceUnavailable {
+		r.Add([]byte("Retry-After"), []byte("1"))
+	}
+	r.Fail(status, "")
+}
+
+// fieldsOf gives the lines of an answer that are for the client, with the back end's names for itself
+// in our words. They are valid until the next call on this loop.
+func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
+	listed, fields, sized := http1.ConnectionOptions(r.Headers()), c.pool.fields[:0], false
+	if len(listed) > 0 && (r.Status == 101 || r.Status == 426) {
+		listed = nil // it names Upgrade, which is for the client too
+	}
+	for _, f := range r.Headers() {
+		switch len(f.Name) {
+		case len("Location"):
+			if c.back.location && http1.EqualFold(f.Name, "Location") {
+				f.Value = []byte(s.h.mapLocation(c.back, string(f.Value), s.accept.calledBy(string(c.host))))
+			}
+		case len("Set-Cookie"):
+			if !http1.EqualFold(f.Name, "Set-Cookie") {
+				break
+			}
+			if c.back.cookies() {
+				f.Value = []byte(c.back.mapCookie(string(f.Value), s.accept.calledBy(string(c.host))))
+			}
+			if affinity := c.affinityCookie(f.Value); affinity != nil {
+				fields = append(fields, http1.Field{Name: f.Name, Value: affinity})
+			}
+		case len("Upgrade"):
+			if http1.EqualFold(f.Name, "Upgrade") {
+				if r.Status != 426 && r.Status != 101 {
+					continue
+				}
+				fields = append(fields, http1.Field{Name: []byte("Connection"), Value: []byte("Upgrade")}, f) // RFC 9110 §15.5.22
+				continue
+			}
+		case len("Content-Length"):
+			if http1.EqualFold(f.Name, "Content-Length") {
+				if r.Chunked || sized { // RFC 9112 §6.3
+					continue
+				}
+				sized = true
+			}
+		case len("Transfer-Encoding"):
+			if (c.dechunk || !r.Chunked || r.Status == 204) && http1.EqualFold(f.Name, "Transfer-Encoding") {
+				continue
+			}
+		}
+		if !hopByHop(f.Name) && (len(listed) == 0 || !http1.ListHas(listed, string(f.Name)) || http1.IsOneOf(f.Name, "Content-Length", "Transfer-Encoding")) {
+			fields = append(fields, f)
+		}
+	}
+	if failover := c.failoverCookie(); failover != nil && (r.Status >= 200 || r.Status == 101) {
+		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
+	}
+	c.pool.fields = fields
+	return fields
+}
+
+// patienceOf is how long the connection of r may wait for its next request: a server that says for how
+// long it does ends first.
+func (h *Handler) patienceOf(r *http1.Response) time.Duration {
+	line, _ := r.Header("Keep-Alive")
+	for param := range bytes.SplitSeq(line, []byte{','}) {
+		name, value, _ := bytes.Cut(bytes.TrimSpace(param), []byte{'='})
+		if seconds, err := strconv.Atoi(string(value)); err == nil && http1.EqualFold(name, "timeout") {
+			return max(min(h.o.KeepAliveTimeout, time.Duration(seconds)*time.Second-time.Second), time.Second/2)
+		}
+	}
+	return h.o.KeepAliveTimeout
+}
+
+// switches opens the tunnel that the client has asked for. A 101 that nobody asked for, that switches
+// to something else, or that lacks the right answer to a WebSocket key is a fault of the back end
+// (RFC 6455 §4.1): a tunnel would carry requests that nobody checks (CVE-2024-23326).
+func (c *connection) switches(r *http1.Response, in []byte) {
+	got, _ := r.Header("Upgrade")
+	accept, _ := r.Header("Sec-WebSocket-Accept")
+	a := &c.asked
+	switch {
+	case a.upgrade == "" || !http1.EqualFold(got, a.upgrade) || !r.HasToken("Connection", "upgrade"):
+		c.fail(fmt.Errorf("%w: it names %.64q, asked for was %.64q", errSwitched, got, a.upgrade))
+		return
+	case http1.EqualFold([]byte(a.upgrade), "websocket") && a.key == "": // the client's fault
+		c.abort(errSwitched)
+		return
+	case http1.EqualFold([]byte(a.upgrade), "websocket") && string(accept) != string(wsproto.AppendAccept(nil, []byte(a.key))):
+		c.fail(fmt.Errorf("%w: Sec-WebSocket-Accept %.64q", errSwitched, accept))
+		return
+	}
+	c.back.upstream.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	server := c.t
+	server.SetTimeout(0)
+	c.t = nil // the visit has it from now on; Left releases the rest
+	c.v.Switch(r.Reason, c.site.fieldsOf(c, r), server, in)
+}

@@ -1,0 +1,53 @@
+package httpproxy
+
+import (
+	"net/netip"
+	"net/url"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A Target configures one backend.
+type Target struct {
+	// Connect is where requests go, http or https, with a path that ends in a slash.
+	Connect *url.URL
+	// Addrs returns the current addresses of the backend. It is called on event loops and must not
+	// block; nil means that the name is not known (yet).
+	Addrs func() []netip.AddrPort
+	// TLS is for an https backend; nil leaves connections plain.
+	TLS session.TLS
+	// Reversed says that the backend is behind a tunnel, which tells the other end who the client is.
+	Reversed bool
+	Probe    upstream.ProbeFunc
+}
+
+// A backEnd is a target with the rewriting of its responses and its statistics.
+type backEnd struct {
+	Target
+	rewriter
+	upstream *upstream.Backend
+}
+
+// addBackends creates the backends of o and their pool.
+func (h *Handler) addBackends(o *Options) {
+	var list []*upstream.Backend
+	for _, t := range o.Targets {
+		b := &upstream.Backend{URI: t.Connect.String(), Addrs: t.Addrs, Probe: t.Probe, HTTP: true}
+		list = append(list, b)
+		h.backEnds = append(h.backEnds, backEnd{t, newRewriter(o, t.Connect), b})
+	}
+	h.upstreams = upstream.New(list, o.Upstream, o.Logger)
+}
+
+// Pool returns the pool of the backends. Safe for any goroutine.
+func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
+
+// newLease returns the lease for the request of v, which holds nothing yet.
+func (h *Handler) newLease(v session.Visit) upstream.Lease {
+	var r upstream.Request
+	if h.o.Upstream.Policy == upstream.Hash {
+		r = h.o.Upstream.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request().Headers())
+	}
+	return h.upstreams.NewLease(r)
+}

@@ -1,0 +1,148 @@
+package httpproxy
+
+import (
+	"errors"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// acquire sends the request to the next endpoint, waits for one, or fails.
+func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
+
+// onAcquired continues with the result of acquiring the lease. Nothing of the request has been sent yet.
+func (c *connection) onAcquired(err error) {
+	switch {
+	case errors.Is(err, upstream.ErrBusy):
+		var deadline time.Time
+		if timeout := c.h.o.ResponseTimeout; timeout > 0 {
+			deadline = time.Now().Add(timeout)
+		}
+		c.lease.Wait(deadline, c.w.Loop.Post, c.onAcquired)
+	case err != nil:
+		c.lease.CountUnserved(err)
+		c.abort(err)
+	default:
+		c.retarget(&c.h.backEnds[c.lease.Backend().Index])
+		c.asked.at = c.w.Loop.Now()
+		c.reuseOrDial()
+	}
+}
+
+// reuseOrDial sends the request on an idle connection to the leased endpoint, or on a new one.
+func (c *connection) reuseOrDial() {
+	var idle *connection
+	if !c.v.Repeated() {
+		idle = c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.asked.once)
+	}
+	if idle == nil {
+		c.dial()
+		return
+	}
+	c.lease.Reuse(&idle.lease)
+	c.t, c.since, c.trust, c.client, c.connected, c.reused = idle.t, idle.since, idle.trust, idle.client, true, true
+	c.t.SetHandler(c)
+	c.sendBuffered()
+}
+
+// dial connects to the leased endpoint, or to where a redirect leads.
+func (c *connection) dial() {
+	c.since, c.trust = time.Now(), nil
+	if c.h.o.Trust != nil {
+		c.trust = c.h.o.Trust()
+	}
+	var addr netip.AddrPort
+	var over session.TLS
+	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
+		c.lease.AcquireAt(c.h.upstreams.Lookup(c.back.upstream.URI, netip.AddrPort{}))
+		addr, over = c.redirect.addrs[0], c.redirect.over
+	} else {
+		addr, over = c.lease.Endpoint().Addr, c.back.TLS
+		if c.back.Reversed && c.v != nil {
+			c.client, over = c.v.RemoteAddr().Addr(), over.For(c.v.RemoteAddr())
+		}
+	}
+	c.w.Loop.Dial(addr, c.h.o.ConnectTimeout, over.Open(func(t session.Transport) session.Handler {
+		c.t = t
+		return c
+	}))
+}
+
+// Connected is called by the transport.
+func (c *connection) Connected() {
+	c.connected = true
+	c.lease.Connected(time.Since(c.since))
+	if c.early != nil { // else the client has gone
+		c.sendBuffered()
+	}
+}
+
+// onDialError goes on to the next address.
+func (c *connection) onDialError(err error) {
+	c.t.SetHandler(session.Ignore{})
+	c.t = nil
+	c.lease.Fail(err)
+	switch {
+	case c.redirect == nil:
+		c.acquire()
+	case len(c.redirect.addrs) > 1:
+		c.redirect.addrs = c.redirect.addrs[1:]
+		c.dial()
+	default:
+		c.fail(err)
+	}
+}
+
+// retarget rewrites the path and the host of the unsent request for b.
+func (c *connection) retarget(b *backEnd) {
+	if b == c.back {
+		return
+	}
+	var r http1.Request
+	n, _ := r.Parse(c.early.B, http1.Limits{MaxBytes: maxHead})
+	target, host := b.base+strings.TrimPrefix(string(r.Target), c.back.base), b.Connect.Host
+	if c.h.o.PublicHost {
+		host = ""
+	}
+	head := appendHead(nil, &r, target, host, nil)
+	if len(c.kept) > 0 {
+		c.kept = head
+	}
+	c.early.B = append(head[:len(head):len(head)], c.early.B[n:]...)
+	c.back = b
+}
+
+// appendHead writes the head of r with another target and host, "" for the same, and without the hidden headers.
+func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(name []byte) bool) []byte {
+	dst = append(append(dst, r.Method...), ' ')
+	dst = append(append(dst, target...), " HTTP/1.1\r\n"...)
+	for _, f := range r.Headers() {
+		switch {
+		case host != "" && http1.EqualFold(f.Name, "Host"):
+			dst = appendField(dst, f.Name, host)
+		case hidden == nil || !hidden(f.Name):
+			dst = appendField(dst, f.Name, f.Value)
+		}
+	}
+	return append(dst, "\r\n"...)
+}
+
+// retry has a request that got no response served again, and reports whether that is safe. After a reused connection,
+// which a server may close at any time, the same endpoint may get it. Otherwise another endpoint does, except that a
+// sticky client stays until its own refuses connections.
+func (c *connection) retry() bool {
+	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 {
+		return false
+	}
+	if !c.reused && !c.lease.IsSticky() {
+		c.pool.avoid = c.lease.Endpoint()
+	}
+	c.lease.Release()
+	retried := c.v.Again()
+	c.pool.avoid = nil
+	return retried
+}

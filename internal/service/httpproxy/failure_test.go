@@ -1,0 +1,103 @@
+package httpproxy
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+func TestUploadToHungServerTimesOutAndFreesItsSlot(t *testing.T) {
+	t.Parallel()
+	hung := rawBackend(t, func(net.Conn, *bufio.Reader) { <-t.Context().Done() })
+	h, addr := serve(t, hung, Options{ResponseTimeout: 300 * time.Millisecond, Upstream: upstream.Options{Maximum: 1}})
+	c, in := dial(t, addr)
+	_, err := io.WriteString(c, "POST /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: 20000000\r\n\r\n")
+	check(t, err)
+	_, err = c.Write(make([]byte, 20_000_000)) // all of it before reading, as many clients do
+	check(t, err)
+	r, err := http.ReadResponse(in, nil)
+	check(t, err)
+	defer r.Body.Close()
+	if leases, conns := h.Pool().Endpoints()[0].Leases(), h.Pool().Backends()[0].Figures().Connections; r.StatusCode != 504 || leases != 0 || conns != 0 {
+		t.Errorf("%s; %d leases and %d connections are left", r.Status, leases, conns)
+	}
+}
+
+// The response timeout is for the server. A client may pause for longer, also after the server has held it up.
+func TestSlowUploadDoesNotTimeOut(t *testing.T) {
+	t.Parallel()
+	const size = 20_000_000
+	received := make(chan bool)
+	back := backend(t, func(_ http.ResponseWriter, r *http.Request) {
+		time.Sleep(200 * time.Millisecond) // the gateway's queue fills up
+		_, _ = io.CopyN(io.Discard, r.Body, size-1)
+		close(received)
+		_, _ = io.Copy(io.Discard, r.Body)
+	})
+	h, addr := serve(t, back, Options{ResponseTimeout: 10 * time.Second})
+	c, in := dial(t, addr)
+	_, err := c.Write(append([]byte("POST /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: 20000000\r\n\r\n"), make([]byte, size-1)...))
+	check(t, err)
+	next(t, received)
+	h.engine().Advance(11 * time.Second)
+	h.on(func() {})
+	_, err = c.Write([]byte{0})
+	check(t, err)
+	r, err := http.ReadResponse(in, nil)
+	check(t, err)
+	defer r.Body.Close()
+	if r.StatusCode != 200 {
+		t.Error(r.Status)
+	}
+}
+
+func TestServerThatDropsAStalledUploadIsNotBlamed(t *testing.T) {
+	h, addr := serve(t, rawBackend(t, func(_ net.Conn, r *bufio.Reader) { readHead(r) }), Options{})
+	got := raw(t, addr, "POST /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: 5\r\n\r\n")
+	if f := h.Pool().Backends()[0].Figures(); !strings.HasPrefix(got, "HTTP/1.1 502") || !f.Up {
+		t.Errorf("%.12q, %+v", got, f)
+	}
+}
+
+func TestRequestIsRetriedAtAnotherAddressOfTheName(t *testing.T) {
+	addrOf := func(url string) netip.AddrPort { return netip.MustParseAddrPort(parse(t, url).Host) }
+	rude := addrOf(rawBackend(t, func(_ net.Conn, r *bufio.Reader) { readHead(r) }))
+	good := addrOf(backend(t, func(http.ResponseWriter, *http.Request) {}))
+	_, addr := serve(t, "", Options{Targets: []Target{target(t, "http://app.test/", rude, good)}})
+	for method, want := range map[string]int{"GET": 200, "POST": 502} {
+		if r := send(t, addr, method, "/a/"); r.StatusCode != want {
+			t.Errorf("%s: %s, want %d", method, r.Status, want)
+		}
+	}
+}
+
+func TestGRPCGetsAClearMessage(t *testing.T) {
+	const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00" // all that an HTTP/2 server sends before it closes
+	back := rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		readHead(r)
+		_, _ = io.WriteString(c, settings)
+	})
+	var log testkit.Log
+	h, addr := serve(t, back, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	for range 2 {
+		r := send(t, addr, "POST", "/a/pkg.Service/Call", "Content-Type: application/grpc+proto", "TE: trailers", "Content-Length: 0")
+		if r.Header.Get("Grpc-Status") != "12" || !strings.Contains(r.Header.Get("Grpc-Message"), "gRPC needs HTTP/2") || r.ContentLength != 0 {
+			t.Errorf("%s %v", r.Status, r.Header)
+		}
+	}
+	if strings.Count(log.String(), "gRPC is not supported") != 1 || !h.Pool().Backends()[0].Up() {
+		t.Errorf("the backend is up: %v; the log: %s", h.Pool().Backends()[0].Up(), &log)
+	}
+	if r := send(t, addr, "POST", "/a/", "Content-Type: application/grpc-web", "TE: trailers", "Content-Length: 0"); r.StatusCode != 502 {
+		t.Errorf("gRPC-Web: %s", r.Status)
+	}
+}

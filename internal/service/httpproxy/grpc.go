@@ -1,0 +1,28 @@
+package httpproxy
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+const grpcMessage = "http.proxy speaks HTTP/1.1 to back ends, and gRPC needs HTTP/2: use a service of type proxy from tcp:// to tcp://, or gRPC-Web"
+
+// isGRPC reports whether r is a gRPC call. gRPC-Web works over HTTP/1.1, and is not one.
+func isGRPC(r *http1.Request) bool {
+	contentType, _ := r.Header("Content-Type")
+	return http1.HasPrefix(contentType, "application/grpc") && !http1.HasPrefix(contentType, "application/grpc-web")
+}
+
+// rejectGRPC fills in the response to a gRPC call that the backend has not understood. It is a trailers-only response
+// with the status UNIMPLEMENTED, whose message gRPC clients show.
+func (h *Handler) rejectGRPC(r *http1.Reply, b *backEnd) {
+	if h.logs.First("grpc", time.Now()) {
+		h.o.Logger.Warn("gRPC is not supported", "backend", b.upstream.Figures().URI, "remedy", grpcMessage)
+	}
+	r.Status = http.StatusOK
+	r.Add([]byte("Content-Type"), []byte("application/grpc"))
+	r.Add([]byte("Grpc-Status"), []byte("12"))
+	r.Add([]byte("Grpc-Message"), []byte(grpcMessage))
+}

@@ -1,0 +1,177 @@
+// Package httpproxy passes plain HTTP requests on to back ends, on the event loops
+// (protocol.md §8.2, config.md §12.1 row "http.proxy").
+//
+// Requests and answers go on as they came, spelling and framing included. Only what is for one hop
+// is exchanged. Content streams in both directions and is never collected. A request of which nothing has
+// left goes to the next back end. Any other is repeated only if nothing speaks against it (RFC 9110 §9.2.2), and
+// the connection had waited and was ended just then, or another back end may be there for it.
+// Nothing but a 101 that answers an upgrade the client asked for opens a tunnel.
+//
+//	client ──▶ site.Visit ──▶ lease  ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ back end
+//	  ◀── Location, Set-Cookie ◀── response head ◀──────────────────────────┘ │
+//	                                                                         pool, one for each loop
+//
+//	h := httpproxy.New(httpproxy.Options{
+//		Targets: []httpproxy.Target{{Connect: connect, Addrs: addrs}}, // http://localhost:8080/
+//	})
+//	route.Site = h.At(accept) // http://localhost:8110/
+package httpproxy
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"net/url"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// Forwarded says what becomes of the client's X-Forwarded-* and Forwarded
+// headers (use-forwarded).
+type Forwarded string
+
+const (
+	Ignore  Forwarded = "ignore"  // passed through; the default
+	Exclude Forwarded = "exclude" // removed
+	Inject  Forwarded = "inject"  // passed through with our own values appended
+)
+
+// A Mapping replaces From by To in a Location, cookie domain or cookie path.
+type Mapping struct{ From, To string }
+
+// Options says where a [Handler] forwards to and how. Targets are
+// required; the other zero values are KAAZING Gateway's defaults.
+type Options struct {
+	Targets []Target // at least one
+	// Upstream says how the back end of a request is chosen. What it counts as connections are requests under way.
+	Upstream upstream.Options
+	// Trust changes when TLS trusts somebody else: connections from before carry no further request.
+	// nil: it never does.
+	Trust func() any
+	// Workers are the workers of all loops.
+	Workers func() []*session.Worker
+	Loops   int // number of event loops; 0 is one
+
+	// PublicHost passes the Host header on as the client wrote it; otherwise a back end is
+	// called by the name in its Connect.
+	PublicHost bool
+	Forwarded  Forwarded // "" = Ignore
+	// NoVia leaves out the header by which a request is recognised that comes back to us.
+	// Some servers do not compress what they send to a proxy that names itself.
+	NoVia bool
+	// UserHeader and RolesHeader name headers that tell the back end who has logged in to send a
+	// request; "" = none. Under these names a client can say nothing.
+	UserHeader, RolesHeader string
+	// Relayed is the header by which another member tells who its client is: no back end gets it, nor the
+	// X-Forwarded-For beside it, which says the same; "" = none.
+	Relayed string
+	// Hidden tells the cookies that no back end may see; nil = all may be seen.
+	Hidden func(name []byte) bool
+
+	// Name is what we begin our name in Via with; "" = kzfast.
+	Name string
+
+	// KeepLocation leaves Location as the back end wrote it (rewrite-location
+	// disabled). Otherwise the first of LocationMappings whose From begins it is
+	// applied, else the URI of a back end is replaced by the accept URI.
+	KeepLocation     bool
+	LocationMappings []Mapping
+
+	// RewriteCookieDomain and RewriteCookiePath change the attributes of
+	// Set-Cookie by the first mapping that fits; a domain must be equal to From,
+	// a path must begin with it at a segment boundary, and an empty To removes
+	// the attribute. When none fits, the back end's host and path become those
+	// of the accept URI.
+	RewriteCookieDomain  bool
+	CookieDomainMappings []Mapping
+	RewriteCookiePath    bool
+	CookiePathMappings   []Mapping
+
+	// Redirects is how many redirects of the back end are followed for one request; 0 passes
+	// them all on. Elsewhere finds how to reach where one leads, and calls then on the loop of w.
+	Redirects int
+	Elsewhere func(w *session.Worker, to *url.URL, then func(addrs []netip.AddrPort, over session.TLS, err error))
+
+	// CompatErrors answers 504 whenever the back end fails
+	// (http.proxy.errors=compat). Otherwise that is for timeouts, 503 for want of a
+	// port or file descriptor here, all else 502.
+	CompatErrors bool
+
+	// NoKeepAlive opens a back-end connection per request and says
+	// "Connection: close" on it (http.keepalive=disabled).
+	NoKeepAlive bool
+	// KeepAliveTimeout is how long an idle back-end connection is kept; 0 = 4 s. The back end must
+	// not end it first: a request that cannot be repeated would fail.
+	KeepAliveTimeout time.Duration
+	// KeepAliveConnections is how many are kept idle; 0 = 200. With fewer than there are requests
+	// at once, most of them need a new connection.
+	KeepAliveConnections int
+
+	// ConnectTimeout bounds the connect to each address; 0 = 10 s.
+	ConnectTimeout time.Duration
+	// ResponseTimeout bounds the wait for a free back end, for it to take more of the request body, and for the response
+	// head after the request has been sent; 0 = none, since long polls wait for minutes.
+	ResponseTimeout time.Duration
+
+	// Logger is told when the back end fails and works again; nil = none.
+	Logger *slog.Logger
+}
+
+// A Handler forwards to its back ends. It is immutable but for its pools, each of which belongs to
+// one loop.
+type Handler struct {
+	o         Options
+	via       string
+	pools     []pool
+	backEnds  []backEnd // by target
+	upstreams *upstream.Pool
+	logs      throttle.Throttle
+}
+
+// New returns the handler of o.
+func New(o Options) *Handler {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	o.KeepAliveTimeout = cmp.Or(max(o.KeepAliveTimeout, 0), defaultKeepAlive)
+	o.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnect)
+	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid(), pools: make([]pool, max(o.Loops, 1))}
+	h.addBackends(&o)
+	most := cmp.Or(max(o.KeepAliveConnections, 0), defaultIdle)
+	for i := range h.pools {
+		h.pools[i].room = max(most/len(h.pools), 1)
+	}
+	return h
+}
+
+const (
+	defaultKeepAlive = 4 * time.Second // Node, Apache and others end idle connections after 5
+	defaultIdle      = 200
+	defaultConnect   = 10 * time.Second
+)
+
+// uuid tells this handler from others in Via headers.
+func uuid() string {
+	var b [16]byte
+	rand.Read(b[:])
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// Start begins to look after the back ends. The first request connects.
+func (h *Handler) Start() { h.upstreams.Start() }
+
+// Stop ends the connections that wait for a request. Those with one are their clients'.
+func (h *Handler) Stop() {
+	if h.o.Workers != nil {
+		for _, w := range h.o.Workers() {
+			w.Loop.Post(func() { h.pools[w.Index].empty() })
+		}
+	}
+	h.upstreams.Stop()
+}

@@ -1,0 +1,114 @@
+package httpproxy
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A pool has the connections of one loop that wait for a request, the latest used last.
+type pool struct {
+	idle   []*connection
+	room   int
+	closed bool
+
+	avoid *upstream.Endpoint // has just lost the request that is being retried
+
+	answer http1.Response // scratch, as the next
+	fields []http1.Field
+}
+
+// freshTime is how long a connection may have waited for a request that must not be sent twice: some
+// servers end idle connections after two seconds without a word.
+const freshTime = time.Second
+
+// take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
+// one, or has yet to be dialed.
+func (h *Handler) take(v session.Visit) (c *connection, err error) {
+	w, lease := v.Worker(), h.newLease(v)
+	p := &h.pools[w.Index]
+	own, attached := v.Attached().(*connection)
+	attached = attached && own.h == h
+	if attached && own.connected && own.v == nil {
+		c = own
+		lease.AcquireAt(own.lease.Endpoint())
+	} else {
+		err = lease.AcquireAvoiding(p.avoid)
+	}
+	if err == nil && !attached && !v.Repeated() {
+		c = h.idle(p, lease.Endpoint(), v, once(v, v.Request()))
+	}
+	switch {
+	case c != nil:
+		lease.Reuse(&c.lease)
+	case err == nil:
+		c = &connection{h: h, pool: p, w: w, back: &h.backEnds[lease.Backend().Index]}
+	default:
+		c = &connection{h: h, pool: p, w: w, back: &h.backEnds[0]}
+	}
+	c.lease = lease
+	return c, err
+}
+
+// idle gives a connection to an endpoint that waits for a request; nil when there is none. One through a tunnel is for
+// the address that the inner gateway was told.
+func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once bool) *connection {
+	var client netip.Addr
+	if h.backEnds[at.Backend.Index].Reversed {
+		client = v.RemoteAddr().Addr()
+	}
+	for i := len(p.idle) - 1; i >= 0; i-- {
+		c := p.idle[i]
+		switch {
+		case c.lease.Endpoint() != at || c.client != client:
+		case h.o.Trust != nil && c.trust != h.o.Trust(), client.IsValid() && isRetired(c.t):
+			c.leave()
+		case once && c.w.Loop.Now().Sub(c.since) > freshTime:
+			return nil
+		default:
+			p.idle = slices.Delete(p.idle, i, i+1)
+			return c
+		}
+	}
+	return nil
+}
+
+// isRetired reports whether t leads to an inner gateway that takes no new clients.
+func isRetired(t session.Transport) bool {
+	if wrapper, ok := t.(interface{ Socket() session.Transport }); ok {
+		t = wrapper.Socket()
+	}
+	r, ok := t.(interface{ Retired() bool })
+	return ok && r.Retired()
+}
+
+// put keeps c for the next request. One that is for a single client takes the place of the oldest, whose client is less
+// likely to ask again.
+func (p *pool) put(c *connection) {
+	if c.client.IsValid() && len(p.idle) > 0 && len(p.idle) >= p.room {
+		p.idle[0].leave()
+	}
+	if p.closed || len(p.idle) >= p.room {
+		c.leave()
+		return
+	}
+	p.idle = append(p.idle, c)
+	c.t.SetTimeout(c.patience)
+}
+
+func (p *pool) remove(c *connection) {
+	if i := slices.Index(p.idle, c); i >= 0 {
+		p.idle = slices.Delete(p.idle, i, i+1)
+	}
+}
+
+func (p *pool) empty() {
+	p.closed = true
+	for len(p.idle) > 0 {
+		p.idle[len(p.idle)-1].leave()
+	}
+}

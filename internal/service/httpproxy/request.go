@@ -1,0 +1,168 @@
+package httpproxy
+
+import (
+	"bytes"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// asked is what an answer has to know of its request.
+type asked struct {
+	at      time.Time // when a back end got it
+	head    bool      // HEAD: the answer has no content
+	old     bool      // HTTP/1.0: it has no chunks
+	waits   bool      // the client sends its content once it is told to
+	told    bool      // it has been
+	once    bool      // it must not be sent twice
+	grpc    bool      // it is a gRPC call
+	upgrade string    // the protocol the back end may switch to, "" = none
+	key     string    // Sec-WebSocket-Key
+}
+
+// appendRequest appends the head of the request of v as the back end b gets it, and fills in a.
+func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *backEnd, a *asked) []byte {
+	h := s.h
+	*a = asked{at: v.Worker().Loop.Now(), head: string(v.Method()) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: once(v, r)}
+	dst = append(append(dst, v.Method()...), ' ')
+	dst = append(append(dst, b.base...), http1.Below(v.Path(), s.accept.plain)...)
+	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {
+		dst = append(dst, r.Target[i:]...)
+	}
+	dst = append(dst, " HTTP/1.1\r\n"...)
+	listed := http1.ConnectionOptions(r.Headers())
+	if !a.old && http1.ListHas(listed, "upgrade") {
+		a.upgrade = upgradeOf(r)
+	}
+	public, secure := v.Public()
+	named, trailers, relayed := false, false, s.relayed(r)
+	for _, f := range r.Headers() {
+		switch len(f.Name) {
+		case len("TE"):
+			if http1.EqualFold(f.Name, "TE") {
+				trailers = trailers || http1.ListHas(f.Value, "trailers")
+				continue
+			}
+		case len("Host"):
+			if http1.EqualFold(f.Name, "Host") {
+				named = true
+				if f.Value = public; !h.o.PublicHost {
+					f.Value = []byte(b.Connect.Host)
+				}
+			}
+		case len("Cookie"):
+			if h.o.Hidden != nil && http1.EqualFold(f.Name, "Cookie") {
+				if f.Value = http1.WithoutCookies(f.Value, h.o.Hidden); len(f.Value) == 0 {
+					continue
+				}
+			}
+		case len("Upgrade"), len("Connection"):
+			dst = appendUpgrade(dst, f.Name, a.upgrade)
+		case len("Sec-WebSocket-Key"):
+			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") {
+				a.key = string(f.Value)
+			}
+		}
+		if s.keeps(f.Name, listed) && (!relayed || !http1.EqualFold(f.Name, "X-Forwarded-For")) {
+			dst = appendField(dst, f.Name, f.Value)
+		}
+	}
+	if !named {
+		dst = appendField(dst, "Host", b.Connect.Host)
+	}
+	if trailers {
+		a.grpc = isGRPC(r)
+		dst = append(dst, "TE: trailers\r\n"...)
+	}
+	dst = s.appendForwarded(dst, v, r, public, secure)
+	dst = s.appendUser(dst, v)
+	if !h.o.NoVia {
+		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
+	}
+	if a.upgrade == "" && h.o.NoKeepAlive {
+		dst = append(dst, "Connection: close\r\n"...)
+	}
+	return append(dst, '\r', '\n')
+}
+
+// once reports whether a request must not reach a back end twice.
+func once(v session.Visit, r *http1.Request) bool { return r.HasBody() || string(v.Method()) == "POST" }
+
+// appendUpgrade writes, where the client did, what asks for another protocol.
+func appendUpgrade(dst, name []byte, protocol string) []byte {
+	switch {
+	case protocol == "":
+	case http1.EqualFold(name, "Upgrade"):
+		return appendField(dst, name, protocol)
+	case http1.EqualFold(name, "Connection"):
+		return appendField(dst, name, "Upgrade")
+	}
+	return dst
+}
+
+func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
+	dst = append(append(dst, name...), ':', ' ')
+	return append(append(dst, value...), '\r', '\n')
+}
+
+// keeps reports whether a header line of the client is for the back end. listed are the names in
+// Connection: a client may keep what it says from others in this way, but not what we say.
+func (s *site) keeps(name, listed []byte) bool {
+	o := &s.h.o
+	switch {
+	case hopByHop(name), len(listed) > 0 && s.listed(name, listed), !s.forwards(name):
+		return false
+	case o.UserHeader != "" && alike(name, o.UserHeader), o.RolesHeader != "" && alike(name, o.RolesHeader):
+		return false
+	}
+	return o.Relayed == "" || !alike(name, o.Relayed)
+}
+
+// relayed reports whether another member has passed the request on.
+func (s *site) relayed(r *http1.Request) bool {
+	return s.h.o.Relayed != "" && r.Count(s.h.o.Relayed) > 0
+}
+
+// listed reports whether the client has named the line as one for the next hop.
+func (s *site) listed(name, listed []byte) bool {
+	switch len(name) {
+	case len("Via"), len("Host"), len("Content-Length"), len("Transfer-Encoding"):
+		if http1.IsOneOf(name, "Via", "Host", "Content-Length", "Transfer-Encoding") {
+			return false
+		}
+	}
+	return !speaksOfHops(name) && http1.ListHas(listed, string(name))
+}
+
+// hopByHop reports whether a line is for one hop only (RFC 9110 §7.6.1). How the content is framed is
+// none: it passes in its frame.
+func hopByHop(name []byte) bool {
+	switch len(name) {
+	case len("Upgrade"), len("Connection"), len("HTTP2-Settings"), len("Proxy-Connection"):
+		return http1.IsOneOf(name, "Upgrade", "Connection", "Keep-Alive", "HTTP2-Settings", "Proxy-Connection")
+	}
+	return false
+}
+
+// upgradeOf is the protocol a request asks for, "" when it asks for none that
+// may be forwarded. h2c never is: HTTP/2 in a tunnel would escape the path
+// mapping. Of several protocols websocket is taken, else the first.
+func upgradeOf(r *http1.Request) (chosen string) {
+	r.Each("Upgrade", func(line []byte) bool {
+		for protocol := range strings.SplitSeq(string(line), ",") {
+			protocol = strings.TrimSpace(protocol)
+			name, _, _ := strings.Cut(protocol, "/")
+			switch {
+			case strings.EqualFold(protocol, "websocket"):
+				chosen = protocol
+				return false
+			case chosen == "" && http1.IsToken(name) && !strings.EqualFold(name, "h2c"):
+				chosen = protocol
+			}
+		}
+		return true
+	})
+	return chosen
+}

@@ -1,0 +1,87 @@
+package httpproxy
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A site is the proxy as clients reach it by one accept URI.
+type site struct {
+	h      *Handler
+	accept accept
+}
+
+// At returns the site of an accept URI, http or https, whose path ends in a slash.
+func (h *Handler) At(u *url.URL) session.Site { return &site{h, newAccept(u)} }
+
+// Visit implements [session.Site].
+func (s *site) Visit(v session.Visit) session.Visitor {
+	h, w, r := s.h, v.Worker(), v.Request()
+	if status := s.refuses(v, r); status != 0 {
+		v.Reply().Fail(status, "")
+		return nil
+	}
+	c, err := h.take(v)
+	if err != nil && !errors.Is(err, upstream.ErrBusy) {
+		c.lease.CountUnserved(err)
+		h.fail(v.Reply(), err)
+		return nil
+	}
+	c.begin(s, v, r)
+	w.Out = s.appendRequest(w.Out[:0], v, r, c.back, &c.asked)
+	if h.o.Redirects > 0 && !r.HasBody() {
+		c.kept = append(c.kept[:0], w.Out...)
+	}
+	if r.LogsInConnection("Authorization", "Proxy-Authorization") { // no other client may have it afterwards
+		c.own = true
+		v.Attach(c)
+	}
+	if c.connected {
+		c.t.Write(w.Out)
+		c.armTimeout()
+		return visitor{c}
+	}
+	c.early = bytebufferpool.Get()
+	c.early.B = append(c.early.B, w.Out...)
+	if err == nil {
+		c.dial()
+	} else {
+		c.onAcquired(err)
+	}
+	return visitor{c}
+}
+
+// refuses gives the status for a request that is not for any back end, or 0.
+func (s *site) refuses(v session.Visit, r *http1.Request) int {
+	if string(v.Method()) == http.MethodConnect {
+		return http.StatusMethodNotAllowed
+	}
+	looped := false
+	r.Each("Via", func(value []byte) bool {
+		looped = s.h.named(value)
+		return !looped
+	})
+	if looped {
+		return http.StatusLoopDetected
+	}
+	return 0
+}
+
+// named reports whether a Via line has our name: the request has been here before.
+func (h *Handler) named(line []byte) bool {
+	for hop := range bytes.SplitSeq(line, []byte{','}) {
+		fields := bytes.Fields(hop)
+		if len(fields) > 1 && http1.EqualFold(fields[1], h.via) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,54 @@
+package httpproxy
+
+import "github.com/kzfast/kzfast/internal/session"
+
+// A visitor is the connection as the request's client sees it.
+type visitor struct{ *connection }
+
+// Content implements [session.Visitor], as the following methods do.
+func (c visitor) Content(p []byte, whole bool) { c.send(p, whole) }
+
+func (c visitor) Drained() {
+	if c.t != nil { // else it waits for a back end, or until it is found out where a redirect leads
+		c.t.Resume()
+	}
+}
+
+func (c visitor) Left() {
+	c.v = nil
+	c.gone()
+	if c.t == nil {
+		return
+	}
+	c.t.SetHandler(session.Ignore{})
+	c.t.Abort()
+}
+
+// send passes on what the client sends.
+func (c *connection) send(p []byte, whole bool) {
+	c.sendContent(p, whole)
+	switch {
+	case c.trails && whole:
+		c.done().End()
+	case c.early == nil && c.t.Over():
+		c.v.Pause()
+	}
+}
+
+func (c *connection) sendContent(p []byte, whole bool) {
+	if c.ends != nil {
+		p = c.ends.pass(p)
+	}
+	if c.early != nil {
+		if c.early.B = append(c.early.B, p...); len(c.early.B) > maxEarly {
+			c.v.Pause()
+		}
+	} else if len(p) > 0 {
+		c.t.Write(p)
+	}
+	if c.requestSent = whole; whole || len(p) > 0 {
+		c.asked.told = c.asked.told || c.asked.waits // who sends at once needs no 100 any more (RFC 9110 §10.1.1)
+		c.asked.waits = false
+		c.armTimeout()
+	}
+}

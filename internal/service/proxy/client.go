@@ -1,0 +1,147 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"net/netip"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Forwarding says how a WebSocket back end is asked what the client has asked us, as proxies for HTTP
+// do. The zero value has it asked a request of our own.
+type Forwarding struct {
+	Client     bool // forwards the client's request
+	PublicHost bool // and the host in it, where the back end expects to read its own
+	// Hidden tells of a cookie that is not for back ends; nil hides none.
+	Hidden func(name []byte) bool
+}
+
+// A clientRequest is what a back end is asked for a client.
+type clientRequest struct {
+	host         string // "" for the back end's own
+	below, query string
+	protocols    []string
+	fields       []http1.Field
+}
+
+// requestOf copies what is for the back end of the request r of a client.
+func (f *Forwarding) requestOf(r *session.Request, o *session.Open) *clientRequest {
+	q := &clientRequest{below: string(r.Below), query: withoutOurs(r.Query), protocols: r.Protocols}
+	if f.PublicHost {
+		q.host = string(r.Host)
+	}
+	add := func(name string, value []byte) {
+		q.fields = append(q.fields, http1.Field{Name: []byte(name), Value: value})
+	}
+	listed := http1.ConnectionOptions(r.Fields)
+	hasOrigin := false
+	var via [][]byte
+	for _, field := range r.Fields {
+		switch {
+		case http1.EqualFold(field.Name, "X-Forwarded-For"):
+			via = append(via, field.Value)
+			continue
+		case http1.EqualFold(field.Name, "Cookie"):
+			if f.Hidden != nil {
+				field.Value = http1.WithoutCookies(field.Value, f.Hidden)
+			}
+			if len(field.Value) == 0 {
+				continue
+			}
+		case http1.EqualFold(field.Name, "Origin"):
+			hasOrigin = true
+		}
+		if !endsHere(field.Name) && !forOneHop(field.Name, listed) {
+			add(string(field.Name), bytes.Clone(field.Value))
+		}
+	}
+	if !hasOrigin && len(o.Origin) > 0 { // of a page that cannot say so in a header
+		add("Origin", bytes.Clone(o.Origin))
+	}
+	add("X-Forwarded-For", forwardedFor(via, o.Client.RemoteAddr().Addr()))
+	add("X-Forwarded-Proto", []byte(session.Proto(r.Secure)))
+	add("X-Forwarded-Host", bytes.Clone(r.Host))
+	return q
+}
+
+// forwardedFor adds the client to those for whom proxies in front of us say that it speaks.
+func forwardedFor(via [][]byte, client netip.Addr) []byte {
+	list := bytes.Join(via, []byte(", "))
+	self := client.Unmap().WithZone("").String()
+	last := bytes.TrimSpace(list[bytes.LastIndexByte(list, ',')+1:])
+	switch {
+	case len(last) == 0:
+		return []byte(self)
+	case string(last) == self: // as another member says it, which has sent the client here
+		return list
+	}
+	return append(append(list, ", "...), self...)
+}
+
+// endsHere reports whether a header line says nothing to the back end: it is for one hop, belongs to the
+// handshake or to our own protocols, or is written anew. One with an underscore could pass for another
+// header behind CGI or WSGI.
+func endsHere(name []byte) bool {
+	for _, prefix := range [...]string{"Sec-WebSocket-", "X-WebSocket-", "X-Origin", "Kz-", "Proxy-Connection"} {
+		if http1.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return bytes.IndexByte(name, '_') >= 0 || http1.IsOneOf(name, "Host", "Connection", "Upgrade", "Keep-Alive", "TE", "Trailer", "Transfer-Encoding",
+		"Content-Length", "Content-Type", "Expect", "HTTP2-Settings", "Forwarded", "X-Forwarded-Proto", "X-Forwarded-Host",
+		"X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
+}
+
+// forOneHop reports whether listed, the options of a connection, has a header. Those by which a back end
+// knows the client are for it in any case.
+func forOneHop(name, listed []byte) bool {
+	return len(listed) > 0 && http1.ListHas(listed, string(name)) && !http1.IsOneOf(name, "Cookie", "Authorization", "Origin")
+}
+
+// withoutOurs is a query without the parameters of our own protocols (protocol.md §0).
+func withoutOurs(query []byte) string {
+	if !bytes.HasPrefix(query, []byte(".k")) && !bytes.Contains(query, []byte("&.k")) {
+		return string(query)
+	}
+	var kept []string
+	for pair := range strings.SplitSeq(string(query), "&") {
+		if !strings.HasPrefix(pair, ".k") {
+			kept = append(kept, pair)
+		}
+	}
+	return strings.Join(kept, "&")
+}
+
+// ask has h ask for q where d leads.
+func (q *clientRequest) ask(h *wsproto.Handshake, d *session.Dialing) {
+	h.Protocols, h.Headers = q.protocols, q.fields
+	if q.fields != nil {
+		h.Host, h.Target = cmp.Or(q.host, d.Host), q.target(d.Target)
+	}
+}
+
+// target is the path and query of a connect URI with those of the client behind them.
+func (q *clientRequest) target(connect string) string {
+	path, query, _ := strings.Cut(connect, "?")
+	if path == "" {
+		path = "/"
+	}
+	switch below := q.below; {
+	case below == "":
+	case below[0] == ';' || below[0] == '&':
+		path += below
+	default:
+		path = strings.TrimSuffix(path, "/") + "/" + strings.TrimPrefix(below, "/")
+	}
+	if query != "" && q.query != "" {
+		query += "&"
+	}
+	if query += q.query; query != "" {
+		path += "?" + query
+	}
+	return path
+}

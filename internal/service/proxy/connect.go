@@ -1,0 +1,193 @@
+package proxy
+
+import (
+	"errors"
+	"net/http"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A backendState is how far a pair has come with its backend. A failed dial leads back to stateIdle and a failover to
+// stateQueued; any other end leaves the state as it is.
+type backendState uint8
+
+const (
+	stateIdle      backendState = iota // no backend is needed yet, or none was found
+	stateQueued                        // in the wait queue of the pool
+	stateDialing                       // connecting, or in the handshake
+	stateRedialing                     // the backend chose another subprotocol than the client was told, and is asked again
+	stateConnected
+)
+
+func (p *pair) isConnected() bool { return p.state == stateConnected }
+
+// requestOf describes a client to the pool. A proxy sets no cookies, so a client without a session is known by its address.
+func (s *Service) requestOf(client netip.AddrPort, fields []http1.Field) (r upstream.Request) {
+	if s.o.Upstream.Policy == upstream.Hash {
+		r = s.o.Upstream.Sticky.RequestOf(client.Addr(), fields)
+		r.NewSession = false
+	}
+	return r
+}
+
+// init prepares the lease and the failover for a new client.
+func (p *pair) init(client netip.AddrPort, fields []http1.Field) {
+	r := p.s.requestOf(client, fields)
+	r.HealthyOnly = p.s.o.Handover != NoHandover
+	p.lease = p.s.upstreams.NewLease(r)
+	if p.s.o.Handover == NoHandover {
+		return
+	}
+	p.failover = &failover{waitingSince: p.s.clock()}
+	if p.question != nil && p.question.fields != nil {
+		p.failover.request = p.question.clientRequest
+	}
+}
+
+// dial connects to the next endpoint, waits for one, or turns the client away.
+func (p *pair) dial() { p.onAcquired(p.lease.Acquire()) }
+
+// onAcquired continues with the result of acquiring the lease.
+func (p *pair) onAcquired(err error) {
+	p.state = stateIdle
+	switch {
+	case err == nil:
+		p.connect()
+	case errors.Is(err, upstream.ErrBusy):
+		p.enqueue()
+	case p.asks():
+		p.unreached(err)
+	default:
+		if p.failover != nil && p.failover.moved {
+			p.s.failovers.countClosed(timedOut)
+		}
+		p.lost(err, false)
+		if p.near == nil {
+			p.release()
+		}
+	}
+}
+
+// enqueue has the client wait for an endpoint.
+func (p *pair) enqueue() {
+	since := p.s.clock()
+	if p.failover != nil {
+		since = p.failover.waitingSince
+	}
+	p.state = stateQueued
+	p.lease.Wait(p.s.began.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
+}
+
+// connect dials the leased endpoint.
+func (p *pair) connect() {
+	w, addr, t := p.w, p.lease.Endpoint().Addr, &p.s.o.Targets[p.lease.Backend().Index]
+	p.state, p.began = stateDialing, p.s.clock()
+	switch {
+	case t.Datagrams != nil:
+		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) { t.Datagrams(w, addr, p.layers(t, nil).Open(open)) }, p)
+	case t.WebSocket != nil:
+		p.far = p.dialWebSocket(t, addr)
+	default:
+		p.far = session.DialStream(w, addr, p.layers(t, t.TLS), p)
+	}
+}
+
+// layers returns tls on top of whatever tells t who the client is: a PROXY protocol header or a tunnel.
+func (p *pair) layers(t *Target, tls session.TLS) session.TLS {
+	if p.head != nil {
+		tls = tls.Behind(*p.head)
+	}
+	switch {
+	case t.Reversed && p.near != nil:
+		return tls.For(p.near.RemoteAddr())
+	case t.Reversed && p.question != nil:
+		return tls.For(p.question.client)
+	}
+	return tls
+}
+
+func (p *pair) dialWebSocket(t *Target, addr netip.AddrPort) session.Dialed {
+	d := p.dialing(t)
+	if d.Emulated || !p.deflate && p.question == nil && p.failover == nil {
+		return d.Dial(p.w, addr, p.protocol, p)
+	}
+	h := &wsproto.Handshake{Deflate: p.deflate && p.failover == nil} // the next backend might not agree to compression
+	if p.question != nil {
+		p.question.ask(h, d)
+	} else if p.failover != nil {
+		p.failover.fillHandshake(h, d)
+	}
+	if p.protocol != "" {
+		h.Protocols = []string{p.protocol}
+	}
+	return d.Ask(p.w, addr, h, p)
+}
+
+// dialing returns how to open a WebSocket to t for this client; nil if t speaks something else.
+func (p *pair) dialing(t *Target) *session.Dialing {
+	if t.WebSocket == nil || p.head == nil && !t.Reversed {
+		return t.WebSocket
+	}
+	own := *t.WebSocket
+	own.TLS = p.layers(t, own.TLS)
+	return &own
+}
+
+// onDialError goes on from an endpoint that was not connected, or has rejected the handshake.
+func (p *pair) onDialError(err error) {
+	var rejected *wsproto.DisagreedError
+	switch {
+	case !p.needsBackend():
+		p.state = stateIdle
+		p.lease.Release()
+		return
+	case p.state == stateRedialing:
+		p.connect()
+		return
+	case !errors.As(err, &rejected) || p.isServerFault(rejected.Status):
+		p.lease.Fail(err)
+	case p.forwardsRequest():
+		p.lease.Skip(err)
+	default: // the request is our own, so the operator has to know
+		p.lease.Backend().Refused(err)
+		p.lease.Skip(err)
+	}
+	if p.failover != nil && p.failover.unauthorized {
+		p.state = stateIdle
+		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
+		return
+	}
+	p.dial()
+}
+
+// countUnserved counts a client that has got no backend, unless its own request was rejected.
+func (p *pair) countUnserved(err error) {
+	var rejected *wsproto.DisagreedError
+	if !errors.As(err, &rejected) || !p.forwardsRequest() || p.isServerFault(rejected.Status) {
+		p.lease.CountUnserved(err)
+	}
+}
+
+// needsBackend reports whether the client, or what it has sent, still waits for a backend.
+func (p *pair) needsBackend() bool {
+	return !p.closing && (p.near != nil || p.early != nil || p.asks())
+}
+
+// forwardsRequest reports whether the handshake with the backend carries the client's path and headers.
+func (p *pair) forwardsRequest() bool { return p.s.o.Forwarding.Client }
+
+// isServerFault reports whether a handshake that was rejected with status counts against the endpoint. A client can
+// provoke most errors by its request, unless another backend has accepted that request before.
+func (p *pair) isServerFault(status int) bool {
+	switch {
+	case p.failover != nil && p.failover.moved:
+		return isShutdownStatus(status)
+	case p.forwardsRequest():
+		return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
+	}
+	return status >= http.StatusInternalServerError
+}

@@ -1,0 +1,196 @@
+package proxy
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Handover says which ends of its WebSocket backend a client survives. It then fails over to another backend, which
+// gets the same handshake and the resume token that the last one has left (docs/zero-downtime.md).
+type Handover uint8
+
+// The values of kz:handover.
+const (
+	NoHandover Handover = iota
+	OnResume            // the backend closes with 1012, and has given a message count or a token
+	OnRestart           // it closes with 1012
+	OnAnyEnd            // it closes with 1012 or 1001, or is lost
+)
+
+// resumeHeader carries the token, in the response of one backend and in the request to the next.
+const resumeHeader = "Kz-Resume"
+
+// A client is closed when maxHops backends in a row have each dropped it within hopTime.
+const (
+	maxHops = 5
+	hopTime = time.Second
+)
+
+// A failover is the state that a client carries from one backend to the next. Times are those of [Service.clock].
+type failover struct {
+	request *clientRequest // the handshake for every backend; nil for one of our own
+	token   []byte         // for the next backend; nil if none was given
+	replayBuffer
+	waitingSince time.Duration
+	connectedAt  time.Duration
+	hops         uint8
+	moved        bool // it has left a backend
+	midMessage   bool // a message from the backend is under way
+	unauthorized bool // the next backend has rejected its credentials
+}
+
+// A closeInfo is what the end of a backend connection says about a failover.
+type closeInfo struct {
+	graceful  bool // the backend has closed with 1012 or 1001
+	hasCount  bool
+	processed uint64 // messages, if hasCount
+	token     []byte // nil keeps the previous one
+}
+
+// parseCloseInfo reads the reason of a Close frame, which is "#12 token" after 12 processed messages.
+func parseCloseInfo(code wsproto.Code, reason []byte, cause error) closeInfo {
+	info := closeInfo{graceful: cause == nil && (code == wsproto.CodeServiceRestart || code == wsproto.CodeGoingAway)}
+	rest, hasPrefix := bytes.CutPrefix(reason, []byte("#"))
+	if !info.graceful || !hasPrefix {
+		return info
+	}
+	count, token, hasToken := bytes.Cut(rest, []byte(" "))
+	n, err := strconv.ParseUint(string(count), 10, 64)
+	info.hasCount, info.processed = err == nil, n
+	if info.hasCount && hasToken {
+		info.token = bytes.Clone(token)
+	}
+	return info
+}
+
+// covers reports whether the mode calls for a failover after such an end.
+func (h Handover) covers(code wsproto.Code, info *closeInfo, hasToken bool, cause error) bool {
+	switch {
+	case code == wsproto.CodeServiceRestart && info.graceful:
+		return h > OnResume || info.hasCount || hasToken
+	case h != OnAnyEnd:
+		return false
+	}
+	var protocolError *wsproto.CloseError
+	return info.graceful || cause != nil && !errors.As(cause, &protocolError)
+}
+
+// tryFailover queues the client, whose backend has ended, for the next one. It reports whether the client goes on.
+func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
+	f, s := p.failover, p.s
+	if f == nil || p.closing {
+		return false
+	}
+	info := parseCloseInfo(code, reason, cause)
+	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
+	// with the client's own code is its echo (RFC 6455 §5.5.1).
+	if p.near == nil && (p.bye == nil || code == p.bye.code || !info.hasCount) {
+		return false
+	}
+	if !s.o.Handover.covers(code, &info, f.token != nil, cause) {
+		return false
+	}
+	now := s.clock()
+	if now-f.connectedAt > hopTime {
+		f.hops = 0
+	}
+	f.hops++
+	// Servers also close an idle client with 1001, so that code alone does not announce a shutdown.
+	if info.graceful && (code == wsproto.CodeServiceRestart || f.hops > 1) {
+		p.lease.MarkStopping()
+	}
+	if info.token != nil {
+		f.token = info.token
+	}
+	processed := f.sent
+	if info.hasCount {
+		processed = min(info.processed, f.sent)
+	}
+	replay, replayed, complete := f.after(processed)
+	switch {
+	case p.near == nil && replay == nil:
+		return false
+	case f.hops >= maxHops:
+		s.failovers.countClosed(tooManyHops)
+	case f.midMessage, !complete, !isHeaderValue(f.token):
+		s.failovers.countClosed(notReplayable)
+	default:
+		s.failovers.countBegun(p.lease.Backend(), replayed)
+		f.reset()
+		f.moved, f.waitingSince = true, now
+		p.early, p.sawData, p.farPaused = replay, false, false
+		p.lease.Release()
+		p.lease = s.upstreams.NewLease(p.lease.Request())
+		p.setClientPaused(replay != nil && len(replay.B) > s.o.MaxPending)
+		p.enqueue() // even if an endpoint is free: the queue paces the clients that all come at once
+		return true
+	}
+	if replay != nil {
+		bytebufferpool.Put(replay)
+	}
+	return false
+}
+
+func (p *pair) setClientPaused(paused bool) {
+	switch {
+	case p.near == nil:
+	case paused && !p.nearPaused:
+		p.near.Pause()
+	case !paused && p.nearPaused:
+		p.near.Resume()
+	}
+	p.nearPaused = paused
+}
+
+func isHeaderValue(token []byte) bool {
+	return !slices.ContainsFunc(token, func(c byte) bool { return c < ' ' && c != '\t' || c == 0x7f })
+}
+
+// onConnected notes that the client has a backend.
+func (f *failover) onConnected(s *Service) {
+	f.connectedAt = s.clock()
+	if f.moved {
+		s.failovers.countMoved(f.connectedAt - f.waitingSince)
+	}
+}
+
+// fillHandshake puts the client's request and the resume token into h. The subprotocol is already agreed.
+func (f *failover) fillHandshake(h *wsproto.Handshake, d *session.Dialing) {
+	if f.request != nil {
+		f.request.ask(h, d)
+		h.Protocols = nil
+	}
+	if f.moved && f.token != nil {
+		if h.Headers == nil {
+			h.Headers = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
+		}
+		h.Headers = append(slices.Clip(h.Headers), http1.Field{Name: []byte(resumeHeader), Value: f.token})
+	}
+}
+
+// onAccepted saves the token of a handshake response.
+func (f *failover) onAccepted(r *http1.Response) {
+	if token, ok := r.Header(resumeHeader); ok {
+		f.token = bytes.Clone(token)
+	}
+}
+
+// onRejected notes whether a client that has had a backend must log in again.
+func (f *failover) onRejected(r *http1.Response) {
+	f.unauthorized = f.moved && (r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden)
+}
+
+// isShutdownStatus reports whether a server that is shutting down may reject a handshake with status. Node's send 426.
+func isShutdownStatus(status int) bool {
+	return status == http.StatusUpgradeRequired || status >= http.StatusInternalServerError
+}

@@ -1,0 +1,59 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// halfClosedIdle is how long a client may stay silent after its backend has ended its direction. The backend may have
+// closed altogether, which looks the same, and the client holds one of its connection slots.
+const halfClosedIdle = 30 * time.Second
+
+// SaidAll implements [session.Replier]: between two byte streams, the end of one direction is passed on while the
+// other direction goes on.
+func (p *pair) SaidAll(ch session.Channel) bool {
+	far, ok := p.far.(*session.Stream)
+	switch {
+	case !ok || p.closing:
+		return false
+	case ch != p.near:
+		return p.backendHalfClosed(far)
+	}
+	p.sawEOF = !far.HasEOF() && (!p.isConnected() || far.CloseWrite())
+	return p.sawEOF
+}
+
+// backendHalfClosed passes the end of the backend's direction on, and reports whether the client may go on sending.
+func (p *pair) backendHalfClosed(far *session.Stream) bool {
+	near, ok := p.near.(*session.Stream)
+	if !ok || !p.isConnected() || p.sawEOF || p.failover != nil || !near.CloseWrite() {
+		return false
+	}
+	p.countLoss(io.EOF, true)
+	p.sawData = false
+	far.SetTimeout(halfClosedIdle)
+	return true
+}
+
+// Timeout implements [session.Timed] for a backend that has ended its direction.
+func (p *pair) Timeout(far *session.Stream) {
+	near, ok := p.near.(*session.Stream)
+	switch {
+	case !ok || !far.HasEOF():
+	case p.sawData || p.nearPaused || near.Sending():
+		p.sawData = false
+		far.SetTimeout(halfClosedIdle)
+	default:
+		p.end(wsproto.CodeNormal, "")
+	}
+}
+
+// isHalfClosed reports whether the client was told that the backend ch, which has failed since, sends no more.
+func isHalfClosed(ch session.Channel, cause error) bool {
+	far, ok := ch.(*session.Stream)
+	return ok && far.HasEOF() && !errors.Is(cause, io.EOF)
+}

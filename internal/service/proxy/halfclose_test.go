@@ -1,0 +1,39 @@
+package proxy
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
+)
+
+// An endedConn is a backend's connection whose FIN has arrived when anybody asks.
+type endedConn struct{ session.Transport }
+
+func (endedConn) HasEOF() bool { return true }
+
+type endedLoop struct{ *loop }
+
+func (l endedLoop) Dial(addr netip.AddrPort, d time.Duration, open func(session.Transport) session.Handler) {
+	l.loop.Dial(addr, d, func(t session.Transport) session.Handler { return open(endedConn{t}) })
+}
+
+// A client that ignores the end of its backend's direction keeps the backend's connection only while it sends.
+func TestSilentClientOfHalfClosedBackendIsClosed(t *testing.T) {
+	r := newRig(t, Options{})
+	r.w.Loop = endedLoop{r.l}
+	near := new(looptest.Conn)
+	r.w.AcceptStream(near, &session.Route{Service: r.s}, session.Raw, session.Open{})
+	far := r.last(1)
+	far.Connect()
+	far.Handler.EOF()
+	near.Says("more")
+	if far.Handler.Timeout(); !near.SaidAll || near.Closed || far.Text() != "more" {
+		t.Fatalf("client half-closed %v, closed %v; the backend got %q", near.SaidAll, near.Closed, far.Text())
+	}
+	if far.Handler.Timeout(); !near.Closed {
+		t.Error("the silent client is not closed")
+	}
+}

@@ -1,0 +1,173 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+func init() { columns.Register("proxy", new(KeptPair)) }
+
+// A KeptPair is a [pair] on its way into the new process. One whose back
+// end is not connected yet dials again there.
+type KeptPair struct {
+	Far      any    // nil before it was connected
+	BackEnd  string // its URI
+	Early    []byte
+	Protocol string
+	Head     []byte
+	HasHead  bool
+	Vendor   bool
+	NearHeld bool
+	FarHeld  bool
+	Dialing  bool // the back end was asked for
+	Closing  bool // the client was told to end
+	Asked    bool // the client has said all it will
+	Deflate  bool // the client compresses
+	Left     *KeptLeaver
+	Request  *KeptRequest      // that the back end has yet to agree to; nil for one of our own
+	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
+	Session  uint64            // its key, if it has a pin
+	Trip     *FailoverSnapshot // nil without a handover
+}
+
+// A KeptRequest is a [clientRequest].
+type KeptRequest struct {
+	Host, Below, Query string
+	Fields             []http1.Field
+}
+
+// A KeptLeaver is a client that is gone while the back end has yet to get what it said.
+type KeptLeaver struct {
+	Service, Accept string // where it came in; empty before the back end was connected
+	HasBye          bool
+	Code            wsproto.Code
+	Reason          string
+}
+
+// Keep implements [session.Keeper].
+func (p *pair) Keep(pass session.Passage) (any, bool) {
+	k, ok := p.keepOn(pass)
+	return &k, ok
+}
+
+func (p *pair) keepOn(pass session.Passage) (k KeptPair, ok bool) {
+	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.closing, Asked: p.sawEOF, Deflate: p.deflate}
+	r := p.lease.Request()
+	k.Key = r.Key
+	if r.Pin != 0 {
+		k.Key, k.Session = r.Pin, r.Key
+	}
+	if p.early != nil {
+		k.Early = slices.Clone(p.early.B)
+	}
+	if p.head != nil {
+		k.Head, k.HasHead = *p.head, true
+	}
+	if q := p.question; q != nil {
+		k.Request = q.keep()
+	}
+	if p.failover != nil {
+		k.Trip = p.failover.snapshot(p)
+	}
+	if p.closing || !p.isConnected() {
+		if p.failover != nil && p.failover.moved && !p.closing {
+			k.Far = noConnection
+		}
+		return k, true
+	}
+	k.BackEnd = p.lease.Backend().URI
+	far, ok := p.far.(session.Keeper)
+	if ok {
+		k.Far, ok = far.Keep(pass)
+	}
+	return k, ok
+}
+
+// Continue implements [session.Continuer].
+func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) session.Receiver {
+	k, ok := kept.(*KeptPair)
+	if !ok { // its service had no back end
+		user, _ := session.LoginOf(ch)
+		return s.Open(ch, &session.Open{Principal: user})
+	}
+	p := s.pairOf(ch.Worker(), k)
+	p.near = ch
+	ch.SetHighWater(s.o.MaxPending)
+	if !p.goOn(k, pass) {
+		ch.Close(wsproto.CodeServiceRestart, "")
+		return nil
+	}
+	if k.Far != nil {
+		session.StillServes(p.far, ch)
+		session.PassDeflated(ch, p.far)
+	}
+	if p.nearPaused || p.farPaused {
+		p.w.Loop.Post(p.unpause)
+	}
+	return p
+}
+
+// unpause reads again from a side that was held up, if the other has room by the limits of now.
+func (p *pair) unpause() {
+	if p.far != nil && p.isConnected() && !p.far.Over() {
+		p.Drained(p.far)
+	}
+	if p.near != nil && !p.near.Over() {
+		p.Drained(p.near)
+	}
+}
+
+func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
+	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, closing: k.Closing, sawEOF: k.Asked, deflate: k.Deflate}
+	if k.HasHead {
+		p.head = &k.Head
+	}
+	if q := k.Request; q != nil {
+		p.question = &question{clientRequest: q.clientRequest()}
+	}
+	if s.o.Handover != NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
+		p.failover = k.Trip.restore(s)
+	}
+	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.failover != nil})
+	if k.Early != nil {
+		p.early = bytebufferpool.Get()
+		p.early.B = append(p.early.B, k.Early...)
+	}
+	return p
+}
+
+// goOn takes over the connection to the back end, or dials again. A back end that is not among the
+// targets any more keeps its client until one of them ends.
+func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
+	switch travels := k.Trip != nil && k.Trip.Travels; {
+	case travels && p.failover == nil: // the configuration does not want it any more
+		return false
+	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
+		k.Far = nil
+		p.dial()
+		return true
+	case k.Far == nil:
+		return true
+	}
+	i := slices.IndexFunc(p.s.o.Targets, func(t Target) bool { return t.URI == k.BackEnd })
+	var d *session.Dialing
+	if i >= 0 {
+		d = p.dialing(&p.s.o.Targets[i])
+	}
+	if p.far = session.ContinueDialed(p.w, k.Far, d, p, pass); p.far == nil {
+		return false
+	}
+	p.state = stateConnected
+	p.lease.AcquireAt(p.s.upstreams.Lookup(k.BackEnd, p.far.RemoteAddr()))
+	p.lease.Restored()
+	p.far.SetHighWater(p.s.o.MaxPending)
+	return true
+}

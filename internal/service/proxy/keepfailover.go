@@ -1,0 +1,92 @@
+package proxy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A FailoverSnapshot is a [failover] across a reload. Its field names are part of the saved state.
+type FailoverSnapshot struct {
+	Request *KeptRequest // nil for a handshake of our own
+	Token   []byte
+	NoToken bool
+	Travels bool // the client is between two backends
+	Moved   bool
+	Hops    uint8
+	Answer  bool          // failover.midMessage
+	Since   time.Duration // how long ago it began to wait, or got its backend
+
+	Sent, From   uint64 // replayBuffer.sent and dropped
+	Records      []byte
+	Open, Partly bool // replayBuffer.partial and truncated
+}
+
+// noConnection stands for the backend of a client that is between two. A release without failover would dial without
+// the token; this makes it close the client with 1012 instead.
+var noConnection = &session.KeptWebSocket{Transport: -1}
+
+func (f *failover) snapshot(p *pair) *FailoverSnapshot {
+	k := &FailoverSnapshot{
+		Token: f.token, NoToken: f.token == nil, Travels: f.moved && !p.isConnected(), Moved: f.moved, Hops: f.hops, Answer: f.midMessage,
+		Since: p.s.clock() - f.waitingSince, Sent: f.sent, From: f.dropped, Open: f.partial, Partly: f.truncated,
+	}
+	if p.isConnected() {
+		k.Since = p.s.clock() - f.connectedAt
+	}
+	if f.request != nil {
+		k.Request = f.request.keep()
+	}
+	if f.records != nil {
+		k.Records = slices.Clone(f.records.B)
+	}
+	return k
+}
+
+func (k *FailoverSnapshot) restore(s *Service) *failover {
+	since := s.clock() - k.Since
+	f := &failover{
+		token: k.Token, moved: k.Moved, hops: k.Hops, midMessage: k.Answer, waitingSince: since, connectedAt: since,
+		replayBuffer: replayBuffer{sent: k.Sent, dropped: k.From, partial: k.Open, truncated: k.Partly},
+	}
+	if f.token == nil && !k.NoToken {
+		f.token = []byte{}
+	}
+	if k.Request != nil {
+		f.request = k.Request.clientRequest()
+	}
+	if k.Records != nil {
+		f.records = bytebufferpool.Get()
+		f.records.B = append(f.records.B, k.Records...)
+	}
+	return f
+}
+
+func (q *clientRequest) keep() *KeptRequest { return &KeptRequest{q.host, q.below, q.query, q.fields} }
+
+func (q *KeptRequest) clientRequest() *clientRequest {
+	return &clientRequest{host: q.Host, below: q.Below, query: q.Query, fields: q.Fields}
+}
+
+// A FailoverStatsSnapshot is [FailoverStats] across a reload. Its field names are part of the saved state.
+type FailoverStatsSnapshot struct {
+	Moved, TimedOut, TooMuch, InCircles uint64 // by FailoverResult
+	Again                               uint64 // replayed messages
+	Gaps                                []byte // from delay.Histogram.Keep
+}
+
+func (s *FailoverStats) snapshot() *FailoverStatsSnapshot {
+	t := s.Totals()
+	return &FailoverStatsSnapshot{t.Results[moved], t.Results[timedOut], t.Results[notReplayable], t.Results[tooManyHops], t.Replayed, s.gaps.Keep()}
+}
+
+func (s *FailoverStats) restore(k *FailoverStatsSnapshot) {
+	for i, n := range [numResults]uint64{k.Moved, k.TimedOut, k.TooMuch, k.InCircles} {
+		s.results[i].Add(n)
+	}
+	s.replayed.Add(k.Again)
+	s.gaps.Continue(k.Gaps)
+}

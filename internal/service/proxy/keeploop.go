@@ -1,0 +1,139 @@
+package proxy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+func init() { columns.Register("proxies", new(KeptLoop)) }
+
+// A KeptLoop is what the service has on a loop besides its clients, on its way into
+// the new process.
+type KeptLoop struct {
+	Leaving  []KeptPair // whose clients are gone
+	Prepared []KeptSpare
+	BackEnds []outage.KeptBackEnd   // with the first loop
+	Gone     bool                   // none can be reached, there too
+	Places   *upstream.Snapshot     // there too
+	Moves    *FailoverStatsSnapshot // there too
+}
+
+// A KeptSpare is a prepared connection.
+type KeptSpare struct {
+	BackEnd  string // its URI
+	Far      any
+	Greeting []byte
+}
+
+// KeepLoop implements [session.LoopKeeper].
+func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
+	q, k := &s.pools[w.Index], new(KeptLoop)
+	for p := range q.leaving {
+		one, ok := p.keepOn(pass)
+		if !ok {
+			continue
+		}
+		one.Left = new(KeptLeaver)
+		if p.bye != nil {
+			one.Left.HasBye, one.Left.Code, one.Left.Reason = true, p.bye.code, p.bye.reason
+		}
+		if c, served := p.far.(interface{ Route() *session.Route }); served && c.Route() != nil {
+			one.Left.Service, one.Left.Accept = c.Route().Name, c.Route().Accept
+		}
+		k.Leaving = append(k.Leaving, one)
+	}
+	for _, r := range q.ready {
+		if far, ok := r.ch.Keep(pass); ok {
+			k.Prepared = append(k.Prepared, KeptSpare{r.lease.Backend().URI, far, r.greeting})
+		}
+	}
+	if w.Index == 0 {
+		k.BackEnds = outage.Keep(upstream.StatsOf(s.upstreams.Backends()))
+		k.Places, k.Gone = s.upstreams.Snapshot()
+		k.Moves = s.failovers.snapshot()
+	}
+	return k
+}
+
+// ContinueLoop implements [session.LoopKeeper].
+func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage) bool {
+	k, ok := kept.(*KeptLoop)
+	if !ok {
+		return false
+	}
+	for i := range k.Leaving {
+		s.leaves(w, &k.Leaving[i], pass)
+	}
+	for i := range k.Prepared {
+		s.spare(w, &k.Prepared[i], pass)
+	}
+	outage.Continue(upstream.StatsOf(s.upstreams.Backends()), k.BackEnds)
+	if k.Places != nil {
+		s.upstreams.Restore(k.Places)
+	}
+	if k.Moves != nil {
+		s.failovers.restore(k.Moves)
+	}
+	if k.BackEnds != nil {
+		known := func(t Target) bool {
+			return slices.ContainsFunc(k.BackEnds, func(b outage.KeptBackEnd) bool { return b.URI == t.URI })
+		}
+		if !slices.ContainsFunc(s.o.Targets, func(t Target) bool { return !known(t) }) {
+			s.upstreams.RestoreAvailability(k.Gone)
+		}
+	}
+	return true
+}
+
+// leaves delivers what a client has said that is gone.
+func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
+	p := s.pairOf(w, k)
+	if k.Left.HasBye {
+		p.bye = &ending{k.Left.Code, k.Left.Reason}
+	}
+	s.remember(p)
+	if p.goOn(k, pass) && k.Far != nil && k.Left.Accept != "" {
+		session.StillServesAt(p.far, k.Left.Service, k.Left.Accept)
+	}
+	if p.far == nil && p.state != stateQueued {
+		s.forget(p)
+	}
+}
+
+// remember lists a pair whose client is gone, for as long as its back end has to get something.
+func (s *Service) remember(p *pair) {
+	q := &s.pools[p.w.Index]
+	if q.leaving == nil {
+		q.leaving = make(map[*pair]struct{})
+	}
+	q.leaving[p] = struct{}{}
+}
+
+func (s *Service) forget(p *pair) { delete(s.pools[p.w.Index].leaving, p) }
+
+// spare puts a prepared connection into the pool, unless nothing is prepared any more, or for
+// another back end.
+func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
+	r := &spare{s: s, w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{})}
+	far := session.ContinueDialed(w, k.Far, nil, r, pass)
+	if far == nil {
+		return
+	}
+	e := s.upstreams.Lookup(k.BackEnd, far.RemoteAddr())
+	r.lease.AcquireAt(e)
+	r.lease.Restored()
+	if s.o.Strategy != Prepared || !slices.Contains(s.upstreams.Endpoints(), e) {
+		far.Close(wsproto.CodeNormal, "")
+		return
+	}
+	r.ch = far.(*session.Stream)
+	q := &s.pools[w.Index]
+	q.ready = append(q.ready, r)
+	s.prepared.Add(1)
+}

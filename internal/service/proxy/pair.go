@@ -1,0 +1,273 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A pair is one client with its back-end connection, and the receiver of
+// both. It belongs to the loop of both.
+type pair struct {
+	s          *Service
+	w          *session.Worker
+	near       session.Channel            // the client; nil once it ended
+	far        session.Dialed             // the back end; nil before and after
+	early      *bytebufferpool.ByteBuffer // what the client sent before far was connected
+	protocol   string
+	head       *[]byte   // see [Options.Head]; nil without, as most are
+	question   *question // for a client whose request is passed on, until the back end has agreed; else nil
+	failover   *failover // nil without kz:handover
+	lease      upstream.Lease
+	began      time.Duration // when the dial began, or was done, by [Service].clock
+	bye        *ending       // near ended while early waits
+	state      backendState
+	vendor     bool // near is KAAZING Gateway's client
+	sawData    bool // a side has said something to the other
+	nearPaused bool // near is paused
+	farPaused  bool // far is paused
+	closing    bool // near was told to end
+	deflate    bool // near compresses, so the back end is offered that too
+	sawEOF     bool // near has said all it will, and waits for the answer
+}
+
+// Connected implements [session.Connecter] for the back end.
+func (p *pair) Connected(session.Channel) {
+	if p.state == stateRedialing {
+		p.far.Abort()
+		return
+	}
+	now := p.s.clock()
+	p.lease.Connected(now - p.began)
+	p.state, p.began = stateConnected, now
+	if p.failover != nil {
+		p.failover.onConnected(p.s)
+	}
+	p.far.SetHighWater(p.s.o.MaxPending)
+	if p.asks() {
+		if !p.answered() {
+			p.far.Abort()
+		}
+		return
+	}
+	p.question = nil
+	if p.near != nil {
+		session.Serves(p.far, p.near)
+		session.PassDeflated(p.near, p.far)
+	}
+	if p.early != nil {
+		p.forwardEarly()
+	}
+	if p.bye != nil {
+		p.far.Close(p.bye.code, p.bye.reason)
+		return
+	}
+	if p.near == nil {
+		p.far.Close(wsproto.CodeNormal, "")
+		return
+	}
+	if p.sawEOF {
+		p.far.(*session.Stream).CloseWrite()
+	}
+	if !p.far.Over() {
+		p.near.Resume()
+		p.nearPaused = false
+	}
+}
+
+// adopt makes a prepared connection the back end. What it has already sent goes
+// to the client first.
+func (p *pair) adopt(r *spare) {
+	p.far, p.state, p.lease = r.ch, stateConnected, r.lease
+	r.ch.SetHighWater(p.s.o.MaxPending)
+	r.ch.SetReceiver(p)
+	session.Serves(p.far, p.near)
+	if n := len(r.greeting); n > 0 {
+		p.Frame(r.ch, &wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(n), Data: r.greeting})
+	}
+	if !p.farPaused {
+		r.ch.Resume()
+	}
+}
+
+// Frame implements [session.Receiver] for both sides.
+func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
+	p.sawData = true
+	if ch == p.near {
+		p.fromClient(f)
+		return
+	}
+	if p.near == nil {
+		return
+	}
+	if p.failover != nil {
+		p.failover.midMessage = !f.Last()
+	}
+	p.near.SendFrame(f)
+	if !p.farPaused && p.near.Over() {
+		p.farPaused = true
+		p.far.Pause()
+	}
+}
+
+func (p *pair) fromClient(f *wsproto.Frame) {
+	if p.closing {
+		return
+	}
+	if !p.isConnected() {
+		p.keep(f)
+		return
+	}
+	if p.failover != nil {
+		p.recordForReplay(f)
+	}
+	p.far.SendFrame(f)
+	if !p.nearPaused && p.far.Over() {
+		p.nearPaused = true
+		p.near.Pause()
+	}
+}
+
+// maxEarly bounds what is held for a back end that is not connected: the
+// messages of one read, which may have grown by decompression. One whole message of
+// the largest size comes on top, since it may have been gathered over many reads.
+const maxEarly = 1 << 20
+
+// keep holds what comes before the back end is connected. Reading stops at once, so this is at most one read. A client
+// that has a handover is read from for longer: its pings are answered while it waits.
+func (p *pair) keep(f *wsproto.Frame) {
+	if p.early == nil {
+		p.early = bytebufferpool.Get()
+	}
+	most := maxEarly + p.s.o.MaxMessage
+	if p.failover != nil {
+		most += 2 * p.s.o.Memory // which may stand there already
+	}
+	if len(p.early.B)+len(f.Data) > most {
+		session.Exceeds(p.near, session.ErrTooMuchEarly)
+		p.end(wsproto.CodeTooBig, "")
+		return
+	}
+	p.early.B = appendRecord(p.early.B, f)
+	if !p.nearPaused && (p.failover == nil || len(p.early.B) > p.s.o.MaxPending) {
+		p.nearPaused = true
+		p.near.Pause()
+	}
+	if p.far == nil && p.state != stateQueued {
+		p.dial()
+	}
+}
+
+func (p *pair) forwardEarly() {
+	eachRecord(p.early.B, func(f *wsproto.Frame) {
+		if p.failover != nil {
+			p.recordForReplay(f)
+		}
+		p.far.SendFrame(f)
+	})
+	p.dropEarly()
+}
+
+func (p *pair) dropEarly() {
+	if p.early != nil {
+		bytebufferpool.Put(p.early)
+		p.early = nil
+	}
+}
+
+// Drained implements [session.Receiver]: one side's queue is short again.
+func (p *pair) Drained(ch session.Channel) {
+	if ch == p.near {
+		if p.farPaused && p.far != nil {
+			p.farPaused = false
+			p.far.Resume()
+		}
+		return
+	}
+	if p.nearPaused && p.isConnected() && p.near != nil {
+		p.nearPaused = false
+		p.near.Resume()
+	}
+}
+
+// Closed implements [session.Receiver].
+func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
+	if ch == p.near {
+		p.near = nil
+		p.nearClosed(code, reason)
+		return
+	}
+	cause := p.far.Cause()
+	p.far = nil
+	if p.isConnected() && p.tryFailover(code, reason, cause) {
+		return
+	}
+	if p.isConnected() {
+		p.lease.Release()
+	}
+	switch {
+	case p.isConnected() && (cause == nil || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
+		p.end(closeCode(code), string(reason))
+	case p.isConnected():
+		p.lost(cause, true)
+	case p.asks() && p.question.answer != nil:
+		p.refused()
+	default:
+		p.onDialError(causeOf(ch))
+	}
+	if p.near == nil && p.far == nil && p.state != stateQueued {
+		p.release()
+	}
+}
+
+// release lets go of what is kept for a pair that is over.
+func (p *pair) release() {
+	p.lease.Release()
+	if p.failover != nil {
+		p.failover.free()
+	}
+	p.s.forget(p)
+}
+
+// nearClosed closes the back end's side. What the client sent before the back
+// end was connected is still delivered (protocol.md §8.5): the connect
+// goes on, and the back end is closed afterwards, with the client's code and
+// reason.
+func (p *pair) nearClosed(code wsproto.Code, reason []byte) {
+	bye := ending{codeForBackend(code), string(reason)}
+	switch {
+	case p.far == nil && (p.state != stateQueued || p.early == nil):
+		p.release()
+	case p.isConnected():
+		p.s.remember(p)
+		if p.failover != nil { // the back end may go without having taken all
+			p.bye = &ending{bye.code, bye.reason}
+		}
+		p.far.Close(bye.code, bye.reason)
+	case p.early != nil: // the next back end gets it
+		p.s.remember(p)
+		p.bye = &ending{bye.code, bye.reason}
+	default:
+		p.far.Abort()
+	}
+}
+
+// end closes the client and drops what it sent that no back end has taken.
+func (p *pair) end(code wsproto.Code, reason string) {
+	p.closing = true
+	p.dropEarly()
+	if p.state == stateQueued {
+		p.state = stateIdle
+		p.lease.Release()
+	}
+	if p.near != nil {
+		p.near.Resume()
+		p.near.Close(code, reason)
+	}
+}

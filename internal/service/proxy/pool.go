@@ -1,0 +1,150 @@
+package proxy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A pool holds the back-end connections of one loop that have no client: those that were made
+// before it came (strategy prepared), and those that go on after it has left.
+type pool struct {
+	ready   []*spare
+	dialing int
+	retry   bool // a refill is scheduled
+	stopped bool // nothing is prepared any more
+
+	leaving   map[*pair]struct{} // whose clients are gone; nil without any
+	replaying []*pair            // whose replay buffers are not empty
+}
+
+// refillDelay is the pause before a pool tries a back end again that refused.
+const refillDelay = time.Second
+
+// take gives p a prepared connection, or dials when there is none; then it
+// fills the pool up again. Only raw streams are prepared: a
+// WebSocket's handshake names its client's subprotocol.
+func (s *Service) take(p *pair) {
+	w := p.near.Worker()
+	q := &s.pools[w.Index]
+	if n := len(q.ready); n > 0 {
+		r := q.ready[n-1]
+		q.ready[n-1] = nil
+		q.ready = q.ready[:n-1]
+		s.prepared.Add(-1)
+		p.adopt(r)
+	} else {
+		p.dial()
+	}
+	s.refill(w)
+}
+
+// share is that loop's part of the prepared connections, at least one.
+func (s *Service) share(loop int) int {
+	loops := len(s.pools)
+	n := s.o.Prepared / loops
+	if loop < s.o.Prepared%loops {
+		n++
+	}
+	return max(n, 1)
+}
+
+func (s *Service) refill(w *session.Worker) {
+	q := &s.pools[w.Index]
+	want := s.share(w.Index)
+	if q.stopped || s.o.Targets[0].WebSocket != nil || s.o.Targets[0].Datagrams != nil {
+		return
+	}
+	for len(q.ready)+q.dialing < want {
+		r := &spare{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{})}
+		if !r.dial() {
+			return
+		}
+		q.dialing++
+	}
+}
+
+// empty closes the loop's prepared connections for good.
+func (s *Service) empty(w *session.Worker) {
+	q := &s.pools[w.Index]
+	list := q.ready
+	q.ready, q.stopped = nil, true
+	s.prepared.Add(-int64(len(list)))
+	for _, r := range list {
+		r.ch.Close(wsproto.CodeNormal, "")
+	}
+}
+
+// A spare waits with one prepared connection for its client.
+type spare struct {
+	s        *Service
+	w        *session.Worker
+	ch       *session.Stream
+	greeting []byte // what the back end sent before the client came
+	up       bool
+	lease    upstream.Lease
+	began    time.Time
+}
+
+// dial connects the next back end; false when there is none.
+func (r *spare) dial() bool {
+	if r.lease.Acquire() != nil {
+		return false
+	}
+	r.began = time.Now()
+	session.DialStream(r.w, r.lease.Endpoint().Addr, r.s.o.Targets[r.lease.Backend().Index].TLS, r)
+	return true
+}
+
+// Connected implements [session.Connecter]. The connection is read from, so
+// that its end is noticed before a client gets it.
+func (r *spare) Connected(ch session.Channel) {
+	q := &r.s.pools[r.w.Index]
+	r.up = true
+	r.lease.Connected(time.Since(r.began))
+	q.dialing--
+	if q.stopped || r.lease.Backend().Drained() {
+		ch.Close(wsproto.CodeNormal, "")
+		return
+	}
+	r.ch = ch.(*session.Stream)
+	q.ready = append(q.ready, r)
+	r.s.prepared.Add(1)
+}
+
+// Frame implements [session.Receiver]. When a back end sends first, reading
+// stops until the client is there: this is at most one read.
+func (r *spare) Frame(ch session.Channel, f *wsproto.Frame) {
+	r.greeting = append(r.greeting, f.Data...)
+	ch.Pause()
+}
+
+// Drained implements [session.Receiver].
+func (r *spare) Drained(session.Channel) {}
+
+// Closed implements [session.Receiver]: the connection ended unused.
+func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
+	q := &r.s.pools[r.w.Index]
+	if !r.up {
+		r.lease.Fail(causeOf(ch))
+		if !q.stopped && r.dial() {
+			return
+		}
+		q.dialing--
+	}
+	r.lease.Release()
+	if i := slices.Index(q.ready, r); i >= 0 {
+		q.ready = slices.Delete(q.ready, i, i+1)
+		r.s.prepared.Add(-1)
+	}
+	if !q.retry && !q.stopped {
+		q.retry = true
+		r.w.Loop.After(refillDelay, func() {
+			q.retry = false
+			r.s.refill(r.w)
+		})
+	}
+}

@@ -1,0 +1,193 @@
+package proxy
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Strategy says when the back end is connected.
+type Strategy uint8
+
+// The strategies of property connect.strategy.
+const (
+	Immediate Strategy = iota // when the client arrives
+	Prepared                  // before clients arrive, Options.Prepared at a time
+	Deferred                  // with the client's first message
+)
+
+// A Target is one back end.
+type Target struct {
+	// Addrs gives the addresses of the back end now. It is called on event
+	// loops and must not block; nil means that the name is not known (yet).
+	Addrs func() []netip.AddrPort
+	URI   string // as the configuration has it, for the log
+	// WebSocket is how to speak to the back end; nil is a raw stream, over TLS
+	// unless that is nil too.
+	WebSocket *session.Dialing
+	TLS       session.TLS
+	// Reversed says that the way there is a tunnel, which tells the other end who the client is.
+	Reversed bool
+	// Datagrams opens what leads to a back end that speaks udp; nil for others.
+	Datagrams func(w *session.Worker, addr netip.AddrPort, open func(session.Transport) session.Handler)
+	// Dial connects for an owner that blocks, such as an HTTP request, and goes on, for example by a TLS
+	// handshake, until the back end works.
+	Dial  func(ctx context.Context, addr netip.AddrPort) (net.Conn, error)
+	Probe upstream.ProbeFunc
+	// HTTP is the URL that a back end which speaks HTTP is asked for; nil for others. Only HTTP
+	// requests reach it. At most Redirects of its redirects are followed for each; Elsewhere
+	// connects to where they lead, over TLS when secure.
+	HTTP      *url.URL
+	Redirects int
+	Elsewhere func(ctx context.Context, address string, secure bool) (net.Conn, error)
+}
+
+// Options of a proxy service.
+type Options struct {
+	Targets []Target // at least one
+	Loops   int      // number of event loops; 0 is one
+	// Workers are the workers of all loops; for Prepared.
+	Workers func() []*session.Worker
+	// MaxPending is the number of bytes queued for one side above which the
+	// other is not read from; 0 is 64000.
+	MaxPending int
+	// MaxMessage is the size in bytes of the largest message that clients may send.
+	MaxMessage int
+	// Head gives the bytes with which the connection for a client begins, before TLS, such as
+	// its address; nil from it refuses the client. It does not go with Prepared.
+	Head func(client netip.AddrPort, o *session.Open) []byte
+	// Forwarding is for back ends that speak WebSocket.
+	Forwarding Forwarding
+	Strategy   Strategy
+	Prepared   int // connections held ready, of all loops together; for Prepared
+	Outage     Outage
+	Handover   Handover      // for back ends that speak WebSocket
+	Memory     int           // bytes of its latest messages that are kept for each client, for a handover
+	Wait       time.Duration // how long a client waits for a back end that takes nobody now
+	Logger     *slog.Logger  // nil discards
+	// Upstream says how a client's back end is chosen.
+	Upstream upstream.Options
+}
+
+// A Service is a proxy service. It is immutable but for its per-loop pools.
+type Service struct {
+	o         Options
+	pools     []pool // by worker index; each touched on its loop only
+	upstreams *upstream.Pool
+	failovers FailoverStats
+	began     time.Time
+
+	prepared atomic.Int64 // connections that wait for a client
+}
+
+// New makes a proxy service.
+func New(o Options) *Service {
+	if o.MaxPending == 0 {
+		o.MaxPending = 64000
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	s := &Service{o: o, pools: make([]pool, max(o.Loops, 1)), began: time.Now()}
+	var backends []*upstream.Backend
+	for _, t := range o.Targets {
+		backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: t.Datagrams != nil})
+	}
+	s.upstreams, s.failovers.log = upstream.New(backends, o.Upstream, o.Logger), o.Logger
+	return s
+}
+
+// clock is the time since the service began.
+func (s *Service) clock() time.Duration { return time.Since(s.began) }
+
+// Start begins to look after the back ends, and fills the pools of prepared connections.
+func (s *Service) Start() {
+	if s.o.Strategy == Prepared && s.o.Workers != nil {
+		for _, w := range s.o.Workers() {
+			w.Loop.Post(func() { s.refill(w) })
+		}
+	}
+	s.upstreams.Start()
+}
+
+// Stop ends the goroutine of the service and closes the prepared connections.
+// Pairs live on.
+func (s *Service) Stop() {
+	if s.o.Strategy == Prepared && s.o.Workers != nil {
+		for _, w := range s.o.Workers() {
+			w.Loop.Post(func() { s.empty(w) })
+		}
+	}
+	s.upstreams.Stop()
+	s.failovers.stop()
+}
+
+// Pool returns the pool of the backends. Safe for any goroutine.
+func (s *Service) Pool() *upstream.Pool { return s.upstreams }
+
+// Failovers returns the statistics of the clients that change their backend. Safe for any goroutine.
+func (s *Service) Failovers() *FailoverStats { return &s.failovers }
+
+// Waiting is the number of prepared connections that wait for a client, if the service has
+// such. Safe for any goroutine.
+func (s *Service) Waiting() (n int, prepares bool) {
+	return int(s.prepared.Load()), s.o.Strategy == Prepared
+}
+
+// Open implements [session.Service].
+func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
+	if p, ok := o.Begun.(*pair); ok {
+		p.begin(ch, o)
+		return p
+	}
+	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
+	if o.Request != nil && s.o.Forwarding.Client {
+		p.question = &question{clientRequest: s.o.Forwarding.requestOf(o.Request, o)}
+	}
+	p.init(ch.RemoteAddr(), o.Fields)
+	ch.SetHighWater(s.o.MaxPending)
+	if s.o.Head != nil {
+		head := s.o.Head(ch.RemoteAddr(), o)
+		if head == nil {
+			ch.Close(wsproto.CodePolicyViolation, "")
+			return nil
+		}
+		p.head = &head
+	}
+	switch {
+	case s.o.Strategy == Deferred:
+	case s.o.Strategy == Prepared:
+		s.take(p)
+	default:
+		p.dial()
+	}
+	return p
+}
+
+var _ session.Service = (*Service)(nil)
+var _ session.Connecter = (*pair)(nil)
+
+// closeCode is the code for one side when the other has ended with code.
+func closeCode(code wsproto.Code) wsproto.Code {
+	if code.Sendable() {
+		return code
+	}
+	return wsproto.CodeNormal
+}
+
+// codeForBackend is closeCode for the end of a client. One that has vanished is no normal end: its backend loses the
+// connection without a Close frame too.
+func codeForBackend(code wsproto.Code) wsproto.Code {
+	if code == wsproto.CodeAbnormal {
+		return code
+	}
+	return closeCode(code)
+}

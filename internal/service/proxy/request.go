@@ -1,0 +1,196 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// ServeHTTP is a conversation that a plain HTTP request carries: its body goes to the back end, and
+// what that says is the body of the answer, until the back end ends it. A back end that speaks HTTP
+// is sent a request of its own with that body, and nothing else of the client's.
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.ServeDuplex(w, r, nil) }
+
+// ServeDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
+func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, halfClosed <-chan struct{}) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	body := newUpload(r.Body)
+	r = r.WithContext(ctx)
+	r.Body = body
+	if slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.HTTP != nil }) {
+		go body.cancelIfGone(ctx, cancel, halfClosed)
+	}
+	lease, c, err := s.reach(r)
+	if err != nil {
+		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
+		return
+	}
+	defer lease.Release()
+	defer c.Close()
+	defer context.AfterFunc(r.Context(), func() { c.Close() })()
+	control := http.NewResponseController(w)
+	_ = control.EnableFullDuplex() // without it, net/http reads the rest of the request before it answers
+	// The answer ends when we return, and the client may wait for that before it ends its request.
+	defer func() { _ = control.SetReadDeadline(time.Now().Add(restTime)) }()
+	if s.o.Targets[lease.Backend().Index].HTTP != nil {
+		s.ask(flushing{w, control}, r, c, lease.Endpoint())
+		return
+	}
+	w.Header()["Content-Type"] = nil // nobody knows it
+	abortIf((&tcpExchange{backend: c}).run(ctx, flushing{w, control}, body, halfClosed))
+}
+
+// abortIf ends a response whose body has failed in such a way that the client can tell.
+func abortIf(err error) {
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// restTime is how long the rest of a request may take that no back end hears.
+const restTime = 5 * time.Second
+
+// reach connects the back end that a client gets. Without an error, the caller must release the lease.
+func (s *Service) reach(r *http.Request) (upstream.Lease, net.Conn, error) {
+	client, _ := netip.ParseAddrPort(r.RemoteAddr)
+	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
+	lease := s.upstreams.NewLease(s.requestOf(client, fieldsOf(r.Header)))
+	for {
+		if err := lease.AcquireContext(ctx, deadline); err != nil {
+			return lease, nil, err
+		}
+		c, err := s.connect(ctx, &lease)
+		if err == nil || ctx.Err() != nil {
+			return lease, c, err
+		}
+	}
+}
+
+// fieldsOf are header lines, of which the choice of a back end reads one.
+func fieldsOf(h http.Header) (list []http1.Field) {
+	for name, values := range h {
+		for _, v := range values {
+			list = append(list, http1.Field{Name: []byte(name), Value: []byte(v)})
+		}
+	}
+	return list
+}
+
+// connect connects the leased endpoint for a request, and releases the lease if that fails.
+func (s *Service) connect(ctx context.Context, lease *upstream.Lease) (net.Conn, error) {
+	own, cancel := context.WithTimeout(ctx, session.DialTimeout)
+	defer cancel()
+	began := time.Now()
+	c, err := s.o.Targets[lease.Backend().Index].Dial(own, lease.Endpoint().Addr)
+	switch {
+	case err == nil:
+		lease.Connected(time.Since(began))
+	case ctx.Err() != nil: // the client has gone
+		lease.Release()
+	default:
+		lease.Fail(err)
+	}
+	return c, err
+}
+
+// A leasedConn releases its lease when it is closed.
+type leasedConn struct {
+	net.Conn
+	release func()
+}
+
+func (c leasedConn) Close() error {
+	c.release()
+	return c.Conn.Close()
+}
+
+// reconnect opens another connection to an endpoint that has redirected a request to itself.
+func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
+	lease := s.upstreams.NewLease(upstream.Request{})
+	lease.AcquireAt(e)
+	c, err := s.connect(ctx, &lease)
+	if err != nil {
+		return nil, err
+	}
+	return leasedConn{c, sync.OnceFunc(lease.Release)}, nil
+}
+
+// ask has a back end that speaks HTTP answer: by c, and then wherever it redirects us.
+func (s *Service) ask(w flushing, r *http.Request, c net.Conn, e *upstream.Endpoint) {
+	t := &s.o.Targets[e.Backend.Index]
+	q := (&http.Request{Method: http.MethodGet, URL: t.HTTP, Header: http.Header{"User-Agent": {http1.Agent}}}).WithContext(r.Context())
+	if r.ContentLength != 0 {
+		q.Method, q.Body, q.ContentLength = http.MethodPost, r.Body, r.ContentLength
+	}
+	a, err := s.client(c, e).Do(q)
+	if err == nil && a.StatusCode == http.StatusSwitchingProtocols {
+		a.Body.Close()
+		err = errSwitched
+	}
+	if err != nil {
+		if r.Context().Err() == nil { // else the client has gone
+			e.Backend.Refused(err)
+		}
+		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
+		return
+	}
+	defer a.Body.Close()
+	w.Header()["Content-Type"] = a.Header["Content-Type"]
+	w.WriteHeader(a.StatusCode)
+	_, err = io.Copy(w, a.Body)
+	abortIf(err)
+}
+
+var errSwitched = errors.New("the back end speaks another protocol than it was asked for")
+
+// client asks a target, and begins with the connection c.
+func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
+	t := &s.o.Targets[e.Backend.Index]
+	dial := func(secure bool) func(context.Context, string, string) (net.Conn, error) {
+		return func(ctx context.Context, _, address string) (net.Conn, error) {
+			if first := c; first != nil {
+				c = nil
+				return first, nil
+			}
+			if address == t.HTTP.Host {
+				return s.reconnect(ctx, e)
+			}
+			return t.Elsewhere(ctx, address, secure)
+		}
+	}
+	return &http.Client{
+		Transport: &http.Transport{DialContext: dial(false), DialTLSContext: dial(true), DisableKeepAlives: true, DisableCompression: true},
+		CheckRedirect: func(q *http.Request, via []*http.Request) error {
+			if len(via) > t.Redirects {
+				return http.ErrUseLastResponse
+			}
+			q.Header.Del("Referer") // the back end's address is nobody's business
+			return nil
+		},
+	}
+}
+
+// flushing sends each piece of an answer at once.
+type flushing struct {
+	http.ResponseWriter
+	control *http.ResponseController
+}
+
+func (f flushing) Write(p []byte) (int, error) {
+	n, err := f.ResponseWriter.Write(p)
+	if err == nil {
+		err = f.control.Flush()
+	}
+	return n, err
+}

@@ -1,0 +1,70 @@
+package proxy
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
+)
+
+// A tunnelLoop dials connections that want to know for whom they are.
+type tunnelLoop struct {
+	*loop
+	told []string
+}
+
+type tunnelConn struct {
+	session.Transport
+	l *tunnelLoop
+}
+
+func (c tunnelConn) For(client netip.AddrPort) { c.l.told = append(c.l.told, client.String()) }
+
+func (l *tunnelLoop) Dial(addr netip.AddrPort, timeout time.Duration, open func(session.Transport) session.Handler) {
+	l.loop.Dial(addr, timeout, func(t session.Transport) session.Handler { return open(tunnelConn{t, l}) })
+}
+
+func tunnelRig(t *testing.T, o Options) (*rig, *tunnelLoop) {
+	r := newRig(t, o)
+	l := &tunnelLoop{loop: r.l}
+	r.w.Loop = l
+	return r, l
+}
+
+// A tunnel is told who the client is, whatever it carries, and also when it is the second choice.
+func TestTunnelIsToldTheClient(t *testing.T) {
+	head := func(netip.AddrPort, *session.Open) []byte { return []byte("head") }
+	for name, target := range map[string]Target{
+		"bytes":     {},
+		"WebSocket": {WebSocket: &session.Dialing{Host: "office", Target: "/"}},
+		"emulated":  {WebSocket: &session.Dialing{Host: "office", Target: "/", Emulated: true}},
+		"datagrams": {Datagrams: session.DialDatagramStream},
+	} {
+		for _, o := range []Options{{}, {Strategy: Deferred}, {Head: head}} {
+			target.Addrs = addrs(backEnd)
+			tunnel := target
+			tunnel.Addrs, tunnel.Reversed = addrs("127.0.0.1:7000"), true
+			o.Targets = []Target{target, tunnel}
+			r, l := tunnelRig(t, o)
+			r.open("").text("hi")
+			r.last(1).Refuse()
+			if r.last(2); !slices.Equal(l.told, []string{"127.0.0.9:5000"}) {
+				t.Errorf("%s, strategy %d, head %v: told %q", name, o.Strategy, o.Head != nil, l.told)
+			}
+		}
+	}
+}
+
+// So it is while the client waits for the back end's answer, and has no conversation yet.
+func TestTunnelIsToldWhoAsks(t *testing.T) {
+	r, l := tunnelRig(t, Options{Forwarding: Forwarding{Client: true}, Targets: []Target{
+		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "office", Target: "/"}, Reversed: true},
+	}})
+	r.s.Ask(r.w, new(session.Request), &session.Open{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(*session.Answer) {})
+	if !slices.Equal(l.told, []string{"192.0.2.1:5"}) {
+		t.Errorf("told %q", l.told)
+	}
+}

@@ -1,0 +1,38 @@
+package proxy
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Every connection to a TLS back end goes through what puts TLS over it, whatever
+// opens it.
+func TestTargetOverTLS(t *testing.T) {
+	over := 0
+	tls := func(open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
+		over++
+		return open
+	}
+	for _, tt := range []struct {
+		name string
+		o    Options
+		want int
+	}{
+		{"immediate", Options{Targets: []Target{{Addrs: addrs(backEnd), TLS: tls}}}, 1},
+		{"prepared", Options{Strategy: Prepared, Prepared: 2, Targets: []Target{{Addrs: addrs(backEnd), TLS: tls}}}, 3},
+		{"WebSocket", Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: backEnd, Target: "/", TLS: tls}}}}, 1},
+	} {
+		over = 0
+		r := newRig(t, tt.o)
+		r.s.Start()
+		r.l.Settle()
+		for _, c := range r.l.Dials {
+			c.Connect()
+		}
+		r.open("")
+		if over != tt.want || len(r.l.Dials) != tt.want {
+			t.Errorf("%s: %d of %d connections over TLS, want %d", tt.name, over, len(r.l.Dials), tt.want)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package session
+
+import (
+	"bytes"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// An Asker is a [Service] that may have its back end answer the request of a client which wants
+// a conversation.
+type Asker interface {
+	Service
+	// Ask passes r on. then gets the answer on the loop of w, after Ask has returned, unless
+	// leave is called before: the client has gone, or does not get the conversation after all.
+	Ask(w *Worker, r *Request, o *Open, then func(*Answer)) (leave func())
+}
+
+// A Request is what a client has sent to get a conversation. All of it is borrowed until the
+// call that gets it returns.
+type Request struct {
+	Fields    []http1.Field // header lines
+	Host      []byte        // that the client has come to, as it wrote it
+	Below     []byte        // what of the path lies behind the service's own, as sent
+	Query     []byte        // as sent, without what is for us
+	Protocols []string      // subprotocols that may be agreed on, in the client's order
+	Secure    bool          // the client speaks TLS, with us or somebody in front of us
+	Deflate   bool          // client and service are about to agree on permessage-deflate; see [Open].Deflate
+}
+
+// Proto is what X-Forwarded-Proto says of a client that speaks TLS, or does not.
+func Proto(secure bool) string {
+	if secure {
+		return "https"
+	}
+	return "http"
+}
+
+// Clone copies r for later.
+func (r *Request) Clone() *Request {
+	own := *r
+	own.Host, own.Below, own.Query = bytes.Clone(r.Host), bytes.Clone(r.Below), bytes.Clone(r.Query)
+	own.Fields = make([]http1.Field, len(r.Fields))
+	for i, f := range r.Fields {
+		own.Fields[i] = http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)}
+	}
+	return &own
+}
+
+// An Answer is what a back end says to a [Request].
+type Answer struct {
+	Status   int           // 101 begins the conversation
+	Reason   string        // of the status
+	Fields   []http1.Field // header lines for the client
+	Body     []byte
+	Protocol string // that the back end has chosen
+	Begun    any    // for [Open].Begun
+}
+
+// A Hearer is a [Connecter] that wants to know how a back end has answered the handshake. What it is
+// given is lent.
+type Hearer interface {
+	// Agreed comes before Connected.
+	Agreed(r *http1.Response, protocol string)
+	// Refused gives any answer but a 101, and what has come of its content. ended says that no more
+	// of that will; else Refused reports whether it waits for more. Closed follows.
+	Refused(r *http1.Response, content []byte, ended bool) (waits bool)
+}

@@ -1,0 +1,73 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// An Assembler makes whole messages of frames, fragments and chunks, for receivers that
+// know no others. The zero value is between messages and holds nothing.
+type Assembler struct {
+	held *bytebufferpool.ByteBuffer // a message of which something is missing
+	op   wsproto.Opcode
+}
+
+// Add takes a frame. ok says that a message is complete: payload is valid
+// until Release, which must follow, or while the frame's is.
+func (a *Assembler) Add(f *wsproto.Frame) (payload []byte, op wsproto.Opcode, ok bool) {
+	if f.Op != wsproto.OpContinuation && f.Start() {
+		a.op = f.Op
+	}
+	if a.held == nil {
+		if f.Whole() && f.Fin {
+			return f.Data, a.op, true
+		}
+		a.held = bytebufferpool.Get()
+	}
+	a.held.B = append(a.held.B, f.Data...)
+	return a.held.B, a.op, f.Last()
+}
+
+// Len is the number of bytes that are held.
+func (a *Assembler) Len() int {
+	if a.held == nil {
+		return 0
+	}
+	return len(a.held.B)
+}
+
+// A KeptMessage is the part of a message that an [Assembler] has, for
+// the new process.
+type KeptMessage struct {
+	Op   wsproto.Opcode
+	Held []byte
+}
+
+func init() { columns.Register("message", new(KeptMessage)) }
+
+// Keep returns a *KeptMessage, nil if there is nothing to keep.
+func (a *Assembler) Keep() any {
+	if a.held == nil {
+		return nil
+	}
+	return &KeptMessage{a.op, slices.Clone(a.held.B)}
+}
+
+// Continue goes on with what Keep has returned; anything else is nothing.
+func (a *Assembler) Continue(kept any) {
+	if k, ok := kept.(*KeptMessage); ok {
+		a.op, a.held = k.Op, bufferOf(k.Held)
+	}
+}
+
+// Release drops what is held.
+func (a *Assembler) Release() {
+	if a.held != nil {
+		bytebufferpool.Put(a.held)
+		a.held = nil
+	}
+}

@@ -1,0 +1,290 @@
+package session
+
+import (
+	"encoding/binary"
+	"errors"
+	"net/netip"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Dialed is a channel to a back end.
+type Dialed interface {
+	Channel
+	// Cause says why the channel has ended, from [Receiver].Closed on: nil when
+	// a Close frame said so or we ended it, [io.EOF] for the orderly end of a raw
+	// stream, else what went wrong.
+	Cause() error
+}
+
+// A Connecter is a [Receiver] that wants to know when a dialled channel has
+// been connected.
+type Connecter interface {
+	Connected(ch Channel)
+}
+
+// Dialing is how to open WebSockets to one back end. It is shared and
+// immutable.
+type Dialing struct {
+	Host       string // authority for the Host header
+	Target     string // path and query
+	Inactivity time.Duration
+	TLS        TLS  // nil for ws
+	Emulated   bool // by HTTP requests; see [Emulated]
+	// Redirected finds where to go on when the back end names another location instead of shaking
+	// hands. It calls then on the loop of w, with nil for nowhere. nil: no redirect is followed.
+	Redirected func(w *Worker, location string, then func(addr netip.AddrPort, d *Dialing))
+}
+
+// A dialed is what a WebSocket has of which we are the client (RFC 6455 §4.1, §5.3).
+type dialed struct {
+	*Dialing
+	shake *wsproto.Handshake // until the answer was checked
+	cause error              // see Dialed.Cause
+	mask  [4]byte            // of the data frame that is being sent in chunks
+	// deflates says that messages may be compressed, without context takeover.
+	deflates bool
+}
+
+// dialedLimits leave the size of a message to the other side of a proxy.
+var (
+	dialedLimits   = wsproto.Limits{Client: true, MaxMessage: -1}
+	deflatedLimits = wsproto.Limits{Client: true, MaxMessage: -1, RSV1: true}
+)
+
+// agent is what we say about ourselves to a back end.
+var agent = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
+
+// DialWebSocket connects to addr and shakes hands as d says, offering protocol
+// unless it is empty. recv, which may be a [Connecter], gets the conversation's
+// events. Any answer but a 101 that fits, and a redirect that d follows, ends it.
+func DialWebSocket(w *Worker, addr netip.AddrPort, d *Dialing, protocol string, recv Receiver) *WebSocket {
+	shake := new(wsproto.Handshake)
+	if protocol != "" {
+		shake.Protocols = []string{protocol}
+	}
+	return d.Ask(w, addr, shake, recv)
+}
+
+// Ask is [DialWebSocket] with a handshake of the caller's, in which a Target, with its Host, and Headers
+// take the place of ours. With Deflate, recv gets compressed messages as they are, and may send such
+// where [Deflates] says so.
+func (d *Dialing) Ask(w *Worker, addr netip.AddrPort, shake *wsproto.Handshake, recv Receiver) *WebSocket {
+	if shake.Headers == nil {
+		shake.Headers = agent
+	}
+	s := &WebSocket{Entry: w.far(), recv: recv, extra: &extra{dialed: &dialed{shake: shake}}}
+	s.silence.heard(w)
+	s.dial(w, addr, d)
+	return s
+}
+
+func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
+	shake := s.extra.dialed.shake
+	s.extra.dialed.Dialing = d
+	if shake.Target == "" {
+		shake.Host, shake.Target = d.Host, d.Target
+	}
+	shake.Key = w.key()
+	w.Loop.Dial(addr, DialTimeout, d.TLS.Open(func(t Transport) Handler {
+		s.t = t
+		head, err := shake.Append(nil)
+		if err != nil {
+			t.Abort()
+			return s
+		}
+		t.Write(head)
+		t.SetTimeout(DialTimeout + w.answerTimeout)
+		return handshake{s}
+	}))
+}
+
+// far is the entry of a connection to a back end, which is on no list.
+func (w *Worker) far() Entry { return Entry{Tally: w.tally(tallyKey{dialed: true}), index: -1} }
+
+// key is a fresh Sec-WebSocket-Key. It need not be secret, only not repeat.
+func (w *Worker) key() string {
+	var b [16]byte
+	binary.LittleEndian.PutUint64(b[:], w.Rand.Uint64())
+	binary.LittleEndian.PutUint64(b[8:], w.Rand.Uint64())
+	return wsproto.Key(b)
+}
+
+// mask is that of a new frame.
+func (w *Worker) mask() (m [4]byte) {
+	binary.LittleEndian.PutUint32(m[:], w.Rand.Uint32())
+	return m
+}
+
+// dials reports whether we are the client.
+func (s *WebSocket) dials() bool { return s.extra != nil && s.extra.dialed != nil }
+
+// shaking reports whether the back end has yet to agree to the handshake.
+func (s *WebSocket) shaking() bool { return s.dials() && s.extra.dialed.shake != nil }
+
+// Cause implements [Dialed].
+func (s *WebSocket) Cause() error { return s.extra.dialed.cause }
+
+// A handshake handles a dialled connection until the back end has answered.
+type handshake struct{ *WebSocket }
+
+// Data implements [Handler]: it collects and checks the response head.
+func (h handshake) Data(p []byte) {
+	s, d := h.WebSocket, h.extra.dialed
+	if s.held == nil {
+		s.held = bytebufferpool.Get()
+	}
+	s.held.B = append(s.held.B, p...)
+	var r http1.Response
+	n, err := r.ParseFinal(&s.held.B, http1.Limits{})
+	if err == nil && n == 0 {
+		return
+	}
+	if err == nil && h.redirected(&r) {
+		return
+	}
+	var protocol string
+	if err == nil {
+		if r.Status != 101 && h.refused(&r, s.held.B[n:], false) {
+			return
+		}
+		protocol, err = d.shake.Check(&r)
+	}
+	if errors.Is(err, wsproto.ErrDeflate) {
+		d.shake.Deflate = false
+		s.release()
+		s.again(s.t.RemoteAddr(), d.Dialing)
+		return
+	}
+	if err != nil {
+		s.lose(err)
+		s.t.Abort()
+		return
+	}
+	if c, ok := s.recv.(Hearer); ok {
+		c.Agreed(&r, protocol)
+	}
+	d.deflates = d.shake.Deflated
+	d.shake = nil
+	rest := s.held
+	s.held = nil
+	s.t.SetHandler(s)
+	s.silence.heard(s.Worker())
+	s.arm()
+	if c, ok := s.recv.(Connecter); ok {
+		c.Connected(s)
+	}
+	if n < len(rest.B) {
+		s.Data(rest.B[n:])
+	}
+	bytebufferpool.Put(rest)
+}
+
+// refused gives an answer that opens no WebSocket to the receiver, and reports whether that waits
+// for more of it.
+func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
+	c, ok := h.recv.(Hearer)
+	return ok && c.Refused(r, content, ended)
+}
+
+// ends gives the receiver what has come of an answer that goes on until the connection ends.
+func (h handshake) ends() {
+	if h.held == nil || h.told {
+		return
+	}
+	var r http1.Response
+	if n, err := r.Parse(h.held.B, http1.Limits{}); n > 0 && err == nil {
+		h.refused(&r, h.held.B[n:], true)
+	}
+}
+
+// EOF implements [Handler].
+func (h handshake) EOF() {
+	h.ends()
+	h.WebSocket.EOF()
+}
+
+// Timeout implements [Handler].
+func (h handshake) Timeout() {
+	h.ends()
+	h.WebSocket.Timeout()
+}
+
+// Closed implements [Handler].
+func (h handshake) Closed(err error) {
+	h.ends()
+	h.WebSocket.Closed(err)
+}
+
+// follows gives the location that an answer to a handshake leads to, "" when it leads nowhere or
+// redirects are not followed.
+func (d *Dialing) follows(r *http1.Response) string {
+	if d.Redirected == nil || r.Status < 300 || r.Status > 399 {
+		return ""
+	}
+	location, _ := r.Header("Location")
+	return string(location)
+}
+
+// redirected goes on where the answer leads, if it leads anywhere. Until that is found the old
+// connection stays, unread: its end is that of the conversation.
+func (h handshake) redirected(r *http1.Response) bool {
+	s, d := h.WebSocket, h.extra.dialed
+	to := d.follows(r)
+	if to == "" {
+		return false
+	}
+	s.release()
+	s.t.SetHandler(leaving{s})
+	s.t.Pause()
+	d.Redirected(s.Worker(), to, func(addr netip.AddrPort, to *Dialing) {
+		switch {
+		case s.State == StateEnded:
+		case to == nil:
+			s.lose(errRedirected)
+			s.t.Abort()
+		default:
+			d.shake.Target = ""
+			s.again(addr, to)
+		}
+	})
+	return true
+}
+
+// again dials in place of the present connection.
+func (s *WebSocket) again(addr netip.AddrPort, d *Dialing) {
+	s.t.SetHandler(Ignore{})
+	s.t.Abort()
+	s.dial(s.Worker(), addr, d)
+}
+
+var errRedirected = errors.New("redirected to where no WebSocket can be opened")
+
+// leaving handles a connection that redirects us, until the next begins.
+type leaving struct{ *WebSocket }
+
+func (leaving) Data([]byte) {}
+
+// sendMasked masks the data frame f into scratch, so that the bytes it was given
+// stay as they are for whoever else reads them.
+func (s *WebSocket) sendMasked(f *wsproto.Frame) {
+	if !s.follow(f) {
+		return
+	}
+	s.Sent(f)
+	w := s.Worker()
+	d, out := s.extra.dialed, w.Out[:0]
+	if f.Off == 0 {
+		d.mask = w.mask()
+		out = wsproto.AppendMaskedHeader(out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
+	}
+	head := len(out)
+	out = append(out, f.Data...)
+	wsproto.Mask(out[head:], d.mask, f.Off)
+	w.Out = out
+	s.t.Write(out)
+}

@@ -1,0 +1,56 @@
+package session
+
+import (
+	"bytes"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A heartbeat answers a page that asks whether its server still lives. A page
+// in a browser sends no pings and sees none, so it asks by a message: it names
+// a random word in the query of its handshake (".kh=WORD"), is told by the text
+// message U+F0FF "H" WORD that this server knows heartbeats, and gets the same
+// message back whenever it sends it. The service sees none of this. Nobody else
+// knows the word, so no other message has to be escaped, and a session without
+// a word has no heartbeat between itself and its service.
+type heartbeat struct {
+	Receiver // the service's
+	ws       *WebSocket
+	text     []byte
+}
+
+// maxWord is the longest word of a client, in bytes.
+const maxWord = 32
+
+// Heartbeat is the message that r asks for, nil when it asks for none.
+func Heartbeat(r *http1.Request) []byte {
+	word, _ := r.QueryParam(".kh")
+	if !isWord(word) {
+		return nil
+	}
+	return append([]byte("\uf0ffH"), word...)
+}
+
+// isWord reports whether word is one that a client may choose for itself.
+func isWord(word []byte) bool {
+	for _, c := range word {
+		if (c < '0' || c > '9') && (c < 'a' || c > 'z') {
+			return false
+		}
+	}
+	return len(word) > 0 && len(word) <= maxWord
+}
+
+// Frame implements [Receiver]. While a message is on its way to the client no
+// answer can come between its fragments, and none is needed: the message shows
+// that the server lives.
+func (h *heartbeat) Frame(ch Channel, f *wsproto.Frame) {
+	if f.Len != int64(len(h.text)) || f.Op != wsproto.OpText || !f.Fin || !bytes.Equal(f.Data, h.text) {
+		h.Receiver.Frame(ch, f)
+		return
+	}
+	if !h.ws.out.inMessage && !ch.Over() {
+		ch.SendFrame(f)
+	}
+}

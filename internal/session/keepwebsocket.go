@@ -1,0 +1,286 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+func init() {
+	columns.Register("websocket", new(KeptWebSocket))
+	columns.Register("stream", new(KeptStream))
+}
+
+// A KeptWebSocket is a [WebSocket] on its way into the new process.
+type KeptWebSocket struct {
+	Transport int
+	Decoder   *wsproto.KeptDecoder
+	Held      []byte        // of a frame that has not arrived whole
+	Silent    time.Duration // since the peer's last sign of life
+	Pinged    bool
+	Paused    bool
+	InFrame   bool // see outgoing
+	InMessage bool
+	PingOwed  bool
+	PongOwed  bool
+	Pong      []byte
+	Heartbeat []byte
+	Marks     bool         // see Places
+	Mover     string       // the client can move, and has not been asked to
+	Deflate   *KeptDeflate // nil without permessage-deflate
+	Extension *KeptExtension
+	Deflates  bool    // the back end, whose WebSocket this is, takes compressed messages
+	Mask      [4]byte // of the frame that we, the client, are sending
+	Receiver  any     // of a client's; that of a back end belongs to the client's
+	State     State   // of that to a back end; that of a client is in its Kept
+}
+
+// A KeptDeflate has the compressed messages that are not complete, from the client and to it.
+type KeptDeflate struct {
+	Open    bool
+	Op      wsproto.Opcode
+	Message []byte
+	Begun   bool // see deflating
+	Part    []byte
+}
+
+// A KeptExtension is an [extension] in the same way; nil without one.
+type KeptExtension struct {
+	PingPong           bool
+	Idle               time.Duration
+	Quiet              time.Duration // since our last write
+	OwedPing, OwedPong bool
+	In                 wsx.KeptReceiver
+	Out                wsx.KeptSender
+}
+
+// Keep implements [Keeper].
+func (s *WebSocket) Keep(p Passage) (any, bool) {
+	if s.shaking() {
+		return nil, false
+	}
+	w := s.Worker()
+	k := &KeptWebSocket{
+		Decoder: s.dec.Keep(), Silent: s.silence.lasts(w), Pinged: s.silence&pinged != 0, Paused: s.silence&paused != 0,
+		InFrame: s.out.inFrame, InMessage: s.out.inMessage,
+	}
+	if s.held != nil {
+		k.Held = slices.Clone(s.held.B)
+	}
+	if x := s.extra; x != nil {
+		k.PingOwed = x.ping
+		if x.pong != nil {
+			k.PongOwed, k.Pong = true, slices.Clone(x.pong.B)
+		}
+		k.Marks = x.marks
+		if x.deflate != nil {
+			k.Deflate = x.deflate.keep()
+		}
+		if x.ext != nil {
+			k.Extension = x.ext.keep(w)
+		}
+		if x.dialed != nil {
+			k.Mask, k.State, k.Deflates = x.dialed.mask, s.State, x.dialed.deflates
+		}
+	}
+	var ok bool
+	if !s.dials() {
+		k.Mover = w.movers[&s.Entry]
+		recv := s.recv
+		if h, beats := recv.(*heartbeat); beats {
+			recv, k.Heartbeat = h.Receiver, h.text
+		}
+		if k.Receiver, ok = keep(recv, p); !ok {
+			return nil, false
+		}
+	}
+	k.Transport, ok = p.Keep(s.t)
+	return k, ok
+}
+
+// Busy is for [Kept].Busy.
+func (k *KeptWebSocket) Busy() bool {
+	return k.Decoder != nil || k.InFrame || k.InMessage || k.Deflate != nil && (k.Deflate.Open || k.Deflate.Part != nil)
+}
+
+func (e *extension) keep(w *Worker) *KeptExtension {
+	return &KeptExtension{
+		PingPong: e.granted.PingPong, Idle: e.granted.Idle, Quiet: DurationOf(w.Ticks() - e.lastWrite),
+		OwedPing: e.owedPing, OwedPong: e.owedPong, In: e.in.Keep(), Out: e.out.Keep(),
+	}
+}
+
+func (k *KeptExtension) open(w *Worker) *extension {
+	return &extension{
+		granted: wsx.Extensions{PingPong: k.PingPong, Idle: k.Idle}, lastWrite: w.Ticks() - TicksOf(k.Quiet),
+		owedPing: k.OwedPing, owedPong: k.OwedPong, in: k.In.Receiver(), out: k.Out.Sender(),
+	}
+}
+
+func (c *compression) keep() *KeptDeflate {
+	k := &KeptDeflate{Op: c.op, Begun: c.out.begun}
+	if c.out.part != nil {
+		k.Part = slices.Clone(c.out.part.B)
+	}
+	if c.message != nil {
+		k.Open, k.Message = true, slices.Clone(c.message.B)
+	}
+	return k
+}
+
+// Continue goes on with a client's WebSocket as a conversation of r.
+func (k *KeptWebSocket) Continue(w *Worker, about *Kept, r *Route, p Passage) {
+	p.Continue(k.Transport, func(t Transport) Handler {
+		s := &WebSocket{t: t, recv: Discard{}}
+		w.Continue(s, about, r)
+		k.restore(s)
+		if k.Mover != "" {
+			w.movers[&s.Entry] = k.Mover
+		}
+		if k.Deflate != nil {
+			c := newCompression(&r.Options)
+			c.op = k.Deflate.Op
+			if k.Deflate.Open {
+				c.message = bufferOf(k.Deflate.Message)
+			}
+			c.out.begun = k.Deflate.Begun
+			if k.Deflate.Part != nil {
+				c.out.part = bufferOf(k.Deflate.Part)
+			}
+			s.more().deflate = c
+		}
+		if k.Extension != nil {
+			s.more().ext = k.Extension.open(w)
+		}
+		r.Tune(t)
+		if s.State == StateOpen {
+			s.silence.allow(w, r.Options.Inactivity)
+			s.arm()
+		}
+		s.recv = r.Resume(s, k.Receiver, p)
+		if k.Heartbeat != nil {
+			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
+		}
+		return s
+	})
+}
+
+// ContinueDialed goes on with a WebSocket to a back end; nil when that is not there.
+func (k *KeptWebSocket) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p Passage) (s *WebSocket) {
+	p.Continue(k.Transport, func(t Transport) Handler {
+		s = &WebSocket{Entry: w.far(), t: t, recv: recv, extra: &extra{dialed: &dialed{Dialing: d, mask: k.Mask, deflates: k.Deflates}}}
+		k.restore(s)
+		s.State = k.State
+		return s
+	})
+	return s
+}
+
+// restore gives s what any WebSocket has.
+func (k *KeptWebSocket) restore(s *WebSocket) {
+	s.dec.Continue(k.Decoder)
+	if k.Held != nil {
+		s.held = bufferOf(k.Held)
+	}
+	s.silence = silence((s.Worker().Ticks() - TicksOf(k.Silent)) << 2)
+	if k.Pinged {
+		s.silence |= pinged
+	}
+	if k.Paused {
+		s.silence |= paused
+	}
+	s.out = outgoing{k.InFrame, k.InMessage}
+	if k.PingOwed {
+		s.more().ping = true
+	}
+	if k.Marks {
+		s.more().marks = true
+	}
+	if k.PongOwed {
+		s.more().pong = bufferOf(k.Pong)
+	}
+}
+
+func bufferOf(p []byte) *bytebufferpool.ByteBuffer {
+	b := bytebufferpool.Get()
+	b.B = append(b.B, p...)
+	return b
+}
+
+// A KeptStream is a [Stream] on its way into the new process.
+type KeptStream struct {
+	Transport int
+	Receiver  any // as that of a KeptWebSocket
+	Datagrams bool
+	Message   any    // part of a datagram
+	Framed    bool   // they come over a stream,
+	Part      []byte // of which this is not a whole one yet
+}
+
+// opening is open for the transport that was kept.
+func (k *KeptStream) opening(open func(Transport) Handler) func(Transport) Handler {
+	if !k.Framed {
+		return open
+	}
+	return asDatagrams(func(t Transport) Handler {
+		t.(*datagramStream).partial = k.Part
+		return open(t)
+	})
+}
+
+func (k *KeptStream) open(t Transport, recv Receiver) *Stream {
+	s := &Stream{t: t, recv: recv}
+	if k.Datagrams {
+		s.message = new(Assembler)
+		s.message.Continue(k.Message)
+	}
+	return s
+}
+
+// Busy is for [Kept].Busy. Only datagrams have messages.
+func (k *KeptStream) Busy() bool { return k.Message != nil }
+
+// Keep implements [Keeper].
+func (s *Stream) Keep(p Passage) (any, bool) {
+	k, ok := new(KeptStream), true
+	if s.index >= 0 {
+		if k.Receiver, ok = keep(s.recv, p); !ok {
+			return nil, false
+		}
+	}
+	if s.message != nil {
+		k.Datagrams, k.Message = true, s.message.Keep()
+	}
+	t := s.t
+	if d, framed := t.(*datagramStream); framed {
+		t, k.Framed, k.Part = d.Transport, true, slices.Clone(d.partial)
+	}
+	k.Transport, ok = p.Keep(t)
+	return k, ok
+}
+
+// Continue goes on with a client's stream as a conversation of r.
+func (k *KeptStream) Continue(w *Worker, about *Kept, r *Route, p Passage) {
+	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
+		s := k.open(t, Discard{})
+		w.Continue(s, about, r)
+		r.Tune(t)
+		s.recv = r.Resume(s, k.Receiver, p)
+		return s
+	}))
+}
+
+// ContinueDialed goes on with a connection to a back end; nil when that is not there.
+func (k *KeptStream) ContinueDialed(w *Worker, recv Receiver, p Passage) (s *Stream) {
+	p.Continue(k.Transport, k.opening(func(t Transport) Handler {
+		s = k.open(t, recv)
+		s.Entry = w.far()
+		return s
+	}))
+	return s
+}

@@ -1,0 +1,56 @@
+package session
+
+import (
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A client that can move opens its next connection before it gives up the one it has. It
+// says so by a random word in its handshake, the header "Kz-Move: WORD" or ".kmove=WORD" in
+// the query, and is asked to move by the text message U+F0FF "M" WORD. Nobody else is sent
+// such a message. The client closes the old connection when the new one stands.
+
+// moveHeader is for clients that can send one; a page in a browser cannot.
+const moveHeader = "Kz-Move"
+
+// Mover is the word of a client that can move, "" for all others.
+func Mover(r *http1.Request) string {
+	word, _ := r.Header(moveHeader)
+	if word == nil {
+		word, _ = r.QueryParam(".kmove")
+	}
+	if !isWord(word) {
+		return ""
+	}
+	return string(word)
+}
+
+// asked stands in Worker.movers for the word of a client that has been asked to move.
+const asked = ""
+
+// MoveSome asks up to n clients to move, and returns how many it has asked.
+func (w *Worker) MoveSome(n int) (moved int) {
+	for e, word := range w.movers {
+		if moved >= n {
+			break
+		}
+		if word != asked && w.ask(e) {
+			moved++
+		}
+	}
+	return moved
+}
+
+// ask asks the client of e to move. It reports false when that is not possible now.
+func (w *Worker) ask(e *Entry) bool {
+	s, ok := (*w.conversations.at(int(e.index))).(*WebSocket)
+	if !ok || s.State != StateOpen || s.out.inMessage || s.out.inFrame {
+		return false
+	}
+	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, append([]byte("\uf0ffM"), w.movers[e]...))
+	s.write(w.Out)
+	w.movers[e] = asked
+	w.leaving++
+	e.Ends(ByDrain)
+	return true
+}

@@ -1,0 +1,144 @@
+package session
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+func TestMoverIsAWordOfTheClient(t *testing.T) {
+	for head, want := range map[string]string{
+		"GET /echo?.kl=Y&.kmove=abc1 HTTP/1.1\r\nHost: a\r\n\r\n":                             "abc1",
+		"GET /echo HTTP/1.1\r\nHost: a\r\nKz-Move: abc1\r\n\r\n":                              "abc1",
+		"GET /echo HTTP/1.1\r\nHost: a\r\n\r\n":                                               "",
+		"GET /echo?.kmove= HTTP/1.1\r\nHost: a\r\n\r\n":                                       "",
+		"GET /echo?.kmove=A HTTP/1.1\r\nHost: a\r\n\r\n":                                      "",
+		"GET /echo?.kmove=" + strings.Repeat("a", maxWord+1) + " HTTP/1.1\r\nHost: a\r\n\r\n": "",
+	} {
+		var r http1.Request
+		if _, err := r.Parse([]byte(head), http1.Limits{}); err != nil {
+			t.Fatal(err)
+		}
+		if got := Mover(&r); got != want {
+			t.Errorf("%q: %q, want %q", head, got, want)
+		}
+	}
+}
+
+const please = "\uf0ffMabc"
+
+// Those that can move are asked, once; the others are closed after them.
+func TestSendAway(t *testing.T) {
+	w, _ := newTestWorker()
+	route, _ := echoRoute()
+	var movers, others []*tape
+	for range 3 {
+		movers = append(movers, accept(w, route, &Upgrade{Mover: "abc"}))
+		others = append(others, upgraded(w, route))
+	}
+	told := func(list []*tape, what []byte) (n int) {
+		for _, c := range list {
+			if got := c.take(); string(got) == string(what) {
+				n++
+			} else if len(got) > 0 {
+				t.Errorf("got % x", got)
+			}
+		}
+		return n
+	}
+	for i, want := range [][2]int{{2, 0}, {1, 1}, {0, 2}, {0, 0}} {
+		w.SendAway(2, wsproto.CodeGoingAway)
+		asked, closed := told(movers, plain(wsproto.OpText, true, []byte(please))), told(others, []byte{0x88, 2, 3, 0xE9})
+		if got := [2]int{asked, closed}; got != want {
+			t.Errorf("slice %d: asked and closed %v, want %v", i+1, got, want)
+		}
+	}
+	movers[0].data(masked(wsproto.OpClose, true, []byte{3, 0xE8}))
+	movers[0].handler.Closed(nil)
+	if w.leaving != 2 || len(w.movers) != 2 {
+		t.Errorf("%d are leaving, %d can move", w.leaving, len(w.movers))
+	}
+	w.CloseSome(10, wsproto.CodeGoingAway)
+	if n := told(movers[1:], []byte{0x88, 2, 3, 0xE9}); n != 2 {
+		t.Errorf("%d that did not go were closed at the end", n)
+	}
+}
+
+// No message comes between the fragments of another one.
+func TestMoveIsAskedBetweenMessages(t *testing.T) {
+	w, _ := newTestWorker()
+	l := &listener{}
+	route, _ := echoRoute()
+	route.Service = l
+	c := accept(w, route, &Upgrade{Mover: "abc"})
+	l.ch.SendFrame(&wsproto.Frame{Op: wsproto.OpText, Len: 3, Data: []byte("one")})
+	c.take()
+	if n := w.MoveSome(1); n != 0 || len(c.take()) > 0 {
+		t.Errorf("%d asked between two fragments", n)
+	}
+	l.ch.SendFrame(&wsproto.Frame{Op: wsproto.OpContinuation, Fin: true, Len: 3, Data: []byte("two")})
+	c.take()
+	if n := w.MoveSome(1); n != 1 || string(c.take()) != string(plain(wsproto.OpText, true, []byte(please))) {
+		t.Errorf("%d asked after the message", n)
+	}
+}
+
+// A surplus goes to those who return: by a move where they can, and those who are about to
+// leave count.
+func TestReleaseCountsWhoIsLeaving(t *testing.T) {
+	w, _ := newTestWorker()
+	route, _ := echoRoute()
+	direct := accept(w, route, &Upgrade{Mover: "abc"})
+	var movers []*tape
+	for range 10 {
+		movers = append(movers, accept(w, route, &Upgrade{Mover: "abc", Arrival: Returns}))
+	}
+	for range 3 {
+		w.Release(4)
+	}
+	n := 0
+	for _, c := range movers {
+		if len(c.take()) > 0 {
+			n++
+		}
+	}
+	if n != 4 || len(direct.take()) > 0 {
+		t.Errorf("%d were asked, want 4, and nobody who came directly", n)
+	}
+}
+
+// Clients of one kind are sent back a few at a time, wherever the list was left, until it ends.
+func TestSendBack(t *testing.T) {
+	w, _ := newTestWorker()
+	route, _ := echoRoute()
+	mover := accept(w, route, &Upgrade{Mover: "abc"})
+	var all []*tape
+	for range 6 {
+		all = append(all, upgraded(w, route))
+	}
+	even := func(c Conversation) bool { return c.entry().index%2 == 0 } // the one that can move, and three others
+	var sent []int
+	at := 100
+	for at >= 0 {
+		var n int
+		at, n = w.SendBack(at, 2, even)
+		sent = append(sent, n)
+	}
+	if got := mover.take(); string(got) != string(plain(wsproto.OpText, true, []byte(please))) {
+		t.Errorf("who can move got % x", got)
+	}
+	closed := 0
+	for _, c := range all {
+		if string(c.take()) == "\x88\x02\x03\xf4" {
+			closed++
+		}
+	}
+	if closed != 3 || len(sent) < 2 || sent[0] != 2 {
+		t.Errorf("%d closed, %v at a time", closed, sent)
+	}
+	if _, n := w.SendBack(100, 10, even); n != 0 {
+		t.Errorf("%d sent back twice", n)
+	}
+}

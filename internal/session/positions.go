@@ -1,0 +1,87 @@
+package session
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Positions identify a burst's messages in a feed, so that a client can reconnect to any member without losing messages. A
+// WebSocket client opts in with the header "Kz-Position: STATE" or the query parameter ".kpos=STATE", where STATE is the last
+// position it received, or empty. Its first message is then a marker, U+F0FF "P" TOKEN ID, and another follows each burst.
+// U+F0FF "G" TOKEN MILLISECONDS reports a gap. Other clients receive no markers. Event streams use the ids as event ids.
+type Positions struct {
+	First uint64   // sequence number of the burst's first message
+	At    int64    // arrival time, in Unix ms
+	IDs   []string // one for each message, or the current position for an empty burst; may be NoPosition
+	Token string   // identifies this service's markers
+	Gap   bool     // messages are missing before the burst, for the duration Away
+	Away  time.Duration
+}
+
+// NoPosition stands for a position that has no id yet.
+const NoPosition = "-"
+
+// sizeHint estimates the bytes that the ids add in a framing that carries them. p may be nil.
+func (p *Positions) sizeHint() int {
+	if p == nil {
+		return 0
+	}
+	return 64 + 32*len(p.IDs)
+}
+
+// last returns the position after the burst.
+func (p *Positions) last() string { return p.IDs[len(p.IDs)-1] }
+
+const positionHeader = "Kz-Position"
+
+// Position returns the position that a reconnecting client sent, or nil if the client did not opt in.
+func Position(r *http1.Request) []byte {
+	state, ok := r.Header(positionHeader)
+	if !ok {
+		state, ok = r.QueryParam(".kpos")
+	}
+	if ok && state == nil {
+		state = []byte{}
+	}
+	return state
+}
+
+// A Follower is a [Channel] whose client may have opted in to positions.
+type Follower interface{ Follows() bool }
+
+// Follows implements [Follower].
+func (s *WebSocket) Follows() bool { return s.extra != nil && s.extra.marks }
+
+// appendMarked appends a burst followed by its marker.
+func appendMarked(dst []byte, p *Positions, burst []byte) []byte {
+	if p.Gap {
+		text := strconv.AppendInt([]byte("\uf0ffG"+p.Token), p.Away.Milliseconds(), 10)
+		dst = wsproto.AppendFrame(dst, wsproto.OpText, text)
+	}
+	return wsproto.AppendFrame(append(dst, burst...), wsproto.OpText, []byte("\uf0ffP"+p.Token+p.last()))
+}
+
+// End returns the sequence number of the first message after m, or 0 if m has no positions.
+func (m *Shared) End() uint64 {
+	if m.Positions == nil {
+		return 0
+	}
+	return m.Positions.First + uint64(len(m.Messages))
+}
+
+// After returns m without its first n messages.
+func (m *Shared) After(n int) *Shared {
+	var g Gathering
+	for _, message := range m.Messages[n:] {
+		g.Add(message.Op, message.Payload)
+	}
+	rest := &Shared{Copied: m.Copied}
+	g.Move(rest)
+	if p := m.Positions; p != nil {
+		rest.Positions = &Positions{First: p.First + uint64(n), At: p.At, IDs: p.IDs[n:], Token: p.Token}
+	}
+	return rest
+}

@@ -1,0 +1,111 @@
+package session
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Site is a service that answers plain HTTP requests on the event loops, such as a proxy or a
+// directory. Each accept URI has one of its own.
+type Site interface {
+	// Visit begins to answer the request of v. A nil Visitor says that v.Reply has the whole
+	// answer, and [Lend] that somebody else is to give it.
+	Visit(v Visit) Visitor
+}
+
+// A Visitor is what a [Site] has under way for one request. It is told what happens at the
+// client's side.
+type Visitor interface {
+	// Content lends the next bytes of the request's content, framed as the client has framed them.
+	// whole says that they are the last; p may be empty then.
+	Content(p []byte, whole bool)
+	// Drained says that the client has read what made [Visit].Over true.
+	Drained()
+	// Left says that the client has gone, or is made to. Nothing may be done with the visit any more.
+	Left()
+}
+
+// A Visit is a plain HTTP request at a [Site]. Its methods are for the loop.
+//
+// Whoever answers in his own time calls Respond once, then Write, and End behind the last byte.
+// After End, Answer, Cut, Left and an Again that is true the visit belongs to another request.
+type Visit interface {
+	// Request is valid, as all that it refers to, until Site.Visit returns.
+	Request() *http1.Request
+	// Method and Path are those that count: a client may have put the method into the path.
+	// Path is as it was sent, without the query. Both are as short-lived as Request.
+	Method() []byte
+	Path() []byte
+	Worker() *Worker
+	RemoteAddr() netip.AddrPort
+	// LocalAddr is where the client has connected; zero if that is not known.
+	LocalAddr() netip.AddrPort
+	// Public is the host that the client has asked, as it is spelled, and whether over TLS; no host for some
+	// clients of HTTP/1.0. It is as short-lived as Request.
+	Public() (host []byte, secure bool)
+	// User is who has logged in to send the request, and his roles; "" when nobody has to.
+	User() (name string, roles []string)
+	// Expires is when the login ends; zero for never.
+	Expires() time.Time
+	// EndsIn limits an upgraded connection, or a response without a Content-Length, to d from now. A WebSocket is closed
+	// with code and reason; anything else is aborted. It must be called before Respond or Switch.
+	EndsIn(d time.Duration, code wsproto.Code, reason string)
+
+	// Reply is an answer to fill in, whose fields live until it has been sent by Answer, or by the
+	// return of Site.Visit.
+	Reply() *http1.Reply
+	Answer()
+
+	// Inform sends an interim answer, such as 103.
+	Inform(status int, reason []byte, fields []http1.Field)
+	// Duplex declares, before Respond, that the site will read the request body to its end before it calls End. Otherwise a
+	// response that begins before the body has ended closes the connection.
+	Duplex()
+	// Respond sends the head of an answer whose content follows. unframed says that the content has neither a length nor
+	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
+	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
+	// Switch responds with 101, and splices the client to server, whose first bytes have been read already. The site gives
+	// up server, and hears of the visit only once more, by Left.
+	Switch(reason []byte, fields []http1.Field, server Transport, first []byte)
+	// Write sends content, framed as the head has announced.
+	Write(p []byte)
+	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
+	CloseWrite()
+	// Over reports that the client is slow to read: Drained follows.
+	Over() bool
+	// Pause and Resume hold back the content of the request.
+	Pause()
+	Resume()
+	// End says that the answer is complete.
+	End()
+	// Cut ends the client's connection so that the client can tell that the response is incomplete.
+	Cut()
+
+	// Instead has v be told from now on what happens.
+	Instead(v Visitor)
+	// Again serves the request anew, unless something of the answer has left, it was served anew
+	// twice, or it is none that may reach a server more than once: then it reports false.
+	Again() bool
+	// Repeated reports whether this is not the first time.
+	Repeated() bool
+
+	// Attach gives the client's connection something to close when it ends, in place of what it had;
+	// Attached is that.
+	Attach(c Companion)
+	Attached() Companion
+}
+
+// A Companion belongs to one client's connection and ends with it.
+type Companion interface{ Close() }
+
+// Lend is the [Visitor] of a request that the site leaves to net/http.
+var Lend Visitor = lend{}
+
+type lend struct{}
+
+func (lend) Content([]byte, bool) {}
+func (lend) Drained()             {}
+func (lend) Left()                {}

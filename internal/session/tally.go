@@ -1,0 +1,198 @@
+package session
+
+import (
+	"math/bits"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Tally is what one loop counts of the conversations of one route over one carrier.
+// Its integers are plain: only the loop touches them, and others get copies
+// ([Worker.Tallies]).
+type Tally struct {
+	Route   *Route // nil when none was found, or for a connection that waits for its client
+	Carrier Carrier
+	Dialed  bool // of connections to back ends
+	Counts
+
+	worker *Worker
+	limits *wsproto.Limits // those of Route
+}
+
+// A Carrier is what carries conversations.
+type Carrier uint8
+
+// The carriers.
+const (
+	Requests    Carrier = iota // plain HTTP
+	WebSockets                 // RFC 6455
+	Emulations                 // WebSockets over HTTP requests
+	EventStream                // server-sent events
+	Raw                        // tcp
+	Datagrams                  // udp
+	Relays                     // tunnels to other members
+)
+
+func (c Carrier) String() string {
+	return [...]string{"http", "ws", "wse", "sse", "tcp", "udp", "relay"}[c]
+}
+
+// An End is why a conversation has ended.
+type End uint8
+
+// The ends.
+const (
+	notEnded   End = iota
+	ByClient       // it has said so
+	ByServer       // the service has
+	ByIdling       // the client was silent for too long
+	ByFault        // the connection was lost, or the protocol was broken
+	ByDrain        // this member sends its clients away
+	ByOperator     // who closed it
+	ByLimit        // the client went beyond one
+	BySlowness     // of the client to read
+	ByLogin        // which has expired
+	NumEnds
+)
+
+// Counts grow for as long as the process runs, but for the bytes that wait.
+type Counts struct {
+	In, Out Flow
+
+	Opened    uint64
+	Balanced  uint64 // those of Opened that a balancer sent
+	Closed    [NumEnds]uint64
+	Lifetimes Lifetimes
+	Fanout    uint64 // messages that went to many, times their receivers
+
+	ClientCodes Codes         // of WebSockets that the client ended
+	ServerCodes Codes         // of those that we ended
+	Faults      Codes         // of those whose client broke the protocol
+	RTT         latency.Times // from our Ping to the client's Pong
+	Paused      time.Duration // in which a side was not read from, because the other one did not keep up
+
+	Reconnects uint64 // requests for a downstream after the first
+	Buffered   int64  // bytes that wait for the next request of their client
+	Queued     int64  // bytes that wait for clients which read slowly; [Worker.Tallies] fills it in
+
+	Statuses   Codes         // of answers
+	Answers    latency.Times // from the head of a request to that of its answer
+	Handshakes latency.Times // the same for those that began a conversation
+
+	LastFault   error
+	LastFaultAt time.Time
+}
+
+// Add sums up.
+func (c *Counts) Add(d *Counts) {
+	c.In.add(&d.In)
+	c.Out.add(&d.Out)
+	c.Opened += d.Opened
+	c.Balanced += d.Balanced
+	addAll(c.Closed[:], d.Closed[:])
+	c.Lifetimes.add(&d.Lifetimes)
+	c.Fanout += d.Fanout
+	c.ClientCodes.add(&d.ClientCodes)
+	c.ServerCodes.add(&d.ServerCodes)
+	c.Faults.add(&d.Faults)
+	c.RTT.Add(&d.RTT)
+	c.Paused += d.Paused
+	c.Reconnects += d.Reconnects
+	c.Buffered += d.Buffered
+	c.Queued += d.Queued
+	c.Statuses.add(&d.Statuses)
+	c.Answers.Add(&d.Answers)
+	c.Handshakes.Add(&d.Handshakes)
+	if d.LastFaultAt.After(c.LastFaultAt) {
+		c.LastFault, c.LastFaultAt = d.LastFault, d.LastFaultAt
+	}
+}
+
+// End counts a conversation that has lasted so long.
+func (c *Counts) End(why End, lasted time.Duration) {
+	c.Closed[why]++
+	c.Lifetimes.observe(lasted)
+}
+
+// Open is the number of conversations now.
+func (c *Counts) Open() uint64 { return c.Opened - sum(c.Closed[:]) }
+
+// A Flow is what goes in one direction.
+type Flow struct {
+	Bytes uint64 // of payload
+	// Messages are counted by kind, 1 for text, and size: element i has those of up to
+	// 1<<i bytes, the last one those that are empty. A message in fragments has the size
+	// of the first.
+	Messages [2][NumSizes]uint64
+	Control  [3]uint64 // Close, Ping, Pong
+}
+
+// NumSizes is how many sizes of messages are told apart.
+const NumSizes = 33
+
+func sizeClass(n int64) int { return bits.Len32(uint32(n - 1)) }
+
+// Count is the number of messages of all sizes.
+func (f *Flow) Count() uint64 { return sum(f.Messages[0][:]) + sum(f.Messages[1][:]) }
+
+func (f *Flow) add(g *Flow) {
+	f.Bytes += g.Bytes
+	addAll(f.Messages[0][:], g.Messages[0][:])
+	addAll(f.Messages[1][:], g.Messages[1][:])
+	addAll(f.Control[:], g.Control[:])
+}
+
+// control counts control frames.
+func (f *Flow) control(op wsproto.Opcode, n uint64) { f.Control[(op-wsproto.OpClose)%3] += n }
+
+func addAll(a, b []uint64) {
+	for i, n := range b {
+		a[i] += n
+	}
+}
+
+func sum(list []uint64) (n uint64) {
+	for _, k := range list {
+		n += k
+	}
+	return n
+}
+
+// A tallyKey finds a tally of a worker.
+type tallyKey struct {
+	route  *Route
+	by     Carrier
+	dialed bool
+}
+
+func (w *Worker) tally(k tallyKey) *Tally {
+	t := w.tallies[k]
+	if t == nil {
+		t = &Tally{Route: k.route, Carrier: k.by, Dialed: k.dialed, worker: w}
+		if k.route != nil {
+			t.limits = &k.route.Options.Limits
+		}
+		w.tallies[k] = t
+	}
+	return t
+}
+
+// Tally is where requests of a route are counted, those that found none with a nil route.
+func (w *Worker) Tally(r *Route, by Carrier) *Tally { return w.tally(tallyKey{route: r, by: by}) }
+
+// Tallies gives copies of all tallies.
+func (w *Worker) Tallies() []Tally {
+	list := make([]Tally, 0, len(w.tallies))
+	for _, t := range w.tallies {
+		t.Queued = 0
+	}
+	for e, t := range w.full {
+		e.Tally.Queued += int64(t.Pending())
+	}
+	for _, t := range w.tallies {
+		list = append(list, *t)
+	}
+	return list
+}

@@ -1,0 +1,96 @@
+// Package check judges configurations, and what they name, before a gateway runs them: each
+// alone, with its certificates, against this host, and members against one another. It opens no
+// socket that a client could reach, and runs on systems that no gateway runs on.
+package check
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/access"
+)
+
+// Load reads the configuration of one member and checks it against this host:
+// interfaces and, where nothing else can be bound, names. The Config is nil
+// when one of the faults is an error.
+func Load(file string, o conf.Options) (*conf.Config, conf.Diagnostics) {
+	cfg, faults := conf.Load(file, o)
+	if cfg != nil {
+		faults = append(faults, cfg.CheckHost(conf.SystemResolver{})...)
+	}
+	if faults.Failed() {
+		return nil, faults
+	}
+	if st := cfg.TrustStore; st != nil && !st.Present {
+		cfg.TrustStore = nil // the configuration needs none, or this were an error; relays trust the system's roots
+	}
+	return cfg, faults
+}
+
+// Files checks files as 'kzfast check' does: each alone, and all that could
+// be read against one another and against this host. A file is often checked
+// elsewhere than where it will run, so what this host would refuse at start is
+// a warning, unless here says that it is meant for this host: then it is an
+// error, and the balancers' names are looked up as well. Name servers may be
+// asked, each name of a file once.
+func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
+	most, resolver := conf.Warning, conf.Resolver(nil)
+	if here {
+		most, resolver = conf.Error, conf.SystemResolver{}
+	}
+	var all conf.Diagnostics
+	var members []*conf.Config
+	for _, f := range files {
+		cfg, faults := conf.Load(f, o)
+		all = append(all, faults...)
+		if cfg != nil {
+			members = append(members, cfg)
+			all = append(all, cfg.CheckHost(conf.SystemResolver{}).OnThisHost(most)...)
+			all = append(all, checkStores(cfg)...)
+			all = append(all, TokenFile(cfg)...)
+			all = append(all, secretFiles(cfg)...)
+		}
+	}
+	if len(files) > 1 {
+		all = append(all, conf.CheckMembers(members, resolver)...)
+	}
+	return all
+}
+
+// TokenFile reports a file of tokens that would let nobody in.
+func TokenFile(cfg *conf.Config) (found conf.Diagnostics) {
+	o := &cfg.Gateway.Operators
+	if o.TokenFile == "" {
+		return nil
+	}
+	if err := access.CheckTokenFile(o.TokenFile); err != nil {
+		found = append(found, conf.Diagnostic{Pos: o.TokensAt, Rule: "KZ-19", Severity: conf.Error, Text: "<kz:admin.token-file> " + err.Error()})
+	}
+	return found
+}
+
+// Failure makes one error of what was found, nil of nothing.
+func Failure(found conf.Diagnostics) error {
+	if len(found) == 0 {
+		return nil
+	}
+	return errors.New(strings.TrimSpace(found.String()))
+}
+
+// Report writes what [Files] finds, and a summary. It reports whether there is no error.
+func Report(out io.Writer, files []string, o conf.Options, here bool) bool {
+	faults := Files(files, o, here)
+	for _, d := range faults {
+		fmt.Fprintln(out, d)
+	}
+	errs, warnings := len(faults.Errors()), len(faults.Warnings())
+	fmt.Fprintf(out, "%d file(s): %d error(s), %d warning(s)", len(files), errs, warnings)
+	if n := faults.Skipped(); n > 0 {
+		fmt.Fprintf(out, ", %d element(s) without effect", n)
+	}
+	fmt.Fprintln(out)
+	return errs == 0
+}

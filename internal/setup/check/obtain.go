@@ -1,0 +1,97 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/certs/acme"
+)
+
+// Obtaining says which certificates are to be obtained, and how: for the hosts of TLS
+// accepts that the key store has none for. nil: the configuration wants none. A key store
+// that cannot be read is reported elsewhere.
+func Obtaining(cfg *conf.Config) (*acme.Options, conf.Diagnostics) {
+	a := cfg.ACME
+	if a == nil {
+		return nil, nil
+	}
+	var found conf.Diagnostics
+	fault := func(at conf.Pos, rule, format string, args ...any) {
+		found = append(found, conf.Diagnostic{Pos: at, Rule: rule, Severity: conf.Error, Text: fmt.Sprintf(format, args...)})
+	}
+	o := &acme.Options{Directory: a.Directory, Email: a.Email, Folder: a.Storage}
+	if a.CAFile != "" {
+		if ca, err := certs.Open(certs.Options{File: a.CAFile}); err == nil {
+			o.Roots = ca.Pool()
+			ca.Close()
+		} else {
+			fault(a.Pos, "T-2", "<kz:ca-file> %v", err)
+		}
+	}
+	if a.Account != "" || a.AccountKeyFile != "" {
+		o.Account, o.AccountKey = a.Account, a.AccountKey
+		if err := o.CheckAccount(); err != nil {
+			fault(a.Pos, "T-2", "<kz:account> and <kz:account-key-file> %s: %v; take both from the page of the authority on external accounts (EAB)", a.AccountKeyFile, err)
+		}
+	}
+	has := func(string) bool { return false }
+	if cfg.KeyStore != nil {
+		if keys, err := certs.Open(Joined(StoreFiles(cfg.KeyStore, true))); err == nil {
+			defer keys.Close()
+			has = keys.Covers
+		}
+	}
+	accepts := TLSAccepts(cfg)
+	for _, x := range accepts {
+		host := x.URI.Host
+		if has(host) || slices.Contains(o.Hosts, host) || Unnamed(x.URI) {
+			continue
+		}
+		if why := o.Refuses(host); why != "" {
+			fault(x.Pos, "T-6", "accept %s: no certificate can be obtained for %s: %s; accept a name that the authority can look up, or add a <kz:certificate>", x.URI, host, why)
+			continue
+		}
+		o.Hosts = append(o.Hosts, host)
+	}
+	if len(accepts) > 0 && len(o.Hosts)+len(found) == 0 && cfg.KeyStore == nil {
+		fault(accepts[0].Pos, "T-6", "accept %s: there is no host to obtain a certificate for; accept a name", accepts[0].URI)
+	}
+	o.HTTP, o.TLS = asked(cfg)
+	if len(o.Hosts) > 0 && !o.HTTP && !o.TLS {
+		fault(a.Pos, "T-6", "no certificate can be obtained for %s: the authority asks for a proof on port 443 or 80, and no TLS accept has the public port 443 and no http or ws accept 80; add <accept>http://%s/</accept> to a service, with http.bind where the gateway listens on another port",
+			strings.Join(o.Hosts, ", "), o.Hosts[0])
+	}
+	return o, found
+}
+
+// Unnamed reports an accept on all addresses: clients know it by names that are not written
+// anywhere.
+func Unnamed(u conf.URI) bool { return u.Anywhere() }
+
+// asked reports on which of its ports an authority reaches us. It knows the public ones.
+func asked(cfg *conf.Config) (http, tls bool) {
+	for _, s := range cfg.Services {
+		for _, a := range s.Accepts {
+			if s.Tolerated == "" {
+				http = http || a.URI.Port == 80 && !a.URI.Secure() && !a.URI.Raw() && !a.Reversed
+				tls = tls || a.URI.Port == 443 && a.TLS
+			}
+		}
+	}
+	return http, tls
+}
+
+// ObtainedFiles names the files of certificates that are obtained.
+func ObtainedFiles(o *acme.Options) (files []certs.Options) {
+	if o == nil {
+		return nil
+	}
+	for _, host := range o.Hosts {
+		file, key := o.Files(host)
+		files = append(files, certs.Options{File: file, Key: key, Serving: true, Later: true})
+	}
+	return files
+}

@@ -1,0 +1,91 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// Stats count the connections and failures of a backend, and log its outages.
+type Stats = outage.BackEnd
+
+// A ProbeFunc reports whether the server at addr would serve a client. It may block until ctx ends.
+type ProbeFunc func(ctx context.Context, addr netip.AddrPort) error
+
+// ErrNoResponse is the error of a probe that has connected, but has timed out waiting for the response.
+var ErrNoResponse = fmt.Errorf("%w", os.ErrDeadlineExceeded)
+
+// A Backend is one configured upstream server, whose name may have several addresses. Its exported fields do not
+// change once it belongs to a pool.
+type Backend struct {
+	URI string
+	// Addrs returns the current addresses. It is called on event loops and must not block.
+	Addrs func() []netip.AddrPort
+	// Probe is the health check. Without one, endpoints are never marked down, since nothing would mark them up.
+	Probe     ProbeFunc
+	Datagrams bool // it speaks UDP, where a probe that succeeds proves nothing
+	HTTP      bool // clients wait for responses, not only for connections
+	*Stats
+	Index int // in the pool; set by [New]
+
+	pool    *Pool // nil for a source that is not dialed
+	weight  float64
+	drained atomic.Bool
+	history history
+}
+
+// SetDrained takes the backend out of rotation, or puts it back with a slow start. Existing leases are not affected.
+func (b *Backend) SetDrained(drained bool) {
+	if b.drained.Load() && !drained {
+		for _, e := range b.endpoints() {
+			e.beginSlowStart()
+		}
+	}
+	b.drained.Store(drained)
+	b.pool.queue.dispatch()
+}
+
+// Drained reports whether an operator has taken the backend out of rotation.
+func (b *Backend) Drained() bool { return b.drained.Load() }
+
+func (b *Backend) endpoints() (list []*Endpoint) {
+	for _, e := range b.pool.Endpoints() {
+		if e.Backend == b {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// canVerify reports whether a probe can tell if the backend works.
+func (b *Backend) canVerify() bool { return b.Probe != nil && !b.Datagrams }
+
+// Check probes all addresses of the backend at once, outside the schedule, and returns nil if one of them can be
+// reached or if nobody can tell. A failure is counted, so that the health checker follows it up.
+func (b *Backend) Check(ctx context.Context, timeout time.Duration) error {
+	if !b.canVerify() {
+		return nil
+	}
+	probeCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	addrs := b.Addrs()
+	results := make(chan error, len(addrs))
+	for _, addr := range addrs {
+		go func() { results <- b.Probe(probeCtx, addr) }()
+	}
+	failure := outage.ErrUnknownName
+	for range addrs {
+		failure = <-results
+		if failure == nil || errors.Is(failure, ErrNoResponse) || ctx.Err() != nil || outage.Exhausted(failure) {
+			return nil
+		}
+	}
+	b.Probed(failure)
+	return failure
+}

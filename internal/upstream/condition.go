@@ -1,0 +1,112 @@
+package upstream
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// A Health is the condition of a backend as operators see it. It lags behind the state of the endpoints on purpose: one
+// failure takes an endpoint out of rotation, but raises no alarm until a probe or another client has confirmed it.
+type Health struct {
+	Condition outage.Condition // "" if all is well
+	Since     time.Time
+	Reason    string
+}
+
+// A history is the recent past of a backend.
+type history struct {
+	mu              sync.Mutex // guards what follows
+	course          outage.Course
+	lastUsed        time.Time // when a client or a probe was last seen; zero before the first evaluation
+	excusedUntil    time.Time
+	resolved        bool // its name has had an address
+	unresolvedSince time.Time
+	health          Health
+}
+
+// idleInterval is how long a backend of a watched pool may go without a client before it is probed.
+const idleInterval = 10 * time.Second
+
+// Health returns the result of the latest [Backend.Evaluate].
+func (b *Backend) Health() Health {
+	b.history.mu.Lock()
+	defer b.history.mu.Unlock()
+	return b.history.health
+}
+
+// Excuse keeps failures out of the backend's condition until the given time, because their cause lies elsewhere.
+func (b *Backend) Excuse(until time.Time) {
+	b.history.mu.Lock()
+	defer b.history.mu.Unlock()
+	b.history.excusedUntil = until
+}
+
+// Evaluate updates the backend's [Health] from its statistics, and requests a probe if these leave a doubt. The owner
+// of the pool calls it about once a second.
+func (b *Backend) Evaluate(now time.Time) {
+	f, totals, h := b.Figures(), b.Totals(b.HTTP), &b.history
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if now.Before(h.excusedUntil) {
+		h.course, h.health, h.lastUsed = outage.Course{}, Health{}, cmp.Or(h.lastUsed, now)
+		h.course.Look(now, totals)
+		return
+	}
+	isFirst, used := h.lastUsed.IsZero(), h.course.Look(now, totals)
+	if isFirst && !f.Up { // the previous process has left it so
+		h.course.Add(outage.Spell{At: now, Failed: 1})
+	}
+	if isFirst || used {
+		h.lastUsed = now
+	}
+	h.resolved = h.resolved || len(b.Addrs()) > 0
+	h.health = h.summarize(now, f.Error, b.HTTP)
+	if !b.canVerify() {
+		return
+	}
+	switch checker := &b.pool.health; {
+	case h.course.Fails() && f.Shows, // one failure may be a mishap, and the next client may be hours away
+		f.ErrorAt.After(h.lastUsed), // it has closed connections, and nobody has come since
+		checker.isWatched() && now.Sub(h.lastUsed) >= idleInterval:
+		checker.request(b, checkHealth)
+	case b.HTTP && h.course.Late(): // the server may be slow, or the requests long polls
+		checker.request(b, checkLatency)
+	}
+}
+
+func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health {
+	if !h.resolved {
+		h.unresolvedSince = cmp.Or(h.unresolvedSince, now)
+		return Health{outage.Down, h.unresolvedSince, outage.ErrUnknownName.Error()}
+	}
+	condition, since := h.course.Judge(now, isHTTP)
+	switch condition {
+	case outage.Faulty:
+		return Health{condition, since, "it answers most requests with a status of 500 or more"}
+	case outage.Slow:
+		return Health{condition, since, "most clients wait longer than " + outage.LateTime.String() + " for it"}
+	}
+	return Health{condition, since, lastError}
+}
+
+// recordProbe adds the result of a probe of e to the statistics and the history.
+func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed time.Duration) {
+	if elapsed >= outage.LateTime {
+		b.history.mu.Lock()
+		b.history.course.Waited(time.Now())
+		b.history.mu.Unlock()
+	}
+	// A server on localhost that listens on [::1] alone is well.
+	worksElsewhere := slices.ContainsFunc(b.endpoints(), func(other *Endpoint) bool { return other != e && !other.down.Load() })
+	if why == checkLatency && !b.pool.o.ActiveChecks || err != nil && worksElsewhere {
+		return
+	}
+	b.Probed(err)
+	if err == nil && (why == checkHealth || e.down.Load() && b.Figures().Shows) {
+		b.Works()
+	}
+}

@@ -1,0 +1,280 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+const (
+	probeTimeout      = 10 * time.Second
+	healthyInterval   = 5 * time.Second        // between two probes of an endpoint that is up, at least
+	minBackoff        = time.Second            // between two probes of one that is down; it doubles
+	defaultMaxBackoff = 15 * time.Second       // up to this,
+	monitoredBackoff  = 2 * time.Second        // or this in a pool that is monitored,
+	waitersBackoff    = 250 * time.Millisecond // or this while clients wait
+)
+
+// A healthChecker marks the endpoints of a pool down and up, and schedules their probes. Its goroutine runs only while
+// there is something to probe.
+type healthChecker struct {
+	pool      *Pool
+	monitored atomic.Bool // see Pool.Monitor
+	tasks     sync.WaitGroup
+
+	mu          sync.Mutex // guards what follows, and the probeState of each endpoint
+	ctx         context.Context
+	cancel      context.CancelFunc
+	wakeup      chan struct{}
+	running     bool
+	restored    bool // the previous process has said whether the pool is available
+	unavailable bool // as last reported to Options.OnAvailability
+}
+
+// A probeState is the probe schedule of one endpoint.
+type probeState struct {
+	last, next time.Time
+	failures   int // of probes in a row
+	upSince    time.Time
+	downs      int // how often it was marked down
+	requested  probeRequest
+	inFlight   bool
+	confirmed  bool // a probe has failed since it was marked down
+}
+
+// A probeRequest is the reason for a probe outside the regular schedule; see [Backend.Evaluate].
+type probeRequest uint8
+
+const (
+	noRequest    probeRequest = iota
+	checkLatency              // only the time that the probe takes counts
+	checkHealth
+)
+
+func (h *healthChecker) start() {
+	h.mu.Lock()
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	h.wakeup = make(chan struct{}, 1)
+	unavailable := h.unavailable
+	h.mu.Unlock()
+	if notify := h.pool.o.OnAvailability; unavailable && notify != nil {
+		notify(false) // at once, or clients would be let in for a moment
+	}
+	h.wake()
+}
+
+func (h *healthChecker) stop() {
+	h.mu.Lock()
+	if h.cancel != nil {
+		h.cancel()
+	}
+	h.mu.Unlock()
+	h.tasks.Wait()
+}
+
+// markDown takes e out of rotation. Its first probe comes after delay.
+func (h *healthChecker) markDown(e *Endpoint, delay time.Duration) {
+	if e.Backend.Probe == nil || e.down.Swap(true) {
+		return
+	}
+	now, s := time.Now(), &e.probe
+	h.mu.Lock()
+	if now.Sub(s.upSince) < minBackoff { // probes succeed where clients fail
+		delay = minBackoff
+	}
+	s.next, s.failures, s.confirmed = now.Add(min(delay, h.pool.o.MaxBackoff)), 0, false
+	s.downs++
+	h.mu.Unlock()
+	h.changed()
+}
+
+// markUp puts e back into rotation, with a slow start.
+func (h *healthChecker) markUp(e *Endpoint) {
+	if !e.down.Load() {
+		return
+	}
+	h.mu.Lock()
+	e.probe.upSince = time.Now()
+	h.mu.Unlock()
+	e.beginSlowStart()
+	e.down.Store(false)
+	h.changed()
+}
+
+// changed tells the checker and the waiters that the health of an endpoint has changed.
+func (h *healthChecker) changed() {
+	h.wake()
+	h.pool.queue.dispatch()
+}
+
+// request has each endpoint of b probed once, as soon as its schedule allows.
+func (h *healthChecker) request(b *Backend, why probeRequest) {
+	endpoints := b.endpoints()
+	h.mu.Lock()
+	for _, e := range endpoints {
+		e.probe.requested = why
+	}
+	h.mu.Unlock()
+	h.wake()
+}
+
+// wake has the goroutine go through the schedule, and starts it if necessary.
+func (h *healthChecker) wake() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.ctx == nil || h.ctx.Err() != nil:
+	case !h.running:
+		h.running = true
+		h.tasks.Go(h.run)
+	default:
+		select {
+		case h.wakeup <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (h *healthChecker) run() {
+	for h.ctx.Err() == nil {
+		h.reportAvailability()
+		sleep := h.startProbes()
+		if sleep == 0 {
+			return
+		}
+		select {
+		case <-h.ctx.Done():
+		case <-h.wakeup:
+		case <-time.After(sleep):
+		}
+	}
+}
+
+// reportAvailability calls Options.OnAvailability if an endpoint is known to be up again, or if probes have confirmed
+// that all are down.
+func (h *healthChecker) reportAvailability() {
+	notify, endpoints := h.pool.o.OnAvailability, h.pool.Endpoints()
+	if notify == nil {
+		return
+	}
+	h.mu.Lock()
+	was := h.unavailable
+	switch {
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.down.Load() && !h.isUntested(e) }):
+		h.unavailable = false
+	case !slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.down.Load() || !e.probe.confirmed }):
+		h.unavailable = true
+	}
+	is := h.unavailable
+	h.mu.Unlock()
+	if is != was {
+		notify(!is)
+	}
+}
+
+func (h *healthChecker) isUntested(e *Endpoint) bool { return !h.restored && e.probe.last.IsZero() }
+
+// isWatched reports whether anybody needs to know the health of the pool while no clients come.
+func (h *healthChecker) isWatched() bool { return h.pool.o.OnAvailability != nil || h.monitored.Load() }
+
+// needsProbe reports whether e is on the schedule. The only endpoint of a pool is tested by its clients, unless they wait.
+func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
+	switch {
+	case e.Backend.Probe == nil:
+		return false
+	case h.pool.o.ActiveChecks || e.probe.requested != noRequest:
+		return true
+	case e.down.Load():
+		return !isOnly || h.isWatched() || h.pool.Waiting() > 0
+	}
+	return h.monitored.Load() && e.probe.last.IsZero() || h.isWatched() && h.isUntested(e)
+}
+
+// startProbes starts the probes that are due, and returns the time until the next. After 0, the goroutine must end.
+func (h *healthChecker) startProbes() (sleep time.Duration) {
+	endpoints := h.pool.Endpoints()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range endpoints {
+		s := &e.probe
+		if !h.needsProbe(e, len(endpoints) == 1) {
+			continue
+		}
+		left := time.Until(s.next)
+		if s.confirmed && e.down.Load() && h.pool.Waiting() > 0 {
+			left = min(left, time.Until(s.last.Add(waitersBackoff)))
+		}
+		if left <= 0 && !s.inFlight {
+			s.inFlight = true
+			before := *s
+			h.tasks.Go(func() { h.probe(e, before.downs, before.requested) })
+		}
+		if s.inFlight {
+			left = probeTimeout // its end wakes the goroutine
+		}
+		if sleep == 0 || left < sleep {
+			sleep = left
+		}
+	}
+	switch {
+	case sleep > 0:
+	case len(h.wakeup) > 0: // something has changed since reportAvailability
+		sleep = resolveInterval
+	case len(endpoints) == 0 && (h.isWatched() || h.pool.o.ActiveChecks): // a name may resolve later
+		sleep = resolveInterval
+	}
+	h.running = sleep > 0
+	return sleep
+}
+
+// probe probes e and records the result. downs and why are those of its probeState at the start.
+func (h *healthChecker) probe(e *Endpoint, downs int, why probeRequest) {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(h.ctx, probeTimeout)
+	err := e.Backend.Probe(ctx, e.Addr)
+	cancel()
+	if h.ctx.Err() != nil {
+		return
+	}
+	ourFault := outage.Exhausted(err)
+	if !ourFault {
+		e.Backend.recordProbe(e, err, why, time.Since(began))
+	}
+	// Only a health endpoint is bound to respond. Any other resource may be a long poll.
+	reachable := err == nil || errors.Is(err, ErrNoResponse) && !h.pool.o.ActiveChecks
+
+	h.mu.Lock()
+	s := &e.probe
+	s.inFlight, s.requested, s.last = false, noRequest, time.Now()
+	isCurrent := s.downs == downs // otherwise a client has failed meanwhile, and markDown has set the next probe
+	switch {
+	case err != nil:
+		s.next = s.last.Add(backoff.Exponential(minBackoff, h.maxBackoff(), s.failures))
+		s.failures++
+	case isCurrent:
+		s.failures, s.next = 0, s.last.Add(healthyInterval)
+	}
+	if !reachable && !ourFault {
+		s.confirmed = true
+		e.down.Store(true)
+	}
+	h.mu.Unlock()
+
+	if reachable && isCurrent {
+		h.markUp(e)
+	}
+	h.changed()
+}
+
+func (h *healthChecker) maxBackoff() time.Duration {
+	if h.monitored.Load() {
+		return min(h.pool.o.MaxBackoff, monitoredBackoff)
+	}
+	return h.pool.o.MaxBackoff
+}

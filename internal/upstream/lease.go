@@ -1,0 +1,237 @@
+package upstream
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// ErrBusy is returned by [Lease.Acquire] when the client should wait for an endpoint.
+var ErrBusy = errors.New("no endpoint is free")
+
+// ErrDrained is the error of a client that comes while all backends are drained.
+const ErrDrained = outage.Unavailable("an operator has taken all back ends out")
+
+// A Lease is one client's claim on an endpoint: a place in the wait queue, then a slot that counts against the
+// endpoint's limits, and a connection that counts in the backend's gauge. [Lease.Release] gives up whichever of these it
+// holds. A lease belongs to one goroutine or event loop, and may be moved unless it is waiting.
+type Lease struct {
+	pool     *Pool
+	endpoint *Endpoint   // the latest that was acquired
+	retry    *retryState // nil until an attempt fails or the client waits
+
+	key, pin                uint64 // see Request, which is flattened to save space
+	newSession, healthyOnly bool
+
+	hasSlot    bool
+	hasConn    bool
+	lastResort bool // the endpoint was down when it was acquired
+	dequeued   bool // the slot came from the wait queue, which awaits the outcome of the attempt
+}
+
+// A retryState is what a lease remembers from its first attempt until one succeeds.
+type retryState struct {
+	failed   []*Endpoint // may be tried again after a wait
+	skipped  []*Endpoint // are not tried again
+	err      error       // of the latest attempt
+	deadline time.Time   // of the first wait, which later ones do not extend
+	waiter   *waiter     // while the lease is in the wait queue
+}
+
+func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && slices.Contains(r.failed, e) }
+func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && slices.Contains(r.skipped, e) }
+
+func (l *Lease) retryState() *retryState {
+	if l.retry == nil {
+		l.retry = new(retryState)
+	}
+	return l.retry
+}
+
+// NewLease returns a lease that holds nothing yet.
+func (p *Pool) NewLease(r Request) Lease {
+	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly}
+}
+
+// Request returns what the lease was made for.
+func (l *Lease) Request() Request {
+	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly}
+}
+
+// Endpoint returns the endpoint that was acquired last, even after its release, or nil.
+func (l *Lease) Endpoint() *Endpoint { return l.endpoint }
+
+// Backend returns the backend of [Lease.Endpoint], which must not be nil.
+func (l *Lease) Backend() *Backend { return l.endpoint.Backend }
+
+// Err returns why the lease has no connection: the error of its latest attempt or of its wait, or nil.
+func (l *Lease) Err() error {
+	if l.retry == nil {
+		return nil
+	}
+	return l.retry.err
+}
+
+// Acquire releases what the lease holds, and takes a slot on the best endpoint that it has not tried. The error is
+// [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
+func (l *Lease) Acquire() error {
+	l.Release()
+	p, policy := l.pool, l.pool.o.Policy
+	if policy == Hash && l.newSession {
+		policy = LeastConnections
+	}
+	for {
+		c, shouldWait := p.pick(l, policy)
+		switch {
+		case shouldWait:
+			return ErrBusy
+		case c.endpoint == nil:
+			l.retryState().err = l.noEndpoint()
+			return l.retry.err
+		case !c.endpoint.reserve(&p.o):
+			continue
+		case policy == RoundRobin || policy == LeastConnections:
+			c.endpoint.advanceTurn(&p.round, c.weight)
+		}
+		l.endpoint, l.hasSlot, l.lastResort = c.endpoint, true, c.tier >= pinnedDown
+		return nil
+	}
+}
+
+func (l *Lease) noEndpoint() error {
+	endpoints := l.pool.Endpoints()
+	switch {
+	case l.Err() != nil:
+		return l.Err()
+	case len(endpoints) == 0:
+		return outage.ErrUnknownName
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Backend.Drained() }):
+		return outage.ErrNoneFree // it is down, and full as well
+	}
+	return ErrDrained
+}
+
+// AcquireAvoiding is Acquire for a request that e has just lost: it gets e only if there is no other. e may be nil.
+func (l *Lease) AcquireAvoiding(e *Endpoint) error {
+	if e != nil {
+		l.retryState().skipped = []*Endpoint{e}
+		err := l.Acquire()
+		if err == nil || errors.Is(err, ErrBusy) {
+			return err
+		}
+		l.retry = nil
+	}
+	return l.Acquire()
+}
+
+// AcquireAt is Acquire for a client that is bound to e. It ignores health and limits.
+func (l *Lease) AcquireAt(e *Endpoint) {
+	l.Release()
+	e.leases.Add(1)
+	l.endpoint, l.hasSlot, l.lastResort = e, true, false
+}
+
+// Connected records that the endpoint was reached, and how long that took.
+func (l *Lease) Connected(elapsed time.Duration) {
+	l.Backend().Connected(elapsed)
+	if l.lastResort {
+		l.pool.health.markUp(l.endpoint)
+	}
+	l.holdConn()
+}
+
+// Restored records a connection that the process has inherited in a reload.
+func (l *Lease) Restored() {
+	l.Backend().GoesOn()
+	l.holdConn()
+}
+
+// Reuse takes over the connection of an idle lease on the same endpoint.
+func (l *Lease) Reuse(idle *Lease) {
+	idle.hasConn = false
+	l.holdConn()
+}
+
+func (l *Lease) holdConn() {
+	l.hasConn, l.retry = true, nil
+	l.endAttempt(succeeded)
+}
+
+// Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
+// machine has run out of ports or files, the endpoint stays up, and a sticky client does not move to another.
+func (l *Lease) Fail(err error) {
+	l.Backend().Refused(err)
+	r := l.retryState()
+	switch exhausted := outage.Exhausted(err); {
+	case exhausted && l.IsSticky():
+		r.skipped = slices.Clone(l.pool.Endpoints())
+	case exhausted:
+		r.skipped = append(r.skipped, l.endpoint)
+	default:
+		r.failed = append(r.failed, l.endpoint)
+		l.pool.health.markDown(l.endpoint, 0)
+	}
+	r.err = err
+	l.endAttempt(failed)
+	l.Release()
+}
+
+// Skip releases the endpoint and rules it out for this client, whom it has rejected with err. The endpoint stays up.
+func (l *Lease) Skip(err error) {
+	r := l.retryState()
+	r.skipped, r.err = append(r.skipped, l.endpoint), err
+	l.Release()
+}
+
+// MarkStopping marks the endpoint down because it has announced its shutdown. It may still accept connections, so it is
+// not probed at once.
+func (l *Lease) MarkStopping() { l.pool.health.markDown(l.endpoint, minBackoff) }
+
+// Idle releases the slot but keeps the connection, which waits for [Lease.Reuse].
+func (l *Lease) Idle() {
+	if !l.hasSlot {
+		return
+	}
+	l.hasSlot = false
+	l.endpoint.leases.Add(-1)
+	l.endAttempt(abandoned)
+	l.pool.queue.dispatch()
+}
+
+// Release leaves the wait queue, frees the slot and uncounts the connection. It may be called any number of times, and
+// on the zero Lease.
+func (l *Lease) Release() {
+	if l.retry != nil && l.retry.waiter != nil {
+		l.pool.queue.cancel(l.retry.waiter)
+		l.retry.waiter = nil
+	}
+	if l.hasConn {
+		l.hasConn = false
+		l.Backend().Ended()
+	}
+	l.Idle()
+}
+
+func (l *Lease) endAttempt(o outcome) {
+	if l.dequeued {
+		l.dequeued = false
+		l.pool.queue.attemptEnded(o)
+	}
+}
+
+// CountUnserved counts a client that is turned away with err, an error of Acquire or Wait, in the outage log.
+func (l *Lease) CountUnserved(err error) {
+	switch {
+	case errors.Is(err, ErrDrained): // the operator wants it so
+	case l.endpoint != nil:
+		l.Backend().Failed(err, 1)
+	case errors.Is(err, outage.ErrUnknownName):
+		for _, b := range l.pool.backends {
+			b.Failed(err, 1)
+		}
+	default:
+		l.pool.backends[0].Failed(err, 1)
+	}
+}

@@ -1,0 +1,240 @@
+package upstream
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// A waitQueue holds the clients of a pool for which no endpoint is free or healthy, from all event loops, in the order
+// of their deadlines. Whatever may free an endpoint calls dispatch, which acquires slots for the first waiters. A timer
+// covers the rest: deadlines, rate limits and DNS changes.
+//
+// A server that returns must not be overrun by all waiters at once, so only a window of them is connecting at any time.
+// As in TCP, each success widens the window and a failure resets it.
+type waitQueue struct {
+	pool   *Pool
+	length atomic.Int64
+
+	mu         sync.Mutex // guards what follows
+	waiters    list.List  // of *waiter
+	connecting int        // dequeued clients whose attempts have not ended
+	growth     int        // of the window beyond initialWindow
+	timer      *time.Timer
+	due        time.Time // of timer
+}
+
+const initialWindow = 128
+
+// A waiter is one client in the queue.
+type waiter struct {
+	lease   Lease // a copy on which the queue acquires; it goes back to the client with err
+	err     error
+	element *list.Element // nil once it has left the queue
+	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
+}
+
+func (w *waiter) deadline() time.Time { return w.lease.retry.deadline }
+
+// An outcome is how the connection attempt of a dequeued client has ended.
+type outcome uint8
+
+const (
+	succeeded outcome = iota
+	failed
+	abandoned
+)
+
+// forever is the wait of a client whose timeout is switched off.
+const forever = 100 * 365 * 24 * time.Hour
+
+// Wait joins the wait queue after Acquire has returned [ErrBusy]. Later, done gets what Acquire would have returned, or
+// [outage.ErrNoneFree] at the deadline; the zero deadline never comes. post must run a function on the lease's event
+// loop, and report false if that has ended. After a Release, done is not called.
+func (l *Lease) Wait(deadline time.Time, post func(func()) bool, done func(error)) {
+	w := l.newWaiter(deadline)
+	deliver := func() {
+		if l.retry == nil || l.retry.waiter != w {
+			w.lease.Release()
+			return
+		}
+		*l = w.lease
+		done(w.err)
+	}
+	w.notify = func() {
+		if !post(deliver) {
+			w.lease.Release()
+		}
+	}
+	l.retry.waiter = w
+	l.pool.queue.enqueue(w)
+}
+
+// AcquireContext is Acquire for a goroutine that may block: it waits until the deadline or the end of ctx.
+func (l *Lease) AcquireContext(ctx context.Context, deadline time.Time) error {
+	err := l.Acquire()
+	if !errors.Is(err, ErrBusy) {
+		return err
+	}
+	w, ready := l.newWaiter(deadline), make(chan struct{})
+	w.notify = func() { close(ready) }
+	l.pool.queue.enqueue(w)
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		if l.pool.queue.cancel(w) {
+			return ctx.Err()
+		}
+		<-ready
+	}
+	*l = w.lease
+	return w.err
+}
+
+func (l *Lease) newWaiter(deadline time.Time) *waiter {
+	l.Release()
+	r := l.retryState()
+	if deadline.IsZero() {
+		deadline = time.Now().Add(forever)
+	}
+	if r.deadline.IsZero() {
+		r.deadline = deadline
+	}
+	w := &waiter{lease: *l}
+	w.lease.retry = &retryState{skipped: slices.Clone(r.skipped), err: r.err, deadline: r.deadline}
+	return w
+}
+
+// Waiting returns the number of clients in the wait queue.
+func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
+
+func (q *waitQueue) enqueue(w *waiter) {
+	q.mu.Lock()
+	prev := q.waiters.Back()
+	for prev != nil && prev.Value.(*waiter).deadline().After(w.deadline()) { // w has waited before
+		prev = prev.Prev()
+	}
+	if prev == nil {
+		w.element = q.waiters.PushFront(w)
+	} else {
+		w.element = q.waiters.InsertAfter(w, prev)
+	}
+	q.length.Add(1)
+	if q.waiters.Len() == 1 {
+		defer q.pool.health.wake() // probes are more frequent while clients wait
+	}
+	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients can overtake others.
+	if prev == nil || q.pool.o.Policy == Hash {
+		q.serveAndUnlock(w.element)
+		return
+	}
+	q.mu.Unlock()
+}
+
+// cancel removes w and reports whether it was still waiting. If not, its notify is called.
+func (q *waitQueue) cancel(w *waiter) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting := w.element != nil
+	if waiting {
+		q.remove(w)
+	}
+	return waiting
+}
+
+func (q *waitQueue) remove(w *waiter) {
+	q.waiters.Remove(w.element)
+	w.element = nil
+	q.length.Add(-1)
+}
+
+// attemptEnded makes room in the window.
+func (q *waitQueue) attemptEnded(o outcome) {
+	q.mu.Lock()
+	q.connecting--
+	switch {
+	case o == failed || q.waiters.Len() == 0:
+		q.growth = 0
+	case o == succeeded:
+		q.growth++
+	}
+	q.serveAndUnlock(q.waiters.Front())
+}
+
+// dispatch serves the waiters that can be served. With an empty queue it costs one atomic load.
+func (q *waitQueue) dispatch() {
+	if q.length.Load() > 0 {
+		q.mu.Lock()
+		q.serveAndUnlock(q.waiters.Front())
+	}
+}
+
+// serveAndUnlock ends the wait of those from first on that get an endpoint or a final error, and of all whose deadline
+// has passed.
+func (q *waitQueue) serveAndUnlock(first *list.Element) {
+	var served []*waiter
+	for e := first; e != nil && q.connecting < initialWindow+q.growth; {
+		w := e.Value.(*waiter)
+		e = e.Next()
+		w.err = w.lease.Acquire()
+		if errors.Is(w.err, ErrBusy) {
+			if q.mayServeOthers(w) {
+				continue
+			}
+			break
+		}
+		if w.err == nil {
+			w.lease.dequeued = true
+			q.connecting++
+		}
+		q.remove(w)
+		served = append(served, w)
+	}
+	for e := q.waiters.Front(); e != nil && !time.Now().Before(e.Value.(*waiter).deadline()); e = q.waiters.Front() {
+		w := e.Value.(*waiter)
+		w.err, w.lease.retry.err = outage.ErrNoneFree, outage.ErrNoneFree
+		q.remove(w)
+		served = append(served, w)
+	}
+	q.armTimer()
+	q.mu.Unlock()
+	for _, w := range served {
+		w.notify()
+	}
+}
+
+// mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
+func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
+	p := q.pool
+	return (p.o.Policy == Hash || len(blocked.lease.retry.skipped) > 0) &&
+		slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool { return !e.down.Load() && !e.Backend.Drained() && !e.isFull(&p.o) })
+}
+
+// armTimer schedules the next dispatch that no event would cause.
+func (q *waitQueue) armTimer() {
+	first := q.waiters.Front()
+	if first == nil {
+		return
+	}
+	delay := min(time.Until(first.Value.(*waiter).deadline()), resolveInterval)
+	if rate := q.pool.o.Rate; rate > 0 {
+		delay = min(delay, max(min(time.Second/time.Duration(rate), rateBurst/2), time.Millisecond))
+	}
+	now := time.Now()
+	due := now.Add(delay)
+	switch {
+	case q.timer == nil:
+		q.timer = time.AfterFunc(delay, q.dispatch)
+	case now.Before(q.due) && q.due.Before(due): // a pending timer is never put off
+		return
+	default:
+		q.timer.Reset(delay)
+	}
+	q.due = due
+}

@@ -1,0 +1,114 @@
+package upstream
+
+import (
+	"bytes"
+	"fmt"
+	"hash/fnv"
+	"net/netip"
+	"strconv"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// Sticky names the cookie or the header by which the policy Hash recognizes a client. The zero value uses the client's
+// IP address, as do requests that lack the cookie or header.
+//
+// The value of a session cookie cannot tell which endpoint has created the session, so two more cookies pin the client:
+//
+//	NAME-at=ENDPOINT      is set together with the session cookie, and has its attributes
+//	NAME-to=TAG.ENDPOINT  is set when the client has had to move, and overrides the first for the session with that tag
+//
+// The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain.
+type Sticky struct{ Cookie, Header string }
+
+const (
+	affinitySuffix = "-at"
+	failoverSuffix = "-to"
+)
+
+// A Request holds what the choice of an endpoint depends on. Only the policy Hash uses more than HealthyOnly.
+type Request struct {
+	Key        uint64 // a hash of what identifies the client, the same on every member
+	Pin        uint64 // the endpoint that has the client's session; 0 if unknown
+	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
+	// HealthyOnly has the client wait for an endpoint to recover rather than try one that is down.
+	HealthyOnly bool
+}
+
+// RequestOf describes a client by its address and its request headers.
+func (s Sticky) RequestOf(client netip.Addr, fields []http1.Field) (r Request) {
+	var value []byte
+	if s.Cookie != "" {
+		value = cookie(fields, s.Cookie, "")
+	} else {
+		value, _ = http1.Find(fields, s.Header)
+	}
+	h := fnv.New64a()
+	if len(value) > 0 {
+		_, _ = h.Write(value)
+	} else {
+		ip := client.Unmap().As16()
+		_, _ = h.Write(ip[:])
+	}
+	r.Key = h.Sum64()
+	if s.Cookie == "" {
+		return r
+	}
+	r.NewSession = value == nil
+	tag, pin, _ := bytes.Cut(cookie(fields, s.Cookie, failoverSuffix), []byte("."))
+	if len(pin) == 0 || parseHex(tag) != sessionTag(r.Key) {
+		pin = cookie(fields, s.Cookie, affinitySuffix)
+	}
+	r.Pin = parseHex(pin)
+	return r
+}
+
+// AffinityCookie returns the name=value that pins a new session to the leased endpoint.
+func (l *Lease) AffinityCookie() string {
+	return l.pool.o.Sticky.Cookie + affinitySuffix + "=" + strconv.FormatUint(l.endpoint.id, 16)
+}
+
+// FailoverCookie returns the name=value that keeps an existing session on the leased endpoint, or "" if the client is
+// pinned there already or has no session.
+func (l *Lease) FailoverCookie() string {
+	o := &l.pool.o
+	if o.Policy != Hash || o.Sticky.Cookie == "" || l.newSession || l.pin == l.endpoint.id {
+		return ""
+	}
+	return fmt.Sprintf("%s%s=%x.%x", o.Sticky.Cookie, failoverSuffix, sessionTag(l.key), l.endpoint.id)
+}
+
+// IsSticky reports whether the client has a session that only one endpoint knows.
+func (l *Lease) IsSticky() bool { return l.pool.o.Policy == Hash && !l.newSession }
+
+// sessionTag tells the sessions of one browser apart, and is too short to reveal a session's ID.
+func sessionTag(key uint64) uint64 { return key & (1<<24 - 1) }
+
+// parseHex returns 0 for anything but a hexadecimal number.
+func parseHex(digits []byte) uint64 {
+	if len(digits) == 0 { // an error would allocate
+		return 0
+	}
+	n, err := strconv.ParseUint(string(digits), 16, 64)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+// cookie returns the value of the cookie name+suffix, or nil.
+func cookie(fields []http1.Field, name, suffix string) []byte {
+	for _, f := range fields {
+		if !http1.EqualFold(f.Name, "Cookie") {
+			continue
+		}
+		for pair := range bytes.SplitSeq(f.Value, []byte(";")) {
+			n, v, _ := bytes.Cut(pair, []byte("="))
+			n, found := bytes.CutSuffix(bytes.TrimSpace(n), []byte(suffix))
+			if found && string(n) == name {
+				return bytes.TrimSpace(v)
+			}
+		}
+	}
+	return nil
+}
