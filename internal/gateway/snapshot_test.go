@@ -292,6 +292,8 @@ func (g *generator) subjects() (*state, *background) {
 	if steering.BackEnds[0].Service, steering.BackEnds[0].URI = "http", g.backEndAt("http"); steering.Drain != nil {
 		steering.State = balance.Draining
 	}
+	steering.Down[0].Service = "http"
+	steering.Down[0].Pool.Places[0].URI, steering.Down[0].Pool.Places[0].Addr = g.backEndAt("http"), g.backEnd
 	s.Members.Lives[0].State = balance.Up
 
 	counts := &seen.Counts

@@ -59,11 +59,13 @@ type keptSteering struct {
 	Drain  *keptDrain  // nil: an operator wants none
 
 	BackEnds []keptBackEnd // that are drained
+	Down     []downEndpoints
 }
 
 // Keep implements [kept.Subject].
 func (s *steering) Keep(*kept.Routes) (k keptSteering) {
 	k.Drain, k.Halted, k.BackEnds = s.drain.keep(), s.services.halted(), s.keepBackEnds()
+	k.Down = s.services.snapshotHealth()
 	k.State, k.Since, k.Full, k.Off = s.members.Own.Keep()
 	return k
 }
@@ -72,6 +74,7 @@ func (s *steering) Keep(*kept.Routes) (k keptSteering) {
 func (s *steering) Resume(k keptSteering, _ *kept.Routes) {
 	s.services.resumeHalted(k.Halted)
 	s.resumeBackEnds(k.BackEnds)
+	s.services.restoreHealth(k.Down)
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !s.services.offers(ref[0], ref[1]) })
 	if s.members.Own.Resume(k.State, k.Since, k.Full, off) && k.Drain != nil {
 		s.services.refuseNew(true)
