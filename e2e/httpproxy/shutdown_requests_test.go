@@ -52,6 +52,15 @@ func TestRequestsInFlightFinish(t *testing.T) {
 			site := "https://" + r.Members[0].Addr() + "/"
 			m := r.Run(0, "<kz:gateway><kz:drain.timeout>10 min</kz:drain.timeout></kz:gateway><security><keystore><file>"+store+"</file></keystore></security>"+
 				"<service>"+harness.Elements("name", "site", "accept", site, "connect", back.URL+"/", "type", "http.proxy")+"</service>")
+			await := func(n int) {
+				for range n {
+					select {
+					case <-arrived:
+					case <-time.After(harness.Patience):
+						t.Fatal("a request does not reach the back end")
+					}
+				}
+			}
 			var all sync.WaitGroup
 			for major := 1; major <= 2; major++ {
 				c := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: major == 2}}
@@ -61,12 +70,11 @@ func TestRequestsInFlightFinish(t *testing.T) {
 							t.Errorf("request %d over HTTP/%d: %v", i, major, err)
 						}
 					})
-					select { // one at a time, so that those over HTTP/2 share a connection
-					case <-arrived:
-					case <-time.After(harness.Patience):
-						t.Fatal("a request does not reach the back end")
+					if i == 0 { // the others over HTTP/2 share its connection
+						await(1)
 					}
 				}
+				await(requests/2 - 1)
 			}
 			close(begin)
 			leave(m)
