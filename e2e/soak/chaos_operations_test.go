@@ -142,7 +142,7 @@ func (c *chaosRun) reload(s chaosStep, what string, change func(g *chaosGateway)
 		return
 	}
 	from := g.Mark()
-	g.Signal(syscall.SIGHUP)
+	_ = g.Cmd.Process.Signal(syscall.SIGHUP) // another operation may just have ended it
 	harness.Holds(harness.Patience, func() bool {
 		text := g.Text(from)
 		return g.Ended() || strings.Contains(text, harness.Started) || strings.Contains(text, "not reloaded")

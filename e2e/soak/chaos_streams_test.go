@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -25,9 +26,10 @@ func runChaosTCP(c *chaosRun, f *chaosFlow) {
 	var sender sync.WaitGroup
 	defer sender.Wait()
 	defer conn.Close()
+	var sendErr error
 	upload := func() {
-		if f.send(conn) == nil {
-			_ = conn.CloseWrite()
+		if sendErr = f.send(conn); sendErr == nil {
+			sendErr = conn.CloseWrite()
 		}
 	}
 	if _, err = conn.Write(f.wireID()); err == nil {
@@ -36,8 +38,14 @@ func runChaosTCP(c *chaosRun, f *chaosFlow) {
 		}
 		err = f.receive(conn)
 	}
-	if errors.Is(err, endTruncated) && f.arrivals.Load() == 0 {
-		err = endRefused
+	if errors.Is(err, endTruncated) {
+		conn.Close()
+		sender.Wait()
+		if f.arrivals.Load() == 0 {
+			err = endRefused
+		} else if errors.Is(sendErr, syscall.ECONNRESET) { // the kernel reports a reset once, to the reader or the writer
+			err = sendErr
+		}
 	}
 	if err == nil && f.mode == modeLateUpload {
 		upload()
