@@ -53,7 +53,7 @@ func TestFormats(t *testing.T) {
 		{Options{File: "trust.jceks"}, "", 1},
 		{Options{File: "trust.p12"}, "", 1},
 		{Options{File: "plain.pem"}, "", 1},
-		{Options{File: "../../conf/testdata/vendor/keystore.db", PasswordFile: "../../conf/testdata/vendor/keystore.pw"}, "", 1},
+		{Options{File: "../../../conf/testdata/vendor/keystore.db", PasswordFile: "../../../conf/testdata/vendor/keystore.pw"}, "", 1},
 	} {
 		t.Run(c.o.File, func(t *testing.T) {
 			c.o.File, c.o.Password = filepath.Join("testdata", c.o.File), "changeit"
