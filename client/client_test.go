@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,7 @@ import (
 type run struct {
 	*Client
 	t      *testing.T
+	mu     sync.Mutex // for stories that are read while the client runs on
 	states []State
 	times  []time.Time
 	err    chan error
@@ -30,13 +32,13 @@ func launch(t *testing.T, w *world, o Options, uri string, on func(*run, State))
 	r := &run{t: t, err: make(chan error, 1)}
 	c, err := New(uri, o, Handlers{
 		State: func(s State) {
-			r.states = append(r.states, s)
+			r.record(s)
 			r.times = append(r.times, time.Now())
 			if on != nil {
 				on(r, s)
 			}
 		},
-		Message: func(m Message) { r.states = append(r.states, State{Member: "message " + string(m.Data)}) },
+		Message: func(m Message) { r.record(State{Member: "message " + string(m.Data)}) },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -46,8 +48,16 @@ func launch(t *testing.T, w *world, o Options, uri string, on func(*run, State))
 	return r
 }
 
+func (r *run) record(s State) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.states = append(r.states, s)
+}
+
 // story is the record in words.
 func (r *run) story() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	var s []string
 	for _, st := range r.states {
 		switch {

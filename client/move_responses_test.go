@@ -113,8 +113,8 @@ func TestOldConnectionClosesWhenNoResponseCanArrive(t *testing.T) {
 				r := launch(t, w.world, o, "ws://b/", onState)
 				time.Sleep(c.quiet + c.stays - 2*moveCheck)
 				for closed := range 2 {
-					if synctest.Wait(); len(w.ends) != closed {
-						t.Errorf("the old connection has ended %d times, want %d", len(w.ends), closed)
+					if synctest.Wait(); int(w.ended.Load()) != closed {
+						t.Errorf("the old connection has ended %d times, want %d", w.ended.Load(), closed)
 					}
 					time.Sleep(4 * moveCheck)
 				}

@@ -25,6 +25,7 @@ type pair struct {
 	*world
 	asked bool
 	ends  []string
+	ended atomic.Int32 // len(ends), while the members run on
 }
 
 // newPair has serve play the first member; the second is an echo server.
@@ -48,6 +49,7 @@ func newPair(t *testing.T, serve func(*pair, *peer)) *pair {
 			if op == wsproto.OpClose {
 				code, reason, _ := wsproto.ParseClose(payload)
 				w.ends = append(w.ends, fmt.Sprintf("%d %s", code, reason))
+				w.ended.Add(1)
 				p.close(code, "")
 				return
 			}

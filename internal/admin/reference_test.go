@@ -64,7 +64,7 @@ func TestReference(t *testing.T) {
 				t.Fatal(err)
 			}
 		default:
-			t.Errorf("the examples are not what members answer; see what has changed with: go test ./admin -run Reference -update; git diff docs/reference/api.md")
+			t.Errorf("the examples are not what members answer; see what has changed with: go test ./internal/admin -run Reference -update; git diff docs/reference/api.md")
 		}
 	})
 }
