@@ -222,15 +222,31 @@ func (c *chaosRun) restart(s chaosStep, kind chaosEventKind, signal syscall.Sign
 	g := s.gateway
 	g.life.Lock()
 	defer g.life.Unlock()
-	defer c.finish(c.begin(kind, g.Name, ""))
+	e := c.begin(kind, g.Name, "")
+	defer c.finish(e)
 	g.Signal(signal)
-	if status := g.Exit(harness.Patience); signal == syscall.SIGTERM && status != 0 {
+	if status := g.Exit(harness.Patience); signal == syscall.SIGTERM && status != 0 && !c.hitExec(e, g) {
 		c.failf("%s: %v after SIGTERM, want exit status 0:\n%s", g.Name, g.Cmd.ProcessState, g.Tail(5))
 	}
 	time.Sleep(s.hold / 2)
 	g.file.Lock()
 	defer g.file.Unlock()
 	c.UpAgain(g.Member)
+}
+
+// hitExec reports whether the SIGTERM of e has killed g while a reload was executing the program anew, before that could
+// handle signals. The manual names this, and e counts as a kill then.
+func (c *chaosRun) hitExec(e *chaosEvent, g *chaosGateway) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	reloading := slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
+		return o.target == e.target && (o.kind == eventReload || o.kind == eventServiceRemoved) && (o.ended.IsZero() || o.ended.After(e.began))
+	})
+	if !reloading || g.Cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
+		return false
+	}
+	e.kind = eventKill
+	return true
 }
 
 func (c *chaosRun) restartChat(s chaosStep) {
