@@ -66,6 +66,22 @@ func (g *outerGateway) unlinkedLoops() (loops []int) {
 	return loops
 }
 
+// closeSurplusLinks closes the second link to a loop of g as soon as it carries no client. A reload that reduces the loops
+// of g leaves such links.
+func (g *outerGateway) closeSurplusLinks() {
+	for i, ref := range g.links {
+		replaces := func(r *linkRef) bool { return r.outerLoop == ref.outerLoop && !r.needsConn && len(r.results) > 0 }
+		if !slices.ContainsFunc(g.links[:i], replaces) {
+			continue
+		}
+		ref.shard.loop.Post(func() {
+			if k := ref.shard.links[ref]; k != nil && len(k.streams) == 0 && k.isAlive() {
+				k.close(errBye)
+			}
+		})
+	}
+}
+
 // refresh runs on each tick. It updates the endpoints from DNS and the member list, and drops those that are not in use.
 func (c *connector) refresh() {
 	for _, e := range c.endpoints {
@@ -88,6 +104,7 @@ func (c *connector) refresh() {
 	}
 	for _, g := range c.outers {
 		c.endpoint(g.endpoint) // after a reload, a link may use one that does not resolve
+		g.closeSurplusLinks()
 	}
 	c.inner.redundant.Store(len(c.outers) > 0 && !c.hasOuter((*outerGateway).dependsOnUs))
 	if len(c.outers) >= c.peak || time.Since(c.peakAt) > peakMemory {
