@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -74,7 +75,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 			j.missing.add(key)
 		}
 		latest, err := j.keys(ctx)
-		if err == errLater {
+		if errors.Is(err, errLater) {
 			return nil, err
 		}
 		if latest == nil {

@@ -177,7 +177,7 @@ func (o Options) read(seen io.Writer) (contents, error) {
 			return fail(file, err)
 		}
 		fmt.Fprintf(seen, "%d\n", len(data[i]))
-		seen.Write(data[i])
+		_, _ = seen.Write(data[i])
 	}
 	password := o.Password
 	if o.PasswordFile != "" {
@@ -197,7 +197,7 @@ func (o Options) read(seen io.Writer) (contents, error) {
 	}
 	var p *part
 	if errors.As(err, &p) {
-		if p.keys && p.err == errLoneKey {
+		if p.keys && errors.Is(p.err, errLoneKey) {
 			p.err = errOtherKey
 		}
 		return contents{}, errors.New(o.describe(p))

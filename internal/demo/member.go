@@ -26,7 +26,7 @@ func (m *member) start(o *Options, r *room, line func(string), exited func(error
 func (m *member) kill() {
 	m.down.Store(true)
 	m.enter(killed)
-	m.cmd.Process.Kill()
+	_ = m.cmd.Process.Kill()
 }
 
 func (m *member) heard(text string) {

@@ -74,7 +74,8 @@ func (v Vouchers) write(format byte, c RelayedClient, request []byte, now time.T
 	for _, x := range c.Chain {
 		chain = append(chain, x.Raw...)
 	}
-	b := make([]byte, sha256.Size)
+	var room [sha256.Size]byte // for the MAC
+	b := room[:]
 	if format == 1 {
 		ip := c.Addr.Addr().As16()
 		b = binary.BigEndian.AppendUint64(b, uint64(now.Unix()))

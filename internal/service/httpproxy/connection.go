@@ -304,7 +304,7 @@ func (c *connection) lose(err error) {
 		c.leave()
 	case !c.requestSent && !c.stalled && !c.asked.waits: // servers give up on clients that are slow to send
 		c.abort(err)
-	case err == io.EOF:
+	case errors.Is(err, io.EOF):
 		c.fail(io.ErrUnexpectedEOF)
 	default:
 		c.fail(err)
