@@ -164,7 +164,6 @@ func wantRead(t testing.TB, r io.Reader, want []byte) {
 	}
 }
 
-
 // receive waits for a value.
 func receive[T any](t testing.TB, what string, ch <-chan T) T {
 	t.Helper()

@@ -100,7 +100,7 @@ func TestWithChromiumGuideAddresses(t *testing.T) {
 		chrome.Until(t, ctx, chrome.Shows("[data-test=sentence]", "Connected to a cluster. Members: 2"))
 		chrome.Until(t, ctx, `document.querySelectorAll('[data-test=member-tile][data-state=up]').length === 2`)
 		chrome.Do(t, ctx, "look for differences", chromedp.Evaluate[chromedp.Void](`void (location.hash = '#/configuration?view=differences')`))
-		chrome.Until(t, ctx, chrome.Shows("main", "172.19.19.5:5943 is missing here. The cluster has no key"))
+		chrome.Until(t, ctx, chrome.Shows("main", "172.19.19.5:5943 is not included. The cluster has no key"))
 		chrome.Until(t, ctx, chrome.Shows("main", "not all members could be compared"))
 		done()
 	})
