@@ -34,6 +34,9 @@ func newHandover(g *Gateway) handover { return handover{g, accept.Handover{Liste
 func (g handover) run(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
 	defer g.management.pause()()
 	defer g.holdRequests(ctx)()
+	if ctx.Err() != nil { // a shutdown, which gives the requests in flight more time than a reload
+		return context.Cause(ctx)
+	}
 	late := g.listeners.Answering()
 	s := &state{
 		Format: int(formats.State.Writes), Release: g.given.Version, Config: config, Previous: g.cfg.Files(), Number: number,

@@ -3,6 +3,7 @@ package gateway
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -221,4 +222,27 @@ func TestShutdownClosesRelayedWebSockets(t *testing.T) {
 		}
 	}
 	eventually(t, "the other member's sessions to end", func() bool { return p.gs[1].Sessions() == 0 })
+}
+
+// SIGTERM cancels a reload that is waiting for requests in flight. They then have until the drain timeout.
+func TestCancelledReloadCutsNothing(t *testing.T) {
+	t.Parallel()
+	finish := make(chan struct{})
+	back := rawBackEnd(t, func(c *net.TCPConn, _ *bufio.Reader, _ *http.Request) {
+		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nab")
+		<-finish
+		io.WriteString(c, "cd")
+	})
+	at := freeport.At(t, "127.0.0.173")
+	g := start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
+	download := get(t, at, "/", at)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := g.HandOver(ctx, 1, g.cfg.Files(), func([]byte, []int) error { return nil }); err == nil {
+		t.Error("the reload goes on")
+	}
+	close(finish)
+	if got := body(t, download); got != "abcd" {
+		t.Errorf("the download is %q", got)
+	}
 }

@@ -105,7 +105,8 @@ func (r *reloader) ended(v api.Reload) {
 
 // serve reloads whenever somebody wants it, and returns when a signal ends the gateway.
 func (r *reloader) serve(ctx context.Context, g *gateway.Gateway) {
-	ctx, stop := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := func() { cancel(errStopping) }
 	defer stop()
 	done := make(chan struct{}, 1)
 	for busy := false; ; {
