@@ -118,7 +118,7 @@ func (t *dedicatedTunnel) Release(reset bool) {
 	}
 }
 
-// End, Addr and Lasts implement [engine.Carrier].
+// End, Addr and Lasts implement [engine.Carrier]. Lasts reports whether the client survives a reload.
 func (t *dedicatedTunnel) End()                 { t.conn.halfClose() }
 func (t *dedicatedTunnel) Addr() netip.AddrPort { return t.name.Addr }
 func (t *dedicatedTunnel) Lasts() bool          { return t.conn.survivesReload() }
@@ -129,9 +129,9 @@ func (t *dedicatedTunnel) Sending() bool { return session.Sending(t.conn.Socket)
 // A pinger pings a WebSocket that has been silent for half of its timeout, and fails it after the other half.
 type pinger struct {
 	session.Ignore
-	conn    *tunnelConn
-	timeout time.Duration // 0: none
-	expired bool          // the next Timeout fails the connection
+	conn       *tunnelConn
+	timeout    time.Duration // 0: none
+	awaitsPong bool          // the next Timeout fails the connection
 }
 
 // attach makes h the handler of c and starts the timer. Raw connections have no Ping, and so no timeout.
@@ -139,13 +139,13 @@ func (p *pinger) attach(c *tunnelConn, h session.Handler, timeout time.Duration)
 	if !c.webSocket {
 		timeout = 0
 	}
-	p.conn, p.timeout, p.expired, c.handler = c, timeout, false, h
+	p.conn, p.timeout, p.awaitsPong, c.handler = c, timeout, false, h
 	c.SetTimeout(timeout / 2)
 }
 
 // handlePong restarts the timer. Data counts as a Pong too.
 func (p *pinger) handlePong() {
-	p.expired = false
+	p.awaitsPong = false
 	if p.timeout > 0 {
 		p.conn.SetTimeout(p.timeout / 2)
 	}
@@ -153,11 +153,11 @@ func (p *pinger) handlePong() {
 
 // Timeout implements [session.Handler].
 func (p *pinger) Timeout() {
-	if p.expired {
+	if p.awaitsPong {
 		p.conn.fail(os.ErrDeadlineExceeded)
 		return
 	}
-	p.expired = true
+	p.awaitsPong = true
 	p.conn.ping()
 	p.conn.SetTimeout(p.timeout / 2)
 }

@@ -27,8 +27,26 @@
 //
 // # Ownership
 //
-// The package starts no goroutines. Each event loop has an [outerShard] or [innerShard], which owns the tunnels on that
+// The package starts no goroutines: it runs in callbacks of the engine's event loops. Each loop has an [outerShard] or [innerShard], which owns the tunnels on that
 // loop and ticks them every 100 ms. An inner gateway opens one link for each loop of each outer gateway, so a client's
 // bytes never cross loops. Its [connector] decides what to dial. It runs on the first loop and hands each connection to
 // a shard after the handshake; shards report back by posting to it.
+//
+// # The engine's interfaces
+//
+// A socket calls its handler with Data, EOF, Timeout and Closed. Writes never block: Over reports that the send queue is
+// above its high-water mark, and Drained is called when it has shrunk. Write flushes at the end of the loop's turn, Send
+// at once.
+//
+// A client's conn has an [engine.Carrier] in place of a socket: a [waiter], then a stream or a dedicated tunnel.
+//
+//	service writes ─▶ Carrier.Take                       Carried.Writable retries what Take has left
+//	service reads  ◀─ Carried.Receive, ReceiveEnd, Fail  Carrier.Delivered reports what was read
+//	service closes ─▶ Carrier.End (half-close), Release
+//
+// # Files
+//
+//	both sides  conn, socks, frame (wire formats); link, stream, dedicated (tunnels); name, auth, status, snapshot
+//	outer       outerhandshake, then outerlink and outerbind, or outeridle; waiter (clients)
+//	inner       connector and endpoint (what to dial); innerhandshake, then innerlink or inneridle
 package reverse

@@ -115,7 +115,7 @@ func (sh *innerShard) tick() {
 	if sh.inner.stopped.Load() {
 		return
 	}
-	sh.loop.After(0, sh.tick)
+	sh.loop.After(0, sh.tick) // at the next 100 ms tick of the loop
 	for _, k := range sh.links {
 		k.tick()
 	}

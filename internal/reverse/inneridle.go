@@ -142,7 +142,7 @@ func (ic *innerIdleConn) activate(m socksMessage, early []byte) {
 
 // Timeout implements [session.Handler]. Before the first reply, it is the handshake timeout.
 func (ic *innerIdleConn) Timeout() {
-	ic.expired = ic.expired || ic.boundAt.IsZero()
+	ic.awaitsPong = ic.awaitsPong || ic.boundAt.IsZero()
 	ic.pinger.Timeout()
 }
 

@@ -22,7 +22,7 @@ type innerLink struct {
 
 	resumable bool                // the outer gateway has answered a hello, and so knows the link
 	needsConn bool                // as last reported to the connector
-	closed    []bool              // by name: the outer gateway knows that it accepts no clients
+	refusing  []bool              // by index of the name: the outer gateway has been told that it accepts no clients
 	lastReply []byte              // payload of the last bind reply
 	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
 }
@@ -40,7 +40,7 @@ const (
 const unprovenKey = "the outer gateway has no key of this <kz:reverse.key>; give both gateways the same file"
 
 func (sh *innerShard) newLink(ref *linkRef) *innerLink {
-	k := &innerLink{shard: sh, ref: ref, closed: make([]bool, len(sh.inner.opts.Names))}
+	k := &innerLink{shard: sh, ref: ref, refusing: make([]bool, len(sh.inner.opts.Names))}
 	k.init(ref.id, sh.loop, k)
 	sh.links[ref] = k
 	return k
@@ -74,8 +74,8 @@ func (k *innerLink) sendHello(c *tunnelConn, e Endpoint) {
 func (k *innerLink) sendBind(force bool) {
 	in := k.shard.inner
 	for i, n := range in.opts.Names {
-		if closed := !in.accepts(n); closed != k.closed[i] {
-			k.closed[i], force = closed, true
+		if refusing := !in.accepts(n); refusing != k.refusing[i] {
+			k.refusing[i], force = refusing, true
 		}
 	}
 	if !force {
@@ -83,7 +83,7 @@ func (k *innerLink) sendBind(force bool) {
 	}
 	var req bindRequest
 	for i, n := range in.opts.Names {
-		req.Names = append(req.Names, bindName{n.URI, k.closed[i] || k.awaitsProof(n)})
+		req.Names = append(req.Names, bindName{n.URI, k.refusing[i] || k.awaitsProof(n)})
 		for _, key := range n.Keys {
 			req.Proofs = key.appendProof(req.Proofs, roleInner, k.peerNonce)
 		}
@@ -165,7 +165,7 @@ func (k *innerLink) handleOpen(f frame) error {
 	if name == nil || k.awaitsProof(name) || !in.accepts(name) || len(k.streams) >= maxStreams {
 		k.send(frame{typ: typeRefuse, stream: f.stream})
 		if i := slices.Index(in.opts.Names, name); i >= 0 {
-			k.closed[i] = true // a refusal closes the name until the next bind request
+			k.refusing[i] = true // a refusal closes the name until the next bind request
 		}
 		return nil
 	}

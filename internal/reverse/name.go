@@ -15,8 +15,8 @@ import (
 type Name struct {
 	URI       string         // canonical form, which the gateways compare
 	Label     string         // as configured, for logs
-	Port      uint16         // sent with the name in a SOCKS BIND; 0 for a pipe
-	Addr      netip.AddrPort // the pipe that represents the name in this process
+	Port      uint16         // sent with the name in a SOCKS BIND; 0 for a pipe:// URI
+	Addr      netip.AddrPort // a pseudo-address (see [engine.PipeAddr]) that services of this process dial or accept at
 	Datagrams bool           // the byte stream consists of datagrams with a 2-byte length prefix
 	Keys      []Key
 

@@ -138,7 +138,7 @@ func (sh *outerShard) canDispatch(n *OuterName) bool {
 func (sh *outerShard) scheduleTick() {
 	if !sh.ticking {
 		sh.ticking = true
-		sh.loop.After(0, sh.tick)
+		sh.loop.After(0, sh.tick) // timers fire at the next 100 ms tick of the loop at the earliest
 	}
 }
 

@@ -91,7 +91,7 @@ func (c *outerIdleConn) offer(w *waiter) {
 	c.conn.write(clientReply(w.client).append(nil))
 	if !c.conn.webSocket {
 		c.conn.write(early)
-		c.conn.Verify()
+		c.conn.Verify()            // the kernel closes the connection soon if the peer is gone
 		c.shard.loop.Post(func() { // the service may still be inside Dial
 			if c.conn.handler == c {
 				c.activate()
@@ -158,7 +158,7 @@ func (c *outerIdleConn) Timeout() {
 func (sh *outerShard) probeIdle(n *OuterName) {
 	for _, c := range sh.queues[n.index].idle {
 		if !c.suspect && c.conn.webSocket {
-			c.suspect, c.expired = true, true
+			c.suspect, c.awaitsPong = true, true
 			c.conn.ping()
 			c.conn.SetTimeout(8 * offerTimeout)
 		}

@@ -212,5 +212,6 @@ func (s *stream) cancelOffer() {
 // Retired reports whether the link has stopped serving the stream's name; see [engine.Conn.Retired].
 func (s *stream) Retired() bool {
 	k, ok := s.link.side.(*outerLink)
+	// The lengths are compared first to save two lookups in the usual case.
 	return ok && len(k.serving) < len(k.bound) && !k.serving[k.shard.outer.names[s.name.URI]]
 }

@@ -25,7 +25,7 @@ type Passage interface {
 // handshake are left out, and dialed again. Other releases read snapshots, so the names of all fields are fixed.
 type Snapshot struct {
 	Links   []linkSnapshot
-	Singles []dedicatedSnapshot
+	Singles []dedicatedSnapshot // dedicated tunnels and idle connections
 }
 
 type linkSnapshot struct {
@@ -39,7 +39,7 @@ type linkSnapshot struct {
 	Streams  []streamSnapshot
 
 	Gateway      Gateway // the peer
-	Ours, Theirs []byte  // nonces
+	Ours, Theirs []byte  // nonce, peerNonce
 	News         []byte  // the last bind reply
 	Age          time.Duration
 
@@ -67,15 +67,15 @@ type dedicatedSnapshot struct {
 	Name    string
 	Wire    connSnapshot
 	Conn    *engine.KeptCarried
-	In, Out []byte
+	In, Out []byte       // incomplete datagrams; In of an idle connection is an incomplete SOCKS reply
 	Peer    peerSnapshot // at the outer gateway
 	Door    Endpoint     // at the inner gateway
 	Bound   bool
 }
 
 type connSnapshot struct {
-	Transport                 int
-	WebSocket, Client, Ending bool
+	Transport                 int  // the number under which the Passage has saved the socket
+	WebSocket, Client, Ending bool // Ending is writeClosed
 	Decoder                   *wsproto.KeptDecoder
 	Control                   []byte
 }

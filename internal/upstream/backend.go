@@ -12,7 +12,9 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Stats count the connections and failures of a backend, and log its outages.
+// Stats count the connections and failures of a backend, and log its outages. Connected and GoesOn raise the gauge of
+// open connections and Ended lowers it; Refused counts a failed dial, Failed the clients that were lost, Probed a probe,
+// and Works a success, which ends an outage.
 type Stats = outage.BackEnd
 
 // A ProbeFunc reports whether the server at addr would serve a client. It may block until ctx ends.
@@ -34,7 +36,7 @@ type Backend struct {
 	*Stats
 	Index int // in the pool; set by [New]
 
-	pool    *Pool // nil for a source that is not dialed
+	pool    *Pool // nil for a source of a broadcast service that connects to the gateway
 	weight  float64
 	drained atomic.Bool
 	history history
@@ -66,8 +68,8 @@ func (b *Backend) endpoints() (list []*Endpoint) {
 // canVerify reports whether a probe can tell if the backend works.
 func (b *Backend) canVerify() bool { return b.Probe != nil && !b.Datagrams }
 
-// Check probes all addresses of the backend at once, outside the schedule, and returns nil if one of them can be
-// reached or if nobody can tell. A failure is counted, so that the health checker follows it up.
+// Check probes all addresses of the backend at once, for the doctor command, and returns nil if one of them can be
+// reached or if the result is inconclusive. A failure is counted, so that the health checker follows it up.
 func (b *Backend) Check(ctx context.Context, timeout time.Duration) error {
 	if !b.canVerify() {
 		return nil

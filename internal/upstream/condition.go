@@ -19,16 +19,16 @@ type Health struct {
 
 // A history is the recent past of a backend.
 type history struct {
-	mu              sync.Mutex // guards what follows
-	course          outage.Course
-	lastUsed        time.Time // when a client or a probe was last seen; zero before the first evaluation
+	mu              sync.Mutex    // guards what follows
+	window          outage.Course // the last minute: Look samples the counters, and Judge derives a condition from the samples
+	lastUsed        time.Time     // when a client or a probe was last seen; zero before the first evaluation
 	excusedUntil    time.Time
 	resolved        bool // its name has had an address
 	unresolvedSince time.Time
 	health          Health
 }
 
-// idleInterval is how long a backend of a watched pool may go without a client before it is probed.
+// idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle.
 const idleInterval = 10 * time.Second
 
 // Health returns the result of the latest [Backend.Evaluate].
@@ -38,7 +38,8 @@ func (b *Backend) Health() Health {
 	return b.history.health
 }
 
-// Excuse keeps failures out of the backend's condition until the given time, because their cause lies elsewhere.
+// Excuse keeps failures out of the backend's condition until the given time, because their cause lies elsewhere, such
+// as a reverse tunnel that is missing and has its own alarm.
 func (b *Backend) Excuse(until time.Time) {
 	b.history.mu.Lock()
 	defer b.history.mu.Unlock()
@@ -48,32 +49,33 @@ func (b *Backend) Excuse(until time.Time) {
 // Evaluate updates the backend's [Health] from its statistics, and requests a probe if these leave a doubt. The owner
 // of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
-	f, totals, h := b.Figures(), b.Totals(b.HTTP), &b.history
+	stats, totals, h := b.Figures(), b.Totals(b.HTTP), &b.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if now.Before(h.excusedUntil) {
-		h.course, h.health, h.lastUsed = outage.Course{}, Health{}, cmp.Or(h.lastUsed, now)
-		h.course.Look(now, totals)
+		h.window, h.health, h.lastUsed = outage.Course{}, Health{}, cmp.Or(h.lastUsed, now)
+		h.window.Look(now, totals)
 		return
 	}
-	isFirst, used := h.lastUsed.IsZero(), h.course.Look(now, totals)
-	if isFirst && !f.Up { // the previous process has left it so
-		h.course.Add(outage.Spell{At: now, Failed: 1})
+	isFirst, used := h.lastUsed.IsZero(), h.window.Look(now, totals)
+	if isFirst && !stats.Up { // the previous process saw it fail
+		h.window.Add(outage.Spell{At: now, Failed: 1})
 	}
 	if isFirst || used {
 		h.lastUsed = now
 	}
 	h.resolved = h.resolved || len(b.Addrs()) > 0
-	h.health = h.summarize(now, f.Error, b.HTTP)
+	h.health = h.summarize(now, stats.Error, b.HTTP)
 	if !b.canVerify() {
 		return
 	}
-	switch checker := &b.pool.health; {
-	case h.course.Fails() && f.Shows, // one failure may be a mishap, and the next client may be hours away
-		f.ErrorAt.After(h.lastUsed), // it has closed connections, and nobody has come since
-		checker.isWatched() && now.Sub(h.lastUsed) >= idleInterval:
+	checker, reproducible := &b.pool.health, stats.Shows // a probe would meet the last error too
+	switch {
+	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
+		stats.ErrorAt.After(h.lastUsed), // it has closed connections, and no client has tried it since
+		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
 		checker.request(b, checkHealth)
-	case b.HTTP && h.course.Late(): // the server may be slow, or the requests long polls
+	case b.HTTP && h.window.Late(): // the server may be slow, or the requests long polls
 		checker.request(b, checkLatency)
 	}
 }
@@ -83,7 +85,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 		h.unresolvedSince = cmp.Or(h.unresolvedSince, now)
 		return Health{outage.Down, h.unresolvedSince, outage.ErrUnknownName.Error()}
 	}
-	condition, since := h.course.Judge(now, isHTTP)
+	condition, since := h.window.Judge(now, isHTTP)
 	switch condition {
 	case outage.Faulty:
 		return Health{condition, since, "it answers most requests with a status of 500 or more"}
@@ -97,15 +99,16 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed time.Duration) {
 	if elapsed >= outage.LateTime {
 		b.history.mu.Lock()
-		b.history.course.Waited(time.Now())
+		b.history.window.Waited(time.Now())
 		b.history.mu.Unlock()
 	}
-	// A server on localhost that listens on [::1] alone is well.
+	// A backend works if any of its addresses does: a server on localhost may listen on [::1] alone.
 	worksElsewhere := slices.ContainsFunc(b.endpoints(), func(other *Endpoint) bool { return other != e && !other.down.Load() })
 	if why == checkLatency && !b.pool.o.ActiveChecks || err != nil && worksElsewhere {
 		return
 	}
 	b.Probed(err)
+	// A routine probe does not end an outage that only clients can see, such as a rejected handshake.
 	if err == nil && (why == checkHealth || e.down.Load() && b.Figures().Shows) {
 		b.Works()
 	}

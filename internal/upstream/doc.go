@@ -22,7 +22,10 @@
 //	sticky.go     how a client is recognized, for sticky sessions
 //	queue.go      clients that wait for a free endpoint
 //	health.go     which endpoints are probed, and when
-//	condition.go  the summary of a backend's recent past that alarms report
+//	condition.go  the summary of a backend's recent past that alarms report; it does not affect routing
+//	snapshot.go   what a new process inherits
+//
+// Every gateway of a cluster (a member) has its own pools. They share no state, but hash clients alike.
 //
 // The package opens no connections itself: callers dial, and supply the probe. Acquiring and releasing a lease neither
 // locks nor allocates unless an attempt fails or clients are waiting.

@@ -42,7 +42,7 @@ type probeState struct {
 	last, next time.Time
 	failures   int // of probes in a row
 	upSince    time.Time
-	downs      int // how often it was marked down
+	generation int // raised by markDown, so that a probe which began earlier cannot mark it up
 	requested  probeRequest
 	inFlight   bool
 	confirmed  bool // a probe has failed since it was marked down
@@ -89,7 +89,7 @@ func (h *healthChecker) markDown(e *Endpoint, delay time.Duration) {
 		delay = minBackoff
 	}
 	s.next, s.failures, s.confirmed = now.Add(min(delay, h.pool.o.MaxBackoff)), 0, false
-	s.downs++
+	s.generation++
 	h.mu.Unlock()
 	h.changed()
 }
@@ -178,10 +178,13 @@ func (h *healthChecker) reportAvailability() {
 	}
 }
 
+// isUntested reports whether e counts as up only because nothing is known about it yet.
 func (h *healthChecker) isUntested(e *Endpoint) bool { return !h.restored && e.probe.last.IsZero() }
 
-// isWatched reports whether anybody needs to know the health of the pool while no clients come.
-func (h *healthChecker) isWatched() bool { return h.pool.o.OnAvailability != nil || h.monitored.Load() }
+// probesWhenIdle reports whether the health of the pool must be known while no clients come.
+func (h *healthChecker) probesWhenIdle() bool {
+	return h.pool.o.OnAvailability != nil || h.monitored.Load()
+}
 
 // needsProbe reports whether e is on the schedule. The only endpoint of a pool is tested by its clients, unless they wait.
 func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
@@ -191,9 +194,9 @@ func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	case h.pool.o.ActiveChecks || e.probe.requested != noRequest:
 		return true
 	case e.down.Load():
-		return !isOnly || h.isWatched() || h.pool.Waiting() > 0
+		return !isOnly || h.probesWhenIdle() || h.pool.Waiting() > 0
 	}
-	return h.monitored.Load() && e.probe.last.IsZero() || h.isWatched() && h.isUntested(e)
+	return h.monitored.Load() && e.probe.last.IsZero() || h.probesWhenIdle() && h.isUntested(e)
 }
 
 // startProbes starts the probes that are due, and returns the time until the next. After 0, the goroutine must end.
@@ -213,7 +216,7 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 		if left <= 0 && !s.inFlight {
 			s.inFlight = true
 			before := *s
-			h.tasks.Go(func() { h.probe(e, before.downs, before.requested) })
+			h.tasks.Go(func() { h.probe(e, before.generation, before.requested) })
 		}
 		if s.inFlight {
 			left = probeTimeout // its end wakes the goroutine
@@ -226,15 +229,15 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	case sleep > 0:
 	case len(h.wakeup) > 0: // something has changed since reportAvailability
 		sleep = resolveInterval
-	case len(endpoints) == 0 && (h.isWatched() || h.pool.o.ActiveChecks): // a name may resolve later
+	case len(endpoints) == 0 && (h.probesWhenIdle() || h.pool.o.ActiveChecks): // a name may resolve later
 		sleep = resolveInterval
 	}
 	h.running = sleep > 0
 	return sleep
 }
 
-// probe probes e and records the result. downs and why are those of its probeState at the start.
-func (h *healthChecker) probe(e *Endpoint, downs int, why probeRequest) {
+// probe probes e and records the result. generation and why are those of its probeState at the start.
+func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(h.ctx, probeTimeout)
 	err := e.Backend.Probe(ctx, e.Addr)
@@ -252,7 +255,7 @@ func (h *healthChecker) probe(e *Endpoint, downs int, why probeRequest) {
 	h.mu.Lock()
 	s := &e.probe
 	s.inFlight, s.requested, s.last = false, noRequest, time.Now()
-	isCurrent := s.downs == downs // otherwise a client has failed meanwhile, and markDown has set the next probe
+	isCurrent := s.generation == generation // otherwise a client has failed meanwhile, and markDown has set the next probe
 	switch {
 	case err != nil:
 		s.next = s.last.Add(backoff.Exponential(minBackoff, h.maxBackoff(), s.failures))

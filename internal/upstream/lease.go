@@ -189,7 +189,7 @@ func (l *Lease) Skip(err error) {
 // not probed at once.
 func (l *Lease) MarkStopping() { l.pool.health.markDown(l.endpoint, minBackoff) }
 
-// Idle releases the slot but keeps the connection, which waits for [Lease.Reuse].
+// Idle releases the slot but keeps the connection, as for HTTP keep-alive. Another lease may [Lease.Reuse] it.
 func (l *Lease) Idle() {
 	if !l.hasSlot {
 		return
@@ -214,6 +214,7 @@ func (l *Lease) Release() {
 	l.Idle()
 }
 
+// endAttempt reports the first outcome of a dequeued client to the wait queue; later calls do nothing.
 func (l *Lease) endAttempt(o outcome) {
 	if l.dequeued {
 		l.dequeued = false

@@ -35,7 +35,7 @@ type Pool struct {
 
 	resolved  atomic.Pointer[resolution]
 	resolving sync.Mutex    // held while resolved is replaced; nobody waits for it
-	round     atomic.Uint64 // the turn of the endpoint that was picked last; see Endpoint.turn
+	round     atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 
 	queue  waitQueue
 	health healthChecker
