@@ -1,0 +1,65 @@
+package session
+
+import "slices"
+
+// A list holds the conversations of one loop in pages: a single array that grows by copying would leave more garbage
+// than all entries take.
+type list struct {
+	pages   []*[pageSize]Conversation
+	n       int
+	cursors []*Cursor // those that are open
+}
+
+const pageSize = 512
+
+func (l *list) at(i int) *Conversation { return &l.pages[i/pageSize][i%pageSize] }
+
+func (l *list) put(i int, c Conversation) {
+	*l.at(i) = c
+	c.entry().index = int32(i)
+}
+
+func (l *list) add(c Conversation) {
+	if l.n == len(l.pages)*pageSize {
+		l.pages = append(l.pages, new([pageSize]Conversation))
+	}
+	l.put(l.n, c)
+	l.n++
+}
+
+// remove takes e off the list. The gap moves up past each cursor to the end, so that no conversation crosses a cursor.
+func (l *list) remove(e *Entry, o *origins) {
+	gap := int(e.index)
+	fillFrom := func(i int) {
+		if i != gap {
+			l.put(gap, *l.at(i))
+			o.set(int32(gap), o.at(int32(i)))
+			gap = i
+		}
+	}
+	if len(l.cursors) > 1 {
+		slices.SortFunc(l.cursors, func(a, b *Cursor) int { return a.left - b.left })
+	}
+	for _, c := range l.cursors {
+		if c.left > int(e.index) {
+			c.left--
+			fillFrom(c.left)
+		}
+	}
+	l.n--
+	fillFrom(l.n)
+	*l.at(l.n), e.index = nil, -1
+	o.set(int32(l.n), 0)
+}
+
+// Swap exchanges the places of two listed conversations. When a new conversation replaces an old one, Swap before the
+// old one is removed lets exactly those walks visit the new one that have not yet visited the old one.
+func (w *Worker) Swap(a, b Conversation) {
+	i, j := a.entry().index, b.entry().index
+	w.conversations.put(int(i), b)
+	w.conversations.put(int(j), a)
+	o := &w.origins
+	ofA, ofB := o.at(i), o.at(j)
+	o.set(i, ofB)
+	o.set(j, ofA)
+}

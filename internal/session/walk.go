@@ -1,0 +1,105 @@
+package session
+
+import (
+	"context"
+	"iter"
+	"slices"
+)
+
+// PerTurn is the number of conversations that a long job handles in one turn of a loop. If each takes a write to a
+// socket, the turn lasts about 4 ms.
+const PerTurn = 256
+
+// A Cursor iterates over the conversations that a worker had when the cursor was opened, across any number of turns. It
+// returns each exactly once, unless that has ended before, and none that was added later. It belongs to the worker's loop.
+type Cursor struct {
+	list *list
+	left int // the conversations below this index are still to come
+}
+
+// Cursor opens a cursor. It must be read to its end or closed: each open cursor makes Remove a little slower.
+func (w *Worker) Cursor() *Cursor {
+	l := &w.conversations
+	c := &Cursor{l, l.n}
+	l.cursors = append(l.cursors, c)
+	return c
+}
+
+// Next returns the next conversation. At the end it closes the cursor and returns nil.
+func (c *Cursor) Next() Conversation {
+	if c.left == 0 {
+		c.Close()
+		return nil
+	}
+	c.left--
+	return *c.list.at(c.left)
+}
+
+// Close ends the iteration. It may be called more than once.
+func (c *Cursor) Close() {
+	c.left = 0
+	c.list.cursors = slices.DeleteFunc(c.list.cursors, func(other *Cursor) bool { return other == c })
+}
+
+// All yields each conversation of the loop in this turn, the latest first. Conversations may end meanwhile. A loop that
+// serves clients uses [Worker.Walk] instead.
+func (w *Worker) All() iter.Seq[Conversation] {
+	return func(yield func(Conversation) bool) {
+		cursor := w.Cursor()
+		defer cursor.Close()
+		for c := cursor.Next(); c != nil; c = cursor.Next() {
+			if !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// Walk calls visit for the conversations of a new [Cursor] until visit returns false: for [PerTurn] of them at once, and
+// for as many in each later turn. Then it calls done, which may be nil. visit may add and remove conversations. If it
+// panics, the walk continues with the next conversation.
+func (w *Worker) Walk(visit func(Conversation) bool, done func()) {
+	cursor := w.Cursor()
+	var step func()
+	step = func() {
+		ended := false
+		defer func() {
+			if !ended {
+				w.Loop.Post(step)
+			}
+		}()
+		for i := 0; i < PerTurn && !ended; i++ {
+			c := cursor.Next()
+			ended = c == nil || !visit(c)
+		}
+		if ended {
+			cursor.Close()
+			if done != nil {
+				done()
+			}
+		}
+	}
+	step()
+}
+
+// WalkAll runs [Worker.Walk] on all workers concurrently and waits for the walks. When visit returns false, only the walk
+// of that worker ends. When ctx ends, so do the walks, but visit may still be running as WalkAll returns. It must not be
+// called on a loop.
+func WalkAll(ctx context.Context, workers []*Worker, visit func(*Worker, Conversation) bool) error {
+	done := make(chan struct{}, len(workers))
+	for _, w := range workers {
+		posted := w.Loop.Post(func() {
+			w.Walk(func(c Conversation) bool { return ctx.Err() == nil && visit(w, c) }, func() { done <- struct{}{} })
+		})
+		if !posted {
+			return ErrStopped
+		}
+	}
+	for range workers {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
