@@ -245,6 +245,11 @@ type KeptTLS struct {
 	Chain   []byte // verified certificates of the client, its own first, in DER
 }
 
+// IsExtended reports whether k has a cipher suite that version 1 of the snapshot lacks. k may be nil.
+func (k *KeptTLS) IsExtended() bool {
+	return k != nil && k.Suite != tls.TLS_AES_128_GCM_SHA256 && k.Suite != tls.TLS_CHACHA20_POLY1305_SHA256
+}
+
 // A KeptSecret protects one direction.
 type KeptSecret struct {
 	Secret [secretSize]byte

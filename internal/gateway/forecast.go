@@ -8,7 +8,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 
-	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/report"
@@ -18,21 +17,6 @@ import (
 	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/wsproto"
 )
-
-// An Outlook is what a gateway that has been built would do if it started. The new process of a
-// process describes it to the present one, which may be of another release: fields may be added,
-// and none changes its meaning.
-type Outlook struct {
-	Release   string
-	Config    conf.Files // what was read
-	Faults    string     // what 'kzfast check' says, if that is why there is no gateway
-	Services  []ServiceOutlook
-	Realms    map[string]*keptRealm
-	Addresses []string          // where it would listen
-	Invalid   map[string]string // why clients would refuse its certificate, by host
-	Meetings  []tunnels.Outlook
-	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
-}
 
 // A ServiceOutlook is a service of an [Outlook].
 type ServiceOutlook struct {

@@ -20,16 +20,26 @@ import (
 // replace puts that in the place of this one, with these files open. If it returns, with an error, this
 // process goes on, without the connections that a reload ends: see snapshot. number is that of the reload.
 func (g *Gateway) HandOver(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
-	return newHandover(g).run(ctx, number, config, replace)
+	return g.Upgrade(ctx, number, &Outlook{Config: config}, replace)
+}
+
+// Upgrade is HandOver to the program that has described itself by next.
+func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, replace func(state []byte, files []int) error) error {
+	h := newHandover(g)
+	h.downgrade = next.isDowngrade()
+	return h.run(ctx, number, next.Config, replace)
 }
 
 // A handover is the old process's side of a reload.
 type handover struct {
 	*Gateway
-	sockets accept.Handover
+	sockets   accept.Handover
+	downgrade bool // see [Outlook.isDowngrade]
 }
 
-func newHandover(g *Gateway) handover { return handover{g, accept.Handover{Listeners: g.listeners}} }
+func newHandover(g *Gateway) handover {
+	return handover{Gateway: g, sockets: accept.Handover{Listeners: g.listeners}}
+}
 
 func (g handover) run(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
 	defer g.management.pause()()
@@ -41,6 +51,9 @@ func (g handover) run(ctx context.Context, number int64, config conf.Files, repl
 	s := &state{
 		Format: int(formats.State.Writes), Release: g.given.Version, Config: config, Previous: g.cfg.Files(), Number: number,
 		Closed: make(map[string]int), Realms: realmsOf(g.cfg),
+	}
+	if !g.downgrade {
+		s.Format = int(formats.State.Reads)
 	}
 	defer g.listeners.Engine.HoldAccept()()
 	evictSessions(ctx, g.traffic.Sessions, s.Closed)

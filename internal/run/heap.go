@@ -64,3 +64,9 @@ func heap() (allocated, live uint64) {
 	metrics.Read(s)
 	return s[0].Value.Uint64(), s[1].Value.Uint64()
 }
+
+// relaxCollector keeps the collector out of the pause of an upgrade, until restore is called.
+func relaxCollector() (restore func()) {
+	percent := debug.SetGCPercent(-1)
+	return func() { debug.SetGCPercent(percent) }
+}
