@@ -1,0 +1,62 @@
+package memory
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"strconv"
+)
+
+// A reader reads the kernel's small text files into one buffer, because it does so for as long as
+// the process lives.
+type reader struct {
+	buf [8 << 10]byte
+}
+
+// read returns the start of a file, valid until the next call. A file that is missing or hidden is
+// empty: which files exist depends on the kernel's version and options.
+func (r *reader) read(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	n, err := f.ReadAt(r.buf[:], 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return r.buf[:n], nil
+}
+
+// readNumber reads a file with one number. It returns otherwise for a file without one, such as "max".
+func (r *reader) readNumber(path string, otherwise int64) (int64, error) {
+	text, err := r.read(path)
+	return number(text, otherwise), err
+}
+
+// field returns the number in the line that begins with name, or 0.
+func field(text []byte, name string) int64 {
+	for line := range bytes.Lines(text) {
+		if key, value, _ := bytes.Cut(line, []byte(" ")); string(key) == name {
+			return number(value, 0)
+		}
+	}
+	return 0
+}
+
+func number(text []byte, otherwise int64) int64 {
+	word, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte(" "))
+	if len(word) == 0 || word[0] < '0' || word[0] > '9' {
+		return otherwise
+	}
+	n, err := strconv.ParseInt(string(word), 10, 64)
+	if err != nil {
+		return otherwise
+	}
+	return n
+}

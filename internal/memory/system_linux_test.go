@@ -1,0 +1,97 @@
+package memory
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const mib = 1 << 20
+
+// fakeSystem makes a system of files. In their texts, DIR stands for the directory that holds them.
+func fakeSystem(t *testing.T, files map[string]string) (s *system, dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for name, text := range files {
+		write(t, filepath.Join(dir, name), strings.ReplaceAll(text, "DIR", dir))
+	}
+	if err := os.Symlink("1", filepath.Join(dir, "self")); err != nil {
+		t.Fatal(err)
+	}
+	s = new(system)
+	if err := s.find(dir); err != nil {
+		t.Fatal(err)
+	}
+	return s, dir
+}
+
+func write(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+const mountV2 = "30 23 0:26 / DIR/fs rw - cgroup2 cgroup2 rw\n"
+
+func TestTightestLimitIsReported(t *testing.T) {
+	const own, sockets = 5 * mib, 1024
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  Usage
+	}{
+		"version 2 without page cache and dentries": {map[string]string{
+			"1/cgroup": "0::/\n", "1/mountinfo": mountV2,
+			"fs/memory.max": "67108864\n", "fs/memory.high": "max\n", "fs/memory.current": "62914560\n",
+			"fs/memory.stat": "file_mapped 2097152\ninactive_file 20971520\nactive_file 12582912\nslab_reclaimable 11796480\n",
+		}, Usage{Source: ControlGroup, Limit: 64 * mib, Used: 20 * mib}},
+		"memory.high": {map[string]string{
+			"1/cgroup": "0::/\n", "1/mountinfo": mountV2,
+			"fs/memory.max": "max\n", "fs/memory.high": "33554432\n", "fs/memory.current": "1048576\n",
+		}, Usage{Source: ControlGroup, Limit: 32 * mib, Used: mib}},
+		"a parent that others have filled": {map[string]string{
+			"1/cgroup": "0::/pod/app\n", "1/mountinfo": mountV2,
+			"fs/pod/app/memory.max": "67108864\n", "fs/pod/app/memory.current": "1048576\n",
+			"fs/pod/memory.max": "134217728\n", "fs/pod/memory.current": "125829120\n",
+		}, Usage{Source: ControlGroup, Limit: 128 * mib, Used: 120 * mib}},
+		"version 1 in a container, with socket buffers": {map[string]string{
+			"1/cgroup":                 "4:memory:/docker/a b\n0::/\n",
+			"1/mountinfo":              mountV2 + `40 36 0:36 /docker/a\040b DIR/v1 rw - cgroup cgroup rw,memory` + "\n",
+			"v1/memory.usage_in_bytes": "41943040\n", "v1/memory.kmem.usage_in_bytes": "5242880\n", "v1/memory.kmem.tcp.usage_in_bytes": "3145728\n",
+			"v1/memory.stat": "inactive_file 1\nhierarchical_memory_limit 67108864\ntotal_inactive_file 10485760\n",
+		}, Usage{Source: ControlGroup, Limit: 64 * mib, Used: 33 * mib}},
+		"a machine with less free than the group": {map[string]string{
+			"1/cgroup": "0::/\n", "1/mountinfo": mountV2, "fs/memory.max": "67108864\n",
+			"meminfo": "MemTotal:        1048576 kB\nMemFree:            1024 kB\nMemAvailable:      24576 kB\n",
+		}, Usage{Source: Machine, Limit: 1024 * mib, Used: 1000 * mib}},
+		"no control groups": {map[string]string{
+			"meminfo": "MemTotal:        1048576 kB\nMemAvailable:     524288 kB\n",
+		}, Usage{Source: Machine, Limit: 1024 * mib, Used: 512 * mib}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _ := fakeSystem(t, c.files)
+			if got, err := s.read(own, sockets); got != c.want || err != nil {
+				t.Errorf("got %+v, %v; want %+v", got, err, c.want)
+			}
+		})
+	}
+}
+
+func TestHiddenMeminfoCountsOnlyTheProcess(t *testing.T) {
+	s, _ := fakeSystem(t, nil)
+	if got, err := s.read(5*mib, 0); err != nil || got.Used != 5*mib || got.Limit != s.limit || got.Limit == 0 {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestLimitSetLaterIsFollowed(t *testing.T) {
+	s, dir := fakeSystem(t, map[string]string{"1/cgroup": "0::/\n", "1/mountinfo": mountV2, "fs/memory.max": "max\n"})
+	write(t, filepath.Join(dir, "fs/memory.max"), "67108864\n")
+	if got, err := s.read(0, 0); err != nil || got.Limit != 64*mib {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
