@@ -36,6 +36,7 @@ type Passage struct {
 	Loop      *engine.Loop // of Listeners
 	Panics    *panics.Catcher
 	Tunnelled func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
+	Downgrade bool              // the next program reads only version 1 of the snapshot
 
 	Incomplete bool // KeepRest has found work for [Passage.EndLeftovers]
 
@@ -64,7 +65,8 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 		case *engine.Conn:
 			s.Conn, ok = at.Keep()
 		case *engine.TLS:
-			if s.Conn, ok = at.Keep(); !ok {
+			s.Conn, ok = at.Keep()
+			if ok = ok && !(p.Downgrade && s.Conn.TLS.IsExtended()); !ok {
 				p.Refused = tls.VersionName(at.ConnectionState().Version)
 			}
 		case *datagrams.BackEnd:
@@ -86,6 +88,9 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 	}
 	return len(p.Streams) - 1, ok
 }
+
+// IsDowngrade reports whether requests in flight must stay out of the snapshot.
+func (p *Passage) IsDowngrade() bool { return p.Downgrade }
 
 // Continue implements [session.Passage].
 func (p *Passage) Continue(number int, open func(session.Transport) session.Handler) {
