@@ -65,7 +65,7 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes *kep
 // keepLoop takes the snapshot of a loop, on its goroutine.
 func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes *kept.Routes) (err error) {
 	w := g.listeners.Workers[l.Index()]
-	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, w.Count())}
+	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, w.Count()), Downgrade: g.downgrade}
 	k := loopState{
 		keptLoop:      keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.NumberOf)},
 		services:      g.services.keepLoop(w.Worker, p),

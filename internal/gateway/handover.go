@@ -34,14 +34,19 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, repl
 type handover struct {
 	*Gateway
 	sockets   accept.Handover
-	downgrade bool // see [Outlook.isDowngrade]
+	downgrade bool            // see [Outlook.isDowngrade]
+	overdue   map[uint32]bool // the requests that finishRequests has given up on
 }
 
 func newHandover(g *Gateway) handover {
-	return handover{Gateway: g, sockets: accept.Handover{Listeners: g.listeners}}
+	return handover{Gateway: g, sockets: accept.Handover{Listeners: g.listeners}, overdue: make(map[uint32]bool)}
 }
 
 func (g handover) run(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
+	defer g.finishRequests(ctx)()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	defer g.management.pause()()
 	defer g.holdRequests(ctx)()
 	if ctx.Err() != nil { // a shutdown, which gives the requests in flight more time than a reload
@@ -96,18 +101,6 @@ func (g handover) run(ctx context.Context, number int64, config conf.Files, repl
 		return fmt.Errorf("state not written: %w", err)
 	}
 	return replace(b.Bytes(), files)
-}
-
-// holdRequests has new requests wait until goOn is called, and gives those in flight [accept.HandoverGrace] to finish.
-// Operators' streams leave in order and come back.
-func (g handover) holdRequests(ctx context.Context) (goOn func()) {
-	deadline := time.Now().Add(accept.HandoverGrace)
-	release := g.sockets.Hold(ctx, g.management.visits.end)
-	awaitEnd(ctx, g.traffic.Sessions, findDoomed(ctx, g.traffic.Sessions, true), deadline)
-	return func() {
-		g.management.visits.begin(g.tasks.Ctx)
-		release()
-	}
 }
 
 // keepKnowledge describes what this gateway knows besides its conversations, while the loops run.

@@ -41,6 +41,9 @@ func (l *loopState) files() (list []int) {
 			list = append(list, fd)
 		}
 	}
+	for i := range l.conversations {
+		list = append(list, filesOf(l.conversations[i].What)...)
+	}
 	for _, s := range l.services {
 		list = append(list, filesOf(s.What)...)
 	}
