@@ -34,13 +34,16 @@ func TestNobodyIsIntroduced(t *testing.T) {
 			return len(s.nodes[memName(by)].Members()) == len(others)+1
 		}
 		s.within(5*time.Second, "those who name each other are members", func() bool { return knows(1, 2, 3) && knows(2, 1, 3) && knows(3, 1, 2, 4) })
+		// Members 1 and 2 learn of 4 only in a push/pull with 3, and memberlist picks the partner of each at random.
+		reports := func(by int) int { return s.nodes[memName(by)].count(Unnamed, memName(4)) }
 		time.Sleep(2 * time.Minute)
+		elapsed := 2*time.Minute + s.within(10*time.Minute, "the report is repeated", func() bool { return reports(1) >= 2 && reports(2) >= 2 })
 		if !knows(1, 2, 3) || !knows(2, 1, 3) || !knows(3, 1, 2, 4) {
 			t.Errorf("later:\n%s", s.dump())
 		}
 		for _, by := range []int{1, 2} {
-			if n := s.nodes[memName(by)].count(Unnamed, memName(4)); n < 2 || n > 4 {
-				t.Errorf("member %d reported the one that it does not name %d times in 2 minutes", by, n)
+			if n := reports(by); n > 2+int(elapsed/time.Minute) {
+				t.Errorf("member %d reported the one that it does not name %d times in %v", by, n, elapsed)
 			}
 			if n := s.nodes[memName(by)].count(Gone, memName(3)); n > 0 {
 				t.Errorf("member %d lost another one %d times", by, n)

@@ -498,11 +498,19 @@ func TestDoorOverTLS(t *testing.T) {
 		port := freeport.New(t)
 		g := start(t, "<security>"+store(t, "keystore", id)+store(t, "truststore", id)+"</security>"+
 			echoAt("echo", "wss://"+hostPort(ip, port)+"/echo", "<ssl.verify-client>"+verify+"</ssl.verify-client>"))
-		for range 3 {
-			if err := g.members.Reach.Try(balance.Door{Host: ip, Port: uint16(port), Secure: true}); err != nil {
-				t.Errorf("ssl.verify-client %s: %v", verify, err)
+		// A check allows half a second, which a TLS handshake exceeds while other tests have the CPUs.
+		eventually(t, "three checks in a row pass with ssl.verify-client "+verify, func() bool {
+			for range 3 {
+				err := g.members.Reach.Try(balance.Door{Host: ip, Port: uint16(port), Secure: true})
+				if os.IsTimeout(err) {
+					return false
+				}
+				if err != nil {
+					t.Fatalf("ssl.verify-client %s: %v", verify, err)
+				}
 			}
-		}
+			return true
+		})
 		stopped := testkit.Must(net.Listen("tcp", hostPort(ip, 0)))
 		defer stopped.Close()
 		if err := g.members.Reach.Try(balance.Door{Host: ip, Port: uint16(stopped.Addr().(*net.TCPAddr).Port), Secure: true}); err == nil {
