@@ -213,13 +213,14 @@ func (h *served) Data(p []byte) {
 		return
 	}
 	body, at := http1.BodyOf(&h.req), n
-	h.content, h.ending = nil, nil
+	var pieces [][]byte // joined once at the end, since each call parses all of raw again
+	h.ending = nil
 	for !body.Done() && at < len(h.raw) {
 		data, m, err := body.Next(h.raw[at:])
 		if err != nil {
 			panic(fmt.Errorf("%w: %q", err, h.raw[at:]))
 		}
-		h.content, at = append(h.content, data...), at+m
+		pieces, at = append(pieces, data), at+m
 		if h.ending = nil; len(data) == 0 {
 			h.ending = h.raw[at-m : at]
 		}
@@ -229,6 +230,7 @@ func (h *served) Data(p []byte) {
 		if at != len(h.raw) {
 			panic(fmt.Sprintf("behind the request stands %q", h.raw[at:]))
 		}
+		h.content = bytes.Join(pieces, nil)
 		h.serve(h)
 	}
 }
