@@ -59,6 +59,7 @@ type Service struct {
 	index    *feedIndex          // nil when nobody comes back to its place
 
 	subscribers atomic.Int32 // of all hubs
+	held        atomic.Bool  // a snapshot is due, which needs all bursts delivered
 
 	dropped atomic.Int64 // bursts that a slow subscriber missed
 	cut     atomic.Int64 // subscribers cut as too slow
@@ -191,11 +192,7 @@ func (s *Service) hand(p *parcel, from *flow) {
 			continue
 		}
 		p.left.Add(1)
-		posted := w.Loop.Post(func() {
-			defer p.arrived()
-			s.hub(w).deliver(&p.Shared)
-		})
-		if !posted {
+		if !w.Loop.Post(func() { s.hub(w).deliver(p) }) {
 			p.arrived()
 		}
 	}

@@ -9,6 +9,10 @@
 // one task; a subscriber costs one write per burst, whatever the number of
 // messages in it, and nothing is allocated for it.
 //
+// A hub serves a few hundred subscribers in one turn of its loop. The bursts that
+// arrive during such a pass are joined and share the next one, so a hub that cannot
+// keep up writes more at a time instead of falling further behind.
+//
 // A source that is faster than the loops is paused: at most about a megabyte of
 // what it has published waits to be delivered. Without subscribers messages are
 // dropped at once.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -202,8 +203,8 @@ func TestLostDelivery(t *testing.T) {
 			fn()
 		}()
 	}
-	if back.Paused || r.s.hubs[0].delivering {
-		t.Errorf("paused %v, delivering %v after a panic; want neither", back.Paused, r.s.hubs[0].delivering)
+	if back.Paused || len(r.s.hubs[0].queue) > 0 {
+		t.Errorf("paused %v, delivering %v after a panic; want neither", back.Paused, len(r.s.hubs[0].queue) > 0)
 	}
 }
 
@@ -220,8 +221,11 @@ func TestBurstAllocates(t *testing.T) {
 		for range 8 {
 			back.Handler.Data(p)
 		}
-		l.Turn()
-		l.Turn()
+		for len(l.Posts) > 0 { // without giving up the list, as a real loop does
+			fn := l.Posts[0]
+			l.Posts = slices.Delete(l.Posts, 0, 1)
+			fn()
+		}
 	}
 	got := math.Inf(1)
 	for range 50 { // under the race detector, sync.Pool drops buffers at random

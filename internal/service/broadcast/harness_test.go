@@ -145,8 +145,8 @@ func (c *client) hears(t *testing.T, name, want string) {
 }
 
 // burst is a burst of one message.
-func burst(payload string) *session.Shared {
-	m := new(session.Shared)
+func burst(payload string) *parcel {
+	m := new(parcel)
 	m.Add(wsproto.OpBinary, []byte(payload))
 	return m
 }

@@ -9,9 +9,9 @@ import (
 // A hub is the subscribers of one loop. It belongs to that loop, but for
 // count.
 type hub struct {
-	subs  []*subscriber // nil where one ended during the delivery under way
-	from  gatherer      // messages of its clients, when these are broadcast
-	count atomic.Int32  // of subs; safe for any goroutine
+	subs  []*subscriber
+	from  gatherer     // messages of its clients, when these are broadcast
+	count atomic.Int32 // of subs; safe for any goroutine
 
 	late   backlog // empty unless some are behind
 	behind int     // subscribers that are
@@ -24,72 +24,46 @@ type hub struct {
 
 	before *backlog // in which the subscribers of the old process have their positions
 
-	delivering bool
-	gaps       bool // subs has nils
+	queue    []*parcel // bursts that not all subscribers have got; the first are those of pass
+	pass     pass
+	nextTurn func() // h.deliverSlice, bound once
 }
 
 // begin prepares h for its first subscriber.
 func (h *hub) begin(s *Service, w *session.Worker) {
 	h.from.s = s
 	h.from.begin(w)
+	h.nextTurn = h.deliverSlice
 	h.window = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes)
 	h.keeps, h.pos = s.o.Resume.Bytes, session.NoPosition
 }
 
+// add subscribes s. Its first message is the one after the pass under way.
 func (h *hub) add(s *subscriber) {
-	s.index = len(h.subs)
+	s.index, s.pass = len(h.subs), h.pass.number
 	h.subs = append(h.subs, s)
 	h.count.Add(1)
 	s.s.subscribers.Add(1)
 }
 
+// remove unsubscribes s, and fills its place so that the pass under way skips nobody.
 func (h *hub) remove(s *subscriber) {
 	h.count.Add(-1)
 	s.s.subscribers.Add(-1)
-	if h.delivering {
-		h.subs[s.index] = nil
-		h.gaps = true
-		return
-	}
-	last := len(h.subs) - 1
-	h.subs[s.index] = h.subs[last]
-	h.subs[s.index].index = s.index
-	h.subs[last] = nil
-	h.subs = h.subs[:last]
-}
-
-func (h *hub) deliver(m *session.Shared) {
-	h.delivering = true
-	defer h.delivered()
-	h.advance(m)
-	switch {
-	case h.behind > 0:
-		h.late.add(m, h.window)
-	case h.keeps > 0:
-		h.late.add(m, h.keeps)
-	}
-	for i, n := 0, len(h.subs); i < n; i++ {
-		if s := h.subs[i]; s != nil {
-			s.deliver(m)
+	gap := s.index
+	fillFrom := func(i int) {
+		if i != gap {
+			h.subs[gap] = h.subs[i]
+			h.subs[gap].index, gap = gap, i
 		}
 	}
-}
-
-func (h *hub) delivered() {
-	h.delivering = false
-	if h.gaps {
-		h.compact()
+	if gap < h.pass.at {
+		h.pass.at--
+		fillFrom(h.pass.at)
 	}
-}
-
-// keep puts m, which is being delivered, into the backlog for one more subscriber
-// and gives its number.
-func (h *hub) keep(m *session.Shared) uint64 {
-	if n := len(h.late.bursts); n == 0 || h.late.bursts[n-1] != m {
-		h.late.add(m, h.window)
-	}
-	h.waits(h.late.end() - 1)
-	return h.late.end() - 1
+	fillFrom(len(h.subs) - 1)
+	h.subs[gap] = nil
+	h.subs = h.subs[:gap]
 }
 
 // waits says that one more subscriber needs the backlog, from burst number next on.
@@ -105,26 +79,14 @@ func (h *hub) caughtUp() {
 	case h.behind > 0:
 	case h.keeps == 0:
 		h.late.empty()
+		h.pass.stored = false
 	default:
 		end := h.late.end()
-		if h.delivering { // the last one
+		if h.pass.burst != nil { // the last one may be on its way
 			end--
 		}
 		for n := max(h.needed, h.late.first); n < end; n++ {
 			h.late.at(n).Forget()
 		}
 	}
-}
-
-// compact closes the gaps that a delivery has left.
-func (h *hub) compact() {
-	kept := h.subs[:0]
-	for _, s := range h.subs {
-		if s != nil {
-			s.index = len(kept)
-			kept = append(kept, s)
-		}
-	}
-	clear(h.subs[len(kept):])
-	h.subs, h.gaps = kept, false
 }

@@ -70,6 +70,7 @@ func TestBacklogIsShared(t *testing.T) {
 		}
 		for range bursts {
 			h.deliver(burst(string(make([]byte, limit/50))))
+			r.settle()
 		}
 		if n := held(); n != h.late.size || n > limit || n < limit/2 {
 			t.Errorf("drop oldest %v: %d bytes held, %d counted, limit %d", drop, n, h.late.size, limit)

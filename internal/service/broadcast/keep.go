@@ -72,8 +72,9 @@ func (k *KeptLoop) Files() (list []int) {
 	return list
 }
 
-// Hold implements [session.Holder].
+// Hold implements [session.Holder]. Until goOn is called, a hub finishes its deliveries in one turn.
 func (s *Service) Hold() (goOn func()) {
+	s.held.Store(true)
 	var held []func()
 	for _, src := range s.sources {
 		if l, ok := src.(*listener); ok {
@@ -81,6 +82,7 @@ func (s *Service) Hold() (goOn func()) {
 		}
 	}
 	return func() {
+		s.held.Store(false)
 		for _, goOn := range held {
 			goOn()
 		}

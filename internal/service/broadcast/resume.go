@@ -42,12 +42,12 @@ func (s *subscriber) seek(deadline time.Time) {
 	n, v := s.s.index.find(c, now.UnixMilli(), s.h.payload)
 	switch {
 	case v == position.Found && n < s.h.seen:
-		s.pace, s.cursor = steady, nil
+		s.pace, s.pass, s.cursor = steady, s.h.pass.number, nil
 		s.replay(n, c)
 	case v != position.Gap && now.Before(deadline):
 		s.h.from.w.Loop.After(seekInterval, func() { s.seek(deadline) })
 	default:
-		s.pace, s.cursor = steady, nil
+		s.pace, s.pass, s.cursor = steady, s.h.pass.number, nil
 		s.sendGap(max(now.UnixMilli()-c.id.At, 1))
 	}
 }

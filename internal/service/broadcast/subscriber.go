@@ -14,6 +14,7 @@ type subscriber struct {
 	ch     session.Channel
 	index  int
 	pace   pace
+	pass   uint32   // number of the latest pass that has nothing more for it
 	next   uint64   // number of the burst it gets next while it is behind
 	said   assembly // the client's messages, when these are broadcast
 	cursor *cursor  // its place, while that is looked for
@@ -40,7 +41,7 @@ func (s *subscriber) deliver(m *session.Shared) {
 	case s.pace != steady:
 	case len(m.Messages) == 0 && !s.follows(): // it only says places
 	case s.ch.Over():
-		s.pace, s.next = behind, s.h.keep(m)
+		s.pace, s.next = behind, s.h.keep()
 	default:
 		s.ch.SendShared(m)
 	}
@@ -83,7 +84,7 @@ func (s *subscriber) cutOff() {
 
 func (s *subscriber) leaveBacklog(p pace) {
 	if s.pace == behind {
-		s.pace = p
+		s.pace, s.pass = p, s.h.pass.number
 		s.h.caughtUp()
 	}
 }

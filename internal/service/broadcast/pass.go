@@ -1,0 +1,137 @@
+package broadcast
+
+import (
+	"math"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A pass takes one or more bursts to every subscriber of a hub, in as many turns of the loop as that needs.
+type pass struct {
+	burst   *session.Shared // the parcels joined; nil between passes
+	parcels int             // at the front of the hub's queue
+	number  uint32
+	at      int    // index of the next subscriber
+	stored  bool   // the backlog has the parcels,
+	first   uint64 // from this number on
+}
+
+// writeUnit is the number of bytes that take about as long to send as the system call itself.
+const writeUnit = 16 << 10
+
+// deliver queues p for all subscribers, and begins at once unless a pass is under way.
+func (h *hub) deliver(p *parcel) {
+	h.queue = append(h.queue, p)
+	if len(h.queue) == 1 {
+		h.deliverSlice()
+	}
+}
+
+// deliverSlice does one turn's share of the deliveries and posts the next. A panic costs one subscriber its burst.
+func (h *hub) deliverSlice() {
+	defer func() {
+		if len(h.queue) > 0 {
+			h.from.w.Loop.Post(h.nextTurn)
+		}
+	}()
+	budget := session.PerTurn
+	if h.from.s.held.Load() {
+		budget = math.MaxInt
+	}
+	for p := &h.pass; len(h.queue) > 0 && budget > 0; {
+		if p.burst == nil {
+			h.beginPass()
+		}
+		for cost := 1 + p.burst.Len()/writeUnit; p.at < len(h.subs) && budget > 0; budget -= cost {
+			s := h.subs[p.at]
+			if p.at++; s.pass != p.number {
+				s.pass = p.number
+				s.deliver(p.burst)
+			}
+		}
+		if p.at == len(h.subs) {
+			h.endPass()
+		}
+	}
+}
+
+// beginPass joins as many queued bursts as fit into one, so that each subscriber costs one write for all of them.
+func (h *hub) beginPass() {
+	n, room := 1, min(burstSize, h.from.s.o.MaxPending/2)-h.queue[0].Footprint()
+	for n < len(h.queue) && h.queue[n].Footprint() <= room && h.queue[n].continues(h.queue[n-1]) {
+		room -= h.queue[n].Footprint()
+		n++
+	}
+	h.pass = pass{burst: join(h.queue[:n]), parcels: n, number: h.pass.number + 1}
+	h.advance(h.pass.burst)
+	switch {
+	case h.behind > 0:
+		h.store(h.window)
+	case h.keeps > 0:
+		h.store(h.keeps)
+	}
+}
+
+func (h *hub) endPass() {
+	p := &h.pass
+	for _, delivered := range h.queue[:p.parcels] {
+		delivered.arrived()
+	}
+	h.queue = slices.Delete(h.queue, 0, p.parcels)
+	*p = pass{number: p.number}
+}
+
+// store adds the bursts of the pass to the backlog. Those of a resumable feed stay as they were published, so that all
+// loops share one replay buffer.
+func (h *hub) store(limit int) {
+	p := &h.pass
+	p.stored, p.first = true, h.late.end()
+	if p.burst.Positions == nil {
+		h.late.add(p.burst, limit)
+		return
+	}
+	for _, part := range h.queue[:p.parcels] {
+		h.late.add(&part.Shared, limit)
+	}
+}
+
+// keep leaves the bursts of the pass in the backlog for one more subscriber, and returns the number of the first.
+func (h *hub) keep() uint64 {
+	if !h.pass.stored {
+		h.store(h.window)
+	}
+	h.waits(h.pass.first)
+	return h.pass.first
+}
+
+// continues reports whether p and the parcel before it can be sent as one burst.
+func (p *parcel) continues(before *parcel) bool {
+	if p.Positions == nil || before.Positions == nil {
+		return p.Positions == before.Positions
+	}
+	return !p.Positions.Gap && !before.Positions.Gap && p.Positions.First == before.End()
+}
+
+// join returns one burst with the messages of all parcels.
+func join(parcels []*parcel) *session.Shared {
+	first := &parcels[0].Shared
+	if len(parcels) == 1 {
+		return first
+	}
+	m := &session.Shared{Copied: first.Copied}
+	if p := first.Positions; p != nil {
+		m.Positions = &session.Positions{First: p.First, At: p.At, Token: p.Token}
+	}
+	var all session.Gathering
+	for _, p := range parcels {
+		for _, message := range p.Messages {
+			all.Add(message.Op, message.Payload)
+		}
+		if m.Positions != nil {
+			m.Positions.IDs = append(m.Positions.IDs, p.Positions.IDs...)
+		}
+	}
+	all.Move(m)
+	return m
+}
