@@ -38,6 +38,8 @@ type Loop struct {
 	current    *Conn // whose handler runs; a panic resets it
 	causes     map[*Conn]error
 	tracked    map[*Conn]progress // nil unless a sweep is due
+	deferred   deferred
+	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
 	watched    map[int]func() // see Watch
 	wheel      wheel[Conn, *Conn]
@@ -175,7 +177,11 @@ func (l *Loop) dispatch(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) {
 		c.touch()
 	}
 	if (failed || netpoll.IsReadEvent(ev)) && c.flags&flagReadLater == 0 {
-		l.read(c, failed || hasEnded(ev, fl))
+		if failed || hasEnded(ev, fl) {
+			l.readEnded(c)
+		} else {
+			l.read(c, false)
+		}
 	}
 }
 

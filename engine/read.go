@@ -31,17 +31,20 @@ func (l *Loop) readLater(c *Conn) {
 		return
 	}
 	c.flags |= flagReadLater
-	l.Post(func() {
-		if c.loop.Load() != l {
-			return
-		}
-		c.flags &^= flagReadLater
-		if l.still {
-			l.unread = append(l.unread, c)
-			return
-		}
-		l.read(c, true)
-	})
+	l.Post(func() { l.readDeferred(c) })
+}
+
+// readDeferred reads a conn that has flagReadLater.
+func (l *Loop) readDeferred(c *Conn) {
+	if c.loop.Load() != l {
+		return
+	}
+	c.flags &^= flagReadLater
+	if l.still {
+		l.unread = append(l.unread, c)
+		return
+	}
+	l.read(c, true)
 }
 
 // readOnce reads, delivers, and returns the number of bytes; 0 means that there is

@@ -77,19 +77,40 @@ func (l *Loop) untrack(c *Conn) {
 	if c.flags&flagTracked != 0 {
 		c.flags &^= flagTracked
 		delete(l.tracked, c)
+		delete(l.deferred.unswept, c)
 	}
 }
 
 // sweepTracked polls the tracked conns. Events are not enough: the kernel reports a socket as writable only when much
 // of its buffer is free, and does not report at all that its last bytes were acknowledged.
 func (l *Loop) sweepTracked() {
-	conns, now := l.tracked, l.engine.elapsed()
-	l.tracked = nil // maps do not shrink
-	for c, p := range conns {
-		c.flags &^= flagTracked
+	if l.deferred.unswept != nil { // the last sweep is still under way
+		l.After(l.engine.opts.sweepInterval(), l.sweepTracked)
+		return
+	}
+	l.deferred.unswept, l.tracked = l.tracked, nil // maps do not shrink
+	l.sweepSome()
+}
+
+// sweepSome does one turn's share of a sweep, and posts itself for the rest.
+func (l *Loop) sweepSome() {
+	d := &l.deferred
+	defer func() {
+		if len(d.unswept) > 0 {
+			l.Post(l.sweepSome)
+		} else {
+			d.unswept = nil
+		}
+	}()
+	n, now := l.share(), l.engine.elapsed()
+	for c, p := range d.unswept {
+		l.untrack(c)
 		if p.check(l, c, now) {
 			l.track(c)
 			l.tracked[c] = p
+		}
+		if n--; n == 0 {
+			return
 		}
 	}
 }

@@ -49,27 +49,22 @@ func (l *Loop) tick() {
 	now := l.engine.now()
 	l.wheel.advance(now)
 	l.timers.advance(now)
-	l.fire()
+	if !l.deferred.firing {
+		l.fire()
+	}
 }
 
-// fire runs what is due. A panic leaves the rest to the task posted for it.
+// fire runs one turn's share of the timers that are due, and posts itself for the rest, also after a panic.
 func (l *Loop) fire() {
-	done := false
 	defer func() {
-		if !done {
+		if l.deferred.firing = l.wheel.isFiring() || l.timers.isFiring(); l.deferred.firing {
 			l.Post(l.fire)
+		} else if l.wheel.n == 0 && l.timers.n == 0 {
+			l.ticking.Store(false)
 		}
 	}()
-	for c := l.wheel.pop(); c != nil; c = l.wheel.pop() {
-		c.expired(l)
-	}
-	for t := l.timers.pop(); t != nil; t = l.timers.pop() {
-		t.fn()
-	}
-	done = true
-	if l.wheel.n == 0 && l.timers.n == 0 {
-		l.ticking.Store(false)
-	}
+	l.wheel.fire(l.share(), func(c *Conn) { c.expired(l) })
+	l.timers.fire(l.share(), func(t *Timer) { t.fn() })
 }
 
 // now returns the present tick.

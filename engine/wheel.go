@@ -80,7 +80,7 @@ func (w *wheel[T, P]) disarm(p *T) {
 	w.n--
 }
 
-// advance moves every entry due at or before now to the firing list.
+// advance moves the entries of all slots up to now to the firing list, in a time that does not depend on their number.
 func (w *wheel[T, P]) advance(now uint32) {
 	if now <= w.at {
 		return
@@ -94,39 +94,39 @@ func (w *wheel[T, P]) advance(now uint32) {
 	}
 	for w.at < now {
 		w.at++
-		w.sweep(&w.slots[w.at%wheelSlots], now)
+		w.splice(&w.slots[w.at%wheelSlots])
 	}
 }
 
-func (w *wheel[T, P]) sweep(head *T, now uint32) {
-	p := P(head).wheelLink().next
+// splice appends the list at head to the firing list.
+func (w *wheel[T, P]) splice(head *T) {
+	slot, firing := P(head).wheelLink(), P(&w.firing).wheelLink()
+	if slot.next == head {
+		return
+	}
+	P(firing.prev).wheelLink().next, P(slot.next).wheelLink().prev = slot.next, firing.prev
+	P(slot.prev).wheelLink().next, firing.prev = &w.firing, slot.prev
 	w.reset(head)
-	for p != head {
-		next := P(p).wheelLink().next
-		due := P(p).wheelDue()
-		if due <= now {
-			w.insert(&w.firing, p)
-		} else {
-			w.insert(&w.slots[due%wheelSlots], p)
-		}
-		p = next
-	}
 }
 
-// pop takes one entry off the firing list, nil when it is empty. An entry whose due
-// tick was moved to a later one since it got there goes back to its slot.
-func (w *wheel[T, P]) pop() *T {
-	for {
+func (w *wheel[T, P]) isFiring() bool { return P(&w.firing).wheelLink().next != &w.firing }
+
+// skipsPerFiring is how many entries go back to their slots in about the time that one takes to fire.
+const skipsPerFiring = 16
+
+// fire calls fn for up to n entries of the firing list. An entry that is due in a later revolution, or was moved to a
+// later tick, goes back to its slot instead.
+func (w *wheel[T, P]) fire(n int, fn func(*T)) {
+	for skips := 0; w.isFiring() && skips/skipsPerFiring < n; {
 		p := P(&w.firing).wheelLink().next
-		if p == &w.firing {
-			return nil
-		}
 		w.disarm(p)
-		due := P(p).wheelDue()
-		if due <= w.at {
-			return p
+		if due := P(p).wheelDue(); due > w.at {
+			skips++
+			w.n++
+			w.insert(&w.slots[due%wheelSlots], p)
+		} else {
+			n--
+			fn(p)
 		}
-		w.n++
-		w.insert(&w.slots[due%wheelSlots], p)
 	}
 }

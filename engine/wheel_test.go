@@ -40,7 +40,7 @@ func TestWheelModel(t *testing.T) {
 		case 3:
 			now += uint32(r.IntN(40))
 			w.advance(now)
-			for p := w.pop(); p != nil; p = w.pop() {
+			for p := pop(&w); p != nil; p = pop(&w) {
 				d, armed := due[p]
 				if !armed || d > now {
 					t.Fatalf("tick %d: fired one due at %d (armed %v)", now, d, armed)
@@ -209,21 +209,29 @@ func TestWheelMovedWhileFiring(t *testing.T) {
 	w.arm(a, 1)
 	w.arm(b, 1)
 	w.advance(5)
-	if got := w.pop(); got != a {
+	if got := pop(&w); got != a {
 		t.Fatalf("first popped %p, want %p", got, a)
 	}
 	b.due = 60
-	if got := w.pop(); got != nil {
+	if got := pop(&w); got != nil {
 		t.Fatal("popped at tick 5 what is due at 60")
 	}
 	late := &Timer{due: 5}
 	w.arm(late, 6)
 	w.advance(7)
-	if got := w.pop(); got != late {
+	if got := pop(&w); got != late {
 		t.Fatal("what was due before it was armed does not fire with the next tick")
 	}
 	w.advance(60)
-	if got := w.pop(); got != b {
+	if got := pop(&w); got != b {
 		t.Fatal("the moved entry is lost")
 	}
+}
+
+// pop fires one entry, and returns it; nil when none is due.
+func pop(w *wheel[Timer, *Timer]) (fired *Timer) {
+	for fired == nil && w.isFiring() {
+		w.fire(1, func(p *Timer) { fired = p })
+	}
+	return fired
 }
