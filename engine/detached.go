@@ -4,8 +4,10 @@ package engine
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -55,7 +57,8 @@ type detachedTLS struct {
 
 	writing sync.Mutex // held during Write, for what follows
 	out     []byte
-	broken  error // a write failed: the peer understands nothing that follows
+	broken  error  // a write failed: the peer understands nothing that follows
+	unsent  []byte // the end of out, if that write has timed out
 
 	mu      sync.Mutex // locked last, for what follows
 	records records
@@ -120,7 +123,7 @@ func (d *detachedTLS) decrypt(p []byte) {
 	}
 }
 
-// Write implements [net.Conn].
+// Write implements [net.Conn]. After a timeout n includes what has been encrypted but not sent: [Engine.AttachTLS] sends it.
 func (d *detachedTLS) Write(p []byte) (n int, err error) {
 	d.writing.Lock()
 	defer d.writing.Unlock()
@@ -129,7 +132,12 @@ func (d *detachedTLS) Write(p []byte) (n int, err error) {
 		d.mu.Lock()
 		d.out = d.records.seal(&d.keys.tx, d.out[:0], p[:k])
 		d.mu.Unlock()
-		if _, d.broken = d.Conn.Write(d.out); d.broken == nil {
+		var sent int
+		sent, d.broken = d.Conn.Write(d.out)
+		if errors.Is(d.broken, os.ErrDeadlineExceeded) {
+			d.unsent = d.out[sent:]
+		}
+		if d.broken == nil || d.unsent != nil {
 			n += k
 		}
 		p = p[k:]
@@ -157,7 +165,7 @@ func (d *detachedTLS) Close() error {
 	err := d.Conn.(*detached).closeBehind(d.lastRecord(alertCloseNotify)) // ends a Read and a Write under way
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	d.broken = net.ErrClosed
+	d.broken, d.unsent = net.ErrClosed, nil
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.records.rx, d.records.tx, d.keys = direction{}, direction{}, keys{}

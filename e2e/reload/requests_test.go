@@ -118,7 +118,7 @@ func newSlowSite(t *testing.T) *slowSite {
 	s.backEnd = "http://" + l.Addr().String() + "/"
 	store, _ := harness.MakeCertificate(t, ip)
 	overTLS := func(scheme, path string) string { return harness.Elements("accept", scheme+"://"+s.secure+path) }
-	s.Member = r.Run(0, harness.Elements("kz:gateway", harness.Elements("kz:kernel.buffer", "64k"), "security", harness.Elements("keystore", harness.Elements("type", "PEM", "file", store)))+
+	s.Member = r.Run(0, harness.Elements("kz:gateway", harness.Elements("kz:kernel.buffer", "64k", "kz:drain.timeout", "2 s"), "security", harness.Elements("keystore", harness.Elements("type", "PEM", "file", store)))+
 		harness.Svc("app", "http.proxy", "http", "/app/", overTLS("https", "/app/")+harness.Elements("connect", s.backEnd), "")+
 		harness.Svc("files", "directory", "http", "/files/", overTLS("https", "/files/"), harness.Props("directory", "file://"+root))+
 		harness.Svc("echo", "echo", "ws", "/echo", overTLS("wss", "/echo"), "")+

@@ -53,9 +53,16 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	}
 	if s := x.record; s != nil {
 		s.Route, s.Status, s.Bytes, s.Duration = d.route, status, bytes, took
-		x.w.options.Served(s)
+		x.w.report(s)
 	}
 	x.since, x.record = time.Time{}, nil
+}
+
+// report passes s to the access log. A request from the old process has a record even if this one has no log.
+func (w *Worker) report(s *Served) {
+	if w.options.Served != nil {
+		w.options.Served(s)
+	}
 }
 
 // A Faults counts the requests to one port that break the protocol. Any goroutine may

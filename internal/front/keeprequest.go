@@ -49,20 +49,30 @@ func (k *KeptRequest) goOn(s *emulated, p Passage, begin func(*exchange, deliver
 		if port == nil {
 			return nil
 		}
-		x := s.w.takeExchange()
-		x.t, x.w, x.port, x.since = t, s.w, port, time.Now().Add(-k.Took)
-		if k.Recorded {
-			x.record = &Served{Method: k.Method, Path: k.Path, Agent: k.Agent, User: k.User, Client: t}
-		}
-		if len(k.Held) > 0 {
-			x.keepBytes(k.Held)
-		}
-		begin(x, delivery{
-			route: s.route, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, head: k.Head,
-			carrier: k.Carrier, cors: fieldsOf(k.CORS),
-		})
+		x := k.exchange(s.w, t, port)
+		begin(x, k.delivery(s.route))
 		return x
 	})
+}
+
+// exchange returns the exchange that has the request on t.
+func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exchange {
+	x := w.takeExchange()
+	x.t, x.w, x.port, x.since = t, w, port, time.Now().Add(-k.Took)
+	if k.Recorded {
+		x.record = &Served{Method: k.Method, Path: k.Path, Agent: k.Agent, User: k.User, Client: t}
+	}
+	if len(k.Held) > 0 {
+		x.keepBytes(k.Held)
+	}
+	return x
+}
+
+func (k *KeptRequest) delivery(r *Route) delivery {
+	return delivery{
+		route: r, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, head: k.Head,
+		carrier: k.Carrier, cors: fieldsOf(k.CORS),
+	}
 }
 
 // linesOf writes fields as header lines, and fieldsOf reads them.

@@ -1,16 +1,140 @@
 package front
 
-import "github.com/kzfast/kzfast/internal/session"
+import (
+	"time"
 
-// Keep implements [session.Keeper]. In the new process a request begins anew, if it can
-// (see [Unanswered]), and a tunnel goes on as one to another member does.
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+func init() { columns.Register("visit", new(KeptVisit)) }
+
+// A KeptVisit is the snapshot of an HTTP/1 request in flight at a site. Version 2 of the snapshot has added it. The
+// timeout for the request body is the timer of the connection, which the engine restores.
+type KeptVisit struct {
+	Request KeptRequest
+	Body    http1.KeptBody // of the request
+	Status  int            // of the response; 0 before its head
+	Head    int            // length of the request at the front of Request.Held, if it may be retried
+	Retries uint8
+
+	HTTP10, HalfClosed, Paused, Duplex, Unframed bool
+	EventSource, Relayed, Varies                 bool // see delivery
+
+	Life      time.Duration // until the login expires; 0 for never
+	EndCode   wsproto.Code  // for a WebSocket, at the end of Life
+	EndReason string
+	Expiring  bool // the response ends with the login
+
+	Visitor any // a session.KeptVisitor
+
+	user string // travels in session.Kept
+}
+
+// User returns who has logged in to send the request, for [session.Kept].User.
+func (k *KeptVisit) User() string { return k.user }
+
+// Busy is for [session.Kept].Busy: a service of another type cannot complete the request.
+func (k *KeptVisit) Busy() bool { return true }
+
+// Files returns the descriptors, other than connections, that the new process needs for the request.
+func (k *KeptVisit) Files() []int {
+	if f, ok := k.Visitor.(interface{ Files() []int }); ok {
+		return f.Files()
+	}
+	return nil
+}
+
+// Keep implements [session.Keeper]. A tunnel goes on as a relay does. A request whose visitor has no snapshot begins
+// anew if it can; see [Unanswered].
 func (v *visit) Keep(p session.Passage) (any, bool) {
-	if !v.tunnels {
+	if v.tunnels {
+		k := &KeptRelay{Client: v.RemoteAddr()}
+		if c, ok := v.visitor.(session.Claim); ok {
+			k.BackEnd = c.BackEnd()
+		}
+		return v.keep(k, &v.expiry, p)
+	}
+	visitor, ok := v.visitor.(session.Keeper)
+	if !ok || isDowngrade(p) {
 		return keepUnanswered(v.x, p)
 	}
-	k := &KeptRelay{Client: v.RemoteAddr()}
-	if c, ok := v.visitor.(session.Claim); ok {
-		k.BackEnd = c.BackEnd()
+	k := &KeptVisit{
+		Body: v.body.Keep(), Status: v.status, Head: v.kept, Retries: v.x.again, user: v.login.Principal,
+		HTTP10: v.old, HalfClosed: v.x.half, Paused: v.paused, Duplex: v.duplex, Unframed: v.unframed,
+		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}
-	return v.keep(k, &v.expiry, p)
+	if e := &v.expiry; !e.at.IsZero() {
+		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(e.at), 1), e.code, e.reason, e.stop != nil
+	}
+	if k.Request, ok = v.x.describe(&v.delivery, p); ok {
+		k.Visitor, ok = visitor.Keep(p)
+	}
+	return k, ok
+}
+
+func isDowngrade(p session.Passage) bool {
+	d, ok := p.(interface{ IsDowngrade() bool })
+	return ok && d.IsDowngrade()
+}
+
+func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
+	var v *visit
+	var visitor session.Visitor
+	p.Continue(k.Request.Stream, func(t session.Transport) session.Handler {
+		v = k.restore(w, t, p.Port(k.Request.Stream, t), about, r)
+		if kept, ok := k.Visitor.(session.KeptVisitor); ok {
+			visitor = kept.Continue(v, unwrap(r.Site), p)
+		}
+		if visitor != nil {
+			v.visitor = visitor
+		}
+		return v.x
+	})
+	farewell, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) })
+	switch {
+	case v == nil:
+		closeFiles(k.Files())
+	case v.x == nil: // the connection has ended already
+	case ends:
+		v.Close(farewell.Farewell())
+	case visitor == nil:
+		r.Lost.Add(1)
+		v.Close(wsproto.CodeServiceRestart, "")
+	}
+}
+
+// restore returns the visit of k on t, without a visitor. port is nil if nothing listens any more where t came in.
+func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *session.Kept, r *Route) *visit {
+	v := w.takeVisit()
+	w.Continue(v, about, &r.Route)
+	x := k.Request.exchange(w, t, port)
+	v.x, v.visitor, v.delivery, v.login.Principal = x, session.Lend, k.Request.delivery(r), about.User
+	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
+	v.body, v.status, v.kept = k.Body.Body(), k.Status, k.Head
+	v.whole, v.old, v.paused, v.duplex, v.unframed = v.body.Done(), k.HTTP10, k.Paused, k.Duplex, k.Unframed
+	x.at, x.again, x.half, x.unread = v, k.Retries, k.HalfClosed, !v.whole
+	if port == nil { // there are no routes for a retry or another request
+		x.port, x.again, v.close = new(Port), mostAgain, true
+	}
+	if r.Options.Tune != nil {
+		r.Tune(t)
+	}
+	if k.Life > 0 {
+		v.EndsIn(k.Life, k.EndCode, k.EndReason)
+	}
+	if k.Expiring {
+		v.expiry.arm(v, &v.Entry, loginGrace)
+	}
+	return v
+}
+
+// unwrap returns s without what limits it to the logins of its clients.
+func unwrap(s session.Site) session.Site {
+	if wrapper, ok := s.(interface{ Unwrap() session.Site }); ok {
+		return wrapper.Unwrap()
+	}
+	return s
 }

@@ -20,7 +20,7 @@ func (x *exchange) page(c *call, kind Kind, p []byte, n int) outcome {
 	case c.route.Draining.Load() && c.r.IsUpgrade() && c.r.HasToken("Upgrade", "websocket"):
 		return x.later(c.route, c.r)
 	}
-	if holds := x.w.options.Holding; holds != nil && holds(x.t) {
+	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {
 		return x.putOff(p)
 	}
 	method, path, ok := x.asSent(c)
@@ -127,8 +127,6 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 	}
 	if v.body.Done() && !c.r.HasBody() && repeatable(c.method) {
 		v.kept, rest = n, p
-	} else {
-		v.needed()
 	}
 	x.park(rest)
 	if v.busy = false; v.over {

@@ -31,7 +31,6 @@ type visit struct {
 	kept    int        // bytes of the request at the front of what the exchange holds, to begin anew
 	whole   bool       // the site has the last of the content
 	tunnels bool       // all bytes pass
-	counted bool       // see needed
 	busy    bool       // the site is being told something
 	over    bool       // and has ended the visit meanwhile
 
@@ -59,7 +58,6 @@ func (w *Worker) takeVisit() *visit {
 func (v *visit) forget(why session.End) {
 	w := v.w
 	v.expiry.disarm()
-	v.unneeded()
 	v.Ends(why)
 	w.Answered(v)
 	w.Remove(v)
@@ -171,7 +169,6 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframe
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	v.answers(101)
 	v.tunnels, v.close = true, true
-	v.unneeded()
 	protocol, _ := http1.Find(fields, "Upgrade")
 	if http1.EqualFold(protocol, "websocket") {
 		v.frames.state = passOpen
@@ -213,24 +210,8 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 // answers counts the answer, whose head leaves now.
 func (v *visit) answers(status int) {
 	v.status = status
-	v.needed()
 	v.Tally.Statuses.Count(status, 1)
 	v.Tally.Answers.Observe(time.Since(v.x.since))
-}
-
-// needed has the old process wait for the answer: the new one could not begin it anew.
-func (v *visit) needed() {
-	if !v.counted {
-		v.counted = true
-		v.w.answering.Add(1)
-	}
-}
-
-func (v *visit) unneeded() {
-	if v.counted {
-		v.counted = false
-		v.w.answering.Add(-1)
-	}
 }
 
 func (v *visit) Write(p []byte) {
@@ -315,7 +296,7 @@ func (v *visit) record() {
 		return
 	}
 	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.login.Principal, v.route, v.status, int(v.Out.Bytes), time.Since(v.x.since)
-	v.w.options.Served(s)
+	v.w.report(s)
 	v.x.record = nil
 }
 

@@ -30,8 +30,8 @@ type Options struct {
 	// Full reports that there is no room for another conversation. It is called
 	// on every loop; nil means that there always is.
 	Full func() bool
-	// Holding reports that a connection may not be lent for now: its request waits. It is
-	// called on every loop; nil means that each always may.
+	// Holding reports whether [Worker.Hold] applies to the requests of a connection. It is
+	// called on every loop; nil means that it applies to none.
 	Holding func(t session.Transport) bool
 	// ResetOnExit sets whether the kernel resets the connection, instead of closing it in order, when the process ends.
 	// nil does nothing.
@@ -108,15 +108,15 @@ type Worker struct {
 
 	redirects redirectRate
 	silent    atomic.Int32 // see Silent
-	answering atomic.Int32 // see Answering
+	holding   atomic.Bool  // see Hold
 }
 
 // Silent is the number of connections that have not brought a request yet. It is safe for any
 // goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
 
-// Answering is the number of requests at sites that could not begin anew. It is safe for any goroutine.
-func (w *Worker) Answering() int { return int(w.answering.Load()) }
+// Hold sets whether new requests for pages wait for the new process. It is safe for any goroutine.
+func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 
 // NewWorker makes the worker of loop number index.
 func NewWorker(l session.Loop, index int, o *Options) *Worker {

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// requestCut is the farewell of a request that is still in flight after [accept.HandoverGrace]. It has no close code.
+// requestCut is the farewell of a request that no snapshot can hold, and that has not finished in time. It has no close code.
 var requestCut = farewell{reason: "requests that took too long"}
 
 // closeGrace is how long a reload waits for the closing handshakes of the WebSockets that it evicts.
@@ -25,6 +26,9 @@ func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*se
 	p.Refused = ""
 	k, ok := w.Keep(c, p)
 	if ok && k != nil && k.What != nil {
+		if v, isRequest := k.What.(*front.KeptVisit); isRequest {
+			k.User = v.User()
+		}
 		return k, nil
 	}
 	p.Streams = p.Streams[:streams]
@@ -84,14 +88,17 @@ func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]doomed, de
 	for i, w := range loops {
 		for len(lists[i]) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 			tasks.Pause(ctx, 5*time.Millisecond)
-			onLoop(ctx, w, func() {
-				lists[i] = slices.DeleteFunc(lists[i], func(d doomed) bool {
-					alive, _ := d.state(w)
-					return !alive
-				})
-			})
+			onLoop(ctx, w, func() { lists[i] = withoutEnded(w, lists[i]) })
 		}
 	}
+}
+
+// withoutEnded removes from list the conversations that have ended. It runs on their loop.
+func withoutEnded(w *session.Worker, list []doomed) []doomed {
+	return slices.DeleteFunc(list, func(d doomed) bool {
+		alive, _ := d.state(w)
+		return !alive
+	})
 }
 
 // evictSessions closes the conversations other than requests that cannot be continued, with the code after which clients

@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"net"
 	"net/netip"
+	"os"
 	"reflect"
 	"slices"
 	"time"
@@ -22,6 +23,8 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/reverse"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
+	"github.com/kzfast/kzfast/internal/service/directory"
+	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -229,6 +232,37 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 	return k
 }
 
+// visit is a request in flight.
+func (g *generator) visit(visitor any) *front.KeptVisit {
+	k := random[front.KeptVisit](g.sample)
+	k.Visitor = visitor
+	g.request(&k.Request)
+	return k
+}
+
+func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
+	k := random[httpproxy.KeptRequest](g.sample)
+	k.BackEnd, k.Redirect = g.backEndAt("http"), g.backEndAt("http")+k.Redirect
+	if connected {
+		k.Addr, k.Unsent = g.backEnd, nil
+		g.stream(&k.Stream, netip.AddrPort{})
+	} else {
+		k.Addr, k.Stream = netip.AddrPort{}, -1
+	}
+	return k
+}
+
+func (g *generator) download() *front.KeptDownload {
+	f, err := os.Open(os.DevNull)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	defer f.Close()
+	k := random[front.KeptDownload](g.sample)
+	k.FD = inherit.Copy(f)
+	return k
+}
+
 // life is the state of a login with a limit. Package login does not export its type.
 func (g *generator) life(inner any) any {
 	all := columns.Registered()
@@ -418,6 +452,9 @@ func (g *generator) all() {
 	g.conversation("balancer", session.Relays, g.relay(""))
 	l.conversations[len(l.conversations)-1].State = session.State(g.IntN(2))
 	g.conversation("http", session.Requests, g.relay(g.backEndAt("http")))
+	for _, visitor := range []any{g.proxiedRequest(true), g.proxiedRequest(false), g.download(), random[directory.KeptSending](g.sample)} {
+		g.conversation("http", session.Requests, g.visit(visitor))
+	}
 	g.udp()
 	l.Tallies = []session.KeptTally{g.tally("feed", session.WebSockets, g.coin()), g.tally("tcp", session.Raw, true)}
 	l.Tallies[1].Counts.Opened += 2 // for its client, and for one that has left

@@ -10,7 +10,7 @@ import (
 // make half a response look complete, and cut a complete one. So each of them is ended before.
 
 // needsEnd reports whether c, which is not in a snapshot, must not be left to execve. Other connections to back ends are
-// idle, or have a request that the new process repeats.
+// idle, have been sent nothing, or have a request that an older release repeats.
 func needsEnd(c *engine.Conn, h engine.Handler) bool {
 	return !c.Closing() && (c.Accepted() || front.IsClosing(h))
 }
@@ -38,10 +38,7 @@ func (ls Handover) EvictHTTP2(l *engine.Loop) { ls.streams[l.Index()].Evict() }
 // EvictLent resets the connections on which net/http is still responding, and returns their number.
 func (ls Handover) EvictLent() (n int) {
 	ls.Pages.Requests.Each(func(q *nethttp.Request) {
-		c := q.Conn()
-		if p, ok := c.(*proxyClientConn); ok {
-			c = p.Conn
-		}
+		c, _ := withoutProxy(q.Conn())
 		engine.AbortDetached(c)
 		n++
 	})

@@ -10,31 +10,22 @@ import (
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
-// HandoverGrace is how long requests in flight have to end before the process is
-// replaced, and then TLS handshakes.
+// HandoverGrace is how long new requests wait at most for those in flight before the process is replaced, and how long TLS
+// handshakes have to end.
 const HandoverGrace = time.Second
 
 // A Handover is what the old process does with its listeners in a reload.
 type Handover struct{ *Listeners }
 
-// Holds reports whether a request for a page waits on its loop. One over HTTP/2 cannot go on in
-// the new process, so it is answered before.
+// Holds reports whether the requests of t wait during a [Handover.Hold]. Those over HTTP/2 cannot go on in the new process,
+// so they are served at once.
 func (ls *Listeners) Holds(t session.Transport) bool {
-	if !ls.holding.Load() {
-		return false
-	}
 	_, shared := streamOf(t)
 	return !shared
 }
 
-// Answering is the number of connections that cannot go on in the new process and have
-// not been answered: those that net/http has, those over HTTP/2, and those with a page under way that could
-// not begin anew.
-func (ls *Listeners) Answering() int {
-	n := int(ls.Engine.Away())
-	for _, w := range ls.Workers {
-		n += w.Answering()
-	}
+// Answering is the number of HTTP/2 connections, none of which can go on in the new process.
+func (ls *Listeners) Answering() (n int) {
 	for _, w := range ls.streams {
 		n += w.Count()
 	}
@@ -75,17 +66,31 @@ func (ls Handover) Freeze(ctx context.Context, late int, steps ...func(*engine.L
 	}
 }
 
-// Hold has requests for net/http wait on the loops until release is called, and waits for those under way.
-// Clients over HTTP/2 leave in order and come back, as do the operators whose streams end by leave. Nobody else
-// notices anything.
-func (ls Handover) Hold(ctx context.Context, leave func()) (release func()) {
+// AvoidHTTP2 has new TLS connections agree on HTTP/1.1, if their clients speak it, until undo is called.
+func (ls Handover) AvoidHTTP2() (undo func()) {
 	ls.holding.Store(true)
-	leave()
-	ctx, cancel := context.WithTimeout(ctx, HandoverGrace)
-	defer cancel()
-	for ctx.Err() == nil && ls.Answering() > 0 {
-		ls.leaveHTTP2()
-		tasks.Pause(ctx, 5*time.Millisecond)
-	}
 	return func() { ls.holding.Store(false) }
+}
+
+// LeaveHTTP2 sends GOAWAY on the HTTP/2 connections that have not had one, and returns how many are open.
+func (ls Handover) LeaveHTTP2() int { return ls.leaveHTTP2() }
+
+// IsFlushingHTTP2 reports whether an HTTP/2 client has yet to take the end of a complete response.
+func (ls Handover) IsFlushingHTTP2(ctx context.Context) bool {
+	var flushing atomic.Bool
+	for i, w := range ls.Workers {
+		_ = session.On(ctx, w.Worker, func() { flushing.CompareAndSwap(false, ls.streams[i].Unfinished() > 0) }) // else the wait is over
+	}
+	return flushing.Load()
+}
+
+// Hold has new HTTP/1 requests for pages wait on the loops until release is called.
+func (ls Handover) Hold() (release func()) {
+	hold := func(on bool) {
+		for _, w := range ls.Workers {
+			w.Hold(on)
+		}
+	}
+	hold(true)
+	return func() { hold(false) }
 }

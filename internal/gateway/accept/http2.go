@@ -18,7 +18,7 @@ import (
 
 const protocolHTTP2 = "h2"
 
-// withoutHTTP2 has clients agree on HTTP/1.1 while held is true: their connections can go on in
+// withoutHTTP2 has clients that speak HTTP/1.1 agree on it while held is true: their connections can go on in
 // the new process.
 func withoutHTTP2(config *tls.Config, held func() bool) {
 	others := config.GetConfigForClient
@@ -26,7 +26,7 @@ func withoutHTTP2(config *tls.Config, held func() bool) {
 		if others != nil {
 			own, err = others(h)
 		}
-		if err != nil || !held() {
+		if err != nil || !held() || !slices.Contains(h.SupportedProtos, "http/1.1") {
 			return own, err
 		}
 		own = cmp.Or(own, config).Clone()

@@ -2,6 +2,7 @@ package nethttp
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/netip"
 	"time"
@@ -134,6 +135,9 @@ func (w *signedWriter) WriteHeader(status int) {
 	}
 	w.ResponseWriter.WriteHeader(status)
 }
+
+// ReadFrom implements [io.ReaderFrom], so that a file can be recalled.
+func (w *signedWriter) ReadFrom(r io.Reader) (int64, error) { return io.Copy(w.ResponseWriter, r) }
 
 // Unwrap is for [http.ResponseController].
 func (w *signedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

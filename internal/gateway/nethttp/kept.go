@@ -1,7 +1,6 @@
 package nethttp
 
 import (
-	"net"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/kept"
@@ -38,6 +37,3 @@ func (l *Requests) Resume(list []session.KeptTally, routes *kept.Routes) {
 		}
 	}
 }
-
-// Conn returns the connection of the request, as its loop has detached it.
-func (q *Request) Conn() net.Conn { return lentOf(q.r).Conn }

@@ -3,6 +3,7 @@ package nethttp
 import (
 	"bufio"
 	"context"
+	"io"
 	"net"
 	"net/http"
 
@@ -26,6 +27,15 @@ func newPacedWriter(ctx context.Context, rw http.ResponseWriter, bytesPerSecond 
 
 // Write implements [http.ResponseWriter].
 func (w *pacedWriter) Write(p []byte) (int, error) { return w.bucket.write(p, w.ResponseWriter.Write) }
+
+// ReadFrom implements [io.ReaderFrom], so that a file can be recalled.
+func (w *pacedWriter) ReadFrom(r io.Reader) (int64, error) {
+	q, _ := w.bucket.ctx.Value(requestKey{}).(*Request)
+	if f, part := fileOf(r); f != nil && q != nil {
+		return q.sendFile(f, part.N, &w.bucket)
+	}
+	return io.Copy(struct{ io.Writer }{w}, r)
+}
 
 // Unwrap is for [http.ResponseController].
 func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
@@ -60,13 +70,19 @@ func newBucket(ctx context.Context, bytesPerSecond int64) bucket {
 	return bucket{ctx, rate.NewLimiter(rate.Limit(bytesPerSecond), max(int(bytesPerSecond/20), 1))}
 }
 
+// take waits until some of n bytes may be written, and returns how many.
+func (b *bucket) take(n int64) (int64, error) {
+	n = min(int64(b.limit.Burst()), n)
+	return n, b.limit.WaitN(b.ctx, int(n))
+}
+
 func (b *bucket) write(p []byte, write func([]byte) (int, error)) (n int, err error) {
 	for {
-		piece := p[:min(b.limit.Burst(), len(p))]
-		if err := b.limit.WaitN(b.ctx, len(piece)); err != nil {
+		size, err := b.take(int64(len(p)))
+		if err != nil {
 			return n, err
 		}
-		m, err := write(piece)
+		m, err := write(p[:size])
 		n, p = n+m, p[m:]
 		if err != nil || len(p) == 0 {
 			return n, err

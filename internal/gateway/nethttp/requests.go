@@ -42,6 +42,10 @@ type Request struct {
 	Killed  bool // guarded by requests.mu
 	relayed bool // by another member, which answers the client
 	over    bool // the client has its answer, whatever the service still says
+
+	downloading bool                  // see IsDownload; guarded by Requests.Mu, as is the next
+	recall      func(*front.Download) // see Recall
+	recalled    bool                  // a loop completes the response, counts its end and logs it
 }
 
 type requestKey struct{}
@@ -106,11 +110,17 @@ func (q *Request) done() {
 	q.answers(http.StatusOK)
 	lasted := time.Since(q.began)
 	q.pages.Requests.end(q, lasted)
-	if q.pages.Access.Logger != nil {
-		q.pages.Access.Request(&front.Served{
-			Method: q.r.Method, Path: q.r.URL.Path, Agent: q.r.UserAgent(), User: q.user, Client: webClient{q.r},
-			Route: q.route, Status: q.status, Bytes: int(q.out.Load()), Duration: lasted,
-		})
+	if q.pages.Access.Logger != nil && !q.recalled {
+		s := q.served(lasted)
+		q.pages.Access.Request(&s)
+	}
+}
+
+// served describes the request for the access log.
+func (q *Request) served(lasted time.Duration) front.Served {
+	return front.Served{
+		Method: q.r.Method, Path: q.r.URL.Path, Agent: q.r.UserAgent(), User: q.user, Client: webClient{q.r},
+		Route: q.route, Status: q.status, Bytes: int(q.out.Load()), Duration: lasted,
 	}
 }
 
@@ -125,6 +135,10 @@ func (l *Requests) end(q *Request, lasted time.Duration) {
 	}
 	delete(l.open, q)
 	q.route.Sessions.Add(-1)
+	if q.recalled {
+		t.Opened--
+		return
+	}
 	why := session.ByServer
 	if q.Killed {
 		why = session.ByOperator
@@ -196,6 +210,9 @@ func (q *Request) Write(p []byte) (int, error) {
 func (q *Request) ReadFrom(r io.Reader) (int64, error) {
 	if q.over {
 		return io.Copy(io.Discard, r)
+	}
+	if f, part := fileOf(r); f != nil {
+		return q.sendFile(f, part.N, nil)
 	}
 	q.answers(http.StatusOK)
 	n, err := io.Copy(q.ResponseWriter, r)

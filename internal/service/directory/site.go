@@ -35,7 +35,7 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 		if !k.join() {
 			return h.fetch(v)
 		}
-		return &sending{k: k, visit: v, status: status, head: slices.Clone(head), rest: content}
+		return &sending{k: k, visit: v, status: status, head: slices.Clone(head), content: k.content, offset: int(part.start), left: len(content)}
 	}
 	reply.Status, reply.Fields, reply.Length, reply.Body = status, head, http1.LengthSorted, content
 	return nil
@@ -43,16 +43,18 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 
 // A sending gives a client a longer file out of memory, in pieces as he reads it.
 type sending struct {
-	k      *kept
+	k      *kept // nil after an upgrade
 	visit  session.Visit
 	status int
 	head   []http1.Field
-	rest   []byte
+
+	content      []byte // of the whole file
+	offset, left int    // of what is still to be sent
 }
 
 // Content implements [session.Visitor]: the request is complete.
 func (s *sending) Content([]byte, bool) {
-	head := append(s.head, http1.Field{Name: contentLength, Value: decimal(len(s.rest))})
+	head := append(s.head, http1.Field{Name: contentLength, Value: decimal(s.left)})
 	s.k.of.respond(s.visit, s.status, head)
 	s.Drained()
 }
@@ -60,9 +62,10 @@ func (s *sending) Content([]byte, bool) {
 // Drained implements [session.Visitor].
 func (s *sending) Drained() {
 	for !s.visit.Over() {
-		n := min(len(s.rest), maxWhole)
-		s.visit.Write(s.rest[:n])
-		if s.rest = s.rest[n:]; len(s.rest) == 0 {
+		n := min(s.left, maxWhole)
+		s.visit.Write(s.content[s.offset:][:n])
+		s.offset, s.left = s.offset+n, s.left-n
+		if s.left == 0 {
 			s.Left()
 			s.visit.End()
 			return
@@ -71,7 +74,11 @@ func (s *sending) Drained() {
 }
 
 // Left implements [session.Visitor].
-func (s *sending) Left() { s.k.of.memory.leave(s.k) }
+func (s *sending) Left() {
+	if s.k != nil {
+		s.k.of.memory.leave(s.k)
+	}
+}
 
 // respond sends the head of an answer in pieces, with the lines that [session.Visit].Answer adds.
 func (h *Handler) respond(v session.Visit, status int, head []http1.Field) {

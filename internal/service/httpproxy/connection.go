@@ -31,6 +31,7 @@ type connection struct {
 	connected bool          // it stands
 	reused    bool          // it has carried a request
 	own       bool          // it belongs to one client
+	inherited bool          // the old process has dialed it, perhaps with other settings: it enters no pool
 
 	// Of the request under way.
 	v           session.Visit // nil while it waits
@@ -231,7 +232,7 @@ func (c *connection) done() session.Visit {
 	c.v, c.reused = nil, true
 	c.lease.Idle()
 	switch {
-	case !c.keepAlive || !c.requestSent || c.back.upstream.Drained():
+	case !c.keepAlive || !c.requestSent || c.back.upstream.Drained() || c.inherited && !c.own:
 		c.leave()
 	case c.own:
 		c.t.SetTimeout(0)

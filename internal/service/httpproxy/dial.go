@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"strings"
@@ -11,6 +12,9 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
+// noTimeout stands for a wait without a limit. The queue is ordered by deadline, so a request keeps its place in an upgrade.
+const noTimeout = 100 * 365 * 24 * time.Hour
+
 // acquire sends the request to the next endpoint, waits for one, or fails.
 func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
 
@@ -18,11 +22,10 @@ func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
 func (c *connection) onAcquired(err error) {
 	switch {
 	case errors.Is(err, upstream.ErrBusy):
-		var deadline time.Time
-		if timeout := c.h.o.ResponseTimeout; timeout > 0 {
-			deadline = time.Now().Add(timeout)
+		if c.asked.queued.IsZero() {
+			c.asked.queued = time.Now()
 		}
-		c.lease.Wait(deadline, c.w.Loop.Post, c.onAcquired)
+		c.lease.Wait(c.asked.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), c.w.Loop.Post, c.onAcquired)
 	case err != nil:
 		c.lease.CountUnserved(err)
 		c.abort(err)

@@ -54,21 +54,26 @@ func (c *connection) follow(r *http1.Response) bool {
 	c.v = nil
 	c.leave()
 	next.v.Instead(visitor{next})
-	c.h.o.Elsewhere(c.w, to, func(addrs []netip.AddrPort, over session.TLS, err error) {
+	next.resolveRedirect()
+	return true
+}
+
+// resolveRedirect looks up where the redirect leads, and sends the request there.
+func (c *connection) resolveRedirect() {
+	c.h.o.Elsewhere(c.w, c.redirect.to, func(addrs []netip.AddrPort, over session.TLS, err error) {
 		switch {
-		case next.v == nil: // the client has gone
+		case c.v == nil: // the client has gone
 		case err != nil || len(addrs) == 0:
 			if err == nil {
 				err = outage.ErrUnknownName
 			}
-			next.fail(err)
+			c.fail(err)
 		default:
-			next.redirect.addrs, next.redirect.over = addrs, over
-			next.early.B = append(next.early.B[:0], next.kept...)
-			next.dial()
+			c.redirect.addrs, c.redirect.over = addrs, over
+			c.early.B = append(c.early.B[:0], c.kept...)
+			c.dial()
 		}
 	})
-	return true
 }
 
 // from is what the request under way was sent to.

@@ -12,6 +12,7 @@ import (
 // asked is what an answer has to know of its request.
 type asked struct {
 	at      time.Time // when a back end got it
+	queued  time.Time // when it first waited for a free one; zero if it has not
 	head    bool      // HEAD: the answer has no content
 	old     bool      // HTTP/1.0: it has no chunks
 	waits   bool      // the client sends its content once it is told to

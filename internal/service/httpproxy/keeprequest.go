@@ -1,0 +1,186 @@
+package httpproxy
+
+import (
+	"net/netip"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+func init() { columns.Register("proxied request", new(KeptRequest)) }
+
+// A KeptRequest is the snapshot of a request in flight. One that has a connection to its backend keeps it, together with
+// that connection's timer. Of any other nothing has been sent: the new process chooses a backend and dials again.
+type KeptRequest struct {
+	BackEnd string         // URI for which the request was written
+	Stream  int            // number of the connection; -1 without
+	Addr    netip.AddrPort // of its endpoint; zero behind a redirect
+	Unsent  []byte         // without a connection
+	Queued  time.Duration  // since it first waited for a free backend; 0 if it has not
+
+	Key, Pin   uint64 // see upstream.Request
+	NewSession bool
+
+	Reused, Own, Sent, Stalled bool
+
+	Host      []byte
+	Asked     KeptAsked
+	Head      []byte // of the request, if redirects are followed
+	Redirect  string // the URL that is being followed
+	Redirects int
+	Trailers  *KeptTrailers
+
+	Held                                           []byte // an unfinished response head
+	Body                                           http1.KeptBody
+	Responding, KeepAlive, Dechunk, Duplex, Trails bool
+}
+
+// A KeptAsked is the snapshot of what a response has to know of its request.
+type KeptAsked struct {
+	Age                                   time.Duration
+	Head, HTTP10, Waits, Told, Once, GRPC bool
+	Upgrade, Key                          string
+}
+
+// A KeptTrailers is the snapshot of the filter for request trailers.
+type KeptTrailers struct {
+	Body http1.KeptBody
+	Line []byte
+}
+
+// Keep implements [session.Keeper].
+func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
+	a, r := &c.asked, c.lease.Request()
+	k := &KeptRequest{
+		BackEnd: c.BackEnd(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
+		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled, Host: slices.Clone(c.host), Head: slices.Clone(c.kept),
+		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.old, a.waits, a.told, a.once, a.grpc, a.upgrade, a.key},
+		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
+		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.trails,
+	}
+	if !a.queued.IsZero() {
+		k.Queued = max(time.Since(a.queued), 1)
+	}
+	if c.redirect != nil {
+		k.Redirect, k.Redirects = c.redirect.to.String(), c.redirect.count
+	}
+	if c.ends != nil {
+		k.Trailers = &KeptTrailers{c.ends.body.Keep(), slices.Clone(c.ends.line)}
+	}
+	if !c.connected {
+		return k, true
+	}
+	k.Addr = c.lease.Endpoint().Addr
+	k.Stream, ok = p.Keep(c.t)
+	return k, ok
+}
+
+// Continue implements [session.KeptVisitor].
+func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passage) session.Visitor {
+	s, ok := at.(*site)
+	if !ok {
+		return nil
+	}
+	c, err := k.restore(s, v)
+	if err != nil {
+		return nil
+	}
+	if k.Stream < 0 {
+		c.early = bufferOf(k.Unsent)
+		c.w.Loop.Post(c.restart) // when all loops have restored their leases, which count against the limits
+	} else if !c.reconnect(k, p) {
+		return nil
+	}
+	if c.own {
+		v.Attach(c)
+	}
+	return visitor{c}
+}
+
+// restore returns the connection of k, without a transport.
+func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
+	h, w, a := s.h, v.Worker(), &k.Asked
+	back, err := h.backEndOf(k.BackEnd)
+	if err != nil {
+		return nil, err
+	}
+	c := &connection{
+		h: h, pool: &h.pools[w.Index], w: w, back: back, v: v, site: s, host: k.Host, kept: k.Head,
+		lease:  h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession}),
+		reused: k.Reused, own: k.Own && back.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
+		asked: asked{
+			at: w.Loop.Now().Add(-a.Age), head: a.Head, old: a.HTTP10, waits: a.Waits, told: a.Told, once: a.Once, grpc: a.GRPC,
+			upgrade: a.Upgrade, key: a.Key,
+		},
+		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, trails: k.Trails,
+	}
+	if k.Queued > 0 {
+		c.asked.queued = time.Now().Add(-k.Queued)
+	}
+	if len(k.Held) > 0 {
+		c.held = bufferOf(k.Held)
+	}
+	if t := k.Trailers; t != nil {
+		c.ends = &trailers{s: s, body: t.Body.Body(), line: t.Line}
+	}
+	if k.Redirect != "" {
+		c.redirect = &redirect{count: k.Redirects}
+		c.redirect.to, err = url.Parse(k.Redirect)
+	}
+	return c, err
+}
+
+// backEndOf returns the backend with that URI. One that is not configured any more only completes its requests.
+func (h *Handler) backEndOf(uri string) (*backEnd, error) {
+	b := h.upstreams.Lookup(uri, netip.AddrPort{}).Backend
+	if b.Index >= 0 {
+		return &h.backEnds[b.Index], nil
+	}
+	connect, err := url.Parse(uri)
+	if err != nil {
+		return nil, err
+	}
+	return &backEnd{Target{Connect: connect}, newRewriter(&h.o, connect), b}, nil
+}
+
+// reconnect takes over the connection to the backend, and reports whether that is still there.
+func (c *connection) reconnect(k *KeptRequest, p session.Passage) bool {
+	p.Continue(k.Stream, func(t session.Transport) session.Handler {
+		c.t, c.connected, c.inherited = t, true, true
+		c.lease.AcquireAt(c.h.upstreams.Lookup(k.BackEnd, k.Addr))
+		c.lease.Restored()
+		return c
+	})
+	return c.inherited
+}
+
+// restart finds a connection for a restored request of which nothing has been sent.
+func (c *connection) restart() {
+	switch {
+	case c.v == nil: // the client has gone
+	case c.redirect != nil:
+		c.resolveRedirect()
+	default:
+		c.acquire()
+	}
+}
+
+func bytesOf(b *bytebufferpool.ByteBuffer) []byte {
+	if b == nil {
+		return nil
+	}
+	return slices.Clone(b.B)
+}
+
+func bufferOf(p []byte) *bytebufferpool.ByteBuffer {
+	b := bytebufferpool.Get()
+	b.B = append(b.B, p...)
+	return b
+}
