@@ -99,6 +99,7 @@ func (c *Config) CheckHost(r Resolver) Diagnostics {
 		for _, a := range s.Accepts {
 			h.checkAccept(&rep, s, a)
 		}
+		h.checkSources(&rep, s)
 	}
 	if c.Cluster != nil {
 		h.checkCluster(&rep, c.Cluster)

@@ -1,21 +1,26 @@
 package conf
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // ConnectOptions are the options of the connecting side (§10.2).
 type ConnectOptions struct {
-	Transports           Transports    // see Service.Carrier
-	Keepalive            bool          `conf:"http.keepalive"`
-	KeepaliveTimeout     time.Duration `conf:"http.keepalive.timeout"`
-	KeepaliveConnections int           `conf:"http.keepalive.connections"` // 0: as many as are good
-	InactivityTimeout    time.Duration `conf:"ws.inactivity.timeout"`      // 0 off
-	MaximumRedirects     int           `conf:"http.maximum.redirects"`
-	AuthAttempts         int           `conf:"http.max.authentication.attempts"`
-	UDPInterface         string        `conf:"udp.interface"`
-	ProxyProtocol        bool          `conf:"kz:proxy.protocol"`
-	ClientRequest        bool          `conf:"kz:connect.request=client"`
-	PublicHost           bool          `conf:"kz:connect.host=public"`
-	Via                  bool          `conf:"kz:connect.via"`
+	Transports           Transports     // see Service.Carrier
+	Keepalive            bool           `conf:"http.keepalive"`
+	KeepaliveTimeout     time.Duration  `conf:"http.keepalive.timeout"`
+	KeepaliveConnections int            `conf:"http.keepalive.connections"` // 0: as many as are good
+	InactivityTimeout    time.Duration  `conf:"ws.inactivity.timeout"`      // 0 off
+	MaximumRedirects     int            `conf:"http.maximum.redirects"`
+	AuthAttempts         int            `conf:"http.max.authentication.attempts"`
+	UDPInterface         string         `conf:"udp.interface"`
+	ProxyProtocol        bool           `conf:"kz:proxy.protocol"`
+	ClientRequest        bool           `conf:"kz:connect.request=client"`
+	PublicHost           bool           `conf:"kz:connect.host=public"`
+	Via                  bool           `conf:"kz:connect.via"`
+	Sources              []netip.Prefix `conf:"kz:connect.source"` // see SourceAddrs
+	SourcesPos           Pos
 	TLS                  TLSOptions
 }
 
@@ -33,6 +38,7 @@ var connectBlock = blockOf("connect-options",
 	row("udp.interface", Name, "", "Interface for a UDP backend"),
 ).with(transportRows...).with(outerRows...).with(
 	word("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested. Applies to `http.proxy`, and to `proxy` with `kz:connect.request` `client`", "back-end", "public"),
+	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice"),
 	row("kz:connect.via", Switch, "enabled", "Add a `Via` header (`http.proxy`), which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`"),
 	row("kz:proxy.protocol", Switch, "disabled", "Send a PROXY protocol version 2 header (`proxy`, `amqp.proxy`), with the client IP and the user name in TLV 0xE1. Not with prepared connections"),
 	word("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", "own", "client"),
@@ -40,6 +46,7 @@ var connectBlock = blockOf("connect-options",
 
 func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {
 	s.fill(o)
+	l.checkSources(n, s, o)
 	o.Transports = l.transports(n, s)
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
 	if t := l.typeOf(n); o.ProxyProtocol && t != nil && t.shares {

@@ -3,14 +3,11 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"syscall"
 	"time"
 
-	"github.com/panjf2000/gnet/v2/pkg/socket"
 	"golang.org/x/sys/unix"
 )
 
@@ -18,7 +15,7 @@ import (
 // connecting conn; what is written to it is sent once the connection is
 // established, which [Connected] reports. A failure, or [ErrDialTimeout] once
 // timeout has passed (0 = the kernel's own, about two minutes), ends in Closed.
-// Loop only.
+// open may return a [Sourced]. Loop only.
 func (l *Loop) Dial(addr netip.AddrPort, timeout time.Duration, open func(*Conn) Handler) {
 	l.dial(addr, timeout, false, open)
 }
@@ -33,11 +30,21 @@ func (l *Loop) dial(addr netip.AddrPort, timeout time.Duration, wide bool, open 
 	if l.diverts(addr, open) {
 		return
 	}
-	fd, err := l.connect(addr, l.engine.optionsOf(wide))
+	fd, err := l.dialSocket(addr, l.engine.optionsOf(wide))
 	c := l.newConn(fd, 0)
 	c.flags |= flagConnecting | flagBlocked
 	c.out = l.takeOut()
-	l.admit(c, open)
+	sources := &l.engine.ports.system
+	l.admit(c, func(c *Conn) Handler {
+		h := open(c)
+		if s, ok := h.(Sourced); ok {
+			h, sources = s.Handler, s.Sources
+		}
+		return h
+	})
+	if err == nil && c.flags&flagDead == 0 && PipeName(addr) == "" {
+		err = sources.Connect(fd, addr)
+	}
 	if err != nil {
 		c.fail(fmt.Errorf("engine: dial %s: %w", addr, err))
 		return
@@ -51,28 +58,20 @@ func (l *Loop) dial(addr netip.AddrPort, timeout time.Duration, wide bool, open 
 	}
 }
 
-// connect starts a connection. The fd is -1 when there is not even a socket.
-func (l *Loop) connect(addr netip.AddrPort, o *Options) (int, error) {
+// dialSocket returns a socket for addr, which is already connected if addr is a pipe. The fd is -1 when there is none.
+func (l *Loop) dialSocket(addr netip.AddrPort, o *Options) (int, error) {
 	if PipeName(addr) != "" {
 		return l.engine.connectPipe(addr, l)
 	}
-	ip := addr.Addr().Unmap()
 	family := unix.AF_INET6
-	if ip.Is4() {
+	if addr.Addr().Unmap().Is4() {
 		family = unix.AF_INET
 	}
 	fd, err := streamSocket(family)
 	if err != nil {
 		return -1, err
 	}
-	if err = setConnOptions(fd, o); err != nil {
-		return fd, err
-	}
-	err = unix.Connect(fd, socket.NetAddrToSockaddr(net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, addr.Port()))))
-	if errors.Is(err, syscall.EINPROGRESS) || errors.Is(err, syscall.EINTR) {
-		return fd, nil
-	}
-	return fd, err
+	return fd, setConnOptions(fd, o)
 }
 
 // finishConnect finds out how a connect ended. An event alone proves nothing: it

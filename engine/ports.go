@@ -51,6 +51,8 @@ type ports struct {
 	known []PortStats
 
 	away [maxPorts]struct{ conns, bytesIn, bytesOut atomic.Int64 } // of detached conns
+
+	system Sources // of dialled conns that have none of their own
 }
 
 func (p *ports) number(addr netip.AddrPort, kind string) uint8 {

@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/secrets"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -52,7 +53,7 @@ func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 			}
 		}
 	}
-	return list
+	return append(list, w.portTroubles(now, engine.EphemeralPorts())...)
 }
 
 // trouble describes back ends of one service that have the same condition.

@@ -3,6 +3,7 @@
 package backends
 
 import (
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,7 @@ type Service struct {
 	Config    *conf.Service
 	Withdrawn *atomic.Bool // the service is, because of them
 	List      []*BackEnd
+	sources   []netip.Addr
 }
 
 // A BackEnd is one of a service, with its place in the configuration.
@@ -42,6 +44,7 @@ type BackEnd struct {
 // Watch adds the back ends of a service.
 func (w *BackEnds) Watch(s *Service, list []*upstream.Backend) {
 	connects := s.Config.Connects
+	s.sources, _ = s.Config.ConnectOptions.SourceAddrs(conf.SystemResolver{}) // building the service has reported an error
 	for i, b := range list {
 		uri := connects[i] // an http.proxy knows it by another scheme
 		if at := slices.IndexFunc(connects, func(u conf.URI) bool { return u.String() == b.URI }); at >= 0 {

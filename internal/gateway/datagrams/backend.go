@@ -37,12 +37,19 @@ type BackEnd struct {
 }
 
 // Dial has open called with a transport to addr. Whether somebody is there shows when
-// something is sent.
+// something is sent. open may return an [engine.Sourced].
 func Dial(w *session.Worker, addr netip.AddrPort, open func(session.Transport) session.Handler) {
 	b := &BackEnd{loop: w.Loop.(watcher), addr: addr}
 	var err error
 	b.fd, err = socket(addr)
 	b.handler = open(b)
+	sources := new(engine.Sources)
+	if s, ok := b.handler.(engine.Sourced); ok {
+		b.handler, sources = s.Handler, s.Sources
+	}
+	if err == nil && !b.ended {
+		err = sources.Connect(b.fd, addr)
+	}
 	if err == nil {
 		err = b.loop.Watch(b.fd, b.read)
 	}
@@ -72,10 +79,7 @@ func socket(addr netip.AddrPort) (int, error) {
 		return -1, err
 	}
 	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, reloadRoom)
-	if err = unix.SetNonblock(fd, true); err == nil {
-		err = unix.Connect(fd, sockaddr(addr))
-	}
-	return fd, err
+	return fd, unix.SetNonblock(fd, true)
 }
 
 func (b *BackEnd) read() {

@@ -67,7 +67,8 @@ func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPor
 	return func() []netip.AddrPort { return fixed }
 }
 
-// TLSTo says how to put TLS over connections to u, behind the request to a proxy if there is one; nil when they are plain.
+// TLSTo says how to put TLS over connections to u, behind the request to a proxy if there is one, and from which source
+// addresses they come; nil when they are plain and the service names none.
 func (d *Dialer) TLSTo(u conf.URI, c *conf.Service) (over session.TLS, config *tls.Config, err error) {
 	if c.Carrier(u).TLS {
 		if config, err = d.config(c); err != nil {
@@ -79,7 +80,10 @@ func (d *Dialer) TLSTo(u conf.URI, c *conf.Service) (over session.TLS, config *t
 	if p := d.proxyFor(c, u); p != nil {
 		over = p.under(over, u.Authority())
 	}
-	return over, config, nil
+	if d.At(c, u).Scheme != "pipe" {
+		over, err = fromSources(c, over)
+	}
+	return over, config, err
 }
 
 // config is how the TLS back ends of a service are spoken to, but for what is trusted: see
@@ -127,8 +131,12 @@ func (d *Dialer) Connector(c *conf.Service, u conf.URI, config *tls.Config) func
 		over := tls.Client(socket, now)
 		return over, over.HandshakeContext(ctx)
 	}
+	sources, sourcesErr := sourcesOf(c)
 	return func(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
-		socket, err := d.connect(ctx, network, addr)
+		if sourcesErr != nil {
+			return nil, sourcesErr
+		}
+		socket, err := d.connect(ctx, sources, network, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -163,9 +171,9 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, over session.TLS, redirect
 }
 
 // connect opens a connection to a back end for an owner that blocks.
-func (d *Dialer) connect(ctx context.Context, network string, addr netip.AddrPort) (net.Conn, error) {
+func (d *Dialer) connect(ctx context.Context, sources *engine.Sources, network string, addr netip.AddrPort) (net.Conn, error) {
 	if engine.PipeName(addr) == "" {
-		return new(net.Dialer).DialContext(ctx, network, addr.String())
+		return dialFrom(ctx, sources, network, addr)
 	}
 	if through := d.Reversed(addr); through != nil {
 		client, _, _, _ := d.Client(ctx)

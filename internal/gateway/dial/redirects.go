@@ -16,7 +16,11 @@ import (
 // end alone.
 func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) (net.Conn, error) {
 	return func(ctx context.Context, address string, secure bool) (net.Conn, error) {
-		dialer := &net.Dialer{Timeout: session.DialTimeout}
+		sources, err := sourcesOf(c)
+		if err != nil {
+			return nil, err
+		}
+		dialer := dialerFrom(sources)
 		if !secure {
 			return dialer.DialContext(ctx, "tcp", address)
 		}
@@ -84,6 +88,9 @@ func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, 
 					over = tlsClient(config, d.Stores.Roots, nil)
 				}
 				addrs = d.Addrs(&own, u)()
+			}
+			if err == nil {
+				over, err = fromSources(c, over)
 			}
 			w.Loop.Post(func() { then(addrs, over, err) })
 		})
