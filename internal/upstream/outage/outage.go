@@ -53,7 +53,7 @@ func NewShared(log *slog.Logger, uri string, clients func() int) *BackEnd {
 
 // Failed says that the back end could not be connected or was lost, for how many
 // clients that was the end, and why. [io.EOF] is a connection that it ended in order:
-// that is said too, but no trouble. Nor is [ErrNoneFree], which comes of too many clients.
+// that is said too, but no trouble. Nor are [ErrNoneFree] and what [Exhausted] reports, which come of too many clients.
 func (b *BackEnd) Failed(err error, clients int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -64,7 +64,7 @@ func (b *BackEnd) Failed(err error, clients int) {
 	if b.err == nil || !errors.Is(err, io.EOF) {
 		b.err = err
 	}
-	overloaded := errors.Is(err, ErrNoneFree)
+	overloaded := isOverload(err)
 	if !overloaded || !b.trouble.Load() {
 		b.last.Store(&failure{err, time.Now()})
 	}
@@ -78,6 +78,9 @@ func (b *BackEnd) Failed(err error, clients int) {
 		b.timer = time.AfterFunc(gather, b.say)
 	}
 }
+
+// isOverload reports whether err says nothing about the health of a back end.
+func isOverload(err error) bool { return errors.Is(err, ErrNoneFree) || Exhausted(err) }
 
 // Works says that the back end does what it should.
 func (b *BackEnd) Works() {
@@ -126,7 +129,7 @@ func (b *BackEnd) say() {
 	} else {
 		b.log.Warn("back end failed", about...)
 		b.said = b.trouble.Load()
-		if !b.said && !errors.Is(b.err, ErrNoneFree) {
+		if !b.said && !isOverload(b.err) {
 			b.sayWorks()
 		}
 	}

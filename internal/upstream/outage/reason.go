@@ -27,7 +27,7 @@ const ErrNoneFree = Unavailable("it has as many clients as it may")
 // process has run out of, so that the back end may be well.
 func Exhausted(err error) bool {
 	for _, e := range []syscall.Errno{
-		syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EAGAIN,
+		syscall.EADDRNOTAVAIL, syscall.EADDRINUSE, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EAGAIN,
 	} {
 		if errors.Is(err, e) {
 			return true
@@ -57,7 +57,7 @@ var reasons = []struct {
 	words, remedy string
 }{
 	{syscall.ECONNREFUSED, "nothing listens there: connection refused", "start it"},
-	{syscall.EADDRNOTAVAIL, "this machine has no free port left for connections to it: see net.ipv4.ip_local_port_range", ""},
+	{syscall.EADDRNOTAVAIL, "this machine has no free port left for connections to it: add source addresses with kz:connect.source, or widen net.ipv4.ip_local_port_range", ""},
 	{syscall.EMFILE, "this process has no file descriptor left: raise its limit (ulimit -n, LimitNOFILE)", ""},
 	{syscall.ENFILE, "this machine has no file descriptor left: see fs.file-max", ""},
 	{syscall.EHOSTUNREACH, "its host cannot be reached", hostRemedy},
@@ -101,6 +101,9 @@ func shows(err error) bool {
 
 // Reason says why a back end failed, in the words of an operator.
 func Reason(err error) string {
+	if call := (*os.SyscallError)(nil); errors.As(err, &call) && call.Syscall == "bind" {
+		return "a source address cannot be used (" + call.Err.Error() + "): see that this machine has every address in kz:connect.source"
+	}
 	for _, r := range reasons {
 		if errors.Is(err, r.err) {
 			return r.words
