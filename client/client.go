@@ -100,7 +100,7 @@ func (c *Client) Run(ctx context.Context) error {
 	if !c.adopt(nil, cancel) {
 		return nil
 	}
-	wait := backoff{Retry: c.d.o.Retry, rand: c.d.o.Rand}
+	wait := retrier{Retry: c.d.o.Retry, rand: c.d.o.Rand}
 	for {
 		c.h.State(State{Phase: Connecting, URI: c.uri, Attempt: wait.n})
 		member, err := c.attempt(ctx, cancel, &wait)
@@ -134,7 +134,7 @@ func (c *Client) Run(ctx context.Context) error {
 
 // attempt dials once and serves the connection to its end; member is "" when
 // there was none.
-func (c *Client) attempt(ctx context.Context, cancel context.CancelFunc, wait *backoff) (member string, err error) {
+func (c *Client) attempt(ctx context.Context, cancel context.CancelFunc, wait *retrier) (member string, err error) {
 	if ctx.Err() != nil {
 		return "", ctx.Err()
 	}

@@ -222,10 +222,10 @@ func TestNoMemberIsWaitedOut(t *testing.T) {
 
 func TestBackoff(t *testing.T) {
 	lost, away := &CloseError{Code: 1006}, &CloseError{Code: 1001}
-	full := func(f float64) *backoff {
-		return &backoff{Retry: Retry{}.withDefaults(), rand: func() float64 { return f }}
+	full := func(f float64) *retrier {
+		return &retrier{Retry: Retry{}.withDefaults(), rand: func() float64 { return f }}
 	}
-	waits := func(b *backoff, first error, n int) (ds []time.Duration) {
+	waits := func(b *retrier, first error, n int) (ds []time.Duration) {
 		for range n {
 			ds = append(ds, b.next(first))
 		}
@@ -279,7 +279,7 @@ func TestBackoff(t *testing.T) {
 
 // A back end that is full says so to each client and ends it, which is no restart.
 func TestPlannedEndsWithoutEndAreFailures(t *testing.T) {
-	b := backoff{Retry: Retry{}.withDefaults(), rand: func() float64 { return 1 }}
+	b := retrier{Retry: Retry{}.withDefaults(), rand: func() float64 { return 1 }}
 	restart := &CloseError{Code: wsproto.CodeServiceRestart}
 	meet := func(lasted time.Duration) time.Duration {
 		b.opened(lasted, true, restart)

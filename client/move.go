@@ -185,7 +185,7 @@ func (l *line) search(ctx context.Context) {
 	l.found = found
 	go func() {
 		defer close(found)
-		wait := backoff{Retry: l.c.d.o.Retry, rand: l.c.d.o.Rand}
+		wait := retrier{Retry: l.c.d.o.Retry, rand: l.c.d.o.Rand}
 		for ctx.Err() == nil {
 			conn, err := l.c.d.dial(ctx)
 			if err == nil {

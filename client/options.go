@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"math/rand/v2"
@@ -95,13 +96,13 @@ func (o Options) withDefaults() (Options, error) {
 		o.MaxRedirects = 5
 	}
 	o.MaxRedirects = max(o.MaxRedirects, 0)
-	orDuration(&o.HandshakeTimeout, 10*time.Second)
-	orDuration(&o.DirectiveTimeout, 3*time.Second)
-	orDuration(&o.AnswerTimeout, 3*time.Second)
-	orDuration(&o.Ping, 2*time.Second)
-	orDuration(&o.Pong, 2500*time.Millisecond)
-	orDuration(&o.CloseTimeout, 5*time.Second)
-	orDuration(&o.ResponseTimeout, 10*time.Second)
+	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, 10*time.Second)
+	o.DirectiveTimeout = cmp.Or(o.DirectiveTimeout, 3*time.Second)
+	o.AnswerTimeout = cmp.Or(o.AnswerTimeout, 3*time.Second)
+	o.Ping = cmp.Or(o.Ping, 2*time.Second)
+	o.Pong = cmp.Or(o.Pong, 2500*time.Millisecond)
+	o.CloseTimeout = cmp.Or(o.CloseTimeout, 5*time.Second)
+	o.ResponseTimeout = cmp.Or(o.ResponseTimeout, 10*time.Second)
 	if o.MaxMessage == 0 {
 		o.MaxMessage = 16 << 20
 	}
@@ -121,10 +122,4 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Retry = o.Retry.withDefaults()
 	return o, nil
-}
-
-func orDuration(d *time.Duration, def time.Duration) {
-	if *d == 0 {
-		*d = def
-	}
 }

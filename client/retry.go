@@ -1,12 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
-	"math"
 	"net/http"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/backoff"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -23,15 +24,15 @@ type Retry struct {
 }
 
 func (r Retry) withDefaults() Retry {
-	orDuration(&r.Base, 500*time.Millisecond)
-	orDuration(&r.Cap, 30*time.Second)
-	orDuration(&r.Loss, time.Second)
-	orDuration(&r.Stable, 5*time.Second)
+	r.Base = cmp.Or(r.Base, 500*time.Millisecond)
+	r.Cap = cmp.Or(r.Cap, 30*time.Second)
+	r.Loss = cmp.Or(r.Loss, time.Second)
+	r.Stable = cmp.Or(r.Stable, 5*time.Second)
 	return r
 }
 
-// A backoff counts the retries of one Client.
-type backoff struct {
+// A retrier counts the retries of one Client.
+type retrier struct {
 	Retry
 	rand  func() float64
 	n     int
@@ -43,15 +44,13 @@ type backoff struct {
 const maxBrief = 5
 
 // next is the wait after err: what the server asked for, and jitter on top.
-func (b *backoff) next(err error) time.Duration {
-	bound := float64(b.Cap)
+func (b *retrier) next(err error) time.Duration {
+	bound := backoff.Exponential(b.Base, b.Cap, b.n)
 	if b.n == 0 && closeCode(err) == wsproto.CodeAbnormal {
-		bound = float64(b.Loss)
-	} else {
-		bound = min(bound, float64(b.Base)*math.Pow(2, float64(b.n)))
+		bound = b.Loss
 	}
 	b.n++
-	wait := time.Duration(b.rand() * bound)
+	wait := time.Duration(b.rand() * float64(bound))
 	var status *StatusError
 	if errors.As(err, &status) {
 		wait += status.RetryAfter
@@ -61,7 +60,7 @@ func (b *backoff) next(err error) time.Duration {
 
 // opened tells how long a connection lasted, whether it brought a message, and
 // how it ended.
-func (b *backoff) opened(lasted time.Duration, served bool, err error) {
+func (b *retrier) opened(lasted time.Duration, served bool, err error) {
 	switch {
 	case lasted >= b.Stable:
 		b.n, b.brief = 0, 0
