@@ -70,15 +70,6 @@ func (l *loader) checkBothSides(g *endpointBuilder) {
 	}
 }
 
-// reversedNames lists the first few names, for a message.
 func reversedNames(all []*Reversed) string {
-	const maxShown = 8
-	var names []string
-	for _, r := range all[:min(len(all), maxShown)] {
-		names = append(names, shown(r.Label()))
-	}
-	if len(all) > maxShown {
-		names = append(names, "...")
-	}
-	return list(names)
+	return listFirst(all, func(r *Reversed) string { return shown(r.Label()) })
 }

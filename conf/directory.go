@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // DirectoryProperties of type directory.
@@ -155,7 +157,7 @@ func parseCacheControl(s string) ([]CacheDirective, bool) {
 	for _, item := range strings.Split(s, ",") {
 		name, value, hasValue := strings.Cut(strings.TrimSpace(item), "=")
 		name = strings.TrimSpace(name)
-		if !isToken(name) {
+		if !httpguts.ValidHeaderFieldName(name) {
 			return nil, false
 		}
 		d := CacheDirective{Name: name, HasValue: hasValue}

@@ -3,11 +3,11 @@ package conf
 import (
 	"bytes"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
+
+	"github.com/kzfast/kzfast/internal/textfile"
 )
 
 // Files are the texts that make up a configuration, by absolute path: that of its own file, those
@@ -44,19 +44,7 @@ func (f Files) read(path string) ([]byte, error) {
 
 // readFile reads a regular file of bounded size.
 func readFile(path string) ([]byte, error) {
-	fi, err := os.Stat(path)
-	if err != nil {
-		return nil, reason(err)
-	}
-	if !fi.Mode().IsRegular() {
-		return nil, errors.New("it is not a regular file")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, reason(err)
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, int64(fileSize.max)+1))
+	data, err := textfile.ReadRegular(path, int64(fileSize.max)+1)
 	if err != nil {
 		return nil, reason(err)
 	}

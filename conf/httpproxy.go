@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // HTTPProxyProperties of type http.proxy.
@@ -79,7 +81,7 @@ var framing = []string{"connection", "content-length", "host", "te", "trailer", 
 func (l *loader) checkIdentityHeader(n *node, s *Service, p settings, tag string) {
 	switch name := p.text(tag); {
 	case name == "":
-	case !isToken(name) || slices.Contains(framing, strings.ToLower(name)):
+	case !httpguts.ValidHeaderFieldName(name) || slices.Contains(framing, strings.ToLower(name)):
 		l.errorf(p.pos(tag), "S-9", "%s: <%s> %q is no header for names; write one such as Remote-User", l.service(n), tag, shown(name))
 	case !s.Protected:
 		l.warnf(p.pos(tag), "KZ-10", "%s: <%s> %s is never sent, nobody logs in; add a <realm-name>", l.service(n), tag, name)

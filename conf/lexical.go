@@ -68,16 +68,11 @@ func multiply(number string, unit int64) (int64, bool) {
 }
 
 func parseDigits(s string) (int64, bool) {
-	if s == "" || len(s) > 18 {
+	n, err := strconv.ParseUint(s, 10, 64) // unlike ParseInt, it takes no sign
+	if err != nil || len(s) > 18 {
 		return 0, false
 	}
-	for _, c := range []byte(s) {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	return n, err == nil
+	return int64(n), true
 }
 
 var intervalUnits = map[string]time.Duration{
@@ -179,18 +174,6 @@ func parseNetworks(s string) (list []netip.Prefix, ok bool) {
 		list = append(list, p.Masked())
 	}
 	return list, ok
-}
-
-func isToken(s string) bool {
-	if s == "" {
-		return false
-	}
-	for _, c := range []byte(s) {
-		if c <= ' ' || c >= 0x7f || strings.IndexByte("\"(),/:;<=>?@[\\]{}", c) >= 0 {
-			return false
-		}
-	}
-	return true
 }
 
 // unwrap trims text, and undoes what a formatter did to long lines: a run of white space with the end of

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 func TestParseSize(t *testing.T) {
@@ -145,7 +147,7 @@ func FuzzCacheControl(f *testing.F) {
 			t.Fatalf("%q gives %v, %v", s, list, ok)
 		}
 		for _, d := range list {
-			if !isToken(d.Name) || d.Value < 0 {
+			if !httpguts.ValidHeaderFieldName(d.Name) || d.Value < 0 {
 				t.Fatalf("%q gives %+v", s, d)
 			}
 		}

@@ -173,12 +173,17 @@ func (l *loader) reverseFrom(n *node, s settings, keys []ByteKey) (from []string
 }
 
 func keyNames(keys []ByteKey) string {
+	return listFirst(keys, func(k ByteKey) string { return keyPrefix + k.ID })
+}
+
+// listFirst lists the names of the first few items, for a message.
+func listFirst[T any](items []T, name func(T) string) string {
 	const maxShown = 8
 	var names []string
-	for _, k := range keys[:min(len(keys), maxShown)] {
-		names = append(names, keyPrefix+k.ID)
+	for _, item := range items[:min(len(items), maxShown)] {
+		names = append(names, name(item))
 	}
-	if len(keys) > maxShown {
+	if len(items) > maxShown {
 		names = append(names, "...")
 	}
 	return list(names)

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // An Upstream configures how a service chooses a back end for a client.
@@ -75,7 +77,7 @@ func parseHashKey(text string) (by string, ok bool) {
 		return kind, !named
 	case "cookie", "header":
 		name = strings.TrimSpace(name)
-		return kind + ":" + name, isToken(name)
+		return kind + ":" + name, httpguts.ValidHeaderFieldName(name)
 	}
 	return "", false
 }

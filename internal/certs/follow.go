@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/textfile"
@@ -210,17 +209,7 @@ func (o Options) read(seen io.Writer) (contents, error) {
 
 // readFile reads a regular file of bounded size.
 func readFile(file string) ([]byte, error) {
-	if fi, err := os.Stat(file); err != nil {
-		return nil, err
-	} else if !fi.Mode().IsRegular() {
-		return nil, errors.New("it is not a regular file")
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	data, err := textfile.ReadRegular(file, maxFileBytes+1)
 	if len(data) > maxFileBytes {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxFileBytes)
 	}

@@ -15,14 +15,30 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// Read returns a file's text in UTF-8 with \n line ends. A file of more than limit bytes is an error.
-func Read(file string, limit int64) ([]byte, error) {
+// ReadRegular returns the first n bytes of a regular file as they are. It does not open other kinds, which may block.
+func ReadRegular(file string, n int64) ([]byte, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return nil, err
+	}
+	if !info.Mode().IsRegular() {
+		return nil, errors.New("it is not a regular file")
+	}
+	return readUpTo(file, n)
+}
+
+func readUpTo(file string, n int64) ([]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
+	return io.ReadAll(io.LimitReader(f, n))
+}
+
+// Read returns a file's text in UTF-8 with \n line ends. A file of more than limit bytes is an error.
+func Read(file string, limit int64) ([]byte, error) {
+	b, err := readUpTo(file, limit+1)
 	if err != nil {
 		return nil, err
 	}
