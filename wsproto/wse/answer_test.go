@@ -36,7 +36,7 @@ func TestAnswers(t *testing.T) {
 		r.Date, r.Server = []byte(date), []byte("Kaazing Gateway")
 	}
 	params := func(q string) *Params {
-		p, err := ParseParams([]byte(q))
+		p, err := parseParams([]byte(q))
 		if err != nil {
 			t.Fatal(err)
 		}

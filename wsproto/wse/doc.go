@@ -16,7 +16,7 @@
 //	downstream frames ─▶ escape (te, tem)
 //
 // A [Decoder] undoes the layers in place and yields whole frames; Append
-// functions write the other direction. [ParsePath], [ParseParams],
+// functions write the other direction. [ParsePath], [Params.Parse],
 // [CheckCreate] and [Sequence] judge requests, and [Created], [DownstreamHead] and
 // [Refuse] fill in the answers.
 //

@@ -47,15 +47,8 @@ type Params struct {
 	Method       string // .km in full, "" when absent or unknown
 }
 
-// ParseParams reads the tokens of a raw query. Values that make no sense are
+// Parse adds the tokens of a raw query, or of [Path].Params, to p. Values that make no sense are
 // as good as absent, except a bad .ksn: a [*http1.StatusError] 400.
-func ParseParams(query []byte) (Params, error) {
-	var p Params
-	err := p.Parse(query)
-	return p, err
-}
-
-// Parse adds the tokens of a raw query, or of [Path].Params, to p.
 func (p *Params) Parse(query []byte) error {
 	for len(query) > 0 {
 		var pair []byte

@@ -118,7 +118,7 @@ func TestRedirectPieces(t *testing.T) {
 }
 
 func TestParams(t *testing.T) {
-	p, err := ParseParams([]byte("topic=a&.kl=Y&.kv=10.05&.ki=p&.kd=s&.kns=1&.kac=ex&.ksn=9007199254740991&.kb=4096&.kp=2048" +
+	p, err := parseParams([]byte("topic=a&.kl=Y&.kv=10.05&.ki=p&.kd=s&.kns=1&.kac=ex&.ksn=9007199254740991&.kb=4096&.kp=2048" +
 		"&.kbp=4096&.kkt=20&.kf=200&.kc=text/plain;charset=windows-1252&.kcc=private&.kct=application%2Fx-message-http" +
 		"&.ko=http%3A%2F%2Fa%3A1&.km=D&.knp=x&.kid=77&.kr=xs&.kn=1&12345"))
 	if err != nil {
@@ -171,14 +171,14 @@ func TestParamsOdd(t *testing.T) {
 		{".km=X", func(p *Params) bool { return p.Method == "" }},
 		{".km=G&.km=T", func(p *Params) bool { return p.Method == "PUT" }},
 	} {
-		p, err := ParseParams([]byte(tt.query))
+		p, err := parseParams([]byte(tt.query))
 		if err != nil || !tt.check(&p) {
 			t.Errorf("%q: %+v, %v", tt.query, p, err)
 		}
 	}
 	for _, q := range []string{".ksn=-1", ".ksn=1.5", ".ksn=9007199254740992", ".ksn=", ".ksn=a"} {
 		var se *http1.StatusError
-		if _, err := ParseParams([]byte(q)); !errors.As(err, &se) || se.Status != 400 {
+		if _, err := parseParams([]byte(q)); !errors.As(err, &se) || se.Status != 400 {
 			t.Errorf("%q: %v", q, err)
 		}
 	}
@@ -252,7 +252,7 @@ func TestCheckCreate(t *testing.T) {
 				}
 				return []byte(s)
 			}
-			p, err := ParseParams([]byte(tt.query))
+			p, err := parseParams([]byte(tt.query))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -282,7 +282,7 @@ func FuzzRequest(f *testing.F) {
 				t.Fatalf("suffix of %q", path)
 			}
 		}
-		ParseParams([]byte(query))
+		parseParams([]byte(query))
 		once := AppendQuery(nil, []byte(query))
 		if len(once) > len(query)+1 {
 			t.Fatalf("query grew: %q", once)
@@ -293,4 +293,9 @@ func FuzzRequest(f *testing.F) {
 			}
 		}
 	})
+}
+
+func parseParams(query []byte) (p Params, err error) {
+	err = p.Parse(query)
+	return p, err
 }

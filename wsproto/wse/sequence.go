@@ -3,6 +3,8 @@ package wse
 import (
 	"errors"
 	"fmt"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // maxSequence is the largest sequence number: what a script can count exactly.
@@ -11,17 +13,8 @@ const maxSequence = 1<<53 - 1
 // parseSequence parses X-Sequence-No or .ksn. The error is a
 // [*http1.StatusError] 400.
 func parseSequence(v []byte) (int64, error) {
-	if len(v) == 0 || len(v) > 16 {
-		return 0, badSequence(v)
-	}
-	var n int64
-	for _, c := range v {
-		if c < '0' || c > '9' {
-			return 0, badSequence(v)
-		}
-		n = n*10 + int64(c-'0')
-	}
-	if n > maxSequence {
+	n, ok := http1.Decimal(v)
+	if !ok || len(v) > 16 || n > maxSequence {
 		return 0, badSequence(v)
 	}
 	return n, nil

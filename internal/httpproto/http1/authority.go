@@ -25,7 +25,7 @@ func AppendAuthority(dst, a []byte) []byte {
 	if len(host) > 1 {
 		host = bytes.TrimSuffix(host, []byte("."))
 	}
-	return append(appendLower(dst, host), port...)
+	return append(AppendLower(dst, host), port...)
 }
 
 // plainAuthority reports whether [AppendAuthority] would change nothing. It says no to some
@@ -43,7 +43,8 @@ func plainAuthority(a []byte) bool {
 		!bytes.HasPrefix(a, []byte("[0")) && !bytes.Contains(a, []byte(":0")) && bytes.Count(a, []byte(":")) < 7
 }
 
-func appendLower(dst, s []byte) []byte {
+// AppendLower appends s with its ASCII letters in lower case.
+func AppendLower(dst, s []byte) []byte {
 	for _, c := range s {
 		dst = append(dst, lower(c))
 	}
@@ -94,6 +95,6 @@ func validPort(p []byte) bool {
 	if p[0] != ':' || len(p) < 2 || len(p) > 6 {
 		return false
 	}
-	port, ok := decimal(p[1:])
+	port, ok := Decimal(p[1:])
 	return ok && port >= 1 && port <= 65535
 }

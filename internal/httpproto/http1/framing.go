@@ -103,7 +103,7 @@ func (r *Request) body(k *known) *StatusError {
 		}
 		r.Chunked = true
 	case k.lengths == 1:
-		n, ok := decimal(k.length)
+		n, ok := Decimal(k.length)
 		if !ok {
 			return badRequest("Content-Length %.64q", k.length)
 		}
@@ -112,8 +112,8 @@ func (r *Request) body(k *known) *StatusError {
 	return nil
 }
 
-// decimal reads 1 to 18 digits and nothing else.
-func decimal(b []byte) (n int64, ok bool) {
+// Decimal reads 1 to 18 digits and nothing else.
+func Decimal(b []byte) (n int64, ok bool) {
 	if len(b) == 0 || len(b) > 18 {
 		return 0, false
 	}

@@ -67,7 +67,7 @@ func (r *Response) looseStatus(line []byte) error {
 	if len(line) < len(statusForm) || string(line[:7]) != "HTTP/1." || line[8] != ' ' || len(line) > len(statusForm) && line[len(statusForm)] != ' ' {
 		return fmt.Errorf("response head: status line %.64q", line)
 	}
-	status, ok := decimal(line[9:len(statusForm)])
+	status, ok := Decimal(line[9:len(statusForm)])
 	if !ok || status < 100 {
 		return fmt.Errorf("response head: status %q", line[9:len(statusForm)])
 	}
@@ -107,7 +107,7 @@ func (r *Response) looseFraming() error {
 			if !EqualFold(f.Name, "Content-Length") {
 				continue
 			}
-			n, ok := decimal(f.Value)
+			n, ok := Decimal(f.Value)
 			if !ok || r.ContentLength >= 0 && r.ContentLength != n {
 				return errSeveralLengths
 			}

@@ -108,7 +108,7 @@ func (r *Response) finish() *StatusError {
 		}
 		r.Chunked = true
 	case hasLength:
-		n, ok := decimal(length)
+		n, ok := Decimal(length)
 		if !ok {
 			return badRequest("Content-Length %.64q", length)
 		}

@@ -27,7 +27,7 @@ func appendCanonical(dst, v []byte) (_ []byte, ok bool) {
 		return dst, false
 	}
 	start := len(dst)
-	dst = append(appendLower(dst, scheme), "://"...)
+	dst = append(http1.AppendLower(dst, scheme), "://"...)
 	switch string(dst[start:]) {
 	case "ws://":
 		dst = append(dst[:start], "http://"...)
@@ -68,17 +68,8 @@ func appendAuthority(dst, v []byte, defaultPort string) (_ []byte, ok bool) {
 }
 
 func validPort(p []byte) bool {
-	if len(p) == 0 || len(p) > 5 || p[0] == '0' {
-		return false
-	}
-	n := 0
-	for _, c := range p {
-		if c < '0' || c > '9' {
-			return false
-		}
-		n = n*10 + int(c-'0')
-	}
-	return n <= 65535
+	n, ok := http1.Decimal(p)
+	return ok && p[0] != '0' && n <= 65535
 }
 
 func validHost(h []byte) bool {
@@ -109,14 +100,4 @@ func alphanumeric(b []byte) bool {
 
 func isAlphanumeric(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-}
-
-func appendLower(dst, b []byte) []byte {
-	for _, c := range b {
-		if 'A' <= c && c <= 'Z' {
-			c += 'a' - 'A'
-		}
-		dst = append(dst, c)
-	}
-	return dst
 }
