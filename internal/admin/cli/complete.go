@@ -71,10 +71,8 @@ func (g *gateway) filters(typed []string) ([]string, error) {
 
 func checkField(name string) error {
 	fields := selection.Fields()
-	for _, f := range fields {
-		if f == name {
-			return nil
-		}
+	if slices.Contains(fields, name) {
+		return nil
 	}
 	if near := Nearest(name, fields); near != "" {
 		return fail(Usage, "no field %q; did you mean %s?", name, near)

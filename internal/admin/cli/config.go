@@ -60,31 +60,19 @@ func newConfigDiff(o Options) *cobra.Command {
 is 1 if there are differences.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		l, err := get[api.List[api.Difference]](t.gateway, "config/diff", nil)
-		if err != nil {
-			return err
-		}
-		switch {
-		case t.json:
-			err = t.printJSON(l)
-		case len(l.Items) == 0:
-			t.println("The configurations of all members that answered mean the same.")
-		default:
-			out := &table{titles: []string{"SETTING", "MEMBER", "VALUE"}}
-			for _, d := range l.Items {
-				for _, m := range slices.Sorted(maps.Keys(d.Values)) {
-					out.add(d.Path, m, d.Values[m])
-				}
-				if len(d.Values) == 1 {
-					out.add(d.Path, "others", "(not set)")
-				}
-			}
-			t.print(out)
-		}
-		t.missing(l.Missing)
-		if err == nil && len(l.Items) > 0 {
-			return errNo
-		}
-		return err
+		return showFaults(t, "config/diff", "The configurations of all members that answered mean the same.", differenceTable)
 	}).Command
+}
+
+func differenceTable(differences []api.Difference) *table {
+	out := &table{titles: []string{"SETTING", "MEMBER", "VALUE"}}
+	for _, d := range differences {
+		for _, m := range slices.Sorted(maps.Keys(d.Values)) {
+			out.add(d.Path, m, d.Values[m])
+		}
+		if len(d.Values) == 1 {
+			out.add(d.Path, "others", "(not set)")
+		}
+	}
+	return out
 }

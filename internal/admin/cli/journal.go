@@ -16,24 +16,29 @@ func newAlarms(o Options) *cobra.Command {
 		Long:  "List active alarms and their remedies. The exit status is 1 if an alarm is active.",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		l, err := get[api.List[api.Alarm]](t.gateway, "alarms", nil)
-		if err != nil {
-			return err
-		}
-		switch {
-		case t.json:
-			err = t.printJSON(l)
-		case len(l.Items) == 0:
-			t.println("No alarm is raised.")
-		default:
-			t.print(alarmTable(l.Items))
-		}
-		t.missing(l.Missing)
-		if err == nil && len(l.Items) > 0 {
-			return errNo
-		}
-		return err
+		return showFaults(t, "alarms", "No alarm is raised.", alarmTable)
 	}).Command
+}
+
+// showFaults prints the list at path, or the text none if it is empty. The exit status is 1 unless it is empty.
+func showFaults[T any](t *talk, path, none string, tabulate func([]T) *table) error {
+	l, err := get[api.List[T]](t.gateway, path, nil)
+	if err != nil {
+		return err
+	}
+	switch {
+	case t.json:
+		err = t.printJSON(l)
+	case len(l.Items) == 0:
+		t.println(none)
+	default:
+		t.print(tabulate(l.Items))
+	}
+	t.missing(l.Missing)
+	if err == nil && len(l.Items) > 0 {
+		return errNo
+	}
+	return err
 }
 
 func alarmTable(alarms []api.Alarm) *table {
@@ -111,9 +116,4 @@ func times(text string, count int) string {
 	return text
 }
 
-func remedy(text string) string {
-	if text == "" {
-		return ""
-	}
-	return "; " + text
-}
+func remedy(text string) string { return prefixed("; ", text) }

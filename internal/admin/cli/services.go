@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -71,12 +72,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 
 // chosen reports whether name is among names, or whatever it is when there are none.
 func chosen(name string, names []string) bool {
-	for _, n := range names {
-		if n == name {
-			return true
-		}
-	}
-	return len(names) == 0
+	return len(names) == 0 || slices.Contains(names, name)
 }
 
 func serviceNames(g *gateway) (names []string) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -134,9 +135,4 @@ func count(n int, thing string) string {
 }
 
 // or is the text, or a dash for none.
-func or(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func or(text string) string { return cmp.Or(text, "-") }

@@ -120,6 +120,5 @@ func tunnelNames(g *gateway) (names []string) {
 			names = append(names, v.Name)
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return names
 }
