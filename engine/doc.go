@@ -67,9 +67,9 @@
 // not know which of the two it has. Only handshakes run on goroutines, which end with
 // them; HandshakeOptions.Max of them compute at once.
 //
-//	            ┌─ TLS 1.3: records ─ secrets, counters; keys while busy
+//	            ┌─ AEAD ciphers: records ─ secrets, counters; keys while busy
 //	crypto/tls ─┤
-//	(handshake) └─ TLS 1.2: crypto/tls over memory, on the loop
+//	(handshake) └─ other ciphers: crypto/tls over memory, on the loop
 //
 // # Goroutines
 //

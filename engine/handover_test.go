@@ -283,13 +283,14 @@ func TestDetachTLS(t *testing.T) {
 		version uint16
 		std     bool
 	}{
-		"1.2": {tls.VersionTLS12, true},
+		"1.1": {tls.VersionTLS11, true},
+		"1.2": {tls.VersionTLS12, false},
 		"1.3": {tls.VersionTLS13, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := start(t, Options{})
 			cert, pool := selfSigned(t)
-			h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}, MaxVersion: tc.version}, HandshakeOptions{})
+			h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tc.version, MaxVersion: tc.version}, HandshakeOptions{})
 			out := make(chan net.Conn, 1)
 			first := make(chan string, 1)
 			open := func(c *TLS) Handler {
@@ -304,7 +305,7 @@ func TestDetachTLS(t *testing.T) {
 				}}
 			}
 			ln := listen(t, e, h.Open(open))
-			client := tls.Client(dial(t, ln.Addr()), &tls.Config{RootCAs: pool, ServerName: "localhost"})
+			client := tls.Client(dial(t, ln.Addr()), &tls.Config{RootCAs: pool, ServerName: "localhost", MinVersion: tc.version})
 			client.Write([]byte("one"))
 			nc := receive(t, "detached conn", out)
 			if s := receive(t, "first message", first); s != "one" {

@@ -62,7 +62,7 @@ type Handshaker struct {
 }
 
 // NewHandshaker makes a Handshaker; config is not to be changed any more. Its
-// KeyLogWriter is not used: secrets go nowhere.
+// KeyLogWriter is not used: secrets go nowhere. Neither is its WrapSession.
 func NewHandshaker(config *tls.Config, o HandshakeOptions) *Handshaker {
 	setDefault(&o.Max, runtime.GOMAXPROCS(0))
 	setDefault(&o.Timeout, 5*time.Second)
@@ -77,6 +77,9 @@ func (h *Handshaker) conn(m *memConn) *tls.Conn {
 	if h.opts.Client {
 		config := h.config.Clone()
 		config.KeyLogWriter = &m.meet.secrets
+		if config.ClientSessionCache != nil {
+			config.ClientSessionCache = watchedCache{config.ClientSessionCache, &m.meet.secrets}
+		}
 		if h.opts.Roots != nil {
 			config.RootCAs = h.opts.Roots()
 		}
@@ -98,10 +101,13 @@ func (h *Handshaker) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 		}
 	}
 	config = config.Clone()
-	config.KeyLogWriter = &hello.Conn.(*memConn).meet.secrets
+	secrets, issuer := &hello.Conn.(*memConn).meet.secrets, h.server
+	config.KeyLogWriter = secrets
 	if h.opts.TicketKeys != nil {
 		config.SetSessionTicketKeys(h.opts.TicketKeys())
+		issuer = config
 	}
+	config.WrapSession = secrets.wrapSession(issuer)
 	return config, nil
 }
 
@@ -162,5 +168,5 @@ func (m *memConn) shake() (err error) {
 // takesOver reports whether the record layer is ours after a handshake. It stays with
 // crypto/tls in FIPS 140 mode, which asks for a validated record layer.
 func (h *Handshaker) takesOver(s tls.ConnectionState) bool {
-	return s.Version == tls.VersionTLS13 && !fips140.Enabled()
+	return s.Version >= tls.VersionTLS12 && !fips140.Enabled()
 }

@@ -253,11 +253,12 @@ func (k *KeptTLS) IsExtended() bool {
 // A KeptSecret protects one direction.
 type KeptSecret struct {
 	Secret [secretSize]byte
-	Next   uint64 // number of the next record
+	Tail   [maxSecret - secretSize]byte // of a longer secret
+	Next   uint64                       // number of the next record
 }
 
 // Keep is [Conn.Keep]. It also reports false for a connection whose record layer is that of
-// crypto/tls, as with TLS 1.2.
+// crypto/tls, as with a CBC cipher.
 func (t *TLS) Keep() (k Kept, ok bool) {
 	if !t.ours() || t.up == nil || t.flags&plainNext != 0 {
 		return k, false
@@ -268,7 +269,10 @@ func (t *TLS) Keep() (k Kept, ok bool) {
 	k.TLS = &KeptTLS{
 		Suite: suites[t.suite].id, Client: t.flags&recordClient != 0, Ended: t.flags&endOwed != 0, Told: t.flags&endTold != 0, Update: t.flags&updateOwed != 0,
 		Updates: t.updates, Head: slices.Clone(t.head[:t.headLen]),
-		In: KeptSecret{t.rx.secret, t.rx.seq}, Out: KeptSecret{t.tx.secret, t.tx.seq},
+		In: KeptSecret{Secret: t.rx.secret, Next: t.rx.seq}, Out: KeptSecret{Secret: t.tx.secret, Next: t.tx.seq},
+	}
+	if t.tails != nil {
+		k.TLS.In.Tail, k.TLS.Out.Tail = t.tails.rx, t.tails.tx
 	}
 	if t.part != nil {
 		k.TLS.Part = slices.Clone(t.part.b)
@@ -285,10 +289,9 @@ func (k *KeptTLS) open() *TLS {
 	t := &TLS{records: records{
 		rx: direction{k.In.Secret, k.In.Next}, tx: direction{k.Out.Secret, k.Out.Next}, updates: k.Updates, headLen: uint8(len(k.Head)),
 	}}
-	for i := range suites {
-		if suites[i].id == k.Suite {
-			t.suite = uint8(i)
-		}
+	t.suite = suiteNumber(k.Suite)
+	if suites[t.suite].secretLen() > secretSize {
+		t.tails = &secretTails{k.In.Tail, k.Out.Tail}
 	}
 	copy(t.head[:], k.Head)
 	for _, f := range []struct {
@@ -304,7 +307,7 @@ func (k *KeptTLS) open() *TLS {
 	}
 	if chain, err := x509.ParseCertificates(k.Chain); err == nil && len(chain) > 0 {
 		t.lib = &memConn{state: &tls.ConnectionState{
-			Version: tls.VersionTLS13, HandshakeComplete: true, CipherSuite: k.Suite,
+			Version: t.version(), HandshakeComplete: true, CipherSuite: k.Suite,
 			PeerCertificates: chain, VerifiedChains: [][]*x509.Certificate{chain},
 		}}
 	}

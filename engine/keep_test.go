@@ -161,7 +161,7 @@ func TestGoOnInAnyState(t *testing.T) {
 	var plain, sealed [2]*Listener
 	for i, e := range engines {
 		plain[i] = listen(t, e, func(c *Conn) Handler { return &keeping{t, c, anyManner()} })
-		h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13}, HandshakeOptions{})
+		h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}}, HandshakeOptions{})
 		sealed[i] = listen(t, e, h.Open(func(c *TLS) Handler { return &keeping{t, c, anyManner()} }))
 	}
 	over := make(chan struct{})
@@ -178,7 +178,7 @@ func TestGoOnInAnyState(t *testing.T) {
 				if i%2 == 0 {
 					err = converse(plain[n%2], nil)
 				} else {
-					err = converse(sealed[n%2], &tls.Config{RootCAs: pool, ServerName: "localhost"})
+					err = converse(sealed[n%2], &tls.Config{RootCAs: pool, ServerName: "localhost", MaxVersion: tls.VersionTLS12 + uint16(i/2%2)})
 				}
 				if err != nil {
 					t.Errorf("client %d, connection %d: %v", i, n, err)

@@ -57,9 +57,9 @@ func (m *memConn) known(client bool) *memConn {
 // learn has crypto/tls read the whole records at the front of p, beside our record layer,
 // as long as they are session tickets: it keeps them for the next conn. It reports false
 // at the first record that is none.
-func (m *memConn) learn(l *Loop, p []byte) bool {
+func (m *memConn) learn(l *Loop, r *records, p []byte) bool {
 	for {
-		n, err := recordLen(p)
+		n, err := r.recordLen(p)
 		if err != nil || len(p) < n {
 			return err == nil
 		}
@@ -162,6 +162,7 @@ func (m *meeting) read(p []byte, c *Conn) (int, error) {
 		}
 	}
 	n := copy(p[:min(len(p), m.left)], m.in)
+	m.secrets.hear(p[:n])
 	m.in = m.in[n:]
 	m.left -= n
 	if m.paused && len(m.in) < recordHead {

@@ -17,7 +17,7 @@ const (
 	maxPlain   = 16 << 10                    // what one record carries
 	maxRecord  = recordHead + maxPlain + 256 // on the wire (§5.2)
 	sealCost   = recordHead + 1 + sealTag    // what a record adds to what it carries
-	sealTag    = 16                          // of every TLS 1.3 suite
+	sealTag    = 16                          // of every suite
 	secretSize = sha256.Size
 	maxUpdates = 16      // KeyUpdates with no data between them
 	maxSealed  = 1 << 24 // records under one key: 2^24.5 are safe with AES-GCM (§5.5)
@@ -48,14 +48,15 @@ const (
 	plainNext                            // the next Data is a prefix, and not encrypted
 )
 
-// records is the record layer of one TLS 1.3 connection after its handshake (RFC 8446
-// §5). It is all that an idle connection keeps: keys are made from the secrets when
+// records is the record layer of one connection after its handshake (RFC 8446 §5; record12.go
+// has TLS 1.2). It is all that an idle connection keeps: keys are made from the secrets when
 // they are needed. The zero value belongs to no connection.
 type records struct {
 	rx, tx  direction
-	suite   uint8 // of suites, from 1
+	tails   *secretTails // nil unless the secrets are longer than secretSize
+	suite   uint8        // of suites, from 1
 	flags   recordFlags
-	updates uint8 // KeyUpdates since the last data
+	updates uint8 // KeyUpdates, or warnings in TLS 1.2, since the last data
 	headLen uint8
 	head    [4]byte // headLen bytes: type and remaining length of a handshake message under way
 }
@@ -72,7 +73,7 @@ type direction struct {
 // *net.OpError with the peer's own alert; plain came before it and is valid.
 func (r *records) open(k *key, p []byte) (plain, rest []byte, err error) {
 	for {
-		n, err := recordLen(p)
+		n, err := r.recordLen(p)
 		if err != nil || len(p) < n {
 			return plain[:len(plain):len(plain)], p, err
 		}
@@ -80,6 +81,8 @@ func (r *records) open(k *key, p []byte) (plain, rest []byte, err error) {
 		p = p[n:]
 		switch {
 		case err != nil:
+		case kind != recordData && r.isTLS12():
+			err = r.control12(kind, content)
 		case kind == recordHandshake:
 			err = r.handshake(k, content)
 		case r.headLen > 0:
@@ -106,8 +109,8 @@ func (r *records) open(k *key, p []byte) (plain, rest []byte, err error) {
 
 // recordLen returns the length of the record at the front of p, or that of its head
 // when p does not hold it.
-func recordLen(p []byte) (int, error) {
-	if len(p) > 0 && p[0] != recordData {
+func (r *records) recordLen(p []byte) (int, error) {
+	if len(p) > 0 && p[0] != recordData && (!r.isTLS12() || p[0] != recordAlert && p[0] != recordHandshake) {
 		return 0, alertUnexpectedMessage
 	}
 	if len(p) < recordHead {
@@ -122,7 +125,10 @@ func recordLen(p []byte) (int, error) {
 
 // openOne decrypts one record and takes its padding off (§5.2, §5.4).
 func (r *records) openOne(k *key, record []byte) (kind byte, content []byte, err error) {
-	k.ready(r.suite, &r.rx)
+	k.ready(r, &r.rx)
+	if r.isTLS12() {
+		return r.openOne12(k, record)
+	}
 	p, err := k.aead.Open(record[recordHead:recordHead], k.number(r.rx.seq), record[recordHead:], record[:recordHead])
 	if err != nil {
 		return 0, nil, alertBadRecordMAC
@@ -204,7 +210,7 @@ func (r *records) keyUpdate(k *key, p []byte) error {
 	case p[0] == 1:
 		r.flags |= updateOwed
 	}
-	k.update(&r.rx)
+	k.update(r, &r.rx)
 	return nil
 }
 
@@ -212,10 +218,10 @@ func (r *records) keyUpdate(k *key, p []byte) error {
 // the peer asked for one or the key has been used enough.
 func (r *records) seal(k *key, dst, p []byte) []byte {
 	for len(p) > 0 {
-		if r.flags&updateOwed != 0 || r.tx.seq >= maxSealed {
+		if r.flags&updateOwed != 0 || r.tx.seq >= maxSealed && !r.isTLS12() {
 			r.flags &^= updateOwed
 			dst = r.sealOne(k, dst, recordHandshake, []byte{messageKeyUpdate, 0, 0, 1, 0})
-			k.update(&r.tx)
+			k.update(r, &r.tx)
 		}
 		n := min(len(p), maxPlain)
 		dst = r.sealOne(k, dst, recordData, p[:n])
@@ -224,17 +230,20 @@ func (r *records) seal(k *key, dst, p []byte) []byte {
 	return dst
 }
 
-// sealAlert appends an alert to dst; all but a close_notify are fatal.
+// sealAlert appends an alert to dst; all but a close_notify and a no_renegotiation are fatal.
 func (r *records) sealAlert(k *key, dst []byte, a tls.AlertError) []byte {
 	level := byte(2)
-	if a == alertCloseNotify {
-		level = 1
+	if a == alertCloseNotify || a == alertNoRenegotiation {
+		level = alertWarning
 	}
 	return r.sealOne(k, dst, recordAlert, []byte{level, byte(a)})
 }
 
 func (r *records) sealOne(k *key, dst []byte, kind byte, p []byte) []byte {
-	k.ready(r.suite, &r.tx)
+	k.ready(r, &r.tx)
+	if r.isTLS12() {
+		return r.sealOne12(k, dst, kind, p)
+	}
 	at, n := len(dst), len(p)+1+sealTag
 	dst = slices.Grow(dst, recordHead+n)
 	dst = append(dst, recordData, 3, 3, byte(n>>8), byte(n))

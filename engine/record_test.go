@@ -33,7 +33,7 @@ func useSuite(t testing.TB, id uint16) {
 
 // eachSuite runs a subtest per TLS 1.3 suite.
 func eachSuite(t *testing.T, fn func(t *testing.T)) {
-	for _, s := range suites[1:] {
+	for _, s := range suites[1:firstTLS12] {
 		t.Run(tls.CipherSuiteName(s.id), func(t *testing.T) {
 			useSuite(t, s.id)
 			fn(t)
@@ -120,7 +120,9 @@ func shakeTwins(t testing.TB) (server records, client *tls.Conn, wire *tape, twi
 
 // mirror returns the client's records for tests that send what crypto/tls never would.
 func (r *records) mirror() records {
-	return records{rx: r.tx, tx: r.rx, suite: r.suite, flags: recordClient}
+	peer := records{rx: r.tx, tx: r.rx, suite: r.suite, flags: recordClient}
+	peer.setSecrets(r.secretOf(&r.tx), r.secretOf(&r.rx))
+	return peer
 }
 
 // openAll opens p after it has come in pieces that end at cuts.
@@ -173,7 +175,7 @@ func TestRecordsAgainstCryptoTLS(t *testing.T) {
 				r.flags |= updateOwed
 			case 1: // asking for the peer's
 				wire.in.Write(r.sealOne(&k, nil, recordHandshake, []byte{messageKeyUpdate, 0, 0, 1, 1}))
-				k.update(&r.tx)
+				k.update(&r, &r.tx)
 				before := r.rx.secret
 				wire.in.Write(r.seal(&k, nil, []byte("x")))
 				wantRead(t, client, []byte("x"))
@@ -195,7 +197,7 @@ func TestRecordsAgainstCryptoTLS(t *testing.T) {
 
 // padded seals content with zeros behind its type.
 func (r *records) padded(k *key, kind byte, p []byte, zeros int) []byte {
-	k.ready(r.suite, &r.tx)
+	k.ready(r, &r.tx)
 	inner := append(append(bytes.Clone(p), kind), make([]byte, zeros)...)
 	head := binary.BigEndian.AppendUint16([]byte{recordData, 3, 3}, uint16(len(inner)+sealTag))
 	sealed := k.aead.Seal(head, k.number(r.tx.seq), inner, head)
@@ -215,7 +217,7 @@ func TestRecordsEverySplit(t *testing.T) {
 		wire = append(wire, peer.padded(&k, recordHandshake, []byte{messageKeyUpdate, 0}, 0)...)
 		wire = append(wire, peer.padded(&k, recordHandshake, []byte{0, 1}, 3)...)
 		wire = append(wire, peer.padded(&k, recordHandshake, []byte{1}, 0)...)
-		k.update(&peer.tx)
+		k.update(&peer, &peer.tx)
 		wire = append(wire, peer.sealAlert(&k, nil, alertUserCanceled)...)
 		wire = peer.seal(&k, wire, []byte("under the next key;"))
 		wire = peer.sealAlert(&k, wire, alertCloseNotify)
@@ -283,7 +285,7 @@ func TestRecordFaults(t *testing.T) {
 		{"too many KeyUpdates", func(r *records, k *key) (wire []byte) {
 			for range maxUpdates + 1 {
 				wire = append(wire, r.padded(k, recordHandshake, []byte{messageKeyUpdate, 0, 0, 1, 1}, 0)...)
-				k.update(&r.tx)
+				k.update(r, &r.tx)
 			}
 			return wire
 		}, alertUnexpectedMessage},
@@ -360,7 +362,7 @@ func (r *records) played(in []byte) (wire []byte) {
 		content := p[3 : 3+n]
 		wire = append(wire, peer.padded(&k, p[0], content, int(p[2]))...)
 		if message, ok := bytes.CutPrefix(content, []byte{messageKeyUpdate, 0, 0, 1}); ok && p[0] == recordHandshake && len(message) == 1 {
-			k.update(&peer.tx)
+			k.update(&peer, &peer.tx)
 		}
 		p = p[3+n:]
 	}
@@ -392,7 +394,7 @@ func FuzzRecords(f *testing.F) {
 }
 
 func BenchmarkRecord(b *testing.B) {
-	for _, s := range suites[1:] {
+	for _, s := range suites[1:firstTLS12] {
 		for _, size := range []int{131, 16 << 10} {
 			b.Run(fmt.Sprintf("%s/%dB", tls.CipherSuiteName(s.id), size), func(b *testing.B) {
 				useSuite(b, s.id)
@@ -421,7 +423,7 @@ func BenchmarkKeys(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		var k keys
-		k.rx.ready(r.suite, &r.rx)
-		k.tx.ready(r.suite, &r.tx)
+		k.rx.ready(&r, &r.rx)
+		k.tx.ready(&r, &r.tx)
 	}
 }

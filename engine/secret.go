@@ -4,31 +4,87 @@ package engine
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hmac"
-	"crypto/sha256"
+	"crypto/sha512"
 	"crypto/tls"
 	"encoding/binary"
 	"encoding/hex"
 	"hash"
+	"slices"
 
 	"golang.org/x/crypto/chacha20poly1305"
 )
 
-// A suite is what a TLS 1.3 cipher suite stands for (RFC 8446 §B.4).
+// A suite is a cipher suite whose records we read and write (RFC 8446 §B.4, RFC 5288, RFC 5289, RFC 7905).
 type suite struct {
 	id   uint16
 	key  int // bytes of a key
 	aead func(key []byte) (cipher.AEAD, error)
+	hash crypto.Hash
+	iv   int // bytes of a nonce that TLS 1.2 derives, while the others travel in each record; 0 for TLS 1.3
 }
 
-// suites are those of SHA-256. crypto/tls agrees to the one of SHA-384 only with peers that
-// refuse these, and keeps their record layer: its secrets would not fit into what an idle
-// conn holds. The first has no number 0, so that it stands for no suite.
+// suites are the AEAD suites of crypto/tls. The number 0 stands for no suite.
 var suites = [...]suite{
-	1: {tls.TLS_AES_128_GCM_SHA256, 16, newGCM},
-	2: {tls.TLS_CHACHA20_POLY1305_SHA256, 32, chacha20poly1305.New},
+	1:  {tls.TLS_AES_128_GCM_SHA256, 16, newGCM, crypto.SHA256, 0},
+	2:  {tls.TLS_CHACHA20_POLY1305_SHA256, 32, chacha20poly1305.New, crypto.SHA256, 0},
+	3:  {tls.TLS_AES_256_GCM_SHA384, 32, newGCM, crypto.SHA384, 0},
+	4:  {tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, 16, newGCM, crypto.SHA256, 4},
+	5:  {tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, 32, newGCM, crypto.SHA384, 4},
+	6:  {tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, 32, chacha20poly1305.New, crypto.SHA256, 12},
+	7:  {tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, 16, newGCM, crypto.SHA256, 4},
+	8:  {tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, 32, newGCM, crypto.SHA384, 4},
+	9:  {tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256, 32, chacha20poly1305.New, crypto.SHA256, 12},
+	10: {tls.TLS_RSA_WITH_AES_128_GCM_SHA256, 16, newGCM, crypto.SHA256, 4},
+	11: {tls.TLS_RSA_WITH_AES_256_GCM_SHA384, 32, newGCM, crypto.SHA384, 4},
+}
+
+// firstTLS12 is the number from which suites are those of TLS 1.2.
+const firstTLS12 = 4
+
+// suiteNumber returns the index of a cipher suite in suites, or 0.
+func suiteNumber(id uint16) uint8 {
+	return uint8(max(0, slices.IndexFunc(suites[:], func(s suite) bool { return s.id == id })))
+}
+
+// secretLen is the length of the secret of one direction. In TLS 1.2 that is its key, followed by its IV.
+func (s *suite) secretLen() int {
+	if s.iv > 0 {
+		return s.key + s.iv
+	}
+	return s.hash.Size()
+}
+
+// maxSecret is the length of the longest secret.
+const maxSecret = sha512.Size384
+
+// secretTails hold what does not fit into a [direction]. They lie apart so that the common suites do not pay for them.
+type secretTails struct{ rx, tx [maxSecret - secretSize]byte }
+
+// secretOf returns the whole secret of d, which is &r.rx or &r.tx, followed by zeros.
+func (r *records) secretOf(d *direction) (secret [maxSecret]byte) {
+	copy(secret[:], d.secret[:])
+	switch {
+	case r.tails == nil:
+	case d == &r.rx:
+		copy(secret[secretSize:], r.tails.rx[:])
+	default:
+		copy(secret[secretSize:], r.tails.tx[:])
+	}
+	return secret
+}
+
+// setSecrets replaces the secrets of both directions.
+func (r *records) setSecrets(rx, tx [maxSecret]byte) {
+	r.rx.secret, r.tx.secret = [secretSize]byte(rx[:]), [secretSize]byte(tx[:])
+	if suites[r.suite].secretLen() > secretSize {
+		r.tails = new(secretTails) // a copy of r keeps its own
+		copy(r.tails.rx[:], rx[secretSize:])
+		copy(r.tails.tx[:], tx[secretSize:])
+	}
 }
 
 func newGCM(key []byte) (cipher.AEAD, error) {
@@ -56,19 +112,26 @@ type key struct {
 	aead  cipher.AEAD
 	iv    [chacha20poly1305.NonceSize]byte
 	nonce [chacha20poly1305.NonceSize]byte // of the record at hand
+	extra [8 + recordHead]byte             // its additional data in TLS 1.2
 }
 
-// ready makes the key if there is none (§7.3).
-func (k *key) ready(number uint8, d *direction) {
-	if k.aead != nil {
-		return
+// ready makes the key of d, a direction of r, if there is none.
+func (k *key) ready(r *records, d *direction) {
+	if k.aead == nil {
+		k.derive(&suites[r.suite], r.secretOf(d))
 	}
-	s := &suites[number]
-	mac := hmac.New(sha256.New, d.secret[:])
-	expand(mac, "iv", k.iv[:])
-	var b [32]byte
-	expand(mac, "key", b[:s.key])
-	aead, err := s.aead(b[:s.key])
+}
+
+// derive makes the key (§7.3).
+func (k *key) derive(s *suite, secret [maxSecret]byte) {
+	if s.iv > 0 {
+		copy(k.iv[:], secret[s.key:s.secretLen()])
+	} else {
+		mac := hmac.New(s.hash.New, secret[:s.secretLen()])
+		expand(mac, "iv", k.iv[:])
+		expand(mac, "key", secret[:s.key])
+	}
+	aead, err := s.aead(secret[:s.key])
 	if err != nil {
 		panic(err) // the key has the length that the AEAD wants
 	}
@@ -83,60 +146,77 @@ func (k *key) number(seq uint64) []byte {
 	return k.nonce[:]
 }
 
-// update goes on to the next secret of d (§7.2).
-func (k *key) update(d *direction) {
-	expand(hmac.New(sha256.New, d.secret[:]), "traffic upd", d.secret[:])
+// update goes on to the next secret of d, a direction of r (§7.2).
+func (k *key) update(r *records, d *direction) {
+	s, rx, tx := &suites[r.suite], r.secretOf(&r.rx), r.secretOf(&r.tx)
+	secret := tx[:s.secretLen()]
+	if d == &r.rx {
+		secret = rx[:s.secretLen()]
+	}
+	expand(hmac.New(s.hash.New, secret), "traffic upd", secret)
+	r.setSecrets(rx, tx)
 	d.seq = 0
 	*k = key{}
 }
 
 // trafficSecrets takes the secrets from crypto/tls, which tells them as lines for a
 // key log: a label, the client's random and the secret.
-type trafficSecrets struct{ client, server [secretSize]byte }
+type trafficSecrets struct {
+	client, server [maxSecret]byte // of TLS 1.3
+	master         [maxSecret]byte // of TLS 1.2
+	hello          [randomEnd]byte // the first bytes that the peer has sent
+	heard          int             // how many of them have come
+}
 
 // Write implements [io.Writer] for [tls.Config].KeyLogWriter.
 func (t *trafficSecrets) Write(line []byte) (int, error) {
-	if w := bytes.Fields(line); len(w) == 3 && len(w[2]) <= 2*secretSize {
+	if w := bytes.Fields(line); len(w) == 3 && len(w[2]) <= 2*maxSecret {
 		switch string(w[0]) {
 		case "CLIENT_TRAFFIC_SECRET_0":
 			_, _ = hex.Decode(t.client[:], w[2])
 		case "SERVER_TRAFFIC_SECRET_0":
 			_, _ = hex.Decode(t.server[:], w[2])
+		case "CLIENT_RANDOM":
+			_, _ = hex.Decode(t.master[:], w[2])
 		}
 	}
 	return len(line), nil
 }
 
 // newRecords continues where a handshake has ended. sent is what we sent in it: the last
-// of it, a session ticket, may already have been under the key of tx, and whatever
-// opens with that key has a number. For a suite that is not ours it returns no records.
-func newRecords(id uint16, t *trafficSecrets, client bool, sent [][]byte) (r records) {
-	r.rx.secret, r.tx.secret = t.client, t.server
+// of it, a session ticket or the Finished of TLS 1.2, may already have been under the key of tx,
+// and whatever opens with that key has a number. For a suite that is not ours it returns no records.
+func newRecords(id uint16, t *trafficSecrets, client bool, sent [][]byte) records {
+	r := records{suite: suiteNumber(id)}
+	rx, tx := t.client, t.server
+	if r.isTLS12() {
+		rx, tx = t.keyBlock(&suites[r.suite], client, sent[0])
+	}
 	if client {
-		r.rx.secret, r.tx.secret = t.server, t.client
-		r.flags = recordClient
+		rx, tx, r.flags = tx, rx, recordClient
 	}
-	for i := range suites {
-		if suites[i].id == id {
-			r.suite = uint8(i)
-		}
-	}
-	if r.suite == 0 || r.tx.secret == [secretSize]byte{} || r.rx.secret == [secretSize]byte{} {
+	if r.suite == 0 || tx == [maxSecret]byte{} || rx == [maxSecret]byte{} {
 		return records{}
 	}
+	r.setSecrets(tx, rx)
+	peer := r // reads what we have sent
+	r.setSecrets(rx, tx)
 	var k key
-	k.ready(r.suite, &r.tx)
-	var plain []byte
 	for _, p := range sent {
 		for len(p) >= recordHead {
 			n := min(recordHead+int(binary.BigEndian.Uint16(p[3:])), len(p))
-			if p[0] == recordData {
-				if _, err := k.aead.Open(plain[:0], k.number(r.tx.seq), p[recordHead:n], p[:recordHead]); err == nil {
-					r.tx.seq++
-				}
+			if p[0] == recordData || r.isTLS12() {
+				_, _, _ = peer.openOne(&k, bytes.Clone(p[:n])) // counts it if it opens
 			}
 			p = p[n:]
 		}
+	}
+	r.tx.seq = peer.rx.seq
+	if r.isTLS12() {
+		if r.tx.seq != 1 { // our own Finished does not open, so the keys are wrong
+			return records{}
+		}
+		r.rx.seq = 1 // the peer's Finished
 	}
 	return r
 }

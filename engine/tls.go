@@ -11,9 +11,9 @@ import (
 
 // A TLS is a conn with TLS between socket and handler: a Handler to the [Conn] below,
 // with the methods of a Conn, in tlsconn.go, for the handler above. crypto/tls shakes
-// hands. Then the record layer is ours for TLS 1.3, in the loop's own buffer, and an idle
-// conn keeps its secrets only; for TLS 1.2 it stays with crypto/tls (docs/dev/decisions.md, "The
-// TLS 1.3 record layer is ours"). Methods run on the conn's loop.
+// hands. Then the record layer is ours for AEAD ciphers, in the loop's own buffer, and an idle
+// conn keeps its secrets only; for others it stays with crypto/tls (see the record layer in
+// docs/dev/decisions.md). Methods run on the conn's loop.
 type TLS struct {
 	c    *Conn
 	up   Handler
@@ -50,7 +50,7 @@ func (t *TLS) open(p []byte) {
 	}
 	l := t.c.Loop()
 	if k := t.part; k != nil {
-		if n, _ := recordLen(k.b); len(k.b) >= recordHead && len(k.b)+len(p) < n {
+		if n, _ := t.recordLen(k.b); len(k.b) >= recordHead && len(k.b)+len(p) < n {
 			k.b = append(k.b, p...)
 			return
 		}
@@ -58,7 +58,7 @@ func (t *TLS) open(p []byte) {
 		t.part = nil
 		defer l.dropPart(k)
 	}
-	if t.lib != nil && t.lib.tickets && !t.lib.learn(l, p) {
+	if t.lib != nil && t.lib.tickets && !t.lib.learn(l, &t.records, p) {
 		t.lib = nil
 	}
 	plain, rest, err := t.records.open(&l.keysOf(t).rx, p)
@@ -184,6 +184,7 @@ func (t *TLS) shaken(err error, r records) {
 	t.c.SetTimeout(0)
 	t.c.Resume()
 	t.records = r
+	m.tickets = m.tickets && !r.isTLS12() // whose ticket is part of the handshake
 	switch {
 	case !t.ours():
 		m.in, m.eof, m.tickets = meet.in, meet.err != nil, false
@@ -281,7 +282,7 @@ func (t *TLS) forget() {
 	l.dropKeys(t)
 	l.dropPart(t.part)
 	t.part = nil
-	t.rx, t.tx = direction{}, direction{}
+	t.rx, t.tx, t.tails = direction{}, direction{}, nil
 	t.flags |= endTold
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// ConnectionState returns what the handshake agreed on. With TLS 1.3 most of it is known
+// ConnectionState returns what the handshake agreed on. With our record layer most of it is known
 // only in the function given to [Handshaker.Open]: later there are the version, the
 // cipher suite and, if the client showed a certificate, all.
 func (t *TLS) ConnectionState() tls.ConnectionState {
@@ -18,7 +18,7 @@ func (t *TLS) ConnectionState() tls.ConnectionState {
 	case m != nil && m.conn != nil:
 		return m.conn.ConnectionState()
 	}
-	return tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, CipherSuite: suites[t.suite].id}
+	return tls.ConnectionState{Version: t.version(), HandshakeComplete: true, CipherSuite: suites[t.suite].id}
 }
 
 // writable reports whether the peer can still be sent something.
