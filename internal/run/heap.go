@@ -65,8 +65,8 @@ func heap() (allocated, live uint64) {
 	return s[0].Value.Uint64(), s[1].Value.Uint64()
 }
 
-// relaxCollector keeps the collector out of the pause of an upgrade, until restore is called.
-func relaxCollector() (restore func()) {
-	percent := debug.SetGCPercent(-1)
+// setStartupGC sets the collector's pace until the gateway serves. After an upgrade clients wait meanwhile.
+func setStartupGC() (restore func()) {
+	percent := debug.SetGCPercent(100)
 	return func() { debug.SetGCPercent(percent) }
 }

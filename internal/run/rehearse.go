@@ -78,7 +78,7 @@ func Rehearse(format int, o Options) error {
 	}
 	if g != nil {
 		next := g.Outlook()
-		next.Blocked = g.BlockedAddresses()
+		next.Blocked, next.Reads = g.BlockedAddresses(), formats.State.Reads
 		return json.NewEncoder(os.Stdout).Encode(next)
 	}
 	var faults strings.Builder

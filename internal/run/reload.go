@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -185,7 +184,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		r.try(next.Config)
 	}
 	if err == nil {
-		err = cmp.Or(g.CutOff(next), g.CheckAddresses(next))
+		err = cmp.Or(g.CheckUpgrade(next), g.CheckAddresses(next))
 	}
 	if err != nil {
 		return err
@@ -194,11 +193,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		v.Forecast, err = g.Foresee(ctx, next)
 		return err
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // clients wait
-	return g.HandOver(ctx, q.number, next.Config, func(state []byte, files []int) error {
-		defer r.signals.resume()
-		return takeover.Replace(program, state, files, func() error { return r.mayReplace(ctx) })
-	})
+	return r.upgrade(ctx, g, q.number, program, next)
 }
 
 // mayReplace fails when the gateway is to stop. No signal is taken after it has succeeded.

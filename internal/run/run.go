@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -70,14 +69,13 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	log := all.Logger()
 	signals := watchSignals(all)
 	defer signals.end()
-	percent := debug.SetGCPercent(100)
+	restore := setStartupGC()
 	before, err := takeover.Receive()
 	if err != nil {
 		log.Error("connections lost", "err", err)
 	}
 	if before != nil {
 		tellManager(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
-		debug.SetGCPercent(-1)                             // clients wait until the gateway goes on
 		if o.Reading.Files, err = gateway.ConfigOf(before.State, before.Returned, o.Version); err != nil {
 			return giveBack(before, err, all)
 		}
@@ -112,7 +110,7 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 		lastWords(fmt.Sprintf("kzfast: %v\nGateway failed to launch\n", err))
 		return ErrReported
 	}
-	debug.SetGCPercent(percent)
+	restore()
 	defer tendHeap()()
 	if before != nil && !before.Returned && cfg.Changed() { // while it was loaded
 		select {

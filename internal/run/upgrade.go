@@ -9,7 +9,6 @@ import (
 
 // upgrade executes program, whose rehearsal has returned next, in the place of this one. It only returns if that fails.
 func (r *reloader) upgrade(ctx context.Context, g *gateway.Gateway, number int64, program string, next *gateway.Outlook) error {
-	defer relaxCollector()()
 	return g.Upgrade(ctx, number, next, func(state []byte, files []int) error {
 		defer r.signals.resume()
 		return takeover.Replace(program, state, files, func() error { return r.mayReplace(ctx) })
