@@ -102,7 +102,7 @@ func (l *Loop) sweepSome() {
 			d.unswept = nil
 		}
 	}()
-	n, now := l.share(), l.engine.elapsed()
+	n, now := l.Budget(), l.engine.elapsed()
 	for c, p := range d.unswept {
 		l.untrack(c)
 		if p.check(l, c, now) {

@@ -15,8 +15,9 @@ type deferred struct {
 	ended   []*Conn            // those that wait for readSomeEnded
 }
 
-// share is the number of conns that a job may handle in this turn. A frozen loop serves nobody, and finishes its jobs.
-func (l *Loop) share() int {
+// Budget is the number of conns that a long job may handle in this turn, before it posts itself for the rest. It has no
+// limit during [Engine.Freeze], so that all jobs are finished before a snapshot. Loop only.
+func (l *Loop) Budget() int {
 	if l.still {
 		return math.MaxInt
 	}
@@ -48,7 +49,7 @@ func (l *Loop) readSomeEnded() {
 			d.ends, d.ended = 0, nil
 		}
 	}()
-	for range min(l.share(), len(d.ended)) {
+	for range min(l.Budget(), len(d.ended)) {
 		c := d.ended[0]
 		d.ended[0], d.ended = nil, d.ended[1:]
 		l.readDeferred(c)
@@ -82,7 +83,7 @@ func (l *Loop) WalkConns(fn func(c *Conn, h Handler), done func()) {
 				l.Post(step)
 			}
 		}()
-		for n := l.share(); n > 0 && !ended; n-- {
+		for n := l.Budget(); n > 0 && !ended; n-- {
 			c := next()
 			if ended = c == nil; !ended {
 				fn(c, c.topHandler())

@@ -63,8 +63,8 @@ func (l *Loop) fire() {
 			l.ticking.Store(false)
 		}
 	}()
-	l.wheel.fire(l.share(), func(c *Conn) { c.expired(l) })
-	l.timers.fire(l.share(), func(t *Timer) { t.fn() })
+	l.wheel.fire(l.Budget(), func(c *Conn) { c.expired(l) })
+	l.timers.fire(l.Budget(), func(t *Timer) { t.fn() })
 }
 
 // now returns the present tick.

@@ -10,6 +10,14 @@ import (
 // socket, the turn lasts about 4 ms.
 const PerTurn = 256
 
+// Budget is [PerTurn], unless l has a Budget of its own: the engine's loops lift the limit before a snapshot.
+func Budget(l Loop) int {
+	if own, ok := l.(interface{ Budget() int }); ok {
+		return own.Budget()
+	}
+	return PerTurn
+}
+
 // A Cursor iterates over the conversations that a worker had when the cursor was opened, across any number of turns. It
 // returns each exactly once, unless that has ended before, and none that was added later. It belongs to the worker's loop.
 type Cursor struct {
@@ -58,8 +66,9 @@ func (w *Worker) All() iter.Seq[Conversation] {
 // Walk calls visit for the conversations of a new [Cursor] until visit returns false: for [PerTurn] of them at once, and
 // for as many in each later turn. Then it calls done, which may be nil. visit may add and remove conversations. If it
 // panics, the walk continues with the next conversation.
-func (w *Worker) Walk(visit func(Conversation) bool, done func()) {
-	cursor := w.Cursor()
+func (w *Worker) Walk(visit func(Conversation) bool, done func()) { w.walk(w.Cursor(), visit, done) }
+
+func (w *Worker) walk(cursor *Cursor, visit func(Conversation) bool, done func()) {
 	var step func()
 	step = func() {
 		ended := false
@@ -68,7 +77,7 @@ func (w *Worker) Walk(visit func(Conversation) bool, done func()) {
 				w.Loop.Post(step)
 			}
 		}()
-		for i := 0; i < PerTurn && !ended; i++ {
+		for n := Budget(w.Loop); n > 0 && !ended; n-- {
 			c := cursor.Next()
 			ended = c == nil || !visit(c)
 		}

@@ -51,15 +51,18 @@ type BackEnd struct {
 
 // A Service is a broadcast service.
 type Service struct {
+	*audience
 	o        Options
-	hubs     []hub // by worker index; each touched on its loop only
 	sources  []source
 	backends []*upstream.Backend // of all sources
 	pool     *upstream.Pool      // of those that are dialed; nil without any
 	index    *feedIndex          // nil when nobody comes back to its place
+}
 
+// An audience is the subscribers of a service, which its successor shares after a reload.
+type audience struct {
+	hubs        []hub        // by worker index; each touched on its loop only
 	subscribers atomic.Int32 // of all hubs
-	held        atomic.Bool  // a snapshot is due, which needs all bursts delivered
 
 	dropped atomic.Int64 // bursts that a slow subscriber missed
 	cut     atomic.Int64 // subscribers cut as too slow
@@ -71,6 +74,7 @@ type source interface {
 	stop()
 	keep(*KeptService, session.Passage)
 	resume(*KeptService, session.Passage) // before start
+	succeed(old *Service) source          // returns the source that replaces it, or itself
 }
 
 // New makes a broadcast service.
@@ -84,7 +88,7 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{o: o, hubs: make([]hub, max(o.Loops, 1))}
+	s := &Service{o: o, audience: &audience{hubs: make([]hub, max(o.Loops, 1))}}
 	if o.Resume.Bytes > 0 {
 		s.index = newFeedIndex(o.Resume)
 	}
@@ -124,7 +128,7 @@ func (s *Service) mark() int { return min(64<<10, max(s.o.MaxPending/2, 1)) }
 // Open implements [session.Service].
 func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
 	sub := s.subscribe(ch)
-	if s.index != nil && sub.follows() {
+	if sub.service().index != nil && sub.follows() {
 		sub.resumeAt(o.Since)
 	}
 	return sub
@@ -140,8 +144,8 @@ func (s *Service) hub(w *session.Worker) *hub {
 
 func (s *Service) subscribe(ch session.Channel) *subscriber {
 	h := s.hub(ch.Worker())
-	sub := &subscriber{s: s, h: h, ch: ch}
-	ch.SetHighWater(s.mark())
+	sub := &subscriber{h: h, ch: ch}
+	ch.SetHighWater(sub.service().mark())
 	h.add(sub)
 	return sub
 }

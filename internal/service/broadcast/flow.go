@@ -57,6 +57,7 @@ type parcel struct {
 func (p *parcel) arrived() {
 	if p.left.Add(-1) == 0 {
 		p.from.done(p.Footprint())
+		p.from = nil            // a backlog may keep p for longer than its source lives
 		if p.Positions != nil { // it is kept
 			p.Forget()
 		}

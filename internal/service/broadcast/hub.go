@@ -31,11 +31,16 @@ type hub struct {
 
 // begin prepares h for its first subscriber.
 func (h *hub) begin(s *Service, w *session.Worker) {
-	h.from.s = s
 	h.from.begin(w)
 	h.nextTurn = h.deliverSlice
-	h.window = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes)
-	h.keeps, h.pos = s.o.Resume.Bytes, session.NoPosition
+	h.configure(s)
+	h.pos = session.NoPosition
+}
+
+// configure applies the options of s.
+func (h *hub) configure(s *Service) {
+	h.from.s = s
+	h.window, h.keeps = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes), s.o.Resume.Bytes
 }
 
 // add subscribes s. Its first message is the one after the pass under way.
@@ -43,13 +48,13 @@ func (h *hub) add(s *subscriber) {
 	s.index, s.pass = len(h.subs), h.pass.number
 	h.subs = append(h.subs, s)
 	h.count.Add(1)
-	s.s.subscribers.Add(1)
+	s.service().subscribers.Add(1)
 }
 
 // remove unsubscribes s, and fills its place so that the pass under way skips nobody.
 func (h *hub) remove(s *subscriber) {
 	h.count.Add(-1)
-	s.s.subscribers.Add(-1)
+	s.service().subscribers.Add(-1)
 	gap := s.index
 	fillFrom := func(i int) {
 		if i != gap {
@@ -78,8 +83,7 @@ func (h *hub) caughtUp() {
 	switch h.behind--; {
 	case h.behind > 0:
 	case h.keeps == 0:
-		h.late.empty()
-		h.pass.stored = false
+		h.dropBacklog()
 	default:
 		end := h.late.end()
 		if h.pass.burst != nil { // the last one may be on its way
@@ -89,4 +93,9 @@ func (h *hub) caughtUp() {
 			h.late.at(n).Forget()
 		}
 	}
+}
+
+func (h *hub) dropBacklog() {
+	h.late.empty()
+	h.pass.stored = false
 }

@@ -72,9 +72,8 @@ func (k *KeptLoop) Files() (list []int) {
 	return list
 }
 
-// Hold implements [session.Holder]. Until goOn is called, a hub finishes its deliveries in one turn.
+// Hold implements [session.Holder].
 func (s *Service) Hold() (goOn func()) {
-	s.held.Store(true)
 	var held []func()
 	for _, src := range s.sources {
 		if l, ok := src.(*listener); ok {
@@ -82,7 +81,6 @@ func (s *Service) Hold() (goOn func()) {
 		}
 	}
 	return func() {
-		s.held.Store(false)
 		for _, goOn := range held {
 			goOn()
 		}
@@ -145,7 +143,7 @@ func (h *hub) resume(k *KeptLoop) {
 	}
 	h.from.w.Loop.Post(func() {
 		if h.before = nil; h.behind == 0 && h.keeps == 0 {
-			h.late.empty()
+			h.dropBacklog()
 		}
 	})
 }

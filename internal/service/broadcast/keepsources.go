@@ -29,8 +29,8 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	if conn == nil {
 		return
 	}
-	i := slices.IndexFunc(c.backEnds, func(b BackEnd) bool { return b.URI == conn.BackEnd })
-	if i < 0 || c.s.o.Bounds != (Bounds{conn.End, conn.Length}) && c.backEnds[i].WebSocket == nil { // nobody knows where a message begins
+	i := c.indexFor(conn.BackEnd, Bounds{conn.End, conn.Length})
+	if i < 0 {
 		return
 	}
 	w := c.worker()
@@ -43,6 +43,14 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	c.splitter.rest = conn.Rest
 	c.lease.AcquireAt(c.s.pool.Lookup(conn.BackEnd, c.ch.RemoteAddr()))
 	c.lease.Restored()
+}
+
+// indexFor returns the index of the back end with which a connection to uri can continue, or -1. A raw connection cannot
+// if its messages had other bounds: nobody knows where the next one begins.
+func (c *connector) indexFor(uri string, bounds Bounds) int {
+	return slices.IndexFunc(c.backEnds, func(b BackEnd) bool {
+		return b.URI == uri && (b.WebSocket != nil || c.s.o.Bounds == bounds)
+	})
 }
 
 // hold has no socket opened, closed or read until goOn is called.

@@ -45,6 +45,9 @@ func (l *listener) stop() {
 		l.cancel()
 		l.done.Wait()
 	}
+	if l.socket != nil { // inherited, and never read
+		l.close()
+	}
 	l.down.Close()
 }
 

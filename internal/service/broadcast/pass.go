@@ -1,7 +1,6 @@
 package broadcast
 
 import (
-	"math"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -35,10 +34,7 @@ func (h *hub) deliverSlice() {
 			h.from.w.Loop.Post(h.nextTurn)
 		}
 	}()
-	budget := session.PerTurn
-	if h.from.s.held.Load() {
-		budget = math.MaxInt
-	}
+	budget := session.Budget(h.from.w.Loop)
 	for p := &h.pass; len(h.queue) > 0 && budget > 0; {
 		if p.burst == nil {
 			h.beginPass()
@@ -82,15 +78,11 @@ func (h *hub) endPass() {
 	*p = pass{number: p.number}
 }
 
-// store adds the bursts of the pass to the backlog. Those of a resumable feed stay as they were published, so that all
-// loops share one replay buffer.
+// store adds the bursts of the pass to the backlog. They stay as they were published, so that all loops share their
+// memory.
 func (h *hub) store(limit int) {
 	p := &h.pass
 	p.stored, p.first = true, h.late.end()
-	if p.burst.Positions == nil {
-		h.late.add(p.burst, limit)
-		return
-	}
 	for _, part := range h.queue[:p.parcels] {
 		h.late.add(&part.Shared, limit)
 	}

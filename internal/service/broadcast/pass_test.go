@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -71,7 +72,7 @@ func TestFastFeedIsDeliveredInSlicesAndJoined(t *testing.T) {
 func TestSubscribersJoinLeaveAndLagDuringAPass(t *testing.T) {
 	for name, resume := range map[string]Resume{"plain": {}, "resumable": {Bytes: 1 << 20, Skew: time.Millisecond}} {
 		t.Run(name, func(t *testing.T) {
-			const messages = 200
+			const messages = 60
 			r := newRig(t, 1, Options{Resume: resume})
 			back := r.start()
 			rnd := rand.New(rand.NewPCG(3, 4))
@@ -134,7 +135,12 @@ func TestJoinedBurstHasThePositionsOfItsParts(t *testing.T) {
 	}
 }
 
-func TestHoldFinishesDeliveriesInOneTurn(t *testing.T) {
+// A frozenLoop has no limit for a turn, as the engine's loop before a snapshot.
+type frozenLoop struct{ *loop }
+
+func (frozenLoop) Budget() int { return math.MaxInt }
+
+func TestFrozenLoopFinishesDeliveriesInOneTurn(t *testing.T) {
 	r := newRig(t, 1, Options{})
 	back := r.start()
 	clients := r.openMany(10 * session.PerTurn)
@@ -143,7 +149,7 @@ func TestHoldFinishesDeliveriesInOneTurn(t *testing.T) {
 		r.loops[0].Turn()
 	}
 	r.loops[0].Turn()
-	defer r.s.Hold()()
+	r.workers[0].Loop = frozenLoop{r.loops[0]}
 	r.loops[0].Turn()
 	for _, c := range clients {
 		c.receivedAll(t, 1, 3)

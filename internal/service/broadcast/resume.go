@@ -30,7 +30,7 @@ func (s *subscriber) resumeAt(since []byte) {
 		return
 	}
 	s.pace, s.cursor = seeking, &c
-	s.seek(now.Add(2 * s.s.o.Resume.Skew))
+	s.seek(now.Add(2 * s.service().o.Resume.Skew))
 }
 
 // seek resolves the client's cursor, retrying until the deadline if this member lags behind the client.
@@ -38,23 +38,29 @@ func (s *subscriber) seek(deadline time.Time) {
 	if s.pace != seeking {
 		return
 	}
+	if s.service().index == nil { // a reload has turned resuming off
+		s.endSeek()
+		return
+	}
 	c, now := s.cursor, time.Now()
-	n, v := s.s.index.find(c, now.UnixMilli(), s.h.payload)
+	n, v := s.service().index.find(c, now.UnixMilli(), s.h.payload)
 	switch {
 	case v == position.Found && n < s.h.seen:
-		s.pace, s.pass, s.cursor = steady, s.h.pass.number, nil
+		s.endSeek()
 		s.replay(n, c)
 	case v != position.Gap && now.Before(deadline):
 		s.h.from.w.Loop.After(seekInterval, func() { s.seek(deadline) })
 	default:
-		s.pace, s.pass, s.cursor = steady, s.h.pass.number, nil
+		s.endSeek()
 		s.sendGap(max(now.UnixMilli()-c.id.At, 1))
 	}
 }
 
+func (s *subscriber) endSeek() { s.pace, s.pass, s.cursor = steady, s.h.pass.number, nil }
+
 // sendPosition sends a position, preceded by a gap unless gap is nil.
 func (s *subscriber) sendPosition(pos string, gap *time.Duration) {
-	p := &session.Positions{First: s.h.seen, IDs: []string{pos}, Token: s.s.index.token}
+	p := &session.Positions{First: s.h.seen, IDs: []string{pos}, Token: s.service().index.token}
 	if gap != nil {
 		p.Gap, p.Away = true, *gap
 	}
@@ -78,7 +84,7 @@ func (s *subscriber) replay(last uint64, c *cursor) {
 	}
 	pos := c.name
 	if c.count > 0 {
-		pos = s.s.index.idOf(last)
+		pos = s.service().index.idOf(last)
 	}
 	s.sendPosition(pos, nil)
 	if i == len(late.bursts) {

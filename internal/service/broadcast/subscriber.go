@@ -9,7 +9,6 @@ import (
 
 // A subscriber is one client. It belongs to its loop.
 type subscriber struct {
-	s      *Service
 	h      *hub
 	ch     session.Channel
 	index  int
@@ -29,6 +28,9 @@ const (
 	cut                 // it is being disconnected
 	seeking             // its place is looked for; it gets nothing meanwhile
 )
+
+// service is the latest service of the subscriber's hub.
+func (s *subscriber) service() *Service { return s.h.from.s }
 
 // deliver sends a burst, or leaves it in the backlog while the client has enough
 // to read.
@@ -51,13 +53,13 @@ func (s *subscriber) deliver(m *session.Shared) {
 func (s *subscriber) catchUp() {
 	late := &s.h.late
 	if s.next < late.first {
-		if !s.s.o.DropOldest {
+		if !s.service().o.DropOldest {
 			s.cutOff()
 			return
 		}
-		s.s.dropped.Add(int64(late.first - s.next))
+		s.service().dropped.Add(int64(late.first - s.next))
 		s.next = late.first
-		if s.s.index != nil && s.follows() {
+		if s.service().index != nil && s.follows() {
 			s.sendPosition(session.NoPosition, new(time.Duration))
 		}
 	}
@@ -75,8 +77,8 @@ func (s *subscriber) catchUp() {
 
 // cutOff disconnects a client that has more than its limit to read.
 func (s *subscriber) cutOff() {
-	s.s.cut.Add(1)
-	s.s.o.Logger.Info("subscriber cut", "addr", s.ch.RemoteAddr().String(), "bytes", s.s.o.MaxPending)
+	s.service().cut.Add(1)
+	s.service().o.Logger.Info("subscriber cut", "addr", s.ch.RemoteAddr().String(), "bytes", s.service().o.MaxPending)
 	s.leaveBacklog(cut)
 	session.Because(s.ch, session.BySlowness)
 	s.ch.Abort()
@@ -99,7 +101,7 @@ func (s *subscriber) Drained(session.Channel) {
 
 // Frame implements [session.Receiver].
 func (s *subscriber) Frame(ch session.Channel, f *wsproto.Frame) {
-	if !s.s.o.EchoClients {
+	if !s.service().o.EchoClients {
 		return
 	}
 	s.said.frame(&s.h.from, ch, f)

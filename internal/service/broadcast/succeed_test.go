@@ -1,0 +1,116 @@
+package broadcast
+
+import (
+	"net"
+	"runtime"
+	"strconv"
+	"testing"
+	"time"
+	"weak"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// replace has the service succeeded by one with options o, as the gateway does.
+func (r *rig) replace(o Options) {
+	old := r.s
+	o.Loops, o.Workers = old.o.Loops, old.o.Workers
+	if o.BackEnds == nil {
+		o.BackEnds = old.o.BackEnds
+	}
+	r.s = New(o)
+	release := old.Hold()
+	r.s.Succeed(old)
+	release()
+	old.Stop()
+	r.s.Start()
+}
+
+func TestReloadsDuringAPassLoseAndRepeatNothing(t *testing.T) {
+	resumable := Options{Resume: Resume{Bytes: 1 << 20, Skew: time.Millisecond}}
+	otherSkew := Options{Resume: Resume{Bytes: 1 << 20, Skew: time.Second}}
+	r := newRig(t, 2, Options{})
+	back := r.start()
+	clients := append(r.openMany(4*session.PerTurn), r.open(1))
+	slow := clients[len(clients)/2]
+	slow.over = true
+	first, n := weak.Make(r.s), 0
+	for _, o := range []Options{{}, resumable, resumable, otherSkew, {}, resumable} {
+		for range 5 {
+			n++
+			back.Says(strconv.Itoa(n))
+			r.loops[0].Turn()
+		}
+		old := r.s
+		r.replace(o)
+		late := &recorder{w: r.workers[0]}
+		clients = append(clients, &client{late, old.Open(late, &session.Open{})})
+		for _, c := range clients {
+			if r.s.Adopt(c.recorder, c.recv) != c.recv {
+				t.Fatal("a subscriber was not adopted")
+			}
+		}
+	}
+	n++
+	back.Says(strconv.Itoa(n))
+	r.settle()
+	slow.over = false
+	slow.recv.Drained(slow.recorder)
+	for i, c := range clients {
+		c.receivedAll(t, 1+5*max(i-4*session.PerTurn, 0), n)
+	}
+	if r.last(1).Closed || r.s.BackEnds()[0].Figures().Connections != 1 {
+		t.Errorf("backend closed: %t; %+v", back.Closed, r.s.BackEnds()[0].Figures())
+	}
+	if runtime.GC(); first.Value() != nil {
+		t.Error("the first service is still in memory")
+	}
+	runtime.KeepAlive(r)
+}
+
+func TestReloadToAnotherBackendKeepsSubscribers(t *testing.T) {
+	r := newRig(t, 1, Options{})
+	back := r.start()
+	c := r.open(0)
+	back.Says("1")
+	r.replace(Options{BackEnds: []BackEnd{{URI: "tcp://other:1", Addrs: addrs("127.0.0.1:6001")}}})
+	r.settle()
+	r.last(2).Connect()
+	r.last(2).Says("2")
+	r.settle()
+	c.hears(t, "subscriber", "1 2")
+	if !back.Closed {
+		t.Error("the connection to the former backend is open")
+	}
+	if New(r.s.o).Adopt(c.recorder, c.recv) != nil {
+		t.Error("an unrelated service adopted the subscriber")
+	}
+}
+
+func TestReloadKeepsWaitingDatagrams(t *testing.T) {
+	at, from := freeUDP(t)
+	r, l := datagrams(t, at)
+	c := r.open(0)
+	old := r.s
+	old.Start()
+	heard(t, l, from, at, "hello")
+	r.s = New(old.o)
+	defer r.s.Stop()
+	release := old.Hold()
+	r.s.Succeed(old)
+	release()
+	old.Stop()
+	to, _ := net.ResolveUDPAddr("udp", at)
+	if _, err := from.WriteTo([]byte("7"), to); err != nil {
+		t.Fatal(err)
+	}
+	r.s.Start()
+	for got := c.sequence(); got[len(got)-1] != 7; got = c.sequence() {
+		select {
+		case fn := <-l.Posted:
+			fn()
+		case <-time.After(patience):
+			t.Fatal("a datagram between the two services was lost")
+		}
+	}
+}
