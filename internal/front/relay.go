@@ -350,17 +350,18 @@ func (y *relay) RemoteAddr() netip.AddrPort { return y.remote }
 // answers. When a member dies in silence its clients learn of it so, although
 // they are connected to this one; a false alarm costs them nothing.
 func (w *Worker) VerifyTunnels(member string) {
-	for c := range w.All() {
+	w.Walk(func(c session.Conversation) bool {
 		y, ok := c.(*relay)
 		if !ok || y.member != member || y.far.t == nil {
-			continue
+			return true
 		}
 		if t, ok := y.far.t.(interface{ Verify() }); ok && y.open {
 			t.Verify()
 		} else if !y.open {
 			y.far.t.Abort() // another member is asked
 		}
-	}
+		return true
+	}, nil)
 }
 
 // remove forgets the tunnel when neither end is left.

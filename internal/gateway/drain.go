@@ -119,14 +119,10 @@ func (d *drain) isEmpty(context.Context) bool { return d.services.open() == 0 }
 
 // hasOnlyRequests reports whether the sessions that are left are all HTTP requests.
 func (d *drain) hasOnlyRequests(ctx context.Context) bool {
-	for _, w := range d.listeners.Workers {
-		var only bool
-		if session.On(ctx, w.Worker, func() { only = w.HasOnlyRequests() }) != nil || !only {
-			return false
-		}
-	}
-	return true
+	return session.HasOnlyRequests(ctx, d.workers())
 }
+
+func (d *drain) workers() []*session.Worker { return d.services.traffic.Sessions }
 
 // firstRequestWait is how long a shutdown waits for the first request of a connection that it has accepted. Browsers
 // open connections that they never use.
@@ -151,10 +147,7 @@ func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 // closes nobody. Who is in the middle of a message is asked later. It ends when no session is left.
 func (d *drain) moveAway(ctx context.Context) {
 	for d.services.open() > 0 && ctx.Err() == nil {
-		n := minSlice * d.takers()
-		for i, w := range d.listeners.Workers {
-			w.Loop.Post(func() { w.MoveSome((n + i) / len(d.listeners.Workers)) })
-		}
+		session.MoveSome(d.workers(), minSlice*d.takers())
 		tasks.Pause(ctx, drainSlice)
 	}
 }
@@ -162,13 +155,10 @@ func (d *drain) moveAway(ctx context.Context) {
 // leaveSlice has about n clients leave.
 func (d *drain) leaveSlice(n int, move bool) {
 	code := wsproto.Code(d.cfg.DrainCloseCode)
-	for i, w := range d.listeners.Workers {
-		share := (n + i) / len(d.listeners.Workers)
-		if move {
-			w.Loop.Post(func() { w.SendAway(share, code) })
-		} else {
-			w.Loop.Post(func() { w.CloseSome(share, code) })
-		}
+	if move {
+		session.SendAway(d.workers(), n, code)
+	} else {
+		session.CloseSome(d.workers(), n, code)
 	}
 }
 
@@ -188,16 +178,17 @@ func (d *drain) takers() int {
 	return len(others)
 }
 
-// closeRest closes whatever is open at the deadline, and waits for lastFlush at most.
+// closeRest closes whatever is open at the deadline, and then waits for lastFlush at most.
 func (d *drain) closeRest(ctx context.Context) {
 	if ctx.Err() != nil || d.services.open() == 0 {
 		return
 	}
 	code := wsproto.Code(d.cfg.DrainCloseCode)
-	for _, w := range d.listeners.Workers {
-		w.Loop.Post(func() { w.CloseAll(w.List(nil), math.MaxInt, code) })
-	}
 	d.lent.Each((*nethttp.Request).Kill)
+	_ = session.WalkAll(ctx, d.workers(), func(_ *session.Worker, c session.Conversation) bool { // fails only with ctx
+		session.CloseNow(c, code)
+		return true
+	})
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
 	for d.services.open() > 0 && ctx.Err() == nil {

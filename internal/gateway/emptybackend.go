@@ -58,28 +58,16 @@ const evictInterval = time.Second / 2
 // evict has the clients of a backend reconnect, spread over the available time: nobody knows how many the other
 // backends can take at once.
 func (d *drain) evict(ctx context.Context, b backEnd, until time.Time) {
-	loops := d.services.traffic.Sessions
-	at := make([]int, len(loops)) // how far each loop has looked
-	for i := range at {
-		at[i] = math.MaxInt
-	}
 	all, began, sent := b.connections(), time.Now(), 0
 	enough := until.Sub(began) * 9 / 10 // those that move need a while
 	for ctx.Err() == nil && b.connections() > 0 && time.Now().Before(until) {
 		part := float64(time.Since(began)+evictInterval) / float64(enough)
 		due := int(math.Ceil(float64(all) * min(part, 1)))
-		for i, w := range loops {
-			if sent >= due {
-				break
-			}
-			var n int
-			if session.On(ctx, w, func() { at[i], n = w.SendBack(at[i], due-sent, b.serves) }) != nil {
-				return
-			}
-			if sent += n; at[i] < 0 {
-				at[i] = math.MaxInt
-			}
+		n, err := session.SendBack(ctx, d.workers(), due-sent, b.serves)
+		if err != nil {
+			return
 		}
+		sent += n
 		tasks.Pause(ctx, min(evictInterval, time.Until(until)))
 	}
 	if ctx.Err() != nil {

@@ -1,7 +1,10 @@
 package session
 
 import (
+	"context"
+	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -16,42 +19,78 @@ func (w *Worker) List(list []Conversation) []Conversation {
 	return list
 }
 
-// CloseSome closes up to n open conversations. HTTP requests in flight are left to finish.
-func (w *Worker) CloseSome(n int, code wsproto.Code) {
-	w.closeSome(n, code, func(*Entry) bool { return true })
+// A quota is the number of clients that are to leave. All loops draw on it, so it is used up however many loops there
+// are and however the clients are spread over them. Safe for any goroutine.
+type quota struct{ left atomic.Int64 }
+
+func newQuota(n int) *quota {
+	q := new(quota)
+	q.left.Store(int64(n))
+	return q
 }
 
-// HasOnlyRequests reports whether all conversations of the loop are HTTP requests.
-func (w *Worker) HasOnlyRequests() bool {
-	for c := range w.All() {
-		if !endsItself(c) {
-			return false
-		}
+// spend calls leave unless the quota is used up, and counts one client if leave returns true.
+func (q *quota) spend(leave func() bool) {
+	if q.left.Add(-1) < 0 || !leave() {
+		q.left.Add(1)
 	}
-	return true
 }
 
-// SendAway has up to n clients leave: those that can move are asked to, the others are closed
-// after them.
-func (w *Worker) SendAway(n int, code wsproto.Code) {
-	if n -= w.MoveSome(n); n <= 0 || w.Count() == len(w.movers) {
+func (q *quota) isSpent() bool { return q.left.Load() <= 0 }
+
+// share posts job to all workers with one quota of n. The first may use all of it, so that one is chosen at random.
+func share(workers []*Worker, n int, job func(*Worker, *quota)) {
+	if n <= 0 {
 		return
 	}
-	w.closeSome(n, code, func(e *Entry) bool {
-		_, moves := w.movers[e]
-		return !moves
+	q := newQuota(n)
+	for _, i := range rand.Perm(len(workers)) {
+		workers[i].Loop.Post(func() { job(workers[i], q) })
+	}
+}
+
+// canLeave reports whether c is open and no HTTP request, which is left to finish.
+func canLeave(c Conversation) bool { return c.entry().State == StateOpen && !endsItself(c) }
+
+// CloseSome closes up to n open conversations of the loop, in slices. HTTP requests in flight are left to finish.
+func (w *Worker) CloseSome(n int, code wsproto.Code) { w.closeSome(newQuota(n), code, false) }
+
+// CloseSome is [Worker.CloseSome] for n conversations of all workers together. Safe for any goroutine; it does not wait.
+func CloseSome(workers []*Worker, n int, code wsproto.Code) {
+	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, false) })
+}
+
+// SendAway has up to n clients leave. Each loop asks those that can move, and closes the others after them. Safe for any
+// goroutine; it does not wait.
+func SendAway(workers []*Worker, n int, code wsproto.Code) {
+	share(workers, n, func(w *Worker, q *quota) {
+		w.moveSome(q, func() {
+			if w.Count() > len(w.movers) {
+				w.closeSome(q, code, true)
+			}
+		})
 	})
 }
 
-func (w *Worker) closeSome(n int, code wsproto.Code, which func(*Entry) bool) {
-	for c := range w.All() {
-		if n <= 0 {
-			return
+func (w *Worker) closeSome(q *quota, code wsproto.Code, spareMovers bool) {
+	w.Walk(func(c Conversation) bool {
+		if _, moves := w.movers[c.entry()]; canLeave(c) && (!moves || !spareMovers) {
+			q.spend(func() bool { return closeForDrain(c, code) })
 		}
-		if e := c.entry(); e.State == StateOpen && !endsItself(c) && which(e) && closeForDrain(c, code) {
-			n--
+		return !q.isSpent()
+	}, nil)
+}
+
+// HasOnlyRequests reports whether all conversations of the workers are HTTP requests. It must not be called on a loop.
+func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
+	var other atomic.Bool
+	err := WalkAll(ctx, workers, func(_ *Worker, c Conversation) bool {
+		if !endsItself(c) {
+			other.Store(true)
 		}
-	}
+		return !other.Load()
+	})
+	return err == nil && !other.Load()
 }
 
 // closeForDrain closes c, and reports false if that is under way already. A WebSocket in the middle of a frame gets the
@@ -98,40 +137,71 @@ func (w *Worker) closeAll(list []Conversation, ids []uint32, n int, code wsproto
 	}
 }
 
-// Leaving is the number of clients that have been asked to move and are still connected, which a
-// client that waits for responses is for several seconds.
-func (w *Worker) Leaving() int { return w.leaving }
-
-// Release sends up to n clients back to the balancer, so that they find a member with less
-// to do; those that are about to leave count. Only clients that a balancer let in and that go
-// back there by themselves are sent.
-func (w *Worker) Release(n int) {
-	n -= w.leaving
-	if w.Count() == 0 {
-		return
-	}
-	first := w.Rand.IntN(w.Count())
-	for i := 0; i < w.Count() && n > 0; i++ {
-		c := *w.conversations.at((first + i) % w.Count())
-		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && w.sendBack(c) {
-			n--
-		}
+// CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;
+// it does not wait.
+func CloseThose(workers []*Worker, code wsproto.Code, which func(*Worker, Conversation) bool) {
+	for _, w := range workers {
+		w.Loop.Post(func() {
+			w.Walk(func(c Conversation) bool {
+				if which(w, c) {
+					CloseNow(c, code)
+				}
+				return true
+			}, nil)
+		})
 	}
 }
 
-// SendBack has up to n clients that which names connect again. It looks at the list from place at on downwards, and
-// returns the place at which to go on, which is negative at the end. Requests end by themselves, but for tunnels.
-func (w *Worker) SendBack(at, n int, which func(Conversation) bool) (next, sent int) {
-	for at = min(at, w.Count()-1); at >= 0 && sent < n; at-- {
-		if at >= w.Count() { // several have ended at once
-			continue
-		}
-		c := *w.conversations.at(at)
-		if e := c.entry(); e.State == StateOpen && !endsItself(c) && which(c) && w.sendBack(c) {
-			sent++
-		}
+// CloseNow closes c for a drain, even in the middle of a frame or a request, unless it is closing already.
+func CloseNow(c Conversation, code wsproto.Code) {
+	if e := c.entry(); e.State == StateOpen {
+		e.Ends(ByDrain)
+		c.Close(code, "")
 	}
-	return at, sent
+}
+
+// Release sends clients back to the balancer, so that they find a member with less to do: up to limit of them, and no
+// more than make up surplus with those that were asked to move before and are still connected. Only clients that a
+// balancer let in and that go back there by themselves are sent. Safe for any goroutine; it does not wait.
+func Release(workers []*Worker, surplus, limit int) {
+	if surplus <= 0 {
+		return
+	}
+	var leaving, counted atomic.Int64
+	for _, w := range workers {
+		w.Loop.Post(func() {
+			leaving.Add(int64(w.leaving))
+			if counted.Add(1) == int64(len(workers)) {
+				share(workers, min(surplus-int(leaving.Load()), limit), (*Worker).release)
+			}
+		})
+	}
+}
+
+// release begins at a random conversation, so that it is not always the latest arrivals that go.
+func (w *Worker) release(q *quota) {
+	visit := func(c Conversation) bool {
+		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen {
+			q.spend(func() bool { return w.sendBack(c) })
+		}
+		return !q.isSpent()
+	}
+	cursor := w.Cursor()
+	cursor.left = w.Rand.IntN(cursor.left + 1)
+	w.walk(cursor, visit, func() { w.Walk(visit, nil) })
+}
+
+// SendBack has up to n clients for which which reports true connect again, and returns their number. Requests end by
+// themselves, but for tunnels. It must not be called on a loop.
+func SendBack(ctx context.Context, workers []*Worker, n int, which func(Conversation) bool) (sent int, err error) {
+	q := newQuota(n)
+	err = WalkAll(ctx, workers, func(w *Worker, c Conversation) bool {
+		if canLeave(c) && which(c) {
+			q.spend(func() bool { return w.sendBack(c) })
+		}
+		return !q.isSpent()
+	})
+	return n - int(q.left.Load()), err
 }
 
 func endsItself(c Conversation) bool {

@@ -28,17 +28,19 @@ func Mover(r *http1.Request) string {
 // asked stands in Worker.movers for the word of a client that has been asked to move.
 const asked = ""
 
-// MoveSome asks up to n clients to move, and returns how many it has asked.
-func (w *Worker) MoveSome(n int) (moved int) {
-	for e, word := range w.movers {
-		if moved >= n {
-			break
+// MoveSome asks up to n clients of the workers to move. Safe for any goroutine; it does not wait.
+func MoveSome(workers []*Worker, n int) {
+	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, nil) })
+}
+
+// moveSome asks clients to move until q is spent or all have been asked, and then calls done, which may be nil.
+func (w *Worker) moveSome(q *quota, done func()) {
+	w.Walk(func(c Conversation) bool {
+		if e := c.entry(); w.movers[e] != asked {
+			q.spend(func() bool { return w.ask(e) })
 		}
-		if word != asked && w.ask(e) {
-			moved++
-		}
-	}
-	return moved
+		return !q.isSpent() && w.leaving < len(w.movers)
+	}, done)
 }
 
 // ask asks the client of e to move. It reports false when that is not possible now.

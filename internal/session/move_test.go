@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +32,7 @@ const please = "\uf0ffMabc"
 
 // Those that can move are asked, once; the others are closed after them.
 func TestSendAway(t *testing.T) {
-	w, _ := newTestWorker()
+	w, loop := newTestWorker()
 	route, _ := echoRoute()
 	var movers, others []*tape
 	for range 3 {
@@ -49,7 +50,8 @@ func TestSendAway(t *testing.T) {
 		return n
 	}
 	for i, want := range [][2]int{{2, 0}, {1, 1}, {0, 2}, {0, 0}} {
-		w.SendAway(2, wsproto.CodeGoingAway)
+		SendAway([]*Worker{w}, 2, wsproto.CodeGoingAway)
+		loop.turn()
 		asked, closed := told(movers, plain(wsproto.OpText, true, []byte(please))), told(others, []byte{0x88, 2, 3, 0xE9})
 		if got := [2]int{asked, closed}; got != want {
 			t.Errorf("slice %d: asked and closed %v, want %v", i+1, got, want)
@@ -68,19 +70,23 @@ func TestSendAway(t *testing.T) {
 
 // No message comes between the fragments of another one.
 func TestMoveIsAskedBetweenMessages(t *testing.T) {
-	w, _ := newTestWorker()
+	w, loop := newTestWorker()
 	l := &listener{}
 	route, _ := echoRoute()
 	route.Service = l
 	c := accept(w, route, &Upgrade{Mover: "abc"})
 	l.ch.SendFrame(&wsproto.Frame{Op: wsproto.OpText, Len: 3, Data: []byte("one")})
 	c.take()
-	if n := w.MoveSome(1); n != 0 || len(c.take()) > 0 {
+	MoveSome([]*Worker{w}, 1)
+	loop.turn()
+	if n := w.leaving; n != 0 || len(c.take()) > 0 {
 		t.Errorf("%d asked between two fragments", n)
 	}
 	l.ch.SendFrame(&wsproto.Frame{Op: wsproto.OpContinuation, Fin: true, Len: 3, Data: []byte("two")})
 	c.take()
-	if n := w.MoveSome(1); n != 1 || string(c.take()) != string(plain(wsproto.OpText, true, []byte(please))) {
+	MoveSome([]*Worker{w}, 1)
+	loop.turn()
+	if n := w.leaving; n != 1 || string(c.take()) != string(plain(wsproto.OpText, true, []byte(please))) {
 		t.Errorf("%d asked after the message", n)
 	}
 }
@@ -88,7 +94,7 @@ func TestMoveIsAskedBetweenMessages(t *testing.T) {
 // A surplus goes to those who return: by a move where they can, and those who are about to
 // leave count.
 func TestReleaseCountsWhoIsLeaving(t *testing.T) {
-	w, _ := newTestWorker()
+	w, loop := newTestWorker()
 	route, _ := echoRoute()
 	direct := accept(w, route, &Upgrade{Mover: "abc"})
 	var movers []*tape
@@ -96,7 +102,9 @@ func TestReleaseCountsWhoIsLeaving(t *testing.T) {
 		movers = append(movers, accept(w, route, &Upgrade{Mover: "abc", Arrival: Returns}))
 	}
 	for range 3 {
-		w.Release(4)
+		Release([]*Worker{w}, 4, 3)
+		loop.turn()
+		loop.turn()
 	}
 	n := 0
 	for _, c := range movers {
@@ -109,9 +117,10 @@ func TestReleaseCountsWhoIsLeaving(t *testing.T) {
 	}
 }
 
-// Clients of one kind are sent back a few at a time, wherever the list was left, until it ends.
+// Clients of one kind are sent back a few at a time, and each once.
 func TestSendBack(t *testing.T) {
-	w, _ := newTestWorker()
+	w, loop := newTestWorker()
+	w.Loop = inlineLoop{loop}
 	route, _ := echoRoute()
 	mover := accept(w, route, &Upgrade{Mover: "abc"})
 	var all []*tape
@@ -120,10 +129,11 @@ func TestSendBack(t *testing.T) {
 	}
 	even := func(c Conversation) bool { return c.entry().index%2 == 0 } // the one that can move, and three others
 	var sent []int
-	at := 100
-	for at >= 0 {
-		var n int
-		at, n = w.SendBack(at, 2, even)
+	for range 3 {
+		n, err := SendBack(t.Context(), []*Worker{w}, 2, even)
+		if err != nil {
+			t.Fatal(err)
+		}
 		sent = append(sent, n)
 	}
 	if got := mover.take(); string(got) != string(plain(wsproto.OpText, true, []byte(please))) {
@@ -135,10 +145,12 @@ func TestSendBack(t *testing.T) {
 			closed++
 		}
 	}
-	if closed != 3 || len(sent) < 2 || sent[0] != 2 {
+	if closed != 3 || !slices.Equal(sent, []int{2, 2, 0}) {
 		t.Errorf("%d closed, %v at a time", closed, sent)
 	}
-	if _, n := w.SendBack(100, 10, even); n != 0 {
-		t.Errorf("%d sent back twice", n)
-	}
 }
+
+// An inlineLoop runs at once what is posted.
+type inlineLoop struct{ *stillLoop }
+
+func (inlineLoop) Post(fn func()) bool { fn(); return true }

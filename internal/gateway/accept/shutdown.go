@@ -20,27 +20,36 @@ type Activity struct {
 // counts what is left. It visits every connection, so it is not for frequent use while there are many.
 func (ls *Listeners) CloseIdle(ctx context.Context) (Activity, error) {
 	all := Activity{New: ls.Engine.Shaking()}
+	counted := make(chan Activity, len(ls.Workers))
 	for i, w := range ls.Workers {
-		var own Activity
-		err := session.On(ctx, w.Worker, func() {
-			ls.streams[i].Leave()
-			own.Active = ls.streams[i].Unfinished()
-			own.New = ls.streams[i].Silent()
-			ls.Engine.Loop(i).Conns(func(_ int, c *engine.Conn, h engine.Handler) {
-				switch state := front.CloseIfIdle(h); {
-				case state == front.ConnActive, c.Sending():
-					own.Active++
-				case state == front.ConnNew:
-					own.New++
-				}
-			})
-		})
-		if err != nil {
-			return all, err
+		if !w.Loop.Post(func() { ls.closeIdleOn(i, counted) }) {
+			return all, session.ErrStopped
 		}
-		all.Active, all.New = all.Active+own.Active, all.New+own.New
+	}
+	for range ls.Workers {
+		select {
+		case own := <-counted:
+			all.Active, all.New = all.Active+own.Active, all.New+own.New
+		case <-ctx.Done():
+			return all, ctx.Err()
+		}
 	}
 	return all, nil
+}
+
+// closeIdleOn is CloseIdle on one loop, in slices.
+func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
+	streams := ls.streams[loop]
+	streams.Leave()
+	own := Activity{Active: streams.Unfinished(), New: streams.Silent()}
+	ls.Engine.Loop(loop).WalkConns(func(c *engine.Conn, h engine.Handler) {
+		switch state := front.CloseIfIdle(h); {
+		case state == front.ConnActive, c.Sending():
+			own.Active++
+		case state == front.ConnNew:
+			own.New++
+		}
+	}, func() { counted <- own })
 }
 
 // ResetOnExit is [front.Options.ResetOnExit]. A connection without a socket of its own needs nothing: its HTTP/2 stream
