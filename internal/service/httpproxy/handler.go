@@ -140,12 +140,9 @@ func New(o Options) *Handler {
 	}
 	o.KeepAliveTimeout = cmp.Or(max(o.KeepAliveTimeout, 0), defaultKeepAlive)
 	o.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnect)
-	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid(), pools: make([]pool, max(o.Loops, 1))}
+	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid()}
 	h.addBackends(&o)
-	most := cmp.Or(max(o.KeepAliveConnections, 0), defaultIdle)
-	for i := range h.pools {
-		h.pools[i].room = max(most/len(h.pools), 1)
-	}
+	h.pools = newPools(max(o.Loops, 1), cmp.Or(max(o.KeepAliveConnections, 0), defaultIdle))
 	return h
 }
 

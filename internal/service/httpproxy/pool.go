@@ -3,6 +3,7 @@ package httpproxy
 import (
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -13,13 +14,25 @@ import (
 // A pool has the connections of one loop that wait for a request, the latest used last.
 type pool struct {
 	idle   []*connection
-	room   int
+	room   int           // places of its own
+	shared *atomic.Int64 // free places that any loop may borrow
 	closed bool
 
 	avoid *upstream.Endpoint // has just lost the request that is being retried
 
 	answer http1.Response // scratch, as the next
 	fields []http1.Field
+}
+
+// newPools returns the pools of all loops, with room for most connections together. Half of the places are divided among
+// the loops and need no synchronization. The rest go to whichever loop needs them, as a share of many loops is tiny.
+func newPools(loops, most int) []pool {
+	pools, own, shared := make([]pool, loops), most/2/loops, new(atomic.Int64)
+	shared.Store(int64(most - own*loops))
+	for i := range pools {
+		pools[i].room, pools[i].shared = own, shared
+	}
+	return pools
 }
 
 // freshTime is how long a connection may have waited for a request that must not be sent twice: some
@@ -70,7 +83,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once boo
 		case once && c.w.Loop.Now().Sub(c.since) > freshTime:
 			return nil
 		default:
-			p.idle = slices.Delete(p.idle, i, i+1)
+			p.removeAt(i)
 			return c
 		}
 	}
@@ -89,10 +102,12 @@ func isRetired(t session.Transport) bool {
 // put keeps c for the next request. One that is for a single client takes the place of the oldest, whose client is less
 // likely to ask again.
 func (p *pool) put(c *connection) {
-	if c.client.IsValid() && len(p.idle) > 0 && len(p.idle) >= p.room {
+	fits := !p.closed && p.reserve()
+	if !fits && c.client.IsValid() && len(p.idle) > 0 {
 		p.idle[0].leave()
+		fits = p.reserve()
 	}
-	if p.closed || len(p.idle) >= p.room {
+	if !fits {
 		c.leave()
 		return
 	}
@@ -102,8 +117,24 @@ func (p *pool) put(c *connection) {
 
 func (p *pool) remove(c *connection) {
 	if i := slices.Index(p.idle, c); i >= 0 {
-		p.idle = slices.Delete(p.idle, i, i+1)
+		p.removeAt(i)
 	}
+}
+
+// reserve takes a place for one more idle connection, and reports whether there was one.
+func (p *pool) reserve() bool {
+	if len(p.idle) < p.room || p.shared.Add(-1) >= 0 {
+		return true
+	}
+	p.shared.Add(1)
+	return false
+}
+
+func (p *pool) removeAt(i int) {
+	if len(p.idle) > p.room {
+		p.shared.Add(1)
+	}
+	p.idle = slices.Delete(p.idle, i, i+1)
 }
 
 func (p *pool) empty() {
