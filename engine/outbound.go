@@ -10,9 +10,11 @@ const (
 	chunkMax = 64 << 10
 	// chunkDrop is the capacity above which a chunk is left to the collector.
 	chunkDrop = 2 * chunkMax
-	// spareChunks and spareOuts bound what a loop keeps for its next turns.
-	spareChunks = 32
-	spareOuts   = 256
+	// spareChunks and spareOuts bound what a loop keeps for its next turns. All loops together keep no more than
+	// allSpareChunks; the rest goes to a pool that the collector empties.
+	spareChunks    = 32
+	allSpareChunks = 256
+	spareOuts      = 256
 )
 
 // An outbound is the unsent output of one conn. While the conn is not blocked it
@@ -129,7 +131,7 @@ func (l *Loop) takeChunk() *bytebufferpool.ByteBuffer {
 func (l *Loop) giveChunk(b *bytebufferpool.ByteBuffer) {
 	switch {
 	case cap(b.B) > chunkDrop:
-	case len(l.chunks) < spareChunks:
+	case len(l.chunks) < spareChunks && len(l.chunks)*len(l.engine.loop) < allSpareChunks:
 		b.Reset()
 		l.chunks = append(l.chunks, b)
 	default:

@@ -58,8 +58,14 @@ type linkRef struct {
 
 // unlinkedLoops returns the loops of g that have no link.
 func (g *outerGateway) unlinkedLoops() (loops []int) {
-	for i := range g.loops {
-		if !slices.ContainsFunc(g.links, func(r *linkRef) bool { return r.outerLoop == i }) {
+	var linked [maxLoops]bool
+	for _, r := range g.links {
+		if r.outerLoop >= 0 && r.outerLoop < maxLoops {
+			linked[r.outerLoop] = true
+		}
+	}
+	for i := range min(g.loops, maxLoops) {
+		if !linked[i] {
 			loops = append(loops, i)
 		}
 	}

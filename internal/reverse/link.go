@@ -312,8 +312,19 @@ func (k *link) close(err error) {
 		c.shutdown()
 	}
 	k.side.linkClosed(err)
-	for _, s := range k.streams {
+	k.endStreams()
+	k.replay, k.blocked = replayBuffer{acked: k.replay.acked}, nil
+}
+
+// endStreams ends one turn's share of the streams of a closed link, and posts itself for the rest.
+func (k *link) endStreams() {
+	n := k.loop.Budget()
+	for id, s := range k.streams {
+		if n--; n < 0 {
+			k.loop.Post(k.endStreams)
+			return
+		}
+		delete(k.streams, id)
 		s.linkLost()
 	}
-	k.replay, k.blocked = replayBuffer{acked: k.replay.acked}, nil
 }

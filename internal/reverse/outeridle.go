@@ -2,6 +2,7 @@ package reverse
 
 import (
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -66,7 +67,14 @@ func (q *waitQueue) newestIdle() *outerIdleConn {
 // rebalanceIdle sends idle connections to the loops that have waiting clients, and asks for some if this loop has.
 func (sh *outerShard) rebalanceIdle(n *OuterName) {
 	q := &sh.queues[n.index]
-	for i, other := range sh.outer.shards {
+	if q.waiters.Len() == 0 && len(q.idle) == 0 {
+		return
+	}
+	shards := sh.outer.shards
+	first := rand.IntN(len(shards)) // in a fixed order, the last loops would get only what the others leave
+	for offset := range shards {
+		i := (first + offset) % len(shards)
+		other := shards[i]
 		if other == sh {
 			continue
 		}

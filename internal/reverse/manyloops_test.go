@@ -1,0 +1,71 @@
+package reverse
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+func TestEachOfManyLoopsServesClients(t *testing.T) {
+	for _, loops := range []int{64, 128} {
+		for _, socksOnly := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%d loops, SOCKS only %t", loops, socksOnly), func(t *testing.T) {
+				o := newTestOuter(t, "outer", loops)
+				r := newRelay(t, o.addr)
+				r.socksOnly.Store(socksOnly)
+				newTestInner(t, "a", r.addr)
+				if !socksOnly {
+					o.waitForInners(t, 1)
+				}
+				for range loops { // DialContext takes the loops in turn
+					c, _ := o.client(t)
+					roundTrip(t, c, "hello")
+				}
+				if n := r.count(); !socksOnly && n > 2*loops {
+					t.Errorf("%d connections for %d links", n, loops)
+				}
+			})
+		}
+	}
+}
+
+// A closeCounter counts the ends of conns, on their loop.
+type closeCounter struct {
+	session.Ignore
+	closed *int
+}
+
+func (c closeCounter) Closed(error) { *c.closed++ }
+
+func TestLostLinkEndsItsStreamsInSlices(t *testing.T) {
+	const streams = 4 * session.PerTurn
+	o := newTestOuter(t, "outer", 1)
+	newTestInner(t, "a", o.addr)
+	o.waitForInners(t, 1)
+	sh, closed := o.shards[0], 0
+	onLoop := func(fn func()) {
+		if err := session.OnLoop(t.Context(), sh.loop, fn); err != nil {
+			t.Fatal(err)
+		}
+	}
+	onLoop(func() {
+		for range streams {
+			sh.dial(o.name, func(*engine.Conn) engine.Handler { return closeCounter{closed: &closed} })
+		}
+	})
+	testkit.Eventually(t, "all streams", func() bool { return o.name.served.Load() == streams })
+	onLoop(func() {
+		for _, k := range sh.links {
+			if k.close(errBye); len(k.streams) != streams-session.PerTurn {
+				t.Errorf("%d of %d streams are left after one turn", len(k.streams), streams)
+			}
+		}
+	})
+	testkit.Eventually(t, "the end of all streams", func() (all bool) {
+		onLoop(func() { all = closed == streams })
+		return all
+	})
+}
