@@ -19,6 +19,9 @@ type sessions struct{ *others }
 // page is one page of the cluster's sessions. Each member sends its first rows, and
 // the first of those are the page.
 func (s sessions) page(r *http.Request) (any, error) {
+	if own, ok := s.o.Sessions.(Scanner); ok && r.URL.Query().Get("sort") == selection.Unsorted {
+		return s.scan(r, own)
+	}
 	chosen, err := selection.New(r.URL.Query(), time.Now())
 	if err != nil {
 		return nil, err

@@ -187,7 +187,7 @@ func (w *Worker) release(q *quota) {
 		return !q.isSpent()
 	}
 	cursor := w.Cursor()
-	cursor.left = w.Rand.IntN(cursor.left + 1)
+	cursor.SkipTo(w.Rand.IntN(w.Count() + 1))
 	w.walk(cursor, visit, func() { w.Walk(visit, nil) })
 }
 

@@ -43,6 +43,13 @@ func (c *Cursor) Next() Conversation {
 	return *c.list.at(c.left)
 }
 
+// Left is the number of conversations that are still to come.
+func (c *Cursor) Left() int { return c.left }
+
+// SkipTo skips conversations until no more than left are to come. A new cursor that skips to the Left of a closed one
+// returns all that that one had left and that are still there, and perhaps some others.
+func (c *Cursor) SkipTo(left int) { c.left = max(min(c.left, left), 0) }
+
 // Close ends the iteration. It may be called more than once.
 func (c *Cursor) Close() {
 	c.left = 0

@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"encoding/csv"
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -36,8 +37,13 @@ func writeCSV(rw http.ResponseWriter, r *http.Request, t table) {
 	for _, m := range t.lacks() {
 		h.Add("Kz-Missing", url.PathEscape(m.Member))
 	}
-	w := csv.NewWriter(rw)
-	rows := reflect.ValueOf(t.rows())
+	_ = WriteCSV(rw, t.rows()) // the client is gone
+}
+
+// WriteCSV writes a slice of structs, with a head of their JSON names.
+func WriteCSV(out io.Writer, items any) error {
+	w := csv.NewWriter(out)
+	rows := reflect.ValueOf(items)
 	columns, names := columnsOf(rows.Type().Elem())
 	_ = w.Write(names)
 	line := make([]string, len(columns))
@@ -48,6 +54,7 @@ func writeCSV(rw http.ResponseWriter, r *http.Request, t table) {
 		_ = w.Write(line)
 	}
 	w.Flush()
+	return w.Error()
 }
 
 func columnsOf(t reflect.Type) (columns []int, names []string) {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -48,15 +50,20 @@ func newSessions(o Options) *cobra.Command {
 			return fail(Usage, "--limit %d: want 1 or more", limit)
 		}
 		q := url.Values{"filter": filters, "sort": {order}}
-		if all {
-			limit = 1<<31 - 1
-		}
-		if csv {
+		var page api.SessionPage
+		switch {
+		case all:
+			page, err = t.allSessions(q)
+		case csv:
 			return t.copyCSV(q, limit)
+		default:
+			page, err = t.sessions(q, limit)
 		}
-		page, err := t.sessions(q, limit)
 		if err != nil {
 			return err
+		}
+		if csv {
+			return api.WriteCSV(t.out, page.Items)
 		}
 		if t.json {
 			return t.printJSON(page)
@@ -95,6 +102,46 @@ func (g *gateway) sessions(q url.Values, limit int) (all api.SessionPage, err er
 		all = p
 		if p.Next == "" || len(p.Items) >= limit {
 			return all, nil
+		}
+		q.Set("cursor", p.Next)
+	}
+}
+
+// allSessions returns every matching session. A sorted page costs each member a look at all its sessions, so it fetches
+// unsorted pages and sorts them itself, unless a member does not provide these.
+func (g *gateway) allSessions(q url.Values) (api.SessionPage, error) {
+	all, ok := g.scanSessions(maps.Clone(q))
+	if !ok {
+		return g.sessions(q, math.MaxInt32)
+	}
+	var err error
+	all.Items, err = selection.Sort(all.Items, q.Get("sort"))
+	return all, err
+}
+
+func (g *gateway) scanSessions(q url.Values) (all api.SessionPage, ok bool) {
+	type name struct {
+		member string
+		id     uint32
+	}
+	seen := make(map[name]bool)
+	q.Set("sort", selection.Unsorted)
+	q.Set("limit", strconv.Itoa(pageRows))
+	for {
+		p, err := get[api.SessionPage](g, "sessions", q)
+		if err != nil || len(p.Missing) > 0 {
+			return all, false
+		}
+		all.Total += p.Total
+		for _, s := range p.Items {
+			if n := (name{s.Member, s.ID}); seen[n] {
+				all.Total--
+			} else {
+				seen[n], all.Items = true, append(all.Items, s)
+			}
+		}
+		if all.Matched = len(all.Items); p.Next == "" {
+			return all, true
 		}
 		q.Set("cursor", p.Next)
 	}

@@ -53,23 +53,44 @@ func New(v url.Values, now time.Time) (*Selection, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Selection{Filters: filters, sort: cmp.Or(v.Get("sort"), "-opened"), limit: 100}
+	s := &Selection{Filters: filters, sort: cmp.Or(v.Get("sort"), "-opened")}
 	name, down := strings.CutPrefix(s.sort, "-")
 	if s.by, err = fieldNamed(name); err != nil {
 		return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("sort %.100q", s.sort), Detail: err.Error()}
 	}
 	s.down = down != s.by.backwards()
-	if limit := v.Get("limit"); limit != "" {
-		if s.limit, err = strconv.Atoi(limit); err != nil || s.limit < 1 || s.limit > MaxRows {
-			return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("limit is a number from 1 to %d", MaxRows)}
-		}
+	if s.limit, err = parseLimit(v); err != nil {
+		return nil, err
 	}
 	if text := v.Get("cursor"); text != "" {
 		if s.after, err = parseCursor(text, s.sort); err != nil {
-			return nil, &api.Problem{Status: http.StatusBadRequest, Title: "cursor", Detail: "take the value of next from the page before, with the same sort, or leave it out: " + err.Error()}
+			return nil, badCursor(err)
 		}
 	}
 	return s, nil
+}
+
+func parseLimit(v url.Values) (int, error) {
+	limit, err := strconv.Atoi(cmp.Or(v.Get("limit"), "100"))
+	if err != nil || limit < 1 || limit > MaxRows {
+		return 0, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("limit is a number from 1 to %d", MaxRows)}
+	}
+	return limit, nil
+}
+
+func badCursor(err error) error {
+	return &api.Problem{Status: http.StatusBadRequest, Title: "cursor", Detail: "take the value of next from the page before, with the same sort, or leave it out: " + err.Error()}
+}
+
+// Sort returns the sessions in the order of pages with that parameter sort.
+func Sort(sessions []api.Session, sort string) ([]api.Session, error) {
+	s, err := New(url.Values{"sort": {sort}}, time.Time{})
+	if err != nil {
+		return nil, err
+	}
+	s.limit = len(sessions)
+	s.Add(sessions)
+	return s.Page().Items, nil
 }
 
 func (s *Selection) compare(a, b *place) int {

@@ -1,12 +1,14 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-
+	"github.com/kzfast/kzfast/internal/admin/selection"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -27,13 +29,14 @@ func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield fun
 		rows = rows[:0]
 		return goesOn
 	}
-	err := t.walk(ctx, func(w *session.Worker, c session.Conversation) {
+	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Conversation) bool {
 		if a, open := w.About(c); open {
 			if clients != nil && clients(a.ID) {
 				a.Client = c.RemoteAddr()
 			}
 			rows = t.appendRow(rows, &a)
 		}
+		return true
 	}, flush)
 	if err != nil || !goesOn {
 		return err
@@ -65,11 +68,12 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32) (int, error) {
 		wanted[id] = true
 	}
 	var closed atomic.Int64 // a loop that is late may still be at it when ctx ends
-	err := t.walk(ctx, func(w *session.Worker, c session.Conversation) {
+	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Conversation) bool {
 		if a, open := w.About(c); open && !a.Closing && wanted[a.ID] {
 			w.Kill(c)
 			closed.Add(1)
 		}
+		return true
 	}, func() bool { return closed.Load() < int64(len(wanted)) })
 	t.Requests.Each(func(q *nethttp.Request) {
 		if wanted[q.ID] && !q.Killed {
@@ -80,30 +84,70 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32) (int, error) {
 	return int(closed.Load()), err
 }
 
-// walk calls fn for every conversation, on its loop and in slices. Between two slices
-// then runs here, and may end the walk.
-func (t *Traffic) walk(ctx context.Context, fn func(*session.Worker, session.Conversation), then func() bool) error {
-	var list []session.Conversation
-	for _, w := range t.Sessions {
-		if err := session.On(ctx, w, func() { list = w.List(list[:0]) }); err != nil {
-			return err
+// Scan implements [admin.Scanner]. The requests that net/http serves come after the last loop, by descending id.
+func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (next *selection.Offset, err error) {
+	var row []api.Session
+	more := true
+	offer := func(a *session.About) bool {
+		if row = t.appendRow(row[:0], a); len(row) > 0 {
+			more = visit(&row[0])
 		}
-		for rest := list; len(rest) > 0; {
-			if err := session.On(ctx, w, func() {
-				for began := time.Now(); len(rest) > 0 && time.Since(began) < sliceTime; {
-					part := rest[:min(sliceStep, len(rest))]
-					rest = rest[len(part):]
-					for _, c := range part {
-						fn(w, c)
-					}
-				}
-			}); err != nil {
-				return err
-			}
-			if !then() {
-				return nil
-			}
+		return more
+	}
+	at, err := t.walk(ctx, from, func(w *session.Worker, c session.Conversation) bool {
+		a, open := w.About(c)
+		a.Client = c.RemoteAddr()
+		return !open || offer(&a)
+	}, func() bool { return more })
+	if err != nil || !more {
+		return &at, err
+	}
+	var requests []session.About
+	t.Requests.Each(func(q *nethttp.Request) {
+		if int(q.ID) < at.Left {
+			requests = append(requests, q.About())
+		}
+	})
+	slices.SortFunc(requests, func(a, b session.About) int { return cmp.Compare(b.ID, a.ID) })
+	for i := range requests {
+		if !offer(&requests[i]) {
+			return &selection.Offset{Loop: at.Loop, Left: int(requests[i].ID)}, nil
 		}
 	}
-	return nil
+	return nil, nil
+}
+
+// walk calls fn for every conversation from an offset on, on its loop and in slices; false ends the slice. Between two
+// slices then runs here, and may end the walk. It returns the offset that it has reached.
+func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Conversation) bool, then func() bool) (selection.Offset, error) {
+	for ; at.Loop < len(t.Sessions); at.Loop, at.Left = at.Loop+1, selection.Start.Left {
+		left, goesOn, err := walkLoop(ctx, t.Sessions[at.Loop], at.Left, fn, then)
+		if !goesOn {
+			return selection.Offset{Loop: at.Loop, Left: left}, err
+		}
+	}
+	return at, nil
+}
+
+func walkLoop(ctx context.Context, w *session.Worker, from int, fn func(*session.Worker, session.Conversation) bool, then func() bool) (left int, goesOn bool, err error) {
+	var cursor *session.Cursor
+	w.Loop.Post(func() { cursor = w.Cursor(); cursor.SkipTo(from) })
+	defer w.Loop.Post(func() { cursor.Close() })
+	for {
+		var rest int
+		err := session.On(ctx, w, func() {
+			for n, began := 1, time.Now(); n%sliceStep != 0 || time.Since(began) < sliceTime; n++ {
+				if c := cursor.Next(); c == nil || !fn(w, c) {
+					break
+				}
+			}
+			rest = cursor.Left()
+		})
+		if err != nil {
+			return 0, false, err
+		}
+		if goesOn = then(); !goesOn || rest == 0 {
+			return rest, goesOn, nil
+		}
+	}
 }

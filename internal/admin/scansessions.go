@@ -1,0 +1,65 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/selection"
+)
+
+// A Scanner is a [Sessions] that can continue a listing where it stopped.
+type Scanner interface {
+	// Scan calls visit, on event loops, for the sessions from an offset on until it returns false. It returns the offset
+	// at which to continue, or nil at the end. After an error visit may still be running.
+	Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (next *selection.Offset, err error)
+}
+
+// scan is one unsorted page of the cluster's sessions. It comes from a single member: the cursor's, or else the next by id.
+func (s sessions) scan(r *http.Request, own Scanner) (any, error) {
+	scan, err := selection.NewScan(r.URL.Query(), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	includesSelf, members, err := s.scope(r, "all")
+	if err != nil {
+		return nil, err
+	}
+	self := s.o.Members.Self()
+	if includesSelf {
+		members = append(members, self)
+	}
+	from := scan.From
+	members = slices.DeleteFunc(members, func(m api.Member) bool { return m.ID < from.Member })
+	slices.SortFunc(members, func(a, b api.Member) int { return strings.Compare(a.ID, b.ID) })
+	if len(members) == 0 {
+		return scan.Page, nil
+	}
+	if members[0].ID != from.Member {
+		from = selection.ScanCursor{Member: members[0].ID, At: selection.Start}
+	}
+	if from.Member == self.ID {
+		next, err := own.Scan(r.Context(), from.At, scan.Add)
+		if err != nil {
+			return nil, err
+		}
+		if next != nil {
+			scan.Page.Next = selection.ScanCursor{Member: self.ID, At: *next}.String()
+		}
+	} else {
+		q := asked(r, nil)
+		q.query.Set("cursor", from.String())
+		if a := ask[api.SessionPage](r.Context(), s.others, members[:1], q)[0]; a.err != nil {
+			scan.Page.Missing = a.missing(nil)
+		} else {
+			scan.Page = a.value
+		}
+	}
+	if scan.Page.Next == "" && len(members) > 1 {
+		scan.Page.Next = selection.ScanCursor{Member: members[1].ID, At: selection.Start}.String()
+	}
+	return scan.Page, nil
+}
