@@ -124,6 +124,7 @@ func newCluster(o Options, seeds []seed) *Cluster {
 		self: life{name, instance}, keys: derive("ha-link-1", o.Name, o.Keys), log: o.Logger, byName: make(map[string]*link), begun: time.Now(),
 		report: func(of life, up bool) { c.box.put(func() { c.dispatch(c.reg.report(of, up)) }) },
 		loaded: func(of life, load []byte) { c.box.put(func() { c.dispatch(c.reg.loaded(of, load)) }) },
+		paused: c.reg.excuse,
 	}
 	c.calls = newCalls(&o)
 	if o.OnlySeeds {

@@ -22,7 +22,7 @@
 //	Online ─▶ Changed* ─▶ Gone                 Left tells a leave from a death
 //	        LinkUp, LinkDown                   hints between Online and Gone
 //
-// memberlist alone judges death. A broken link is a hint not to send anything
+// memberlist alone judges death; a member that has announced a pause gets that long to refute it. A broken link is a hint not to send anything
 // new there; it never ends a membership. A member that comes back after Gone
 // with the same instance (a healed partition) shows its advert again at once;
 // one that was restarted on its address is reported as Gone, then Online, also

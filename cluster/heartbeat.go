@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"encoding/binary"
 	"errors"
 	"os"
 	"time"
@@ -11,10 +13,12 @@ import (
 //
 //	0x01
 //	0x02, length 1, sample
+//	0x03, length 1, milliseconds 4: instead of those, while it announces a pause (see pause.go)
 //	any other byte, length 1: of a later release, skipped
 const (
 	plainBeat  = 0x01
 	loadedBeat = 0x02
+	pauseBeat  = 0x03
 
 	maxLoad = 255 // bytes of a sample
 )
@@ -38,12 +42,11 @@ func (l *links) beat(k *link, s *stream) error {
 	empty := 0 // wakes since a heartbeat came
 	for wake := 0; ; wake++ {
 		if wake%int(beatEvery/wakeEvery) == 0 {
-			load := l.load.Load()
-			s.SetWriteDeadline(time.Now().Add(wakeEvery))
-			if _, err := s.Write(heartbeat(load, told)); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			var err error
+			told, err = l.writeBeat(s, told)
+			if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 				return err
 			}
-			told = load
 		}
 		s.SetReadDeadline(time.Now().Add(wakeEvery - time.Since(l.begun)%wakeEvery))
 		n, err := s.Read(buf)
@@ -52,8 +55,12 @@ func (l *links) beat(k *link, s *stream) error {
 				l.tell(k, s, true)
 			}
 			empty = -1
+			before := in.pause
 			if load := in.take(buf[:n]); load != nil {
 				l.loaded(k.to, load)
+			}
+			if in.pause != before {
+				l.paused(k.to, cmp.Or(in.pause, returnGrace))
 			}
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -65,6 +72,20 @@ func (l *links) beat(k *link, s *stream) error {
 	}
 }
 
+// writeBeat writes a heartbeat, and returns the load sample that the member has afterwards.
+func (l *links) writeBeat(s *stream, told *[]byte) (*[]byte, error) {
+	l.writing.RLock()
+	defer l.writing.RUnlock()
+	s.SetWriteDeadline(time.Now().Add(wakeEvery))
+	if rest := time.Until(l.pauseEnd); rest > 0 {
+		_, err := s.Write(announcement(rest))
+		return told, err
+	}
+	load := l.load.Load()
+	_, err := s.Write(heartbeat(load, told))
+	return load, err
+}
+
 // heartbeat has a load sample that the member does not know yet.
 func heartbeat(load, told *[]byte) []byte {
 	if load == told {
@@ -74,11 +95,14 @@ func heartbeat(load, told *[]byte) []byte {
 }
 
 // An inbox holds the beginning of a heartbeat whose end is still to come.
-type inbox []byte
+type inbox struct {
+	part  []byte
+	pause time.Duration // that the latest heartbeat has announced
+}
 
 // take reads heartbeats and returns the latest load sample in them, nil when there is none.
 func (in *inbox) take(b []byte) (load []byte) {
-	b = append(*in, b...)
+	b = append(in.part, b...)
 	for len(b) > 0 {
 		size := 1
 		if b[0] != plainBeat {
@@ -87,11 +111,16 @@ func (in *inbox) take(b []byte) (load []byte) {
 			}
 			size = 2 + int(b[1])
 		}
-		if b[0] == loadedBeat {
-			load = append([]byte{}, b[2:size]...)
+		switch {
+		case b[0] == plainBeat:
+			in.pause = 0
+		case b[0] == loadedBeat:
+			in.pause, load = 0, append([]byte{}, b[2:size]...)
+		case b[0] == pauseBeat && size >= 2+4:
+			in.pause = min(time.Duration(binary.BigEndian.Uint32(b[2:]))*time.Millisecond, maxPause)
 		}
 		b = b[size:]
 	}
-	*in = append((*in)[:0], b...)
+	in.part = append(in.part[:0], b...)
 	return load
 }

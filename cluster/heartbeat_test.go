@@ -20,8 +20,8 @@ func TestHeartbeats(t *testing.T) {
 				got = append(got, load)
 			}
 		}
-		if len(in) > 0 || len(got) == 0 || len(got) > 2 || !slices.Equal(got[len(got)-1], last) || len(got) == 2 && !slices.Equal(got[0], first) {
-			t.Errorf("in parts of %d bytes: samples %v, %d bytes left", size, got, len(in))
+		if len(in.part) > 0 || len(got) == 0 || len(got) > 2 || !slices.Equal(got[len(got)-1], last) || len(got) == 2 && !slices.Equal(got[0], first) {
+			t.Errorf("in parts of %d bytes: samples %v, %d bytes left", size, got, len(in.part))
 		}
 	}
 }

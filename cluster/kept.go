@@ -70,12 +70,12 @@ func (c *Cluster) Past() *Past {
 }
 
 // Hold leaves what other members send to the kernel until goOn is called, and waits a moment for
-// what they are saying.
-func (c *Cluster) Hold(ctx context.Context) (goOn func()) {
+// what they are saying. It tells them that this member may be silent for the length of pause.
+func (c *Cluster) Hold(ctx context.Context, pause time.Duration) (goOn func()) {
 	if c.sockets == nil {
 		return func() {}
 	}
-	goOn = c.sockets.hold()
+	end, release := c.announcePause(pause), c.sockets.hold()
 	ctx, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
 	for ctx.Err() == nil && c.mux.gossips() {
@@ -84,7 +84,10 @@ func (c *Cluster) Hold(ctx context.Context) (goOn func()) {
 		case <-ctx.Done():
 		}
 	}
-	return goOn
+	return func() {
+		release()
+		end()
+	}
 }
 
 // holdTime bounds the wait for gossip under way, which another member repeats if it is lost.

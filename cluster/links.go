@@ -26,9 +26,13 @@ type links struct {
 	dial   func(addr string, timeout time.Duration) (*stream, error)
 	report func(to life, up bool) // may repeat itself
 	loaded func(of life, load []byte)
+	paused func(of life, d time.Duration) // its silence is no death for d from now
 	log    *slog.Logger
 	begun  time.Time              // all links wake together, counted from here
 	load   atomic.Pointer[[]byte] // our latest load sample
+
+	writing  sync.RWMutex // keeps a heartbeat from following the announcement of a pause
+	pauseEnd time.Time    // guarded by writing
 
 	mu     sync.Mutex
 	closed bool
@@ -173,6 +177,7 @@ func (l *links) serve(k *link, s *stream) {
 	}
 	err := l.beat(k, s)
 	s.Conn.Close()
+	l.paused(k.to, 0) // a link outlives an upgrade, but not its process
 	l.tell(k, s, false)
 	l.log.Debug("link broken", "member", idOf(k.to.name), "err", err)
 }

@@ -49,7 +49,7 @@ func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "heartbeats", Write: func() []byte { return slices.Concat(heartbeat(nil, nil), heartbeat(&load, nil)) }, Read: func(b []byte) (any, error) {
 		var in inbox
 		load := in.take(b)
-		return map[string]any{"load": load, "all is read": len(in) == 0}, nil
+		return map[string]any{"load": load, "all is read": len(in.part) == 0}, nil
 	}})
 }
 

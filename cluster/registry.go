@@ -37,16 +37,17 @@ type slot struct {
 	rtt, skew time.Duration
 	probes    *latency.Histogram // nil = none answered
 
-	rec       *record   // best of any instance, nil = none
-	shown     []byte    // advert last reported
-	link      Kind      // LinkUp or LinkDown as last reported, 0 = neither
-	linkAt    time.Time // when link took its value
-	wantAt    time.Time // when to ask for a record that gossip says exists, zero = nothing missing
-	wantTimes int
-	missedAt  time.Time // when wantAt ceased to be zero
-	revisitAt time.Time // when to visit it again, see maybeRestarted
-	revisited int
-	proveBy   time.Time // when it is taken for gone, unless it has been met since our process was replaced; zero = it has
+	rec          *record   // best of any instance, nil = none
+	shown        []byte    // advert last reported
+	link         Kind      // LinkUp or LinkDown as last reported, 0 = neither
+	linkAt       time.Time // when link took its value
+	wantAt       time.Time // when to ask for a record that gossip says exists, zero = nothing missing
+	wantTimes    int
+	missedAt     time.Time // when wantAt ceased to be zero
+	revisitAt    time.Time // when to visit it again, see maybeRestarted
+	revisited    int
+	excusedUntil time.Time // see [registry.excuse]
+	proveBy      time.Time // when it is taken for gone, unless it has been met since our process was replaced, or since its pause; zero = it has
 }
 
 // A registry holds one slot per name and our own record. Its methods are safe
@@ -58,6 +59,8 @@ type registry struct {
 	ownMeta meta
 	slots   map[string]*slot
 	bytes   int
+
+	deafUntil time.Time // we do not read what others send, so their silence means nothing
 
 	updates     tally
 	convergence latency.Histogram
@@ -194,6 +197,10 @@ func (r *registry) lost(name string, now time.Time) []Event {
 	defer r.mu.Unlock()
 	s := r.slots[name]
 	if s == nil {
+		return nil
+	}
+	if s.online && !s.leaving() && (now.Before(s.excusedUntil) || now.Before(r.deafUntil)) {
+		s.proveBy = now // each tick asks again, until it is confirmed
 		return nil
 	}
 	s.alive, s.seen, s.wantAt = false, now, time.Time{}

@@ -1,0 +1,82 @@
+//go:build linux
+
+package cluster
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// linkedPair starts two members and waits for their link.
+func linkedPair(t *testing.T) (a, b *realNode) {
+	a = begin(t, "127.0.0.1:0")
+	b = begin(t, "127.0.0.1:0", seeded(a))
+	a.await(t, "a link", of(LinkUp, b.Self()))
+	b.await(t, "a link", of(LinkUp, a.Self()))
+	return a, b
+}
+
+func TestMemberOutlivesAnAnnouncedPause(t *testing.T) {
+	t.Parallel()
+	a, b := linkedPair(t)
+	resume := a.Hold(t.Context(), time.Minute)
+	for deadline := time.Now().Add(patience); b.ml.NumMembers() > 1; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			resume()
+			t.Fatal("memberlist has not noticed the pause")
+		}
+	}
+	a.reg.lost(b.name, time.Now()) // its own probes fail too, as it reads no answer
+	past := a.Past()
+	defer past.Close()
+	if len(past.Others) != 1 || !past.Others[0].Online {
+		t.Errorf("the next process would take over %+v", past.Others)
+	}
+	resume()
+	a.Shutdown() // the link stays open, as past has a copy
+	next := begin(t, a.Self().Addr.String(), func(o *Options) { o.Before = past })
+	b.await(t, "the link is in use again", func(e Event) bool {
+		if e.Kind == Gone {
+			t.Fatalf("declared dead: %+v", e)
+		}
+		next.Load([]byte("back"))
+		return e.Kind == Load
+	})
+}
+
+func TestMemberThatDoesNotReturnFromItsPauseIsDead(t *testing.T) {
+	t.Parallel()
+	a, b := linkedPair(t)
+	const pause = 3 * time.Second
+	began := time.Now()
+	defer a.Hold(t.Context(), pause)()
+	past := a.Past() // keeps the link open
+	defer past.Close()
+	for _, s := range a.links.streams() {
+		_ = s.Conn.Close() // no more heartbeats
+	}
+	if e := b.await(t, "a death", of(Gone, a.Self())); e.Left || time.Since(began) < pause-time.Second/10 {
+		t.Errorf("%+v after %v", e, time.Since(began))
+	}
+}
+
+func TestMemberThatDiesInItsPauseIsDeadAtOnce(t *testing.T) {
+	t.Parallel()
+	a, b := linkedPair(t)
+	resume := a.Hold(t.Context(), maxPause)
+	a.links.close()
+	resume()
+	a.Shutdown()
+	b.await(t, "a death", of(Gone, a.Self()))
+}
+
+func TestAnnouncedPauseIsBounded(t *testing.T) {
+	var in inbox
+	if in.take([]byte{pauseBeat, 4, 0xff, 0xff, 0xff, 0xff}); in.pause != maxPause {
+		t.Errorf("a pause of %v", in.pause)
+	}
+	if in.take(slices.Concat(announcement(time.Second), heartbeat(nil, nil))); in.pause != 0 {
+		t.Errorf("a pause of %v after a heartbeat", in.pause)
+	}
+}
