@@ -25,11 +25,16 @@ type Kept struct {
 	Lent    []KeptChunk    // the same behind Pending, from the first bytes on that were lent
 	TLS     *KeptTLS       // nil for plain text
 
-	carried *Carried
+	carried      *Carried
+	overExtended bool  // its carrier's socket IsExtended
+	interest     flags // with which the poller has it already; see [Loop.ContinuePoller]
 }
 
 // IsCarried reports whether the conn has no socket.
 func (k *Kept) IsCarried() bool { return k.FD < noFile }
+
+// IsExtended reports whether the conn, or the socket that it cannot go on without, needs version 2 of the snapshot.
+func (k *Kept) IsExtended() bool { return k.overExtended || k.TLS.IsExtended() }
 
 // CarriedBy says with what such a conn goes on. Without it, it is reset.
 func (k *Kept) CarriedBy(x *Carried) { k.carried = x }
@@ -62,6 +67,10 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 		return k, false
 	}
 	k = Kept{FD: int(c.fd), Port: l.engine.ports.address(c.port()), Limit: int(c.limit) * limitUnit, High: int(c.high) * highUnit}
+	if c.isCarried() {
+		by, ok := l.carriedOf(c).by.(interface{ IsExtended() bool })
+		k.overExtended = ok && by.IsExtended()
+	}
 	for i, f := range lasting {
 		if c.flags&f != 0 {
 			k.State |= 1 << i
@@ -191,6 +200,7 @@ func (l *Loop) resume(k *Kept, open func(*Conn) Handler, opened func(*Conn)) {
 		c = l.newConn(max(k.FD, noFile), l.portAt(k.Port))
 	}
 	lost := c.fd == noFile
+	c.flags |= k.interest
 	for i, f := range lasting {
 		if k.State&(1<<i) != 0 {
 			c.flags |= f

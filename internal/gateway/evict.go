@@ -101,16 +101,6 @@ func withoutEnded(w *session.Worker, list []doomed) []doomed {
 	})
 }
 
-// evictSessions closes the conversations other than requests that cannot be continued, with the code after which clients
-// come back, and counts them in closed by reason.
-func evictSessions(ctx context.Context, loops []*session.Worker, closed map[string]int) {
-	lists := findDoomed(ctx, loops, false)
-	for i, w := range loops {
-		onLoop(ctx, w, func() { evict(w, lists[i], session.Evict, closed) })
-	}
-	awaitEnd(ctx, loops, lists, time.Now().Add(closeGrace))
-}
-
 // evict ends the conversations of list on their loop. It counts those that were not closing already.
 func evict(w *session.Worker, list []doomed, end func(session.Conversation), closed map[string]int) {
 	for _, d := range list {

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -16,6 +19,8 @@ import (
 type frozenLoop struct {
 	state   []byte // a keptLoop
 	files   []int
+	spools  []int // one for each snapshot; files has the latest
+	stopped time.Time
 	passage *accept.Passage
 	doomed  []doomed
 	closed  map[string]int
@@ -38,6 +43,7 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes *kep
 	settle := step(false, func(l *engine.Loop, _ *frozenLoop) error { l.CatchUp(); return nil })
 	thaw, ok := g.sockets.Freeze(ctx, late,
 		step(true, func(l *engine.Loop, f *frozenLoop) error {
+			f.stopped = time.Now()
 			err := keep(l, f)
 			if err == nil && (len(f.doomed) > 0 || f.passage.Incomplete) {
 				evicts.Store(true)
@@ -49,6 +55,14 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes *kep
 	if !ok {
 		return nil, nil, session.ErrStopped
 	}
+	resume := thaw
+	thaw = func() {
+		resume()
+		for _, f := range loops {
+			inherit.Close(f.spools...)
+		}
+	}
+	s.Frozen = slices.MinFunc(loops, func(a, b frozenLoop) int { return a.stopped.Compare(b.stopped) }).stopped
 	for _, f := range loops {
 		s.Loops, files, err = append(s.Loops, f.state), slices.Concat(files, f.files), errors.Join(err, f.err)
 		for why, n := range f.closed {
@@ -65,18 +79,30 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes *kep
 // keepLoop takes the snapshot of a loop, on its goroutine.
 func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes *kept.Routes) (err error) {
 	w := g.listeners.Workers[l.Index()]
-	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, w.Count()), Downgrade: g.downgrade}
+	conns := 0
+	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
+	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Downgrade: g.downgrade}
 	k := loopState{
-		keptLoop:      keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.NumberOf)},
-		services:      g.services.keepLoop(w.Worker, p),
-		conversations: make([]session.Kept, 0, w.Count()),
+		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.NumberOf)},
+		services: g.services.keepLoop(w.Worker, p),
+	}
+	if g.downgrade || !takeover.Supported {
+		k.conversations = make([]session.Kept, 0, w.Count())
+	} else {
+		spool, err := k.openSpool()
+		if err != nil {
+			return err
+		}
+		f.spools, k.Poller = append(f.spools, spool), l.KeepPoller()
 	}
 	for c := range w.All() {
 		if about, why := snapshot(w.Worker, c, p); why != nil {
 			f.doomed = append(f.doomed, doom(w.Worker, c, why))
 		} else if about != nil {
 			about.Route = routes.NumberOf(w.RouteOf(c))
-			k.conversations = append(k.conversations, *about)
+			if err := k.add(about); err != nil {
+				return err
+			}
 		}
 	}
 	k.Requests, k.Arrivals, k.Endings = p.KeepRest(l)
@@ -96,4 +122,31 @@ func (g handover) evictConversations(l *engine.Loop, f *frozenLoop) error {
 func endLeftovers(l *engine.Loop, f *frozenLoop) error {
 	f.passage.EndLeftovers(l)
 	return nil
+}
+
+// findUnkeepable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
+// the loops serve on. It describes only those that match.
+func (g handover) findUnkeepable(ctx context.Context, lists [][]doomed, match func(id uint32) bool) {
+	passages := make([]accept.Passage, len(lists))
+	_ = session.WalkAll(context.WithoutCancel(ctx), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool { // a stopped loop makes the freeze fail
+		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
+			p := &passages[w.Index]
+			p.Streams, p.Downgrade = p.Streams[:0], g.downgrade
+			if _, why := snapshot(w, c, p); why != nil {
+				lists[w.Index] = append(lists[w.Index], doom(w, c, why))
+			}
+		}
+		return ctx.Err() == nil
+	})
+}
+
+// closeUnkeepable closes the conversations of lists with the code after which clients come back, and counts them in closed
+// by reason.
+func (g handover) closeUnkeepable(ctx context.Context, lists [][]doomed, closed map[string]int) {
+	for i, w := range g.traffic.Sessions {
+		for some := range slices.Chunk(lists[i], session.PerTurn) {
+			onLoop(ctx, w, func() { evict(w, some, session.Evict, closed) })
+		}
+	}
+	awaitEnd(ctx, g.traffic.Sessions, lists, time.Now().Add(closeGrace))
 }

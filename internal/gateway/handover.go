@@ -8,26 +8,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/kept"
-	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// HandOver gives all connections to the new process, whose configuration is config.
-// replace puts that in the place of this one, with these files open. If it returns, with an error, this
-// process goes on, without the connections that a reload ends: see snapshot. number is that of the reload.
-func (g *Gateway) HandOver(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
-	return g.Upgrade(ctx, number, &Outlook{Config: config}, replace)
-}
-
-// Upgrade is HandOver to the program that has described itself by next.
+// Upgrade gives all connections to the new process, which has described itself by next. replace puts that in the place of
+// this one, and has to keep these files open as well. If it returns, with an error, this process goes on, without the
+// connections that an upgrade ends: see snapshot. number is that of the reload.
 func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, replace func(state []byte, files []int) error) error {
 	h := newHandover(g)
 	h.downgrade = next.isDowngrade()
-	return h.run(ctx, number, next.Config, replace)
+	return h.run(ctx, number, next, replace)
 }
 
 // A handover is the old process's side of a reload.
@@ -42,31 +36,37 @@ func newHandover(g *Gateway) handover {
 	return handover{Gateway: g, sockets: accept.Handover{Listeners: g.listeners}, overdue: make(map[uint32]bool)}
 }
 
-func (g handover) run(ctx context.Context, number int64, config conf.Files, replace func(state []byte, files []int) error) error {
+func (g handover) run(ctx context.Context, number int64, next *Outlook, replace func(state []byte, files []int) error) error {
 	defer g.finishRequests(ctx)()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	late := g.listeners.Answering()
+	if err := g.checkMemory(next); err != nil { // clients may have come meanwhile
+		return err
+	}
+	inheritable, undo := g.listeners.Engine.MakeInheritable()
+	defer undo()
+	unkeepable, newest := make([][]doomed, len(g.traffic.Sessions)), session.LastID()
+	isLater := func(id uint32) bool { return int32(id-newest) > 0 }
+	g.findUnkeepable(ctx, unkeepable, func(id uint32) bool { return !isLater(id) })
 	defer g.management.pause()()
 	defer g.holdRequests(ctx)()
 	if ctx.Err() != nil { // a shutdown, which gives the requests in flight more time than a reload
 		return context.Cause(ctx)
 	}
-	late := g.listeners.Answering()
 	s := &state{
-		Format: int(formats.State.Writes), Release: g.given.Version, Config: config, Previous: g.cfg.Files(), Number: number,
+		Format: int(next.stateFormat()), Release: g.given.Version, Config: next.Config, Previous: g.cfg.Files(), Number: number,
 		Closed: make(map[string]int), Realms: realmsOf(g.cfg),
 	}
-	if !g.downgrade {
-		s.Format = int(formats.State.Reads)
-	}
 	defer g.listeners.Engine.HoldAccept()()
-	evictSessions(ctx, g.traffic.Sessions, s.Closed)
+	g.findUnkeepable(ctx, unkeepable, isLater)
+	g.closeUnkeepable(ctx, unkeepable, s.Closed)
 	handshakes, cancel := context.WithTimeout(ctx, accept.HandoverGrace)
 	defer cancel()
 	g.sockets.AwaitHandshakes(handshakes, late)
 	if g.members.Joined != nil {
-		defer g.members.Joined.Hold(ctx)()
+		defer g.members.Joined.Hold(ctx, longestPause(g.listeners.Engine.Stats().Conns))()
 	}
 	defer g.management.blockChanges()()
 	if n := g.sockets.EvictLent(); n > 0 {
@@ -95,12 +95,27 @@ func (g handover) run(ctx context.Context, number int64, config conf.Files, repl
 		files = append(files, s.Member.Files()...)
 	}
 	s.Journal = g.report.Journal.Keep()
-	s.Files, s.Frozen = files, time.Now()
+	s.Files, files = withInheritable(files, inheritable)
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(s); err != nil {
 		return fmt.Errorf("state not written: %w", err)
 	}
 	return replace(b.Bytes(), files)
+}
+
+// longestPause is what other members are told to expect at most: several times what a slow machine takes.
+func longestPause(conns int) time.Duration {
+	return 10*time.Second + time.Duration(conns)*100*time.Microsecond
+}
+
+// withInheritable returns all that the new process gets, and those of files that are still close-on-exec. The new process
+// closes the sockets that are inheritable and not in its snapshot.
+func withInheritable(files []int, conns engine.Inheritable) (all, closeOnExec []int) {
+	var wanted, open fdSet
+	wanted.add(files...)
+	sockets := slices.AppendSeq(make([]int, 0, len(files)), conns.FDs())
+	open.add(sockets...)
+	return append(files, wanted.missing(sockets)...), open.missing(files)
 }
 
 // keepKnowledge describes what this gateway knows besides its conversations, while the loops run.

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
@@ -41,12 +44,12 @@ func TestHandOverFails(t *testing.T) {
 		}
 		echoes(t, proxied, said)
 		why := errors.New("no such program")
-		if err := g.HandOver(t.Context(), 1, nil, func(state []byte, files []int) error {
+		if err := g.Upgrade(t.Context(), 1, &Outlook{Reads: byte(1 + i)}, func(state []byte, files []int) error {
 			s, err := readWhole(state, "next", &g.panics)
 			if err != nil {
 				return err
 			}
-			if len(s.Files) != len(files) || len(s.strangers()) > 0 {
+			if len(s.strangers()) > len(s.loops) || !inherited(s.Files, files) { // the spools are done with
 				t.Errorf("of the files %v the next process knows %v, but not what %v are", files, s.Files, s.strangers())
 			}
 			return why
@@ -57,6 +60,14 @@ func TestHandOverFails(t *testing.T) {
 	if n := g.Sessions(); n != 3 {
 		t.Errorf("%d sessions, want 3", n)
 	}
+}
+
+// inherited reports whether each of all is either listed in closeOnExec or stays open by itself.
+func inherited(all, closeOnExec []int) bool {
+	return !slices.ContainsFunc(all, func(fd int) bool {
+		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
+		return err != nil || flags&unix.FD_CLOEXEC != 0 && !slices.Contains(closeOnExec, fd)
+	})
 }
 
 // KAAZING Gateway's page is told to connect again: it reads the configuration only then.
@@ -77,7 +88,7 @@ func TestReloadOldCommandCenter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Abort()
-	_ = g.HandOver(ctx, 1, nil, func([]byte, []int) error { return session.ErrStopped })
+	_ = g.Upgrade(ctx, 1, new(Outlook), func([]byte, []int) error { return session.ErrStopped })
 	var end *vendorclient.CloseError
 	if _, err := c.Receive(ctx); !errors.As(err, &end) || end.Code != 1012 {
 		t.Errorf("the page was told %v, want 1012", err)

@@ -1,9 +1,15 @@
 package gateway
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
 // An Outlook is what a gateway that has been built would do if it started. The new process of a
@@ -26,5 +32,44 @@ type Outlook struct {
 // version 2 has added.
 func (o *Outlook) isDowngrade() bool { return o.Reads < 2 }
 
+// stateFormat is the highest version of the snapshot that both programs know.
+func (o *Outlook) stateFormat() byte {
+	return max(formats.State.Writes, min(o.Reads, formats.State.Reads))
+}
+
 // CheckUpgrade returns why the process could not be replaced safely by the program of next.
-func (g *Gateway) CheckUpgrade(next *Outlook) error { return g.CutOff(next) }
+func (g *Gateway) CheckUpgrade(next *Outlook) error {
+	return cmp.Or(g.CutOff(next), newHandover(g).checkMemory(next))
+}
+
+// checkMemory fails if the kernel would kill the process during an upgrade to next.
+func (g handover) checkMemory(next *Outlook) error {
+	stats := g.listeners.Engine.Stats()
+	meter, _ := memory.NewMeter() // without control groups it reads the machine's memory
+	if usage, err := meter.ReadSystem(stats.Conns); err == nil {
+		return next.checkFit(usage, stats)
+	}
+	return nil
+}
+
+// What an upgrade takes beyond the memory in use, in bytes.
+const (
+	upgradeBase      = 4 << 20
+	upgradePerConn   = 1 << 10
+	downgradePerConn = 5 << 10 // version 1 of the snapshot is built in memory, and read without a collector
+	queuedCopies     = 3       // of each byte that waits for a slow peer
+)
+
+// checkFit returns an error if an upgrade to o needs more memory than is free.
+func (o *Outlook) checkFit(usage memory.Usage, stats engine.Stats) error {
+	perConn := int64(upgradePerConn)
+	if o.isDowngrade() {
+		perConn = downgradePerConn
+	}
+	needed := upgradeBase + perConn*int64(stats.Conns) + queuedCopies*stats.Pending
+	if usage.Limit == 0 || needed <= usage.Free() {
+		return nil
+	}
+	return fmt.Errorf("not enough memory for an upgrade: %d connections need about %d MiB more for a moment (%v); raise the limit, or drain the member first",
+		stats.Conns, (needed+1<<20-1)>>20, usage)
+}

@@ -45,6 +45,7 @@ func fullState(t *testing.T) []byte {
 	var b background
 	recorded.Fill("state", &s, nil)
 	recorded.Fill("loop", &l.keptLoop, nil)
+	l.Spool = nil // see TestSpoolHoldsWhatTheStateHolds
 	recorded.Fill("streams", &l.streams, nil)
 	recorded.Fill("services", &l.services, new(session.KeptMessage))
 	recorded.Fill("background", &b, nil)

@@ -45,12 +45,21 @@ func (g *Gateway) goOn() {
 		loops[i].loopState = s.loops[i]
 	}
 	s.loops = nil
+	adopt := func(l *engine.Loop, r *resumption) {
+		if err := resumePoller(l, r, len(loops)); err != nil {
+			g.log.Warn("sockets are registered anew", "err", err)
+		}
+	}
 	// A request may be for a conversation of another loop.
-	thaw, ok := g.listeners.Engine.Freeze(each(func(l *engine.Loop, r *resumption) { g.resumeConversations(l, r, routes) }), each(g.resumeRequests))
+	thaw, ok := g.listeners.Engine.Freeze(
+		each(adopt), each(func(l *engine.Loop, r *resumption) { g.resumeConversations(l, r, routes) }), each(g.resumeRequests),
+		(*engine.Loop).CatchUp, // registers sockets, for which clients wait as well
+	)
 	if !ok {
 		return
 	}
 	thaw()
+	pause := time.Since(s.Frozen)
 	if s.Closed == nil {
 		s.Closed = make(map[string]int)
 	}
@@ -61,7 +70,7 @@ func (g *Gateway) goOn() {
 			s.Closed[api.NotTakenOver] += n
 		}
 	}
-	g.tellReload(api.Reload{Number: s.Number, Took: time.Since(s.Frozen).Seconds(), Kept: kept, Closed: s.Closed, From: s.Release, To: g.given.Version})
+	g.tellReload(api.Reload{Number: s.Number, Took: pause.Seconds(), Kept: kept, Closed: s.Closed, From: s.Release, To: g.given.Version})
 }
 
 // tellReload tells operators how a reload went.
@@ -91,6 +100,18 @@ type resumption struct {
 	passage *accept.Passage
 	kept    int // connections
 	lost    int // clients
+}
+
+// resumePoller gives l the poller of r, if each loop continues exactly one of the old process.
+func resumePoller(l *engine.Loop, r *resumption, oldLoops int) error {
+	switch {
+	case r.Poller == nil:
+	case oldLoops != l.Engine().NumLoops():
+		inherit.Close(r.Poller.FD)
+	default:
+		return l.ContinuePoller(r.Poller, r.conns)
+	}
+	return nil
 }
 
 func (g *Gateway) resumeConversations(l *engine.Loop, r *resumption, routes []*successor) {

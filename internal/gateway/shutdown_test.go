@@ -238,7 +238,7 @@ func TestCancelledReloadCutsNothing(t *testing.T) {
 	download := get(t, at, "/", at)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := g.HandOver(ctx, 1, g.cfg.Files(), func([]byte, []int) error { return nil }); err == nil {
+	if err := g.Upgrade(ctx, 1, &Outlook{Config: g.cfg.Files()}, func([]byte, []int) error { return nil }); err == nil {
 		t.Error("the reload goes on")
 	}
 	close(finish)

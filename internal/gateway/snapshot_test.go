@@ -57,6 +57,8 @@ var notRestored = map[string]string{
 	"gateway.state.Background":       "is compared decoded",
 	"gateway.keptLoop.Streams":       "is compared decoded",
 	"gateway.keptLoop.Conversations": "is compared decoded",
+	"gateway.keptLoop.Spool":         "is compared decoded",
+	"gateway.keptLoop.Poller":        "a descriptor, see package engine",
 	"gateway.keptLoop.Services":      "is compared decoded",
 
 	"accept.KeptStream.Joined":        "is numbered anew; the test finds the joint by it",
@@ -191,6 +193,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 		l.Conns(func(_ int, c *engine.Conn, _ engine.Handler) { c.SetHandler(session.Ignore{}); c.Abort() }) // random state must not run
 	})
 	thaw()
+	defer inherit.Close(frozen.spools...)
 	loop := new(loopState)
 	if frozen.err != nil || len(frozen.doomed) > 0 || loop.decode(frozen.state) != nil {
 		t.Fatalf("snapshot: %v; %d conversations cannot be continued", frozen.err, len(frozen.doomed))

@@ -75,7 +75,7 @@ func (g *generator) busyStream(number *int) {
 	c.FD, c.Port, c.State, c.Limit, c.High = g.socket("tcp"), g.web, connPaused, c.Limit<<16, c.High<<8
 	c.Lent[0].Bytes, c.Lent[0].Sent, c.Lent[0].Lent = slices.Repeat(c.Lent[0].Bytes, 4096), 0, true
 	if c.TLS != nil {
-		c.TLS.Suite, c.TLS.Told, c.TLS.Chain = tls.TLS_AES_128_GCM_SHA256, c.TLS.Ended, g.certificate()
+		c.TLS.Suite, c.TLS.Told, c.TLS.Chain = tls.TLS_AES_256_GCM_SHA384, c.TLS.Ended, g.certificate()
 	}
 	g.add(number, k)
 }

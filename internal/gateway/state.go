@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/gob"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,9 +35,9 @@ import (
 type state struct {
 	Format     int
 	Release    string
-	Config     conf.Files // the configuration that counts from now on
-	Previous   conf.Files // and the one before
-	Frozen     time.Time
+	Config     conf.Files     // the configuration that counts from now on
+	Previous   conf.Files     // and the one before
+	Frozen     time.Time      // when the loops stopped
 	Number     int64          // of the reload
 	Closed     map[string]int // connections that could not go on, by reason
 	Journal    record.KeptJournal
@@ -84,6 +83,8 @@ type keptLoop struct {
 	Endings       []int                // streams that only have to be closed
 	Tallies       []session.KeptTally
 	Services      *columns.Table // of keptService
+	Spool         *keptSpool     // in place of Streams and Conversations
+	Poller        *engine.KeptPoller
 }
 
 // A background is what the new process takes over when its clients have gone on already.
@@ -169,31 +170,45 @@ func cannotGoOn(release, before string, why error) error {
 
 // strangers are files for which this release has no field.
 func (s *wholeState) strangers() []int {
-	if len(s.Files) == 0 {
-		return nil
-	}
-	known := make([]bool, slices.Max(s.Files)+1) // there may be thousands, and clients wait
-	note := func(files ...int) {
-		for _, fd := range files {
-			if 0 <= fd && fd < len(known) {
-				known[fd] = true
-			}
-		}
-	}
+	var known fdSet
 	for _, d := range s.Doors {
-		note(d.FD)
+		known.add(d.FD)
 	}
 	for _, l := range s.Listeners {
-		note(l.FDs...)
+		known.add(l.FDs...)
 	}
 	for _, d := range s.Datagrams {
-		note(d.FD)
+		known.add(d.FD)
 	}
 	if s.Member != nil {
-		note(s.Member.Files()...)
+		known.add(s.Member.Files()...)
 	}
 	for i := range s.loops {
-		note(s.loops[i].files()...)
+		known.add(s.loops[i].files()...)
 	}
-	return slices.DeleteFunc(slices.Clone(s.Files), func(fd int) bool { return fd < 0 || known[fd] })
+	return known.missing(s.Files)
+}
+
+// An fdSet is a set of descriptors. It is faster than a map, as there may be many while clients wait.
+type fdSet []bool
+
+func (s *fdSet) add(files ...int) {
+	for _, fd := range files {
+		if fd >= len(*s) {
+			*s = append(*s, make([]bool, fd+1-len(*s))...)
+		}
+		if fd >= 0 {
+			(*s)[fd] = true
+		}
+	}
+}
+
+// missing returns the files that are not in s.
+func (s fdSet) missing(files []int) (list []int) {
+	for _, fd := range files {
+		if fd >= len(s) || fd >= 0 && !s[fd] {
+			list = append(list, fd)
+		}
+	}
+	return list
 }

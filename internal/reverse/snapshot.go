@@ -103,10 +103,16 @@ func (s *peerSnapshot) restore() Peer {
 	return p
 }
 
-// survivesReload reports whether the connection can be transferred. One with TLS 1.2 cannot.
+// survivesReload reports whether the connection can be transferred. One with a CBC cipher cannot.
 func (c *tunnelConn) survivesReload() bool {
 	_, ok := c.Socket.(interface{ Keep() (engine.Kept, bool) }).Keep()
 	return ok
+}
+
+// IsExtended is for [engine.Kept.IsExtended].
+func (t *dedicatedTunnel) IsExtended() bool {
+	k, _ := t.conn.Socket.(interface{ Keep() (engine.Kept, bool) }).Keep()
+	return k.IsExtended()
 }
 
 // snapshot returns nil if the connection cannot be transferred.

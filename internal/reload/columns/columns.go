@@ -82,6 +82,9 @@ func tableOf(t reflect.Type, rows []reflect.Value) *Table {
 
 // add adds the columns of field i.
 func (t *Table) add(f reflect.StructField, i int, rows []reflect.Value) {
+	if !slices.ContainsFunc(rows, func(r reflect.Value) bool { return !r.Field(i).IsZero() }) {
+		return
+	}
 	c := Column{Name: f.Name}
 	switch k := f.Type.Kind(); {
 	case k == reflect.Interface:
@@ -97,48 +100,44 @@ func (t *Table) add(f reflect.StructField, i int, rows []reflect.Value) {
 			return
 		}
 	case k == reflect.Bool, reflect.Int <= k && k <= reflect.Uint64:
-		if !c.numbers(k, i, rows) {
-			return
-		}
+		c.numbers(k, i, rows)
 	default:
-		var values []reflect.Value
+		values := make([]reflect.Value, 0, len(rows))
+		c.Rows = make([]int, 0, len(rows))
 		for n, r := range rows {
 			if v := r.Field(i); !v.IsZero() {
 				c.Rows, values = append(c.Rows, n), append(values, v)
 			}
 		}
-		if len(values) == 0 {
-			return
+		if len(values) == len(rows) {
+			c.Rows = nil
 		}
 		c.others(f.Type, values)
 	}
 	t.Columns = append(t.Columns, c)
 }
 
-// numbers reports whether one of them is not zero.
-func (c *Column) numbers(k reflect.Kind, i int, rows []reflect.Value) (any bool) {
+// numbers fills c with field i, a number or a boolean.
+func (c *Column) numbers(k reflect.Kind, i int, rows []reflect.Value) {
 	switch {
 	case k == reflect.Bool:
 		c.Uints = make([]uint64, len(rows))
 		for n, r := range rows {
 			if r.Field(i).Bool() {
-				c.Uints[n], any = 1, true
+				c.Uints[n] = 1
 			}
 		}
 	case k <= reflect.Int64:
 		c.Ints = make([]int64, len(rows))
 		for n, r := range rows {
 			c.Ints[n] = r.Field(i).Int()
-			any = any || c.Ints[n] != 0
 		}
 	default:
 		c.Uints = make([]uint64, len(rows))
 		for n, r := range rows {
 			c.Uints[n] = r.Field(i).Uint()
-			any = any || c.Uints[n] != 0
 		}
 	}
-	return any
 }
 
 var marshaler = reflect.TypeFor[encoding.BinaryMarshaler]()
@@ -149,24 +148,25 @@ func (c *Column) others(t reflect.Type, values []reflect.Value) {
 	k := t.Kind()
 	switch {
 	case marshals(t):
+		c.Bytes = make([][]byte, 0, len(values))
 		for _, v := range values {
-			b, err := v.Interface().(encoding.BinaryMarshaler).MarshalBinary()
+			b, err := v.Addr().Interface().(encoding.BinaryMarshaler).MarshalBinary()
 			if err != nil {
 				panic(fmt.Errorf("columns: field %s: %w", c.Name, err))
 			}
 			c.Bytes = append(c.Bytes, b)
 		}
 	case k == reflect.String:
+		c.Strings = make([]string, 0, len(values))
 		for _, v := range values {
 			c.Strings = append(c.Strings, v.String())
 		}
 	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		c.slices(values)
 	case k == reflect.Array && t.Elem().Kind() == reflect.Uint8:
-		for _, v := range values {
-			b := make([]byte, v.Len())
-			reflect.Copy(reflect.ValueOf(b), v)
-			c.Bytes = append(c.Bytes, b)
+		c.Bytes = make([][]byte, len(values))
+		for i, v := range values {
+			c.Bytes[i] = slices.Clone(v.Bytes())
 		}
 	case k == reflect.Pointer && t.Elem().Kind() == reflect.Struct:
 		for i, v := range values {
@@ -228,7 +228,8 @@ func (t *Table) addInterfaces(c Column, i int, rows []reflect.Value) {
 				panic(fmt.Sprintf("columns: field %s has a %v, which has no name", c.Name, v.Type()))
 			}
 			k = len(columns)
-			at[v.Type()], columns, values = k, append(columns, c), append(values, nil)
+			at[v.Type()], columns, values = k, append(columns, c), append(values, make([]reflect.Value, 0, len(rows)-n))
+			columns[k].Rows = make([]int, 0, len(rows)-n)
 		}
 		columns[k].Rows, values[k] = append(columns[k].Rows, n), append(values[k], v.Elem())
 	}

@@ -8,9 +8,16 @@ import (
 
 // Into fills rows, a pointer to a slice of structs, with those of t; nil has none. Columns that
 // it has no field for are ignored. If a field cannot take what was written, the error names it.
-func Into(t *Table, rows any) (err error) {
+func Into(t *Table, rows any) error {
+	v := reflect.ValueOf(rows).Elem()
+	v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+	return Append(t, rows)
+}
+
+// Append is [Into] behind the rows that are there.
+func Append(t *Table, rows any) (err error) {
 	if t == nil {
-		t = new(Table)
+		return nil
 	}
 	defer func() {
 		if v := recover(); v != nil { // a column is shorter than its table
@@ -18,10 +25,13 @@ func Into(t *Table, rows any) (err error) {
 		}
 	}()
 	v := reflect.ValueOf(rows).Elem()
-	v.Set(reflect.MakeSlice(v.Type(), t.Len, t.Len))
+	first := v.Len()
+	v.Grow(t.Len)
+	v.SetLen(first + t.Len)
+	v.Slice(first, v.Len()).Clear()
 	list := make([]reflect.Value, t.Len)
 	for i := range list {
-		list[i] = v.Index(i)
+		list[i] = v.Index(first + i)
 	}
 	return t.fill(list)
 }
@@ -30,23 +40,21 @@ func (t *Table) fill(rows []reflect.Value) error {
 	if len(rows) == 0 {
 		return nil
 	}
+	values := make([]reflect.Value, 0, len(rows))
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		f, ok := rows[0].Type().FieldByName(c.Name)
 		if !ok || !f.IsExported() {
 			continue
 		}
-		var values []reflect.Value
+		values = values[:0]
 		if c.Rows == nil {
-			values = make([]reflect.Value, len(rows))
-			for n, r := range rows {
-				values[n] = r.Field(f.Index[0])
+			for _, r := range rows {
+				values = append(values, r.Field(f.Index[0]))
 			}
-		} else {
-			values = make([]reflect.Value, len(c.Rows))
-			for i, n := range c.Rows {
-				values[i] = rows[n].Field(f.Index[0])
-			}
+		}
+		for _, n := range c.Rows {
+			values = append(values, rows[n].Field(f.Index[0]))
 		}
 		if err := c.fill(f.Type, values); err != nil {
 			return fmt.Errorf("%v.%s: %w", rows[0].Type(), c.Name, err)

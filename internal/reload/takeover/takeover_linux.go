@@ -19,20 +19,26 @@ const variable = "KZFAST_TAKEOVER"
 // Supported reports whether this system can replace a running process.
 const Supported = true
 
+// NewSpool returns an empty spool, which the caller has to close.
+func NewSpool() (Spool, error) {
+	fd, err := unix.MemfdCreate("kzfast-state", unix.MFD_CLOEXEC)
+	if err != nil {
+		return -1, fmt.Errorf("memory for the state: %w", err)
+	}
+	return Spool(fd), nil
+}
+
 // Replace becomes program, with the arguments and the environment of this process. last is called
 // last and may prevent it. Replace only returns if it fails, and then nothing has changed.
 func Replace(program string, state []byte, files []int, last func() error) error {
-	memory, err := unix.MemfdCreate("kzfast-state", unix.MFD_CLOEXEC)
+	spool, err := NewSpool()
 	if err != nil {
-		return fmt.Errorf("memory for the state: %w", err)
+		return err
 	}
+	memory := int(spool)
 	defer unix.Close(memory)
-	for rest := state; len(rest) > 0; {
-		n, err := unix.Write(memory, rest)
-		if err != nil {
-			return fmt.Errorf("state not written: %w", err)
-		}
-		rest = rest[n:]
+	if _, err := spool.Write(state); err != nil {
+		return fmt.Errorf("state not written: %w", err)
 	}
 	own, err := unix.Open("/proc/self/exe", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -100,12 +106,8 @@ func Receive() (r *Received, err error) {
 		return nil, fmt.Errorf("state of the old process: %w", err)
 	}
 	r.State = make([]byte, about.Size)
-	for at := 0; at < len(r.State); {
-		n, err := unix.Pread(r.memory, r.State[at:], int64(at))
-		if err != nil || n == 0 {
-			return nil, fmt.Errorf("state of the old process: %w", err)
-		}
-		at += n
+	if _, err := Spool(r.memory).ReadAt(r.State, 0); err != nil {
+		return nil, fmt.Errorf("state of the old process: %w", err)
 	}
 	return r, nil
 }

@@ -1,9 +1,12 @@
-//go:build !linux
+//go:build unix && !linux
 
 package takeover
 
 // Supported reports whether this system can replace a running process.
 const Supported = false
+
+// NewSpool returns an empty spool.
+func NewSpool() (Spool, error) { return -1, ErrUnsupported }
 
 // Replace becomes another program.
 func Replace(string, []byte, []int, func() error) error { return ErrUnsupported }

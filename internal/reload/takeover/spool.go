@@ -1,0 +1,44 @@
+//go:build unix
+
+package takeover
+
+import (
+	"bufio"
+	"io"
+	"math"
+	"syscall"
+)
+
+// A Spool is the descriptor of a file in memory. The old process streams a large part of its state into it, so that it
+// never holds that part on its heap.
+type Spool int
+
+// Write implements [io.Writer].
+func (s Spool) Write(p []byte) (written int, err error) {
+	for written < len(p) {
+		n, err := syscall.Write(int(s), p[written:])
+		if err != nil {
+			return written, err
+		}
+		written += n
+	}
+	return written, nil
+}
+
+// ReadAt implements [io.ReaderAt].
+func (s Spool) ReadAt(p []byte, offset int64) (read int, err error) {
+	for read < len(p) {
+		n, err := syscall.Pread(int(s), p[read:], offset+int64(read))
+		if err != nil {
+			return read, err
+		}
+		if n == 0 {
+			return read, io.EOF
+		}
+		read += n
+	}
+	return read, nil
+}
+
+// Reader reads s from its beginning, however often it has been read before.
+func (s Spool) Reader() io.Reader { return bufio.NewReader(io.NewSectionReader(s, 0, math.MaxInt64)) }
