@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // linkedPair starts two members and waits for their link.
@@ -36,11 +38,12 @@ func TestMemberOutlivesAnAnnouncedPause(t *testing.T) {
 	resume()
 	a.Shutdown() // the link stays open, as past has a copy
 	next := begin(t, a.Self().Addr.String(), func(o *Options) { o.Before = past })
+	testkit.Eventually(t, "a refutation", func() bool { return b.ml.NumMembers() == 2 })
+	next.Load([]byte("back"))
 	b.await(t, "the link is in use again", func(e Event) bool {
 		if e.Kind == Gone {
 			t.Fatalf("declared dead: %+v", e)
 		}
-		next.Load([]byte("back"))
 		return e.Kind == Load
 	})
 }
