@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"runtime/debug"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
@@ -121,7 +121,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		g.log.Warn("directory missing", "service", s.conf.Name, "directory", p.Directory)
 	}
 	if g.services.files == nil {
-		g.services.files = directory.NewMemory(min(mostInMemory, debug.SetMemoryLimit(-1)/16))
+		g.services.files = directory.NewMemory(min(mostInMemory, memory.Share(16)))
 	}
 	o.Memory = g.services.files
 	if s.conf.AcceptOptions.ServerHeader {

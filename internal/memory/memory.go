@@ -12,6 +12,7 @@
 package memory
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -96,6 +97,17 @@ func (m *Meter) readSystem(heap Runtime, sockets int) (Usage, error) {
 // Limit returns the machine's memory or the lowest limit of the control groups, whichever is less,
 // as NewMeter found them; 0 when neither is known.
 func (m *Meter) Limit() int64 { return m.system.limit }
+
+// RuntimeLimit returns the memory limit for the Go runtime: GOMEMLIMIT, or else four fifths of
+// [Meter.Limit]; math.MaxInt64 when there is neither.
+func (m *Meter) RuntimeLimit() int64 { return cmp.Or(m.goLimit, m.Limit()/5*4, math.MaxInt64) }
+
+// Share returns an nth of [Meter.RuntimeLimit], as the size of a cache. The runtime's present limit is
+// no measure for that, because the engine lowers it under pressure.
+func Share(n int64) int64 {
+	m, _ := NewMeter()
+	return m.RuntimeLimit() / n
+}
 
 func tighter(a, b Usage) Usage {
 	if b.Free() < a.Free() {

@@ -2,7 +2,6 @@ package run
 
 import (
 	"log/slog"
-	"math"
 	"runtime/debug"
 
 	"github.com/kzfast/kzfast/internal/memory"
@@ -17,10 +16,7 @@ func limitMemory(log *slog.Logger) {
 	if err != nil {
 		log.Warn("memory limit of the control group not known", "err", err)
 	}
-	limit := debug.SetMemoryLimit(-1)
-	if limit == math.MaxInt64 && meter.Limit() > 0 {
-		limit = meter.Limit() / 5 * 4
-		debug.SetMemoryLimit(limit)
-	}
+	limit := meter.RuntimeLimit()
+	debug.SetMemoryLimit(limit)
 	log.Info("memory limit set", "bytes", limit)
 }

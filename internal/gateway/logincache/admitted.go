@@ -9,21 +9,24 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"log/slog"
-	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 const (
 	// GracePeriod is how long the clients of a lost member are admitted from the cache.
 	GracePeriod = time.Minute
 
-	// maxLogins bounds the cache for one other member, to about 20 MB. Further clients go to the login server.
-	maxLogins = 100_000
+	// memoryShare is the part of the memory limit that the logins of all other members may take. Further
+	// clients go to the login server.
+	memoryShare = 8
 )
 
 // A Key is a keyed hash of a client's credentials. It reveals nothing about them without a cluster key.
@@ -39,12 +42,14 @@ type Login struct {
 
 // Clients holds the logins of this member and of the others. A nil *Clients is an empty cache.
 type Clients struct {
-	log    *slog.Logger
-	keys   [][]byte // the first is used for new hashes
-	recent atomic.Pointer[[]lostMember]
-	local  local
+	log      *slog.Logger
+	logged   throttle.Throttle
+	maxBytes int64    // of all tables together
+	keys     [][]byte // the first is used for new hashes
+	recent   atomic.Pointer[[]lostMember]
+	local    local
 
-	mu      sync.Mutex // acquired before local.mu
+	mu      sync.Mutex // acquired before table.mu
 	remotes map[string]*remote
 }
 
@@ -52,14 +57,15 @@ type Clients struct {
 type remote struct {
 	synced   bool // it has all our logins, except for pending changes
 	received bool
-	logins   map[Key]*Login
-	shared   bool // logins is referenced by recent, so copy it before writing
+	lost     bool // its link is down, and its logins were added to recent
+	heard    bool // an update has come since then, so a further loss starts a new grace period
+	logins   *table
 }
 
 // A lostMember holds the logins of a member that recently became unreachable.
 type lostMember struct {
 	member string
-	logins map[Key]*Login
+	logins *table
 	until  time.Time
 }
 
@@ -69,7 +75,7 @@ func New(log *slog.Logger, keys [][]byte) *Clients {
 		return nil
 	}
 	return &Clients{
-		log: log, keys: trust.DeriveKeys(keys, "kzfast admitted client"),
+		log: log, maxBytes: memory.Share(memoryShare), keys: trust.DeriveKeys(keys, "kzfast admitted client"),
 		remotes: make(map[string]*remote), local: local{logins: make(map[Key]*localLogin), changed: make(map[Key]bool)},
 	}
 }
@@ -87,7 +93,7 @@ func keyOf(secret []byte, credentials [][]byte) (k Key) {
 	return k
 }
 
-// Lookup returns the login of a client whose member was recently lost, or nil. It never blocks.
+// Lookup returns the login of a client whose member was recently lost, or nil. It may be called on an event loop.
 func (c *Clients) Lookup(credentials func() [][]byte) *Login {
 	if c == nil {
 		return nil
@@ -100,7 +106,7 @@ func (c *Clients) Lookup(credentials func() [][]byte) *Login {
 	for _, secret := range c.keys {
 		k := keyOf(secret, all)
 		for _, m := range *recent {
-			if l := m.logins[k]; l != nil && now.Before(m.until) && (l.Ends.IsZero() || now.Before(l.Ends)) {
+			if l := m.logins.get(k); l != nil && now.Before(m.until) && (l.Ends.IsZero() || now.Before(l.Ends)) {
 				return l
 			}
 		}
@@ -119,26 +125,53 @@ func (c *Clients) HandleEvent(e cluster.Event) {
 	o := c.remotes[id]
 	switch {
 	case o == nil && e.Kind == cluster.Told:
-		o = new(remote)
-		c.remotes[id] = o
+		o = c.addRemote(id)
 		fallthrough
 	case e.Kind == cluster.Told:
+		o.heard = true
 		if err := c.applyUpdate(o, e.Advert); err != nil {
 			c.log.Warn("logins of another member not understood", "member", id, "err", err)
 		}
 	case o == nil:
-	case e.Kind == cluster.LinkUp && o.shared: // the member is alive after all
-		o.logins, o.shared = maps.Clone(o.logins), false
+	case e.Kind == cluster.LinkUp && o.lost: // the member is alive after all
+		o.lost = false
 		c.updateRecent(nil, id)
 	case e.Kind == cluster.LinkDown, e.Kind == cluster.Gone:
-		if !o.shared && len(o.logins) > 0 {
-			o.shared = true
+		if (!o.lost || o.heard) && o.logins.bytes > 0 {
+			o.lost, o.heard = true, false
 			c.updateRecent(&lostMember{id, o.logins, time.Now().Add(GracePeriod)}, id)
 		}
 		if e.Kind == cluster.Gone {
 			delete(c.remotes, id)
 		}
 	}
+}
+
+// addRemote starts the state for a member. The caller holds mu.
+func (c *Clients) addRemote(id string) *remote {
+	o := &remote{logins: newTable()}
+	c.remotes[id] = o
+	return o
+}
+
+// freeBytes is what is left of maxBytes. The caller holds mu.
+func (c *Clients) freeBytes() int64 {
+	var tables []*table
+	for _, o := range c.remotes {
+		tables = append(tables, o.logins)
+	}
+	if recent := c.recent.Load(); recent != nil {
+		for _, m := range *recent {
+			if !slices.Contains(tables, m.logins) {
+				tables = append(tables, m.logins)
+			}
+		}
+	}
+	free := c.maxBytes
+	for _, t := range tables {
+		free -= t.bytes
+	}
+	return free
 }
 
 // updateRecent drops the member without and the expired ones, and appends add unless it is nil. The caller holds mu.

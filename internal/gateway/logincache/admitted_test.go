@@ -1,6 +1,7 @@
 package logincache
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -44,7 +45,7 @@ func (r *resident) Tell(member string, b []byte) error {
 func (t town) settle(members ...*resident) {
 	for range 4 {
 		for _, m := range members {
-			m.sendUpdates(m)
+			m.sendUpdates(context.Background(), m)
 		}
 	}
 }
@@ -82,11 +83,14 @@ func (r *resident) believes(user string) bool {
 	return l != nil && l.User == user && len(l.Roles) == 2
 }
 
+// several is a number of logins that takes several updates.
+const several = 3 * maxUpdateBytes / 40
+
 // Clients are believed when their member has just gone, and nobody else is.
 func TestBelieved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, m := newTown(3, "0123456789abcdef")
-		for i := range 2*maxBatch + 1 {
+		for i := range several + 1 {
 			m[0].login(fmt.Sprint("client ", i))
 		}
 		left := m[0].login("left")
@@ -102,7 +106,7 @@ func TestBelieved(t *testing.T) {
 		}
 		all.lose(m[0])
 		for _, o := range m[1:] {
-			for user, want := range map[string]bool{"client 0": true, fmt.Sprint("client ", 2*maxBatch): true, "left": false, "stranger": false, "elsewhere": false} {
+			for user, want := range map[string]bool{"client 0": true, fmt.Sprint("client ", several): true, "left": false, "stranger": false, "elsewhere": false} {
 				if o.believes(user) != want {
 					t.Errorf("%s believes %s: %v", o.id, user, !want)
 				}
@@ -151,7 +155,7 @@ func FuzzRead(f *testing.F) {
 	f.Add((&Login{User: "joe", Roles: []string{"A"}, Ends: time.Unix(1, 0)}).Append([]byte{1, tagAdded, 29}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c := New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
-		_ = c.applyUpdate(new(remote), b)
+		_ = c.applyUpdate(c.addRemote("other"), b)
 		if l, err := ReadLogin(b); err == nil {
 			again, err := ReadLogin(l.Append(nil))
 			if err != nil || again.User != l.User || again.Key != l.Key || len(again.Roles) > len(l.Roles) || !again.Ends.Equal(l.Ends) && l.Ends.Unix() != 0 {

@@ -1,8 +1,12 @@
 package logincache
 
-import "sync"
+import (
+	"iter"
+	"runtime"
+	"sync"
+)
 
-// local holds the logins of this member. Event loops modify it, so holders of its lock do no more than copy.
+// local holds the logins of this member. Event loops modify it, so its lock is held for perLock logins at most.
 type local struct {
 	mu      sync.Mutex
 	logins  map[Key]*localLogin
@@ -50,23 +54,52 @@ func (c *Clients) Leave(k Key) {
 	}
 }
 
-// take returns the changes since the last call, and every login too if withAll is set.
-func (o *local) take(withAll bool) (changes, all []change) {
+// perLock is the number of logins that are copied while the lock is held.
+const perLock = 256
+
+// takeChanges returns the changes since the last call.
+func (o *local) takeChanges() iter.Seq[change] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for k := range o.changed {
-		n := change{Key: k}
-		if h := o.logins[k]; h != nil {
-			n.added = h.login
+	changed := o.changed
+	o.changed = make(map[Key]bool)
+	return current(o, changed)
+}
+
+// all returns every login. One that is added or removed meanwhile may be missed; it is among the next changes.
+func (o *local) all() iter.Seq[change] { return current(o, o.logins) }
+
+// current returns the state of each login in keys. It yields without the lock, which a range over a map
+// allows: entries may be added and deleted between its steps.
+func current[V any](o *local, keys map[Key]V) iter.Seq[change] {
+	return func(yield func(change) bool) {
+		var copied []change
+		flush := func() bool {
+			o.mu.Unlock()
+			runtime.Gosched() // a loop that waits for the lock goes first
+			for _, n := range copied {
+				if !yield(n) {
+					return false
+				}
+			}
+			copied = copied[:0]
+			return true
 		}
-		changes = append(changes, n)
-	}
-	clear(o.changed)
-	if withAll {
-		all = make([]change, 0, len(o.logins))
-		for k, h := range o.logins {
-			all = append(all, change{k, h.login})
+		o.mu.Lock()
+		for k := range keys {
+			n := change{Key: k}
+			if h := o.logins[k]; h != nil {
+				n.added = h.login
+			}
+			copied = append(copied, n)
+			if len(copied) < perLock {
+				continue
+			}
+			if !flush() {
+				return
+			}
+			o.mu.Lock()
 		}
+		flush()
 	}
-	return changes, all
 }

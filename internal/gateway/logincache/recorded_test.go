@@ -2,6 +2,7 @@ package logincache
 
 import (
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,15 +13,16 @@ import (
 func TestRecorded(t *testing.T) {
 	came := &Login{Key: Key{1}, User: "joe", Roles: []string{"TRADER", "ADMIN"}, Ends: time.Unix(1700000000, 0)}
 	recorded.Test(t, recorded.Format{Name: "logins", Write: func() []byte {
-		return encodeUpdates([]change{{came.Key, came}, {Key: Key{2}}}, true)[0]
+		return slices.Collect(encodeUpdates(slices.Values([]change{{came.Key, came}, {Key: Key{2}}}), true))[0]
 	}, Read: func(b []byte) (any, error) {
 		c := New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
-		o := &remote{synced: true, logins: map[Key]*Login{{2}: {}}}
+		o := &remote{synced: true, logins: newTable()}
+		o.logins.put(&Login{Key: Key{2}}, c.maxBytes)
 		err := c.applyUpdate(o, b)
-		l := o.logins[Key{1}]
+		l := o.logins.get(Key{1})
 		if l == nil {
 			l = new(Login)
 		}
-		return map[string]any{"user": l.User, "roles": l.Roles, "ends": l.Ends.Unix(), "left": o.logins[Key{2}] == nil, "wants all": !o.synced}, err
+		return map[string]any{"user": l.User, "roles": l.Roles, "ends": l.Ends.Unix(), "left": o.logins.get(Key{2}) == nil, "wants all": !o.synced}, err
 	}})
 }

@@ -3,7 +3,7 @@ package logincache
 import (
 	"context"
 	"fmt"
-	"maps"
+	"iter"
 	"math"
 	"slices"
 	"time"
@@ -30,8 +30,12 @@ const (
 
 const (
 	syncInterval = 500 * time.Millisecond
-	maxBatch     = 4096 // logins in one update
-	maxParallel  = 8    // members that are sent to concurrently
+	maxParallel  = 8 // members that are sent to concurrently
+
+	// maxUpdateBytes keeps an update among the cluster's small messages, of which a member reads any number at once.
+	maxUpdateBytes = 60 << 10
+	// updateGap spaces the updates of one round, because a member drops the messages that it cannot queue.
+	updateGap = 5 * time.Millisecond
 )
 
 // Cluster is the part of a cluster that Run uses.
@@ -49,46 +53,38 @@ func (c *Clients) Run(ctx context.Context, all Cluster) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-			c.sendUpdates(all)
+			c.expire()
+			c.sendUpdates(ctx, all)
 		}
 	}
 }
 
-func (c *Clients) sendUpdates(all Cluster) {
-	var senders errgroup.Group
-	senders.SetLimit(maxParallel)
-	for to, updates := range c.pendingUpdates(all.Members()) {
-		senders.Go(func() error {
-			for _, w := range updates {
-				if err := all.Tell(to, w); err != nil {
-					c.mu.Lock()
-					if o := c.remotes[to]; o != nil {
-						o.synced = false // resend everything
-					}
-					c.mu.Unlock()
-					break
-				}
-			}
-			return nil
-		})
-	}
-	_ = senders.Wait()
-}
-
-// pendingUpdates returns the updates to send, by member id.
-func (c *Clients) pendingUpdates(members []cluster.Member) map[string][][]byte {
+// expire frees the logins of members whose grace period is over.
+func (c *Clients) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var synced, unsynced []string // member ids
-	wantsAll := false             // this member needs all logins of some unsynced member
+	c.updateRecent(nil, "")
+}
+
+// sendUpdates sends the changes to the members that have our other logins, and all logins to the rest.
+func (c *Clients) sendUpdates(ctx context.Context, all Cluster) {
+	synced, unsynced, wantsAll := c.beginRound(all.Members())
+	c.send(ctx, all, synced, encodeUpdates(c.local.takeChanges(), false))
+	c.send(ctx, all, unsynced, encodeUpdates(c.local.all(), wantsAll))
+}
+
+// beginRound sorts the ids of members, and counts all of them as synced from here on. wantsAll reports that
+// this member needs all logins of an unsynced one.
+func (c *Clients) beginRound(members []cluster.Member) (synced, unsynced []string, wantsAll bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, m := range members {
 		if m.Self || m.Writes == "" { // release eb2d651 does not understand updates
 			continue
 		}
 		o := c.remotes[m.ID]
 		if o == nil {
-			o = new(remote)
-			c.remotes[m.ID] = o
+			o = c.addRemote(m.ID)
 		}
 		if o.synced {
 			synced = append(synced, m.ID)
@@ -96,48 +92,81 @@ func (c *Clients) pendingUpdates(members []cluster.Member) map[string][][]byte {
 		}
 		unsynced, o.synced, wantsAll = append(unsynced, m.ID), true, wantsAll || !o.received
 	}
-	changes, all := c.local.take(unsynced != nil)
-	updates := make(map[string][][]byte)
-	if len(changes) > 0 {
-		encoded := encodeUpdates(changes, false)
-		for _, id := range synced {
-			updates[id] = encoded
-		}
-	}
-	if unsynced != nil {
-		encoded := encodeUpdates(all, wantsAll)
-		for _, id := range unsynced {
-			updates[id] = encoded
-		}
-	}
-	return updates
+	return synced, unsynced, wantsAll
 }
 
-// encodeUpdates encodes changes, in batches of maxBatch.
-func encodeUpdates(list []change, wantsAll bool) (updates [][]byte) {
-	w := []byte{formats.Logins.Writes}
-	if wantsAll {
-		w = formats.AppendNumber(w, tagWantsAll, 1)
+// send sends each update to the members before it encodes the next one.
+func (c *Clients) send(ctx context.Context, all Cluster, members []string, updates iter.Seq[[]byte]) {
+	if len(members) == 0 {
+		return
 	}
-	for i, n := range list {
-		if n.added != nil {
-			w = formats.AppendText(w, tagAdded, n.added.Append(nil))
-		} else {
-			w = formats.AppendText(w, tagRemoved, n.Key[:])
+	for update := range updates {
+		members = c.tell(all, members, update)
+		if len(members) == 0 || ctx.Err() != nil {
+			return
 		}
-		if (i+1)%maxBatch == 0 {
-			updates, w = append(updates, w), []byte{formats.Logins.Writes}
+		time.Sleep(updateGap)
+	}
+}
+
+// tell returns the members that it has reached. The others get all logins in the next round.
+func (c *Clients) tell(all Cluster, members []string, update []byte) (reached []string) {
+	var senders errgroup.Group
+	senders.SetLimit(maxParallel)
+	for _, id := range members {
+		senders.Go(func() error {
+			err := all.Tell(id, update)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if err == nil {
+				reached = append(reached, id)
+			} else if o := c.remotes[id]; o != nil {
+				o.synced = false
+			}
+			return nil
+		})
+	}
+	_ = senders.Wait()
+	return reached
+}
+
+// encodeUpdates encodes changes as updates of at most maxUpdateBytes. A larger login has an update of its own.
+func encodeUpdates(changes iter.Seq[change], wantsAll bool) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		update := []byte{formats.Logins.Writes}
+		if wantsAll {
+			update = formats.AppendNumber(update, tagWantsAll, 1)
+		}
+		var login, field []byte
+		for n := range changes {
+			if n.added != nil {
+				login = n.added.Append(login[:0])
+				field = formats.AppendText(field[:0], tagAdded, login)
+			} else {
+				field = formats.AppendText(field[:0], tagRemoved, n.Key[:])
+			}
+			if len(update) > 1 && len(update)+len(field) > maxUpdateBytes {
+				if !yield(update) {
+					return
+				}
+				update = append(make([]byte, 0, maxUpdateBytes), formats.Logins.Writes)
+			}
+			update = append(update, field...)
+		}
+		if len(update) > 1 {
+			yield(update)
 		}
 	}
-	if len(w) > 1 {
-		updates = append(updates, w)
-	}
-	return updates
 }
 
 // Append appends l to b, for [ReadLogin].
 func (l *Login) Append(b []byte) []byte {
-	b = formats.AppendText(formats.AppendText(b, tagKey, l.Key[:]), tagUser, l.User)
+	return l.appendResult(formats.AppendText(b, tagKey, l.Key[:]))
+}
+
+// appendResult appends all of l but its key.
+func (l *Login) appendResult(b []byte) []byte {
+	b = formats.AppendText(b, tagUser, l.User)
 	for _, r := range l.Roles {
 		b = formats.AppendText(b, tagRole, r)
 	}
@@ -155,12 +184,7 @@ func (c *Clients) applyUpdate(o *remote, b []byte) error {
 	if err := formats.Logins.Known(b[0]); err != nil {
 		return err
 	}
-	if o.shared || o.logins == nil { // copy on write
-		o.logins, o.shared = maps.Clone(o.logins), false
-	}
-	if o.logins == nil {
-		o.logins = make(map[Key]*Login)
-	}
+	maxBytes := o.logins.bytes + c.freeBytes()
 	o.received = true
 	return formats.Each(b[1:], func(tag uint64, v []byte) error {
 		switch tag {
@@ -171,16 +195,24 @@ func (c *Clients) applyUpdate(o *remote, b []byte) error {
 			if err != nil {
 				return err
 			}
-			if len(o.logins) < maxLogins || o.logins[l.Key] != nil {
-				o.logins[l.Key] = l
+			stored := o.logins.put(l, maxBytes)
+			if !stored {
+				c.reportFull()
 			}
 		case tagRemoved:
 			if len(v) == len(Key{}) {
-				delete(o.logins, Key(v))
+				o.logins.remove(Key(v))
 			}
 		}
 		return nil
 	})
+}
+
+func (c *Clients) reportFull() {
+	if c.logged.First("full", time.Now()) {
+		c.log.Warn("cache of shared logins is full", "bytes", c.maxBytes,
+			"remedy", "raise the memory limit, or more clients go to the login server when a member fails")
+	}
 }
 
 // ReadLogin is the inverse of [Login.Append].
