@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/backoff"
 )
 
 const (
@@ -28,9 +30,10 @@ type acceptor struct {
 	listener *Listener
 	fd       int
 	accept   func(fd int) (int, syscall.Errno)
-	backoff  time.Duration // 0 while all is well
-	off      bool          // not watched until the back-off is over
-	fresh    []*Conn       // accepted in this turn
+	failures int     // of accept, in a row
+	off      bool    // not watched until the back-off is over
+	onHold   bool    // not watched until HoldAccept ends
+	fresh    []*Conn // accepted in this turn
 }
 
 // ready takes a batch of waiting connections.
@@ -45,21 +48,30 @@ func (a *acceptor) ready() {
 	case syscall.EAGAIN:
 	case 0:
 		a.loop.Post(a.ready)
+	case errHandshakes:
+		a.suspend(1)
 	default:
 		a.starve(errno)
 	}
 }
 
-// takeBatch accepts until no client is waiting (EAGAIN), the batch is full (0), or
+// errHandshakes ends a batch of a TLS listener when memory allows no further handshake. Its
+// clients wait in the listen queue, where they cost the process nothing.
+const errHandshakes = syscall.EBUSY
+
+// takeBatch accepts until no client is waiting (EAGAIN), the batch is full (0), errHandshakes, or
 // accept fails for a reason that accepting more will not remove.
 func (a *acceptor) takeBatch() syscall.Errno {
-	r := &a.loop.engine.reserve
-	r.RLock()
-	defer r.RUnlock()
+	lock := &a.loop.engine.reserve.locks[a.loop.Index()%reserveLocks]
+	lock.RLock()
+	defer lock.RUnlock()
 	for range acceptBatch {
+		if e := a.loop.engine; a.listener.opts.Kind == "tls" && e.shaking.Load() >= e.limits.handshakes.Load() {
+			return errHandshakes
+		}
 		fd, errno := a.accept(a.fd)
 		if errno == 0 {
-			a.backoff = 0
+			a.failures = 0
 			a.admit(fd)
 			continue
 		}
@@ -79,9 +91,9 @@ func (a *acceptor) takeBatch() syscall.Errno {
 // admit makes a conn of an accepted fd, or refuses it.
 func (a *acceptor) admit(fd int) {
 	l := a.loop
-	if l.engine.held() >= int64(l.engine.opts.MaxConns+l.engine.opts.Spare) {
+	if limit := l.engine.exceeded(); limit != "" {
 		a.refuse(fd)
-		a.listener.episode.begin(l, "connection limit reached", nil)
+		a.listener.episode.begin(l, limit, nil)
 		return
 	}
 	l.ports[a.listener.port].accepted++
@@ -116,14 +128,19 @@ func (a *acceptor) starve(errno syscall.Errno) {
 			return
 		}
 	}
-	a.backoff = min(max(2*a.backoff, backoffMin), backoffMax)
+	delay := backoff.Exponential(backoffMin, backoffMax, a.failures)
+	a.failures++
+	a.suspend(max(uint32(delay/tick), 1))
+}
+
+func (a *acceptor) suspend(ticks uint32) {
 	a.off = true
-	l.unwatchListener(a.fd)
-	l.afterTicks(max(uint32(a.backoff/tick), 1), a.resume)
+	a.loop.unwatchListener(a.fd)
+	a.loop.afterTicks(ticks, a.resume)
 }
 
 func (a *acceptor) resume() {
-	if a.fd < 0 {
+	if a.fd < 0 || a.onHold || !a.off {
 		return
 	}
 	a.off = false
@@ -147,20 +164,26 @@ func (e *Engine) HoldAccept() (goOn func()) {
 		}
 	}
 	each(func(a *acceptor) {
+		a.onHold = true
 		if !a.off {
 			a.off = true
 			a.loop.unwatchListener(a.fd)
 		}
 	})
-	return func() { each((*acceptor).resume) }
+	return func() {
+		each(func(a *acceptor) {
+			a.onHold = false
+			a.resume()
+		})
+	}
 }
 
 // refuseWaiting gives up the reserve fd to accept and turn away a batch of
 // waiting clients; true means that there may be more of them.
 func (a *acceptor) refuseWaiting() bool {
 	r := &a.loop.engine.reserve
-	r.Lock()
-	defer r.Unlock()
+	r.lockAll()
+	defer r.unlockAll()
 	r.release()
 	defer r.take()
 	for range refuseBatch {
@@ -210,11 +233,28 @@ func (a *acceptor) close() {
 }
 
 // A reserve is an fd kept for the time when none are left: closing it makes room to
-// accept waiting clients one after another and refuse them. Loops hold the lock for
-// reading while they accept, so that none of them uses the freed fd for a conn.
+// accept waiting clients one after another and refuse them. Each loop holds its lock for
+// reading while it accepts, so that none of them uses the freed fd for a conn.
 type reserve struct {
-	sync.RWMutex
-	fd int // -1 when another part of the process took it
+	fd    int // -1 when another part of the process took it
+	locks [reserveLocks]struct {
+		_ [64]byte // so that loops share no cache line
+		sync.RWMutex
+	}
+}
+
+const reserveLocks = 64
+
+func (r *reserve) lockAll() {
+	for i := range r.locks {
+		r.locks[i].Lock()
+	}
+}
+
+func (r *reserve) unlockAll() {
+	for i := range r.locks {
+		r.locks[i].Unlock()
+	}
 }
 
 func (r *reserve) take() {
@@ -244,7 +284,7 @@ func (p *episode) begin(l *Loop, what string, err error) {
 	if p.open.Swap(true) {
 		return
 	}
-	about := []any{"component", "engine", "connections", l.engine.held(), "limit", l.engine.opts.MaxConns}
+	about := []any{"component", "engine", "connections", l.engine.held(), "limit", l.engine.MaxConns()}
 	if err != nil {
 		about = append(about, "err", err)
 	}

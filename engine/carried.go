@@ -160,7 +160,7 @@ func (x *Carried) Receive(p []byte) {
 	case x.by == nil || len(p) == 0:
 	case x.c != nil && x.unread == nil && x.c.flags&flagNoRead == 0:
 		x.deliver(p)
-	case l.engine.pending.Load()+int64(len(p)) > l.engine.opts.MaxPending:
+	case l.engine.pending.Load()+int64(len(p)) > l.engine.limits.pending.Load():
 		l.count.slowConsumers++
 		x.Fail(ErrMaxPending)
 	default:

@@ -32,6 +32,7 @@ type Engine struct {
 	away    atomic.Int64 // detached ones that their new owners have not closed
 	pending atomic.Int64 // queued bytes of blocked conns
 	nextRR  atomic.Uint32
+	limits  limits
 	reserve reserve
 	ports   ports
 	starved atomic.Bool // accept found no descriptor, and none was seen free since
@@ -50,7 +51,7 @@ type Engine struct {
 // New starts the loops. The options' limits are logged in one line.
 func New(o Options) (*Engine, error) {
 	soft, hard := fileLimits()
-	o, err := o.withDefaults(soft)
+	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +68,7 @@ func New(o Options) (*Engine, error) {
 		}
 		e.loop = append(e.loop, l)
 	}
+	e.startLimits()
 	e.reserve.take()
 	e.loops.Add(len(e.loop))
 	for _, l := range e.loop {
@@ -74,7 +76,7 @@ func New(o Options) (*Engine, error) {
 	}
 	go e.runTicker()
 	o.Logger.Info("engine started", "component", "engine", "loops", o.Loops, "files", soft,
-		"connections", o.MaxConns, "backlog", min(o.Backlog, somaxconn()), "bytes_conn", o.Limit, "bytes_all", o.MaxPending, "bytes_kernel", o.receive)
+		"connections", e.MaxConns(), "backlog", min(o.Backlog, somaxconn()), "bytes_conn", o.Limit, "bytes_all", o.MaxPending, "bytes_kernel", o.receive)
 	return e, nil
 }
 

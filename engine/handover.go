@@ -16,15 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// held is the number of connections that count for Options.MaxConns.
-func (e *Engine) held() int64 {
-	n := e.live.Load() + e.away.Load()
-	if e.opts.byFiles {
-		n -= e.carried.Load()
-	}
-	return n
-}
-
 // A detached conn counts for Options.MaxConns until it is closed.
 type detached struct {
 	stdSocket

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/memory"
 )
 
 // Options sets up an [Engine]. The zero value works.
@@ -33,7 +35,8 @@ type Options struct {
 	Limit int
 	// MaxPending bounds the queued bytes of all conns together; the conn whose
 	// write would pass it is reset with [ErrMaxPending]. 0 means a quarter of
-	// the Go runtime's memory limit, which whoever starts the process sets.
+	// the Go runtime's memory limit, which whoever starts the process sets. The
+	// bound is lower while memory is nearly exhausted.
 	MaxPending int64
 	// KernelBuffer is the memory in bytes that the kernel may use for what it has
 	// received for one conn until it is read; an eighth of it may wait unsent (Linux
@@ -43,7 +46,8 @@ type Options struct {
 	KernelBuffer int
 	// MaxConns is the number of conns that may stay open; detached ones count until
 	// they are closed. Above it [Engine.Full] reports true. 0 means 80 % of
-	// RLIMIT_NOFILE.
+	// RLIMIT_NOFILE. Whatever the number, the engine is also full when four fifths
+	// of the process's memory limit are in use; see [Engine.Memory].
 	MaxConns int
 	// Spare is the number of conns accepted beyond MaxConns, so that clients can be
 	// answered, and sent elsewhere, when there is no room for them to stay; further
@@ -73,8 +77,8 @@ type Options struct {
 	// Logger receives the engine's few log lines; nil means slog.Default().
 	Logger *slog.Logger
 
-	receive int  // bytes of receive buffer to ask for; 0 leaves it to the kernel
-	byFiles bool // MaxConns is not given, so that conns without a socket do not count
+	receive    int                                     // bytes of receive buffer to ask for; 0 leaves it to the kernel
+	readMemory func(sockets int) (memory.Usage, error) // nil reads the limits of the process
 }
 
 const (
@@ -88,7 +92,7 @@ const (
 	defaultSendTimeout = 90 * time.Second
 )
 
-func (o Options) withDefaults(files uint64) (Options, error) {
+func (o Options) withDefaults() (Options, error) {
 	for _, v := range []struct {
 		name string
 		n    int64
@@ -109,10 +113,6 @@ func (o Options) withDefaults(files uint64) (Options, error) {
 	setDefault(&o.Limit, defaultLimit)
 	setDefault(&o.MaxPending, debug.SetMemoryLimit(-1)/4)
 	setDefault(&o.KernelBuffer, 1<<20)
-	o.byFiles = o.MaxConns == 0
-	setDefault(&o.MaxConns, int(min(files/10*8, math.MaxInt32)))
-	setDefault(&o.Spare, max(o.MaxConns/16, 1))
-	o.Spare = max(o.Spare, 0)
 	setDefault(&o.Backlog, somaxconn())
 	setDefault(&o.CloseTimeout, 5*time.Second)
 	setDefault(&o.LingerTime, 30*time.Second)

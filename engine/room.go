@@ -4,9 +4,32 @@ package engine
 
 import "golang.org/x/sys/unix"
 
-// Full reports that more than MaxConns are held, not counting some that are only passing: a new
-// conn should be answered and closed.
-func (e *Engine) Full(passing int) bool { return e.held()-int64(passing) > int64(e.opts.MaxConns) }
+// allConns is the number of connections that take memory.
+func (e *Engine) allConns() int64 { return e.live.Load() + e.away.Load() }
+
+// Sockets is the number of connections that have a file descriptor, detached ones included.
+func (e *Engine) Sockets() int { return int(e.allConns() - e.carried.Load()) }
+
+// held is the number of connections that count for Options.MaxConns.
+func (e *Engine) held() int64 {
+	if e.limits.byFiles.Load() {
+		return int64(e.Sockets())
+	}
+	return e.allConns()
+}
+
+// vacancies is the number of further conns that may stay, by their number and by memory.
+func (e *Engine) vacancies(passing int) int64 {
+	conns := e.allConns()
+	if conns >= e.limits.resample.Load() {
+		e.limits.watcher.wake()
+	}
+	return min(e.limits.conns.Load()-e.held(), e.limits.stay.Load()-conns) + int64(passing)
+}
+
+// Full reports that more conns are held than MaxConns or memory allows, not counting some that are
+// only passing: a new conn should be answered and closed.
+func (e *Engine) Full(passing int) bool { return e.vacancies(passing) < 0 }
 
 // Away is the number of detached conns that their new owners have not closed.
 func (e *Engine) Away() int { return int(e.away.Load()) }
@@ -14,11 +37,11 @@ func (e *Engine) Away() int { return int(e.away.Load()) }
 // Shaking is the number of TLS handshakes under way.
 func (e *Engine) Shaking() int { return int(e.shaking.Load()) }
 
-// HasRoom reports whether another client could stay if it came now: fewer than
-// MaxConns are held, not counting those that are passing, and the process can open a file. It may make
+// HasRoom reports whether another client could stay if it came now: fewer conns are held than MaxConns
+// and memory allow, not counting those that are passing, and the process can open a file. It may make
 // system calls.
 func (e *Engine) HasRoom(passing int) bool {
-	if e.held()-int64(passing) >= int64(e.opts.MaxConns) {
+	if e.vacancies(passing) <= 0 {
 		return false
 	}
 	if !e.starved.Load() {
@@ -31,4 +54,19 @@ func (e *Engine) HasRoom(passing int) bool {
 	sysClose(fd)
 	e.starved.Store(false)
 	return true
+}
+
+// exceeded names the limit that forbids accepting another conn, even to send it away; "" for none.
+func (e *Engine) exceeded() string {
+	conns := e.allConns()
+	if conns >= e.limits.resample.Load() {
+		e.limits.watcher.wake()
+	}
+	switch {
+	case e.held() >= e.limits.conns.Load()+e.limits.spare.Load():
+		return "connection limit reached"
+	case conns >= e.limits.accept.Load():
+		return "memory limit reached"
+	}
+	return ""
 }

@@ -133,7 +133,7 @@ func (l *Loop) room(c *Conn, queued, copied int) error {
 	switch {
 	case queued > limit:
 		return ErrSlowConsumer
-	case copied > 0 && l.engine.pending.Load()+int64(copied) > l.engine.opts.MaxPending:
+	case copied > 0 && l.engine.pending.Load()+int64(copied) > l.engine.limits.pending.Load():
 		return ErrMaxPending
 	}
 	return nil

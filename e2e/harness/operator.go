@@ -201,7 +201,7 @@ func (f *Fleet) visit(door string) (*Member, error) {
 func (m *Member) AdminSocket() *http.Client {
 	_, path, _ := strings.Cut(m.Text(m.Began), "admin socket  path=")
 	path, _, _ = strings.Cut(path, "\n")
-	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}}}
 }

@@ -53,7 +53,7 @@ func (g *Gateway) doctor() *doctor {
 		{"udp", "members reach each other by UDP and TCP", g.members.CheckUDP},
 		{"member names", "each member has a name of its own", g.members.CheckMemberNames},
 	}
-	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles}
+	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
 	return d
 }
 
@@ -116,7 +116,7 @@ func (d *doctor) checkFiles(context.Context) []api.Finding {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || uint64(limit.Cur) >= max(fewFiles, uint64(d.cfg.Gateway.MaximumConnections)) {
 		return nil
 	}
-	return []api.Finding{report.Finding(api.Warning, "raise it: LimitNOFILE=1048576 in the systemd unit, or ulimit -n before the start",
+	return []api.Finding{report.Finding(api.Warning, "raise it: LimitNOFILE=infinity in the systemd unit, or ulimit -n before the start",
 		"the process may open %d files, and each client is one", limit.Cur)}
 }
 

@@ -4,9 +4,9 @@ import (
 	"math"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +27,7 @@ type process struct {
 	loaded  time.Time // when this one did
 	reloads int       // so far
 	cpu     cpuMeter
+	files   fileCounter
 }
 
 // about describes it to operators.
@@ -49,7 +50,6 @@ func Program() (string, error) {
 type usage struct {
 	cpu        time.Duration // used since the start
 	memory     uint64        // resident bytes
-	files      int
 	filesLimit int
 }
 
@@ -63,8 +63,37 @@ func readUsage() (u usage) {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) == nil {
 		u.filesLimit = int(l.Cur)
 	}
-	u.memory, u.files = memoryAndFiles()
+	u.memory = residentMemory()
 	return u
+}
+
+// A fileCounter counts the open files of the process. Where the kernel does not keep their number, it
+// lists them only while they are few.
+type fileCounter struct {
+	others atomic.Int64 // files that were not the engine's sockets, at the last listing
+}
+
+// maxListedSockets bounds a listing of the open files to about a millisecond.
+const maxListedSockets = 1024
+
+func (c *fileCounter) count(sockets int) int {
+	if n, ok := openFiles(); ok {
+		return n
+	}
+	return c.estimate(sockets, listFiles)
+}
+
+func (c *fileCounter) estimate(sockets int, list func() int) int {
+	if sockets <= maxListedSockets {
+		c.others.Store(int64(max(list()-sockets, 0)))
+	}
+	return sockets + int(c.others.Load())
+}
+
+// listFiles returns 0 when the files cannot be listed.
+func listFiles() int {
+	list, _ := os.ReadDir(filesDirectory)
+	return len(list)
 }
 
 // A cpuMeter tells the share of the processors that the process has used lately.
@@ -100,10 +129,26 @@ func (p *process) vitals(f *api.Figures) {
 	f.Goroutines = runtime.NumGoroutine()
 	u := readUsage()
 	f.CPU = p.cpu.read(time.Now(), u.cpu)
-	f.Memory, f.Files, f.FilesLimit = u.memory, u.files, u.filesLimit
-	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
+	f.Memory, f.Files, f.FilesLimit = u.memory, p.files.count(p.engine.Sockets()), u.filesLimit
+	if limit := p.engine.RuntimeLimit(); limit != math.MaxInt64 {
 		f.MemoryLimit = uint64(limit)
 	}
+}
+
+// troubles raises an alarm shortly before memory makes the member full, and while it does.
+func (p *process) troubles(time.Time) []api.Trouble {
+	m := p.engine.Memory()
+	if m.Free() >= m.Reserve()*5/4 {
+		return nil
+	}
+	t := api.Trouble{Lasts: 10 * time.Second, Alarm: api.Alarm{
+		Name: "memory_scarce", Severity: api.Warning, Text: "memory is nearly full: " + m.String(),
+		Remedy: "give the member more memory, or the cluster another member; 'kzfast doctor --clients N' says how much N clients need",
+	}}
+	if m.Full {
+		t.Lasts, t.Text = 0, "memory is full, so this member takes no new clients: "+m.String()
+	}
+	return []api.Trouble{t}
 }
 
 // compatible is the last release of KAAZING Gateway whose configurations and clients are served.

@@ -1,16 +1,31 @@
 package gateway
 
-import "github.com/prometheus/procfs"
+import (
+	"os"
 
-// memoryAndFiles reads /proc.
-func memoryAndFiles() (memory uint64, files int) {
+	"github.com/prometheus/procfs"
+)
+
+const filesDirectory = "/proc/self/fd"
+
+// openFiles reads the size of the directory, which is the number of open files since Linux 6.2, and 0 before.
+func openFiles() (n int, ok bool) {
+	info, err := os.Stat(filesDirectory)
+	if err != nil {
+		return 0, false
+	}
+	return int(info.Size()), info.Size() > 0
+}
+
+// residentMemory reads /proc.
+func residentMemory() uint64 {
 	p, err := procfs.Self()
 	if err != nil {
-		return 0, 0
+		return 0
 	}
-	if s, err := p.Stat(); err == nil {
-		memory = uint64(s.ResidentMemory())
+	s, err := p.Stat()
+	if err != nil {
+		return 0
 	}
-	files, _ = p.FileDescriptorsLen()
-	return memory, files
+	return uint64(s.ResidentMemory())
 }

@@ -2,17 +2,12 @@
 
 package gateway
 
-import (
-	"os"
-	"runtime/metrics"
-)
+import "github.com/kzfast/kzfast/internal/memory"
 
-// memoryAndFiles asks the runtime for the memory.
-func memoryAndFiles() (memory uint64, files int) {
-	if list, err := os.ReadDir("/dev/fd"); err == nil {
-		files = len(list)
-	}
-	held := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	metrics.Read(held)
-	return held[0].Value.Uint64() - held[1].Value.Uint64(), files
-}
+const filesDirectory = "/dev/fd"
+
+// openFiles reports that the kernel does not keep the number of open files.
+func openFiles() (n int, ok bool) { return 0, false }
+
+// residentMemory asks the runtime.
+func residentMemory() uint64 { return uint64(memory.ReadRuntime().Held) }

@@ -137,9 +137,6 @@ func (f *facts) judgeSelf() (list []cause) {
 	if own.FilesLimit > 0 && own.Files > own.FilesLimit*8/10 {
 		add("files_scarce", fmt.Sprintf("%d of %d file descriptors are in use", own.Files, own.FilesLimit), "raise LimitNOFILE of the unit, or ulimit -n")
 	}
-	if own.MemoryLimit > 0 && float64(own.Memory) > .9*float64(own.MemoryLimit) {
-		add("memory_scarce", fmt.Sprintf("%d of %d MB of memory are in use", own.Memory>>20, own.MemoryLimit>>20), "give the member more memory, or the cluster another member")
-	}
 	if all := f.opened + f.refused; f.refused >= 20 && f.refused > .05*all {
 		add("handshakes_fail", fmt.Sprintf("%.0f %% of the clients were turned away in the last minute", 100*f.refused/all), "the list of refusals ('kzfast refusals') names each reason with its remedy")
 	}

@@ -47,7 +47,7 @@ func TestJudge(t *testing.T) {
 		"only one ever":  {func(f *facts) { f.balancers[0].Targets[1].State = "disabled"; clear(f.plenty) }, "", ""},
 		"certificate":    {func(f *facts) { f.certificates[0].Severity, f.certificates[0].Fault = api.Critical, "it expires" }, "certificate_expires critical", "it expires"},
 		"files":          {func(f *facts) { f.members[0].Figures.Files = 801 }, "files_scarce warning", "801 of 1000"},
-		"memory":         {func(f *facts) { f.members[0].Figures.Memory = 1 << 30 }, "memory_scarce warning", "1024 of 1024 MB"},
+
 		"few handshakes": {func(f *facts) { f.opened, f.refused = 2, 2 }, "", ""},
 		"handshakes":     {func(f *facts) { f.refused = 600 }, "handshakes_fail warning", "50 %"},
 		"health":         {func(f *facts) { f.gossip.health = 3 }, "gossip_slow warning", "late"},

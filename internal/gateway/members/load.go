@@ -12,12 +12,12 @@ import (
 // when that has changed. balance believes a sample for five of them.
 const loadPeriod = time.Second
 
-// Run keeps the others informed until the gateway stops, and finds out how they do. Without a cluster there is
-// nothing to do.
+// Run keeps the others informed until the gateway stops, and finds out how they do. Without a cluster it only
+// watches whether the member is full, which decides its readiness.
 func (m *Members) Run(l Load, hasRoom func() bool) {
+	m.Tasks.Go(func() { m.watchRoom(hasRoom) })
 	if m.Joined != nil {
 		m.Tasks.Go(func() { m.tellLoad(l) })
-		m.Tasks.Go(func() { m.watchRoom(hasRoom) })
 		m.Tasks.Go(m.Reach.watch)
 	}
 }

@@ -54,7 +54,7 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 	case front.Draining:
 		return "this member is being stopped", "", at
 	case front.NoRoom:
-		return "this member holds as many connections as it may", "raise kz:maximum.connections and the limit of open files, or add a member", at
+		return "this member holds as many connections as it may", "raise kz:maximum.connections and the limit of open files, or the memory limit if the alarm memory_scarce is raised; or add a member", at
 	}
 	return "", "", at
 }

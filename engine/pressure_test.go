@@ -1,0 +1,161 @@
+//go:build darwin || dragonfly || freebsd || linux || openbsd
+
+package engine
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// A fakeMemory is a limit of which each socket uses connBytes, and something else the rest.
+type fakeMemory struct {
+	limit int64
+	other atomic.Int64
+}
+
+func (m *fakeMemory) read(sockets int) (memory.Usage, error) {
+	used := m.other.Load() + int64(sockets)*connBytes
+	return memory.Usage{Source: memory.ControlGroup, Limit: m.limit, Used: used, Own: used}, nil
+}
+
+func listenWith(t *testing.T, e *Engine, o ListenOptions) netip.AddrPort {
+	t.Helper()
+	ln, err := e.Listen(anyPort, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ln.Addr()
+}
+
+func TestMemoryBoundsConns(t *testing.T) {
+	t.Parallel()
+	const stay, accepted = 240, 280 // a reserve of a quarter, half of which may be used
+	m, log := &fakeMemory{limit: 320 * connBytes}, new(testkit.Log)
+	e := start(t, Options{Loops: 1, Logger: log.Logger(), readMemory: m.read})
+	addr := listenWith(t, e, ListenOptions{Open: echoSend.on})
+
+	first, _ := flood(t, addr, stay-1)
+	if len(first) != stay-1 || !e.HasRoom(0) {
+		t.Fatalf("%d of %d are served; room for another: %v", len(first), stay-1, e.HasRoom(0))
+	}
+	more, refused := flood(t, addr, 2*stay)
+	if n := len(first) + len(more); n < accepted-1 || n > accepted+minSpare || refused == 0 || !e.Full(0) || e.HasRoom(0) {
+		t.Errorf("%d are served, want %d; %d are refused; full: %v", n, accepted, refused, e.Full(0))
+	}
+	testkit.Eventually(t, "the state is full", func() bool { return e.Memory().Full })
+
+	for _, c := range append(more, first[:stay/2]...) {
+		_ = c.Close()
+	}
+	testkit.Eventually(t, "there is room again", func() bool { return e.HasRoom(0) && !e.Memory().Full })
+	for _, line := range []string{"memory is full", "memory limit reached", "memory is available again"} {
+		if !strings.Contains(log.String(), line) {
+			t.Errorf("no %q in\n%s", line, log)
+		}
+	}
+	for _, c := range first[stay/2:] {
+		_ = c.Close()
+	}
+}
+
+func TestPressureWithoutConnsMakesFull(t *testing.T) {
+	t.Parallel()
+	m := &fakeMemory{limit: 100 << 20}
+	m.other.Store(70 << 20)
+	e := start(t, Options{Loops: 1, readMemory: m.read})
+	if !e.HasRoom(0) {
+		t.Fatal("no room at 70 %")
+	}
+	m.other.Store(85 << 20)
+	testkit.Eventually(t, "full at 85 %", func() bool { return e.Full(0) })
+	m.other.Store(95 << 20)
+	testkit.Eventually(t, "the sample at 95 %", func() bool { return e.Memory().Used >= 95<<20 })
+	served, _ := flood(t, listenWith(t, e, ListenOptions{Open: echoSend.on}), 2*minSpare)
+	if len(served) != minSpare {
+		t.Errorf("%d conns are accepted to be sent elsewhere, want %d", len(served), minSpare)
+	}
+	for _, c := range served {
+		_ = c.Close()
+	}
+	m.other.Store(70 << 20)
+	testkit.Eventually(t, "room at 70 %", func() bool { return e.HasRoom(0) })
+}
+
+func TestHandshakesWaitForMemory(t *testing.T) {
+	t.Parallel()
+	m := &fakeMemory{limit: 200 * connBytes} // too little for more than minHandshakes
+	e := start(t, Options{Loops: 1, readMemory: m.read})
+	shaker := NewHandshaker(new(tls.Config), HandshakeOptions{Timeout: time.Hour})
+	addr := listenWith(t, e, ListenOptions{Kind: "tls", Open: shaker.Open(func(*TLS) Handler { return nil })})
+	var silent []net.Conn
+	for range 3 * minHandshakes {
+		c, err := net.DialTimeout("tcp", addr.String(), patience)
+		if err != nil {
+			t.Fatal(err)
+		}
+		silent = append(silent, c)
+	}
+	testkit.Eventually(t, "handshakes have begun", func() bool { return e.Shaking() >= minHandshakes })
+	served, _ := flood(t, listenWith(t, e, ListenOptions{Open: echoSend.on}), 1)
+	if n := e.Shaking(); n != minHandshakes || len(served) != 1 {
+		t.Errorf("%d handshakes run, want %d; %d plain clients are served, want 1", n, minHandshakes, len(served))
+	}
+	for _, c := range silent {
+		_ = c.Close()
+	}
+	testkit.Eventually(t, "the others have had their turn", func() bool { return e.Stats().Accepted == int64(len(silent)+len(served)) })
+	if n := e.Stats().Refused; n != 0 {
+		t.Errorf("%d clients were refused", n)
+	}
+}
+
+func TestSendQueuesLeaveMemory(t *testing.T) {
+	t.Parallel()
+	m := &fakeMemory{limit: 100 << 20}
+	m.other.Store(88 << 20)
+	e := start(t, Options{Loops: 1, MaxPending: 25 << 20, readMemory: m.read})
+	closed := make(chan error, 1)
+	ln := listen(t, e, func(c *Conn) Handler {
+		smallBuffers(c)
+		return (&funcs{
+			data:   func(c *Conn, _ []byte) { c.Send(pattern(12 << 20)) },
+			closed: func(_ *Conn, err error) { closed <- err },
+		}).on(c)
+	})
+	_, _ = dial(t, ln.Addr()).Write([]byte("go"))
+	if err := receive(t, "Closed", closed); !errors.Is(err, ErrMaxPending) {
+		t.Errorf("Closed(%v), want ErrMaxPending", err)
+	}
+}
+
+func TestSetMaxConns(t *testing.T) {
+	t.Parallel()
+	e := start(t, Options{Loops: 1, MaxConns: 2, Spare: -1})
+	addr := listenWith(t, e, ListenOptions{Open: echoSend.on})
+	first, _ := flood(t, addr, 4)
+	e.SetMaxConns(5)
+	second, _ := flood(t, addr, 4)
+	if len(first) != 2 || len(second) != 3 {
+		t.Fatalf("%d are served of 2, then %d more of 5", len(first), len(second))
+	}
+	e.SetMaxConns(1)
+	if !e.Full(0) || e.Sockets() != 5 {
+		t.Errorf("after lowering: full: %v, with %d sockets", e.Full(0), e.Sockets())
+	}
+	e.SetMaxConns(0)
+	if !e.HasRoom(0) || e.MaxConns() < 100 {
+		t.Errorf("the default is %d", e.MaxConns())
+	}
+	for _, c := range append(first, second...) {
+		_ = c.Close()
+	}
+}
