@@ -52,6 +52,7 @@ var drills = []drill{
 	{"reverse", "clients reach services behind a firewall, beside a plain proxy", drillReverse},
 	{"reload-peers", "kzfast, nginx and HAProxy reload under the same clients", drillReloadPeers},
 	{"watched", "operators look at 45,000 sessions while clients come and go", drillWatched},
+	{"large", "one member holds 200,000 WebSockets in an emulated machine", drillLarge},
 	{"chaos", "clients of all kinds verify every byte through overlapping reloads, drains, signals and cuts", drillChaos},
 }
 
