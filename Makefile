@@ -129,7 +129,7 @@ soak: build ## the slow drills, with a table of figures and goals: make soak DRI
 	$(GO) -C e2e test -c -o ../bin/soak.test ./soak
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/soak.test -test.run '^TestSoak$$' -test.timeout 0 -drill $(DRILL) $(SOAKFLAGS)
 
-scale: build ## one cluster of 50 members and up to a million clients, into docs/dev/benchmarks.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
+scale: build ## one cluster of 50 members and 50,000 clients, into docs/dev/benchmarks.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/scale.test ./soak
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/scale.test -test.run '^TestScale$$' -test.timeout 0 -members 50 -out ../docs/dev/benchmarks.md $(SCALEFLAGS)
 

@@ -44,11 +44,11 @@ func newAudience(t *testing.T, f *harness.Fleet) *audience {
 	return a
 }
 
-// hire starts a program with n clients.
-func (a *audience) hire(n int) {
+// hire starts a program with n clients, of which rate arrive each second; 0 is as fast as they get in.
+func (a *audience) hire(n, rate int) {
 	a.t.Helper()
 	name := "crowd-" + harness.Itoa(len(a.sections)+1)
-	p := harness.Start(a.t, a.f.Dir, name, nil, a.program, "-doors", strings.Join(a.f.Doors(), ","), "-host", a.f.Authority(), "-path", "/echo", "-clients", harness.Itoa(n))
+	p := harness.Start(a.t, a.f.Dir, name, nil, a.program, "-doors", strings.Join(a.f.Doors(), ","), "-host", a.f.Authority(), "-path", "/echo", "-clients", harness.Itoa(n), "-rate", harness.Itoa(rate))
 	a.sections = append(a.sections, &section{Process: p, clients: n})
 	a.hired += n
 }
@@ -123,19 +123,21 @@ func (a *audience) places() map[string]int {
 	return sum
 }
 
-// lose kills a member and waits until its clients are at others.
-func (a *audience) lose(m *harness.Member) (w harness.Storm) {
+// lose kills a member and waits until its clients are at others. busy is the share of the processors in use meanwhile.
+func (a *audience) lose(m *harness.Member) (w harness.Storm, busy float64) {
 	a.t.Helper()
 	a.listen()
 	for _, c := range a.sections {
 		c.trips = nil
 	}
 	members, began := a.f.CPUBut(m), time.Now()
+	machine := readMachineTime(a.t)
 	m.Kill()
 	harness.Holds(2*time.Minute, func() bool {
 		a.listen()
 		return a.places()[m.Addr()] == 0
 	})
+	busy = busySince(a.t, machine)
 	time.Sleep(time.Second)
 	a.listen()
 	w.Members = a.f.CPUBut(m) - members
@@ -143,5 +145,5 @@ func (a *audience) lose(m *harness.Member) (w harness.Storm) {
 		w.Add(c.trips, m, began)
 	}
 	w.Out = a.places()[m.Addr()]
-	return w
+	return w, busy
 }

@@ -57,6 +57,7 @@ func (s *scaling) table() string {
 	line("clients per member: minimum, mean, maximum", "%d, %d, %d", s.spread[0], s.spread[1], s.spread[2])
 	line(fmt.Sprintf("a member is killed: its %d clients have reconnected", s.back.Orphans), "%s after the kill; each %v after it noticed", harness.Seconds(s.back.Last), s.back.Back)
 	line("redirects to the dead member; other members' clients disconnected", "%d; %d", s.back.Dead, s.back.Others)
+	line("the machine's CPU use: while clients arrive; at rest; while they reconnect", "%v", s.load)
 
 	fmt.Fprintf(&w, "\nCluster overhead per member (`kz:profile` %s), without clients:\n\n", *scaleProfile)
 	w.WriteString("| members | CPU, idle | traffic, idle | CPU during a failure | traffic during a failure | dead member removed everywhere after |\n|---|---|---|---|---|---|\n")

@@ -20,7 +20,8 @@ import (
 // The one big cluster of "make scale" (docs/dev/drills.md).
 var (
 	scaleMembers = flag.Int("members", 0, "make scale: members of the cluster")
-	scaleClients = flag.Int("clients", 1_000_000, "make scale: clients, as many of them as the machine holds")
+	scaleClients = flag.Int("clients", 50_000, "make scale: clients, as many of them as the machine holds")
+	scaleRate    = flag.Int("rate", 300, "make scale: clients that arrive each second; 0 is as fast as they get in, which saturates the machine")
 	scaleProfile = flag.String("profile", "lan", "make scale: kz:profile of the cluster, as all members share this machine's processors")
 	scaleApart   = flag.Bool("apart", false, "make scale: start each member when the one before serves, where all at once are too much for the machine")
 	scaleWithin  = flag.Duration("within", 10*time.Minute, "make scale: no more clients come after this time")
@@ -41,7 +42,7 @@ func TestScale(t *testing.T) {
 	}
 	deepenLoopback(t)
 	began := time.Now()
-	s := &scaling{members: max(*scaleMembers, 2), clients: *scaleClients, rest: 30 * time.Second, watch: 15 * time.Second}
+	s := &scaling{members: max(*scaleMembers, 2), clients: *scaleClients, rate: *scaleRate, rest: 30 * time.Second, watch: 15 * time.Second}
 	s.machine = describe()
 	for _, n := range slices.Compact([]int{max(s.members/5, 2), max(s.members/2, 2)}) {
 		if n < s.members {
@@ -79,7 +80,7 @@ func deepenLoopback(t *testing.T) {
 // TestScaleWorks is make scale in a few seconds.
 func TestScaleWorks(t *testing.T) {
 	t.Parallel()
-	s := &scaling{members: 3, clients: 300, crowd: 100}
+	s := &scaling{members: 3, clients: 300, crowd: 100, rate: 1000}
 	s.all(t)
 	if t.Failed() {
 		return
@@ -96,6 +97,7 @@ func TestScaleWorks(t *testing.T) {
 type scaling struct {
 	members, clients int
 	crowd            int           // clients of one program; 0 = as many as it may have files for
+	rate             int           // clients that arrive each second; 0 = as fast as they get in
 	rest, watch      time.Duration // before a cost is measured, and while it is
 
 	machine string
@@ -106,6 +108,7 @@ type scaling struct {
 	spread  [3]int        // clients of the member with the fewest, of the mean, and of that with the most
 	memory  struct{ member, client, kernel int64 }
 	back    harness.Storm
+	load    machineLoad
 	took    time.Duration
 }
 
@@ -207,11 +210,15 @@ func (s *scaling) all(t *testing.T) {
 
 	cluster := newAudience(t, f)
 	empty, slab := f.Resident(), meminfo(t, "Slab")
+	machine := readMachineTime(t)
 	s.fill(cluster)
+	s.load.filling = busySince(t, machine)
 	if t.Failed() || s.inside == 0 {
 		t.Fatalf("no client is in: %s", s.stopped)
 	}
+	machine = readMachineTime(t)
 	time.Sleep(s.rest / 2)
+	s.load.resting, s.load.average = busySince(t, machine), loadAverage()
 	s.memory.member = empty / int64(s.members)
 	s.memory.client = (f.Resident() - empty) / int64(s.inside)
 	s.memory.kernel = (meminfo(t, "Slab") - slab) / int64(s.inside)
@@ -228,7 +235,7 @@ func (s *scaling) all(t *testing.T) {
 		s.inside, harness.Seconds(s.filling), s.spread[0], s.spread[2], s.memory.client, s.memory.kernel)
 
 	victim := f.Members[s.members/2]
-	s.back = cluster.lose(victim)
+	s.back, s.load.returning = cluster.lose(victim)
 	s.say("%s killed: %v", victim.Name, s.back)
 }
 
@@ -243,6 +250,10 @@ func (s *scaling) fill(a *audience) {
 	want := min(s.clients, room*s.members)
 	if want < s.clients {
 		s.stopped = fmt.Sprintf("a process may open %d files", allowedFiles())
+	}
+	programs := 4 // whose clients arrive at the same time
+	if s.rate > 0 {
+		programs = 1
 	}
 	said, moved, held := time.Now(), time.Now(), int64(0)
 	for s.inside < want || a.entering() > 0 {
@@ -261,12 +272,12 @@ func (s *scaling) fill(a *audience) {
 		} else if time.Since(began) > *scaleWithin && a.hired < want {
 			s.stopped = fmt.Sprintf("%v were over", *scaleWithin)
 			want = a.hired
-		} else if n := min(each, want-a.hired); n > 0 && a.entering() < 4 {
+		} else if n := min(each, want-a.hired); n > 0 && a.entering() < programs {
 			if free-int64(coming+n)*clientMemory < sparedMemory {
 				s.stopped = fmt.Sprintf("%d MB of memory were left", free>>20)
 				want = a.hired
 			} else {
-				a.hire(n)
+				a.hire(n, s.rate)
 			}
 		}
 		s.inside = a.inside()
@@ -302,7 +313,5 @@ func meminfo(t *testing.T, name string) int64 {
 // describe says where a run takes place.
 func describe() string {
 	commit, _ := exec.Command("git", "rev-parse", "--short=12", "HEAD").Output()
-	average, _ := os.ReadFile("/proc/loadavg")
-	busy, _, _ := strings.Cut(string(average), " ")
-	return fmt.Sprintf("%s, commit %s, load average before it %s", time.Now().UTC().Format("2006-01-02 15:04 UTC"), strings.TrimSpace(string(commit)), busy)
+	return fmt.Sprintf("%s, commit %s, load average before it %s", time.Now().UTC().Format("2006-01-02 15:04 UTC"), strings.TrimSpace(string(commit)), loadAverage())
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"text/tabwriter"
 	"time"
@@ -61,8 +60,7 @@ func TestSoak(t *testing.T) {
 	if *drillName == "" {
 		t.Skip("the drills run by make soak")
 	}
-	average, _ := os.ReadFile("/proc/loadavg")
-	busy, _, _ = strings.Cut(string(average), " ")
+	busy = loadAverage()
 	known := *drillName == "all"
 	for _, d := range drills {
 		if *drillName != "all" && *drillName != d.name {

@@ -33,14 +33,15 @@ func main() {
 	flag.StringVar(&o.Host, "host", "", "Host header for the balancer")
 	flag.StringVar(&o.Path, "path", "/", "path of the balancer URI")
 	flag.IntVar(&o.Clients, "clients", 100, "clients")
+	rate := flag.Int("rate", 0, "clients that arrive each second; 0 is as fast as they get in")
 	flag.Parse()
-	if err := stay(o); err != nil {
+	if err := stay(o, *rate); err != nil {
 		fmt.Fprintln(os.Stderr, "crowd:", err)
 		os.Exit(1)
 	}
 }
 
-func stay(o load.SwarmOptions) error {
+func stay(o load.SwarmOptions, rate int) error {
 	s, err := load.NewSwarm(o)
 	if err != nil {
 		return err
@@ -48,7 +49,12 @@ func stay(o load.SwarmOptions) error {
 	defer s.Close()
 	// Clients elsewhere would not wait for the members' processor time. Only root may say so.
 	_ = syscall.Setpriority(syscall.PRIO_PROCESS, syscall.Gettid(), -15)
-	if err := s.Enter(o.Clients, time.Hour); err != nil {
+	if rate > 0 {
+		err = s.Arrive(o.Clients, rate, time.Hour)
+	} else {
+		err = s.Enter(o.Clients, time.Hour)
+	}
+	if err != nil {
 		return err
 	}
 	out := json.NewEncoder(os.Stdout)
