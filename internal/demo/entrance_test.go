@@ -1,7 +1,9 @@
 package demo
 
 import (
+	"bytes"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -72,5 +74,41 @@ func TestFirstBrowserKeepsOthersOut(t *testing.T) {
 	first := &http.Client{Jar: jar}
 	if a, b, c := visit(first), visit(http.DefaultClient), visit(first); a != 200 || b != 403 || c != 200 {
 		t.Errorf("first browser %d, another %d, first again %d", a, b, c)
+	}
+}
+
+// A reload cuts the event stream of an open Command Center. The standard logger would write into the demo's screen.
+func TestEntranceIsSilentWhenAStreamIsCut(t *testing.T) {
+	dir, err := os.MkdirTemp("", "kz") // t.TempDir may be too long for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	socket := filepath.Join(dir, "1")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	member := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(rw, "data: 1\n\n")
+		_ = http.NewResponseController(rw).Flush()
+		panic(http.ErrAbortHandler)
+	})}}
+	member.Start()
+	defer member.Close()
+	var screen bytes.Buffer
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&screen)
+
+	front := httptest.NewServer(passOn([]string{socket}))
+	r, err := http.Get(front.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = io.ReadAll(r.Body)
+	r.Body.Close()
+	front.Close()
+	if err == nil || screen.Len() > 0 {
+		t.Errorf("the stream ended with %v, and the screen shows %q; want an error, and nothing", err, &screen)
 	}
 }
