@@ -18,11 +18,11 @@ var configBlock = blockOf("gateway-config",
 // A Config is one member's configuration. It is complete, checked and never
 // changed after [Load] returned it, so any goroutine may read it.
 type Config struct {
-	File       string            // absolute path of the file
+	File       string            // absolute path of the file, or the name of a text that is in none
 	Dir        string            // config directory: base of key stores, password and user files
 	WebDir     string            // web root of the directory services
 	Namespace  Namespace         // of the root element
-	Own        bool              // which declares the namespace of our own elements
+	Own        bool              // which declares the namespace of our own elements, or none
 	Properties map[string]string // the properties block, expanded
 	Cluster    *Cluster          // nil: standalone
 	Services   []*Service        // in document order, tolerated ones included

@@ -13,13 +13,13 @@ import (
 // Files are the texts that make up a configuration, by absolute path: that of its own file, those
 // of the files that it includes, of its users and of the keys of its cluster and its tunnels. One that cannot be
 // read has none. Files that count without a reload when they change, such as certificates, are
-// not among them.
+// not among them. A configuration that is in no file is kept too; see [Files.Text].
 type Files map[string][]byte
 
 // Again reads the same files as they are now.
 func (f Files) Again() Files {
-	now := make(Files, len(f))
-	for path := range f {
+	now := maps.Clone(f)
+	for _, path := range f.Paths() {
 		now[path], _ = readFile(path)
 	}
 	return now
@@ -29,7 +29,9 @@ func (f Files) Again() Files {
 func (f Files) Equal(g Files) bool { return maps.EqualFunc(f, g, bytes.Equal) }
 
 // Paths lists the files in alphabetical order.
-func (f Files) Paths() []string { return slices.Sorted(maps.Keys(f)) }
+func (f Files) Paths() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(path string) bool { return path == textKey })
+}
 
 // read gives the text of a file, which may have been read before.
 func (f Files) read(path string) ([]byte, error) {

@@ -22,6 +22,7 @@ type Gateway struct {
 	BridgeDirectory    string        `conf:"kz:bridge.directory"`    // absolute; "" serves no bridge pages
 	AccessLog          string        `conf:"kz:access.log"`          // stdout or an absolute path; "" for none
 	AccessLogJSON      bool          `conf:"kz:access.log.format=json"`
+	LogTimestamps      string        `conf:"kz:log.timestamps"`               // enabled, disabled, or "" to leave it to the command
 	PortMapping        bool          `conf:"kz:balance.port-mapping=allowed"` // H-3 and H-4 are off
 	ReloadOnChange     bool          `conf:"kz:reload.on-change"`
 
@@ -44,6 +45,7 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),
 	row("kz:server.header", Name, "", "Value of the `Server` header").unset("`kzfast`; `Kaazing Gateway` if the file does not declare the `kz` namespace"),
 	row("kz:bridge.directory", Path, "", "Bridge pages for KAAZING Gateway's JavaScript client: `/?.kr=NAME` serves `NAME.html`"),
+	word("kz:log.timestamps", "", "Begin each line of the text log with the time, unless the output goes to journald", "enabled", "disabled").unset("enabled with `kzfast run`, disabled with `kzfast -config`"),
 	row("kz:access.log", Path, "off", "Access log file, `stdout` or `off`. One line per HTTP request and per closed session. Rotated at 100 MB, keeping 10 files, and reopened on SIGUSR1").perHost(),
 	word("kz:access.log.format", "text", "Format of the access log", "text", "json"),
 ).with(operatorRows...).with(

@@ -12,15 +12,19 @@ var handoverRows = []Entry{
 func (l *loader) checkHandover(n *node, s *Service, p settings) {
 	if s.Proxy.Handover == "never" {
 		u := &s.Proxy.Upstream
-		waits := u.Maximum > 0 || u.Rate > 0
-		for _, tag := range []string{"kz:handover.wait", "kz:handover.memory"} {
-			if p.has(tag) && !n.one("properties").spoilt("kz:handover") && !(waits && tag == "kz:handover.wait") {
-				l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect without <kz:handover>; write <kz:handover>resume</kz:handover>, or remove it", l.service(n), tag)
-			}
-		}
+		l.checkNoHandover(n, p, u.Maximum > 0 || u.Rate > 0)
 		return
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() }); i >= 0 {
 		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s does not go with %s: only back ends of ws and wss can say which messages they have taken, and be told whom they take over; remove one of the two", l.service(n), s.Proxy.Handover, s.Connects[i])
+	}
+}
+
+// checkNoHandover warns of handover options in a service without handover. waits says that its clients may wait for a limit.
+func (l *loader) checkNoHandover(n *node, p settings, waits bool) {
+	for _, tag := range []string{"kz:handover.wait", "kz:handover.memory"} {
+		if p.has(tag) && !n.one("properties").spoilt("kz:handover") && !(waits && tag == "kz:handover.wait") {
+			l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect without <kz:handover>; write <kz:handover>resume</kz:handover>, or remove it", l.service(n), tag)
+		}
 	}
 }

@@ -44,7 +44,7 @@ var httpProxyType = &serviceType{
 		row("kz:roles.header", Name, "", "The same for the roles, separated by commas. Roles that contain a comma are omitted").unset("none"),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend"),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),
-	).with(upstreamRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
+	).with(upstreamRows...).with(handoverRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }
 

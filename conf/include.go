@@ -85,6 +85,9 @@ func (i *includer) content(c *node) []*node {
 		i.l.errorf(broken.pos, "X-1", "%s", broken.text)
 		return nil
 	}
+	if root.space == "" || root.kz() {
+		root.defaultTo(i.l.root.space)
+	}
 	if !root.kz() && !strings.EqualFold(root.space, i.l.root.space) {
 		return i.fail(root, "the elements of this included file have the namespace %q, those of %s %q; give them the same", shown(root.space), shown(i.l.file), i.l.root.space)
 	}

@@ -29,6 +29,19 @@ func (n *node) declares() bool {
 	return slices.ContainsFunc(n.attrs, func(a xml.Attr) bool { return a.Name.Space == "xmlns" && a.Value == KZNamespace })
 }
 
+// usualPrefixes are the namespaces of prefixes that a file need not declare.
+var usualPrefixes = map[string]string{"kz": KZNamespace, "xi": includeNamespace}
+
+// defaultTo puts n and the elements below it into a namespace, unless they have one.
+func (n *node) defaultTo(space string) {
+	if n.space == "" {
+		n.space = space
+	}
+	for _, c := range n.children {
+		c.defaultTo(space)
+	}
+}
+
 var namespaceNames = map[Namespace]string{
 	NS201203: "2012/03",
 	NS201208: "2012/08",

@@ -68,6 +68,14 @@ func (l *loader) checkProxySchemes(n *node, s *Service) {
 	}
 }
 
+// suggestHTTPProxy warns of a proxy between HTTP and HTTP, which is rarely what its author wants.
+func (l *loader) suggestHTTPProxy(n *node, s *Service) {
+	i := slices.IndexFunc(s.Connects, func(u URI) bool { return slices.Contains(httpSchemes, u.Scheme) })
+	if i >= 0 && slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return slices.Contains(httpSchemes, a.URI.Scheme) }) {
+		l.warnf(n.one("type").pos, "KZ-16", "%s: type %s sends every request to %s, without its path, query and headers; for a web site or an API write <type>http.proxy</type>", l.service(n), s.Type, s.Connects[i])
+	}
+}
+
 // checkClientRequest finds back ends that cannot be asked what the client has asked.
 func (l *loader) checkClientRequest(n *node, s *Service) {
 	o := &s.ConnectOptions
@@ -93,6 +101,7 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 	}
 	l.needConnect(n, s, p.has("connect"))
 	l.checkProxySchemes(n, s)
+	l.suggestHTTPProxy(n, s)
 	x := s.Proxy
 	if slices.ContainsFunc(s.Connects, s.reverses) { // tunnels are what waits for clients
 		if x.PreparedConnections = 0; x.ConnectStrategy == "prepared" {

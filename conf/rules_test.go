@@ -6,7 +6,7 @@ func Rules() map[string]string {
 	return map[string]string{
 		"A-1":   "configuration file missing or unreadable",
 		"X-1":   "not well-formed XML, or beyond our limits",
-		"X-2":   "unknown or missing namespace",
+		"X-2":   "unknown namespace",
 		"X-3":   "namespace that is too old",
 		"X-4":   "service type session",
 		"X-5":   "service without type",

@@ -83,6 +83,9 @@ func (l *loader) resolveServices() {
 	for _, n := range l.root.all("service") {
 		if s := l.resolveService(n); s != nil {
 			l.cfg.Services = append(l.cfg.Services, s)
+			if ws := l.webSocketsOf(n, s); ws != nil {
+				l.cfg.Services = append(l.cfg.Services, ws)
+			}
 		} else {
 			l.unsure = true
 		}

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -194,7 +195,7 @@ func (b *treeBuilder) token(tok xml.Token, pos Pos, offset int64) *syntaxError {
 }
 
 func (b *treeBuilder) start(t xml.StartElement, pos Pos) *syntaxError {
-	n := &node{space: t.Name.Space, name: t.Name.Local, pos: pos, parent: b.open, attrs: t.Attr}
+	n := &node{space: cmp.Or(usualPrefixes[t.Name.Space], t.Name.Space), name: t.Name.Local, pos: pos, parent: b.open, attrs: t.Attr}
 	switch {
 	case b.open != nil:
 		b.open.children = append(b.open.children, n)

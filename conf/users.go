@@ -35,6 +35,9 @@ func (l *loader) loadUsers(path string, named Pos, s Severity) *Users {
 		l.add(fault.pos, "T-11", s, "user file: %s", fault.text)
 		return nil
 	}
+	if root.space == "" {
+		root.defaultTo(usersNamespace)
+	}
 	r := userReader{l: l, s: s, root: root, users: make(map[string]*User), roles: make(map[string][]string)}
 	if !r.read() {
 		return nil

@@ -5,10 +5,10 @@
     <connect>http://localhost:9000/</connect>
     <type>http.proxy</type>
     <properties>
-      <kz:handover>resume</kz:handover>
+      <kz:outage>never</kz:outage>
     </properties>
     <connect-options>
-      <kz:connect.policy>round-robin</kz:connect.policy>
+      <kz:handover>resume</kz:handover>
     </connect-options>
     <kz:reverse>wss://localhost:8443/tunnels</kz:reverse>
   </service>

@@ -86,6 +86,10 @@ func migrate(s Source, alone bool, o conf.Options) *File {
 		text = textfile.Lines(text)
 	}
 	doc, err := parse(string(text))
+	if err == nil && doc.space == "" && doc.name == "gateway-config" {
+		f.add(Broken, conf.Pos{File: s.Name}, "the file has no namespace, so it is not from KAAZING Gateway", "kzfast reads it as it is: validate it with 'kzfast check'")
+		return f
+	}
 	if err != nil || !conf.RetiredNamespace(doc.space) && unknown(doc) {
 		_, found := conf.Parse(s.Name, s.Text, o)
 		for _, x := range found.Errors() {

@@ -1,0 +1,10 @@
+<gateway-config>
+  <service>
+    <name>a</name>
+    <accept>http://localhost:8000/a/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <properties><kz:connect.policy>hash</kz:connect.policy></properties>
+    <connect-options><kz:connect.policy>round-robin</kz:connect.policy></connect-options>
+  </service>
+</gateway-config>

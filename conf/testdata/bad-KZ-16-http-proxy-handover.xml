@@ -1,0 +1,31 @@
+<gateway-config>
+  <service>
+    <name>a</name>
+    <accept>http://localhost:8000/a/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <properties><kz:handover>resume</kz:handover></properties>
+  </service>
+  <service>
+    <name>a-websockets</name>
+    <accept>http://localhost:8000/a-websockets/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <properties><kz:handover.wait>5 s</kz:handover.wait></properties>
+  </service>
+  <service>
+    <name>b</name>
+    <accept>http://localhost:8000/b/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <properties><kz:handover>resume</kz:handover><kz:user.header>Remote-User</kz:user.header></properties>
+  </service>
+  <service>
+    <name>c</name>
+    <accept>http://localhost:8000/c/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <properties><kz:handover>resume</kz:handover></properties>
+    <connect-options><kz:reverse>ws://localhost:8001/tunnel</kz:reverse></connect-options>
+  </service>
+</gateway-config>

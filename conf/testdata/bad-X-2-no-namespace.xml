@@ -1,2 +1,0 @@
-<gateway-config>
-</gateway-config>

@@ -1,0 +1,16 @@
+<gateway-config>
+  <service>
+    <name>a</name>
+    <accept>http://localhost:8000/a/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <connect-options><kz:connect.policy>round-robin</kz:connect.policy></connect-options>
+  </service>
+  <service>
+    <name>b</name>
+    <accept>http://localhost:8000/b/</accept>
+    <connect>http://localhost:9000/</connect>
+    <type>http.proxy</type>
+    <properties><kz:connect.host>public</kz:connect.host></properties>
+  </service>
+</gateway-config>

@@ -1,0 +1,10 @@
+<gateway-config>
+  <service>
+    <name>echo</name>
+    <accept>ws://localhost:8000/echo</accept>
+    <type>echo</type>
+    <accept-options>
+      <kz:ws.compression>enabled</kz:ws.compression>
+    </accept-options>
+  </service>
+</gateway-config>

@@ -1,0 +1,75 @@
+package conf
+
+import (
+	"slices"
+	"strings"
+)
+
+const (
+	// webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
+	webSocketsSuffix = "-websockets"
+	// webSocketsMessageSize is that service's default limit, in bytes. An http.proxy itself has none.
+	webSocketsMessageSize = 32 << 20
+)
+
+// webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover, and nil for any other service.
+// An http.proxy relays bytes, whereas a handover must know where messages begin.
+func (l *loader) webSocketsOf(n *node, site *Service) *Service {
+	if site.HTTPProxy == nil {
+		return nil
+	}
+	p := settingsOf(l.typeOf(n).properties, n.one("properties"))
+	if p.text("kz:handover") == "never" {
+		l.checkNoHandover(n, p, false)
+		return nil
+	}
+	if obstacle := l.handoverObstacle(site); obstacle != "" {
+		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s", l.service(n), obstacle)
+		return nil
+	}
+	s := *site
+	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = site.Name+webSocketsSuffix, "proxy", nil, nil, nil
+	for _, a := range site.Accepts {
+		ws := *a
+		ws.URI, ws.Without = asWebSocket(a.URI), Extended|Emulated // all plain requests stay the site's
+		s.Accepts = append(s.Accepts, &ws)
+	}
+	for _, u := range site.Connects {
+		s.Connects = append(s.Connects, asWebSocket(u))
+	}
+	s.Properties = Properties{Proxy: new(ProxyProperties)}
+	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
+	s.Proxy.ConnectStrategy, s.Proxy.Upstream = "immediate", site.HTTPProxy.Upstream
+	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
+	if !l.acceptSettings(n).has("ws.maximum.message.size") {
+		s.AcceptOptions.MaximumMessageSize = webSocketsMessageSize
+	}
+	if len(s.CrossSite) == 0 && !s.Protected { // the back end judges the origin, as it does behind the site
+		s.CrossSite = []CrossSite{{Origin: "*", Methods: []string{"GET"}, Pos: n.pos}}
+	}
+	return &s
+}
+
+// handoverObstacle says why the WebSockets of an http.proxy cannot be handed over, and what to do; "" if they can.
+func (l *loader) handoverObstacle(site *Service) string {
+	name := site.Name + webSocketsSuffix
+	isNamed := func(n *node) bool {
+		other, _ := n.value("name")
+		return other == name
+	}
+	switch {
+	case slices.ContainsFunc(site.Connects, site.reverses), slices.ContainsFunc(site.Accepts, func(a *Accept) bool { return a.Reversed }):
+		return "is not supported for an http.proxy with a reverse tunnel; give its WebSockets a service of type proxy on both gateways, and write the option in the inner one"
+	case site.HTTPProxy.UserHeader != "" || site.HTTPProxy.RolesHeader != "":
+		return "does not go with <kz:user.header> or <kz:roles.header>, which WebSocket handshakes would lack; remove one of the two"
+	case slices.ContainsFunc(l.root.all("service"), isNamed):
+		return "needs the service name " + shown(name) + " for the WebSockets; rename the service that has it"
+	}
+	return ""
+}
+
+// asWebSocket turns an http or https URI into ws or wss.
+func asWebSocket(u URI) URI {
+	u.Scheme = strings.Replace(u.Scheme, "http", "ws", 1)
+	return u
+}
