@@ -68,25 +68,34 @@ func (e *Engine) Listen(addr netip.AddrPort, o ListenOptions) (*Listener, error)
 	if err != nil {
 		return nil, listenError(addr, err)
 	}
-	sa, err := unix.Getsockname(fds[0])
+	ln, err := e.newListener(addr, fds, o)
 	if err != nil {
-		closeAll(fds)
-		return nil, listenError(addr, err)
+		return nil, err
 	}
-	ln := &Listener{opts: o, addr: addrPort(sa)}
-	ln.port = e.ports.number(ln.addr, o.Kind)
-	for i, fd := range fds {
-		ln.acceptors = append(ln.acceptors, &acceptor{loop: e.loop[i%len(e.loop)], listener: ln, fd: fd, accept: sysAccept})
-	}
-	if err := ln.start(); err != nil {
+	if err := ln.Start(); err != nil {
 		_ = ln.Close()
 		return nil, listenError(addr, err)
 	}
 	return ln, nil
 }
 
-// start puts each acceptor on its loop and waits until all are there.
-func (ln *Listener) start() error {
+// newListener spreads the listening sockets of addr over the loops.
+func (e *Engine) newListener(addr netip.AddrPort, fds []int, o ListenOptions) (*Listener, error) {
+	sa, err := unix.Getsockname(fds[0])
+	if err != nil {
+		closeAll(fds)
+		return nil, listenError(addr, err)
+	}
+	ln := &Listener{opts: o, addr: addrPort(sa)}
+	for i, fd := range fds {
+		ln.acceptors = append(ln.acceptors, &acceptor{loop: e.loop[i%len(e.loop)], listener: ln, fd: fd, accept: sysAccept})
+	}
+	return ln, nil
+}
+
+// Start has a listener from [Engine.Bind] accept: it puts each acceptor on its loop and waits until all are there.
+func (ln *Listener) Start() error {
+	ln.port = ln.acceptors[0].loop.engine.ports.number(ln.addr, ln.opts.Kind)
 	results := make(chan error, len(ln.acceptors))
 	for _, a := range ln.acceptors {
 		if !a.loop.Post(func() { results <- a.start() }) {

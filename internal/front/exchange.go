@@ -129,6 +129,9 @@ func (x *exchange) Data(p []byte) {
 func (x *exchange) requests(p []byte) {
 	w := x.w
 	for len(p) > 0 {
+		if x.port.Retired.Load() && !x.followReloads() {
+			return
+		}
 		n, err := w.req.ParseFrom(p, x.seen, x.port.head(&w.options.Head))
 		switch {
 		case err != nil:

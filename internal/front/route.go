@@ -35,6 +35,10 @@ type Port struct {
 	// from c already. It is called on any goroutine and owns c.
 	TakeBack func(c net.Conn, received []byte)
 	Faults   Faults
+
+	// Retired says that a reload has replaced the port. Successor then finds the one that serves t: see [Port.Current].
+	Retired   atomic.Bool
+	Successor func(t session.Transport) *Port
 }
 
 // head is Head, or what holds for all.

@@ -54,7 +54,7 @@ func (w *Worker) stray(id *wse.ID) {
 
 // forget ends what stray began.
 func (w *Worker) forget(id *wse.ID) {
-	if s := &w.options.strays; s.n.Load() > 0 {
+	if s := w.options.strays; s.n.Load() > 0 {
 		if _, found := s.at.LoadAndDelete(*id); found {
 			s.n.Add(-1)
 		}
@@ -63,7 +63,7 @@ func (w *Worker) forget(id *wse.ID) {
 
 // find is the index of the loop that has the session, if there is one.
 func (w *Worker) find(id *wse.ID) int {
-	if s := &w.options.strays; s.n.Load() > 0 {
+	if s := w.options.strays; s.n.Load() > 0 {
 		if at, found := s.at.Load(*id); found {
 			return at.(int)
 		}

@@ -19,6 +19,7 @@ type visit struct {
 	w       *Worker
 	x       *exchange
 	visitor session.Visitor
+	claim   session.Claim // counts the request with the service that a reload has brought; nil for most
 
 	// Until the site knows the request.
 	r            *http1.Request
@@ -71,7 +72,12 @@ func (v *visit) forget(why session.End) {
 func (v *visit) Tunnels() bool { return v.tunnels }
 
 // Served is for [session.Served].
-func (v *visit) Served() any { return v.visitor }
+func (v *visit) Served() any {
+	if v.claim != nil {
+		return v.claim
+	}
+	return v.visitor
+}
 
 // Request implements [session.Visit], as the following methods do.
 func (v *visit) Request() *http1.Request { return v.r }

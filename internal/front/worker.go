@@ -48,10 +48,13 @@ type Options struct {
 	// Logger receives the few log lines of workers; nil is slog.Default().
 	Logger *slog.Logger
 
-	strays strays
+	strays *strays
 }
 
 func (o *Options) fill() {
+	if o.strays == nil {
+		o.strays = new(strays)
+	}
 	if o.HeadTimeout == 0 {
 		o.HeadTimeout = 5 * time.Second
 	}

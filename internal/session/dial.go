@@ -98,7 +98,7 @@ func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
 			return s
 		}
 		t.Write(head)
-		t.SetTimeout(DialTimeout + w.answerTimeout)
+		t.SetTimeout(DialTimeout + w.AnswerTimeout)
 		return handshake{s}
 	}))
 }

@@ -178,7 +178,7 @@ func (e *Emulated) awaitClose() {
 	}
 	d, wasSending := w.CloseTimeout, e.isSending()
 	if e.sending > 0 {
-		d += w.answerTimeout
+		d += w.AnswerTimeout
 	}
 	e.stopTimer = w.Loop.After(d, func() {
 		if wasSending || e.isSending() {

@@ -145,15 +145,15 @@ func (w *Worker) KeepTallies(number func(*Route) int) []KeptTally {
 	return list
 }
 
-// A lineage names the tallies in which the conversations of one tally of the old process may go on.
-type lineage struct {
+// A tallyName names the tallies in which the conversations of one tally of the old process may go on.
+type tallyName struct {
 	service, accept string
 	by              Carrier
 	dialed          bool
 }
 
-func (t *Tally) lineage() lineage {
-	l := lineage{by: t.Carrier, dialed: t.Dialed}
+func (t *Tally) name() tallyName {
+	l := tallyName{by: t.Carrier, dialed: t.Dialed}
 	if t.Route != nil {
 		l.service, l.accept = t.Route.Name, t.Route.Accept
 	}
@@ -164,8 +164,8 @@ func (t *Tally) lineage() lineage {
 // route gives the route of a number. Conversations that were open and are not continued count as closed by the server,
 // so the gauges show only what is there.
 func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route, resume func()) {
-	missing := make(map[lineage]int64)
-	heirs := make(map[lineage]*Tally)
+	missing := make(map[tallyName]int64)
+	heirs := make(map[tallyName]*Tally)
 	for _, k := range list {
 		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // releases before this one kept the time alone
 		if k.Fault != "" {
@@ -174,15 +174,15 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 		t, open := w.tally(tallyKey{route(k.Route), k.Carrier, k.Dialed}), k.Counts.Open()
 		k.Counts.Opened -= open // each counts itself again as it is continued
 		t.Counts.Add(&k.Counts)
-		missing[t.lineage()] += int64(open)
-		heirs[t.lineage()] = t
+		missing[t.name()] += int64(open)
+		heirs[t.name()] = t
 	}
 	for _, t := range w.tallies {
-		missing[t.lineage()] += int64(t.Opened)
+		missing[t.name()] += int64(t.Opened)
 	}
 	resume()
 	for _, t := range w.tallies {
-		missing[t.lineage()] -= int64(t.Opened)
+		missing[t.name()] -= int64(t.Opened)
 	}
 	for l, n := range missing {
 		if n > 0 {

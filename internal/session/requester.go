@@ -54,7 +54,7 @@ func (e *Emulated) ask(q *requester, what request, text []byte) *requester {
 		e.Worker().Loop.Dial(e.addr, DialTimeout, e.TLS.Open(func(t Transport) Handler {
 			q.t = t
 			t.SetLimit(3 * maxEmulated)
-			t.SetTimeout(DialTimeout + e.Worker().answerTimeout)
+			t.SetTimeout(DialTimeout + e.Worker().AnswerTimeout)
 			return q
 		}))
 	}

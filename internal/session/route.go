@@ -20,6 +20,9 @@ type Route struct {
 	Lost     atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
 	Draining atomic.Bool  // no new conversations: 503; safe for any goroutine
 	Unbound  atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
+
+	lineage    atomic.Pointer[lineage]    // nil until a reload
+	retirement atomic.Pointer[retirement] // nil while it takes clients
 }
 
 // Options are the accept options of a route that concern its conversations.

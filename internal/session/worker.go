@@ -26,7 +26,11 @@ type Worker struct {
 	// CutOff is told of every conversation that a limit or timeout ends; nil for nobody.
 	CutOff func(Cutoff)
 
-	answerTimeout time.Duration
+	// Stale is told of a conversation that begins on a retired route, before its service is; nil for nobody.
+	Stale func(Conversation)
+	// AnswerTimeout is for a backend's part of a WebSocket handshake.
+	AnswerTimeout time.Duration
+
 	began         time.Time
 	conversations list
 	origins       origins
@@ -60,7 +64,7 @@ const DialTimeout = 5 * time.Second
 func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 	return &Worker{
 		Loop: l, Index: index, began: l.Now(),
-		answerTimeout: cmp.Or(answerTimeout, 5*time.Second),
+		AnswerTimeout: cmp.Or(answerTimeout, 5*time.Second),
 		Rand:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		tallies:       make(map[tallyKey]*Tally),
 		users:         make(map[*Entry]string), pinged: make(map[*Entry]time.Time),
@@ -88,7 +92,10 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 	e.Tally, e.id, e.began = w.Tally(r, by), NewID(), w.moment()
 	w.conversations.add(c)
 	e.Tally.Opened++
-	r.Sessions.Add(1)
+	r.Latest().Sessions.Add(1)
+	if _, retired := r.Retired(); retired && w.Stale != nil {
+		w.Stale(c)
+	}
 	if w.Ended != nil && by != Requests {
 		w.clients[e] = c.RemoteAddr()
 	}
@@ -103,7 +110,7 @@ func (w *Worker) Remove(c Conversation) {
 		return
 	}
 	w.conversations.remove(e, &w.origins)
-	e.Route().Sessions.Add(-1)
+	e.Route().Latest().Sessions.Add(-1)
 	if len(w.users) > 0 {
 		delete(w.users, e)
 	}

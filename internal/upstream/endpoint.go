@@ -13,7 +13,7 @@ type Endpoint struct {
 	Addr    netip.AddrPort
 	id      uint64 // a hash of Addr, the same on every member
 
-	leases    atomic.Int64
+	leases    *atomic.Int64 // shared with the same endpoint in other generations
 	down      atomic.Bool   // it has failed, and has not worked since
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
 	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
@@ -37,7 +37,7 @@ func newEndpoint(b *Backend, addr netip.AddrPort) *Endpoint {
 	h := fnv.New64a()
 	raw, _ := addr.MarshalBinary()
 	_, _ = h.Write(raw)
-	return &Endpoint{Backend: b, Addr: addr, id: h.Sum64()}
+	return &Endpoint{Backend: b, Addr: addr, id: h.Sum64(), leases: new(atomic.Int64)}
 }
 
 // Leases returns the number of clients that use the endpoint or are connecting to it.

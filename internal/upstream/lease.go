@@ -197,7 +197,7 @@ func (l *Lease) Idle() {
 	l.hasSlot = false
 	l.endpoint.leases.Add(-1)
 	l.endAttempt(abandoned)
-	l.pool.queue.dispatch()
+	l.pool.family.dispatch(l.pool)
 }
 
 // Release leaves the wait queue, frees the slot and uncounts the connection. It may be called any number of times, and

@@ -37,6 +37,7 @@ type Pool struct {
 	resolving sync.Mutex    // held while resolved is replaced; nobody waits for it
 	round     atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 
+	family *family
 	queue  waitQueue
 	health healthChecker
 }
@@ -66,7 +67,7 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 			b.Stats = outage.New(log, b.URI)
 		}
 	}
-	p.queue.pool, p.health.pool = p, p
+	p.queue.pool, p.health.pool, p.family = p, p, newFamily(p)
 	p.resolved.Store(p.resolve(new(resolution)))
 	return p
 }
@@ -77,6 +78,7 @@ func (p *Pool) Start() { p.health.start() }
 // Stop ends the health checks and the logging of failures. Leases stay valid.
 func (p *Pool) Stop() {
 	p.health.stop()
+	p.family.remove(p)
 	for _, b := range p.backends {
 		b.Close()
 	}

@@ -30,7 +30,8 @@ type Logins struct {
 	stores *trust.Stores
 	chain  func(front.Client) []*x509.Certificate // the certificate that a client has shown, see CertificateOn
 
-	Clients *logincache.Clients // of all members; nil if none is known
+	Clients  *logincache.Clients // of all members; nil if none is known
+	Lifetime context.Context     // of checks, which may outlast their generation
 
 	realms map[*conf.Realm]*realm // that protect a service
 	guards []*guard
@@ -38,7 +39,7 @@ type Logins struct {
 
 // New makes the logins of one gateway, which end with t.
 func New(log *slog.Logger, t *tasks.Group, s *trust.Stores, chain func(front.Client) []*x509.Certificate) *Logins {
-	return &Logins{log: log, tasks: t, stores: s, chain: chain, realms: make(map[*conf.Realm]*realm)}
+	return &Logins{log: log, tasks: t, Lifetime: t.Ctx, stores: s, chain: chain, realms: make(map[*conf.Realm]*realm)}
 }
 
 // A realm decides for all services that name it. One whose modules ask a server has a
@@ -83,7 +84,7 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 	if r := l.realms[c]; r != nil {
 		return r, nil
 	}
-	r := &realm{Realm: auth.Realm{Description: c.Description, Scheme: schemes[c.Scheme]}, identity: identityOf(c), ctx: l.tasks.Ctx, atOnce: auth.AtOnce(l.tasks.Ctx)}
+	r := &realm{Realm: auth.Realm{Description: c.Description, Scheme: schemes[c.Scheme]}, identity: identityOf(c), ctx: l.Lifetime, atOnce: auth.AtOnce(l.Lifetime)}
 	r.Failures = &auth.Failures{OfUser: c.UserFailures, OfClient: c.ClientFailures}
 	for _, m := range c.Modules {
 		login, err := l.newLogin(m)

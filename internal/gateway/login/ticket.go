@@ -72,11 +72,14 @@ func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.
 func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 	loop, stop := ch.Worker().Loop, r.stop
 	cancel := loop.After(logincache.GracePeriod/4+rand.N(logincache.GracePeriod*3/4), func() {
-		r.stop = stop
+		r.stop, r.rechecking = stop, true
 		r.ticket.recheck(func(s auth.Status) {
 			loop.Post(func() {
+				r.rechecking = false
 				switch {
-				case r.ticket == nil || s == auth.OK:
+				case r.ticket == nil:
+				case s == auth.OK:
+					r.ticket.recheck = nil
 				case s == auth.Unavailable, s == auth.Limited: // no verdict from the server
 					r.scheduleRecheck(ch)
 				default:

@@ -83,6 +83,21 @@ func (s *timedService) Continue(ch session.Channel, kept any, p session.Passage)
 	return s.limit(ch, next.Continue(ch, kept, p), user, age, expires, t)
 }
 
+// Adopt implements [session.Adopter].
+func (s *timedService) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
+	r, timed := old.(*timedReceiver)
+	if !timed {
+		r = &timedReceiver{Receiver: old, stop: func() {}}
+	}
+	r.stop()
+	defer r.release() // behind the new hold, so that other members never miss the login
+	user, age := session.LoginOf(ch)
+	return s.limit(ch, session.Transfer(s.Service, ch, r.Receiver), user, age, r.expires, r.ticket)
+}
+
+// IsWaiting implements [session.Waiter].
+func (r *timedReceiver) IsWaiting() bool { return r.rechecking || session.IsWaiting(r.Receiver) }
+
 // limit ends a conversation of user, whose login was age ago and expires, in time.
 func (s *timedService) limit(ch session.Channel, recv session.Receiver, user string, age time.Duration, expires time.Time, t *ticket) session.Receiver {
 	timeout := s.life
@@ -115,6 +130,8 @@ type timedReceiver struct {
 
 	ticket  *ticket // nil: no other member knows of it
 	clients *logincache.Clients
+
+	rechecking bool // the login server is being asked about the ticket
 }
 
 func init() { columns.Register("life", new(keptLife)) }

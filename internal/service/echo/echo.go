@@ -44,6 +44,16 @@ func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) sess
 	return recv
 }
 
+// Adopt implements [session.Adopter]. A repeater may be in the middle of a message.
+func (s *Service) Adopt(_ session.Channel, old session.Receiver) session.Receiver {
+	r, ok := old.(*repeater)
+	if !ok {
+		return nil
+	}
+	r.times = s.repeat
+	return r
+}
+
 // Frame implements [session.Receiver].
 func (s *Service) Frame(ch session.Channel, f *wsproto.Frame) {
 	ch.SendFrame(f)

@@ -100,18 +100,14 @@ func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) s
 	}
 	p := s.pairOf(ch.Worker(), k)
 	p.near = ch
-	ch.SetHighWater(s.o.MaxPending)
 	if !p.goOn(k, pass) {
 		ch.Close(wsproto.CodeServiceRestart, "")
 		return nil
 	}
 	if k.Far != nil {
 		session.StillServes(p.far, ch)
-		session.PassDeflated(ch, p.far)
 	}
-	if p.nearPaused || p.farPaused {
-		p.w.Loop.Post(p.unpause)
-	}
+	p.resume(ch)
 	return p
 }
 
@@ -144,8 +140,7 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 	return p
 }
 
-// goOn takes over the connection to the back end, or dials again. A back end that is not among the
-// targets any more keeps its client until one of them ends.
+// goOn takes over the connection to the back end, or dials again.
 func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
 	switch travels := k.Trip != nil && k.Trip.Travels; {
 	case travels && p.failover == nil: // the configuration does not want it any more
@@ -157,17 +152,9 @@ func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
 	case k.Far == nil:
 		return true
 	}
-	i := slices.IndexFunc(p.s.o.Targets, func(t Target) bool { return t.URI == k.BackEnd })
-	var d *session.Dialing
-	if i >= 0 {
-		d = p.dialing(&p.s.o.Targets[i])
-	}
-	if p.far = session.ContinueDialed(p.w, k.Far, d, p, pass); p.far == nil {
+	if p.far = session.ContinueDialed(p.w, k.Far, p.dialingTo(k.BackEnd), p, pass); p.far == nil {
 		return false
 	}
-	p.state = stateConnected
-	p.lease.AcquireAt(p.s.upstreams.Lookup(k.BackEnd, p.far.RemoteAddr()))
-	p.lease.Restored()
-	p.far.SetHighWater(p.s.o.MaxPending)
+	p.claim(k.BackEnd)
 	return true
 }

@@ -69,11 +69,7 @@ func (s *Service) refill(w *session.Worker) {
 
 // empty closes the loop's prepared connections for good.
 func (s *Service) empty(w *session.Worker) {
-	q := &s.pools[w.Index]
-	list := q.ready
-	q.ready, q.stopped = nil, true
-	s.prepared.Add(-int64(len(list)))
-	for _, r := range list {
+	for _, r := range s.takeSpares(w.Index) {
 		r.ch.Close(wsproto.CodeNormal, "")
 	}
 }

@@ -114,11 +114,16 @@ func (p *pair) recordForReplay(f *wsproto.Frame) {
 	if p.failover.listed {
 		return
 	}
+	p.listForSweep()
+}
+
+func (p *pair) listForSweep() {
 	p.failover.listed = true
 	q := &p.s.pools[p.w.Index]
 	q.replaying = append(q.replaying, p)
 	if len(q.replaying) == 1 {
-		p.w.Loop.After(sweepInterval, func() { p.s.sweep(p.w) })
+		s, w := p.s, p.w
+		w.Loop.After(sweepInterval, func() { s.sweep(w) })
 	}
 }
 
@@ -126,6 +131,9 @@ func (p *pair) recordForReplay(f *wsproto.Frame) {
 func (s *Service) sweep(w *session.Worker) {
 	q := &s.pools[w.Index]
 	q.replaying = slices.DeleteFunc(q.replaying, func(p *pair) bool {
+		if p.s != s { // the next generation has adopted it
+			return true
+		}
 		p.failover.listed = p.failover.sweep()
 		return !p.failover.listed
 	})

@@ -1,0 +1,134 @@
+package front
+
+import "github.com/kzfast/kzfast/internal/session"
+
+// Reconfigure gives w the options of a new generation. The loops are parked meanwhile.
+func (w *Worker) Reconfigure(o *Options) {
+	o.fill()
+	o.strays = w.options.strays
+	w.options, w.name, w.AnswerTimeout = o, []byte(o.Server), o.HeadTimeout
+	for _, p := range w.phases {
+		session.DropTally(w.Worker, &p.Route, session.WebSockets)
+	}
+	clear(w.phases)
+	w.call, w.res.delivery, w.login, w.upgrade = call{}, delivery{}, Login{}, session.Upgrade{} // scratch that points into the old generation
+}
+
+// Current returns the port that serves the next request of t: p, or its successor after a reload. It returns nil if the
+// connection may not go on there.
+func (p *Port) Current(t session.Transport) *Port {
+	if !p.Retired.Load() {
+		return p
+	}
+	return p.Successor(t)
+}
+
+// followReloads moves the connection to the current port before a request is served, and closes it if there is none. A
+// request whose backend has answered already stays with the service that has asked.
+func (x *exchange) followReloads() (open bool) {
+	if x.inquiry != nil {
+		return true
+	}
+	p := x.port.Current(x.t)
+	if p == nil {
+		x.end()
+		return false
+	}
+	x.port = p
+	return true
+}
+
+// UserOf returns the name of whoever has logged in for c, or "".
+func UserOf(c session.Conversation) string {
+	if v, ok := c.(*visit); ok {
+		return v.login.Principal
+	}
+	return ""
+}
+
+// Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts
+// requests with its backends, or nil. Reassign reports false, and changes nothing, if the conversation cannot move yet.
+func Reassign(c session.Conversation, r *Route, site session.ClaimAdopter) bool {
+	if session.IsWaiting(session.Served(c)) {
+		return false
+	}
+	switch c := c.(type) {
+	case interface{ Reassign(*session.Route) }:
+		c.Reassign(&r.Route)
+	case *emulated:
+		c.route, c.bound = r, boundOf(r)
+		c.outlet.reassign(c, &c.Entry, r)
+		c.recv = session.Transfer(r.Service, c, c.recv)
+		if c.t != nil || c.poll != nil {
+			c.arm()
+		}
+	case *eventStream:
+		c.outlet.reassign(c, &c.Entry, r)
+		c.recv = session.Transfer(r.Service, c, c.recv)
+	case *visit:
+		c.reassign(r, site)
+	case *upgradeRelay:
+		session.Reassign(c, &r.Route)
+		c.reassign(site)
+	case *relay:
+		if c.asks() {
+			return false
+		}
+		session.Reassign(c, &r.Route)
+		c.port = nil
+	}
+	return true
+}
+
+func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
+	queued := int64(len(o.queued()))
+	o.tally.Buffered -= queued
+	session.Reassign(c, &r.Route)
+	o.tally = e.Tally
+	o.tally.Buffered += queued
+	if z, ok := o.t.(*padded); ok {
+		r.Tune(z.Transport)
+	} else if o.t != nil {
+		r.Tune(o.t)
+	}
+}
+
+// reassign counts a request with r and its backend. The old site finishes it, but an upgraded connection needs nothing
+// of the old generation any more.
+func (v *visit) reassign(r *Route, site session.ClaimAdopter) {
+	session.Reassign(v, &r.Route)
+	v.dropClaim()
+	old, ok := v.visitor.(session.Claim)
+	if !ok || site == nil {
+		return
+	}
+	claim := site.AdoptClaim(v.w.Worker, old, v.tunnels)
+	visitor, ok := claim.(session.Visitor)
+	if !ok || !v.tunnels {
+		v.claim = claim
+		return
+	}
+	old.Left()
+	v.visitor, v.route = visitor, r
+	if p := v.x.port.Current(v.x.t); p != nil {
+		v.x.port = p
+	}
+}
+
+func (v *visit) dropClaim() {
+	if v.claim != nil {
+		v.claim.Left()
+		v.claim = nil
+	}
+}
+
+func (u *upgradeRelay) reassign(site session.ClaimAdopter) {
+	if u.claim == nil || site == nil || u.far.t == nil {
+		return
+	}
+	if claim := site.AdoptClaim(u.w.Worker, u.claim, true); claim != nil {
+		u.claim.Left()
+		u.claim = claim
+		u.far.t.SetHandler(claimedEnd{&u.far, claim})
+	}
+}
