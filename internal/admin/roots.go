@@ -43,7 +43,7 @@ func (s *Server) version(*http.Request) (any, error) {
 const maxProfileSeconds = 60
 
 func (s *Server) profile(r *http.Request) (any, error) {
-	if !s.o.Profiles {
+	if !s.current.Load().Profiles {
 		return nil, &api.Problem{Status: http.StatusNotFound, Title: "profiles are off", Detail: "switch them on with <kz:admin.pprof>enabled</kz:admin.pprof>"}
 	}
 	if text := r.FormValue("seconds"); text != "" {

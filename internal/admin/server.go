@@ -19,6 +19,7 @@ type Server struct {
 	*others
 	*access.Control // lets operators in
 
+	current  *current // see Reconfigure
 	history  *record.History
 	alarms   *alarms.Alarms
 	happened chan struct{} // has a value when there is an event that Run has not seen
@@ -30,10 +31,12 @@ type Server struct {
 // New makes the server of one member. [Server.Run] has it look around.
 func New(o Options) *Server {
 	o.complete()
+	users, latest := o.Users, new(current)
+	o = latest.follow(o)
 	audit := record.NewAudit(o.Logger, o.Journal, func() string { return o.Members.Self().ID })
 	s := &Server{
 		others: newOthers(&o, audit, record.NewNews(o.Journal, &o.Before.News)), history: record.NewHistory(&o.Before.History),
-		happened: make(chan struct{}, 1),
+		current: latest, happened: make(chan struct{}, 1),
 	}
 	o.Journal.OnEvent(func() {
 		select {
@@ -52,7 +55,7 @@ func New(o Options) *Server {
 	s.scrape = metrics.Handler(o.Panics, o.Metrics...)
 	s.api = api.Catching(o.Panics, s.handler())
 	s.Control = access.New(access.Options{
-		API: s.api, Page: page.Handler(), Users: o.Users, Keys: o.Keys, TokenFile: o.TokenFile, Hosts: o.Hosts,
+		API: s.api, Page: page.Handler(), Users: users, Keys: o.Keys, TokenFile: o.TokenFile, Hosts: o.Hosts,
 		HearLogouts: func(ctx context.Context) { s.refresh(ctx, patience) },
 		Audit:       audit, Logger: o.Logger, Panics: o.Panics, Listeners: o.Listeners, Before: o.Before.access(),
 	})

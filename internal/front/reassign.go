@@ -39,11 +39,12 @@ func (x *exchange) followReloads() (open bool) {
 }
 
 // UserOf returns the name of whoever has logged in for c, or "".
-func UserOf(c session.Conversation) string {
+func UserOf(w *session.Worker, c session.Conversation) string {
 	if v, ok := c.(*visit); ok {
 		return v.login.Principal
 	}
-	return ""
+	about, _ := w.About(c)
+	return about.User
 }
 
 // Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts

@@ -59,6 +59,7 @@ func (w *Worker) takeVisit() *visit {
 func (v *visit) forget(why session.End) {
 	w := v.w
 	v.expiry.disarm()
+	v.dropClaim()
 	v.Ends(why)
 	w.Answered(v)
 	w.Remove(v)

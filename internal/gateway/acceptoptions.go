@@ -97,7 +97,7 @@ func (g *Gateway) newRoute(s *service, a *conf.Accept) (_ *front.Route, err erro
 		return nil, err
 	}
 	page := &nethttp.Handler{
-		Requests: &g.pages.Requests, Route: r, Anonymous: !o.ServerHeader, Rate: nethttp.Limited(o.MaximumOutboundRate), Plain: s.plain, Next: h,
+		Requests: &g.lent, Route: r, Anonymous: !o.ServerHeader, Rate: nethttp.Limited(o.MaximumOutboundRate), Plain: s.plain, Next: h,
 	}
 	if gd != nil {
 		page.Guarded, page.Timeout = true, gd.Timeout

@@ -28,8 +28,8 @@ type Log interface {
 	Flush()
 }
 
-// administer lets operators in, and shows them each subject.
-func (g *Gateway) administer() error {
+// views shows operators each subject of this generation.
+func (g *Gateway) views() admin.Options {
 	seen := g.tunnels.View()
 	g.backEnds.Through(seen.Reached)
 	d, with := g.doctor(), withTunnels{g.services, g.balancers, seen}
@@ -38,15 +38,21 @@ func (g *Gateway) administer() error {
 		d.troubles = append(d.troubles, seen.Troubles)
 	}
 	o := &g.cfg.Gateway.Operators
-	options := admin.Options{
+	return admin.Options{
 		Members: view{g.members, g.self}, Services: with, Balancer: with, Sessions: g.traffic, Tunnels: seen,
 		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
-		Condition: &condition{tasks: g.tasks, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own},
+		Condition: &condition{tasks: g.lifetime, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own},
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
-		Users: g.management.users, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
+		Users: g.operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
 		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
-		Changes: g.management.changes.RLocker(), Before: g.resumeBackground(),
+		Changes: g.management.changes.RLocker(),
 	}
+}
+
+// administer lets operators in.
+func (g *Gateway) administer() error {
+	options := g.views()
+	options.Before = g.resumeBackground()
 	if g.given.Log != nil {
 		options.Levels, options.Log = g.given.Log, g.given.Log
 	}
@@ -57,7 +63,7 @@ func (g *Gateway) administer() error {
 	if err := g.management.serve(options, calls); err != nil {
 		return err
 	}
-	g.management.openCenters(g.services.list)
+	g.management.openCenters(g.services)
 	g.management.serveSocket()
 	return nil
 }

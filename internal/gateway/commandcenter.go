@@ -43,39 +43,39 @@ func (c *center) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 
 // hasCenter reports whether a directory service is there for the Command Center. Files of
 // its page that are still on disk are served as files.
-func (m *management) hasCenter(c *conf.Service) bool {
+func (l *services) hasCenter(c *conf.Service) bool {
 	dir := c.Directory.Directory
-	if dir != filepath.Join(m.cfg.WebDir, centerFolder) {
+	if dir != filepath.Join(l.cfg.WebDir, centerFolder) {
 		return false
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
-	if m.cfg.Gateway.Operators.Realm == nil {
-		m.log.Warn("no command center", "service", c.Name, "reason", "nobody could log in", "remedy", "name the operators' realm in <kz:admin.realm>")
+	if l.cfg.Gateway.Operators.Realm == nil {
+		l.log.Warn("no command center", "service", c.Name, "reason", "nobody could log in", "remedy", "name the operators' realm in <kz:admin.realm>")
 		return false
 	}
 	return true
 }
 
 // makeCenter has a directory service show the Command Center.
-func (m *management) makeCenter(s *service) {
+func (l *services) makeCenter(s *service, at *visits) {
 	s.plain = true
 	s.http = func(a *conf.Accept) (http.Handler, error) {
-		c := &center{accept: a, visits: &m.visits}
-		m.centers = append(m.centers, c)
+		c := &center{accept: a, visits: at}
+		l.centers = append(l.centers, c)
 		return c, nil
 	}
 }
 
 // openCenters lets operators in at the directory services.
-func (m *management) openCenters(all []*service) {
-	for _, c := range m.centers {
+func (m *management) openCenters(l *services) {
+	for _, c := range l.centers {
 		u := c.accept.URI
 		if !u.Secure() && u.Host != "localhost" && u.Host != "127.0.0.1" {
 			m.log.Warn("command center without TLS", "uri", u.String(), "reason", "passwords can be read on the way", "remedy", "use an https accept")
 		}
-		if others, level := sameOrigin(all, u); len(others) > 0 {
+		if others, level := sameOrigin(l.list, u); len(others) > 0 {
 			m.log.Log(m.tasks.Ctx, level, "command center beside other pages", "uri", u.String(), "services", strings.Join(others, ", "),
 				"reason", "a script in their pages can do all that an operator may who is logged in", "remedy", "give the command center a port of its own")
 		}

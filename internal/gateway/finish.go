@@ -62,7 +62,7 @@ func (g handover) holdRequests(ctx context.Context) (goOn func()) {
 		g.awaitUnfinished(wait, open, others)
 	}
 	return func() {
-		g.management.visits.begin(g.tasks.Ctx)
+		g.management.visits.begin(g.lifetime.Ctx)
 		release()
 	}
 }

@@ -3,10 +3,12 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
@@ -14,7 +16,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
-	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -28,7 +29,7 @@ type ServiceOutlook struct {
 
 // Outlook describes g, which has not been started.
 func (g *Gateway) Outlook() *Outlook {
-	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg)}
+	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg), Reads: formats.State.Reads}
 	for _, s := range g.services.list {
 		about := ServiceOutlook{Name: s.conf.Name, Type: s.conf.Type}
 		_, about.Continues = s.ws.(session.Continuer)
@@ -72,8 +73,12 @@ func (o *Outlook) successor(service, accept string) (next *ServiceOutlook) {
 
 // Foresee tells what happens to whom if g hands over to a gateway with this outlook.
 func (g *Gateway) Foresee(ctx context.Context, next *Outlook) (*api.Forecast, error) {
+	return g.foresee(ctx, next, api.Exec)
+}
+
+func (g *Gateway) foresee(ctx context.Context, next *Outlook, method api.ReloadMethod) (*api.Forecast, error) {
 	now := g.Outlook()
-	f := &api.Forecast{Version: next.Release, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
+	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
 	number := make(map[string]int) // of services, by name
 	for _, s := range now.Services {
 		about := api.ServiceForecast{Name: s.Name, Type: s.Type}
@@ -88,75 +93,113 @@ func (g *Gateway) Foresee(ctx context.Context, next *Outlook) (*api.Forecast, er
 			f.Services = append(f.Services, api.ServiceForecast{Name: s.Name, Type: s.Type, Change: "new"})
 		}
 	}
-	reviews := make(map[*session.Route]*review)
+	outcomes, err := g.predict(ctx, next, now.Realms, method)
+	for _, o := range slices.SortedFunc(maps.Keys(outcomes), func(a, b outcome) int { return strings.Compare(a.why.reason, b.why.reason) }) {
+		count(&f.Services[number[o.service]], o.why, outcomes[o])
+	}
+	return f, err
+}
+
+// An outcome is what a reload does to a conversation of a service. The zero farewell stands for nothing.
+type outcome struct {
+	service string
+	why     farewell
+}
+
+// A prospect is what the conversations of a route have before them.
+type prospect struct {
+	service *service
+	next    *ServiceOutlook // nil if the service is removed
+	review  *review
+}
+
+// predict counts the outcomes of all conversations and requests, without holding up any loop.
+func (g *Gateway) predict(ctx context.Context, next *Outlook, realms map[string]*keptRealm, method api.ReloadMethod) (map[outcome]int, error) {
+	prospects := make(map[*session.Route]*prospect)
 	for _, s := range g.services.list {
 		for _, r := range s.routes {
-			if to := next.successor(s.conf.Name, r.Accept); to != nil && len(to.Rules) == len(to.Accepts) {
-				reviews[&r.Route] = newReview(g.services.rulesOf(r), to.Rules[slices.Index(to.Accepts, r.Accept)], now.Realms, next.Realms)
+			p := &prospect{service: s, next: next.successor(s.conf.Name, r.Accept)}
+			if to := p.next; to != nil && len(to.Rules) == len(to.Accepts) {
+				p.review = newReview(g.services.rulesOf(r), to.Rules[slices.Index(to.Accepts, r.Accept)], realms, next.Realms)
 			}
+			prospects[&r.Route] = p
 		}
 	}
-	slow := findSlowRequests(ctx, g)
-	g.pages.Requests.Each(func(q *nethttp.Request) {
-		if s := g.traffic.ServiceOf[q.About().Route]; s != nil {
-			count(&f.Services[number[s.Name]], slow.spare(q.ID, &requestCut))
+	all := make(map[outcome]int)
+	g.lent.Each(func(q *nethttp.Request) {
+		if p := prospects[q.About().Route.Latest()]; p != nil {
+			all[p.outcome(p.ofLent(q, method == api.InPlace || accept.CanRecall(q) && !next.isDowngrade()))]++
 		}
 	})
-	for _, w := range g.traffic.Sessions {
-		if err := session.On(ctx, w, func() {
-			cuts := g.tunnels.Cuts(g.listeners.Engine.Loop(w.Index), next.Meetings)
-			for c := range w.All() {
-				r := w.RouteOf(c)
-				about, alive := w.About(c)
-				if s := g.traffic.ServiceOf[r]; s != nil && alive && !about.Closing {
-					service := &f.Services[number[s.Name]]
-					count(service, slow.spare(about.ID, foresee(service, w, c, next.successor(s.Name, r.Accept), reviews[r], cuts)))
-				}
-			}
-		}); err != nil {
-			return nil, err
+	loops := make([]struct {
+		outcomes map[outcome]int
+		cuts     map[string]*tunnels.Cut
+	}, len(g.traffic.Sessions))
+	err := session.WalkAll(ctx, g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
+		l, p := &loops[w.Index], prospects[w.RouteOf(c).Latest()]
+		if about, alive := w.About(c); p == nil || !alive || about.Closing {
+			return true
+		}
+		if l.outcomes == nil {
+			l.outcomes, l.cuts = make(map[outcome]int), g.tunnels.Cuts(g.listeners.Engine.Loop(w.Index), next.Meetings)
+		}
+		if method == api.InPlace {
+			l.outcomes[p.outcome(p.inPlace(w, c))]++
+		} else {
+			l.outcomes[p.outcome(p.inUpgrade(w, c, l.cuts, next.isDowngrade()))]++
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range loops {
+		for o, n := range l.outcomes {
+			all[o] += n
 		}
 	}
-	return f, nil
+	return all, nil
 }
 
-// slowRequests is a set of session ids.
-type slowRequests map[uint32]bool
-
-// findSlowRequests returns the requests that a reload would wait for now, once it would have stopped waiting.
-func findSlowRequests(ctx context.Context, g *Gateway) slowRequests {
-	deadline, slow := time.Now().Add(accept.HandoverGrace), make(slowRequests)
-	lists := findDoomed(ctx, g.traffic.Sessions, true)
-	for _, d := range slices.Concat(lists...) {
-		slow[d.id] = true
+func (p *prospect) outcome(why *farewell) outcome {
+	if why == nil {
+		return outcome{service: p.service.conf.Name}
 	}
-	g.pages.Requests.Each(func(q *nethttp.Request) { slow[q.ID] = true })
-	if len(slow) > 0 {
-		tasks.Pause(ctx, time.Until(deadline))
-	}
-	return slow
+	return outcome{p.service.conf.Name, *why}
 }
 
-// spare returns why, or nil for a request that has come later: a reload would have held it for the new process.
-func (s slowRequests) spare(id uint32, why *farewell) *farewell {
-	if why == &requestCut && !s[id] {
-		return nil
+// ofLent returns why a request that net/http serves would end, or nil. survives says whether it can go on at all.
+func (p *prospect) ofLent(q *nethttp.Request, survives bool) *farewell {
+	switch {
+	case !survives:
+		return &requestCut
+	case p.next == nil:
+		return &serviceGone
 	}
-	return why
+	return p.review.ofRequest(q.About().User)
 }
 
-// foresee returns why a reload would end a conversation, or nil. It runs on the conversation's loop.
-func foresee(f *api.ServiceForecast, w *session.Worker, c session.Conversation, next *ServiceOutlook, rules *review, cuts map[string]*tunnels.Cut) *farewell {
+// inPlace returns why a reload within the process would end a conversation, or nil. It runs on the conversation's loop.
+func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell {
+	if p.next == nil {
+		return &serviceGone
+	}
+	return judge(w, c, p.review, p.service.continues())
+}
+
+// inUpgrade is inPlace for a new process.
+func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, downgrade bool) *farewell {
 	var pipes []string
-	about, why := snapshot(w, c, &accept.Passage{Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
+	about, why := snapshot(w, c, &accept.Passage{Downgrade: downgrade, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
 	switch {
 	case about == nil:
 		return why
-	case next == nil:
+	case p.next == nil:
 		return &serviceGone
 	}
+	sameType := p.next.Type == p.service.conf.Type
 	for _, pipe := range pipes {
-		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || next.Type == f.Type) { // another type needs no back end
+		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || sameType) { // another type needs no back end
 			cut.Clients--
 			why = &farewell{wsproto.CodeServiceRestart, cut.Reason}
 		}
@@ -164,16 +207,16 @@ func foresee(f *api.ServiceForecast, w *session.Worker, c session.Conversation, 
 	switch {
 	case why != nil:
 		return why
-	case !next.Continues && next.Type != f.Type:
+	case !p.next.Continues && !sameType:
 		return &otherType
 	}
-	return rules.of(about)
+	return p.review.of(about)
 }
 
-// count adds a conversation to f: one that ends for why, or goes on if that is nil.
-func count(f *api.ServiceForecast, why *farewell) {
-	if why == nil {
-		f.Kept++
+// count adds n conversations to f, which end for why, or go on if that is zero.
+func count(f *api.ServiceForecast, why farewell, n int) {
+	if why == (farewell{}) {
+		f.Kept += n
 		return
 	}
 	i := slices.IndexFunc(f.Closed, func(l api.Farewell) bool { return l.Reason == why.reason })
@@ -181,7 +224,7 @@ func count(f *api.ServiceForecast, why *farewell) {
 		i = len(f.Closed)
 		f.Closed = append(f.Closed, api.Farewell{Code: int(why.code), Reason: why.reason})
 	}
-	f.Closed[i].Count++
+	f.Closed[i].Count += n
 }
 
 func (o *Outlook) has(service string) bool {

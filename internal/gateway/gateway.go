@@ -1,15 +1,18 @@
 package gateway
 
 import (
+	"cmp"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
 	"runtime"
+	"time"
 
+	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/admin/record"
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
@@ -30,7 +33,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
-	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/tasks"
@@ -51,22 +53,24 @@ type Options struct {
 	Returned string           // why the new process has given Before back, if it has
 }
 
-// A Gateway is one running member, or a standalone gateway. It joins its subjects, of which each has its own
-// counts, view and state. Its methods are safe for any goroutine, each of New, Start, Drain and Stop in that order.
+// A Gateway is one running member, or a standalone gateway, with one configuration: a generation, which a [Reload]
+// replaces. It joins its subjects, of which each has its own counts, view and state. Its methods are safe for any
+// goroutine, each of New, Start, Drain and Stop in that order.
 type Gateway struct {
-	cfg   *conf.Config
-	log   *slog.Logger
-	given Options      // to New
-	tasks *tasks.Group // that end with Stop
+	*shared
+	cfg    *conf.Config
+	log    *slog.Logger
+	given  Options      // to New
+	duties *tasks.Group // of the running generation; they end when the next takes over
+	tasks  *tasks.Group // for its clients; they end when the last has gone
 
-	panics   panics.Catcher // of whatever answers operators, probes and other members
-	report   *report.Reporter
 	bulletin *bulletin
 	process  process
 
 	stores    *trust.Stores
 	dial      *dial.Dialer
 	logins    *login.Logins
+	operators access.Users  // nil: none has a password
 	acme      *acme.Manager // obtains certificates; nil without
 	members   *members.Members
 	traffic   *traffic.Traffic
@@ -78,8 +82,8 @@ type Gateway struct {
 	tunnels   *tunnels.Tunnels
 	services  *services
 
-	drain      *drain
-	management *management
+	drain     *drain
+	migration *migration
 
 	before    *wholeState // from which Start goes on after a reload; nil: from nothing
 	committed bool        // the old process cannot go on any more
@@ -93,23 +97,60 @@ func New(cfg *conf.Config, o Options) (*Gateway, error) {
 	if o.Reloaded == nil {
 		o.Reloaded = func(api.Reload) {}
 	}
-	g := &Gateway{cfg: cfg, log: o.Logger, given: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
-	if err := g.build(); err != nil {
-		g.stores.Close()
-		g.tasks.Cancel()
+	return newGeneration(cfg, o, nil)
+}
+
+// newGeneration builds the successor of previous, or the first generation if that is nil.
+func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, error) {
+	g := &Gateway{cfg: cfg, log: o.Logger, given: o, duties: tasks.New(), tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
+	g.migration = &migration{g: g}
+	if err := g.build(previous); err != nil {
+		g.discard()
 		return nil, err
 	}
 	return g, nil
 }
 
-func (g *Gateway) build() (err error) {
-	g.report = &report.Reporter{Log: g.log, Journal: new(record.Journal)}
-	g.panics.Logger, g.panics.Tell = g.log, g.report.Panicked
-	secret, err := g.inherit()
-	if err != nil {
-		return err
+// discard frees what a generation has opened for itself, besides its services and listeners.
+func (g *Gateway) discard() {
+	if g.acme != nil {
+		g.closeACME()
 	}
-	if err = g.buildSubjects(secret); err != nil {
+	g.stores.Close()
+	g.duties.Cancel()
+	g.tasks.Cancel()
+	if g.dial != nil {
+		g.dial.Names.End()
+	}
+}
+
+// closeACME gives up on a folder that does not answer.
+func (g *Gateway) closeACME() {
+	ctx, closed := context.WithTimeout(context.Background(), time.Second)
+	go func() {
+		defer closed()
+		g.acme.Close()
+	}()
+	<-ctx.Done()
+}
+
+func (g *Gateway) build(previous *Gateway) (err error) {
+	var secret []byte
+	g.process = process{version: g.given.Version, cfg: g.cfg, loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
+	if previous != nil {
+		g.shared, secret = previous.shared, previous.listeners.Secret
+		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // the number of processors may have changed
+			g.process.loops = previous.loops()
+		}
+	} else {
+		g.shared = newShared(&g.given)
+		g.current.Store(g)
+		if secret, err = g.inherit(); err != nil {
+			return err
+		}
+		g.management = newManagement(g)
+	}
+	if err = g.buildSubjects(secret, previous); err != nil {
 		return err
 	}
 	if err = g.buildServices(); err != nil {
@@ -132,7 +173,7 @@ func (g *Gateway) build() (err error) {
 	if g.cfg.Gateway.Operators.Profiles && runtime.MemProfileRate == 0 {
 		runtime.MemProfileRate = 512 << 10 // a process without profiles has switched it off
 	}
-	g.management.users, err = g.logins.NewOperators(g.cfg)
+	g.operators, err = g.logins.NewOperators(g.cfg)
 	return err
 }
 
@@ -159,10 +200,14 @@ func (g *Gateway) inherit() (secret []byte, err error) {
 }
 
 // buildSubjects makes all subjects, and tells them of each other.
-func (g *Gateway) buildSubjects(secret []byte) (err error) {
+func (g *Gateway) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Client: nethttp.ClientOf}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
-	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
+	g.logins.Lifetime = g.lifetime.Ctx
+	var before *members.Members
+	if previous != nil {
+		g.logins.Clients, before = previous.logins.Clients, previous.members
+	} else if c := g.cfg.Cluster; c != nil && c.SharedLogins {
 		g.logins.Clients = logincache.New(g.log, c.Keys)
 	}
 	var past *cluster.Past
@@ -170,27 +215,30 @@ func (g *Gateway) buildSubjects(secret []byte) (err error) {
 		past = g.before.Member
 	}
 	if g.members, err = members.New(members.Options{
-		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
-		Moved: g.moved, Past: past,
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.duties, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
+		Moved: g.moved, Past: past, Previous: before,
 	}, g.given.Version); err != nil {
 		return err
 	}
-	g.report.Member = g.members.ID
-	access := report.AccessLog{Logger: g.given.Access}
-	g.pages = &nethttp.Pages{Log: g.log, Access: access, Server: g.cfg.Gateway.ServerHeader, Handlers: make(map[*front.Route]http.Handler)}
-	g.traffic = &traffic.Traffic{Member: g.members.ID, Requests: &g.pages.Requests, ServiceOf: map[*session.Route]*conf.Service{nil: nil}}
+	if previous == nil {
+		g.report.Member = g.members.ID
+	}
+	g.pages = &nethttp.Pages{
+		Log: g.log, Access: report.AccessLog{Logger: g.given.Access}, Server: g.cfg.Gateway.ServerHeader, Handlers: make(map[*front.Route]http.Handler), Requests: &g.lent,
+	}
+	g.traffic = &traffic.Traffic{Member: g.members.ID, Requests: &g.lent, ServiceOf: map[*session.Route]*conf.Service{nil: nil}}
 	g.refusals = refusals.New(g.members.ID, g.log, g.report.Journal, g.traffic.Opened)
 	var vouchers login.Vouchers
 	if c := g.cfg.Cluster; c != nil {
 		vouchers = login.NewVouchers(c.Keys)
 	}
 	g.listeners = &accept.Listeners{Options: accept.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.tasks, Stores: g.stores, Pages: g.pages, Vouchers: vouchers, Secret: secret, Continued: g.before != nil,
+		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Pages: g.pages, Vouchers: vouchers, Secret: secret, Continued: g.before != nil || previous != nil,
 		Refused: g.refusals.Add, RouteFor: g.routeFor,
 	}}
 	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
+		Config: g.cfg, Log: g.log, Tasks: g.duties, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
 		Monitor: func(c *conf.Service) func() bool {
 			s := g.services.byConf[c]
 			s.monitorHealth()
@@ -203,13 +251,10 @@ func (g *Gateway) buildSubjects(secret []byte) (err error) {
 	g.members.Own.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
 	g.drain = &drain{
-		cfg: &g.cfg.Gateway, log: g.log, tasks: g.tasks, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
-		lent: &g.pages.Requests,
+		cfg: &g.cfg.Gateway, log: g.log, tasks: g.duties, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
+		lent: &g.lent,
 	}
-	g.process = process{version: g.given.Version, cfg: g.cfg}
 	g.bulletin = &bulletin{cfg: g.cfg, report: g.report, member: g.members.ID}
-	g.management = &management{cfg: g.cfg, log: g.log, tasks: g.tasks, stores: g.stores, remedy: g.remedy}
-	g.management.visits.begin(g.tasks.Ctx)
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
 		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, Sent: g.members.Reach.SentTo, Refused: g.members.Refused, Health: g.services.health,

@@ -101,8 +101,8 @@ func mappings(list []conf.Mapping) []httpproxy.Mapping {
 // others: it is said once, and every request is answered 404.
 func makeDirectory(g *Gateway, s *service) error {
 	p := s.conf.Directory
-	if g.management.hasCenter(s.conf) {
-		g.management.makeCenter(s)
+	if g.services.hasCenter(s.conf) {
+		g.services.makeCenter(s, &g.management.visits)
 		return nil
 	}
 	o := directory.Options{

@@ -7,37 +7,42 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/certs"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
 // management lets operators in: the commands of kzfast by a unix socket, others at addresses of their own and at
-// directory services.
+// directory services. Its addresses stay as long as the process.
 type management struct {
-	cfg    *conf.Config
-	log    *slog.Logger
-	tasks  *tasks.Group
-	stores *trust.Stores
-	remedy func(network string, addr netip.AddrPort, err error) string
+	cfg      *conf.Config // of the first generation
+	log      *slog.Logger
+	tasks    *tasks.Group
+	keys     func() *certs.Store // of the running generation
+	upgraded bool                // the process has been executed by a reload
 
 	server    *admin.Server
-	users     access.Users // nil: none has a password
-	centers   []*center
 	visits    visits            // at centers; they end with Stop, before the gateway's tasks
 	listeners inherit.Listeners // for operators and probes
 	changes   sync.RWMutex      // read-locked for each change by an operator, locked by a reload
+}
+
+func newManagement(g *Gateway) *management {
+	all := g.shared
+	m := &management{cfg: g.cfg, log: g.log, tasks: g.lifetime, upgraded: g.before != nil}
+	m.keys = func() *certs.Store { return all.current.Load().stores.Keys }
+	m.visits.begin(g.lifetime.Ctx)
+	return m
 }
 
 // serve has the API answer. calls are those of other members; nil in no cluster.
@@ -97,10 +102,11 @@ func (m *management) serveWithoutFiles(path string) {
 func (m *management) serveOperators(o *conf.Operators) error {
 	var secure *tls.Config
 	if o.TLS {
-		if m.stores.Keys == nil {
+		if m.keys() == nil {
 			return fmt.Errorf("<kz:admin.listen> %s: there is no certificate", o.Listen.Socket())
 		}
-		secure = &tls.Config{GetCertificate: m.stores.Keys.For(o.Listen.Host), CipherSuites: accept.Suites, CurvePreferences: accept.Curves}
+		certificate := func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return m.keys().For(o.Listen.Host)(h) }
+		secure = &tls.Config{GetCertificate: certificate, CipherSuites: accept.Suites, CurvePreferences: accept.Curves}
 	}
 	return m.listen(o.Listen, func(l net.Listener) (func(), error) {
 		if at := l.Addr().(*net.TCPAddr); secure == nil && !at.IP.IsLoopback() {
@@ -145,7 +151,7 @@ func (m *management) listen(b conf.Bind, serve func(net.Listener) (wait func(), 
 	for _, addr := range addrs {
 		l, err := m.listeners.Listen("tcp", addr.String(), func() (net.Listener, error) { return net.Listen("tcp", addr.String()) })
 		if err != nil {
-			return fmt.Errorf("<%s>: %w%s", b.Option, err, m.remedy("tcp", addr, err))
+			return fmt.Errorf("<%s>: %w%s", b.Option, err, accept.Remedy("tcp", addr, err, m.upgraded))
 		}
 		wait, err := serve(l)
 		if err != nil {

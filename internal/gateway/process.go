@@ -23,6 +23,7 @@ type process struct {
 	version string
 	cfg     *conf.Config
 	engine  *engine.Engine
+	loops   int
 	began   time.Time // before all reloads
 	loaded  time.Time // when this one did
 	reloads int       // so far
@@ -117,6 +118,14 @@ func (m *cpuMeter) read(now time.Time, used time.Duration) float64 {
 		m.at, m.used = now, used
 	}
 	return m.share
+}
+
+// connections counts those of clients and to backends.
+func (p *process) connections() (n int) {
+	for _, port := range p.engine.Stats().Ports {
+		n += int(port.Conns)
+	}
+	return n
 }
 
 // vitals fills in how the process is.

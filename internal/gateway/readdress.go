@@ -5,7 +5,7 @@ import "os"
 // moved starts a reload, so that this member advertises the address at which the others reach it. If the reload would also
 // pick up a changed configuration or executable, it is left to the operator, whom an alarm notifies.
 func (g *Gateway) moved() {
-	if g.given.Reloads == nil || g.cfg.Changed() || programChanged() {
+	if g.given.Reloads == nil || g.cfg.Changed() || ProgramChanged() {
 		return
 	}
 	if _, err := g.given.Reloads.Reload(false); err != nil {
@@ -13,16 +13,26 @@ func (g *Gateway) moved() {
 	}
 }
 
-// programChanged reports whether a reload would run a different executable.
-func programChanged() bool {
+// started describes the executable of this process, or is nil if that is not known.
+var started = func() os.FileInfo {
+	info, err := os.Stat("/proc/self/exe")
+	if err != nil {
+		info, _ = statProgram()
+	}
+	return info
+}()
+
+func statProgram() (os.FileInfo, error) {
 	path, err := Program()
 	if err != nil {
-		return true
+		return nil, err
 	}
-	next, err := os.Stat(path)
-	if err != nil {
-		return true
-	}
-	running, err := os.Stat("/proc/self/exe")
-	return err == nil && !os.SameFile(next, running)
+	return os.Stat(path)
+}
+
+// ProgramChanged reports whether another executable has taken the place of the one that runs. If there is none, the
+// running one can still reload.
+func ProgramChanged() bool {
+	next, err := statProgram()
+	return err == nil && started != nil && !os.SameFile(next, started)
 }

@@ -70,7 +70,7 @@ func (g *Gateway) goOn() {
 			s.Closed[api.NotTakenOver] += n
 		}
 	}
-	g.tellReload(api.Reload{Number: s.Number, Took: pause.Seconds(), Kept: kept, Closed: s.Closed, From: s.Release, To: g.given.Version})
+	g.tellReload(api.Reload{Number: s.Number, Method: api.Exec, Took: pause.Seconds(), Kept: kept, Closed: s.Closed, From: s.Release, To: g.given.Version})
 }
 
 // tellReload tells operators how a reload went.

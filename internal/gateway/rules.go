@@ -174,6 +174,22 @@ func (v *review) of(k *session.Kept) *farewell {
 	return &otherType
 }
 
+// ofRequest is of for an HTTP request in flight, which needs nothing of the new service.
+func (v *review) ofRequest(user string) *farewell {
+	switch {
+	case v == nil:
+		return nil
+	case v.now.Certificate && !v.before.Certificate:
+		return &certificateAsks
+	}
+	return v.ofUser(user)
+}
+
+// isAboutAccess reports whether the client is closed because the rules of admission have changed.
+func (f *farewell) isAboutAccess() bool {
+	return f != &serviceGone && f != &otherType && f != &notContinued
+}
+
 // shakes reports whether a client is still in the vendor's inner handshake, in which it is asked
 // for its login.
 func shakes(k *session.Kept) bool {

@@ -32,6 +32,7 @@ type service struct {
 	halted   bool       // by an operator
 
 	run      runner // nil when there is nothing to start
+	stopped  sync.Once
 	backEnds backends.Service
 	presence presence
 }
@@ -50,8 +51,14 @@ func (s *service) start() {
 
 func (s *service) stop() {
 	if s.run != nil {
-		s.run.Stop()
+		s.stopped.Do(s.run.Stop)
 	}
+}
+
+// continues reports whether the service can take over the conversations of its predecessor, if it has any.
+func (s *service) continues() bool {
+	_, ok := s.ws.(session.Continuer)
+	return ok || s.ws == nil
 }
 
 // hasPages reports whether the service answers plain HTTP requests.

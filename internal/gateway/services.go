@@ -33,6 +33,7 @@ type services struct {
 	acme      *acme.Manager     // nil without
 	files     *directory.Memory // of all directories; nil without one
 
+	centers []*center
 	list    []*service
 	byConf  map[*conf.Service]*service
 	routeOf map[string]*front.Route // by canonical accept URI
@@ -100,7 +101,7 @@ func (l *services) halt(name string, halted bool) error {
 func (l *services) closeOf(s *service) {
 	l.closeThose(wsproto.CodeGoingAway, func(w *session.Worker, c session.Conversation) bool {
 		a, open := w.About(c)
-		return open && l.traffic.ServiceOf[a.Route] == s.conf
+		return open && l.traffic.ServiceOf[a.Route.Latest()] == s.conf
 	})
 }
 
@@ -111,6 +112,19 @@ func (l *services) closeThose(code wsproto.Code, which func(*session.Worker, ses
 			w.CloseAll(slices.DeleteFunc(w.List(nil), func(c session.Conversation) bool { return !which(w, c) }), minSlice, code)
 		})
 	}
+}
+
+// stopIdle stops the services of a retired generation for whose backends no client waits, and reports whether that is all.
+func (l *services) stopIdle() (all bool) {
+	all = true
+	for _, s := range l.list {
+		if p := s.pool(); p != nil && p.Waiting() > 0 {
+			all = false
+		} else {
+			s.stop()
+		}
+	}
+	return all
 }
 
 // open is the number of open sessions.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
@@ -41,24 +40,33 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if err = g.administer(); err != nil { // before the services by which operators come in
 		return err
 	}
+	g.startServices()
+	g.disown()
+	g.bulletin.bound("bound")
+	g.bulletin.started(g.process.loaded)
+	g.members.Listing.Print()
+	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
+		g.lifetime.Go(func() { clients.Run(ctx, all) })
+	}
+	g.startDuties()
+	return nil
+}
+
+// startServices has the services connect to their backends, and tells the other members of them.
+func (g *Gateway) startServices() {
 	for _, s := range g.services.list {
 		s.takes(byProcess)
 		s.start()
 	}
 	g.tunnels.Start()
 	g.members.Own.Publish(g.members.Own.Begins())
-	g.disown()
-	g.bulletin.bound("bound")
-	g.bulletin.started(g.process.loaded)
-	g.members.Listing.Print()
+}
+
+func (g *Gateway) startDuties() {
 	if g.acme != nil {
 		g.acme.Start()
 	}
-	if all, clients := g.members.Joined, g.logins.Clients; all != nil && clients != nil {
-		g.tasks.Go(func() { clients.Run(g.tasks.Ctx, all) })
-	}
 	g.members.Run(members.Load{Sessions: g.services.served, Release: g.release()}, g.listeners.HasRoom)
-	return nil
 }
 
 func (g *Gateway) startLoops() error {
@@ -68,7 +76,7 @@ func (g *Gateway) startLoops() error {
 		// What is 0 here is negative there.
 		KernelBuffer:  cmp.Or(int(g.cfg.Gateway.KernelBuffer), -1),
 		SendTimeout:   g.cfg.Gateway.SendTimeout,
-		OnSendTimeout: g.refusals.AddSendTimeout,
+		OnSendTimeout: g.shared.reportSendTimeout,
 		Logger:        g.log,
 	})
 	if err != nil {
@@ -77,7 +85,30 @@ func (g *Gateway) startLoops() error {
 	if g.before != nil {
 		e.Inherit(g.before.Listeners)
 	}
-	o := &front.Options{
+	o := g.frontOptions()
+	var workers []*front.Worker
+	var sessions []*session.Worker
+	for i := range e.NumLoops() {
+		w, all := front.NewWorker(accept.Loop{Loop: e.Loop(i)}, i, o), g.shared
+		w.Loops, w.EndBy = e.NumLoops(), endBy
+		w.Stale = func(c session.Conversation) { all.migrateLater(w.Worker, c) }
+		g.configure(w)
+		workers, sessions = append(workers, w), append(sessions, w.Worker)
+	}
+	g.listeners.Run(e, workers)
+	g.runOn(e, sessions)
+	g.tunnels.Run(e)
+	return nil
+}
+
+// runOn gives a generation the loops.
+func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {
+	g.traffic.Run(sessions)
+	g.listeners.Engine, g.dial.Pipes, g.process.engine = e, e.DialPipe, e
+}
+
+func (g *Gateway) frontOptions() *front.Options {
+	return &front.Options{
 		Server:        g.cfg.Gateway.ServerHeader,
 		Head:          http1.Limits{},
 		HeadTimeout:   g.cfg.Gateway.HandshakeTimeout,
@@ -91,26 +122,17 @@ func (g *Gateway) startLoops() error {
 		Arrived:       g.members.Arrived,
 		Logger:        g.log,
 	}
-	var workers []*front.Worker
-	var sessions []*session.Worker
-	for i := range e.NumLoops() {
-		w := front.NewWorker(accept.Loop{Loop: e.Loop(i)}, i, o)
-		w.Loops, w.MoveTo = e.NumLoops(), g.listeners.Move
-		w.CloseTimeout = cmp.Or(g.cfg.Gateway.CloseTimeout, w.CloseTimeout)
-		w.EndBy, w.Ended = endBy, g.pages.Access.Ended()
-		w.CutOff = g.refusals.AddCutoff
-		workers, sessions = append(workers, w), append(sessions, w.Worker)
-	}
-	g.listeners.Run(e, workers)
-	g.traffic.Run(sessions)
-	g.tunnels.Run(e)
-	g.dial.Pipes, g.process.engine = e.DialPipe, e
-	return nil
+}
+
+// configure has a worker report to this generation.
+func (g *Gateway) configure(w *front.Worker) {
+	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, g.pages.Access.Ended(), g.refusals.AddCutoff
+	w.CloseTimeout = cmp.Or(g.cfg.Gateway.CloseTimeout, session.DefaultCloseTimeout)
 }
 
 // loops is the number of event loops: one per processor unless the configuration says
 // how many.
-func (g *Gateway) loops() int { return cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0)) }
+func (g *Gateway) loops() int { return g.process.loops }
 
 // endBy tells why a conversation has ended whose connection failed.
 func endBy(err error) session.End {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/tasks"
 )
 
 // Drain is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions, closes idle
@@ -84,9 +86,14 @@ func (g *Gateway) stop(ctx context.Context) error {
 	if g.members.Joined != nil {
 		g.members.Leave(ctx)
 	}
-	g.tasks.Cancel()
+	groups := []*tasks.Group{g.duties, g.tasks, g.lifetime}
+	for _, group := range groups {
+		group.Cancel()
+	}
 	g.dial.Names.End()
-	g.tasks.End()
+	for _, group := range groups {
+		group.End()
+	}
 	g.logins.End()
 	select {
 	case <-files.Done():

@@ -13,9 +13,11 @@ import (
 
 // A successor is where the conversations of a route of the old process go on.
 type successor struct {
-	route    *front.Route // nil: nowhere
-	review   *review
-	partings map[*farewell]*ending // for those that do not go on
+	route     *front.Route // nil: nowhere
+	review    *review
+	continues bool                  // the service of route takes over conversations, if it has any
+	site      session.ClaimAdopter  // that service, if it counts requests with their backends
+	partings  map[*farewell]*ending // for those that do not go on
 }
 
 // An ending is the route of conversations that end for one reason.
@@ -47,14 +49,19 @@ func (l *services) heirs(s *state) *kept.Routes {
 
 // successors are where the conversations of each route of s go on, by its number.
 func (l *services) successors(s *state) []*successor {
+	l.unpace(s)
 	list, realms := make([]*successor, len(s.Routes)), realmsOf(l.cfg)
 	for i := range s.Routes {
 		list[i] = l.successorOf(&s.Routes[i], s.Realms, realms)
+		if now := list[i].route; now != nil {
+			for _, e := range list[i].partings {
+				l.traffic.ServiceOf[&e.Route.Route] = l.traffic.ServiceOf[&now.Route]
+			}
+		}
 	}
 	return list
 }
 
-// successorOf also has the route forget what was set on the sockets of r.
 func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptRealm) *successor {
 	s := &successor{partings: make(map[*farewell]*ending)}
 	now := l.heirOf(r)
@@ -62,16 +69,24 @@ func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptR
 		s.end(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
 		return s
 	}
-	if r.Paced && now.Options.Tune == nil {
-		now.Options.Tune = nethttp.Pace(nethttp.Unpaced)
-	}
-	s.route = now
+	service := l.byConf[l.traffic.ServiceOf[&now.Route]]
+	s.route, s.continues = now, service.continues()
+	s.site, _ = service.run.(session.ClaimAdopter)
 	if s.review = newReview(r.Rules, l.rulesOf(now), realms, realmsNow); s.review != nil {
 		for _, f := range farewells {
-			l.traffic.ServiceOf[s.end(f, now)] = l.traffic.ServiceOf[&now.Route]
+			s.end(f, now)
 		}
 	}
 	return s
+}
+
+// unpace has the heirs of the routes of s remove a rate that those have set on their sockets. No client may use them yet.
+func (l *services) unpace(s *state) {
+	for i := range s.Routes {
+		if now := l.heirOf(&s.Routes[i]); now != nil && s.Routes[i].Paced && now.Options.Tune == nil {
+			now.Options.Tune = nethttp.Pace(nethttp.Unpaced)
+		}
+	}
 }
 
 // heirOf finds the route of the same service and accept URI, or else of that URI.
@@ -89,7 +104,7 @@ func (l *services) heirOf(r *keptRoute) *front.Route {
 	return l.routeOf[r.Accept]
 }
 
-func (s *successor) end(f *farewell, r *front.Route) *session.Route {
+func (s *successor) end(f *farewell, r *front.Route) {
 	from := r.Service
 	if s.review != nil && !s.review.sameType() {
 		from = nil // it would begin with the client
@@ -99,7 +114,6 @@ func (s *successor) end(f *farewell, r *front.Route) *session.Route {
 		Events: r.Events, Guard: r.Guard, Origins: r.Origins, Strict: r.Strict,
 	}}
 	s.partings[f] = e
-	return &e.Route.Route
 }
 
 // of returns the route of a conversation. That of one that does not go on says goodbye.
@@ -114,6 +128,15 @@ func (s *successor) of(k *session.Kept) *front.Route {
 	e := s.partings[f]
 	e.clients.Add(1)
 	return &e.Route
+}
+
+// count notes that a client is closed.
+func (s *successor) count(why *farewell) {
+	if why == &notContinued {
+		s.route.Lost.Add(1)
+	} else {
+		s.partings[why].clients.Add(1)
+	}
 }
 
 // counts is the route to which belongs what was counted before.

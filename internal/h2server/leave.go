@@ -48,3 +48,6 @@ func (c *Conn) part() {
 func (c *Conn) goAway(last uint32, code http2.Code) {
 	c.wrote(http2.AppendGoAway(c.buffer(), last, code))
 }
+
+// Dismiss asks the client of s to go on with a new connection.
+func (s *Stream) Dismiss() { s.c.leave() }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 
 	"gopkg.in/natefinch/lumberjack.v2"
 )
@@ -17,6 +18,8 @@ const (
 
 // An accessFile is one that the log rotates, or that others do: see [Log.Reopen]. A device or a pipe stays open.
 type accessFile struct {
+	path  string
+	json  bool
 	queue *queue
 	file  io.WriteCloser
 }
@@ -35,7 +38,11 @@ func (l *Log) Access(target string, json bool) (*slog.Logger, error) {
 	if err != nil {
 		return nil, fmt.Errorf("access log: %w", err)
 	}
-	a := &accessFile{file: f}
+	if a := l.findAccess(target, json); a != nil { // that of the generation before, which may have been moved away
+		f.Close()
+		return slog.New(handler(a.queue)), l.Reopen()
+	}
+	a := &accessFile{path: target, json: json, file: f}
 	if info, err := f.Stat(); err != nil || info.Mode().IsRegular() {
 		f.Close()
 		a.file = &lumberjack.Logger{Filename: target, MaxSize: accessMegabytes, MaxBackups: accessFiles}
@@ -45,6 +52,33 @@ func (l *Log) Access(target string, json bool) (*slog.Logger, error) {
 	defer l.mu.Unlock()
 	l.files = append(l.files, a)
 	return slog.New(handler(a.queue)), nil
+}
+
+func (l *Log) findAccess(path string, json bool) *accessFile {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range l.files {
+		if a.path == path && a.json == json {
+			return a
+		}
+	}
+	return nil
+}
+
+// CloseAccessExcept closes the access logs that a reload has left unused: all but that of these arguments of [Log.Access].
+func (l *Log) CloseAccessExcept(target string, json bool) {
+	used := l.findAccess(target, json)
+	l.mu.Lock()
+	all := l.files
+	l.files = slices.DeleteFunc(slices.Clone(all), func(a *accessFile) bool { return a != used })
+	l.mu.Unlock()
+	for _, a := range all {
+		if a != used {
+			a.queue.Close(FlushTime)
+			l.queue.gone.Add(a.queue.gone.Load())
+			a.file.Close()
+		}
+	}
 }
 
 // Reopen has the next lines go to new files, when somebody has moved the old ones away.

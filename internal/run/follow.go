@@ -2,10 +2,10 @@ package run
 
 import (
 	"math/rand/v2"
-	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/watch"
 )
 
@@ -39,8 +39,8 @@ func (r *reloader) follow(clustered bool) (end func()) {
 			return true
 		}
 		next = nil
-		if r.inUse.Equal(r.inUse.Again()) { // a bad change was taken back
-			r.try(r.inUse)
+		if inUse := r.running(); inUse.Equal(inUse.Again()) { // a bad change was taken back
+			r.try(inUse)
 			return false
 		}
 		r.try(now)
@@ -48,10 +48,7 @@ func (r *reloader) follow(clustered bool) (end func()) {
 		if clustered && !wait(done, rand.N(reloadSpread)) {
 			return false
 		}
-		select {
-		case r.signals.reload <- syscall.SIGHUP:
-		default: // one waits already
-		}
+		r.signals.askForReload()
 		return false
 	}
 	w.Add(r.latest().Paths()...)
@@ -72,13 +69,38 @@ func wait(done <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-// use says which configuration the gateway has. After a return to the one before, that on the
+// use makes g, which was built from cfg, the running generation. After a return to the configuration before, that on the
 // disk has been tried.
-func (r *reloader) use(config conf.Files, returned bool) {
-	if r.inUse = config; returned {
-		config = config.Again()
+func (r *reloader) use(g *gateway.Gateway, cfg *conf.Config, returned bool) {
+	r.gateway, r.accessLog, r.accessJSON = g, cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON
+	r.stopFollowing()
+	files := cfg.Files()
+	r.mu.Lock()
+	r.inUse = files
+	r.mu.Unlock()
+	if returned {
+		files = files.Again()
 	}
-	r.try(config)
+	r.try(files)
+	if cfg.Gateway.ReloadOnChange {
+		r.unfollow = r.follow(cfg.Cluster != nil)
+	}
+	if !returned && cfg.Gateway.ReloadOnChange && cfg.Changed() { // before the watch began
+		r.signals.askForReload()
+	}
+}
+
+func (r *reloader) stopFollowing() {
+	if r.unfollow != nil {
+		r.unfollow()
+		r.unfollow = nil
+	}
+}
+
+func (r *reloader) running() conf.Files {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.inUse
 }
 
 func (r *reloader) try(config conf.Files) {

@@ -81,9 +81,5 @@ func Rehearse(format int, o Options) error {
 		next.Blocked, next.Reads = g.BlockedAddresses(), formats.State.Reads
 		return json.NewEncoder(os.Stdout).Encode(next)
 	}
-	var faults strings.Builder
-	if check.Report(&faults, []string{o.Config}, o.Reading, true) {
-		fmt.Fprintln(&faults, err)
-	}
-	return json.NewEncoder(os.Stdout).Encode(&gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faults.String()})
+	return json.NewEncoder(os.Stdout).Encode(&gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -13,29 +14,37 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 )
 
-// A reloader replaces the process by its program and configuration as they lie on
-// the disk now. It implements [admin.Reloads].
+// A reloader puts the configuration and the program on disk into effect: within the process if it can, else by execve.
+// It implements [admin.Reloads].
 //
-//	SIGHUP, operators ─▶ serve ─▶ attempt: rehearse, hand over, execve
+//	SIGHUP, operators ─▶ serve ─▶ attempt: in place, or rehearse, hand over, execve
 //	SIGTERM ───────────▶   ▲ ◀── may the process be replaced now? ──┘
 type reloader struct {
 	log     *slog.Logger
-	release string // of this process
+	logs    *logs.Log
+	options Options
 	panics  panics.Catcher
 	signals *signals
 	asked   chan request
 	ready   chan chan error // an attempt wants to know whether it may replace the process
 
-	supported bool // by this system
-	inUse     conf.Files
+	supported bool // upgrades are, by this system
+
+	// Of the running generation. They belong to the attempt, while there is one.
+	gateway    *gateway.Gateway
+	accessLog  string
+	accessJSON bool
+	unfollow   func() // ends the watch for changes; nil without
 
 	mu       sync.Mutex
 	last     api.Reload
 	stopping bool
+	inUse    conf.Files
 	tried    conf.Files // the latest configuration that was loaded, or could not be
 }
 
@@ -50,9 +59,10 @@ var (
 	errReloading = errors.New("a reload is under way")
 )
 
-func newReloader(log *slog.Logger, release string, s *signals) *reloader {
+func newReloader(all *logs.Log, o Options, s *signals) *reloader {
+	log := all.Logger()
 	return &reloader{
-		log: log, release: release, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported,
+		log: log, logs: all, options: o, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported,
 		asked: make(chan request, 1), ready: make(chan chan error),
 	}
 }
@@ -103,7 +113,8 @@ func (r *reloader) ended(v api.Reload) {
 }
 
 // serve reloads whenever somebody wants it, and returns when a signal ends the gateway.
-func (r *reloader) serve(ctx context.Context, g *gateway.Gateway) {
+func (r *reloader) serve(ctx context.Context) {
+	defer r.stopFollowing()
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := func() { cancel(errStopping) }
 	defer stop()
@@ -135,7 +146,7 @@ func (r *reloader) serve(ctx context.Context, g *gateway.Gateway) {
 		}
 		busy = true
 		go func() {
-			r.attempt(ctx, g, q)
+			r.attempt(ctx, q)
 			done <- struct{}{}
 		}()
 	}
@@ -150,13 +161,18 @@ func (r *reloader) refuseAll() {
 	}
 }
 
-// attempt only returns when the gateway goes on as it is.
-func (r *reloader) attempt(ctx context.Context, g *gateway.Gateway, q request) {
-	v := api.Reload{Number: q.number, State: api.Foreseen}
+// attempt returns unless the process is replaced.
+func (r *reloader) attempt(ctx context.Context, q request) {
+	v, before := api.Reload{Number: q.number, State: api.Foreseen}, r.gateway
 	if !q.dryRun {
 		tellManager(daemon.SdNotifyReloading, "reloading")
 	}
-	err := r.panics.Run("reload", func() error { return r.replace(ctx, g, q, &v) })
+	err := r.panics.Run("reload", func() error { return r.apply(ctx, q, &v) })
+	r.logs.CloseAccessExcept(r.accessLog, r.accessJSON)
+	if r.gateway != before { // which has told how it went
+		tellManager(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
+		return
+	}
 	if err != nil {
 		v.State, v.Text = api.Refused, err.Error()
 		var f faulty
@@ -165,21 +181,39 @@ func (r *reloader) attempt(ctx context.Context, g *gateway.Gateway, q request) {
 		}
 	}
 	if !q.dryRun {
-		g.NotReloaded(v.Text)
+		r.gateway.NotReloaded(v.Text)
 		tellManager(daemon.SdNotifyReady, "not reloaded: "+v.Text)
 	}
 	r.ended(v)
 }
 
-func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v *api.Reload) error {
-	if !r.supported {
-		return takeover.ErrUnsupported
+// apply takes the way that the change on disk allows. A program that has changed may know other options, so only it
+// reads the configuration then.
+func (r *reloader) apply(ctx context.Context, q request, v *api.Reload) (err error) {
+	obstacle := "the program on disk has changed"
+	if !gateway.ProgramChanged() {
+		if obstacle, err = r.inPlace(ctx, q, v); obstacle == "" {
+			return err
+		}
 	}
+	if !r.supported {
+		return fmt.Errorf("%s: %w", obstacle, errNoExec)
+	}
+	if !q.dryRun {
+		r.log.Info("reloading with a new process", "reason", obstacle)
+	}
+	if err = r.replace(ctx, r.gateway, q, v); v.Forecast != nil {
+		v.Forecast.Reason = obstacle
+	}
+	return err
+}
+
+func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v *api.Reload) error {
 	program, err := gateway.Program()
 	if err != nil {
 		return err
 	}
-	next, err := rehearse(ctx, program, r.release)
+	next, err := rehearse(ctx, program, r.options.Version)
 	if next != nil && !q.dryRun {
 		r.try(next.Config)
 	}

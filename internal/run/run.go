@@ -1,5 +1,5 @@
 // Package run is one gateway as a process: it loads a configuration, serves until a signal, and
-// reloads by replacing itself. It looks after the memory of the process, and tells the
+// reloads, within the process or by replacing it. It looks after the memory of the process, and tells the
 // service manager how things stand.
 package run
 
@@ -13,7 +13,6 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -23,7 +22,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
-	"github.com/kzfast/kzfast/internal/setup/check"
 )
 
 // Options is what a gateway takes from the command line.
@@ -80,26 +78,19 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 			return giveBack(before, err, all)
 		}
 	}
-	cfg, faults := check.Load(o.Config, o.Reading)
-	var said strings.Builder
-	for _, d := range faults {
-		fmt.Fprintln(&said, d)
-	}
+	cfg, said := load(o.Config, o.Reading)
 	if cfg == nil {
 		if before != nil {
-			return giveBack(before, errors.New(strings.TrimSpace(said.String())), all)
+			return giveBack(before, errors.New(strings.TrimSpace(said)), all)
 		}
 		all.Close()
-		lastWords(said.String() + "Gateway failed to launch\n")
+		lastWords(said + "Gateway failed to launch\n")
 		return ErrReported
 	}
-	if cfg.Skipped > 0 {
-		fmt.Fprintf(&said, "%s: %d element(s) without effect, as said above\n", o.Config, cfg.Skipped)
-	}
-	lastWords(said.String())
+	lastWords(said)
 
 	limitMemory(log)
-	r := newReloader(log, o.Version, signals)
+	r := newReloader(all, o, signals)
 	g, err := start(ctx, cfg, all, before, r, o.Version)
 	if err != nil && before != nil && before.State != nil {
 		return giveBack(before, err, all)
@@ -113,17 +104,12 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	restore()
 	defer tendHeap()()
 	if before != nil && !before.Returned && cfg.Changed() { // while it was loaded
-		select {
-		case signals.reload <- syscall.SIGHUP:
-		default: // one waits already
-		}
+		signals.askForReload()
 	}
-	r.use(cfg.Files(), before != nil && before.Returned)
-	if cfg.Gateway.ReloadOnChange {
-		defer r.follow(cfg.Cluster != nil)()
-	}
+	r.use(g, cfg, before != nil && before.Returned)
 	tellManager(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
-	r.serve(ctx, g)
+	r.serve(ctx)
+	g = r.gateway
 	tellManager(daemon.SdNotifyStopping, "clients are sent to other members")
 
 	drain, cut := context.WithCancel(ctx)
@@ -151,11 +137,9 @@ func giveBack(before *takeover.Received, why error, log *logs.Log) error {
 
 func start(ctx context.Context, cfg *conf.Config, log *logs.Log, before *takeover.Received, r *reloader, version string) (*gateway.Gateway, error) {
 	o := gateway.Options{Logger: log.Logger(), Version: version, Log: log, Metrics: []metrics.Source{log.Metrics}, Reloads: r, Reloaded: r.ended}
-	if file := cfg.Gateway.AccessLog; file != "" {
-		var err error
-		if o.Access, err = log.Access(file, cfg.Gateway.AccessLogJSON); err != nil {
-			return nil, err
-		}
+	var err error
+	if o.Access, err = openAccessLog(log, cfg); err != nil {
+		return nil, err
 	}
 	if before != nil {
 		o.Before, o.Commit, o.Returned = before.State, before.Commit, before.Why
@@ -168,10 +152,10 @@ func start(ctx context.Context, cfg *conf.Config, log *logs.Log, before *takeove
 		return err
 	}
 	if before == nil {
-		err := begin()
+		err = begin()
 		return g, err
 	}
-	err := r.panics.Run("reload", begin) // the old process may still go on
+	err = r.panics.Run("reload", begin) // the old process may still go on
 	return g, err
 }
 

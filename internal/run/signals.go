@@ -39,6 +39,14 @@ func (s *signals) pause() error {
 	return nil
 }
 
+// askForReload acts as SIGHUP does.
+func (s *signals) askForReload() {
+	select {
+	case s.reload <- syscall.SIGHUP:
+	default: // one waits already
+	}
+}
+
 // resume takes signals again.
 func (s *signals) resume() {
 	signal.Notify(s.stop, syscall.SIGTERM, syscall.SIGINT)

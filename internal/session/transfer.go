@@ -123,3 +123,18 @@ type ClaimAdopter interface {
 	// caller ends old. Otherwise both last until the request is over.
 	AdoptClaim(w *Worker, old Claim, replace bool) Claim
 }
+
+// OriginOf returns the origin of the page that the client of c runs in, as in [Kept].
+func OriginOf(c Conversation) string {
+	e := c.entry()
+	return e.Worker().origins.name(e.index)
+}
+
+// Inspection is the [Passage] for a look at a conversation that stays in this process.
+type Inspection struct{}
+
+// Keep implements [Passage].
+func (Inspection) Keep(Transport) (int, bool) { return 0, true }
+
+// Continue implements [Passage].
+func (Inspection) Continue(int, func(Transport) Handler) {}

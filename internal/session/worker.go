@@ -56,6 +56,9 @@ type Worker struct {
 	open  Open
 }
 
+// DefaultCloseTimeout is the [Worker].CloseTimeout of a new worker.
+const DefaultCloseTimeout = 5 * time.Second
+
 // DialTimeout is for each address of a back end.
 const DialTimeout = 5 * time.Second
 
@@ -72,7 +75,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		movers:  make(map[*Entry]string),
 		clients: make(map[*Entry]netip.AddrPort),
 
-		CloseTimeout: 5 * time.Second,
+		CloseTimeout: DefaultCloseTimeout,
 	}
 }
 

@@ -92,10 +92,10 @@ func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err erro
 		scheme, token, _ := strings.Cut(header, " ")
 		if strings.EqualFold(scheme, "Bearer") {
 			token = strings.TrimSpace(token)
-			o, ok, err := l.c.tokens.find(token)
+			o, ok, err := l.c.rules.Load().tokens.find(token)
 			if ok {
 				e.allowed = func() bool {
-					now, ok, _ := l.c.tokens.find(token)
+					now, ok, _ := l.c.rules.Load().tokens.find(token)
 					return ok && now.Role == o.Role
 				}
 				return o, nil

@@ -45,7 +45,7 @@ type Control struct {
 	o      Options
 	began  time.Time
 	passes *passes
-	tokens tokenFile
+	rules  atomic.Pointer[rules]
 	logins *quota
 	open   openRequests
 
@@ -55,11 +55,25 @@ type Control struct {
 // New makes the control of one member.
 func New(o Options) *Control {
 	c := &Control{
-		o: o, began: time.Now(), passes: newPasses(o.Keys, o.Before.Secret), tokens: tokenFile{path: o.TokenFile},
+		o: o, began: time.Now(), passes: newPasses(o.Keys, o.Before.Secret),
 		logins: newQuota(maxLogins, maxLoginsOfClient),
 	}
+	c.Reconfigure(o.Users, o.TokenFile, o.Hosts)
+	c.o.Users = nil // a reload frees it
 	c.passes.resume(&o.Before)
 	return c
+}
+
+// rules are the options that a reload can change.
+type rules struct {
+	users  Users
+	tokens tokenFile
+	hosts  []string
+}
+
+// Reconfigure replaces the options of the same names.
+func (c *Control) Reconfigure(users Users, tokens string, hosts []string) {
+	c.rules.Store(&rules{users: users, tokens: tokenFile{path: tokens}, hosts: hosts})
 }
 
 // EndForbidden ends the requests under way whose operators may not go on, as they have logged out or

@@ -150,7 +150,7 @@ func (l *listener) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 func (l *listener) knows(host string) bool {
 	name := hostname(host)
 	_, err := netip.ParseAddr(name)
-	return err == nil || name == "" || name == "localhost" || slices.Contains(l.c.o.Hosts, name) ||
+	return err == nil || name == "" || name == "localhost" || slices.Contains(l.c.rules.Load().hosts, name) ||
 		l.kind == socketListener && !strings.Contains(name, ".") // programs at the socket call it anything
 }
 

@@ -43,7 +43,8 @@ func (c *Control) Login(r *http.Request) (any, error) {
 	if e.at == nil || e.at.kind == socketListener {
 		return nil, &api.Problem{Status: http.StatusConflict, Title: "nobody has to log in here"}
 	}
-	if c.o.Users == nil {
+	users := c.rules.Load().users
+	if users == nil {
 		return nil, &api.Problem{Status: http.StatusForbidden, Title: "no operator has a password", Detail: "name a realm in <kz:admin.realm>, or run kzfast commandcenter on the gateway's machine"}
 	}
 	var given struct{ User, Password string }
@@ -56,7 +57,7 @@ func (c *Control) Login(r *http.Request) (any, error) {
 		return nil, c.refuseLogin(given.User, r, ErrLimited)
 	}
 	defer leave()
-	who, role, err := c.o.Users.Login(given.User, given.Password, client.Addr())
+	who, role, err := users.Login(given.User, given.Password, client.Addr())
 	if err == nil && role == "" {
 		err = errNoOperator
 	}

@@ -15,6 +15,7 @@ type Reload struct {
 	Member string         `json:"member,omitempty"`
 	Number int64          `json:"number"` // later ones have higher numbers; 0: there was none
 	State  ReloadState    `json:"state,omitempty"`
+	Method ReloadMethod   `json:"method,omitempty"` // of one that has succeeded; "" from releases that always re-execute
 	Text   string         `json:"text,omitempty"`   // how it ended, in a sentence
 	Took   float64        `json:"took,omitempty"`   // seconds for which clients waited
 	Kept   int            `json:"kept,omitempty"`   // connections
@@ -81,6 +82,8 @@ func thousands(n int) string {
 // A Forecast is what a reload would do.
 type Forecast struct {
 	Version   string            `json:"version"` // of the program on the disk
+	Method    ReloadMethod      `json:"method,omitempty"`
+	Reason    string            `json:"reason,omitempty"` // why the method is not InPlace
 	Services  []ServiceForecast `json:"services"`
 	Opened    []string          `json:"opened,omitempty"`    // addresses that would be new
 	Abandoned []string          `json:"abandoned,omitempty"` // addresses that nothing would listen at any more
@@ -101,3 +104,12 @@ type Farewell struct {
 	Code   int    `json:"code"` // of the close frame; 0 for HTTP requests
 	Reason string `json:"reason"`
 }
+
+// A ReloadMethod is how a configuration takes effect.
+type ReloadMethod string
+
+// The methods.
+const (
+	InPlace ReloadMethod = "in-place" // within the running process
+	Exec    ReloadMethod = "exec"     // the process executes the program on disk
+)

@@ -32,18 +32,22 @@ func newReload(o Options) *cobra.Command {
 	var c *asking
 	c = command(o, &cobra.Command{
 		Use:   "reload",
-		Short: "Reload the configuration and binary in place (Linux only)",
-		Long: `Re-execute the gateway with the configuration and binary on disk, like SIGHUP or
-'systemctl reload'. WebSockets and TCP connections stay open, except over TLS 1.2. HTTP
-requests in flight get one second to finish; longer ones, including event streams through
-http.proxy, are aborted (docs/zero-downtime.md). Reloading works on Linux only.
+		Short: "Reload the configuration, and the binary if it has changed",
+		Long: `Apply the configuration on disk, like SIGHUP or 'systemctl reload'. Connections stay open
+and requests in flight finish, unless the new configuration removes their service or their
+access.
+
+A new binary, and a few settings such as <cluster> and <kz:loops>, make the gateway re-execute
+itself. That works on Linux only, and closes HTTP/2 connections once their requests have
+had time to finish (docs/zero-downtime.md).
 
 If the configuration or binary is invalid, the gateway keeps running unchanged, the errors
 are printed as by 'kzfast check', and the exit status is 255. With --member all, members
 are reloaded one at a time, stopping at the first failure.
 
 --dry-run changes nothing. It lists the services and addresses that would be added or
-removed, and how many connections would be closed and why.`,
+removed, how many connections would be closed and why, and whether the gateway would
+re-execute itself.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		members, err := t.members(member)
@@ -212,6 +216,12 @@ func (t *talk) printForecast(f *api.Forecast) {
 	}
 	for _, a := range f.Abandoned {
 		t.println("no longer served: " + clean(a))
+	}
+	switch f.Method {
+	case api.InPlace:
+		t.println("The reload would happen in the running process.")
+	case api.Exec:
+		t.println("The gateway would re-execute itself, because " + clean(f.Reason) + ".")
 	}
 	t.println("Program on the disk: kzfast " + clean(f.Version) + ". Nothing was changed.")
 }

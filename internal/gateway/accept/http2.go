@@ -54,7 +54,12 @@ func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 		Head: cmp.Or(p.Head.MaxBytes, 64<<10), Idle: max(p.Idle, p.keep, idleHTTP2),
 		Open: func(s *h2server.Stream) session.Handler {
 			t := stream{s}
-			return ls.Workers[t.Loop().Index()].Open(t, &p.Port)
+			current := p.Current(t)
+			if current == nil {
+				s.Dismiss()
+				return nil
+			}
+			return ls.Workers[t.Loop().Index()].Open(t, current)
 		},
 		SendTimeout:   ls.Engine.SendTimeout(),
 		OnSendTimeout: func(c session.Transport) { c.(accepted).Loop().ReportSendTimeout(c.RemoteAddr()) },

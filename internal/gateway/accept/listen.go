@@ -68,14 +68,18 @@ func (ls *Listeners) open(k *socket) (err error) {
 	if k.udp {
 		k.datagrams, err = ls.listenDatagrams(k)
 	} else {
-		o := k.options()
-		o.Open, o.Kind = ls.behindProxies(k), k.kind()
-		if k.raw == nil && k.shaker == nil {
-			o.Refusal, o.RefusalOf = []byte(refusal), nethttp.RefusalOf
-		}
-		k.listener, err = ls.Engine.Listen(k.addr, o)
+		k.listener, err = ls.Engine.Listen(k.addr, ls.listenOptions(k))
 	}
 	return err
+}
+
+func (ls *Listeners) listenOptions(k *socket) engine.ListenOptions {
+	o := k.options()
+	o.Open, o.Kind = ls.behindProxies(k), k.kind()
+	if k.raw == nil && k.shaker == nil {
+		o.Refusal, o.RefusalOf = []byte(refusal), nethttp.RefusalOf
+	}
+	return o
 }
 
 // refusal is the answer to HTTP clients for which there is not even a
@@ -174,9 +178,18 @@ func (ls *Listeners) Close() {
 
 // Stop ends the servers of pages, and waits for answers under way.
 func (ls *Listeners) Stop(ctx context.Context) {
+	if ls.lineage == nil { // it has never run
+		return
+	}
+	defer ls.readers.Wait()
 	for ctx.Err() == nil && ls.leaveHTTP2() > 0 {
 		tasks.Pause(ctx, 5*time.Millisecond)
 	}
+	ls.StopWeb(ctx)
+}
+
+// StopWeb is the part of Stop that concerns only this generation.
+func (ls *Listeners) StopWeb(ctx context.Context) {
 	for _, k := range ls.sockets {
 		for _, p := range k.ports {
 			p.web.Stop(ctx)

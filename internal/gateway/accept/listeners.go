@@ -39,23 +39,28 @@ type Options struct {
 type Listeners struct {
 	Options
 	Engine  *engine.Engine
-	Workers []*front.Worker    // by loop index
-	streams []*h2server.Worker // by loop index
+	Workers []*front.Worker // by loop index
+	*lineage
 
 	sockets []*socket
 	both    map[uint16]bool // ports at which one socket for [::] hears IPv4 too
 	binding sync.Mutex      // guards what sockets listen with, and closed; loops never take it
 	closed  bool            // nothing listens any more
-	webs    sync.WaitGroup  // servers of pages, and readers of datagrams
+	webs    sync.WaitGroup  // servers of pages
 	holding atomic.Bool     // net/http gets no connections for now
 }
 
 // Run gives the listeners the loops on which connections live.
 func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
-	ls.Engine, ls.Workers = e, workers
+	ls.Engine, ls.Workers, ls.lineage = e, workers, new(lineage)
+	ls.current.Store(ls)
 	for _, w := range workers {
 		ls.streams = append(ls.streams, h2server.NewWorker(w.Loop))
 	}
+	ls.planHTTP2()
+}
+
+func (ls *Listeners) planHTTP2() {
 	for _, k := range ls.sockets {
 		for _, p := range k.ports {
 			p.http2 = ls.overHTTP2(p)

@@ -14,7 +14,7 @@ func (ls *Listeners) listenDatagrams(k *socket) (d *datagrams.Socket, err error)
 		}
 	}
 	k.inherited = nil
-	ls.webs.Go(d.Read)
+	ls.readers.Go(d.Read)
 	return d, nil
 }
 

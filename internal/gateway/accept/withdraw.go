@@ -15,18 +15,21 @@ func (ls *Listeners) Shut(routes []*front.Route) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
-		if k.raw == nil || !slices.Contains(routes, k.raw) || k.listener == nil && k.datagrams == nil {
-			continue
+		if k.raw != nil && slices.Contains(routes, k.raw) && (k.listener != nil || k.datagrams != nil) {
+			k.withdraw()
 		}
-		if k.listener != nil {
-			k.listener.Close()
-			k.listener = nil
-		}
-		if k.datagrams != nil {
-			k.datagrams.Leave()
-		}
-		k.shut = true
 	}
+}
+
+func (k *socket) withdraw() {
+	if k.listener != nil {
+		k.listener.Close()
+		k.listener = nil
+	}
+	if k.datagrams != nil {
+		k.datagrams.Leave()
+	}
+	k.shut = true
 }
 
 // listenDelay is the pause before an address that was lost to somebody else

@@ -21,7 +21,7 @@ type Routes struct {
 
 // NumberOf is the number of a route, -1 for one that is not known.
 func (r *Routes) NumberOf(route *session.Route) int {
-	if n, ok := r.Numbers[route]; ok {
+	if n, ok := r.Numbers[route.Latest()]; ok {
 		return n
 	}
 	return -1

@@ -36,6 +36,7 @@ type Options struct {
 	LinkDown func(id string)
 	Heard    func(cluster.Event)                                         // every event, in order
 	Moved    func()                                                      // the others reach this member elsewhere than it says
+	Previous *Members                                                    // the running generation, for New only; nil: none
 	Past     *cluster.Past                                               // of a reload; nil: none
 	Remedy   func(network string, addr netip.AddrPort, err error) string // for an address that cannot be opened
 }
@@ -48,6 +49,7 @@ type Members struct {
 	joining cluster.Options  // how the cluster is joined
 	settled chan struct{}    // closed when cluster is set; events wait for it
 	Joined  *cluster.Cluster // nil: standalone
+	relay   *eventRelay
 	Table   *balance.Directory
 	Own     *Advert
 	Reach   *reach
@@ -108,6 +110,10 @@ func New(o Options, version string) (m *Members, err error) {
 		m.joining.Before = o.Past
 		m.ID, _ = m.joining.MemberID() // the start says what is wrong with them
 	}
+	if old := o.Previous; old != nil && old.Joined != nil && o.Config.Cluster != nil {
+		m.ID, m.Joined = old.ID, old.Joined
+	}
+	m.Previous = nil
 	m.Table = balance.New(balance.Options{SelfID: m.ID, Even: o.Config.Gateway.RebalanceRate > 0, Logger: o.Log})
 	m.Listing = &listing{log: o.Log, report: o.Report, tasks: o.Tasks, table: m.Table}
 	m.Reach = newReach(o.Dialer, m.Table, o.Panics)
@@ -121,7 +127,8 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 	if c == nil {
 		return nil
 	}
-	m.joining.Events = m.onEvent
+	m.relay = &eventRelay{to: m}
+	m.joining.Events = m.relay.deliver
 	began := time.Now()
 	if kept != nil { // the process before has been there
 		began = began.Add(-time.Hour)
@@ -135,14 +142,7 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 		return m.joinFault(c.Pos, err)
 	}
 	self := m.Joined.Self()
-	if m.Joined.Open() && !c.Insecure {
-		m.claims = &claims{log: m.Log, self: self.Addr.Addr(), found: m.Joined.Found, others: m.others}
-		m.Tasks.Go(m.settle)
-	}
-	m.Tasks.Go(func() { m.addrWatch.watch(m) })
-	if m.ACME != nil {
-		m.expectChallenges()
-	}
+	m.watchCluster()
 	if kept != nil {
 		m.Listing.members(m.Joined.Members())
 		m.Resume(*kept, nil)
@@ -151,6 +151,18 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 	}
 	m.Report.Mark("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
 	return nil
+}
+
+// watchCluster starts what a generation does about the cluster that it has joined.
+func (m *Members) watchCluster() {
+	if m.Joined.Open() && !m.Config.Cluster.Insecure {
+		m.claims = &claims{log: m.Log, self: m.Joined.Self().Addr.Addr(), found: m.Joined.Found, others: m.others}
+		m.Tasks.Go(m.settle)
+	}
+	m.Tasks.Go(func() { m.addrWatch.watch(m) })
+	if m.ACME != nil {
+		m.expectChallenges()
+	}
 }
 
 // greet prints the first banner. Members in it are no news any more.

@@ -17,7 +17,7 @@ type Pages struct {
 	Access   report.AccessLog
 	Server   string                        // header; "" for none
 	Handlers map[*front.Route]http.Handler // of routes with HTTP
-	Requests Requests
+	Requests *Requests                     // of all generations
 }
 
 // serve answers by the service of route.

@@ -78,7 +78,7 @@ func (q *Request) sendFile(f *os.File, length int64, pace *bucket) (n int64, err
 
 // setDownloading returns the function that Recall was given, or nil.
 func (q *Request) setDownloading(downloading bool) func(*front.Download) {
-	l := &q.pages.Requests
+	l := q.pages.Requests
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 	if q.downloading = downloading; q.Killed {

@@ -98,9 +98,9 @@ func (l *Requests) begin(r *http.Request, user string) {
 		return
 	}
 	q.ID, q.user = session.NewID(), user
-	q.route.Sessions.Add(1)
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
+	q.route.Latest().Sessions.Add(1)
 	l.tally(q.route).Opened++
 	l.open[q] = struct{}{}
 }
@@ -134,7 +134,7 @@ func (l *Requests) end(q *Request, lasted time.Duration) {
 		return
 	}
 	delete(l.open, q)
-	q.route.Sessions.Add(-1)
+	q.route.Latest().Sessions.Add(-1)
 	if q.recalled {
 		t.Opened--
 		return
@@ -157,7 +157,7 @@ func (q *Request) answers(status int) {
 	}
 	q.status = status
 	q.setPhrase(status)
-	l := &q.pages.Requests
+	l := q.pages.Requests
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 	t := l.tally(q.route)

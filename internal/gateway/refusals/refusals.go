@@ -48,6 +48,9 @@ func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
 	c.routes[&r.Route] = r
 }
 
+// RouteOf returns the watched route that has the given part, or nil.
+func (c *Counter) RouteOf(r *session.Route) *front.Route { return c.routes[r] }
+
 // OfAccept counts the clients turned away at one accept URI. Each reason has a line in the
 // log and in the journal a second at most. Any goroutine may use it.
 type OfAccept struct {
@@ -192,7 +195,7 @@ func (c *Counter) Keep(routes *kept.Routes) (list []Kept) {
 		}
 		of := Kept{Route: -1}
 		if route != nil {
-			of.Route = routes.NumberOf(&route.Route)
+			of.Route = routes.Numbers[&route.Route]
 		}
 		for i := range r.byWhy {
 			of.ByWhy = append(of.ByWhy, r.byWhy[i].all.Load())

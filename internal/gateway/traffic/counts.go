@@ -27,6 +27,14 @@ func (t *Traffic) Run(sessions []*session.Worker) {
 	t.Sessions, t.census = sessions, make(census, len(sessions))
 }
 
+// Service returns the service of a route, which may be that of an earlier generation.
+func (t *Traffic) Service(r *session.Route) (s *conf.Service, known bool) {
+	if s, known = t.ServiceOf[r]; !known {
+		s, known = t.ServiceOf[r.Latest()]
+	}
+	return s, known
+}
+
 // countPatience is how long a loop has to give its counts. One that is late is counted
 // as it last was, so that no figure ever shrinks.
 const countPatience = 100 * time.Millisecond
@@ -92,7 +100,7 @@ func (t *Traffic) counts() (list []*count, handshakes latency.Times) {
 	tallies, handshakes := t.Take()
 	for i := range tallies {
 		a := &tallies[i]
-		service, known := t.ServiceOf[a.Route]
+		service, known := t.Service(a.Route)
 		if !known || a.Route == nil && a.Dialed {
 			continue // a handshake inside a WebSocket, or a connection that waits for its client
 		}
@@ -116,7 +124,7 @@ func (t *Traffic) Opened(r *front.Route) (n uint64) {
 			continue
 		}
 		for j := range c.tallies {
-			if c.tallies[j].Route == &r.Route && !c.tallies[j].Dialed {
+			if c.tallies[j].Route.Latest() == &r.Route && !c.tallies[j].Dialed {
 				n += c.tallies[j].Opened
 			}
 		}

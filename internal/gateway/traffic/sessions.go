@@ -50,7 +50,7 @@ func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield fun
 }
 
 func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session {
-	c := t.ServiceOf[a.Route]
+	c, _ := t.Service(a.Route)
 	if c == nil {
 		return rows // its handshake inside a WebSocket has not ended
 	}

@@ -1,7 +1,9 @@
 package tunnels
 
 import (
+	"net/netip"
 	"slices"
+	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
@@ -16,22 +18,38 @@ type inner struct {
 	*reverse.Inner // nil before Run
 	conf           *conf.Meeting
 	dialer         *dial.Meeting
+	inlets         []*accept.Inlet        // by name
+	current        *atomic.Pointer[inner] // of the running generation: the tunnels outlive this one
+	started        bool                   // by an earlier generation
 }
 
 func (in *inner) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	m := in.conf
+	for _, r := range m.Names {
+		in.inlets = append(in.inlets, accept.NewInlet(t.Listeners, engine.PipeAddr(r.Pipe), t.Monitor))
+	}
+	if in.Inner != nil {
+		in.current.Store(in)
+		return
+	}
+	current := new(atomic.Pointer[inner])
+	in.current = current
+	current.Store(in)
 	o := reverse.InnerOptions{
 		Self: self, URI: m.Place.String(), Host: m.Place.Authority(), Target: m.Place.Path, Secure: m.Place.Secure(),
-		FollowMembers: m.Roams, MaxBackoff: m.Retry, IdleConns: m.Spare, Inactivity: m.Inactivity, Log: t.Log, Resolve: in.dialer.Doors,
+		FollowMembers: m.Roams, MaxBackoff: m.Retry, IdleConns: m.Spare, Inactivity: m.Inactivity, Log: t.Log,
+		Resolve: func(address string) (at []netip.AddrPort, pending bool) { return current.Load().dialer.Doors(address) },
 		Dial: func(l *engine.Loop, d reverse.Endpoint, open func(session.Transport) session.Handler) {
-			in.dialer.Dial(l, d.Host, d.Address, d.At, open)
+			current.Load().dialer.Dial(l, d.Host, d.Address, d.At, open)
 		},
 	}
-	for _, r := range m.Names {
+	for i, r := range m.Names {
 		n := &reverse.InnerName{RawURI: r.Written}
 		initName(&n.Name, r)
-		inlet := accept.NewInlet(t.Listeners, n.Addr, t.Monitor)
-		n.Open, n.Ready = inlet.Open, inlet.Ready
+		n.Open = func(c *engine.Conn, client netip.AddrPort) engine.Handler {
+			return current.Load().inlets[i].Open(c, client)
+		}
+		n.Ready = func() bool { return current.Load().inlets[i].Ready() }
 		o.Names = append(o.Names, n)
 	}
 	in.Inner = reverse.NewInner(e, o)

@@ -61,11 +61,12 @@ func (t *Tunnels) findAlternatives() {
 }
 
 func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
+	changed := t.changed // the tunnels outlive this generation
 	o.Outer = reverse.NewOuter(e, reverse.OuterOptions{
 		Self: self, URI: o.conf.Place.String(), Names: o.names, Inactivity: o.conf.Inactivity, Log: t.Log, Canonical: conf.ReverseName,
 		OnChange: func() {
 			select {
-			case t.changed <- struct{}{}:
+			case changed <- struct{}{}:
 			default:
 			}
 		},

@@ -71,7 +71,9 @@ func (t *Tunnels) Run(e *engine.Engine) {
 		self.Member = host
 	}
 	for _, o := range t.outers {
-		o.run(t, e, self)
+		if o.Outer == nil {
+			o.run(t, e, self)
+		}
 	}
 	for _, in := range t.inners {
 		in.run(t, e, self)
@@ -82,7 +84,9 @@ func (t *Tunnels) Run(e *engine.Engine) {
 func (t *Tunnels) Start() {
 	t.settled.Store(true)
 	for _, in := range t.inners {
-		in.Start()
+		if !in.started {
+			in.Start()
+		}
 	}
 	if len(t.outers) > 0 {
 		t.Tasks.Go(t.watch)

@@ -1,0 +1,89 @@
+package admin
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+)
+
+// Reconfigure has s show and steer another generation of the gateway. It takes from o the views, the metrics, and the
+// rules of access; listeners, streams, logins and history stay.
+func (s *Server) Reconfigure(o Options) {
+	o.complete()
+	s.current.Store(&o)
+	s.Control.Reconfigure(o.Users, o.TokenFile, o.Hosts)
+}
+
+// Sources returns the Metrics of the latest options.
+func (s *Server) Sources() []metrics.Source { return s.current.Load().Metrics }
+
+// current passes each call on to the latest options of a server.
+type current struct{ atomic.Pointer[Options] }
+
+// follow returns o with views that lead to c, which begins with o.
+func (c *current) follow(o Options) Options {
+	first := o
+	c.Store(&first)
+	o.Members, o.Services, o.Balancer, o.Sessions, o.Tunnels, o.Settings, o.Steering = c, c, c, c, c, c, c
+	o.Condition, o.Doctor, o.Troubles, o.Metrics, o.Users = c, c, c, []metrics.Source{c.measure}, nil
+	return o
+}
+
+func (c *current) measure(e metrics.Emitter) {
+	for _, source := range c.Load().Metrics {
+		source(e)
+	}
+}
+
+func (c *current) Self() api.Member     { return c.Load().Members.Self() }
+func (c *current) Others() []api.Member { return c.Load().Members.Others() }
+func (c *current) Cluster() string      { return c.Load().Members.Cluster() }
+func (c *current) Dial(ctx context.Context, id string) (net.Conn, error) {
+	return c.Load().Members.Dial(ctx, id)
+}
+
+func (c *current) Services() []api.Service                    { return c.Load().Services.Services() }
+func (c *current) Balancers() []api.BalancerURI               { return c.Load().Balancer.Balancers() }
+func (c *current) Explain(q api.Question) (api.Choice, error) { return c.Load().Balancer.Explain(q) }
+func (c *current) Tunnels() []api.Tunnel                      { return c.Load().Tunnels.Tunnels() }
+func (c *current) Configuration() api.Configuration           { return c.Load().Settings.Configuration() }
+func (c *current) Certificates() []api.Certificate            { return c.Load().Settings.Certificates() }
+
+func (c *current) Each(ctx context.Context, clients func(id uint32) bool, yield func([]api.Session) bool) error {
+	return c.Load().Sessions.Each(ctx, clients, yield)
+}
+
+func (c *current) Close(ctx context.Context, ids []uint32) (int, error) {
+	return c.Load().Sessions.Close(ctx, ids)
+}
+
+func (c *current) Alive(ctx context.Context) error           { return c.Load().Condition.Alive(ctx) }
+func (c *current) Ready() error                              { return c.Load().Condition.Ready() }
+func (c *current) Examine(ctx context.Context) []api.Finding { return c.Load().Doctor.Examine(ctx) }
+func (c *current) Troubles(now time.Time) []api.Trouble      { return c.Load().Troubles.Troubles(now) }
+
+func (c *current) Drain(deadline time.Duration, force bool) error {
+	return c.Load().Steering.Drain(deadline, force)
+}
+func (c *current) Undrain() error                 { return c.Load().Steering.Undrain() }
+func (c *current) Quit()                          { c.Load().Steering.Quit() }
+func (c *current) StartService(name string) error { return c.Load().Steering.StartService(name) }
+func (c *current) StopService(name string) error  { return c.Load().Steering.StopService(name) }
+func (c *current) BackEnd(typed string) string    { return c.Load().Steering.BackEnd(typed) }
+func (c *current) Forget(id string) error         { return c.Load().Steering.Forget(id) }
+
+func (c *current) Enable(balancer, target string, enabled bool) error {
+	return c.Load().Steering.Enable(balancer, target, enabled)
+}
+
+func (c *current) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
+	return c.Load().Steering.DrainBackEnd(uri, service, deadline, force)
+}
+
+func (c *current) UndrainBackEnd(uri, service string) error {
+	return c.Load().Steering.UndrainBackEnd(uri, service)
+}

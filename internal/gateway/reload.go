@@ -1,0 +1,249 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// A Reload replaces the running generation of a gateway by one with another configuration, within the process:
+//
+//  1. The new generation is built beside the old one, and its new addresses are bound. Only this can fail.
+//  2. With all loops parked, listeners and routes switch. That takes time for each route, and none for a connection.
+//  3. Conversations move to the new services in slices: see [migration]. Requests finish with the old ones.
+//  4. The old generation stops when nothing waits for it any more.
+type Reload struct{ old, next *Gateway }
+
+// Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may
+// not prepare another or stop g before that.
+func (g *Gateway) Prepare(cfg *conf.Config, log, access *slog.Logger) (*Reload, error) {
+	o := g.given
+	o.Logger, o.Access, o.Returned = log, access, ""
+	next, err := newGeneration(cfg, o, g)
+	if err != nil {
+		return nil, err
+	}
+	return &Reload{g, next}, nil
+}
+
+// Discard gives the new generation up.
+func (r *Reload) Discard() {
+	for _, s := range r.next.services.list {
+		s.stop()
+	}
+	r.next.discard()
+}
+
+// Obstacle says which change needs a new process, or returns "".
+func (r *Reload) Obstacle() string {
+	old, next := &r.old.cfg.Gateway, &r.next.cfg.Gateway
+	a, b := &old.Operators, &next.Operators
+	for _, setting := range []struct {
+		name    string
+		changed bool
+	}{
+		{"<kz:loops>", r.next.loops() != r.old.loops()},
+		{"<kz:kernel.buffer>", old.KernelBuffer != next.KernelBuffer},
+		{"<kz:send.timeout>", old.SendTimeout != next.SendTimeout},
+		{"<kz:admin.socket>", a.Socket != b.Socket},
+		{"<kz:admin.listen>", a.Listen != b.Listen || a.TLS != b.TLS},
+		{"<kz:probe.listen>", a.Probe != b.Probe},
+		{"<kz:probe.metrics>", a.Metrics != b.Metrics},
+	} {
+		if setting.changed {
+			return setting.name + " has changed"
+		}
+	}
+	return cmp.Or(r.next.members.Obstacle(r.old.members), r.next.tunnels.Obstacle(r.old.tunnels), r.sockets().Obstacle())
+}
+
+func (r *Reload) sockets() *accept.Succession {
+	return &accept.Succession{From: r.old.listeners, To: r.next.listeners}
+}
+
+// Foresee tells what Commit would do to whom, or why it would fail.
+func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
+	next := r.next.Outlook()
+	next.Blocked = r.next.BlockedAddresses()
+	if err := cmp.Or(r.old.CutOff(next), r.old.CheckAddresses(next)); err != nil {
+		return nil, err
+	}
+	return r.old.foresee(ctx, next, api.InPlace)
+}
+
+// Commit puts the new generation into service, and returns it when the conversations have moved. If it fails, nothing has
+// changed, and the new generation has been discarded. number is that of the reload.
+func (r *Reload) Commit(number int64) (*Gateway, error) {
+	old, g := r.old, r.next
+	g.management.changes.Lock() // operators' commands wait, and then go to the new generation
+	defer g.management.changes.Unlock()
+
+	before := &state{Realms: realmsOf(old.cfg)}
+	routes := old.services.numberRoutes(before)
+	routes.Successors = g.services.heirs(before).Successors
+	g.services.unpace(before)
+	orders := old.steering().Keep(routes)
+	r.attach()
+	g.steering().Resume(orders, nil)
+
+	var pause time.Duration
+	err := old.CutOff(g.Outlook())
+	if err == nil {
+		pause, err = r.switchOver(before, routes)
+	}
+	if err != nil {
+		r.Discard()
+		return nil, err
+	}
+	connections := g.process.connections()
+	r.startServices()
+	r.switchViews(routes)
+	closed := g.migration.run()
+	g.drain.resume(orders.Drain)
+	g.drain.emptyOn(orders.BackEnds)
+	g.lifetime.Go(old.retire)
+
+	for _, n := range closed {
+		connections -= n
+	}
+	g.tellReload(api.Reload{
+		Number: number, Method: api.InPlace, Took: pause.Seconds(), Kept: max(connections, 0), Closed: closed, From: g.given.Version, To: g.given.Version,
+	})
+	return g, nil
+}
+
+// attach gives the new generation the loops, and what the old one knows of its backends.
+func (r *Reload) attach() {
+	old, g := r.old, r.next
+	g.process.began, g.process.loaded, g.process.reloads = old.process.began, time.Now(), old.process.reloads+1
+	g.runOn(old.listeners.Engine, old.traffic.Sessions)
+	r.eachPair(func(before, s *service) {
+		if _, ok := s.run.(drainable); ok && before.pool() != nil {
+			s.pool().Succeed(before.pool())
+		}
+	})
+}
+
+// eachPair calls fn for the services that have the same name in both generations.
+func (r *Reload) eachPair(fn func(old, next *service)) {
+	byName := make(map[string]*service)
+	for _, s := range r.old.services.list {
+		byName[s.conf.Name] = s
+	}
+	for _, s := range r.next.services.list {
+		if old := byName[s.conf.Name]; old != nil {
+			delete(byName, s.conf.Name)
+			fn(old, s)
+		}
+	}
+}
+
+// switchOver binds the new addresses, and then has the new generation take all new clients. It returns for how long the
+// loops stood still.
+func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Duration, err error) {
+	old, g, sockets := r.old, r.next, r.sockets()
+	defer old.services.hold()()
+	if err := sockets.Bind(); err != nil {
+		return 0, err
+	}
+	defer sockets.Finish()
+
+	old.duties.Cancel()
+	g.tunnels.Succeed(old.tunnels)
+	g.members.Succeed(old.members)
+	g.listeners.ServeWeb()
+	g.management.openCenters(g.services)
+	g.migration.prepare(before)
+	began := time.Now()
+	g.listeners.Engine.Park(func() {
+		g.lent.Exclusively(func() { r.retireRoutes(before, routes) })
+		r.eachPair(func(old, s *service) {
+			if heir, ok := s.ws.(session.Successor); ok {
+				heir.Succeed(old.ws)
+			}
+		})
+		o := g.frontOptions()
+		for _, w := range g.listeners.Workers {
+			w.Reconfigure(o)
+			g.configure(w)
+		}
+		sockets.Switch()
+		g.current.Store(g)
+	})
+	pause = time.Since(began)
+	g.listeners.Engine.SetMaxConns(g.cfg.Gateway.MaximumConnections)
+	return pause, nil
+}
+
+func (r *Reload) retireRoutes(before *state, routes *kept.Routes) {
+	for old, n := range routes.Numbers {
+		var successor *session.Route
+		if heir := routes.Route(n); heir != nil {
+			successor = &heir.Route
+		}
+		old.Retire(successor, &terms{before.Routes[n], before.Realms})
+	}
+	if bridge := r.old.listeners.Bridge; bridge != nil {
+		bridge.Retire(nil, nil)
+	}
+}
+
+// startServices stops what the old generation does on its own, and starts the same in the new one.
+func (r *Reload) startServices() {
+	old, g := r.old, r.next
+	old.drain.endPause()
+	old.services.stopIdle()
+	if old.acme != nil { // two managers would order the same certificates
+		old.closeACME()
+	}
+	g.startServices()
+	g.startDuties()
+}
+
+// switchViews shows operators the new generation, with the counts of the old one.
+func (r *Reload) switchViews(routes *kept.Routes) {
+	old, g := r.old, r.next
+	g.refusals.Resume(old.refusals.Keep(routes), routes)
+	g.balancers.Resume(old.balancers.Keep(routes), routes)
+	g.members.Table.ResumeSent(old.members.Table.KeepSent())
+	g.logins.Resume(old.logins.Keep(routes), routes)
+	views := g.views()
+	views.Metrics = append(slices.Clip(views.Metrics), metrics.Onward(metrics.Read(g.management.server.Sources()...), views.Metrics...))
+	g.management.server.Reconfigure(views)
+}
+
+// retireDelay is how long the old generation stays at least. A request that a loop has just lent to its HTTP server
+// would be dropped if that shut down before it has read the request.
+const retireDelay = time.Second
+
+// retire stops an old generation when its last client has left the wait queues and its last lent request has ended.
+func (g *Gateway) retire() {
+	ctx := g.lifetime.Ctx
+	for waiting := true; waiting && ctx.Err() == nil; waiting = !g.services.stopIdle() {
+		tasks.Pause(ctx, retireDelay)
+	}
+	for _, s := range g.services.list {
+		s.stop()
+	}
+	g.listeners.StopWeb(ctx)
+	g.discard()
+	g.current.Load().foldCounts(ctx)
+}
+
+// foldCounts adds what retired routes have counted to their successors.
+func (g *Gateway) foldCounts(ctx context.Context) {
+	for _, w := range g.traffic.Sessions {
+		onLoop(ctx, w, func() { session.FoldTallies(w) })
+	}
+	g.lent.Fold(g.refusals.RouteOf)
+}

@@ -1,0 +1,49 @@
+package gateway
+
+import (
+	"net/netip"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/internal/admin/record"
+	"github.com/kzfast/kzfast/internal/gateway/nethttp"
+	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/tasks"
+)
+
+// shared is what all generations of a gateway have in common, besides the engine and the cluster membership. It reaches
+// them only through current, so that the collector frees the others.
+type shared struct {
+	lifetime   *tasks.Group   // ends with Stop
+	panics     panics.Catcher // of whatever answers operators, probes and other members
+	report     *report.Reporter
+	lent       nethttp.Requests
+	management *management
+	current    atomic.Pointer[Gateway]
+}
+
+func newShared(o *Options) *shared {
+	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}}
+	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
+	return s
+}
+
+func (s *shared) reportSendTimeout(peer netip.AddrPort) {
+	s.current.Load().refusals.AddSendTimeout(peer)
+}
+
+// migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.
+func (s *shared) migrateLater(w *session.Worker, c session.Conversation) {
+	w.Loop.Post(ifOpen(w, c, func() { s.current.Load().migration.move(w, c) }))
+}
+
+// ifOpen returns a function that calls fn unless c has begun to close by then.
+func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
+	d := doom(w, c, nil)
+	return func() {
+		if _, open := d.state(w); open {
+			fn()
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package tunnels
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/reverse"
+)
+
+// Obstacle says which change from the previous generation needs a new process, or returns "".
+func (t *Tunnels) Obstacle(old *Tunnels) string {
+	for _, before := range old.outers {
+		if o := t.outerLike(before); o == nil || o.settings() != before.settings() {
+			return "the tunnels at " + before.conf.Place.String() + " have changed"
+		}
+	}
+	for _, before := range old.inners {
+		if in := t.innerLike(before); in == nil || in.settings() != before.settings() {
+			return "the tunnels to " + before.conf.Place.String() + " have changed"
+		}
+	}
+	return ""
+}
+
+func (t *Tunnels) outerLike(other *outer) *outer {
+	if i := slices.IndexFunc(t.outers, func(o *outer) bool { return o.conf.Place == other.conf.Place }); i >= 0 {
+		return t.outers[i]
+	}
+	return nil
+}
+
+func (t *Tunnels) innerLike(other *inner) *inner {
+	if i := slices.IndexFunc(t.inners, func(in *inner) bool { return in.conf.Place == other.conf.Place }); i >= 0 {
+		return t.inners[i]
+	}
+	return nil
+}
+
+// settings returns a text of all that a running [reverse.Outer] has been given.
+func (o *outer) settings() string {
+	text := settingsOf(o.conf)
+	for _, n := range o.names {
+		for _, other := range n.Alternatives {
+			text += fmt.Sprintf(" %q or %q", n.URI, other.Addr)
+		}
+	}
+	return text
+}
+
+// settings is like [outer.settings]. The dialer and the inlets can be exchanged.
+func (in *inner) settings() string { return settingsOf(in.conf) }
+
+func settingsOf(m *conf.Meeting) string {
+	text := fmt.Sprint(m.Inactivity, m.Roams, m.Retry, m.Spare)
+	for _, r := range m.Names {
+		text += fmt.Sprintf(" %q %d %v %q %t %v", r.Written, r.Port, r.Keys, r.From, r.Certificate, r.Timeout)
+	}
+	return text
+}
+
+// Succeed is Run for a generation that has a predecessor, whose tunnels go on as they are. There must be no Obstacle.
+func (t *Tunnels) Succeed(old *Tunnels) {
+	t.changed = old.changed
+	running := make(map[*reverse.OuterName]*reverse.OuterName)
+	for _, o := range t.outers {
+		before := old.outerLike(o)
+		if before == nil {
+			continue
+		}
+		for i, n := range before.names {
+			running[o.names[i]], t.names[n.Addr] = n, outerName{n, o}
+		}
+		o.Outer, o.names = before.Outer, before.names
+	}
+	for _, o := range t.outers {
+		if o.Outer != nil {
+			continue
+		}
+		for _, n := range o.names {
+			for i, other := range n.Alternatives {
+				if live := running[other]; live != nil {
+					n.Alternatives[i] = live
+				}
+			}
+		}
+	}
+	for _, in := range t.inners {
+		if before := old.innerLike(in); before != nil {
+			in.Inner, in.current, in.started = before.Inner, before.current, true
+		}
+	}
+	t.Run(t.Listeners.Engine)
+}

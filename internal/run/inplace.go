@@ -1,0 +1,130 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/setup/check"
+)
+
+// A prepared is a generation that has been built from the files on disk, or why there is none.
+type prepared struct {
+	reload   *gateway.Reload
+	cfg      *conf.Config
+	files    conf.Files // what was read
+	warnings string
+	err      error
+}
+
+// inPlace serves a request within the process. If the change needs a new process, it changes nothing and says why.
+func (r *reloader) inPlace(ctx context.Context, q request, v *api.Reload) (obstacle string, err error) {
+	p := r.prepareWithin(ctx, q.dryRun)
+	if p.files != nil && !q.dryRun {
+		r.try(p.files)
+	}
+	if p.err != nil {
+		return "", p.err
+	}
+	if obstacle = p.reload.Obstacle(); obstacle != "" || q.dryRun {
+		defer p.reload.Discard()
+		if obstacle == "" {
+			v.Forecast, err = p.reload.Foresee(ctx)
+		}
+		return obstacle, err
+	}
+	next, err := p.reload.Commit(q.number)
+	if err != nil {
+		return "", err
+	}
+	lastWords(p.warnings)
+	r.use(next, p.cfg, false)
+	return "", nil
+}
+
+// prepareWithin is prepare that gives up on files or name servers that do not answer.
+func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
+	result, abandoned := make(chan prepared), make(chan struct{})
+	defer close(abandoned)
+	g := r.gateway
+	go func() {
+		var p prepared
+		p.err = r.panics.Run("reload", func() error { return r.prepare(g, dryRun, &p) })
+		select {
+		case result <- p:
+		case <-abandoned:
+			if p.reload != nil {
+				p.reload.Discard()
+			}
+		}
+	}()
+	select {
+	case p := <-result:
+		return p
+	case <-ctx.Done():
+		return prepared{err: errStopping}
+	case <-time.After(rehearsalTime):
+		return prepared{err: fmt.Errorf("the configuration was not loaded within %v; look for a file or name server that does not answer", rehearsalTime)}
+	}
+}
+
+// prepare reads the configuration, and builds the successor of g.
+func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err error) {
+	reading := r.options.Reading
+	reading.Files = make(conf.Files)
+	p.cfg, p.warnings = load(r.options.Config, reading)
+	p.files = reading.Files
+	log, access := slog.New(slog.DiscardHandler), (*slog.Logger)(nil)
+	if p.cfg != nil && !dryRun {
+		log = r.log
+		if access, err = openAccessLog(r.logs, p.cfg); err != nil {
+			return err
+		}
+	}
+	if p.cfg != nil {
+		if p.reload, err = g.Prepare(p.cfg, log, access); err == nil {
+			return nil
+		}
+	}
+	return faulty(faultsOf(r.options.Config, reading, err))
+}
+
+// load reads a configuration, and returns its diagnostics as text. It returns nil for one with errors.
+func load(file string, o conf.Options) (*conf.Config, string) {
+	cfg, faults := check.Load(file, o)
+	var said strings.Builder
+	for _, d := range faults {
+		fmt.Fprintln(&said, d)
+	}
+	if cfg != nil && cfg.Skipped > 0 {
+		fmt.Fprintf(&said, "%s: %d element(s) without effect, as said above\n", file, cfg.Skipped)
+	}
+	return cfg, said.String()
+}
+
+// faultsOf returns what 'kzfast check' says of a configuration that gives no gateway, and err if check finds nothing.
+func faultsOf(file string, o conf.Options, err error) string {
+	var faults strings.Builder
+	if check.Report(&faults, []string{file}, o, true) {
+		fmt.Fprintln(&faults, err)
+	}
+	return faults.String()
+}
+
+// openAccessLog returns nil if cfg wants none.
+func openAccessLog(log *logs.Log, cfg *conf.Config) (*slog.Logger, error) {
+	if cfg.Gateway.AccessLog == "" {
+		return nil, nil
+	}
+	return log.Access(cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON)
+}
+
+// errNoExec is why a system without upgrades refuses a reload that needs one.
+var errNoExec = errors.New("that needs a new process, which only Linux can start without closing connections; drain the member and restart it")
