@@ -110,6 +110,7 @@ func (m *Member) WantNoAlarm(t *testing.T, name string) {
 
 // Says runs a command of kzfast whatever its exit status is.
 func (m *Member) Says(args ...string) string {
+	m.beforeCommand(args)
 	out, _ := exec.Command(Kzfast(m.F.T), append(args, "--config", filepath.Join(m.F.Dir, m.Name+".xml"))...).Output()
 	return string(out)
 }

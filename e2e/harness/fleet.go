@@ -226,7 +226,7 @@ func (m *Member) Launch() {
 func (m *Member) Runs() string {
 	switch program := cmp.Or(m.Program, m.F.Spec.Program); {
 	case program == "":
-		return Kzfast(m.F.T)
+		return m.ownLink()
 	case !filepath.IsAbs(program):
 		return filepath.Join(m.F.Dir, program)
 	default:

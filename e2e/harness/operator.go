@@ -127,6 +127,7 @@ func (f *Fleet) SendsTo(m *Member, members ...*Member) {
 // Operate has a program ask the member, and answers what it prints.
 func (m *Member) Operate(program string, args ...string) string {
 	m.F.T.Helper()
+	m.beforeCommand(args)
 	args = append(args, "--format", "json", "--config", filepath.Join(m.F.Dir, m.Name+".xml"))
 	return Output(m.F.T, exec.Command(program, args...))
 }
@@ -310,11 +311,12 @@ func (m *Member) Upgrade(from, to string) {
 
 // Try runs a command of kzfast against m, and returns all that it prints.
 func (m *Member) Try(args ...string) (string, error) {
+	m.beforeCommand(args)
 	out, err := exec.Command(Kzfast(m.F.T), append(args, "--config", filepath.Join(m.F.Dir, m.Name+".xml"))...).CombinedOutput()
 	return string(out), err
 }
 
-// Reload has a member replace its image, and waits until the new one goes on.
+// Reload has a member reload, and waits until it has.
 func (m *Member) Reload() {
 	m.F.T.Helper()
 	at := m.Mark()

@@ -269,6 +269,7 @@ func (c *firstAnswer) Read(p []byte) (int, error) {
 // Command runs kzfast with the member's configuration.
 func (m *Member) Command(args ...string) string {
 	m.F.T.Helper()
+	m.beforeCommand(args)
 	args = append(args, "--config", filepath.Join(m.F.Dir, m.Name+".xml"))
 	return Output(m.F.T, exec.Command(Kzfast(m.F.T), args...))
 }

@@ -75,7 +75,7 @@ func (d *drain) evict(ctx context.Context, b backEnd, until time.Time) {
 	}
 	left := b.connections()
 	if left > 0 {
-		d.services.closeThose(wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Conversation) bool { return b.serves(c) })
+		session.CloseThose(d.services.traffic.Sessions, wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Conversation) bool { return b.serves(c) })
 	}
 	d.log.Info("back end left by its clients", "service", b.service.conf.Name, "backend", b.uri(), "closed", left)
 }

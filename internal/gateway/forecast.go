@@ -184,7 +184,7 @@ func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell 
 	if p.next == nil {
 		return &serviceGone
 	}
-	return judge(w, c, p.review, p.service.continues())
+	return verdictOn(w, c, p.review, p.service.continues())
 }
 
 // inUpgrade is inPlace for a new process.

@@ -85,7 +85,7 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 	}
 	why := &serviceGone
 	if s.route != nil {
-		why = judge(w, c, s.review, s.continues)
+		why = verdictOn(w, c, s.review, s.continues)
 	}
 	switch {
 	case why != nil:
@@ -96,9 +96,9 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 	}
 }
 
-// judge returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
+// verdictOn returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
 // continues says whether its service takes over conversations. A reload and its dry run both decide by it.
-func judge(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
+func verdictOn(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
 	switch {
 	case session.IsRequest(c):
 		return v.ofRequest(front.UserOf(w, c))

@@ -99,19 +99,10 @@ func (l *services) halt(name string, halted bool) error {
 
 // closeOf ends the conversations that a service has now.
 func (l *services) closeOf(s *service) {
-	l.closeThose(wsproto.CodeGoingAway, func(w *session.Worker, c session.Conversation) bool {
+	session.CloseThose(l.traffic.Sessions, wsproto.CodeGoingAway, func(w *session.Worker, c session.Conversation) bool {
 		a, open := w.About(c)
 		return open && l.traffic.ServiceOf[a.Route.Latest()] == s.conf
 	})
-}
-
-// closeThose ends conversations, some at a time so that no loop is held up.
-func (l *services) closeThose(code wsproto.Code, which func(*session.Worker, session.Conversation) bool) {
-	for _, w := range l.traffic.Sessions {
-		w.Loop.Post(func() {
-			w.CloseAll(slices.DeleteFunc(w.List(nil), func(c session.Conversation) bool { return !which(w, c) }), minSlice, code)
-		})
-	}
 }
 
 // stopIdle stops the services of a retired generation for whose backends no client waits, and reports whether that is all.

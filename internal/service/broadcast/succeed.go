@@ -87,6 +87,7 @@ func (c *connector) succeed(old *Service) source {
 		before.s, before.backEnds, before.known, before.lease = c.s, c.backEnds, i+1, c.lease
 		before.lease.AcquireAt(c.s.pool.Lookup(c.backEnds[i].URI, before.ch.RemoteAddr()))
 		before.lease.Restored()
+		session.Rehome(before.ch, before, c.backEnds[i].WebSocket)
 		return before
 	}
 	return c
