@@ -13,8 +13,8 @@ func (g *Gateway) moved() {
 	}
 }
 
-// started describes the executable of this process, or is nil if that is not known.
-var started = func() os.FileInfo {
+// runningProgram describes the executable of this process, or is nil if that is not known.
+var runningProgram = func() os.FileInfo {
 	info, err := os.Stat("/proc/self/exe")
 	if err != nil {
 		info, _ = statProgram()
@@ -34,5 +34,5 @@ func statProgram() (os.FileInfo, error) {
 // running one can still reload.
 func ProgramChanged() bool {
 	next, err := statProgram()
-	return err == nil && started != nil && !os.SameFile(next, started)
+	return err == nil && runningProgram != nil && !os.SameFile(next, runningProgram)
 }

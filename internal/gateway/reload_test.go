@@ -313,7 +313,7 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 	start(t, serviceXML("backend", "echo", "ws://"+backend+"/", ""))
 	to := "<connect>ws://" + backend + "/</connect>"
 	config := serviceXML("echo", "echo", "ws://"+at+"/echo", "") + serviceXML("proxy", "proxy", "ws://"+at+"/proxy", to) +
-		serviceXML("feed", "broadcast", "ws://"+at+"/feed", to) + serviceXML("web", "http.proxy", "http://"+at+"/web", "<connect>http://"+backend+"/</connect>") +
+		serviceXML("feed", "broadcast", "ws://"+at+"/feed", to) + serviceXML("web", "http.proxy", "http://"+at+"/web/", "<connect>http://"+backend+"/</connect>") +
 		serviceXML("udp", "echo", "udp://"+localAddr(t), "") +
 		balanced("127.0.0.1", freeport.New(t), "balanced") + clusterOf("127.0.0.1", freeport.New(t), "", "127.0.0.1:9")
 	g := startReloading(t, config)
@@ -340,7 +340,7 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 		return runtime.NumGoroutine(), openFiles(t)
 	}
 	var check []func()
-	for _, path := range []string{"/echo", "/proxy", "/web"} {
+	for _, path := range []string{"/echo", "/proxy", "/web/"} {
 		c := mustEcho(t, "127.0.0.1", "ws://"+at+path)
 		check = append(check, func() { echoes(t, c, path) })
 	}
