@@ -299,7 +299,7 @@ func TestChangesThatNeedANewProcessAreNamed(t *testing.T) {
 	}
 }
 
-func openFiles(t *testing.T) int {
+func countFiles(t *testing.T) int {
 	list, err := os.ReadDir("/dev/fd")
 	if err != nil {
 		t.Skip("no /dev/fd to count open files by")
@@ -337,7 +337,7 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 			}
 			return true
 		})
-		return runtime.NumGoroutine(), openFiles(t)
+		return runtime.NumGoroutine(), countFiles(t)
 	}
 	var check []func()
 	for _, path := range []string{"/echo", "/proxy", "/web/"} {
@@ -347,7 +347,7 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 	goroutines, files := reloadAndWait(1)
 	reloadAndWait(50)
 	eventually(t, "goroutines and files are as after the first reload", func() bool {
-		return runtime.NumGoroutine() <= goroutines && openFiles(t) <= files
+		return runtime.NumGoroutine() <= goroutines && countFiles(t) <= files
 	})
 	for _, stillEchoes := range check {
 		stillEchoes()
