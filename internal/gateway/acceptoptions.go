@@ -15,7 +15,7 @@ import (
 
 // routeFor is the one route of an accept URI of a service, on however many
 // sockets. When several services have the URI, its target is the first's.
-func (g *Gateway) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error) {
+func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error) {
 	s := g.services.byConf[c]
 	if r := s.byAccept[a]; r != nil {
 		return r, nil
@@ -34,7 +34,7 @@ func (g *Gateway) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error
 	return r, nil
 }
 
-func (g *Gateway) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error) {
+func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error) {
 	c := s.conf
 	o := c.AcceptOptions
 	r := &front.Route{

@@ -59,7 +59,7 @@ func (g *Gateway) doctor() *doctor {
 
 // failingBackEnds has the answers of web servers counted first.
 func (g *Gateway) failingBackEnds(now time.Time) []api.Trouble {
-	if g.proxies() > 0 {
+	if proxies(g.cfg) > 0 {
 		g.traffic.Take()
 	}
 	return g.backEnds.Troubles(now)

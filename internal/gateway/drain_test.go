@@ -153,7 +153,7 @@ func TestStopTimeCountsFromTheDrain(t *testing.T) {
 	at := freeport.At(t, ip)
 	g, log := started(t, echoAt("echo", "ws://"+at+"/echo", ""))
 	g.Drain(t.Context())
-	g.bulletin.stopping = g.bulletin.stopping.Add(-time.Minute)
+	g.bulletin.Stopping = g.bulletin.Stopping.Add(-time.Minute)
 	stopGateway(t, g)
 	if !strings.Contains(log.String(), "Stopped server successfully in 60.") {
 		t.Errorf("the time of the stop does not count from the drain:\n%s", log)

@@ -73,10 +73,10 @@ func (o *Outlook) successor(service, accept string) (next *ServiceOutlook) {
 
 // Foresee tells what happens to whom if g hands over to a gateway with this outlook.
 func (g *Gateway) Foresee(ctx context.Context, next *Outlook) (*api.Forecast, error) {
-	return g.foresee(ctx, next, api.Exec)
+	return foresee(ctx, g, next, api.Exec)
 }
 
-func (g *Gateway) foresee(ctx context.Context, next *Outlook, method api.ReloadMethod) (*api.Forecast, error) {
+func foresee(ctx context.Context, g *Gateway, next *Outlook, method api.ReloadMethod) (*api.Forecast, error) {
 	now := g.Outlook()
 	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
 	number := make(map[string]int) // of services, by name
@@ -93,7 +93,7 @@ func (g *Gateway) foresee(ctx context.Context, next *Outlook, method api.ReloadM
 			f.Services = append(f.Services, api.ServiceForecast{Name: s.Name, Type: s.Type, Change: "new"})
 		}
 	}
-	outcomes, err := g.predict(ctx, next, now.Realms, method)
+	outcomes, err := predict(ctx, g, next, now.Realms, method)
 	for _, o := range slices.SortedFunc(maps.Keys(outcomes), func(a, b outcome) int { return strings.Compare(a.why.reason, b.why.reason) }) {
 		count(&f.Services[number[o.service]], o.why, outcomes[o])
 	}
@@ -114,7 +114,7 @@ type prospect struct {
 }
 
 // predict counts the outcomes of all conversations and requests, without holding up any loop.
-func (g *Gateway) predict(ctx context.Context, next *Outlook, realms map[string]*keptRealm, method api.ReloadMethod) (map[outcome]int, error) {
+func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*keptRealm, method api.ReloadMethod) (map[outcome]int, error) {
 	prospects := make(map[*session.Route]*prospect)
 	for _, s := range g.services.list {
 		for _, r := range s.routes {

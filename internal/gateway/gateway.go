@@ -11,7 +11,6 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
 
 	"github.com/kzfast/kzfast/cluster"
@@ -23,6 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/balancers"
+	"github.com/kzfast/kzfast/internal/gateway/bulletin"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
@@ -64,13 +64,12 @@ type Gateway struct {
 	duties *tasks.Group // of the running generation; they end when the next takes over
 	tasks  *tasks.Group // for its clients; they end when the last has gone
 
-	bulletin *bulletin
+	bulletin *bulletin.Bulletin
 	process  process
 
 	stores    *trust.Stores
 	dial      *dial.Dialer
 	logins    *login.Logins
-	operators access.Users  // nil: none has a password
 	acme      *acme.Manager // obtains certificates; nil without
 	members   *members.Members
 	traffic   *traffic.Traffic
@@ -104,7 +103,7 @@ func New(cfg *conf.Config, o Options) (*Gateway, error) {
 func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, error) {
 	g := &Gateway{cfg: cfg, log: o.Logger, given: o, duties: tasks.New(), tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
 	g.migration = &migration{g: g}
-	if err := g.build(previous); err != nil {
+	if err := (builder{g}).build(previous); err != nil {
 		g.discard()
 		return nil, err
 	}
@@ -134,7 +133,10 @@ func (g *Gateway) closeACME() {
 	<-ctx.Done()
 }
 
-func (g *Gateway) build(previous *Gateway) (err error) {
+// A builder makes the parts of a generation.
+type builder struct{ *Gateway }
+
+func (g builder) build(previous *Gateway) (err error) {
 	var secret []byte
 	g.process = process{version: g.given.Version, cfg: g.cfg, loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
 	if previous != nil {
@@ -144,11 +146,11 @@ func (g *Gateway) build(previous *Gateway) (err error) {
 		}
 	} else {
 		g.shared = newShared(&g.given)
-		g.current.Store(g)
+		g.current.Store(g.Gateway)
 		if secret, err = g.inherit(); err != nil {
 			return err
 		}
-		g.management = newManagement(g)
+		g.management = newManagement(g.Gateway)
 	}
 	if err = g.buildSubjects(secret, previous); err != nil {
 		return err
@@ -173,12 +175,12 @@ func (g *Gateway) build(previous *Gateway) (err error) {
 	if g.cfg.Gateway.Operators.Profiles && runtime.MemProfileRate == 0 {
 		runtime.MemProfileRate = 512 << 10 // a process without profiles has switched it off
 	}
-	g.operators, err = g.logins.NewOperators(g.cfg)
+	g.logins.Operators, err = g.logins.NewOperators(g.cfg)
 	return err
 }
 
 // inherit reads what a reload has left, and returns the secret of this process.
-func (g *Gateway) inherit() (secret []byte, err error) {
+func (g builder) inherit() (secret []byte, err error) {
 	if g.given.Before != nil {
 		if g.before, err = readWhole(g.given.Before, g.given.Version, &g.panics); err != nil {
 			return nil, err
@@ -200,7 +202,7 @@ func (g *Gateway) inherit() (secret []byte, err error) {
 }
 
 // buildSubjects makes all subjects, and tells them of each other.
-func (g *Gateway) buildSubjects(secret []byte, previous *Gateway) (err error) {
+func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Client: nethttp.ClientOf}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
 	g.logins.Lifetime = g.lifetime.Ctx
@@ -247,14 +249,14 @@ func (g *Gateway) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	}); err != nil {
 		return err
 	}
-	g.services = newServices(g)
+	g.services = newServices(g.Gateway)
 	g.members.Own.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
 	g.drain = &drain{
 		cfg: &g.cfg.Gateway, log: g.log, tasks: g.duties, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
 		lent: &g.lent,
 	}
-	g.bulletin = &bulletin{cfg: g.cfg, report: g.report, member: g.members.ID}
+	g.bulletin = bulletin.New(g.cfg, g.report, g.members.ID)
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
 		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, Sent: g.members.Reach.SentTo, Refused: g.members.Refused, Health: g.services.health,
@@ -279,7 +281,7 @@ func (g *Gateway) verifyTunnels(member string) {
 }
 
 // buildACME makes what obtains certificates, and the folders that it will put them in.
-func (g *Gateway) buildACME() error {
+func (g builder) buildACME() error {
 	o, found := check.Obtaining(g.cfg)
 	if err := check.Failure(found); err != nil || o == nil {
 		return err

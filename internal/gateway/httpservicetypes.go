@@ -3,12 +3,14 @@ package gateway
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/url"
 	"os"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
@@ -32,7 +34,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c),
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout,
-		KeepAliveConnections: cmp.Or(c.ConnectOptions.KeepaliveConnections, idleConnections(readUsage().filesLimit, g.proxies())),
+		KeepAliveConnections: cmp.Or(c.ConnectOptions.KeepaliveConnections, idleConnections(readUsage().filesLimit, proxies(g.cfg))),
 		Logger:               g.log.With("service", c.Name),
 	}
 	if !g.cfg.Own {
@@ -79,8 +81,8 @@ func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err
 func idleConnections(files, proxies int) int { return min(200, max(files/20/proxies, 2)) }
 
 // proxies counts the services of type http.proxy.
-func (g *Gateway) proxies() (n int) {
-	for _, s := range g.cfg.Services {
+func proxies(cfg *conf.Config) (n int) {
+	for _, s := range cfg.Services {
 		if s.Type == "http.proxy" {
 			n++
 		}
@@ -157,3 +159,19 @@ func makeDirectory(g *Gateway, s *service) error {
 // mostInMemory is how many bytes of files a gateway keeps in memory, if its memory limit does not
 // ask for less.
 const mostInMemory = 64 << 20
+
+// buildBridge makes the route of the bridge pages, `/?.kr=NAME` on every authority
+// (protocol.md §1.9), from a directory. 'kzfast init' makes one.
+func (g builder) buildBridge() (*front.Route, error) {
+	dir := g.cfg.Gateway.BridgeDirectory
+	if dir == "" {
+		return nil, nil
+	}
+	h, err := directory.New(directory.Options{Dir: dir, MIME: map[string]string{"html": "text/html"}})
+	if err != nil {
+		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
+	}
+	r := &front.Route{Route: session.Route{Name: "bridge", Path: "/"}, HTTP: true, Origins: &origin.Policy{Open: true}}
+	g.pages.Handlers[r], g.traffic.ServiceOf[&r.Route] = nethttp.Bridge(h), nil
+	return r, nil
+}

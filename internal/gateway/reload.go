@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/kept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -64,7 +65,7 @@ func (r *Reload) Obstacle() string {
 			return setting.name + " has changed"
 		}
 	}
-	return cmp.Or(r.next.members.Obstacle(r.old.members), r.next.tunnels.Obstacle(r.old.tunnels), r.sockets().Obstacle())
+	return cmp.Or(members.Obstacle(r.old.members, r.next.members), r.next.tunnels.Obstacle(r.old.tunnels), r.sockets().Obstacle())
 }
 
 func (r *Reload) sockets() *accept.Succession {
@@ -78,7 +79,7 @@ func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
 	if err := cmp.Or(r.old.CutOff(next), r.old.CheckAddresses(next)); err != nil {
 		return nil, err
 	}
-	return r.old.foresee(ctx, next, api.InPlace)
+	return foresee(ctx, r.old, next, api.InPlace)
 }
 
 // Commit puts the new generation into service, and returns it when the conversations have moved. If it fails, nothing has
@@ -111,7 +112,7 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	closed := g.migration.run()
 	g.drain.resume(orders.Drain)
 	g.drain.emptyOn(orders.BackEnds)
-	g.lifetime.Go(old.retire)
+	g.lifetime.Go(func() { retire(old) })
 
 	for _, n := range closed {
 		connections -= n
@@ -160,7 +161,7 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 
 	old.duties.Cancel()
 	g.tunnels.Succeed(old.tunnels)
-	g.members.Succeed(old.members)
+	members.Succeed(old.members, g.members)
 	g.listeners.ServeWeb()
 	g.management.openCenters(g.services)
 	g.migration.prepare(before)
@@ -227,7 +228,7 @@ func (r *Reload) switchViews(routes *kept.Routes) {
 const retireDelay = time.Second
 
 // retire stops an old generation when its last client has left the wait queues and its last lent request has ended.
-func (g *Gateway) retire() {
+func retire(g *Gateway) {
 	ctx := g.lifetime.Ctx
 	for waiting := true; waiting && ctx.Err() == nil; waiting = !g.services.stopIdle() {
 		tasks.Pause(ctx, retireDelay)
@@ -237,11 +238,11 @@ func (g *Gateway) retire() {
 	}
 	g.listeners.StopWeb(ctx)
 	g.discard()
-	g.current.Load().foldCounts(ctx)
+	foldCounts(ctx, g.current.Load())
 }
 
 // foldCounts adds what retired routes have counted to their successors.
-func (g *Gateway) foldCounts(ctx context.Context) {
+func foldCounts(ctx context.Context, g *Gateway) {
 	for _, w := range g.traffic.Sessions {
 		onLoop(ctx, w, func() { session.FoldTallies(w) })
 	}

@@ -197,7 +197,7 @@ func makeBroadcast(g *Gateway, s *service) error {
 }
 
 // buildServices makes every service of the configuration.
-func (g *Gateway) buildServices() error {
+func (g builder) buildServices() error {
 	for _, c := range g.cfg.Services {
 		if c.Tolerated != "" {
 			continue // the findings of the configuration say it
@@ -210,7 +210,7 @@ func (g *Gateway) buildServices() error {
 		case mk == nil:
 			return fmt.Errorf("%s: service %q: type %q is not served", c.Pos, c.Name, c.Type)
 		default:
-			if err := mk(g, s); err != nil {
+			if err := mk(g.Gateway, s); err != nil {
 				return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
 			}
 		}

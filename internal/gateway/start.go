@@ -42,8 +42,8 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	}
 	g.startServices()
 	g.disown()
-	g.bulletin.bound("bound")
-	g.bulletin.started(g.process.loaded)
+	g.bulletin.Bound("bound")
+	g.bulletin.Started(g.process.loaded)
 	g.members.Listing.Print()
 	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
 		g.lifetime.Go(func() { clients.Run(ctx, all) })

@@ -17,7 +17,7 @@ import (
 // timeout of zero that is all Drain does. It returns when nothing is left, lastFlush after the timeout, or with ctx. Stop
 // cuts what is left then.
 func (g *Gateway) Drain(ctx context.Context) {
-	g.bulletin.stops()
+	g.bulletin.Stops()
 	d := g.drain
 	d.endPause()
 	d.withdraw()
@@ -27,7 +27,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 		d.linger(ctx)
 	}
 	d.refuseNew(ctx)
-	g.bulletin.stopsServices()
+	g.bulletin.StopsServices()
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)
 	if d.sendAway(ctx, deadline, d.hasOnlyRequests); time.Now().Before(deadline) {
@@ -49,12 +49,12 @@ func (g *Gateway) Addrs() []string { return g.listeners.Addrs() }
 // Stop ends everything at once: listeners, sessions, membership. It returns
 // when nothing of the gateway runs any more, or with ctx.
 func (g *Gateway) Stop(ctx context.Context) error {
-	if g.bulletin.stopping.IsZero() {
-		g.bulletin.stops()
-		g.bulletin.stopsServices()
+	if g.bulletin.Stopping.IsZero() {
+		g.bulletin.Stops()
+		g.bulletin.StopsServices()
 	}
 	err := g.stop(ctx)
-	g.bulletin.stopped()
+	g.bulletin.Stopped()
 	return err
 }
 
@@ -80,8 +80,8 @@ func (g *Gateway) stop(ctx context.Context) error {
 	if e := g.listeners.Engine; e != nil {
 		errs = append(errs, e.Stop(ctx))
 	}
-	if !g.bulletin.stopping.IsZero() {
-		g.bulletin.stoppedServices()
+	if !g.bulletin.Stopping.IsZero() {
+		g.bulletin.StoppedServices()
 	}
 	if g.members.Joined != nil {
 		g.members.Leave(ctx)

@@ -78,7 +78,7 @@ func (s *Succession) Bind() error {
 		if k.shut = k.raw != nil && k.raw.Unbound.Load(); k.shut || s.kept[k] != nil {
 			continue
 		}
-		switch err := to.bind(k, replaced); {
+		switch err := k.bind(to, replaced); {
 		case err == nil:
 			s.bound = append(s.bound, k)
 		case k.optional(err):
@@ -91,7 +91,7 @@ func (s *Succession) Bind() error {
 	return nil
 }
 
-func (ls *Listeners) bind(k *socket, replaces []*engine.Listener) (err error) {
+func (k *socket) bind(ls *Listeners, replaces []*engine.Listener) (err error) {
 	switch {
 	case k.udp:
 		k.datagrams, err = datagrams.Listen(ls.datagramOptions(k))

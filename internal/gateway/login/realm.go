@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/failover"
 	"github.com/kzfast/kzfast/internal/front"
@@ -30,8 +31,9 @@ type Logins struct {
 	stores *trust.Stores
 	chain  func(front.Client) []*x509.Certificate // the certificate that a client has shown, see CertificateOn
 
-	Clients  *logincache.Clients // of all members; nil if none is known
-	Lifetime context.Context     // of checks, which may outlast their generation
+	Clients   *logincache.Clients // of all members; nil if none is known
+	Operators access.Users        // nil: none has a password
+	Lifetime  context.Context     // of checks, which may outlast their generation
 
 	realms map[*conf.Realm]*realm // that protect a service
 	guards []*guard

@@ -142,7 +142,7 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 		return m.joinFault(c.Pos, err)
 	}
 	self := m.Joined.Self()
-	m.watchCluster()
+	watchCluster(m)
 	if kept != nil {
 		m.Listing.members(m.Joined.Members())
 		m.Resume(*kept, nil)
@@ -154,7 +154,7 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 }
 
 // watchCluster starts what a generation does about the cluster that it has joined.
-func (m *Members) watchCluster() {
+func watchCluster(m *Members) {
 	if m.Joined.Open() && !m.Config.Cluster.Insecure {
 		m.claims = &claims{log: m.Log, self: m.Joined.Self().Addr.Addr(), found: m.Joined.Found, others: m.others}
 		m.Tasks.Go(m.settle)

@@ -19,8 +19,8 @@ func (r *eventRelay) deliver(e cluster.Event) {
 	r.to.onEvent(e)
 }
 
-// Obstacle says which change from the previous generation needs a new process, or returns "".
-func (m *Members) Obstacle(old *Members) string {
+// Obstacle says which change from old to m needs a new process, or returns "".
+func Obstacle(old, m *Members) string {
 	before, now := old.Config.Cluster, m.Config.Cluster
 	membership := func(o cluster.Options) cluster.Options {
 		o.Logger, o.Events, o.Before = nil, nil, nil
@@ -35,9 +35,9 @@ func (m *Members) Obstacle(old *Members) string {
 	return ""
 }
 
-// Succeed takes the membership over from the previous generation, which tells the others nothing from now on. They see
+// Succeed has m take the membership over from old, which tells the others nothing from now on. They see
 // no member come or go.
-func (m *Members) Succeed(old *Members) {
+func Succeed(old, m *Members) {
 	m.Own.succeed(old.Own)
 	defer m.Own.FillTable()
 	if m.Joined == nil {
@@ -48,7 +48,7 @@ func (m *Members) Succeed(old *Members) {
 	defer m.relay.mu.Unlock()
 	m.relay.to = m
 	close(m.settled)
-	m.watchCluster()
+	watchCluster(m)
 	m.Resume(old.Keep(nil), nil)
 	m.mu.Lock()
 	defer m.mu.Unlock()

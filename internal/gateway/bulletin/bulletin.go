@@ -1,4 +1,5 @@
-package gateway
+// Package bulletin writes the lines that operators of KAAZING Gateway know of its start and stop.
+package bulletin
 
 import (
 	"slices"
@@ -9,18 +10,23 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 )
 
-// A bulletin writes the lines that operators of KAAZING Gateway know of its start and stop.
-type bulletin struct {
+// A Bulletin writes them for one configuration.
+type Bulletin struct {
 	cfg      *conf.Config
 	report   *report.Reporter
 	member   string
-	stopping time.Time // when the stop began
+	Stopping time.Time // when the stop began; zero before
+}
+
+// New returns the bulletin of a member.
+func New(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
+	return &Bulletin{cfg: cfg, report: r, member: member}
 }
 
 const reportTime = "2006-01-02 15:04:05"
 
-// started prints what is served.
-func (b *bulletin) started(began time.Time) {
+// Started prints what is served.
+func (b *Bulletin) Started(began time.Time) {
 	b.report.Mark("server.starting", "Starting server")
 	if lines := b.accepts(true); len(lines) > 0 {
 		b.report.Say("Starting services")
@@ -32,37 +38,38 @@ func (b *bulletin) started(began time.Time) {
 	b.report.Mark("server.started", "Started server successfully in %.3f secs at %s", time.Since(began).Seconds(), began.Format(reportTime))
 }
 
-// stops begins the lines of the stop; its time counts from here.
-func (b *bulletin) stops() {
-	b.stopping = time.Now()
+// Stops begins the lines of the stop; its time counts from here.
+func (b *Bulletin) Stops() {
+	b.Stopping = time.Now()
 	b.report.Mark("server.stopping", "Stopping server")
 }
 
-// stopsServices prints what takes no new sessions any more.
-func (b *bulletin) stopsServices() {
+// StopsServices prints what takes no new sessions any more.
+func (b *Bulletin) StopsServices() {
 	if lines := b.accepts(false); len(lines) > 0 {
 		b.report.Say("Stopping services")
 		for _, l := range lines {
 			b.report.Say("  %s", l)
 		}
 	}
-	b.bound("unbound")
+	b.Bound("unbound")
 }
 
-// stoppedServices tells that no session is left.
-func (b *bulletin) stoppedServices() {
+// StoppedServices tells that no session is left.
+func (b *Bulletin) StoppedServices() {
 	if len(b.accepts(false)) > 0 {
 		b.report.Say("Stopped services")
 	}
 }
 
-func (b *bulletin) stopped() {
-	b.report.Mark("server.stopped", "Stopped server successfully in %.3f secs at %s", time.Since(b.stopping).Seconds(), b.stopping.Format(reportTime))
+// Stopped ends the lines of the stop.
+func (b *Bulletin) Stopped() {
+	b.report.Mark("server.stopped", "Stopped server successfully in %.3f secs at %s", time.Since(b.Stopping).Seconds(), b.Stopping.Format(reportTime))
 }
 
 // accepts lists the accept URIs, sorted, each with its socket when a bind
 // option of its own scheme, or a transport, moves it, or with its meeting place.
-func (b *bulletin) accepts(binds bool) []string {
+func (b *Bulletin) accepts(binds bool) []string {
 	var lines []string
 	places := b.places()
 	for _, s := range b.cfg.Services {
@@ -89,7 +96,7 @@ func (b *bulletin) accepts(binds bool) []string {
 }
 
 // places has the meeting places of reversed accepts, by their pipes.
-func (b *bulletin) places() map[string]string {
+func (b *Bulletin) places() map[string]string {
 	places := make(map[string]string)
 	for _, m := range b.cfg.Meetings {
 		for _, r := range m.Names {
@@ -99,8 +106,8 @@ func (b *bulletin) places() map[string]string {
 	return places
 }
 
-// bound prints one line per balance URI of each balanced service.
-func (b *bulletin) bound(state string) {
+// Bound prints one line per balance URI of each balanced service.
+func (b *Bulletin) Bound(state string) {
 	for _, s := range b.cfg.Services {
 		if s.Tolerated != "" {
 			continue
