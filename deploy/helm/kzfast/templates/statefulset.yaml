@@ -36,6 +36,9 @@ spec:
         runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
+        {{- with .Values.sysctls }}
+        sysctls: {{- toYaml . | nindent 10 }}
+        {{- end }}
       containers:
         - name: kzfast
           image: {{ include "kzfast.image" . }}
