@@ -137,16 +137,18 @@ func TestMemoryPerClient(t *testing.T) {
 	for name, kind := range map[string]memory.Client{"plain": {}, "TLS": {TLS: true}, "proxied": {Proxied: true}} {
 		t.Run(name, func(t *testing.T) {
 			group := newControlGroup(t, 4<<30)
-			backend := harness.NewServer(t, harness.FreeNetwork(t)+".240", harness.TCPEcho)
+			backend := silentBackend(t)
 			m, dial := startInGroup(t, group, kind.TLS, func(m *harness.Member) []harness.ServiceElement {
-				return []harness.ServiceElement{{Name: "proxy", Type: "proxy", Accepts: []string{m.URI() + "-proxy"}, Connects: []string{"tcp://" + backend.Addr}}}
+				return []harness.ServiceElement{{Name: "proxy", Type: "proxy", Accepts: []string{m.URI() + "-proxy"}, Connects: []string{"tcp://" + backend}}}
 			})
 			uri, half := m.URI(), *memoryClients/2
 			if kind.Proxied {
 				uri += "-proxy"
 			}
+			var added int64
 			add := func() (process, kernel int64) {
-				clients, _ := openMany(dial, m, uri, func(tried, _ int) bool { return tried < half }, func(err error) { t.Error(err) })
+				clients, _ := openMany(dial, m, uri, func(tried, served int) bool { return served < half && tried < 2*half }, func(err error) { t.Error(err) })
+				added = int64(len(clients))
 				t.Cleanup(func() { closeAll(clients) })
 				time.Sleep(12 * time.Second) // an idle member returns memory after two periods of 5 s
 				return m.Resident(), group.read(t, "kernel")
@@ -154,13 +156,37 @@ func TestMemoryPerClient(t *testing.T) {
 			t.Logf("without clients: %d MiB resident", m.Resident()>>20)
 			process0, kernel0 := add()
 			process1, kernel1 := add()
-			process, kernel := (process1-process0)/int64(half), (kernel1-kernel0)/int64(half)
+			process, kernel := (process1-process0)/added, (kernel1-kernel0)/added
 			t.Logf("bytes for a client: %d in the process, %d in the kernel", process, kernel)
 			if process > kind.ProcessBytes()*5/4 || kernel > kind.KernelBytes() { // not every kernel charges all of a socket to the group
 				t.Errorf("cost.go says %d and %d", kind.ProcessBytes(), kind.KernelBytes())
 			}
 		})
 	}
+}
+
+// silentBackend returns the address of a server that holds its connections until the test ends.
+func silentBackend(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var accepting sync.WaitGroup
+	accepting.Go(func() {
+		var held []net.Conn
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			held = append(held, c)
+		}
+		for _, c := range held {
+			_ = c.Close()
+		}
+	})
+	t.Cleanup(func() {
+		_ = l.Close()
+		accepting.Wait()
+	})
+	return l.Addr().String()
 }
 
 func startInGroup(t *testing.T, g controlGroup, secure bool, extra func(*harness.Member) []harness.ServiceElement) (*harness.Member, harness.Dialer) {
@@ -179,7 +205,7 @@ func startInGroup(t *testing.T, g controlGroup, secure bool, extra func(*harness
 	return m, dial
 }
 
-// openMany has clients connect, 256 at a time, while more reports true.
+// openMany has clients connect, 64 at a time, while more reports true.
 func openMany(dial harness.Dialer, m *harness.Member, uri string, more func(tried, served int) bool, refused func(error)) (served []*harness.WSConn, tried int) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -192,17 +218,17 @@ func openMany(dial harness.Dialer, m *harness.Member, uri string, more func(trie
 		tried++
 		return true
 	}
-	for range 256 {
+	for range 64 {
 		all.Go(func() {
 			for next() {
 				c, err := harness.Open(dial, m.Addr(), uri)
-				var timeout net.Error
+				var status *harness.Refusal
 				switch {
 				case err == nil:
 					mu.Lock()
 					served = append(served, c)
 					mu.Unlock()
-				case !errors.As(err, &timeout) || !timeout.Timeout(): // a busy machine is no refusal
+				case errors.As(err, &status), strings.Contains(m.Text(0), "limit reached"): // else a timeout on a busy machine
 					refused(err)
 				}
 			}
