@@ -11,11 +11,16 @@ import (
 )
 
 func newDoctor(o Options) *cobra.Command {
-	return command(o, &cobra.Command{
+	c := command(o, &cobra.Command{
 		Use:   "doctor",
 		Short: "Diagnose the setup of all members and suggest fixes",
 		Long: `Check clocks, ports, host names, certificates, limits and connectivity on all members.
-The exit status is 1 if a problem is found.`,
+The exit status is 1 if a problem is found.
+
+With --clients, check instead whether this host can hold that many clients, and print the
+settings to change. This needs no running gateway.`,
+		Example: `  kzfast doctor
+  kzfast doctor --clients 500000 --tls --proxied`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		l, err := get[api.List[api.Finding]](t.gateway, "doctor", nil)
@@ -34,6 +39,8 @@ The exit status is 1 if a problem is found.`,
 		}
 		return err
 	}).Command
+	addSizing(c)
+	return c
 }
 
 func isFault(f api.Finding) bool {

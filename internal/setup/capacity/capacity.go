@@ -1,0 +1,114 @@
+// Package capacity checks whether a host can hold a number of clients, and says what to set if it cannot.
+// It only reads, and needs no running gateway.
+//
+//	for _, r := range capacity.ThisHost().Check(capacity.Load{Clients: 500_000}) { ... }
+package capacity
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/memory"
+)
+
+// A Load is what one member is to hold.
+type Load struct {
+	Clients int64
+	memory.Client
+}
+
+func (l Load) sockets() int64 { return l.Clients * l.Sockets() }
+
+// A Host has the limits that are checked.
+type Host struct {
+	Sysctl    fs.FS // like /proc/sys
+	OpenFiles int64 // the hard limit; 0 when unknown
+	Memory    int64 // bytes of the machine or the control group; 0 when unknown
+	PageBytes int64
+}
+
+// ThisHost returns the limits that a gateway would have if this process started it.
+func ThisHost() Host {
+	meter, _ := memory.NewMeter() // without control groups it still knows the machine
+	return Host{Sysctl: os.DirFS("/proc/sys"), OpenFiles: openFilesLimit(), Memory: meter.Limit(), PageBytes: int64(os.Getpagesize())}
+}
+
+// A Verdict says whether a limit suffices.
+type Verdict int
+
+// The verdicts.
+const (
+	Enough    Verdict = iota
+	Undecided         // the limit cannot be read, or the answer depends on the configuration
+	TooLow
+)
+
+// A Place is where a setting goes.
+type Place string
+
+// The places, in the order in which their settings must be applied.
+const (
+	Sysctl        Place = "In /etc/sysctl.d/90-kzfast.conf, then run 'sysctl --system'"
+	Unit          Place = "Under [Service] in 'systemctl edit kzfast', then restart the member"
+	Configuration Place = "In the <connect-options> of the service"
+)
+
+// Places lists all places in order.
+func Places() []Place { return []Place{Sysctl, Unit, Configuration} }
+
+// A Result is the outcome of one check.
+type Result struct {
+	Check   string
+	Verdict Verdict
+	Text    string
+	Place   Place  // of Line
+	Line    string // that raises the limit; "" when none is needed or none helps
+}
+
+// Check compares each limit of h with what l needs.
+func (h Host) Check(l Load) []Result {
+	return []Result{
+		h.checkOpenFiles(l),
+		h.checkSysctl("nr_open", "fs.nr_open", filesFor(l), "files for a process"),
+		h.checkSysctl("file-max", "fs.file-max", filesFor(l), "files for the host"),
+		h.checkTCPMemory(l),
+		h.checkSysctl("epoll watches", "fs.epoll.max_user_watches", filesFor(l), "watches"),
+		h.checkPorts(l),
+		h.checkConntrack(l),
+		h.checkMemory(l),
+	}
+}
+
+// numbers returns the values of a sysctl; nil unless it exists and has n of them.
+func (h Host) numbers(name string, n int) (values []int64) {
+	text, _ := fs.ReadFile(h.Sysctl, strings.ReplaceAll(name, ".", "/"))
+	for word := range strings.FieldsSeq(string(text)) {
+		v, err := strconv.ParseUint(word, 10, 64)
+		if err != nil {
+			return nil
+		}
+		values = append(values, int64(min(v, 1<<63-1)))
+	}
+	if len(values) != n {
+		return nil
+	}
+	return values
+}
+
+// compare makes the result for a limit that line would raise.
+func compare(check string, have, need int64, unit string, place Place, line string) Result {
+	r := Result{Check: check, Text: fmt.Sprintf("needs %d %s; the limit is %d", need, unit, have)}
+	if have < need {
+		r.Verdict, r.Place, r.Line = TooLow, place, line
+	}
+	return r
+}
+
+func unreadable(check, what string) Result {
+	return Result{Check: check, Verdict: Undecided, Text: "not checked: " + what + " cannot be read here"}
+}
+
+func divideUp(a, b int64) int64 { return (a + b - 1) / b }
