@@ -126,7 +126,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 		v.EndsIn(k.Life, k.EndCode, k.EndReason)
 	}
 	if k.Expiring {
-		v.expiry.arm(v, &v.Entry, loginGrace)
+		v.expiry.arm(v, &v.Entry, 0)
 	}
 	return v
 }

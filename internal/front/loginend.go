@@ -20,7 +20,10 @@ func (l *loginEnd) arm(c session.Conversation, e *session.Entry, grace time.Dura
 	if l.at.IsZero() {
 		return
 	}
-	l.stop = e.Worker().Loop.After(max(time.Until(l.at), grace), func() {
+	if earliest := time.Now().Add(grace); l.at.Before(earliest) {
+		l.at = earliest // for the snapshot, so that an upgrade does not renew the grace
+	}
+	l.stop = e.Worker().Loop.After(time.Until(l.at), func() {
 		e.Ends(session.ByLogin)
 		c.Close(l.code, l.reason)
 	})

@@ -63,26 +63,6 @@ func (d doomed) state(w *session.Worker) (alive, open bool) {
 	return alive, alive && !about.Closing
 }
 
-// findDoomed lists for each loop the requests, or else the other conversations, that cannot be continued.
-func findDoomed(ctx context.Context, loops []*session.Worker, requests bool) [][]doomed {
-	lists := make([][]doomed, len(loops))
-	for i, w := range loops {
-		onLoop(ctx, w, func() {
-			p := new(accept.Passage)
-			for c := range w.All() {
-				if session.IsRequest(c) != requests {
-					continue
-				}
-				p.Streams = p.Streams[:0]
-				if _, why := snapshot(w, c, p); why != nil {
-					lists[i] = append(lists[i], doom(w, c, why))
-				}
-			}
-		})
-	}
-	return lists
-}
-
 // awaitEnd waits until the conversations of lists have ended, or until deadline.
 func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]doomed, deadline time.Time) {
 	for i, w := range loops {

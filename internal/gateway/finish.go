@@ -29,7 +29,7 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 	// Some requests are not listed yet, such as those that wait for a login. Streams that never end by themselves, such as
 	// those of a broadcast, are not worth more time than these.
 	http2 := func() bool {
-		return g.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.HandoverGrace || g.sockets.IsFlushingHTTP2(wait))
+		return g.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.HandoverGrace || g.sockets.IsFlushingHTTP2())
 	}
 	for isLong := true; isLong && wait.Err() == nil; { // more may have begun meanwhile, but holdRequests suffices for short ones
 		open, round := g.findUnfinished(ctx, false), time.Now()

@@ -182,7 +182,8 @@ func (c *Conn) end(err error) {
 	}
 	c.flush()
 	c.ended = true
-	delete(c.w.conns, c)
+	delete(c.w.staying, c)
+	delete(c.w.leaving, c)
 	c.w.count.Add(-1)
 	c.speaks()
 	c.release()

@@ -11,7 +11,10 @@ var errReload = errors.New("the gateway reloads")
 // Evict ends all connections, none of which a reload can carry over. Unfinished streams get RST_STREAM, and what has been
 // written of the others is delivered.
 func (w *Worker) Evict() {
-	for c := range w.conns {
+	for c := range w.staying {
+		c.evict()
+	}
+	for c := range w.leaving {
 		c.evict()
 	}
 }

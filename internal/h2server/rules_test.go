@@ -325,6 +325,26 @@ func TestLeave(t *testing.T) {
 	}
 }
 
+func TestLeaveAsksClientsInSlices(t *testing.T) {
+	r := newRig(t, func(*served) {})
+	var conns []*looptest.Conn
+	for range 2 * session.PerTurn {
+		c := new(looptest.Conn)
+		c.Handler = r.worker.Open(c, &Options{})
+		c.Out.Reset()
+		conns = append(conns, c)
+	}
+	if left := r.worker.Leave(); left != session.PerTurn+1 {
+		t.Errorf("%d connections are left for later turns, want %d", left, session.PerTurn+1)
+	}
+	r.loop.Settle()
+	for _, c := range conns {
+		if c.Out.Len() == 0 || http2.ParseHeader(c.Out.Bytes()).Type != http2.GoAway {
+			t.Fatalf("got %x, want GOAWAY", c.Out.Bytes())
+		}
+	}
+}
+
 // A stream whose handler has paused does not keep others from sending.
 func TestSlowUploadHoldsUpNobody(t *testing.T) {
 	r := newRig(t, func(h *served) { text(string(binary.BigEndian.AppendUint32(nil, uint32(len(h.content)))))(h) })

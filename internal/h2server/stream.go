@@ -113,6 +113,7 @@ func (s *Stream) Close() {
 	}
 	s.Resume()
 	s.closing = true
+	s.c.w.unfinished.Add(1)
 	s.CloseWrite()
 	switch {
 	case !s.answered:
@@ -225,6 +226,9 @@ func (s *Stream) reset(code http2.Code) {
 func (s *Stream) lose(err error) {
 	if s.dead {
 		return
+	}
+	if s.closing {
+		s.c.w.unfinished.Add(-1)
 	}
 	s.dead, s.cause, s.due, s.giveUp = true, err, time.Time{}, time.Time{}
 	s.leave()

@@ -29,10 +29,13 @@ type Options struct {
 
 // A Worker serves the connections of one loop, to which it belongs.
 type Worker struct {
-	loop   session.Loop
-	conns  map[*Conn]struct{}
-	count  atomic.Int32 // of conns
-	silent atomic.Int32 // see Silent
+	loop       session.Loop
+	staying    map[*Conn]struct{} // the connections that have had no GOAWAY
+	leaving    map[*Conn]struct{} // and the others
+	asking     bool               // Leave goes on in a later turn
+	count      atomic.Int32       // of all connections
+	unfinished atomic.Int32       // see Unfinished
+	silent     atomic.Int32       // see Silent
 
 	// Scratch memory, borrowed for the length of one call.
 	request  http2.Request
@@ -46,7 +49,7 @@ type Worker struct {
 
 // NewWorker makes the worker of l.
 func NewWorker(l session.Loop) *Worker {
-	w := &Worker{loop: l, conns: make(map[*Conn]struct{})}
+	w := &Worker{loop: l, staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
 	w.add = w.request.Add
 	return w
 }
@@ -58,23 +61,28 @@ func (w *Worker) Count() int { return int(w.count.Load()) }
 // goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
 
-// Unfinished is the number of streams whose response is complete, and waits for the client to take it.
-func (w *Worker) Unfinished() (n int) {
-	for c := range w.conns {
-		for _, s := range c.streams {
-			if s.closing && !s.dead {
-				n++
-			}
-		}
-	}
-	return n
-}
+// Unfinished is the number of streams whose response is complete, and waits for the client to take it. It is safe for any
+// goroutine.
+func (w *Worker) Unfinished() int { return int(w.unfinished.Load()) }
 
-// Leave asks all clients to go on with new connections. Requests under way are answered.
-func (w *Worker) Leave() {
-	for c := range w.conns {
+// Leave asks all clients to go on with new connections, [session.PerTurn] of them in each turn of the loop. Requests under
+// way are answered. It returns how many are left for later turns.
+func (w *Worker) Leave() int {
+	if w.asking {
+		return len(w.staying)
+	}
+	n := 0
+	for c := range w.staying {
+		if n++; n > session.PerTurn {
+			w.asking = w.loop.Post(func() {
+				w.asking = false
+				w.Leave()
+			})
+			break
+		}
 		c.leave()
 	}
+	return len(w.staying)
 }
 
 // Open serves a new connection whose client has chosen HTTP/2. o.Open finds t by [Stream.Under].
@@ -84,7 +92,7 @@ func (w *Worker) Open(t session.Transport, o *Options) session.Handler {
 		window: http2.FirstWindow, first: http2.FirstWindow, room: connWindow,
 	}
 	c.settleLater = c.settlePosted
-	w.conns[c] = struct{}{}
+	w.staying[c] = struct{}{}
 	w.count.Add(1)
 	w.silent.Add(1)
 	out := http2.AppendSettings(nil,

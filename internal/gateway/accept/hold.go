@@ -2,10 +2,12 @@ package accept
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -76,12 +78,8 @@ func (ls Handover) AvoidHTTP2() (undo func()) {
 func (ls Handover) LeaveHTTP2() int { return ls.leaveHTTP2() }
 
 // IsFlushingHTTP2 reports whether an HTTP/2 client has yet to take the end of a complete response.
-func (ls Handover) IsFlushingHTTP2(ctx context.Context) bool {
-	var flushing atomic.Bool
-	for i, w := range ls.Workers {
-		_ = session.On(ctx, w.Worker, func() { flushing.CompareAndSwap(false, ls.streams[i].Unfinished() > 0) }) // else the wait is over
-	}
-	return flushing.Load()
+func (ls Handover) IsFlushingHTTP2() bool {
+	return slices.ContainsFunc(ls.streams, func(w *h2server.Worker) bool { return w.Unfinished() > 0 })
 }
 
 // Hold has new HTTP/1 requests for pages wait on the loops until release is called.

@@ -75,7 +75,7 @@ func (ls *Listeners) leaveHTTP2() (left int) {
 	for i, w := range ls.streams {
 		if n := w.Count(); n > 0 {
 			left += n
-			ls.Engine.Loop(i).Post(w.Leave)
+			ls.Engine.Loop(i).Post(func() { w.Leave() })
 		}
 	}
 	return left

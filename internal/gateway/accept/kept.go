@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net/netip"
 	"slices"
@@ -66,7 +67,7 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 			s.Conn, ok = at.Keep()
 		case *engine.TLS:
 			s.Conn, ok = at.Keep()
-			if ok = ok && !(p.Downgrade && s.Conn.TLS.IsExtended()); !ok {
+			if !ok || p.Downgrade && s.Conn.TLS.IsExtended() {
 				p.Refused = tls.VersionName(at.ConnectionState().Version)
 			}
 		case *datagrams.BackEnd:
@@ -79,6 +80,9 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 			p.Refused = "HTTP/2"
 		}
 		break
+	}
+	if ok && p.Downgrade && s.Conn.IsExtended() {
+		ok, p.Refused = false, cmp.Or(p.Refused, tls.VersionName(tls.VersionTLS12)) // of the tunnel, if not its own
 	}
 	if ok {
 		p.Streams = append(p.Streams, s)

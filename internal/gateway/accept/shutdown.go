@@ -40,8 +40,8 @@ func (ls *Listeners) CloseIdle(ctx context.Context) (Activity, error) {
 // closeIdleOn is CloseIdle on one loop, in slices.
 func (ls *Listeners) closeIdleOn(loop int, counted chan<- Activity) {
 	streams := ls.streams[loop]
-	streams.Leave()
-	own := Activity{Active: streams.Unfinished(), New: streams.Silent()}
+	unasked := streams.Leave()
+	own := Activity{Active: unasked + streams.Unfinished(), New: streams.Silent()}
 	ls.Engine.Loop(loop).WalkConns(func(c *engine.Conn, h engine.Handler) {
 		switch state := front.CloseIfIdle(h); {
 		case state == front.ConnActive, c.Sending():
