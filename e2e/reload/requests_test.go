@@ -93,17 +93,25 @@ func (a *slowApp) count(path string) int {
 // TLS.
 type slowSite struct {
 	*harness.Member
+	rig     *harness.Rig
 	app     *slowApp
 	backEnd string // URI
 	secure  string // address
 	raw     string // address of an echo at ssl://
+	root    string // of the files, which /paced/ serves too, at a limited rate
 }
 
 func newSlowSite(t *testing.T) *slowSite {
 	t.Helper()
+	return newSlowSiteWaiting(t, "1 second")
+}
+
+// newSlowSiteWaiting starts one with that kz:drain.timeout.
+func newSlowSiteWaiting(t *testing.T, timeout string) *slowSite {
+	t.Helper()
 	r := harness.NewRig(t, 1)
 	ip, root := r.Members[0].IP, t.TempDir()
-	s := &slowSite{app: newSlowApp(t), secure: ip + ":" + harness.Itoa(harness.FreePort()), raw: ip + ":" + harness.Itoa(harness.FreePort())}
+	s := &slowSite{rig: r, app: newSlowApp(t), root: root, secure: ip + ":" + harness.Itoa(harness.FreePort()), raw: ip + ":" + harness.Itoa(harness.FreePort())}
 	huge := filepath.Join(root, "huge")
 	if err := errors.Join(os.WriteFile(huge, nil, 0o600), os.Truncate(huge, 1<<28)); err != nil {
 		t.Fatal(err)
@@ -118,13 +126,56 @@ func newSlowSite(t *testing.T) *slowSite {
 	s.backEnd = "http://" + l.Addr().String() + "/"
 	store, _ := harness.MakeCertificate(t, ip)
 	overTLS := func(scheme, path string) string { return harness.Elements("accept", scheme+"://"+s.secure+path) }
-	s.Member = r.Run(0, harness.Elements("kz:gateway", harness.Elements("kz:kernel.buffer", "64k", "kz:drain.timeout", "2 s"), "security", harness.Elements("keystore", harness.Elements("type", "PEM", "file", store)))+
+	const ciphers = "<ssl.ciphers>ECDHE-ECDSA-AES128-GCM-SHA256,ECDHE-ECDSA-AES128-SHA</ssl.ciphers>"
+	files := harness.Props("directory", "file://"+root, "kz:range", "on")
+	s.Member = r.Run(0, harness.Elements("kz:gateway", harness.Elements("kz:kernel.buffer", "64k", "kz:drain.timeout", timeout)+accessLog,
+		"security", harness.Elements("keystore", harness.Elements("type", "PEM", "file", store)), "service-defaults", harness.Elements("accept-options", ciphers))+
 		harness.Svc("app", "http.proxy", "http", "/app/", overTLS("https", "/app/")+harness.Elements("connect", s.backEnd), "")+
-		harness.Svc("files", "directory", "http", "/files/", overTLS("https", "/files/"), harness.Props("directory", "file://"+root))+
+		harness.Svc("files", "directory", "http", "/files/", overTLS("https", "/files/"), files)+
+		harness.Svc("paced", "directory", "http", "/paced/", overTLS("https", "/paced/"), files+harness.Options("tcp.maximum.outbound.rate", "20MB/s"))+
 		harness.Svc("echo", "echo", "ws", "/echo", overTLS("wss", "/echo"), "")+
 		harness.Elements("service", harness.Elements("name", "raw", "accept", "ssl://"+s.raw, "type", "echo")))
 	return s
 }
+
+// upgrade replaces the process of m, as for a new program.
+func upgrade(m *harness.Member) {
+	m.F.T.Helper()
+	at := m.Mark()
+	beginUpgrade(m)
+	m.WaitFor("reloaded", at, harness.Patience)
+}
+
+func beginUpgrade(m *harness.Member) {
+	m.ReplaceProgram()
+	m.Signal(syscall.SIGHUP)
+}
+
+// tooLong is the reason for requests that an upgrade ends.
+const tooLong = "requests that took too long"
+
+// An outcome counts the clients that go on, and the others by reason.
+type outcome struct {
+	kept   int
+	closed map[string]int
+}
+
+// foreseeUpgrade returns what the dry run of an upgrade says.
+func foreseeUpgrade(m *harness.Member) outcome {
+	m.F.T.Helper()
+	m.ReplaceProgram()
+	o := outcome{closed: make(map[string]int)}
+	for _, service := range m.ReloadReport("--dry-run").Forecast.Services {
+		o.kept += service.Kept
+		for _, f := range service.Closed {
+			o.closed[f.Reason] += f.Count
+		}
+	}
+	return o
+}
+
+// withCBC stands for TLS 1.2 with a cipher suite whose connections no upgrade can carry.
+const withCBC = 1
 
 // tlsDialer speaks TLS up to version, with a small receive window; version 0 is plain text.
 func tlsDialer(version uint16) harness.Dialer {
@@ -137,7 +188,11 @@ func tlsDialer(version uint16) harness.Dialer {
 		if err != nil || version == 0 {
 			return c, err
 		}
-		return tls.Client(c, &tls.Config{InsecureSkipVerify: true, MaxVersion: version}), nil
+		config := &tls.Config{InsecureSkipVerify: true, MaxVersion: version}
+		if version == withCBC {
+			config.MaxVersion, config.CipherSuites = tls.VersionTLS12, []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA}
+		}
+		return tls.Client(c, config), nil
 	}
 }
 
@@ -182,16 +237,13 @@ func (s *slowSite) beginHTTP2(path string) io.Reader {
 	return r.Body
 }
 
-// unfinished begins responses of every kind that a reload cuts, and returns what is left of them by name.
+// unfinished begins responses of every kind that an upgrade cuts, and returns what is left of them by name.
 func (s *slowSite) unfinished() map[string]io.Reader {
 	all := make(map[string]io.Reader)
 	for _, path := range []string{"/app/rows", "/files/huge"} {
 		for _, protocol := range []string{"HTTP/1.0", "HTTP/1.1"} {
 			line := "GET " + path + " " + protocol
-			all[line] = beginResponse(s.F.T, tlsDialer(0), s.Addr(), line)
-			for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
-				all[line+" "+tls.VersionName(version)] = beginResponse(s.F.T, tlsDialer(version), s.secure, line)
-			}
+			all[line] = beginResponse(s.F.T, tlsDialer(withCBC), s.secure, line)
 		}
 		all["GET "+path+" HTTP/2"] = s.beginHTTP2(path)
 	}
@@ -212,11 +264,11 @@ func (s *slowSite) webSocket(dial harness.Dialer, addr, path string) *harness.WS
 	return c
 }
 
-func TestResponseCutByReloadEndsInReset(t *testing.T) {
+func TestResponseCutByUpgradeEndsInReset(t *testing.T) {
 	t.Parallel()
 	s := newSlowSite(t)
 	all := s.unfinished()
-	raw, err := tlsDialer(tls.VersionTLS12)(s.raw)
+	raw, err := tlsDialer(withCBC)(s.raw)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +280,7 @@ func TestResponseCutByReloadEndsInReset(t *testing.T) {
 	}
 	all["ssl:// TLS 1.2"] = raw
 
-	s.Reload()
+	upgrade(s.Member)
 	for name, rest := range all {
 		_, err := io.Copy(io.Discard, rest)
 		if strings.HasSuffix(name, "HTTP/2") {
@@ -241,16 +293,16 @@ func TestResponseCutByReloadEndsInReset(t *testing.T) {
 	}
 }
 
-func TestResponseCutInTunnelEndsInReset(t *testing.T) {
+func TestResponseInTunnelSurvivesUpgrades(t *testing.T) {
 	t.Parallel()
 	g, app := perimeter.NewGatehouse(t), newSlowApp(t)
 	g.Open(g.Outside("http.proxy", "http://{ip}:{port}/", "http://office/"), g.Inside("http.proxy", "http://office/", g.WebServer(app)))
-	for _, m := range []*harness.Member{g.Inner, g.Outer} {
-		rest := beginResponse(t, harness.Plain, g.Outer.Addr(), "GET /rows HTTP/1.0")
-		m.Reload()
-		if _, err := io.Copy(io.Discard, rest); !errors.Is(err, syscall.ECONNRESET) {
-			t.Errorf("after a reload of %s the response ends with %v, want a reset", m.Name, err)
-		}
+	rest := beginResponse(t, harness.Plain, g.Outer.Addr(), "GET /rows HTTP/1.0")
+	upgrade(g.Inner)
+	upgrade(g.Outer)
+	app.release()
+	if got, err := io.ReadAll(rest); err != nil || !strings.HasSuffix(string(got), "\r\n\r\n"+firstRow+lastRow) || app.count("/rows") != 1 {
+		t.Errorf("the response is %q, %v, to %d requests", got, err, app.count("/rows"))
 	}
 }
 
@@ -260,13 +312,13 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 	all := make(map[string]*bufio.Reader)
 	for _, line := range []string{"GET /app/queued HTTP/1.0", "GET /app/queued HTTP/1.1"} {
 		all[line] = beginResponse(t, tlsDialer(0), s.Addr(), line)
-		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		for _, version := range []uint16{withCBC, tls.VersionTLS12, tls.VersionTLS13} {
 			all[line+" "+tls.VersionName(version)] = beginResponse(t, tlsDialer(version), s.secure, line)
 		}
 	}
 	s.AwaitGauges("gateway_http_requests_in_flight")
-	s.Reload()
-	s.Reload()
+	upgrade(s.Member)
+	upgrade(s.Member)
 	for name, in := range all {
 		r, err := http.ReadResponse(in, nil)
 		if err != nil {
@@ -279,9 +331,19 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 	}
 }
 
-func TestReloadRepeatsOnlySafeRequests(t *testing.T) {
+// The latest release cannot read requests in flight: it repeats the safe ones, and the others are reset.
+func TestDowngradeRepeatsOnlySafeRequests(t *testing.T) {
 	t.Parallel()
-	s := newSlowSite(t)
+	latest, s := harness.Latest.Program(t), newSlowSite(t)
+	s.Terminate()
+	s.Install(harness.Kzfast(t))
+	s.rig.LaunchAgain(s.Member)
+	s.WaitFor(harness.Started, s.Began, harness.Patience)
+	begun := []io.Reader{
+		beginResponse(t, harness.Plain, s.Addr(), "GET /app/rows HTTP/1.0"), beginResponse(t, harness.Plain, s.Addr(), "GET /files/huge HTTP/1.1"),
+	}
+	upgrade(s.Member) // which takes the download from net/http
+	begun = append(begun, beginResponse(t, harness.Plain, s.Addr(), "GET /files/huge HTTP/1.1"))
 	poll := sendRequest(t, harness.Plain, s.Addr(), "GET /app/GET HTTP/1.1")
 	unsafe := make(map[string]*bufio.Reader)
 	for _, method := range []string{"POST", "PUT", "DELETE"} {
@@ -290,7 +352,12 @@ func TestReloadRepeatsOnlySafeRequests(t *testing.T) {
 	harness.Eventually(t, harness.Patience, func() bool {
 		return s.app.count("/GET")+s.app.count("/POST")+s.app.count("/PUT")+s.app.count("/DELETE") == 4
 	}, "the requests do not arrive")
-	s.Reload()
+	s.Upgrade(harness.Kzfast(t), latest)
+	for i, rest := range begun {
+		if _, err := io.Copy(io.Discard, rest); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("response %d ends with %v, want a reset", i, err)
+		}
+	}
 	s.app.release()
 	r, err := http.ReadResponse(poll, nil)
 	if err != nil {
@@ -307,7 +374,7 @@ func TestReloadRepeatsOnlySafeRequests(t *testing.T) {
 	}
 }
 
-func TestNginxCachesNoResponseCutByReload(t *testing.T) {
+func TestNginxCachesWholeResponseAcrossUpgrade(t *testing.T) {
 	t.Parallel()
 	nginx := harness.Installed(t, "nginx", "nginx")
 	s, dir := newSlowSite(t), t.TempDir()
@@ -331,7 +398,7 @@ func TestNginxCachesNoResponseCutByReload(t *testing.T) {
 	}
 
 	const request = "GET /app/rows HTTP/1.1"
-	cut := sendRequest(t, harness.Plain, addr, request)
+	first := sendRequest(t, harness.Plain, addr, request)
 	harness.Eventually(t, harness.Patience, func() bool {
 		for series, n := range s.Samples() {
 			if strings.HasPrefix(series, "gateway_http_requests_total") && n > 0 {
@@ -340,42 +407,33 @@ func TestNginxCachesNoResponseCutByReload(t *testing.T) {
 		}
 		return false
 	}, "the response does not begin")
-	s.Reload()
-	if _, body, err := read(cut); err == nil {
-		t.Errorf("the response that was cut looks complete: %q", body)
-	}
+	upgrade(s.Member)
 	s.app.release()
-	for _, want := range []string{"MISS", "HIT"} {
-		if cache, body, err := read(sendRequest(t, harness.Plain, addr, request)); err != nil || cache != want || body != firstRow+lastRow {
-			t.Errorf("%s %q, %v; want a %s with both rows", cache, body, err, want)
-		}
+	if _, body, err := read(first); err != nil || body != firstRow+lastRow {
+		t.Errorf("the response in flight is %q, %v", body, err)
+	}
+	if cache, body, err := read(sendRequest(t, harness.Plain, addr, request)); err != nil || cache != "HIT" || body != firstRow+lastRow {
+		t.Errorf("%s %q, %v; want a HIT with both rows", cache, body, err)
 	}
 }
 
-func TestDryRunForetellsWhatTheReloadCloses(t *testing.T) {
+func TestDryRunForetellsWhatTheUpgradeCloses(t *testing.T) {
 	t.Parallel()
 	s := newSlowSite(t)
-	cut := len(s.unfinished()) + 2
+	cut := len(s.unfinished()) + 1
 	sendRequest(t, harness.Plain, s.Addr(), "POST /app/post HTTP/1.1")
-	sendRequest(t, tlsDialer(tls.VersionTLS12), s.secure, "GET /app/poll HTTP/1.1")
-	sendRequest(t, harness.Plain, s.Addr(), "GET /app/poll HTTP/1.1") // which is repeated
+	sendRequest(t, tlsDialer(withCBC), s.secure, "GET /app/poll HTTP/1.1")
+	sendRequest(t, harness.Plain, s.Addr(), "GET /app/poll HTTP/1.1")
 	harness.Eventually(t, harness.Patience, func() bool { return s.app.count("/post")+s.app.count("/poll") == 3 }, "the requests do not arrive")
 	var stay, leave []*harness.WSConn
 	for _, path := range []string{"/echo", "/app/ws"} {
 		stay = append(stay, s.webSocket(harness.Plain, s.Addr(), path), s.webSocket(tlsDialer(tls.VersionTLS13), s.secure, path))
-		leave = append(leave, s.webSocket(tlsDialer(tls.VersionTLS12), s.secure, path))
+		leave = append(leave, s.webSocket(tlsDialer(withCBC), s.secure, path))
 	}
 
-	kept, foretold := 0, make(map[string]int)
-	for _, service := range s.ReloadReport("--dry-run").Forecast.Services {
-		kept += service.Kept
-		for _, f := range service.Closed {
-			foretold[f.Reason] += f.Count
-		}
-	}
-	want := map[string]int{"requests that took too long": cut, "TLS 1.2": len(leave)}
-	if !maps.Equal(foretold, want) || kept != len(stay)+1 {
-		t.Errorf("the dry run keeps %d and closes %v, want %d and %v", kept, foretold, len(stay)+1, want)
+	want := map[string]int{tooLong: cut, "TLS 1.2": len(leave)}
+	if f := foreseeUpgrade(s.Member); !maps.Equal(f.closed, want) || f.kept != len(stay)+2 {
+		t.Errorf("the dry run says %+v, want %d kept and %v", f, len(stay)+2, want)
 	}
 	if got := s.ReloadReport().Closed; !maps.Equal(got, want) {
 		t.Errorf("the reload closes %v, want %v", got, want)
@@ -405,13 +463,13 @@ func TestGaugesReturnToZeroAfterReloads(t *testing.T) {
 			sendRequest(t, harness.Plain, s.Addr(), "GET /app/poll HTTP/1.1")
 			for _, path := range []string{"/echo", "/app/ws"} {
 				s.webSocket(harness.Plain, s.Addr(), path)
-				s.webSocket(tlsDialer(tls.VersionTLS12), s.secure, path)
+				s.webSocket(tlsDialer(withCBC), s.secure, path)
 			}
-			s.Reload()
+			upgrade(s.Member)
 		}
 	})
 	s.app.release()
-	s.Reload() // closes the idle connections to the back end
+	upgrade(s.Member) // closes the idle connections to the back end
 	s.AwaitGauges("gateway_sessions", "gateway_http_requests_in_flight", "gateway_listener_connections", "gateway_upstream_connections",
 		"gateway_upstream_waiting", "gateway_session_write_queue_bytes")
 }
@@ -431,7 +489,7 @@ func TestTakenPortIsFoundBeforeAnythingIsCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer udp.Close()
-	rows, old := beginResponse(t, harness.Plain, s.Addr(), "GET /app/rows HTTP/1.0"), s.webSocket(tlsDialer(tls.VersionTLS12), s.secure, "/echo")
+	rows, old := beginResponse(t, harness.Plain, s.Addr(), "GET /app/rows HTTP/1.0"), s.webSocket(tlsDialer(withCBC), s.secure, "/echo")
 
 	withEcho := func(accept string) string {
 		return strings.Replace(good, "</gateway-config>", harness.Elements("service", harness.Elements("name", "more", "accept", accept, "type", "echo"))+"</gateway-config>", 1)
@@ -463,8 +521,8 @@ func TestProxiedWebSocketBelongsToItsBackEndAfterReloads(t *testing.T) {
 	t.Parallel()
 	s := newSlowSite(t)
 	c := s.webSocket(harness.Plain, s.Addr(), "/app/ws")
-	s.Reload()
-	s.Reload()
+	upgrade(s.Member)
+	upgrade(s.Member)
 	if out, err := s.Try("drain", "--backend", s.backEnd, "--force", "--deadline", "1s"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
