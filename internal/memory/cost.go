@@ -6,11 +6,11 @@ const (
 	// SocketBytes is the kernel's memory for a TCP socket that an event loop watches.
 	SocketBytes = 4300
 	// ClientBytes is the process's resident memory for a WebSocket.
-	ClientBytes = 400
-	// TLSBytes is what TLS 1.3 adds to that.
-	TLSBytes = 600
+	ClientBytes = 450
+	// TLSBytes is what TLS 1.3 adds to that, once the connection has been idle for a few seconds.
+	TLSBytes = 150
 	// BackendBytes is what a connection to a backend adds, apart from its socket.
-	BackendBytes = 500
+	BackendBytes = 650
 )
 
 // A Client is a kind of client.
@@ -43,7 +43,7 @@ func (c Client) ProcessBytes() int64 {
 const HandshakeBytes = 48 << 10
 
 // BaseBytes is what a member needs without clients, the mapped pages of its program included.
-const BaseBytes = 32 << 20
+const BaseBytes = 36 << 20
 
 // minReserve is the least that a full member keeps free, unless that is over a quarter of its limit.
 const minReserve = 12 << 20
