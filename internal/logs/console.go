@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"unicode"
 )
 
@@ -13,9 +14,10 @@ import (
 // the level padded to five, a blank, the message; then our attributes. What
 // comes from outside stands in attributes, quoted when it could be mistaken.
 type console struct {
-	out   io.Writer
-	attrs string
-	group string
+	out        io.Writer
+	timestamps *atomic.Bool // lines begin with the time
+	attrs      string
+	group      string
 }
 
 // Enabled implements [slog.Handler]. Who logs is asked before, in [parts].
@@ -24,6 +26,9 @@ func (c *console) Enabled(context.Context, slog.Level) bool { return true }
 // Handle implements [slog.Handler].
 func (c *console) Handle(_ context.Context, r slog.Record) error {
 	var b strings.Builder
+	if c.timestamps.Load() {
+		b.WriteString(r.Time.UTC().Format(stamp) + " ")
+	}
 	name := r.Level.String()
 	b.WriteString(name)
 	for i := len(name); i < 6; i++ {

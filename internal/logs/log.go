@@ -26,10 +26,12 @@ const FlushTime = time.Second
 // A Log is the log of one process. Its methods are safe for any goroutine.
 type Log struct {
 	levels
-	logger *slog.Logger
-	queue  *queue
-	tail   tail
-	counts [4]atomic.Uint64 // lines by level: debug, info, warn, error
+	logger     *slog.Logger
+	queue      *queue
+	tail       tail
+	counts     [4]atomic.Uint64 // lines by level: debug, info, warn, error
+	timestamps atomic.Bool
+	journaled  bool // the output goes to journald
 
 	mu    sync.Mutex
 	files []*accessFile
@@ -38,16 +40,17 @@ type Log struct {
 // New makes a log in format text or json. What is below level is left out until
 // [Log.SetLevel] asks for it.
 func New(out io.Writer, format string, level slog.Level) (*Log, error) {
+	l := &Log{journaled: isJournal(out)}
 	var handler func(io.Writer) slog.Handler
 	switch format {
 	case "text":
-		handler = func(w io.Writer) slog.Handler { return &console{out: w} }
+		handler = func(w io.Writer) slog.Handler { return &console{out: w, timestamps: &l.timestamps} }
 	case "json":
 		handler = func(w io.Writer) slog.Handler { return jsonHandler(w) }
 	default:
 		return nil, fmt.Errorf("log format %s: want text or json", format)
 	}
-	l := &Log{queue: newQueue(out, notice(handler))}
+	l.queue = newQueue(out, notice(handler))
 	l.set(map[string]slog.Level{"": level})
 	l.logger = slog.New(parts{log: l, next: handler(secrets.Writer(io.MultiWriter(&l.tail, l.queue)))})
 	return l, nil
