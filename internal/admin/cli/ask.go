@@ -86,7 +86,7 @@ func (g *gateway) open(ctx context.Context, method, path string, query url.Value
 		}
 		var unknown x509.UnknownAuthorityError
 		if errors.As(err, &unknown) {
-			return nil, fail(Unreached, "%s: %v; name the file of this authority in the environment as SSL_CERT_FILE", g.name, err)
+			return nil, fail(Unreached, "%s: %v; name the file of this authority with --cacert", g.name, err)
 		}
 		return nil, fail(Unreached, "%s: %v", g.name, err)
 	}

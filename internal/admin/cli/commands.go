@@ -58,7 +58,7 @@ const Group = "ask"
 // Commands makes all of them.
 func Commands(o Options) []*cobra.Command {
 	list := []*cobra.Command{
-		newMembers(o), newServices(o), newBalancer(o), newTunnels(o), newSessions(o), newKick(o), newDrain(o), newUndrain(o), newForget(o), newReload(o), newUpgrade(o),
+		newMembers(o), newServices(o), newBalancer(o), newTunnels(o), newSessions(o), newKick(o), newDrain(o), newUndrain(o), newForget(o), newReload(o), newUpgrade(o), newStop(o),
 		newAlarms(o), newDoctor(o), newEvents(o), newRefusals(o), newConfig(o), newLogs(o), newLogLevel(o), newHealthCheck(o),
 		newCommandCenter(o), newTop(o), newSupport(o),
 	}

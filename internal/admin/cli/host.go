@@ -20,3 +20,6 @@ func ownerOf(info fs.FileInfo) owner {
 
 // gone reports whether a process of this machine has ended.
 func gone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
+
+// terminate asks a process of this machine to shut down gracefully.
+func terminate(pid int) error { return syscall.Kill(pid, syscall.SIGTERM) }

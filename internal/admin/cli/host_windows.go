@@ -1,6 +1,9 @@
 package cli
 
-import "io/fs"
+import (
+	"errors"
+	"io/fs"
+)
 
 const noGateway = "no gateway runs on Windows: ask another machine with --url https://HOST:PORT --token-file FILE"
 
@@ -11,3 +14,5 @@ func ownerOf(fs.FileInfo) owner { return owner{-1, -1} }
 
 // gone reports whether a process of this machine has ended. No gateway has one here.
 func gone(int) bool { return true }
+
+func terminate(int) error { return errors.ErrUnsupported }

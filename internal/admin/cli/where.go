@@ -23,9 +23,9 @@ import (
 
 // where says which gateway is asked.
 type where struct {
-	socket, config, url, tokenFile string
-	socketOf                       func(config string) (string, error)
-	probes                         bool // the question is for /health or /ready
+	socket, config, url, tokenFile, cacert string
+	socketOf                               func(config string) (string, error)
+	probes                                 bool // the question is for /health or /ready
 }
 
 func (w *where) add(c *cobra.Command) {
@@ -34,6 +34,7 @@ func (w *where) add(c *cobra.Command) {
 	f.StringVar(&w.config, "config", "", "connect to the gateway that runs this configuration `file`")
 	f.StringVar(&w.url, "url", "", "connect to a gateway at its admin `address`, such as https://gw1:9443")
 	f.StringVar(&w.tokenFile, "token-file", "", "`file` with the bearer token for --url")
+	AddCACertFlag(c, &w.cacert)
 	c.MarkFlagsMutuallyExclusive("socket", "config", "url")
 }
 
@@ -121,6 +122,12 @@ func (w *where) remote(ctx context.Context) (*gateway, error) {
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.DisableKeepAlives = true // as in find
+	if w.cacert != "" {
+		transport.TLSClientConfig, err = Trusting(w.cacert)
+		if err != nil {
+			return nil, err
+		}
+	}
 	return &gateway{name: u.Host, base: strings.TrimSuffix(u.String(), "/") + "/", token: token, ctx: ctx, http: &http.Client{Transport: transport, CheckRedirect: stay}}, nil
 }
 
