@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/admin/cli"
 )
 
 // clientFlags are what a person asks of 'kzfast client'.
@@ -27,6 +28,7 @@ type clientFlags struct {
 	json    bool
 	inBand  bool
 	origin  string
+	cacert  string
 	header  []string
 	offer   []string
 	timeout time.Duration
@@ -45,8 +47,7 @@ serves the connection. By default, send each line of standard input and print wh
 With --message or --count, send messages and expect their echoes; messages lost with a member
 are sent again. Messages go to standard output, everything else to standard error.
 
-HTTPS_PROXY, HTTP_PROXY and NO_PROXY select a proxy. To trust a private CA on Linux or
-FreeBSD, set SSL_CERT_FILE to its PEM file.
+HTTPS_PROXY, HTTP_PROXY and NO_PROXY select a proxy. To trust a private CA, use --cacert.
 
 Exit status: 0 if every message was echoed, otherwise 255.`,
 		Args: cobra.ExactArgs(1),
@@ -66,6 +67,7 @@ Exit status: 0 if every message was echoed, otherwise 255.`,
 	p.BoolVarP(&f.quiet, "quiet", "q", false, "do not print received messages")
 	p.BoolVar(&f.json, "json", false, "print everything as JSON, one object per line, to standard output")
 	p.BoolVar(&f.inBand, "in-band", true, "follow redirects inside the WebSocket, as browsers do; false follows HTTP 302")
+	cli.AddCACertFlag(cmd, &f.cacert)
 	p.StringVar(&f.origin, "origin", "", "`value` of the Origin header")
 	p.StringArrayVarP(&f.header, "header", "H", nil, "`header` for the handshake, such as 'Authorization: Bearer TOKEN'; repeatable")
 	p.StringArrayVar(&f.offer, "subprotocol", nil, "`name` of a subprotocol to offer; repeatable")
@@ -95,11 +97,15 @@ func runClient(ctx context.Context, uri string, f clientFlags, in io.Reader, out
 	if err != nil {
 		return err
 	}
+	trust, err := cli.Trusting(f.cacert)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t := newTalk(f, newReporter(f.json, out, errOut))
 	states, messages := make(chan client.State), make(chan client.Message)
-	o := client.Options{InBand: f.inBand, Origin: f.origin, Header: header, Subprotocols: f.offer, CloseTimeout: time.Second}
+	o := client.Options{TLS: trust, InBand: f.inBand, Origin: f.origin, Header: header, Subprotocols: f.offer, CloseTimeout: time.Second}
 	c, err := client.New(uri, o, client.Handlers{
 		State:   func(s client.State) { pass(ctx, states, s) },
 		Message: func(m client.Message) { pass(ctx, messages, m) },

@@ -18,6 +18,7 @@ import (
 
 // feedFlags are the flags of 'kzfast feed'.
 type feedFlags struct {
+	cacert string
 	time   time.Duration
 	ignore string
 	header []string
@@ -50,6 +51,7 @@ Exit status: 0 if the feeds match, 1 if they differ, 255 if there is nothing to 
 	p.DurationVar(&f.time, "time", 20*time.Second, "`duration` of the comparison")
 	p.StringVar(&f.ignore, "ignore", "", "`regexp` for parts of messages to ignore, as in kz:resume.ignore")
 	p.StringArrayVarP(&f.header, "header", "H", nil, "`header` for the handshake, such as 'Authorization: Bearer TOKEN'; repeatable")
+	cli.AddCACertFlag(cmd, &f.cacert)
 	return cmd
 }
 
@@ -62,6 +64,10 @@ func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Wr
 	if err != nil {
 		return err
 	}
+	trust, err := cli.Trusting(f.cacert)
+	if err != nil {
+		return err
+	}
 	var ignore *regexp.Regexp
 	if f.ignore != "" {
 		ignore, err = regexp.Compile(f.ignore)
@@ -71,7 +77,7 @@ func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Wr
 	}
 	var conns [2]*client.Conn
 	for i, uri := range uris {
-		c, err := client.Dial(ctx, uri, client.Options{Header: header, CloseTimeout: time.Second})
+		c, err := client.Dial(ctx, uri, client.Options{TLS: trust, Header: header, CloseTimeout: time.Second})
 		if err != nil {
 			fmt.Fprintln(errOut, err)
 			return errReported

@@ -30,7 +30,7 @@ func shareSecret(file string) error {
 func runGateway(cmd *cobra.Command, f runFlags, reading conf.Options) error {
 	o := run.Options{
 		Config: f.config, Reading: reading, Version: version,
-		Log: cmd.OutOrStdout(), LogFormat: f.log, Verbose: f.verbose, Profiles: f.profiles,
+		Log: cmd.OutOrStdout(), LogFormat: f.log, Verbose: f.verbose, Profiles: f.profiles, Timestamps: f.timestamps,
 	}
 	var err error
 	if f.rehearsal > 0 {

@@ -1,6 +1,7 @@
 // Command kzfast is an event-loop WebSocket gateway that makes a group of
 // machines look like one always-available WebSocket endpoint.
 //
+//	kzfast run --behind URI         run a gateway without a file
 //	kzfast new                      write a first configuration
 //	kzfast -config member.xml       run a gateway
 //	kzfast check FILE...            check configurations, alone and together
@@ -75,7 +76,7 @@ func longFlags(args []string) []string {
 }
 
 func newRoot() *cobra.Command {
-	root := newRun()
+	root := newGateway()
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Long = aboutKzfast
 	root.SetFlagErrorFunc(suggestFlag)
@@ -83,7 +84,7 @@ func newRoot() *cobra.Command {
 	root.SetHelpCommandGroupID(prepare)
 	root.SetCompletionCommandGroupID(prepare)
 	root.AddCommand(cli.Commands(cli.Options{Version: version, SocketOf: socketOf, Types: conf.ServiceTable})...)
-	for _, c := range []*cobra.Command{newCerts(), newCheck(), newClient(), newDemo(), newFeed(), newInit(), newKeys(), newMigrate(), newNew(), newProfile(), newTypes(), newVersion(), newManual()} {
+	for _, c := range []*cobra.Command{newCerts(), newCheck(), newClient(), newDemo(), newFeed(), newInit(), newKeys(), newMigrate(), newNew(), newProfile(), newRun(), newTypes(), newVersion(), newManual()} {
 		c.GroupID = prepare
 		root.AddCommand(c)
 	}
@@ -97,6 +98,7 @@ const prepare = "prepare"
 const firstSteps = `kzfast is a WebSocket gateway and reverse proxy that clusters for high availability.
 
   kzfast demo                   run a two-member cluster and watch it fail over
+  kzfast run --behind URI       run a gateway in front of a server, without a file
   kzfast new                    generate a configuration
   kzfast check member.xml       validate it
   kzfast -config member.xml     run a gateway (--config works too)
@@ -116,6 +118,9 @@ configuration is invalid.`
 
 // socketOf is where the gateway of a configuration listens for its operators.
 func socketOf(file string) (string, error) {
+	if conf.IsStream(file) {
+		return access.SocketPath(file), nil
+	}
 	if _, err := os.Stat(file); err != nil {
 		return "", err
 	}

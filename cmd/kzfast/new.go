@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,6 +28,7 @@ other answers take their defaults:
 
   kzfast new --behind mqtt
   kzfast new --behind tcp://10.0.0.9:7000 --front wss://gw.example.com/ --pages https://www.example.com
+  kzfast new --behind http://10.0.0.7:3000 --behind http://10.0.0.8:3000 --handover resume
   kzfast new --front wss://gw.example.com/ --hosts gw1.example.com,gw2.example.com
   kzfast new --behind http://10.0.0.9:3000/ --firewall --front https://app.example.com/
 
@@ -38,17 +39,14 @@ extra question; it is not asked when the answers come from a pipe.
 
 FILE defaults to member.xml; - is standard output. For a complete directory with pages,
 users and demos, use 'kzfast init'. To convert a KAAZING Gateway configuration, use
-'kzfast migrate'.`
-
-// secondBackend matches a list of URIs.
-var secondBackend = regexp.MustCompile(`, *[a-z]+://`)
+'kzfast migrate'. To run a gateway from these flags without a file, use 'kzfast run'.`
 
 // newFlags are the answers that are given as flags.
 type newFlags struct {
-	behind                           []string
-	front, certificate, pages, hosts string
-	firewall, force                  bool
-	named                            bool // FILE is given
+	behind                                     []string
+	front, certificate, pages, hosts, handover string
+	firewall, force                            bool
+	named                                      bool // FILE is given
 }
 
 func newNew() *cobra.Command {
@@ -70,15 +68,24 @@ func newNew() *cobra.Command {
 			return nil
 		},
 	}
+	f.add(cmd)
+	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing file")
+	return cmd
+}
+
+// planFlags are the names of the flags that describe a gateway.
+var planFlags = []string{"behind", "firewall", "front", "certificate", "pages", "hosts", "handover"}
+
+// add registers the planFlags.
+func (f *newFlags) add(cmd *cobra.Command) {
 	p := cmd.Flags()
-	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/")
+	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/; repeat it to balance several")
 	p.BoolVar(&f.firewall, "firewall", false, "reach the backend through a reverse tunnel: write an outer and an inner configuration")
 	p.StringVar(&f.front, "front", "", "`address` that clients connect to, such as wss://gw.example.com/")
 	p.StringVar(&f.certificate, "certificate", "", "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; by default a certificate is obtained automatically")
 	p.StringVar(&f.pages, "pages", "", "allowed `origins` of web pages, such as https://www.example.com")
 	p.StringVar(&f.hosts, "hosts", "", "comma-separated `addresses` of the members of a cluster")
-	p.BoolVar(&f.force, "force", false, "overwrite an existing file")
-	return cmd
+	p.StringVar(&f.handover, "handover", "", "keep WebSocket clients connected while a backend restarts; `mode` is resume, restart or any-end")
 }
 
 // writeDraft asks or takes the flags, writes, and says what to do next.
@@ -98,10 +105,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 	if err := choose(f.firewall); err != nil {
 		return err
 	}
-	asked := !f.firewall
-	for _, name := range []string{"behind", "front", "certificate", "pages", "hosts"} {
-		asked = asked && !cmd.Flags().Changed(name)
-	}
+	asked := !f.firewall && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
 	plan := &draft.Plan{Firewall: f.firewall}
 	var err error
 	if asked {
@@ -209,11 +213,7 @@ func mayWrite(file string, force bool) error {
 
 // complete takes the answers in the order in which they would be asked for.
 func (f *newFlags) complete(p *draft.Plan) error {
-	behind := cmp.Or(strings.Join(f.behind, ","), "echo")
-	if len(f.behind) > 1 || secondBackend.MatchString(behind) {
-		return errors.New("--behind takes one backend; for load balancing, add a <connect> for each further backend to the generated file")
-	}
-	if err := p.Behind(behind); err != nil {
+	if err := p.Behind(cmp.Or(strings.Join(f.behind, " "), "echo")); err != nil {
 		return fmt.Errorf("--behind: %w", err)
 	}
 	if f.front == "" {
@@ -222,7 +222,7 @@ func (f *newFlags) complete(p *draft.Plan) error {
 	for _, a := range []struct {
 		flag, answer string
 		take         func(string) error
-	}{{"front", f.front, p.Front}, {"certificate", f.certificate, p.Certificate}, {"pages", f.pages, p.Pages}, {"hosts", f.hosts, p.Hosts}} {
+	}{{"front", f.front, p.Front}, {"certificate", f.certificate, p.Certificate}, {"pages", f.pages, p.Pages}, {"hosts", f.hosts, p.Hosts}, {"handover", f.handover, p.Handover}} {
 		if err := a.take(a.answer); err != nil {
 			return fmt.Errorf("--%s: %w", a.flag, err)
 		}

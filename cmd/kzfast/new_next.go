@@ -64,14 +64,19 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 	case p.Firewall:
 		say("Start the inner gateway, in a terminal of its own", "kzfast -config "+quoted(filepath.Join(filepath.Dir(file), draft.InnerFile)))
 	}
-	connect, trust := "kzfast client "+quoted(p.Address()), "SSL_CERT_FILE="
-	if p.Back().HTTP() {
-		connect, trust = "curl "+quoted(p.Address()), "CURL_CA_BUNDLE="
-	}
-	if p.ForDevelopment() {
-		connect = trust + quoted(filepath.Join(filepath.Dir(file), p.AuthorityFile())) + " " + connect
-	}
-	say("Connect, from another terminal", connect)
+	say("Connect, from another terminal", connectCommand(filepath.Dir(file), p))
 	say(changed, reload)
 	return b.String()
+}
+
+// connectCommand is a command that tries the gateway of a plan whose certificates are in dir.
+func connectCommand(dir string, p *draft.Plan) string {
+	command := "kzfast client "
+	if p.Back().HTTP() {
+		command = "curl "
+	}
+	if p.ForDevelopment() {
+		command += "--cacert " + quoted(filepath.Join(dir, p.AuthorityFile())) + " "
+	}
+	return command + quoted(p.Address())
 }

@@ -34,7 +34,7 @@ import (
 )
 
 // connectLine is where 'kzfast new' says how to connect.
-var connectLine = regexp.MustCompile(`(?m)^  .*(?:client|curl) (\S+://\S+)$`)
+var connectLine = regexp.MustCompile(`(?m)^  .*(?:client|curl) (?:--cacert .+ )?(\S+://\S+)$`)
 
 // A neighbour is a client that finds every host at one address, and trusts one authority.
 type neighbour struct {
@@ -223,6 +223,14 @@ func TestNewAsks(t *testing.T) {
 	if text := p.rest(); p.exit() == 0 {
 		t.Errorf("a client that trusts nobody got in:\n%s", text)
 	}
+	p = launch(t, false, "client", "-n", "3", "--cacert", "localhost-ca.pem", "wss://localhost:"+port+"/")
+	if text := p.rest(); p.exit() != 0 || !strings.Contains(text, "3 of 3 came back") {
+		t.Errorf("with --cacert: exit status %d:\n%s", p.exit(), text)
+	}
+	p = launch(t, false, "client", "--cacert", "member.xml", "wss://localhost:"+port+"/")
+	if text := p.rest(); p.exit() != exitUsage || !strings.Contains(text, "--cacert member.xml: no certificate") {
+		t.Errorf("with a --cacert that is none: exit status %d:\n%s", p.exit(), text)
+	}
 	t.Setenv("SSL_CERT_FILE", "localhost-ca.pem")
 	p = launch(t, false, "client", "-n", "3", "wss://localhost:"+port+"/")
 	if text := p.rest(); p.exit() != 0 || !strings.Contains(text, "3 of 3 came back") {
@@ -309,10 +317,10 @@ func TestNewSecretsAreShared(t *testing.T) {
 	}
 }
 
-func TestNewRefusesSeveralBackends(t *testing.T) {
+func TestNewWritesEveryBackend(t *testing.T) {
 	for _, flags := range []string{"--behind ws://a/ --behind ws://b/", "--behind ws://a/,ws://b/"} {
 		out, err := output(newNew(), append([]string{"-"}, strings.Fields(flags)...)...)
-		if err == nil || !strings.Contains(out, "add a <connect> for each further backend") {
+		if err != nil || !strings.Contains(out, "<connect>ws://a/</connect>\n    <connect>ws://b/</connect>") {
 			t.Errorf("%s: %v\n%s", flags, err, out)
 		}
 	}

@@ -44,17 +44,32 @@ func (f *configFlags) options() (conf.Options, error) {
 // runFlags say how to run a gateway.
 type runFlags struct {
 	config, log, profiles string
-	verbose               bool
+	verbose, timestamps   bool
 	rehearsal             int // format of the state that a reload would hand over; 0 runs a gateway
 }
 
-func newRun() *cobra.Command {
+func (f *runFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.config, "config", "", "configuration `file` of this member; - is standard input")
+	cmd.Flags().StringVar(&f.log, "log", "text", "log `format`: text or json")
+	cmd.Flags().StringVar(&f.profiles, "pprof", "", "serve Go profiles on a loopback `address` or unix:PATH")
+	cmd.Flags().BoolVar(&f.verbose, "verbose", false, "log debug messages")
+	cmd.Flags().IntVar(&f.rehearsal, rehearsalFlag, 0, "")
+	_ = cmd.Flags().MarkHidden(rehearsalFlag)
+}
+
+// newGateway is kzfast without a command.
+func newGateway() *cobra.Command {
 	var f runFlags
 	var reading configFlags
+	var wantsVersion bool
 	cmd := &cobra.Command{
 		Use:   "kzfast -config member.xml",
 		Short: "A clustered WebSocket gateway and reverse proxy",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if wantsVersion {
+				fmt.Fprintln(cmd.OutOrStdout(), versionLine())
+				return nil
+			}
 			o, err := reading.options()
 			if err != nil {
 				return err
@@ -69,12 +84,8 @@ func newRun() *cobra.Command {
 			return runGateway(cmd, f, o)
 		},
 	}
-	cmd.Flags().StringVar(&f.config, "config", "", "configuration `file` of this member")
-	cmd.Flags().StringVar(&f.log, "log", "text", "log `format`: text or json")
-	cmd.Flags().StringVar(&f.profiles, "pprof", "", "serve Go profiles on a loopback `address` or unix:PATH")
-	cmd.Flags().BoolVar(&f.verbose, "verbose", false, "log debug messages")
-	cmd.Flags().IntVar(&f.rehearsal, rehearsalFlag, 0, "")
-	_ = cmd.Flags().MarkHidden(rehearsalFlag)
+	f.add(cmd)
 	reading.add(cmd)
+	cmd.Flags().BoolVar(&wantsVersion, "version", false, "print the version")
 	return cmd
 }

@@ -33,9 +33,7 @@ func suggestFlag(cmd *cobra.Command, err error) error {
 
 // hints answer the commands of other servers that kzfast does not have.
 var hints = map[string]string{
-	"run":      "run a gateway with 'kzfast -config FILE'",
-	"start":    "run a gateway with 'kzfast -config FILE'",
-	"stop":     "send the gateway SIGTERM or press Ctrl-C for a graceful shutdown",
+	"start":    "did you mean 'kzfast run'?",
 	"validate": "did you mean 'kzfast check FILE'?",
 	"status":   "did you mean 'kzfast members'?",
 }

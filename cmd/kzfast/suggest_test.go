@@ -23,9 +23,9 @@ func TestCommandLinesThatAreNearlyRight(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
 		{"member.xml", "member.xml is no command; did you mean 'kzfast -config member.xml'?"},
 		{"gateway.conf", "did you mean 'kzfast -config gateway.conf'?"},
-		{"stop", "SIGTERM"},
+		{"start", "did you mean 'kzfast run'?"},
 		{"validate", "did you mean 'kzfast check FILE'?"},
-		{"--version", "did you mean 'kzfast version'?"},
+		{"members --version", "did you mean 'kzfast version'?"},
 		{"memers", "Did you mean this?\n\tmembers"},
 		{"check", " which file? For example: kzfast check 'my gateway.xml'\n"},
 		{"migrate", " which file? For example: kzfast migrate "},

@@ -18,12 +18,14 @@ func newVersion() *cobra.Command {
 		Use:   "version",
 		Short: "Print the version",
 		Args:  cobra.NoArgs,
-		Run: func(cmd *cobra.Command, _ []string) {
-			from, date := build.This(), ""
-			if !from.Time.IsZero() {
-				date = " " + from.Time.UTC().Format(time.RFC3339)
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "kzfast %s %s %s/%s %s%s\n", version, from.Commit, runtime.GOOS, runtime.GOARCH, runtime.Version(), date)
-		},
+		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), versionLine()) },
 	}
+}
+
+func versionLine() string {
+	from, date := build.This(), ""
+	if !from.Time.IsZero() {
+		date = " " + from.Time.UTC().Format(time.RFC3339)
+	}
+	return fmt.Sprintf("kzfast %s %s %s/%s %s%s", version, from.Commit, runtime.GOOS, runtime.GOARCH, runtime.Version(), date)
 }

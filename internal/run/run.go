@@ -33,6 +33,16 @@ type Options struct {
 	LogFormat string // text or json
 	Verbose   bool   // log debug messages
 	Profiles  string // where Go profiles are served: a loopback address or unix:PATH; "" nowhere
+	// Timestamps is the default of kz:log.timestamps.
+	Timestamps bool
+}
+
+// timestamps reports whether text lines of the log begin with the time.
+func (o *Options) timestamps(cfg *conf.Config) bool {
+	if cfg.Gateway.LogTimestamps == "" {
+		return o.Timestamps
+	}
+	return cfg.Gateway.LogTimestamps == "enabled"
 }
 
 // ErrReported is the error of a gateway that has said itself why it ends.
@@ -49,6 +59,7 @@ func Gateway(ctx context.Context, o Options) error {
 		return err
 	}
 	defer log.Close()
+	log.SetTimestamps(o.Timestamps)
 	if o.Profiles == "" {
 		runtime.MemProfileRate = 0 // the samples that nobody reads take about 1 MB
 	} else {
@@ -88,6 +99,8 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 		return ErrReported
 	}
 	lastWords(said)
+	all.SetTimestamps(o.timestamps(cfg))
+	o.Reading.Text = cfg.Files().Text() // for reloads: a stream cannot be read again
 
 	limitMemory(log)
 	r := newReloader(all, o, signals)

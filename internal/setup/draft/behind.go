@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,8 +16,9 @@ import (
 type backEnd struct {
 	Name    string // of the service
 	Type    string
-	Connect string // "" for the gateway's own echo
-	Path    string // where clients usually expect it
+	Connect string   // "" for the gateway's own echo
+	Others  []string // further servers of the same kind
+	Path    string   // where clients usually expect it
 }
 
 // HTTP reports whether clients are browsers that ask for pages.
@@ -30,7 +32,7 @@ func (b backEnd) Stream() bool { return strings.HasPrefix(b.Connect, "tcp") }
 
 // Secure reports whether the server speaks TLS.
 func (b backEnd) Secure() bool {
-	return strings.HasPrefix(b.Connect, "wss:") || strings.HasPrefix(b.Connect, "https:")
+	return slices.ContainsFunc(b.Connects(), func(c string) bool { return strings.HasPrefix(c, "wss:") || strings.HasPrefix(c, "https:") })
 }
 
 // AnyHost reports whether the server is there for whatever host it is asked: it is not called by a name of
@@ -52,39 +54,37 @@ func (b backEnd) Recipe() string {
 // brokers are message brokers by the protocol that their clients speak, with its usual port.
 var brokers = map[string]string{"mqtt": "1883", "stomp": "61613", "amqp": "5672", "redis": "6379"}
 
-// Behind takes the answer to what is behind the gateway: echo, the name of a broker's protocol, or a URI.
-func (p *Plan) Behind(answer string) error {
+// parseBackEnd reads echo, the name of a broker's protocol, or a URI.
+func parseBackEnd(answer string) (b backEnd, err error) {
 	if word := strings.ToLower(answer); word == "echo" {
-		p.back = backEnd{Name: "echo", Type: "echo", Path: "/echo"}
-		return nil
+		return backEnd{Name: "echo", Type: "echo", Path: "/echo"}, nil
 	} else if brokers[word] != "" {
 		answer = word + "://127.0.0.1"
 	}
 	if !strings.Contains(answer, "://") {
 		if host, port, err := net.SplitHostPort(answer); err == nil && host != "" && port != "" {
-			return correct(protocolAt(port)+"://"+answer, "%s does not say what the server speaks: tcp, ws or http", answer)
+			return b, correct(protocolAt(port)+"://"+answer, "%s does not say what the server speaks: tcp, ws or http", answer)
 		}
 	}
 	u, err := url.Parse(answer)
 	if err != nil || u.Host == "" || u.Hostname() == "" || u.User != nil || u.Fragment != "" {
-		return fmt.Errorf("%q is none of these: echo, mqtt, stomp, amqp, redis, or an address such as tcp://127.0.0.1:7000", answer)
+		return b, fmt.Errorf("%q is none of these: echo, mqtt, stomp, amqp, redis, or an address such as tcp://127.0.0.1:7000", answer)
 	}
 	if u.RawQuery != "" && u.Scheme != "ws" && u.Scheme != "wss" {
-		return correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "%s: leave ?%s out: only a WebSocket server is asked for the same each time", answer, u.RawQuery)
+		return b, correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "%s: leave ?%s out: only a WebSocket server is asked for the same each time", answer, u.RawQuery)
 	}
 	broker := brokers[u.Scheme]
-	var b backEnd
 	switch scheme := u.Scheme; {
 	case broker != "" || scheme == "tcp":
 		if u.Path != "" && u.Path != "/" {
-			return correct(u.Scheme+"://"+u.Host, "%s: leave %s out: a TCP server has no paths", answer, u.Path)
+			return b, correct(u.Scheme+"://"+u.Host, "%s: leave %s out: a TCP server has no paths", answer, u.Path)
 		}
 		port := u.Port()
 		if port == "" {
 			port = broker
 		}
 		if port == "" {
-			return fmt.Errorf("%s: add the port, as in tcp://%s:7000", answer, u.Host)
+			return b, fmt.Errorf("%s: add the port, as in tcp://%s:7000", answer, u.Host)
 		}
 		b = backEnd{Name: scheme, Type: "proxy", Connect: "tcp://" + net.JoinHostPort(u.Hostname(), port), Path: "/" + scheme}
 		if broker == "" {
@@ -94,17 +94,14 @@ func (p *Plan) Behind(answer string) error {
 		b = backEnd{Name: "server", Type: "proxy", Connect: withPath(u), Path: "/"}
 	case scheme == "http" || scheme == "https":
 		if !strings.HasSuffix(withPath(u), "/") {
-			return correct(answer+"/", "%s: end it with a /: the whole folder is served", answer)
+			return b, correct(answer+"/", "%s: end it with a /: the whole folder is served", answer)
 		}
 		b = backEnd{Name: "site", Type: "http.proxy", Connect: withPath(u), Path: "/"}
 	default:
-		return fmt.Errorf("%s: the gateway does not speak %s to a server; write mqtt, stomp, amqp, redis, tcp, ws, wss, http or https", answer, scheme)
+		return b, fmt.Errorf("%s: the gateway does not speak %s to a server; write mqtt, stomp, amqp, redis, tcp, ws, wss, http or https", answer, scheme)
 	}
-	if _, err := conf.ParseURI(b.Connect); err != nil {
-		return err
-	}
-	p.back = b
-	return nil
+	_, err = conf.ParseURI(b.Connect)
+	return b, err
 }
 
 // protocolAt guesses what a server speaks by its port.
@@ -125,8 +122,10 @@ func protocolAt(port string) string {
 
 // behindAt reports whether the server behind the gateway is at that port of a host, or of this machine.
 func (p *Plan) behindAt(host, port string) bool {
-	u, err := conf.ParseURI(p.back.Connect)
-	return err == nil && strconv.Itoa(u.Port) == port && (u.Host == host || local(u.Host) && local(host))
+	return slices.ContainsFunc(p.back.Connects(), func(connect string) bool {
+		u, err := conf.ParseURI(connect)
+		return err == nil && strconv.Itoa(u.Port) == port && (u.Host == host || local(u.Host) && local(host))
+	})
 }
 
 func withPath(u *url.URL) string {

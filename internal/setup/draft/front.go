@@ -44,6 +44,9 @@ func (p *Plan) Front(answer string) error {
 	if !strings.Contains(full, "://") {
 		full = "//" + full
 	}
+	if p.Wildcard {
+		full = strings.Replace(full, "//:", "//0.0.0.0:", 1)
+	}
 	u, err := url.Parse(full)
 	if err != nil || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || strings.ContainsAny(u.Hostname(), "*_ ${}") {
 		return fmt.Errorf("%q is not an address; write one like %s or wss://gw.example.com/", answer, p.Usual())
@@ -54,11 +57,15 @@ func (p *Plan) Front(answer string) error {
 		f.Secure = true
 	case "ws", "http":
 	case "":
-		f.Secure = !local(f.Host)
+		f.Secure = !local(f.Host) && !wildcard(f.Host)
 	default:
 		return fmt.Errorf("%s: clients come by ws or wss, browsers for pages by http or https", answer)
 	}
-	if ip, err := netip.ParseAddr(f.Host); err == nil && ip.IsUnspecified() {
+	switch {
+	case !wildcard(f.Host):
+	case p.Wildcard && f.Secure:
+		return fmt.Errorf("%s: a certificate needs a name; give the one that clients connect to, such as https://gw.example.com/", answer)
+	case !p.Wildcard:
 		return correct(strings.Replace(answer, u.Host, strings.TrimSuffix("localhost:"+f.Port, ":"), 1),
 			"%s: clients cannot connect to %s: give the name or the address by which they know this host, or localhost here and 0.0.0.0 in the file's <accept>, which takes any", answer, f.Host)
 	}
@@ -100,6 +107,12 @@ func usualPort(secure bool) string {
 func local(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
+}
+
+// wildcard reports whether a host stands for all addresses of this machine.
+func wildcard(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.IsUnspecified()
 }
 
 // Scheme is that of the accepts.
@@ -190,7 +203,7 @@ func (p *Plan) Hosts(answer string) error {
 		return fmt.Errorf("%s: for one host answer nothing, for several give the addresses of all", answer)
 	}
 	away := slices.IndexFunc(hosts, func(h string) bool { return !local(h) })
-	if away >= 0 && local(p.front.Host) {
+	if wildcard(p.front.Host) || away >= 0 && local(p.front.Host) {
 		return frontError("clients connect to %s, which leads them to no other host; "+
 			"let them connect to a name that leads to all hosts, such as wss://gw.example.com/", p.front.Host)
 	}

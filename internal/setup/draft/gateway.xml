@@ -65,10 +65,9 @@
 {{- else}}
 {{- with .Back.Connect}}
     <!-- What is behind the gateway.{{with $.Back.Recipe}} Clients for browsers and Node: {{.}}{{end}} -->
+{{- range $.Back.Connects}}
     <connect>{{x .}}</connect>
 {{- end}}
-{{- if .Back.WebSocket}}
-    <!-- Write one more <connect> for each further server. How clients stay while a server restarts: zero-downtime.md -->
 {{- end}}
 {{- end}}
 {{- if and .Members (not .Back.HTTP)}}
@@ -79,10 +78,15 @@
          <connect>tcp://HOST:PORT</connect>: recipes -->
 {{- end}}
     <type>{{.Type}}</type>
-{{- if .Back.HTTP}}
+{{- if or .Back.HTTP (and (not .Firewall) (or .Back.WebSocket .Back.Others))}}
     <properties>
+{{- if .Back.HTTP}}
       <!-- Tells the site in X-Forwarded-For, X-Forwarded-Proto and others who asks, and that it was by {{.Scheme}}. -->
       <use-forwarded>inject</use-forwarded>
+{{- end}}
+{{- if not .Firewall}}
+{{- template "servers" .}}
+{{- end}}
     </properties>
 {{- end}}
 {{- if or (not .Back.HTTP) (and .Named (not .Members))}}
@@ -163,8 +167,28 @@
 {{- end}}
   </security>
 {{- end}}
+{{template "process"}}
 
 </gateway-config>
+{{- define "process"}}
+  <kz:gateway>
+    <kz:log.timestamps>enabled</kz:log.timestamps>
+  </kz:gateway>
+{{- end}}
+{{- /* How clients are spread over the servers, and whether they outlast one. */}}
+{{- define "servers"}}
+{{- if .Back.Others}}
+      <!-- Spreads clients over the servers. For sticky sessions and health checks: load-balancing.md -->
+      <kz:connect.policy>{{if .Back.HTTP}}round-robin{{else}}least-connections{{end}}</kz:connect.policy>
+{{- end}}
+{{- if .HandoverMode}}
+      <!-- WebSocket clients stay connected while a server restarts: zero-downtime.md -->
+      <kz:handover>{{.HandoverMode}}</kz:handover>
+{{- else if .CanHandOver}}
+      <!-- To keep WebSocket clients connected while a server restarts, see zero-downtime.md for the modes and add:
+      <kz:handover>resume</kz:handover> -->
+{{- end}}
+{{- end}}
 {{- /* The default is that of KAAZING Gateway, 128 KiB, which shared documents and uploads exceed. */}}
 {{- define "size"}}
       <!-- A client that sends a larger message is closed with 1009. -->

@@ -10,11 +10,18 @@
     <accept>{{x .Reversed}}</accept>
 {{- with .Back.Connect}}
     <!-- The server, as this gateway reaches it. -->
+{{- range $.Back.Connects}}
     <connect>{{x .}}</connect>
+{{- end}}
 {{- else}}
     <!-- Answers each message with the same. For a server write proxy, and above it <connect>tcp://HOST:PORT</connect>. -->
 {{- end}}
     <type>{{.Back.Type}}</type>
+{{- if or .Back.Others .HandoverMode}}
+    <properties>
+{{- template "servers" .}}
+    </properties>
+{{- end}}
     <accept-options>
 {{- if not (or .Back.HTTP .Back.Stream)}}
 {{- template "size"}}
@@ -45,5 +52,6 @@
     </truststore>
   </security>
 {{- end}}
+{{template "process"}}
 
 </gateway-config>

@@ -15,7 +15,10 @@ type Plan struct {
 	Storage string   // folder for certificates that are obtained; "" is one beside the configuration
 	// Firewall says that the gateway cannot connect to the server: a second gateway runs beside that, and connects out.
 	Firewall bool
+	// Wildcard allows a front that takes every host name, for those who have no file to write it into.
+	Wildcard bool
 
+	handover    string // value of kz:handover; "" none
 	back        backEnd
 	front       front
 	certificate certificate

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/admin/cli"
+)
+
+const aboutRun = `Run a gateway in the foreground, from a configuration file or from the flags of 'kzfast new':
+
+  kzfast run --behind http://localhost:3000
+  kzfast run --behind http://localhost:3000 --front https://app.example.com/
+  kzfast run --behind http://app1:3000 --behind http://app2:3000 --front :8080
+  kzfast run --config member.xml
+
+An http:// backend gets all requests and WebSockets. Several backends are balanced. A front
+of :PORT listens on all addresses for any host name, as a container needs. 'kzfast new -'
+with the same flags prints the configuration, as a starting point for further settings.
+
+Each flag but -D can also come from the environment: KZFAST_BEHIND (separate several with
+commas), KZFAST_FRONT, KZFAST_DATA_DIR, KZFAST_CONFIG and so on. The command line wins.
+
+Management commands, reloads and upgrades work without a file too. Flags, the environment and
+standard input are read once: to change them, restart the gateway.`
+
+func newRun() *cobra.Command {
+	f := runFlags{timestamps: true}
+	var reading configFlags
+	var plan filelessFlags
+	cmd := &cobra.Command{
+		Use:   "run",
+		Short: "Run a gateway, from a file or from flags",
+		Long:  aboutRun,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return strayArgument(args[0])
+			}
+			if err := readEnvironment(cmd); err != nil {
+				return err
+			}
+			o, err := reading.options()
+			if err != nil {
+				return err
+			}
+			if plan.member != "" {
+				o.Define["member"] = plan.member
+			}
+			described := slices.IndexFunc(planFlags, cmd.Flags().Changed)
+			switch {
+			case described >= 0 && f.config != "":
+				return fmt.Errorf("--config and --%s exclude each other, also as %s and %s; use a file or flags", planFlags[described], variableOf("config"), variableOf(planFlags[described]))
+			case described >= 0:
+				notes := cmd.ErrOrStderr()
+				if f.rehearsal > 0 { // whose first line there is taken for the reason of a failure
+					notes = io.Discard
+				}
+				f.config, err = plan.configure(&o, notes)
+				if err != nil {
+					return &cli.Failure{Status: exitFailed, Text: err.Error()}
+				}
+			case cmp.Or(f.config, o.DefaultFile()) == "":
+				return errors.New("run needs a backend or a file, as in 'kzfast run --behind http://localhost:3000' or 'kzfast run --config member.xml'")
+			}
+			f.config = cmp.Or(f.config, o.DefaultFile())
+			return runGateway(cmd, f, o)
+		},
+	}
+	f.add(cmd)
+	reading.add(cmd)
+	plan.add(cmd)
+	return cmd
+}
+
+func strayArgument(arg string) error {
+	flag := "config"
+	if strings.Contains(arg, ":") {
+		flag = "behind"
+	}
+	return fmt.Errorf("run takes no argument; did you mean 'kzfast run --%s %s'?", flag, quoted(arg))
+}
+
+// readEnvironment sets the flags that the command line leaves out from their variables. If the command line chooses between
+// a file and flags, the variables of the other way are ignored.
+func readEnvironment(cmd *cobra.Command) error {
+	flags := cmd.Flags()
+	names := []string{"log", "pprof", "verbose", "strict", "data-dir", "member"}
+	if !slices.ContainsFunc(planFlags, flags.Changed) {
+		names = append(names, "config")
+	}
+	if !flags.Changed("config") {
+		names = append(names, planFlags...)
+	}
+	for _, name := range names {
+		value := strings.TrimSpace(os.Getenv(variableOf(name)))
+		if value == "" || flags.Changed(name) {
+			continue
+		}
+		if err := flags.Set(name, value); err != nil {
+			return fmt.Errorf("%s: %w", variableOf(name), err)
+		}
+	}
+	return nil
+}
+
+// variableOf is the environment variable that stands for a flag of 'kzfast run'.
+func variableOf(flag string) string {
+	return "KZFAST_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}

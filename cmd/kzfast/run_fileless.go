@@ -1,0 +1,107 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/setup/draft"
+)
+
+// filelessFlags describe a gateway that has no configuration file.
+type filelessFlags struct {
+	newFlags
+	dataDir, member string
+}
+
+func (f *filelessFlags) add(cmd *cobra.Command) {
+	f.newFlags.add(cmd)
+	_ = cmd.Flags().MarkHidden("firewall") // it is only explained
+	cmd.Flags().StringVar(&f.dataDir, "data-dir", "", "`directory` for generated certificates and the cluster key of a gateway without a file (default: ~/.local/state/kzfast)")
+	cmd.Flags().StringVar(&f.member, "member", "", "which `address` of --hosts this gateway is; the same as -D member=ADDRESS")
+}
+
+// configure puts the configuration that 'kzfast new' would write into o, and returns a name for it. The name is the same in each
+// process of one gateway, because the path of the admin socket derives from it.
+func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string, err error) {
+	if f.firewall {
+		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
+	}
+	p := &draft.Plan{Wildcard: true}
+	if err := f.complete(p); err != nil {
+		return "", err
+	}
+	member, err := memberOf(p, o.Define["member"])
+	if err != nil {
+		return "", err
+	}
+	if member != "" {
+		o.Define["member"] = member
+	}
+	if len(p.Members) > 0 || p.Secure() && f.certificate == "" {
+		dir, err := f.prepareData(p)
+		if err != nil {
+			return "", err
+		}
+		o.Define["GATEWAY_CONFIG_DIRECTORY"] = dir
+		if p.ForDevelopment() {
+			fmt.Fprintf(notes, "kzfast: the certificate is for development; connect with: %s\n", connectCommand(dir, p))
+		}
+	}
+	text, err := p.Text()
+	o.Text = []byte(text)
+	return fmt.Sprintf("flags-%s-%s", cmp.Or(member, p.Host()), p.Port()), err
+}
+
+// memberOf returns the host of a cluster that this gateway is, as the plan spells it, and "" without a cluster.
+func memberOf(p *draft.Plan, given string) (string, error) {
+	i := slices.IndexFunc(p.Members, func(m string) bool { return strings.EqualFold(strings.Trim(m, "[]"), strings.Trim(given, "[]")) })
+	switch {
+	case i >= 0:
+		return p.Members[i], nil
+	case len(p.Members) > 0:
+		return "", fmt.Errorf("--hosts needs --member, to say which host this is: one of %s", strings.Join(p.Members, ", "))
+	case given != "":
+		return "", errors.New("--member needs --hosts, the addresses of all members")
+	}
+	return "", nil
+}
+
+// prepareData creates the data directory, with the secrets that the plan needs, and returns its absolute path.
+func (f *filelessFlags) prepareData(p *draft.Plan) (string, error) {
+	dir, err := f.dataPath()
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if err != nil {
+		return "", fmt.Errorf("no directory for certificates and keys: %w; name a writable one with --data-dir, or bring a certificate with --certificate", err)
+	}
+	if len(p.Members) > 0 && !exists(dir, draft.KeyFile) { // a key of its own would keep this member apart
+		return "", fmt.Errorf("--hosts needs the same key on all hosts; create it with 'kzfast keys --make %s' and copy it to the others", quoted(filepath.Join(dir, draft.KeyFile)))
+	}
+	if _, err := writeBeside(dir, p, true); err != nil {
+		return "", fmt.Errorf("%w; name a writable directory with --data-dir, or bring a certificate with --certificate", err)
+	}
+	return dir, nil
+}
+
+// dataPath follows systemd's StateDirectory= and the XDG Base Directory Specification.
+func (f *filelessFlags) dataPath() (string, error) {
+	ofService, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":")
+	if dir := cmp.Or(f.dataDir, ofService); dir != "" {
+		return filepath.Abs(dir)
+	}
+	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
+		return filepath.Join(state, "kzfast"), nil
+	}
+	home, err := os.UserHomeDir()
+	return filepath.Join(home, ".local", "state", "kzfast"), err
+}
