@@ -53,8 +53,9 @@ func httpProxy(t *testing.T, ip, to, certificate string) (addr string) {
 
 // TestEmulatedBackEnd joins two gateways by wse:// through proxies that know only HTTP: one that
 // passes content on as it comes, and one over TLS that waits for its end.
-func TestEmulatedBackEnd(t *testing.T) {
-	t.Parallel()
+func TestEmulatedBackEnd(t *testing.T) { harness.BothWays(t, testEmulatedBackEnd) }
+
+func testEmulatedBackEnd(t *testing.T) {
 	r := harness.NewRig(t, 2)
 	store, authority := harness.MakeCertificate(t, r.Members[0].IP, r.Network+".250")
 	secure := fmt.Sprintf("%s:%d/echo", r.Members[0].IP, harness.FreePort())
@@ -130,8 +131,9 @@ func TestEmulatedBackEnd(t *testing.T) {
 
 // A reload that meets connections to a back end in their TLS handshakes loses neither client nor message: at first that of
 // the downstream is under way, then that of a message, too.
-func TestReloadDuringHandshakes(t *testing.T) {
-	t.Parallel()
+func TestReloadDuringHandshakes(t *testing.T) { harness.BothWays(t, testReloadDuringHandshakes) }
+
+func testReloadDuringHandshakes(t *testing.T) {
 	r := harness.NewRig(t, 2)
 	store, authority := harness.MakeCertificate(t, r.Members[0].IP, r.Network+".250")
 	secure := net.JoinHostPort(r.Members[0].IP, harness.Itoa(harness.FreePort()))

@@ -11,8 +11,9 @@ import (
 )
 
 // TestFeedWithoutGaps: members are killed, drained and reloaded, and their clients miss nothing and hear nothing twice.
-func TestFeedWithoutGaps(t *testing.T) {
-	t.Parallel()
+func TestFeedWithoutGaps(t *testing.T) { harness.BothWays(t, testFeedWithoutGaps) }
+
+func testFeedWithoutGaps(t *testing.T) {
 	for what, happens := range map[string]func(r *backend.FeedRig, m *harness.Member){
 		"killed": (*backend.FeedRig).Kills,
 		"drained": func(r *backend.FeedRig, m *harness.Member) {

@@ -314,8 +314,9 @@ func TestHandoverWithoutLogin(t *testing.T) {
 }
 
 // What a client has said arrives although it leaves while no back end is there, and the gateway reloads.
-func TestHandoverOfAClientThatLeaves(t *testing.T) {
-	t.Parallel()
+func TestHandoverOfAClientThatLeaves(t *testing.T) { harness.BothWays(t, testHandoverOfAClientThatLeaves) }
+
+func testHandoverOfAClientThatLeaves(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	b := backend.NewBackEnds(t, r, 1)
 	m := r.Run(0, backend.HandsOver(b, ""))
@@ -505,8 +506,9 @@ func TestHandoverIsNotForged(t *testing.T) {
 }
 
 // A client that waits for a back end goes on waiting after a reload of the gateway.
-func TestHandoverDuringAReload(t *testing.T) {
-	t.Parallel()
+func TestHandoverDuringAReload(t *testing.T) { harness.BothWays(t, testHandoverDuringAReload) }
+
+func testHandoverDuringAReload(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	b := backend.NewBackEnds(t, r, 1)
 	m := r.Run(0, backend.HandsOver(b, passOn))

@@ -16,10 +16,11 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A back end that is asked what the client has asked thinks while the member reloads. It is asked
-// again, and the client gets its answer.
-func TestReloadWhileABackEndIsAsked(t *testing.T) {
-	t.Parallel()
+// A back end that is asked what the client has asked thinks while the member reloads. A new process
+// asks it again. Either way the client gets its answer.
+func TestReloadWhileABackEndIsAsked(t *testing.T) { harness.BothWays(t, testReloadWhileABackEndIsAsked) }
+
+func testReloadWhileABackEndIsAsked(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	l, err := net.Listen("tcp4", r.Members[0].IP+":0")
 	if err != nil {
@@ -65,9 +66,12 @@ func TestReloadWhileABackEndIsAsked(t *testing.T) {
 		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nCookie: a=1\r\n\r\n\x81\x82\x00\x00\x00\x00hi", m.Addr())
 	first := next()
 	m.Reload()
-	second := next()
-	if _, err := first.by.Read(make([]byte, 1)); err == nil {
-		t.Error("the first connection to the back end stays")
+	second := first
+	if harness.Execs(t) {
+		second = next()
+		if _, err := first.by.Read(make([]byte, 1)); err == nil {
+			t.Error("the first connection to the back end stays")
+		}
 	}
 	if second.RequestURI != "/room?id=7" || second.Header.Get("Cookie") != "a=1" {
 		t.Errorf("asked %s with %v", second.RequestURI, second.Header)

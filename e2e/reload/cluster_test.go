@@ -14,8 +14,9 @@ import (
 
 // A member is reloaded again and again while clients come by all balancers. None is turned away,
 // cookies lead home from the first answer on, and the other members notice nothing.
-func TestReloadInCluster(t *testing.T) {
-	t.Parallel()
+func TestReloadInCluster(t *testing.T) { harness.BothWays(t, testReloadInCluster) }
+
+func testReloadInCluster(t *testing.T) {
 	maker := harness.CookieMaker{Key: bytes.Repeat([]byte{7}, 32), Kid: "2a", Service: "echo balancer"}
 	f := harness.NewFleet(t, harness.FleetSpec{Cluster: []harness.Setting{{Name: "kz:profile", Text: "lan"}, {Name: "kz:affinity.key-file", Text: maker.KeyFile(t)}}})
 	f.Start()

@@ -137,7 +137,9 @@ func TestReloadFaults(t *testing.T) {
 		if err := os.WriteFile(config, good, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		p.install("kzfast", "")
+		if !strings.Contains(c.name, "file") && !strings.Contains(c.name, "address") { // those are found in place
+			p.install("kzfast", "")
+		}
 	}
 	p.hup(reloaded)
 	p.undisturbed()
@@ -158,8 +160,9 @@ exec "$real" "$@"`)
 }
 
 // A member at its limit of open files reloads, or goes on as it was.
-func TestReloadWithoutFiles(t *testing.T) {
-	t.Parallel()
+func TestReloadWithoutFiles(t *testing.T) { harness.ByExec(t, testReloadWithoutFiles) }
+
+func testReloadWithoutFiles(t *testing.T) {
 	p := newSubject(t, harness.FleetSpec{Shell: "ulimit -n 160;"}, 10)
 	for range 200 {
 		if c, err := net.Dial("tcp4", p.Addr()); err == nil {
@@ -206,8 +209,9 @@ exec "$real" "$@"`)
 }
 
 // Signals that come during a reload count.
-func TestSignalsDuringReload(t *testing.T) {
-	t.Parallel()
+func TestSignalsDuringReload(t *testing.T) { harness.ByExec(t, testSignalsDuringReload) }
+
+func testSignalsDuringReload(t *testing.T) {
 	for step := range reloadSteps {
 		t.Run("SIGTERM at "+step, func(t *testing.T) {
 			t.Parallel()

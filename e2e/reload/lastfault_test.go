@@ -12,8 +12,9 @@ import (
 
 // A client's connection was reset, and the member has reloaded since. Whatever operators, their
 // programs and probes ask, it answers, goes on, and still knows the fault.
-func TestLastFaultAfterReload(t *testing.T) {
-	t.Parallel()
+func TestLastFaultAfterReload(t *testing.T) { harness.BothWays(t, testLastFaultAfterReload) }
+
+func testLastFaultAfterReload(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	m := r.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", ""))
 	client, err := harness.Open(func(addr string) (net.Conn, error) {

@@ -21,8 +21,9 @@ import (
 
 // What operators and Prometheus see of a member is the same after a reload, and what operators
 // have changed stays so.
-func TestReloadUnderOperators(t *testing.T) {
-	t.Parallel()
+func TestReloadUnderOperators(t *testing.T) { harness.BothWays(t, testReloadUnderOperators) }
+
+func testReloadUnderOperators(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	probes, secure := harness.FreePort(), harness.FreePort()
 	store, _ := harness.MakeCertificate(t, r.Members[0].IP)

@@ -13,8 +13,9 @@ import (
 
 // TestReloadPipes reloads a member while numbers run through pipes, over each of which other
 // protocols are spoken, and through datagrams to a back end. Each number arrives once and in order.
-func TestReloadPipes(t *testing.T) {
-	t.Parallel()
+func TestReloadPipes(t *testing.T) { harness.BothWays(t, testReloadPipes) }
+
+func testReloadPipes(t *testing.T) {
 	const reloads = 3
 	r := harness.NewRig(t, 1)
 	ip := r.Members[0].IP
@@ -68,8 +69,9 @@ func TestReloadPipes(t *testing.T) {
 }
 
 // TestReloadPipeDial: clients that come while a member is reloaded find what stands behind a pipe.
-func TestReloadPipeDial(t *testing.T) {
-	t.Parallel()
+func TestReloadPipeDial(t *testing.T) { harness.BothWays(t, testReloadPipeDial) }
+
+func testReloadPipeDial(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	m := r.Run(0, "<service><name>inside</name><accept>pipe://inside</accept><type>echo</type></service>"+harness.ProxyTo("/pipe", "pipe://inside"))
 	stop, results := make(chan struct{}), make(chan error)

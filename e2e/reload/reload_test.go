@@ -18,8 +18,9 @@ import (
 
 // Clients of a member that is reloaded notice nothing, wherever in a message they are. The process
 // stays the same.
-func TestReload(t *testing.T) {
-	t.Parallel()
+func TestReload(t *testing.T) { harness.BothWays(t, testReload) }
+
+func testReload(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	store, _ := harness.MakeCertificate(t, r.Members[0].IP)
 	secure := harness.FreePort()
@@ -41,6 +42,7 @@ func TestReload(t *testing.T) {
 		return c
 	}
 	clients := map[string]*harness.WSConn{"ws": must(harness.Plain, m.Addr(), "/echo"), "wss": must(over(tls.VersionTLS13), at, "/echo"), "idle": must(harness.Plain, m.Addr(), "/echo")}
+	clients["TLS 1.2"] = must(over(tls.VersionTLS12), at, "/echo")
 	text := strings.Repeat("0123456789abcdef", 1<<12)
 	whole := harness.Frame(harness.OpText, []byte(text))
 	for _, cut := range []int{1, 5, 14, 15, 1000, len(whole) - 1} {
@@ -69,8 +71,8 @@ func TestReload(t *testing.T) {
 		t.Fatal("the process has ended")
 	}
 
-	// TLS 1.2 cannot go on, and a service that is gone has no use for its clients. Both are told.
-	old, gone := must(over(tls.VersionTLS12), at, "/echo"), must(harness.Plain, m.Addr(), "/short")
+	// A service that is gone has no use for its clients, who are told.
+	gone := must(harness.Plain, m.Addr(), "/short")
 	file := filepath.Join(r.Dir, m.Name+".xml")
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -80,12 +82,10 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.Reload()
-	for want, c := range map[int]*harness.WSConn{1012: old, 1001: gone} {
-		_ = c.SetReadDeadline(time.Now().Add(harness.Patience))
-		var end *harness.Closed
-		if _, err := c.Next(); !errors.As(err, &end) || end.Code != want {
-			t.Errorf("%v, want close code %d", err, want)
-		}
+	_ = gone.SetReadDeadline(time.Now().Add(harness.Patience))
+	var end *harness.Closed
+	if _, err := gone.Next(); !errors.As(err, &end) || end.Code != 1001 {
+		t.Errorf("%v, want close code 1001", err)
 	}
 	must(harness.Plain, m.Addr(), "/other")
 	for name, c := range clients {

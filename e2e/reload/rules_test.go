@@ -18,8 +18,9 @@ import (
 // What has changed for clients is applied by a reload: whoever may still come stays, others are
 // told that they may not, or to come back where only a new handshake can tell. Options hold from
 // the next message on.
-func TestReloadAppliesRules(t *testing.T) {
-	t.Parallel()
+func TestReloadAppliesRules(t *testing.T) { harness.BothWays(t, testReloadAppliesRules) }
+
+func testReloadAppliesRules(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	r.WriteUsers()
 	origins := func(list ...string) (xml string) {

@@ -22,8 +22,9 @@ import (
 // TestReloadServices reloads a member five times while numbers run through all that stands
 // behind conversations: back ends of every kind, subscribers that are behind, datagrams. Each
 // number arrives once and in order, and no connection is made again.
-func TestReloadServices(t *testing.T) {
-	t.Parallel()
+func TestReloadServices(t *testing.T) { harness.BothWays(t, testReloadServices) }
+
+func testReloadServices(t *testing.T) {
 	const reloads, round = 5, 200 // numbers that are broadcast around each
 	r := harness.NewRig(t, 1)
 	ip, behind := r.Members[0].IP, r.Network+".240"

@@ -19,8 +19,9 @@ import (
 )
 
 // A WebSocket that a web server behind http.proxy serves goes on through reloads, as all others do.
-func TestReloadTunnels(t *testing.T) {
-	t.Parallel()
+func TestReloadTunnels(t *testing.T) { harness.BothWays(t, testReloadTunnels) }
+
+func testReloadTunnels(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	back := harness.NewServer(t, r.Network+".240", func(c net.Conn) {
 		defer c.Close()

@@ -18,8 +18,9 @@ import (
 
 // Whoever is connected when its service becomes one of another type stays, and is served by that.
 // Those who cannot are closed, and a reload says so, also one that is only tried.
-func TestReloadOtherType(t *testing.T) {
-	t.Parallel()
+func TestReloadOtherType(t *testing.T) { harness.BothWays(t, testReloadOtherType) }
+
+func testReloadOtherType(t *testing.T) {
 	r := harness.NewRig(t, 1)
 	back, st := harness.NewServer(t, r.Network+".240", harness.TCPEcho), backend.NewStation(t, r.Network+".240")
 	shout := harness.NewServer(t, r.Network+".240", func(c net.Conn) {

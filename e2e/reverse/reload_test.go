@@ -13,8 +13,9 @@ import (
 
 // Both ends are reloaded and upgraded under load. No connection ends and no byte is lost, also when the number of event
 // loops changes, and when the connections of the tunnels cannot be handed over, as those of TLS 1.2.
-func TestReverseReload(t *testing.T) {
-	t.Parallel()
+func TestReverseReload(t *testing.T) { harness.BothWays(t, testReverseReload) }
+
+func testReverseReload(t *testing.T) {
 	for name, version := range map[string]uint16{"plain": 0, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,8 +69,9 @@ func TestReverseReload(t *testing.T) {
 }
 
 // A key that a reload removes ends the tunnel that was opened with it, and no other.
-func TestReverseKeyIsRemoved(t *testing.T) {
-	t.Parallel()
+func TestReverseKeyIsRemoved(t *testing.T) { harness.BothWays(t, testReverseKeyIsRemoved) }
+
+func testReverseKeyIsRemoved(t *testing.T) {
 	d := perimeter.NewDMZ(t, 1, 2)
 	outer, stays, goes := d.Members[0], d.Inner[0], d.Inner[1]
 	keys := map[*harness.Member]string{stays: keyLine("0a"), goes: keyLine("0b")}

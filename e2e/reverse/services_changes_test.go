@@ -12,8 +12,9 @@ import (
 )
 
 // A reload that changes what goes through tunnels foresees whom it closes, closes nobody else, and counts them.
-func TestReverseChangedByReload(t *testing.T) {
-	t.Parallel()
+func TestReverseChangedByReload(t *testing.T) { harness.BothWays(t, testReverseChangedByReload) }
+
+func testReverseChangedByReload(t *testing.T) {
 	const a, b = 2, 3 // clients of two names
 	for _, tt := range []struct {
 		name        string

@@ -124,8 +124,9 @@ func TestReverseWithStoppedPeers(t *testing.T) {
 }
 
 // A broadcast is heard through tunnels, whether it is inside or only its feed is.
-func TestReverseBroadcast(t *testing.T) {
-	t.Parallel()
+func TestReverseBroadcast(t *testing.T) { harness.BothWays(t, testReverseBroadcast) }
+
+func testReverseBroadcast(t *testing.T) {
 	g := perimeter.NewGatehouse(t)
 	st := backend.NewStation(t, g.Behind)
 	events := func(path string) string { return harness.Elements("accept", "sse://{ip}:{port}/events"+path) }

@@ -128,8 +128,9 @@ func TestReversePages(t *testing.T) {
 
 // The outer gateway passes bytes, and TLS ends inside: with HTTP/2, certificates of clients, and emulated WebSockets, whose
 // connections arrive on different loops.
-func TestReversePassThrough(t *testing.T) {
-	t.Parallel()
+func TestReversePassThrough(t *testing.T) { harness.BothWays(t, testReversePassThrough) }
+
+func testReversePassThrough(t *testing.T) {
 	g := perimeter.NewGatehouse(t)
 	at := g.RawAddr(g.Outer)
 	store, authority := harness.MakeCertificate(t, g.Outer.IP)
@@ -196,10 +197,8 @@ func TestReversePassThrough(t *testing.T) {
 	}
 	defer old.Close()
 	g.ReloadUnnoticed(g.Outer)
-	if said := g.Inner.Command("reload"); !strings.Contains(said, "TLS 1.2") {
-		t.Errorf("the reload does not tell of the client with TLS 1.2: %s", said)
-	}
-	if code, err := old.Ends(); code != 1012 {
-		t.Errorf("a client with TLS 1.2: close code %d, %v; want 1012", code, err)
+	g.ReloadUnnoticed(g.Inner)
+	if err := old.Echo("still here"); err != nil {
+		t.Errorf("a client with TLS 1.2: %v", err)
 	}
 }

@@ -30,9 +30,8 @@ func statProgram() (os.FileInfo, error) {
 	return os.Stat(path)
 }
 
-// ProgramChanged reports whether another executable has taken the place of the one that runs. If there is none, the
-// running one can still reload.
+// ProgramChanged reports whether the executable that runs is gone from its place on disk.
 func ProgramChanged() bool {
 	next, err := statProgram()
-	return err == nil && runningProgram != nil && !os.SameFile(next, runningProgram)
+	return runningProgram != nil && (err != nil || !os.SameFile(next, runningProgram))
 }
