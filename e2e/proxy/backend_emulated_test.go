@@ -168,11 +168,15 @@ func testReloadDuringHandshakes(t *testing.T) {
 	c := m.Connect(t, "/tls")
 	shaking(2)
 	m.Reload()
-	shaking(3)
+	connections := int32(2)
+	if harness.Execs(t) { // a new process dials again
+		connections++
+	}
+	shaking(connections)
 	if err := c.Send(0x01, []byte("said during a handshake")); err != nil {
 		t.Fatal(err)
 	}
-	shaking(4)
+	shaking(connections + 1)
 	m.Reload()
 	shakes.Unlock()
 	_ = c.SetReadDeadline(harness.Deadline())

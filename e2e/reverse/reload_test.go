@@ -12,7 +12,7 @@ import (
 )
 
 // Both ends are reloaded and upgraded under load. No connection ends and no byte is lost, also when the number of event
-// loops changes, and when the connections of the tunnels cannot be handed over, as those of TLS 1.2.
+// loops changes.
 func TestReverseReload(t *testing.T) { harness.BothWays(t, testReverseReload) }
 
 func testReverseReload(t *testing.T) {

@@ -85,9 +85,7 @@ var chaosBytes = sync.OnceValue(func() []byte {
 func (c *chaosRun) newFlow(kind chaosKind, shape chaosShape, entry *chaosGateway, random *rand.Rand) *chaosFlow {
 	f := &chaosFlow{chaosKind: kind, shape: shape, entry: entry, chunked: random.IntN(3) > 0, uploaded: make(chan error, 1), began: time.Now()}
 	f.random = rand.New(rand.NewPCG(random.Uint64(), 0))
-	if f.security = kind.securities[random.IntN(len(kind.securities))]; f.security == overTLS12 {
-		f.traits |= isTLS12
-	}
+	f.security = kind.securities[random.IntN(len(kind.securities))]
 	size := 0
 	for range shape.pieces {
 		f.pieces = append(f.pieces, 1+random.IntN(shape.size))

@@ -17,7 +17,7 @@ type chaosGrant struct {
 }
 
 var (
-	inReload   = []chaosEventKind{eventReload}
+	inUpgrade  = []chaosEventKind{eventUpgrade}
 	inRemoval  = []chaosEventKind{eventServiceRemoved}
 	inShutdown = []chaosEventKind{eventDrainDeadline, eventTerminate}
 	inKill     = []chaosEventKind{eventKill}
@@ -27,8 +27,6 @@ var (
 )
 
 const (
-	// chaosReloadGrace is the second that a reload gives to requests, less the coarseness of timers.
-	chaosReloadGrace = 900 * time.Millisecond
 	// chaosDeadline is kz:drain.timeout and the --deadline of a drain.
 	chaosDeadline = 3 * time.Second
 	// chaosDeadlineGrace is the least time that a shutdown gives to requests.
@@ -39,18 +37,15 @@ const (
 	chaosRejoin = 10 * time.Second
 )
 
-// chaosGrants is all that the manual allows; every other end is a fault. A rejected reload, a backend's handover and a
+// chaosGrants is all that the manual allows; every other end is a fault. A reload as such, a backend's handover and a
 // mere cut of the tunnel's line have no row: they may end nothing. No row allows corruption or a hang.
 var chaosGrants = []chaosGrant{
-	// A reload cannot carry TLS 1.2, HTTP/2 or a request that takes long. It ends them visibly.
-	{during: inReload, whom: isTLS12, ends: endRefused},
-	{during: inReload, whom: isTLS12 | isWebSocket, ends: endCode1012},
-	{during: inReload, whom: isTLS12 | isBacklogged, ends: endAborted},
-	{during: inReload, whom: isTLS12 | isTCP, ends: endAborted},
-	{during: inReload, whom: isHTTP2, ends: endRefused | endAborted},
-	{during: inReload, whom: isAny, ends: endRefused, after: chaosReloadGrace},
-	{during: inReload, whom: isRequest, ends: endAborted, after: chaosReloadGrace},
-	{during: inReload, whom: isRequest | isIndirect, ends: endUpstreamError, after: chaosReloadGrace},
+	// An upgrade cannot carry HTTP/2. Its requests have until the deadline, and the gateway's own event streams come back.
+	{during: inUpgrade, whom: isHTTP2, ends: endRefused},
+	{during: inUpgrade, whom: isHTTP2, ends: endAborted, after: chaosDeadlineGrace},
+	{during: inUpgrade, whom: isHTTP2 | isFeedEvents, ends: endAborted},
+
+	// A reload ends only what the new file withdraws.
 	{during: inRemoval, whom: isSpare, ends: endRefused | endNotFound | endCode1001},
 
 	// A gateway that drains or is down takes no new clients, and closes idle connections.
@@ -94,7 +89,6 @@ const (
 	isHTTPProxied // a WebSocket through http.proxy
 	isSpare       // on the service that a reload removes
 	isBacklogged  // more data waits than the client reads at once, and a Close frame would wait behind it
-	isTLS12
 	isHTTP2
 	isDirect   // the client is connected to the target
 	isIndirect // the target is behind the gateway that the client is connected to
@@ -106,7 +100,7 @@ func (f *chaosFlow) traitsAt(target string) chaosTraits {
 	case target == f.entry.Name:
 		return f.traits | isAny | isDirect
 	case slices.Contains(f.behind, target):
-		return f.traits&^(isTLS12|isHTTP2) | isAny | isIndirect
+		return f.traits&^isHTTP2 | isAny | isIndirect
 	}
 	return 0
 }

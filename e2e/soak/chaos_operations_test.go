@@ -30,6 +30,7 @@ var chaosOperations = []struct {
 	run   func(c *chaosRun, s chaosStep)
 }{
 	{3, (*chaosRun).reloadSame},
+	{2, (*chaosRun).replaceProgram},
 	{1, (*chaosRun).reloadOtherLoops},
 	{1, (*chaosRun).reloadWithoutService},
 	{2, (*chaosRun).reloadBadFile},
@@ -70,6 +71,7 @@ type chaosEventKind string
 
 const (
 	eventReload         chaosEventKind = "reload"
+	eventUpgrade        chaosEventKind = "reload by execve"
 	eventBadReload      chaosEventKind = "reload of a bad file"
 	eventServiceRemoved chaosEventKind = "spare service removed"
 	eventDrain          chaosEventKind = "drain, undrain"
@@ -79,7 +81,7 @@ const (
 	eventHandover       chaosEventKind = "restart with handover"
 	eventBackendCrash   chaosEventKind = "crash, restart"
 	eventLineCut        chaosEventKind = "connections cut"
-	eventLineOutage     chaosEventKind = "connections cut during a long reload"
+	eventLineOutage     chaosEventKind = "connections cut during a long upgrade"
 )
 
 // begin opens an event on the timeline.
@@ -129,13 +131,13 @@ func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) {
 }
 
 // reload changes the configuration of the step's gateway and reloads it, by command or by signal.
-func (c *chaosRun) reload(s chaosStep, what string, change func(g *chaosGateway)) {
+func (c *chaosRun) reload(s chaosStep, kind chaosEventKind, what string, change func(g *chaosGateway)) {
 	g := s.gateway
 	g.file.Lock()
 	defer g.file.Unlock()
 	change(g)
 	c.Configure(g.Member, c.configOf(g))
-	e := c.begin(eventReload, g.Name, []string{"by command, ", "by SIGHUP, "}[s.variant]+what)
+	e := c.begin(kind, g.Name, []string{"by command, ", "by SIGHUP, "}[s.variant]+what)
 	defer c.finish(e)
 	if s.variant == 0 {
 		c.command(e, 0, "reload")
@@ -152,12 +154,18 @@ func (c *chaosRun) reload(s chaosStep, what string, change func(g *chaosGateway)
 	}
 }
 
-func (c *chaosRun) reloadSame(s chaosStep) { c.reload(s, "same file", func(*chaosGateway) {}) }
+func (c *chaosRun) reloadSame(s chaosStep) {
+	c.reload(s, eventReload, "same file", func(*chaosGateway) {})
+}
+
+func (c *chaosRun) replaceProgram(s chaosStep) {
+	c.reload(s, eventUpgrade, "new program", func(g *chaosGateway) { g.ReplaceProgram() })
+}
 
 // reloadOtherLoops never exceeds the usual number: a gateway keeps the listening sockets of the most loops that it has had.
 func (c *chaosRun) reloadOtherLoops(s chaosStep) {
 	for _, loops := range []int{1, chaosLoops} {
-		c.reload(s, "kz:loops "+harness.Itoa(loops), func(g *chaosGateway) { g.loops = loops })
+		c.reload(s, eventUpgrade, "kz:loops "+harness.Itoa(loops), func(g *chaosGateway) { g.loops = loops })
 		time.Sleep(s.hold)
 	}
 }
@@ -167,9 +175,9 @@ func (c *chaosRun) reloadWithoutService(s chaosStep) {
 		s.gateway = c.outer[0]
 	}
 	defer c.finish(c.begin(eventServiceRemoved, s.gateway.Name, ""))
-	c.reload(s, "one service less", func(g *chaosGateway) { g.noSpare = true })
+	c.reload(s, eventReload, "one service less", func(g *chaosGateway) { g.noSpare = true })
 	time.Sleep(s.hold)
-	c.reload(s, "one service more", func(g *chaosGateway) { g.noSpare = false })
+	c.reload(s, eventReload, "one service more", func(g *chaosGateway) { g.noSpare = false })
 }
 
 // reloadBadFile adds a service of an unknown type, or one on the port of the feed.
@@ -240,7 +248,7 @@ func (c *chaosRun) hitExec(e *chaosEvent, g *chaosGateway) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	reloading := slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
-		return o.target == e.target && (o.kind == eventReload || o.kind == eventServiceRemoved) && (o.ended.IsZero() || o.ended.After(e.began))
+		return o.target == e.target && o.kind == eventUpgrade && (o.ended.IsZero() || o.ended.After(e.began))
 	})
 	if !reloading || g.Cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
 		return false
@@ -272,7 +280,7 @@ func (c *chaosRun) crashBackend(s chaosStep) {
 }
 
 // cutLine resets the connections of the tunnels, or has them lose all they carry without a sign. A gateway that stands
-// still in a reload for as long as a tunnel waits for a new connection turns a reset into an outage.
+// still in an upgrade for as long as a tunnel waits for a new connection turns a reset into an outage.
 func (c *chaosRun) cutLine(s chaosStep) {
 	c.line.restarting.Lock()
 	defer c.line.restarting.Unlock()
@@ -288,7 +296,7 @@ func (c *chaosRun) cutLine(s chaosStep) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.variant == 0 && slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
-		return o.kind == eventReload && o.ended.IsZero() && time.Since(o.began) > chaosTunnelWait/2
+		return o.kind == eventUpgrade && o.ended.IsZero() && time.Since(o.began) > chaosTunnelWait/2
 	}) {
 		e.kind = eventLineOutage
 	}

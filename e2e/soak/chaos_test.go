@@ -22,7 +22,7 @@ import (
 //	chaos_backends    the servers behind the gateways
 //	chaos_flow        one request or connection: its seeded bytes, and how it ended
 //	chaos_clients     the kinds of clients; chaos_http and chaos_streams have their protocols
-//	chaos_operations  reloads, drains, signals, restarts and cuts, and their schedule
+//	chaos_operations  reloads, upgrades, drains, signals, restarts and cuts, and their schedule
 //	chaos_grants      which operation may end which flow, and how
 //	chaos_leaks       gauges, descriptors and goroutines
 //

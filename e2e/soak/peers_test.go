@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,12 +81,36 @@ const kzfastPeer = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gate
 
 var peers = []perimeter.Peer{
 	{Name: "kzfast", Signal: syscall.SIGHUP, Argv: func(d *perimeter.PeerDrill) []string {
+		if d.Pages {
+			return []string{harness.Kzfast(d.T), "-config", d.Write(kzfastWebPeer, "<connect>http://%s/</connect>", "")}
+		}
 		return []string{harness.Kzfast(d.T), "-config", d.Write(kzfastPeer, "<connect>ws://%s/echo</connect>", "")}
 	}},
 	{Name: "nginx, as it comes", Signal: syscall.SIGHUP, Argv: nginx("")},
 	{Name: fmt.Sprintf("nginx, worker_shutdown_timeout %d s", peerPatience), Signal: syscall.SIGHUP, Argv: nginx(fmt.Sprintf("worker_shutdown_timeout %ds;", peerPatience))},
 	{Name: "HAProxy, as it comes", Signal: syscall.SIGUSR2, Argv: haproxy("")},
 	{Name: fmt.Sprintf("HAProxy, hard-stop-after %d s", peerPatience), Signal: syscall.SIGUSR2, Argv: haproxy(fmt.Sprintf("hard-stop-after %ds", peerPatience))},
+}
+
+const caddyPeer = `{
+	admin unix/%[1]s/admin.sock
+	auto_https off
+	storage file_system %[1]s/storage
+}
+http://%[2]s {
+	bind %[4]s
+	reverse_proxy %[3]s {
+		header_up Host %[5]s
+	}
+}
+`
+
+func caddy(args ...string) func(*perimeter.PeerDrill) []string {
+	return func(d *perimeter.PeerDrill) []string {
+		host, _, _ := strings.Cut(d.Front, ":")
+		argv := []string{"env", "XDG_CONFIG_HOME=" + d.Dir, "XDG_DATA_HOME=" + d.Dir, harness.Installed(d.T, "caddy", "caddy")}
+		return slices.Concat(argv, args, []string{"--adapter", "caddyfile", "--config", d.Write(caddyPeer, "%s ", host)})
+	}
 }
 
 // nginx passes over no back end that has failed: with its default, 1, it lets nobody in for more than a minute when three
@@ -102,15 +127,17 @@ func haproxy(more string) func(*perimeter.PeerDrill) []string {
 	}
 }
 
-// drillReloadPeers reloads each five times. Before each reload a fifth of the clients comes.
+// drillReloadPeers reloads each five times. Before each reload a fifth of the clients comes. Then it reloads
+// each under slow requests.
 func drillReloadPeers(t *testing.T, r *report) {
 	rig := harness.NewRig(t, 1)
 	back := rig.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", ""))
 	c := newCrew(t, rig.Dir)
-	for i, p := range peers {
+	front := func(host int) string { return fmt.Sprintf("%s.%d:%d", rig.Network, host, rig.Port) }
+	for i, p := range append(slices.Clip(peers), perimeter.Peer{Name: "Caddy", Argv: caddy("run"), Reloader: caddy("reload", "--force")}) {
 		r.part(t, p.Name, func(t *testing.T) {
-			d := &perimeter.PeerDrill{T: t, Dir: harness.TestFolder(t), Front: fmt.Sprintf("%s.%d:%d", rig.Network, 100+i, rig.Port), Backs: []string{back.Addr()}}
-			r.reloadPeer(d, p, c)
+			r.reloadPeer(&perimeter.PeerDrill{T: t, Dir: harness.TestFolder(t), Front: front(100 + i), Backs: []string{back.Addr()}}, p, c)
+			r.reloadPeerUnderRequests(t, p, front(120+i))
 		})
 	}
 }
@@ -123,7 +150,7 @@ func (r *report) reloadPeer(d *perimeter.PeerDrill, p perimeter.Peer, c *crew) {
 	var crews []*clients
 	for range reloads {
 		crews = append(crews, c.stay("ws://"+d.Front+"/echo", "-conns", harness.Itoa(each), "-rate", harness.Itoa(each)))
-		master.Signal(p.Signal)
+		d.Reload(p, master)
 		time.Sleep(time.Second)
 	}
 	reloaded := time.Now()

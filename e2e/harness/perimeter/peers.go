@@ -5,6 +5,7 @@ package perimeter
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -18,6 +19,8 @@ type Peer struct {
 	Name   string
 	Signal syscall.Signal // that reloads it
 	Argv   func(d *PeerDrill) []string
+	// Reloader is the command that reloads a peer without a Signal.
+	Reloader func(d *PeerDrill) []string
 }
 
 // A PeerDrill is one peer in front of back ends.
@@ -26,6 +29,7 @@ type PeerDrill struct {
 	Dir   string
 	Front string // its address
 	Backs []string
+	Pages bool // they serve HTTP requests, not WebSockets
 }
 
 // Write writes a configuration that has the text each for each back end.
@@ -53,4 +57,15 @@ func (d *PeerDrill) Start(p Peer) *harness.Process {
 		return err == nil
 	}, "%s does not listen", p.Name)
 	return master
+}
+
+// Reload has a running peer read its configuration again.
+func (d *PeerDrill) Reload(p Peer, master *harness.Process) {
+	d.T.Helper()
+	if p.Reloader == nil {
+		master.Signal(p.Signal)
+		return
+	}
+	argv := p.Reloader(d)
+	harness.Output(d.T, exec.Command(argv[0], argv[1:]...))
 }
