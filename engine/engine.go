@@ -26,6 +26,7 @@ type Engine struct {
 	ahead  atomic.Int64              // nanoseconds by which Advance has turned the clock
 	setter sync.Mutex                // held while clock and coarse are set
 
+	_       [64]byte     // every message reads the cache lines above, and every accept writes the next
 	live    atomic.Int64 // conns, connecting ones included
 	carried atomic.Int64 // those of them that have no socket
 	shaking atomic.Int64 // TLS handshakes

@@ -2,7 +2,11 @@
 
 package engine
 
-import "math"
+import (
+	"math"
+
+	"github.com/kzfast/kzfast/internal/paged"
+)
 
 // perTurn is the number of conns that a long job handles in one turn: about 5 ms if each costs a write or a close.
 const perTurn = 256
@@ -12,7 +16,8 @@ type deferred struct {
 	firing  bool               // Loop.fire is posted
 	unswept map[*Conn]progress // what the sweep under way has yet to check; nil between sweeps
 	ends    int                // conns whose peers' ends were read at once since readSomeEnded last ran
-	ended   []*Conn            // those that wait for readSomeEnded
+	ended   paged.List[*Conn]  // those for readSomeEnded,
+	read    int                // which has read so many of them
 }
 
 // Budget is the number of conns that a long job may handle in this turn, before it posts itself for the rest. It has no
@@ -28,13 +33,14 @@ func (l *Loop) Budget() int {
 // after a mass disconnect the remaining clients would wait for all those closes. Queueing an event costs next to nothing.
 func (l *Loop) readEnded(c *Conn) {
 	d := &l.deferred
-	if len(d.ended) == 0 && d.ends < perTurn {
+	if d.ended.Len() == 0 && d.ends < perTurn {
 		d.ends++
 		l.read(c, true)
 		return
 	}
 	c.flags |= flagReadLater
-	if d.ended = append(d.ended, c); len(d.ended) == 1 {
+	d.ended.Append(c)
+	if d.ended.Len() == 1 {
 		l.Post(l.readSomeEnded)
 	}
 }
@@ -43,15 +49,16 @@ func (l *Loop) readEnded(c *Conn) {
 func (l *Loop) readSomeEnded() {
 	d := &l.deferred
 	defer func() {
-		if len(d.ended) > 0 {
+		if d.read < d.ended.Len() {
 			l.Post(l.readSomeEnded)
 		} else {
-			d.ends, d.ended = 0, nil
+			d.ends, d.read, d.ended = 0, 0, paged.List[*Conn]{}
 		}
 	}()
-	for range min(l.Budget(), len(d.ended)) {
-		c := d.ended[0]
-		d.ended[0], d.ended = nil, d.ended[1:]
+	for range min(l.Budget(), d.ended.Len()-d.read) {
+		place := d.ended.At(d.read)
+		c := *place
+		*place, d.read = nil, d.read+1
 		l.readDeferred(c)
 	}
 }

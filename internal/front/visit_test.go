@@ -149,7 +149,9 @@ func TestCloseAllLeavesNewRequestsAlone(t *testing.T) {
 	}
 	ask(0)
 	ask(1)
-	w.CloseAll(w.List(nil), 1, 1001)
+	for c := range w.All() {
+		session.CloseNow(c, 1001)
+	}
 	sites[1].visit.Reply().Fail(502, "")
 	sites[1].visit.Answer()
 	ask(2)

@@ -3,21 +3,10 @@ package session
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/wsproto"
 )
-
-// List appends all conversations of the loop to list.
-func (w *Worker) List(list []Conversation) []Conversation {
-	l := &w.conversations
-	list = slices.Grow(list, l.n)
-	for i := 0; i < l.n; i += pageSize {
-		list = append(list, l.pages[i/pageSize][:min(pageSize, l.n-i)]...)
-	}
-	return list
-}
 
 // A quota is the number of clients that are to leave. All loops draw on it, so it is used up however many loops there
 // are and however the clients are spread over them. Safe for any goroutine.
@@ -112,29 +101,6 @@ func closeForDrain(c Conversation, code wsproto.Code) bool {
 func (w *Worker) Kill(c Conversation) {
 	c.entry().Ends(ByOperator)
 	c.Close(wsproto.CodeNormal, "closed by an operator")
-}
-
-// CloseAll closes those of list that are open, n in each turn of the loop.
-func (w *Worker) CloseAll(list []Conversation, n int, code wsproto.Code) {
-	ids := make([]uint32, len(list))
-	for i, c := range list {
-		ids[i] = c.entry().id
-	}
-	w.closeAll(list, ids, n, code)
-}
-
-// closeAll is CloseAll; by its id a conversation is told from one that has taken its place.
-func (w *Worker) closeAll(list []Conversation, ids []uint32, n int, code wsproto.Code) {
-	n = min(n, len(list))
-	for i, c := range list[:n] {
-		if e := c.entry(); e.State == StateOpen && e.index >= 0 && e.id == ids[i] {
-			e.Ends(ByDrain)
-			c.Close(code, "")
-		}
-	}
-	if n < len(list) {
-		w.Loop.Post(func() { w.closeAll(list[n:], ids[n:], n, code) })
-	}
 }
 
 // CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;

@@ -16,6 +16,7 @@ type Route struct {
 	Service Service
 	Options Options
 
+	_        [64]byte     // every message reads the cache lines above, and every accept writes the next
 	Sessions atomic.Int64 // conversations now; safe for any goroutine
 	Lost     atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
 	Draining atomic.Bool  // no new conversations: 503; safe for any goroutine

@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -41,7 +42,7 @@ func TestMessagesAreCounted(t *testing.T) {
 		w, _ := newTestWorker()
 		route, _ := echoRoute()
 		c := upgraded(w, route)
-		conversation := w.List(nil)[0]
+		conversation := slices.Collect(w.All())[0]
 		for p := bytes.Clone(in); len(p) > 0; p = p[min(step, len(p)):] {
 			c.data(p[:min(step, len(p))])
 		}
@@ -76,9 +77,9 @@ func TestEndsAreCounted(t *testing.T) {
 			c.data(masked(wsproto.OpBinary, true, make([]byte, wsproto.DefaultMaxMessage+1)))
 		}, ByLimit},
 		"the member is drained":   {func(w *Worker, _ *stillLoop, _ *tape) { w.CloseSome(1, wsproto.CodeGoingAway) }, ByDrain},
-		"an operator closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { w.Kill(w.List(nil)[0]) }, ByOperator},
-		"the service closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { w.List(nil)[0].Close(wsproto.CodeNormal, "") }, ByServer},
-		"the client reads slowly": {func(w *Worker, _ *stillLoop, _ *tape) { Because(w.List(nil)[0].(Channel), BySlowness) }, BySlowness},
+		"an operator closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { w.Kill(slices.Collect(w.All())[0]) }, ByOperator},
+		"the service closes it":   {func(w *Worker, _ *stillLoop, _ *tape) { slices.Collect(w.All())[0].Close(wsproto.CodeNormal, "") }, ByServer},
+		"the client reads slowly": {func(w *Worker, _ *stillLoop, _ *tape) { Because(slices.Collect(w.All())[0].(Channel), BySlowness) }, BySlowness},
 		"the client is silent": {func(_ *Worker, l *stillLoop, c *tape) {
 			for range 2 {
 				l.now = l.now.Add(time.Minute)
@@ -116,7 +117,7 @@ func TestBurstsAreCounted(t *testing.T) {
 	}
 	var m Shared
 	g.Move(&m)
-	for _, c := range w.List(nil) {
+	for _, c := range slices.Collect(w.All()) {
 		c.(Channel).SendShared(&m)
 	}
 	n := counted(t, w)

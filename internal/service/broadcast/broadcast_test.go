@@ -116,12 +116,12 @@ func TestHubOfLoop(t *testing.T) {
 	r := newRig(t, 3, Options{})
 	c := r.open(2)
 	for i, want := range []int{0, 0, 1} {
-		if got := len(r.s.hubs[i].subs); got != want {
+		if got := r.s.hubs[i].subs.Len(); got != want {
 			t.Errorf("hub %d has %d subscribers, want %d", i, got, want)
 		}
 	}
 	c.ends()
-	if got := len(r.s.hubs[2].subs); got != 0 {
+	if got := r.s.hubs[2].subs.Len(); got != 0 {
 		t.Errorf("%d subscribers left", got)
 	}
 }

@@ -3,13 +3,14 @@ package broadcast
 import (
 	"sync/atomic"
 
+	"github.com/kzfast/kzfast/internal/paged"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A hub is the subscribers of one loop. It belongs to that loop, but for
 // count.
 type hub struct {
-	subs  []*subscriber
+	subs  paged.List[*subscriber]
 	from  gatherer     // messages of its clients, when these are broadcast
 	count atomic.Int32 // of subs; safe for any goroutine
 
@@ -45,8 +46,8 @@ func (h *hub) configure(s *Service) {
 
 // add subscribes s. Its first message is the one after the pass under way.
 func (h *hub) add(s *subscriber) {
-	s.index, s.pass = len(h.subs), h.pass.number
-	h.subs = append(h.subs, s)
+	s.index, s.pass = h.subs.Len(), h.pass.number
+	h.subs.Append(s)
 	h.count.Add(1)
 	s.service().subscribers.Add(1)
 }
@@ -58,17 +59,17 @@ func (h *hub) remove(s *subscriber) {
 	gap := s.index
 	fillFrom := func(i int) {
 		if i != gap {
-			h.subs[gap] = h.subs[i]
-			h.subs[gap].index, gap = gap, i
+			moved := *h.subs.At(i)
+			*h.subs.At(gap), moved.index = moved, gap
+			gap = i
 		}
 	}
 	if gap < h.pass.at {
 		h.pass.at--
 		fillFrom(h.pass.at)
 	}
-	fillFrom(len(h.subs) - 1)
-	h.subs[gap] = nil
-	h.subs = h.subs[:gap]
+	fillFrom(h.subs.Len() - 1)
+	h.subs.Pop()
 }
 
 // waits says that one more subscriber needs the backlog, from burst number next on.

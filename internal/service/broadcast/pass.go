@@ -39,14 +39,14 @@ func (h *hub) deliverSlice() {
 		if p.burst == nil {
 			h.beginPass()
 		}
-		for cost := 1 + p.burst.Len()/writeUnit; p.at < len(h.subs) && budget > 0; budget -= cost {
-			s := h.subs[p.at]
+		for cost := 1 + p.burst.Len()/writeUnit; p.at < h.subs.Len() && budget > 0; budget -= cost {
+			s := *h.subs.At(p.at)
 			if p.at++; s.pass != p.number {
 				s.pass = p.number
 				s.deliver(p.burst)
 			}
 		}
-		if p.at == len(h.subs) {
+		if p.at == h.subs.Len() {
 			h.endPass()
 		}
 	}
