@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/e2e/harness/perimeter"
 )
 
 // writeRandom writes a file of that size, and returns its content.
@@ -117,6 +118,19 @@ func TestDownloadsSurviveUpgrades(t *testing.T) {
 	}
 	awaitLogged(s.Member, logged)
 	s.AwaitGauges("gateway_http_requests_in_flight", "gateway_sessions")
+}
+
+func TestDownloadInTunnelSurvivesUpgrades(t *testing.T) {
+	t.Parallel()
+	g, root := perimeter.NewGatehouse(t), t.TempDir()
+	content := writeRandom(t, filepath.Join(root, "file"), 16<<20) // more than all buffers on the way
+	g.Open(g.Outside("http.proxy", "http://{ip}:{port}/", "http://office/"), g.Inside("directory", "http://office/", "", harness.Props("directory", "file://"+root)))
+	d := beginDownload(t, 0, g.Outer.Addr(), "GET /file HTTP/1.1", content)
+	for _, m := range []*harness.Member{g.Inner, g.Outer, g.Inner} {
+		upgrade(m)
+		d.read(t, 1<<20)
+	}
+	d.read(t, len(d.rest))
 }
 
 func TestDownloadLetsGoOfItsFileAfterAnUpgrade(t *testing.T) {

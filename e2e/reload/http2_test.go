@@ -64,6 +64,7 @@ func TestMemberServesOnWhileHTTP2RequestsFinish(t *testing.T) {
 	t.Parallel()
 	s := newSlowSiteWaiting(t, "10 minutes")
 	rows, idle := s.beginHTTP2("/app/rows"), openHTTP2(t, s.secure)
+	s.Reload() // in place, which leaves both connections alone
 	if f := foreseeUpgrade(s.Member); f.closed[tooLong] != 1 || f.kept != 0 {
 		t.Errorf("the dry run says %+v, want the one request named", f)
 	}

@@ -56,6 +56,10 @@ func (a *slowApp) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	case "/ws":
 		echoWebSocket(rw, r)
 		return
+	case "/mirror":
+		body, _ := io.ReadAll(r.Body)
+		_, _ = rw.Write(body)
+		return
 	case "/queued":
 		rw.Header().Set("Content-Length", harness.Itoa(queuedBytes))
 		_, _ = rw.Write(make([]byte, queuedBytes))
