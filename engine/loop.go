@@ -41,6 +41,7 @@ type Loop struct {
 	deferred   deferred
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
+	staggered  uint32         // tick of the last staggerProbes
 	watched    map[int]func() // see Watch
 	wheel      wheel[Conn, *Conn]
 	timers     wheel[Timer, *Timer]
@@ -160,6 +161,7 @@ func (l *Loop) dispatch(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) {
 	c := l.engine.table.get(fd)
 	if c == nil || c.loop.Load() != l {
 		if a := l.acceptors[fd]; a != nil {
+			l.staggerProbes()
 			a.ready()
 		} else if ready := l.watched[fd]; ready != nil {
 			ready()

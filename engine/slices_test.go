@@ -124,3 +124,24 @@ func TestLoopListsOnlyItsOwnDescriptors(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestFreezeFinishesSlicedJobs(t *testing.T) {
+	e := start(t, Options{Loops: 1})
+	l, left := e.Loop(0), 1<<30 // more than the loop gets done in slices
+	var job func()
+	job = func() {
+		if left -= min(left, l.Budget()); left > 0 {
+			l.Post(job)
+		}
+	}
+	l.Post(job)
+	thaw, ok := e.Freeze(func(*Loop) {
+		if left > 0 {
+			t.Errorf("%d items are left at the snapshot", left)
+		}
+	})
+	if !ok {
+		t.Fatal("the engine has stopped")
+	}
+	thaw()
+}
