@@ -35,7 +35,7 @@ func runLimit() error {
 		if clients = append(clients, batch...); used == 0 && len(batch) < batchSize {
 			fit, used = len(clients), g.charged()
 		}
-		if d.dialed%50_000 == 0 {
+		if d.dialed%1000 == 0 && (*overTLS || d.dialed%20_000 == 0) {
 			fmt.Println(len(clients), "clients admitted of", d.dialed)
 		}
 	}
