@@ -18,6 +18,15 @@ type Scanner interface {
 	Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (next *selection.Offset, err error)
 }
 
+// Scan implements [Scanner] if the latest options' Sessions do.
+func (c *current) Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (*selection.Offset, error) {
+	own, ok := c.Load().Sessions.(Scanner)
+	if !ok {
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "this member lists its sessions only in sorted order"}
+	}
+	return own.Scan(ctx, from, visit)
+}
+
 // scan is one unsorted page of the cluster's sessions. It comes from a single member: the cursor's, or else the next by id.
 func (s sessions) scan(r *http.Request, own Scanner) (any, error) {
 	scan, err := selection.NewScan(r.URL.Query(), time.Now())
