@@ -81,7 +81,7 @@ var timestamp = regexp.MustCompile(`(?m)^\d{4}-\d\d-\d\dT[\d:.]+Z INFO  `)
 // A gateway without a file is managed like any other, and keeps its clients through a reload and an upgrade.
 // The subtests are sequential: a program cannot be executed while a forked child still has it open for writing.
 func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
-	for _, way := range []string{"environment"} {
+	for _, way := range []string{"environment", "stdin"} {
 		t.Run(way, func(t *testing.T) {
 			uri := "ws://" + freeport.At(t, "127.0.0.1") + "/echo"
 			s, bin := newShell(t, "KZFAST_FRONT="+uri, "KZFAST_BEHIND=echo"), t.TempDir()
@@ -217,4 +217,20 @@ func TestVersionFlagPrintsWhatTheCommandPrints(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	s.expect(0, s.expect(0, "kzfast "+version, "version"), "--version")
+}
+
+func TestTimestampsFollowAReload(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	file, _ := echoMember(t, "<kz:gateway><kz:log.timestamps>disabled</kz:log.timestamps></kz:gateway>")
+	p, _ := s.start("", "-config", file)
+	text, err := os.ReadFile(file)
+	if err := errors.Join(err, os.WriteFile(file, []byte(strings.Replace(string(text), "disabled", "enabled", 1)), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	s.expect(0, "reloaded", "reload")
+	s.expect(0, "stopped", "stop")
+	if log := p.rest(); !strings.Contains(log, "Z INFO  Stopped server") {
+		t.Errorf("no timestamps after the reload:\n%s", log)
+	}
 }

@@ -73,6 +73,7 @@ func wait(done <-chan struct{}, d time.Duration) bool {
 // disk has been tried.
 func (r *reloader) use(g *gateway.Gateway, cfg *conf.Config, returned bool) {
 	r.gateway, r.accessLog, r.accessJSON = g, cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON
+	r.logs.SetTimestamps(r.options.timestamps(cfg))
 	r.stopFollowing()
 	files := cfg.Files()
 	r.mu.Lock()

@@ -29,12 +29,15 @@ type faulty string
 func (f faulty) Error() string { return strings.TrimSpace(string(f)) }
 
 // rehearse has program build a gateway of the configuration, in a process of its own. With a
-// [faulty] error it also returns what was read. release is that of this process.
-func rehearse(ctx context.Context, program, release string) (*gateway.Outlook, error) {
+// [faulty] error it also returns what was read. o are the options of this process.
+func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook, error) {
 	within, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
 	cmd := exec.CommandContext(within, program, append(os.Args[1:], fmt.Sprintf("--%s=%d", RehearsalFlag, formats.State.Writes))...)
 	cmd.WaitDelay = time.Second // for what the program may have started itself
+	if conf.IsStream(o.Config) {
+		cmd.Stdin = bytes.NewReader(o.Reading.Text)
+	}
 	var out, problem bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &problem
 	err := cmd.Run()
@@ -49,7 +52,7 @@ func rehearse(ctx context.Context, program, release string) (*gateway.Outlook, e
 	case said && next.Faults != "":
 		return next, faulty(next.Faults)
 	case errors.As(err, &failed):
-		return nil, fmt.Errorf("%s cannot take over from release %s (%w): %s", program, release, err, firstLine(problem.Bytes()))
+		return nil, fmt.Errorf("%s cannot take over from release %s (%w): %s", program, o.Version, err, firstLine(problem.Bytes()))
 	case err != nil:
 		return nil, fmt.Errorf("%s cannot be started: %w", program, err)
 	case !said:
@@ -68,6 +71,9 @@ func Rehearse(format int, o Options) error {
 	if err := formats.State.Known(byte(format)); err != nil {
 		lastWords(fmt.Sprintf("release %s cannot go on: %v; go by way of a release between the two, or drain the member and restart it with the other program\n", o.Version, err)) // the first line counts
 		return ErrReported
+	}
+	if conf.IsStream(o.Config) { // which the running gateway has read to its end; it pipes the text
+		o.Config = "/dev/stdin"
 	}
 	o.Reading.Files = make(conf.Files)
 	cfg, _ := check.Load(o.Config, o.Reading)

@@ -213,7 +213,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 	if err != nil {
 		return err
 	}
-	next, err := rehearse(ctx, program, r.options.Version)
+	next, err := rehearse(ctx, program, r.options)
 	if next != nil && !q.dryRun {
 		r.try(next.Config)
 	}
