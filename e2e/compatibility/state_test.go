@@ -64,8 +64,8 @@ func TestReleasesLaterStateHasMore(t *testing.T) {
 	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.1.0",
 		harness.Change{File: "internal/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
 		harness.Change{File: "internal/gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
-		harness.Change{File: "internal/gateway/handover.go", Before: "	s.Files, s.Frozen = files, time.Now()\n",
-			After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.Files, s.Frozen = files, time.Now()\n"},
+		harness.Change{File: "internal/gateway/handover.go", Before: "	s.LastID = session.LastID()\n",
+			After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.LastID = session.LastID()\n"},
 		harness.Change{File: "internal/gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
 		harness.Change{File: "internal/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
 		harness.Change{File: "internal/gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
@@ -108,7 +108,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 // One that writes another format reads this one; the way back is refused.
 func TestReleasesLaterStateFormat(t *testing.T) {
 	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/reload/formats/formats.go", Before: `{"state of a reload", 1, 1}`, After: `{"state of a reload", 2, 2}`})
+	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/reload/formats/formats.go", Before: `{"state of a reload", 1, 2}`, After: `{"state of a reload", 3, 3}`})
 	s := newSuccession(t, now)
 	s.Upgrade(now, later)
 	s.undisturbed("to the later release")
