@@ -39,6 +39,8 @@ type Directory struct {
 	picks selections
 	ways  ways
 
+	losses losses
+
 	mu          sync.Mutex
 	members     map[string]*member
 	order       []string // ids, sorted
@@ -101,6 +103,9 @@ func (d *Directory) Set(id string, a *Advert) {
 	m := d.member(id)
 	old := m.advert
 	m.advert = &own
+	if old == nil {
+		d.recordReturn(id)
+	}
 	m.load.sample(&own, d.o.now().UnixNano())
 	if old != nil && sameOffer(old, &own) {
 		return
@@ -131,6 +136,7 @@ func (d *Directory) Drop(id string) {
 	if m == nil {
 		return
 	}
+	d.recordLoss(m)
 	d.release(m)
 	delete(d.members, id)
 	d.order = slices.Sorted(maps.Keys(d.members))
@@ -158,6 +164,11 @@ func (d *Directory) SetLink(id string, up bool) {
 	down := !up && id != d.o.SelfID
 	if m := d.member(id); m.linkDown != down {
 		m.linkDown = down
+		if down {
+			d.recordLoss(m)
+		} else {
+			d.recordReturn(id)
+		}
 		d.swap()
 	}
 }

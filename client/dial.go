@@ -43,6 +43,7 @@ type dialer struct {
 	mover    string       // by which a Client may be asked to move; "" for a single Conn
 	late     int          // attempts since then that ended without an answer in time
 	cursor   cursor       // of a Client in a feed
+	sessions sessionCache
 }
 
 func newDialer(uri string, o Options) (*dialer, error) {
@@ -167,7 +168,7 @@ func (d *dialer) upgrade(ctx context.Context, first *contact, u *url.URL) (c *Co
 		return nil, "", a.refusal(time.Now())
 	}
 	c = newConn(first.raw, first.rest, &d.o)
-	c.uri, c.header, c.addr = bare(u), a.header, first.addr
+	c.uri, c.header, c.addr = bare(a.member(u)), a.header, first.addr
 	c.in.lim.RSV1 = a.small
 	if d.mover != "" {
 		c.move = "\uf0ffM" + d.mover
@@ -238,7 +239,7 @@ func (d *dialer) connect(ctx context.Context, w route, addr netip.Addr) (net.Con
 	}
 	secure, cancel := context.WithTimeout(ctx, d.patience())
 	defer cancel()
-	return encrypt(secure, c, d.o.TLS.Clone(), w.to.Hostname())
+	return encrypt(secure, c, d.tlsConfig(), w.to.Hostname())
 }
 
 func (d *dialer) lookup(ctx context.Context, host string) ([]netip.Addr, error) {

@@ -35,7 +35,9 @@ type Options struct {
 	// and password if it wants them. nil means [http.ProxyFromEnvironment], which reads HTTPS_PROXY
 	// for wss, HTTP_PROXY for ws, and NO_PROXY; but no proxy when LookupNetIP or DialContext is set.
 	Proxy func(*http.Request) (*url.URL, error)
-	// TLS is used for wss; nil means the system's roots. ServerName is filled in.
+	// TLS is used for wss; nil means the system's roots. ServerName is filled in. Sessions are
+	// resumed, at any member, unless SessionTicketsDisabled is set. With VerifyPeerCertificate or
+	// GetClientCertificate, which a resumed handshake does not call, that takes a ClientSessionCache.
 	TLS *tls.Config
 	// Jar keeps cookies; nil means a jar of its own per Dial or Client.
 	Jar http.CookieJar

@@ -24,6 +24,9 @@ const maxAnswer = 64 << 10
 // member that the client came by a redirect.
 const followHeader = "Kz-Redirect"
 
+// memberHeader names the member when a balancer serves the client itself instead of redirecting it.
+const memberHeader = "Kz-Location"
+
 // maxRetryAfter bounds what a server may ask for.
 const maxRetryAfter = time.Hour
 
@@ -149,6 +152,19 @@ func (a *answer) location() string {
 		return a.header.Get("Location")
 	}
 	return ""
+}
+
+// member returns the URI of the member that has accepted the handshake for u.
+func (a *answer) member(u *url.URL) *url.URL {
+	name := a.header.Get(memberHeader)
+	if name == "" {
+		return u
+	}
+	member, err := redirected(u, name)
+	if err != nil {
+		return u
+	}
+	return member
 }
 
 func (a *answer) refusal(now time.Time) *StatusError {

@@ -122,7 +122,7 @@ func ReadReply(in *bufio.Reader) (*reply, error) {
 }
 
 // Follows is what a client says that wants to be redirected.
-const Follows = "Kz-Redirect: follow"
+const Follows = "Kz-Redirect: follow, always"
 
 // Ask asks the balancer at addr where to go and hangs up.
 func Ask(dial Dialer, addr, uri string, lines ...string) (*reply, error) {

@@ -2,6 +2,7 @@ package front
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -24,6 +25,7 @@ type Query struct {
 	Suffix    []byte   // path behind the balancer's own, from "/;e/" on
 	Transport Client   // when the client's address is needed
 	Avoid     []string // members that were tried for this request and did not let it in
+	Admitted  bool     // the request was to be served here, and has waited for its login or its backend
 }
 
 // A ClientKind is how a client takes a redirect (protocol.md §4.3).
@@ -53,7 +55,7 @@ const (
 // the same Answer.
 type Answer struct {
 	Action     Action
-	Location   []byte // Location value or R-URI
+	Location   []byte // Location value or R-URI; serve: where the client would have been redirected, or empty
 	SetCookie  []byte // Set-Cookie value; empty for none
 	Local      *Route
 	Member     string         // relay: what Query.Avoid calls the member
@@ -115,8 +117,11 @@ func (x *exchange) serveHere(a *Answer, r *http1.Request, early []byte, extended
 		return x.extend(a.Local, r, cors, a, early)
 	}
 	came := session.Balanced
-	if session.Mover(r) != "" { // to the address it came to
+	if session.Mover(r) != "" || r.HasToken(redirectHeader, "followed") { // to the address it came to
 		came = session.Returns
+	}
+	if len(a.Location) > 0 {
+		cors = append(slices.Clip(cors), http1.Field{Name: nameOfMember, Value: a.Location})
 	}
 	return x.accept(a.Local, r, came, cors, a.SetCookie, early)
 }
@@ -138,6 +143,9 @@ var (
 	nameInHTTP    = []byte("Location")
 )
 
+// nameOfMember is the header of a 101 that names the member to a client that was spared its redirect.
+var nameOfMember = []byte("Kz-Location")
+
 // redirect redirects a client by the header of that name, or tells it that no member is
 // available.
 func (x *exchange) redirect(name []byte, a *Answer) outcome {
@@ -157,6 +165,9 @@ func (x *exchange) redirect(name []byte, a *Answer) outcome {
 func (x *exchange) ask(route *Route, r *http1.Request, kind ClientKind, suffix []byte) *Answer {
 	w := x.w
 	w.query = Query{Request: r, Client: kind, Secure: x.port.Secure, Suffix: suffix, Transport: x.t, Avoid: x.tried}
+	for other := range x.logins {
+		w.query.Admitted = w.query.Admitted || other != route
+	}
 	route.Balancer.Balance(&w.query, &w.answer)
 	return &w.answer
 }
@@ -187,5 +198,9 @@ func (x *exchange) directive(route *Route, a *Answer, r *http1.Request, cors []h
 // ("follow"), and that it came by one ("followed").
 const redirectHeader = "Kz-Redirect"
 
-// Follows reports whether the client of r wants to be redirected.
+// Follows reports whether the client of r may be redirected.
 func Follows(r *http1.Request) bool { return r.HasToken(redirectHeader, "follow") }
+
+// RequiresRedirect reports whether a client that follows wants a redirect even to the member that it has reached, as a
+// script does that only looks for a member.
+func RequiresRedirect(r *http1.Request) bool { return r.HasToken(redirectHeader, "always") }

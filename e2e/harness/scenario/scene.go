@@ -126,7 +126,7 @@ func (s *Scene) Clients() {
 		c := s.Vendor(s.t, s.URI(), vendorclient.Options{NoNative: emulated, Timers: vendorclient.Timers{SelfReconnect: 1}})
 		harness.Echoes(s.t, ctx, c, vendorclient.Text("hello"), vendorclient.Message{Data: []byte("bytes")})
 	}
-	const follow = "Kz-Redirect: follow"
+	const follow = harness.Follows
 	_, first, err := harness.Knock(harness.Plain, s.m.Addr(), s.URI(), follow)
 	if err != nil {
 		s.t.Fatal(err)

@@ -46,7 +46,9 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 		b.complain(sq, now)
 		return
 	}
-	b.count(&q, t, sq.Client, a.Action)
+	if !sq.Admitted || a.Action != front.ActionServe { // otherwise it was counted before it had to wait
+		b.count(&q, t, sq.Client, a.Action)
+	}
 	b.remember(&q, t, sq.Client, a, now)
 }
 
@@ -87,8 +89,15 @@ func (b *balancer) choose(q *balance.Query, sq *front.Query, a *front.Answer, st
 	// from here is redirected after all, for the clients that follow.
 	if t == nil && (!stays || q.Secure && b.mode != "relay") {
 		q.Visitor = balance.VisitorAt(sq.Transport.RemoteAddr().Addr())
+		mayKeep := b.mayKeep(q, sq)
+		if mayKeep {
+			b.preferLocal(q, sq)
+		}
 		if t, _ = b.all.Table.Pick(q); t != nil {
 			b.redirect(t, sq, a)
+			if mayKeep {
+				b.keepLocal(t, sq, a)
+			}
 		}
 	}
 	return t

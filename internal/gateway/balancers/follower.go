@@ -1,0 +1,37 @@
+package balancers
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+)
+
+// mayKeep reports whether this member may serve a client that would follow a redirect, which saves the client a
+// second connection and TLS handshake. KAAZING's clients, and all clients under a configured mode or policy, are
+// redirected even to the member that they have reached.
+func (b *balancer) mayKeep(q *balance.Query, sq *front.Query) bool {
+	return b.mode == "auto" && b.policy == balance.Auto && b.class == balance.WS && sq.Client == front.ClientPlain &&
+		q.Secure == sq.Secure && // otherwise the redirect changes the scheme
+		front.Follows(sq.Request) && !front.RequiresRedirect(sq.Request) && !b.all.Full()
+}
+
+// preferLocal makes q choose this member for a client that it may keep, in a storm or when the client's login or
+// backend connection has been made here already. In a storm, affinity to a living member still holds.
+func (b *balancer) preferLocal(q *balance.Query, sq *front.Query) {
+	switch {
+	case sq.Admitted:
+		q.Policy, q.Affinity = balance.Local, balance.NoAffinity
+	case b.all.Table.IsStorm(time.Now()):
+		q.Policy = balance.Local
+	}
+}
+
+// keepLocal turns the redirect in a into serving the client, if t is a service of this member that accepts it.
+func (b *balancer) keepLocal(t *balance.Target, sq *front.Query, a *front.Answer) {
+	r := b.all.RouteOf[t.URI]
+	if t.Local && r != nil && !r.HTTP && b.mayServe(r, b.verified || accept.CertificateOn(sq.Transport) != nil) {
+		a.Action, a.Local = front.ActionServe, r
+	}
+}

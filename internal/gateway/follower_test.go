@@ -1,0 +1,105 @@
+package gateway
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
+)
+
+const mayFollow = "Kz-Redirect: follow"
+
+// placements asks the first member n times, and counts the clients that it serves and those that it redirects to each member.
+func (p *pair) placements(n int, lines ...string) (served int, redirected [2]int) {
+	p.t.Helper()
+	for range n {
+		switch status, to, _ := p.ask(0, lines...); {
+		case status == http.StatusSwitchingProtocols:
+			served++
+		case status == http.StatusFound && to >= 0:
+			redirected[to]++
+		default:
+			p.t.Fatalf("status %d to member %d", status, to)
+		}
+	}
+	return served, redirected
+}
+
+func TestFollowerIsNotRedirectedToTheMemberItHasReached(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, [2]string{"127.0.151.1", "127.0.151.2"}, "")
+	served, redirected := p.placements(40, mayFollow)
+	if served == 0 || redirected[0] > 0 || redirected[1] == 0 {
+		t.Errorf("%d served, %v redirected; want some served and the others sent to the second member", served, redirected)
+	}
+	if served, _ = p.placements(40, follows); served > 0 {
+		t.Errorf("%d clients that require a redirect were served", served)
+	}
+}
+
+func TestKeptFollowerLearnsItsMember(t *testing.T) {
+	t.Parallel()
+	const ip = "127.0.151.3"
+	port := freeport.New(t)
+	start(t, balanced(ip, port, "echo"))
+	c := mustEcho(t, ip, "ws://"+hostPort("balancer.example.com", port)+"/echo")
+	if want := "ws://" + hostPort(ip, port) + "/echo"; c.URI() != want || c.Header().Get("Kz-Location") == "" {
+		t.Errorf("connected to %s with %v, want %s without a redirect", c.URI(), c.Header(), want)
+	}
+}
+
+func TestFollowerStaysInAStorm(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		network, properties string
+		stays               bool
+	}{
+		"default":        {"127.0.152.", "", true},
+		"written policy": {"127.0.153.", "<kz:balancer.policy>random</kz:balancer.policy>", false},
+		"written mode":   {"127.0.154.", "<kz:balancer.mode>redirect</kz:balancer.mode>", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPairOf(t, [2]string{tt.network + "1", tt.network + "2"}, func(_ int, services string) string {
+				return strings.Replace(services, "<type>balancer</type>", "<type>balancer</type><properties>"+tt.properties+"</properties>", 1)
+			})
+			table := p.gs[0].members.Table
+			table.Set("third", &balance.Advert{State: balance.Up, Entries: []balance.Entry{{
+				Balance: "ws://" + p.front + "/echo", Service: "echo", Type: "echo", Targets: []string{"ws://" + hostPort(tt.network+"3", p.port) + "/echo"},
+			}}})
+			table.Drop("third")
+			served, redirected := p.placements(40, mayFollow)
+			if tt.stays && served != 40 || !tt.stays && (served > 0 || redirected[0] == 0 || redirected[1] == 0) {
+				t.Errorf("%d served, %v redirected", served, redirected)
+			}
+		})
+	}
+}
+
+// A request that waits for its backend is balanced again afterwards, and must not leave the connection behind.
+func TestFollowerStaysAfterItsBackendHasAnswered(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Int64
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		asked.Add(1)
+		w.WriteHeader(http.StatusTeapot)
+	}))
+	t.Cleanup(backend.Close)
+	p := newPairOf(t, [2]string{"127.0.155.1", "127.0.155.2"}, func(_ int, services string) string {
+		return strings.Replace(services, "<type>echo</type>", "<connect>ws://"+backend.Listener.Addr().String()+"/</connect><type>proxy</type>"+
+			"<connect-options><kz:connect.request>client</kz:connect.request></connect-options>", 1)
+	})
+	var answered int64
+	for range 40 {
+		if status, _, _ := p.ask(0, mayFollow); status == http.StatusTeapot {
+			answered++
+		}
+	}
+	if answered == 0 || answered != asked.Load() {
+		t.Errorf("the backend was asked %d times, and %d clients got its response", asked.Load(), answered)
+	}
+}
