@@ -2,7 +2,6 @@ package load
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,7 +14,7 @@ import (
 )
 
 // A Swarm is many clients of a cluster that keep trying. Each asks the balancer
-// at one of its addresses, follows the redirect to a member, and is inside once
+// at one of its addresses, follows the redirect to a member if it gets one, and is inside once
 // a message has come back. A client that loses its member returns to the
 // balancer at once, with the cookie it was given last. What happens to it is in
 // the ledger, see [Swarm.Steps].
@@ -60,7 +59,7 @@ type SwarmOptions struct {
 	Ordinary bool
 
 	// Cert is the PEM file with the certificate that balancer and members show; empty is
-	// without TLS. Each client resumes its last session with the same address.
+	// without TLS. Each client offers its last session to every address.
 	Cert string
 
 	// Beat is the interval in which a client sends a message; it takes its
@@ -73,9 +72,6 @@ type SwarmOptions struct {
 
 // failedWait bounds the random wait after an attempt that led nowhere.
 const failedWait = 100 * time.Millisecond
-
-// sessions is how many addresses a client keeps a TLS session of.
-const sessions = 8
 
 // swarmTick is how often waits and deadlines are looked at, swarmRest how long nothing need
 // happen when there are none.
@@ -121,7 +117,7 @@ func NewSwarm(o SwarmOptions) (*Swarm, error) {
 		}
 		if g.config != nil {
 			own := g.config.Clone()
-			own.ClientSessionCache = tls.NewLRUClientSessionCache(sessions)
+			own.ClientSessionCache = new(lastSession)
 			s.clients[i].c.config = own
 		}
 	}

@@ -148,7 +148,10 @@ func (s *Swarm) data(c *conn, p []byte) error {
 	case r.Status == 101 && r.Header("Sec-WebSocket-Accept") == s.g.accept:
 		if v.phase == phaseAsking { // served where it asked
 			v.target = s.o.Doors[v.door%len(s.o.Doors)].String()
-			v.phase = phaseEntering
+			if to := s.placeOf(r.Header("Kz-Location")); to != nil {
+				v.target = to.name
+			}
+			v.shut, v.phase = 0, phaseEntering
 		}
 		c.open = true
 		s.echo.send(c, 1)

@@ -78,6 +78,18 @@ func (g *generator) tlsConfig(file string) (*tls.Config, error) {
 	}, nil
 }
 
+// A lastSession is the session cache of one client of a cluster. As in package client, the session serves for any member,
+// and outlasts a handshake that has failed at a dead one.
+type lastSession struct{ state *tls.ClientSessionState }
+
+func (s *lastSession) Get(string) (*tls.ClientSessionState, bool) { return s.state, s.state != nil }
+
+func (s *lastSession) Put(_ string, state *tls.ClientSessionState) {
+	if state != nil {
+		s.state = state
+	}
+}
+
 // shake starts the handshake of c, with first behind it.
 func (g *generator) shake(c *conn, first []byte) {
 	t := &tlsConn{g: g, c: c}

@@ -205,4 +205,7 @@ func (w Storm) String() string {
 
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
 
+// Handshakes is the number of TLS handshakes that the clients completed.
+func (w Storm) Handshakes() int { return w.full + w.Resumed }
+
 func (w Storm) Redirects() int { return w.Dead }

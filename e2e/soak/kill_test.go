@@ -42,11 +42,9 @@ func drillKill(t *testing.T, r *report) {
 	}
 }
 
-// drillKillTLS is the same over TLS. Each client shakes hands twice on its way: with the
-// balancer, where it resumes its session although another member may answer, and with
-// its new member. A client whose first attempt fails, at the dead member's socket, has
-// forgotten the session. The handshakes cost the clients as much as the members, and they
-// have one thread: its CPU time is a bound too.
+// drillKillTLS is the same over TLS. A client is served by the member that it reaches, where it
+// resumes its session, so it needs one handshake. The handshakes cost the clients as much as the
+// members, and they have one thread: its CPU time is a bound too.
 func drillKillTLS(t *testing.T, r *report) {
 	all, calm := r.kill(t, harness.FleetSpec{Shared: true, TLS: true, Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}},
 		load.SwarmOptions{DoorTime: harness.Patience, MemberTime: harness.Patience})
@@ -56,9 +54,13 @@ func drillKillTLS(t *testing.T, r *report) {
 	}
 	bound = max(bound, all.least())
 	r.goal("back after each saw it, the slowest", all.worst() <= bound*3/2, harness.Seconds(all.worst()), "1.5 x bound")
+	r.goal("back after each saw it, the slowest, on this machine", all.worst() <= 3*time.Second, harness.Seconds(all.worst()), "3.00 s")
 	r.fact("the bound: CPU time of its handshakes, clients on one thread", harness.Seconds(bound))
 	r.fact("the same without a loss: clients hang up and return", harness.Seconds(calm))
-	share := float64(all.sum(func(w harness.Storm) int { return min(w.Resumed, w.Orphans) })) / float64(all.sum(func(w harness.Storm) int { return w.Orphans }))
+	orphans := float64(all.sum(func(w harness.Storm) int { return w.Orphans }))
+	each := float64(all.sum(harness.Storm.Handshakes)) / orphans
+	r.goal("TLS handshakes for each client", each <= 1.1, fmt.Sprintf("%.2f", each), "1.1")
+	share := float64(all.sum(func(w harness.Storm) int { return min(w.Resumed, w.Orphans) })) / orphans
 	r.goal("clients whose TLS session another member resumed", share >= 0.9, fmt.Sprintf("%.0f %%", 100*share), "90 %")
 	r.none(all)
 }
