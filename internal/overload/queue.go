@@ -1,0 +1,76 @@
+// Package overload orders waiting clients so that a server stays useful when more arrive than it can serve.
+//
+// A first-in first-out queue collapses under overload: it grows until each client is served just as it gives up, and
+// then all the work is wasted. The queues of this package are first-in first-out while they are short, and serve the
+// newest client first once the oldest has waited for [MaxDelay]. The excess then waits until it leaves or times out,
+// and the others are served at once.
+package overload
+
+import (
+	"container/list"
+	"time"
+)
+
+// MaxDelay is the wait of its oldest client from which a queue counts as long.
+const MaxDelay = 250 * time.Millisecond
+
+// AlarmDelay is how long a queue has to stay long until operators are told. A failover alone is shorter.
+const AlarmDelay = 5 * time.Second
+
+// A Queue holds waiting values. The zero value is empty. It is not safe for concurrent use.
+type Queue[T any] struct {
+	entries list.List // of *Entry[T], the oldest first
+}
+
+// An Entry is the place of a value in a [Queue].
+type Entry[T any] struct {
+	value   T
+	since   time.Time
+	element *list.Element // nil once it has left the queue
+}
+
+// Push adds v to the queue.
+func (q *Queue[T]) Push(v T) *Entry[T] {
+	e := &Entry[T]{value: v, since: time.Now()}
+	e.element = q.entries.PushBack(e)
+	return e
+}
+
+// Peek returns the value to serve next. The queue must not be empty.
+func (q *Queue[T]) Peek() T { return q.next().value }
+
+// Pop removes and returns the value to serve next. The queue must not be empty.
+func (q *Queue[T]) Pop() T {
+	e := q.next()
+	q.Remove(e)
+	return e.value
+}
+
+func (q *Queue[T]) next() *Entry[T] {
+	if q.Delay() >= MaxDelay {
+		return q.entries.Back().Value.(*Entry[T])
+	}
+	return q.entries.Front().Value.(*Entry[T])
+}
+
+// Remove takes e out of the queue, and reports whether it was still waiting.
+func (q *Queue[T]) Remove(e *Entry[T]) bool {
+	if e.element == nil {
+		return false
+	}
+	q.entries.Remove(e.element)
+	e.element = nil
+	return true
+}
+
+// Len returns the number of waiting values.
+func (q *Queue[T]) Len() int { return q.entries.Len() }
+
+// Delay returns how long the oldest value has waited, 0 for an empty queue.
+func (q *Queue[T]) Delay() time.Duration {
+	oldest := q.entries.Front()
+	if oldest == nil {
+		return 0
+	}
+	return time.Since(oldest.Value.(*Entry[T]).since)
+}
