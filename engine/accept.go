@@ -48,27 +48,18 @@ func (a *acceptor) ready() {
 	case syscall.EAGAIN:
 	case 0:
 		a.loop.Post(a.ready)
-	case errHandshakes:
-		a.suspend(1)
 	default:
 		a.starve(errno)
 	}
 }
 
-// errHandshakes ends a batch of a TLS listener when memory allows no further handshake. Its
-// clients wait in the listen queue, where they cost the process nothing.
-const errHandshakes = syscall.EBUSY
-
-// takeBatch accepts until no client is waiting (EAGAIN), the batch is full (0), errHandshakes, or
+// takeBatch accepts until no client is waiting (EAGAIN), the batch is full (0), or
 // accept fails for a reason that accepting more will not remove.
 func (a *acceptor) takeBatch() syscall.Errno {
 	lock := &a.loop.engine.reserve.locks[a.loop.Index()%reserveLocks]
 	lock.RLock()
 	defer lock.RUnlock()
 	for range acceptBatch {
-		if e := a.loop.engine; a.listener.opts.Kind == "tls" && e.shaking.Load() >= e.limits.handshakes.Load() {
-			return errHandshakes
-		}
 		fd, errno := a.accept(a.fd)
 		if errno == 0 {
 			a.failures = 0

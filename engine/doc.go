@@ -65,7 +65,8 @@
 // [Handshaker.Open] puts a [TLS] between conn and handler. To the conn it is a
 // Handler; to the handler it has the methods of a Conn, so that the handler need
 // not know which of the two it has. Only handshakes run on goroutines, which end with
-// them; HandshakeOptions.Max of them compute at once.
+// them; HandshakeOptions.Max of them compute at once. The others wait without a goroutine, and
+// under overload the newest starts first.
 //
 //	            ┌─ AEAD ciphers: records ─ secrets, counters; keys while busy
 //	crypto/tls ─┤

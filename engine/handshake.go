@@ -10,6 +10,7 @@ import (
 	"net"
 	"runtime"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,11 +20,11 @@ var ErrHandshakeTimeout = errors.New("engine: TLS handshake timed out")
 // HandshakeOptions bound what TLS handshakes may cost.
 type HandshakeOptions struct {
 	// Max is the number of handshakes that compute at once; others wait for a
-	// slot, new ones behind those that have begun. One that waits for its peer lets
-	// another compute. 0 means one for each processor.
+	// slot, new ones behind those that have begun, and in a long queue the newest first.
+	// One that waits for its peer lets another compute. 0 means one for each processor.
 	Max int
-	// Timeout is the time from its first slot to the end of the handshake; 0 means
-	// 5 s.
+	// Timeout is the time for a handshake; 0 means 5 s. The wait for its first slot does
+	// not count, and may take twice as long.
 	Timeout time.Duration
 	// Client makes us the client of the conns, as after Dial. If the config has a
 	// ClientSessionCache, the session tickets that come before any data go there; until
@@ -32,7 +33,7 @@ type HandshakeOptions struct {
 	// Roots returns what the client of a new conn trusts, in the place of the config's
 	// RootCAs; it is called on the conn's loop. nil leaves them.
 	Roots func() *x509.CertPool
-	// Ended is told how each handshake ended, on its goroutine; nil is for nobody.
+	// Ended is told how each handshake ended, on its goroutine or its loop, so it must not block; nil is for nobody.
 	Ended func(Shaken)
 	// TicketKeys returns the keys of session tickets, the first for new ones; it is
 	// called on many goroutines. nil leaves them to crypto/tls, and no other member
@@ -58,7 +59,9 @@ type Handshaker struct {
 	server *tls.Config // asks forClient; has the ticket keys that crypto/tls makes
 	opts   HandshakeOptions
 
-	slots *slots
+	slots     *slots
+	abandoned atomic.Uint64
+	expired   atomic.Uint64
 }
 
 // NewHandshaker makes a Handshaker; config is not to be changed any more. Its
@@ -116,38 +119,33 @@ func (h *Handshaker) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error) 
 // reaches it. nil from next closes the conn.
 func (h *Handshaker) Open(next func(*TLS) Handler) func(*Conn) Handler {
 	return func(c *Conn) Handler {
-		m := &memConn{c: c, next: next, tickets: h.opts.Client && h.config.ClientSessionCache != nil, meet: newMeeting(c, h.slots, h.opts.Timeout)}
+		s := &handshake{h: h, loop: c.Loop(), opened: time.Now()}
+		m := &memConn{c: c, next: next, tickets: h.opts.Client && h.config.ClientSessionCache != nil, meet: newMeeting(c, s)}
 		m.conn = h.conn(m)
-		t := &TLS{c: c, lib: m}
+		s.t = &TLS{c: c, lib: m}
 		c.SetTimeout(h.opts.Timeout)
-		c.Loop().engine.helpers.Add(1)
-		c.Loop().engine.shaking.Add(1)
-		go h.run(t)
-		return t
+		s.loop.engine.helpers.Add(1)
+		s.loop.engine.shaking.Add(1)
+		if h.opts.Client {
+			s.enqueue(laneFull)
+		}
+		return s.t
 	}
 }
 
-// run is one handshake's goroutine. A conn that died meanwhile fails at once.
-func (h *Handshaker) run(t *TLS) {
-	l, began := t.c.Loop(), time.Now()
-	defer l.engine.helpers.Done()
-	h.slots.take(false)
-	defer h.slots.give()
-	m := t.lib
-	m.meet.begin()
-	err := m.shake()
-	s := m.conn.ConnectionState()
-	if h.opts.Ended != nil {
-		h.opts.Ended(Shaken{Peer: m.meet.remote, Err: err, Version: s.Version, Resumed: s.DidResume, Took: time.Since(began)})
-	}
-	var r records
-	if err == nil && h.takesOver(s) {
-		r = newRecords(s.CipherSuite, &m.meet.secrets, h.opts.Client, m.meet.sent)
-	}
-	l.Post(func() {
-		t.shaken(err, r)
-		l.engine.shaking.Add(-1)
-	})
+// HandshakeQueue describes the handshakes of a [Handshaker] that wait for their first slot.
+type HandshakeQueue struct {
+	Waiting   int
+	Delay     time.Duration // how long the oldest has waited
+	Abandoned uint64        // clients that left while they waited
+	Expired   uint64        // handshakes that ended with [ErrHandshakeOverload]
+}
+
+// Queue returns the state of the queue.
+func (h *Handshaker) Queue() HandshakeQueue {
+	q := HandshakeQueue{Abandoned: h.abandoned.Load(), Expired: h.expired.Load()}
+	q.Waiting, q.Delay = h.slots.waiting()
+	return q
 }
 
 // shake is Handshake, whose panic costs the conn as one of its handler does. A peer may

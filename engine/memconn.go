@@ -77,13 +77,11 @@ type meeting struct {
 	local  net.Addr // asked once, by the loop
 	remote net.Addr
 	in     []byte
-	err    error     // ends Read once in is used up
-	paused bool      // the loop stopped reading because in is long
-	left   int       // bytes of the record being read
-	begun  time.Time // when the handshake had its first slot; zero before
+	err    error // ends Read once in is used up
+	paused bool  // the loop stopped reading because in is long
+	left   int   // bytes of the record being read
 
-	slots   *slots        // of the Handshaker
-	timeout time.Duration // from begun
+	handshake *handshake // never written while the handshake lasts
 
 	// Owned by the handshake's goroutine.
 	secrets trafficSecrets
@@ -94,28 +92,10 @@ type meeting struct {
 // meetingMax is how many bytes the loop reads ahead of the handshake.
 const meetingMax = 64 << 10
 
-func newMeeting(c *Conn, s *slots, timeout time.Duration) *meeting {
-	m := &meeting{slots: s, timeout: timeout, local: net.TCPAddrFromAddrPort(c.LocalAddr()), remote: net.TCPAddrFromAddrPort(c.RemoteAddr())}
+func newMeeting(c *Conn, s *handshake) *meeting {
+	m := &meeting{handshake: s, local: net.TCPAddrFromAddrPort(c.LocalAddr()), remote: net.TCPAddrFromAddrPort(c.RemoteAddr())}
 	m.more.L = m
 	return m
-}
-
-// begin is for the first slot.
-func (m *meeting) begin() {
-	m.Lock()
-	defer m.Unlock()
-	m.begun = time.Now()
-}
-
-// rest is how long the handshake may still take. That it has to wait for its first slot is
-// not the client's fault.
-func (m *meeting) rest() time.Duration {
-	m.Lock()
-	defer m.Unlock()
-	if m.begun.IsZero() {
-		return m.timeout
-	}
-	return m.timeout - time.Since(m.begun)
 }
 
 // feed gives p to the goroutine; true means that it has enough for now.
@@ -125,10 +105,14 @@ func (m *meeting) feed(p []byte) (full bool) {
 	m.in = append(m.in, p...)
 	m.paused = len(m.in) >= meetingMax
 	m.more.Signal()
+	if m.handshake.awaitsHello() {
+		m.handshake.receive(m.in)
+	}
 	return m.paused
 }
 
 func (m *meeting) fail(err error) {
+	m.handshake.cancel(err)
 	m.Lock()
 	defer m.Unlock()
 	if m.err == nil {
@@ -146,10 +130,10 @@ func (m *meeting) read(p []byte, c *Conn) (int, error) {
 		if m.err != nil {
 			return 0, m.err
 		}
-		m.slots.give()
+		m.handshake.h.slots.yield()
 		m.more.Wait()
 		m.Unlock()
-		m.slots.take(true)
+		m.handshake.h.slots.resume()
 		m.Lock()
 	}
 	if m.left == 0 {

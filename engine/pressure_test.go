@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -94,28 +95,30 @@ func TestHandshakesWaitForMemory(t *testing.T) {
 	t.Parallel()
 	m := &fakeMemory{limit: 200 * connBytes} // too little for more than minHandshakes
 	e := start(t, Options{Loops: 1, readMemory: m.read})
-	shaker := NewHandshaker(new(tls.Config), HandshakeOptions{Timeout: time.Hour})
+	cert, _ := selfSigned(t)
+	shaker := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}}, HandshakeOptions{Timeout: time.Hour})
 	addr := listenWith(t, e, ListenOptions{Kind: "tls", Open: shaker.Open(func(*TLS) Handler { return nil })})
-	var silent []net.Conn
+	var stalled []net.Conn
 	for range 3 * minHandshakes {
-		c, err := net.DialTimeout("tcp", addr.String(), patience)
-		if err != nil {
-			t.Fatal(err)
-		}
-		silent = append(silent, c)
+		stalled = append(stalled, sendHello(t, addr, &tls.Config{ServerName: "localhost"}))
 	}
-	testkit.Eventually(t, "handshakes have begun", func() bool { return e.Shaking() >= minHandshakes })
+	testkit.Eventually(t, "the others wait", func() bool {
+		return e.running.Load() == minHandshakes && shaker.Queue().Waiting == 2*minHandshakes
+	})
 	served, _ := flood(t, listenWith(t, e, ListenOptions{Open: echoSend.on}), 1)
-	if n := e.Shaking(); n != minHandshakes || len(served) != 1 {
+	if n := e.running.Load(); n != minHandshakes || len(served) != 1 {
 		t.Errorf("%d handshakes run, want %d; %d plain clients are served, want 1", n, minHandshakes, len(served))
 	}
-	for _, c := range silent {
-		_ = c.Close()
+	var clients sync.WaitGroup
+	for _, c := range stalled {
+		clients.Go(func() {
+			defer c.Close()
+			if _, err := c.Read(make([]byte, 1)); err != nil {
+				t.Errorf("a client did not get its turn: %v", err)
+			}
+		})
 	}
-	testkit.Eventually(t, "the others have had their turn", func() bool { return e.Stats().Accepted == int64(len(silent)+len(served)) })
-	if n := e.Stats().Refused; n != 0 {
-		t.Errorf("%d clients were refused", n)
-	}
+	clients.Wait()
 }
 
 func TestSendQueuesLeaveMemory(t *testing.T) {

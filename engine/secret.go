@@ -170,14 +170,16 @@ type trafficSecrets struct {
 
 // Write implements [io.Writer] for [tls.Config].KeyLogWriter.
 func (t *trafficSecrets) Write(line []byte) (int, error) {
-	if w := bytes.Fields(line); len(w) == 3 && len(w[2]) <= 2*maxSecret {
-		switch string(w[0]) {
+	label, rest, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
+	_, secret, _ := bytes.Cut(rest, []byte(" "))
+	if len(secret) <= 2*maxSecret {
+		switch string(label) {
 		case "CLIENT_TRAFFIC_SECRET_0":
-			_, _ = hex.Decode(t.client[:], w[2])
+			_, _ = hex.Decode(t.client[:], secret)
 		case "SERVER_TRAFFIC_SECRET_0":
-			_, _ = hex.Decode(t.server[:], w[2])
+			_, _ = hex.Decode(t.server[:], secret)
 		case "CLIENT_RANDOM":
-			_, _ = hex.Decode(t.master[:], w[2])
+			_, _ = hex.Decode(t.master[:], secret)
 		}
 	}
 	return len(line), nil

@@ -7,56 +7,127 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/overload"
 )
 
-// Two compute at once, those that have begun go first, and each kind keeps its order.
-func TestSlots(t *testing.T) {
+// A fakeJob calls itself when it starts.
+type fakeJob func()
+
+func (fakeJob) mayStart() bool { return true }
+func (j fakeJob) start()       { j() }
+
+// A slotsRig has one slot, which is taken, and records who gets it.
+type slotsRig struct {
+	slots
+	order []string
+}
+
+func newSlotsRig() *slotsRig {
+	r := &slotsRig{slots: slots{free: 1}}
+	r.submit(fakeJob(func() {}), laneFull)
+	return r
+}
+
+func (r *slotsRig) add(l lane, names ...string) {
+	for _, name := range names {
+		r.submit(fakeJob(func() { r.order = append(r.order, name) }), l)
+	}
+}
+
+func (r *slotsRig) want(t *testing.T, order ...string) {
+	t.Helper()
+	for range order {
+		r.finish()
+		synctest.Wait()
+	}
+	if !slices.Equal(r.order, order) {
+		t.Errorf("order %q, want %q", r.order, order)
+	}
+}
+
+func TestCalmHandshakesKeepTheirOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slots := &slots{free: 2}
-		slots.take(false)
-		slots.take(false)
-		var got []string
-		wait := func(name string, begun bool) {
+		r := newSlotsRig()
+		r.add(laneFull, "1", "2", "3")
+		time.Sleep(overload.MaxDelay - time.Millisecond)
+		r.want(t, "1", "2", "3")
+	})
+}
+
+func TestNewestHandshakeStartsFirstInALongQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSlotsRig()
+		r.add(laneFull, "old")
+		time.Sleep(overload.MaxDelay)
+		r.add(laneFull, "1", "2")
+		r.want(t, "2", "1", "old")
+	})
+}
+
+func TestResumedHandshakesKeepTheirShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSlotsRig()
+		r.add(laneFull, "full 1", "full 2", "full 3", "full 4")
+		time.Sleep(time.Second)
+		r.add(laneResuming, "resumed 1", "resumed 2")
+		r.want(t, "resumed 1", "full 4", "resumed 2", "full 3", "full 2", "full 1")
+	})
+}
+
+func TestStartedHandshakesGoFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSlotsRig()
+		r.add(laneResuming, "new")
+		for _, name := range []string{"started 1", "started 2"} {
+			r.running++
 			go func() {
-				slots.take(begun)
-				got = append(got, name)
+				r.resume()
+				r.order = append(r.order, name)
 			}()
 			synctest.Wait()
 		}
-		wait("new 1", false)
-		wait("new 2", false)
-		wait("begun 1", true)
-		wait("begun 2", true)
-		if len(got) > 0 {
-			t.Fatalf("%q compute beside the first two", got)
+		r.want(t, "started 1", "started 2", "new")
+	})
+}
+
+// One slot does 100 handshakes a second, 250 clients arrive each second, and each leaves after 1 s.
+func TestHandshakeGoodputUnderOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seconds, capacity = 20, 100
+		s, inTime := &slots{free: 1}, 0
+		for range seconds * 250 {
+			arrived := time.Now()
+			entry := s.submit(fakeJob(func() {
+				if time.Since(arrived)+time.Second/capacity < time.Second {
+					inTime++
+				}
+				time.AfterFunc(time.Second/capacity, s.finish)
+			}), laneFull)
+			time.AfterFunc(time.Second, func() { s.withdraw(entry, laneFull) })
+			time.Sleep(time.Second / 250)
 		}
-		for range 4 {
-			slots.give()
-			synctest.Wait()
-		}
-		if want := []string{"begun 1", "begun 2", "new 1", "new 2"}; !slices.Equal(got, want) {
-			t.Errorf("order %q, want %q", got, want)
-		}
-		slots.give()
-		slots.give()
-		if slots.free != 2 {
-			t.Errorf("%d slots are free at the end", slots.free)
+		time.Sleep(2 * time.Second)
+		if waiting, _ := s.waiting(); inTime < seconds*capacity*95/100 || waiting > 0 {
+			t.Errorf("%d of %d possible handshakes ended in time; %d still wait", inTime, seconds*capacity, waiting)
 		}
 	})
 }
 
-// The wait for the first turn costs a handshake none of its time.
-func TestMeetingTime(t *testing.T) {
+// The wait for the first slot costs a handshake none of its time, but has a limit.
+func TestHandshakeTimeLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := meeting{timeout: 5 * time.Second}
-		time.Sleep(time.Minute)
-		if m.rest() != 5*time.Second {
-			t.Errorf("%v left before the first turn", m.rest())
+		s := &handshake{h: &Handshaker{opts: HandshakeOptions{Timeout: 5 * time.Second}, slots: new(slots)}, opened: time.Now()}
+		time.Sleep(time.Second)
+		s.enqueue(laneFull)
+		time.Sleep(8 * time.Second)
+		if left := s.remaining(); left != 2*time.Second {
+			t.Errorf("%v left after 8 s in the queue, want 2 s", left)
 		}
-		m.begin()
+		s.waited.Store(int64(8 * time.Second))
 		time.Sleep(3 * time.Second)
-		if m.rest() != 2*time.Second {
-			t.Errorf("%v left after 3 s", m.rest())
+		if left := s.remaining(); left != time.Second {
+			t.Errorf("%v left after 1 s before the queue and 3 s after it, want 1 s", left)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"fmt"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,12 +21,26 @@ const ticketPeriod = 12 * time.Hour
 //
 // Who learns the secret can read what was sent in resumed sessions of TLS 1.2, not of TLS 1.3.
 func TicketKeys(secret []byte) func() [][32]byte {
-	return func() [][32]byte { return ticketKeys(secret, time.Now()) }
+	type derived struct {
+		period int64
+		keys   [][32]byte
+	}
+	var latest atomic.Pointer[derived]
+	return func() [][32]byte {
+		now, d := time.Now(), latest.Load()
+		if d == nil || d.period != ticketPeriodAt(now) {
+			d = &derived{ticketPeriodAt(now), ticketKeys(secret, now)}
+			latest.Store(d)
+		}
+		return d.keys
+	}
 }
+
+func ticketPeriodAt(t time.Time) int64 { return t.Unix() / int64(ticketPeriod/time.Second) }
 
 // ticketKeys returns the present key, then the one before and the next.
 func ticketKeys(secret []byte, now time.Time) [][32]byte {
-	period := now.Unix() / int64(ticketPeriod/time.Second)
+	period := ticketPeriodAt(now)
 	keys := make([][32]byte, 0, 3)
 	for _, n := range []int64{period, period - 1, period + 1} {
 		b, err := hkdf.Key(sha256.New, secret, nil, fmt.Sprintf("kzfast session tickets %d", n), 32)

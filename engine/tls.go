@@ -191,7 +191,7 @@ func (t *TLS) shaken(err error, r records) {
 	case len(meet.in) > 0:
 		t.part = &part{b: meet.in}
 	}
-	meet.in, meet.sent, meet.secrets = nil, nil, trafficSecrets{} // crypto/tls may hold on to meet
+	meet.in, meet.sent, meet.secrets, meet.handshake = nil, nil, trafficSecrets{}, nil // crypto/tls may hold on to meet
 	if meet.err != nil {
 		t.flags |= endOwed
 	}
@@ -248,7 +248,7 @@ func (t *TLS) Timeout() {
 		t.up.Timeout()
 		return
 	}
-	if rest := t.lib.meet.rest(); rest > 0 {
+	if rest := t.lib.meet.handshake.remaining(); rest > 0 {
 		t.c.SetTimeout(rest)
 		return
 	}

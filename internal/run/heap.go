@@ -6,6 +6,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/memory"
 )
 
 // gcPercent is how much garbage the collector lets pile up, in per cent of what
@@ -31,6 +33,7 @@ func tendHeap() (end func()) {
 	done := make(chan struct{})
 	var helper sync.WaitGroup
 	helper.Go(func() { giveBackAtRest(done) })
+	helper.Go(func() { memory.Collector.Run(done, gcPercent) })
 	return func() {
 		close(done)
 		helper.Wait()

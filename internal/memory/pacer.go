@@ -1,0 +1,86 @@
+package memory
+
+import (
+	"runtime/debug"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// A storm is stormHandshakes TLS handshakes within stormWindow. It is over after stormEnd without that rate.
+	stormHandshakes = 64
+	stormWindow     = 500 * time.Millisecond
+	stormEnd        = 2 * time.Second
+
+	// In a storm the garbage may grow to stormPercent of the live heap, but no larger than stormGarbage bytes or
+	// a quarter of the room below the runtime's memory limit.
+	stormPercent = 400
+	stormGarbage = 256 << 20
+)
+
+// A Pacer makes the collector give way to a storm of TLS handshakes, each of which leaves tens of kilobytes of garbage.
+type Pacer struct {
+	handshakes atomic.Uint64
+	batches    chan struct{} // signaled for every stormHandshakes
+}
+
+// Collector is the pacer of this process. It changes nothing unless [Pacer.Run] is called.
+var Collector = newPacer()
+
+func newPacer() *Pacer { return &Pacer{batches: make(chan struct{}, 1)} }
+
+// CountHandshake records that a handshake begins. It does not block.
+func (p *Pacer) CountHandshake() {
+	if p.handshakes.Add(1)%stormHandshakes != 0 {
+		return
+	}
+	select {
+	case p.batches <- struct{}{}:
+	default:
+	}
+}
+
+// Run raises GOGC during storms until done is closed. After each it restores calmPercent, and returns the garbage
+// to the system.
+func (p *Pacer) Run(done <-chan struct{}, calmPercent int) {
+	var last time.Time
+	var over <-chan time.Time
+	current := calmPercent
+	for {
+		select {
+		case <-done:
+			return
+		case <-over:
+			over, current = nil, calmPercent
+			debug.SetGCPercent(calmPercent)
+			debug.FreeOSMemory()
+		case <-p.batches:
+			if time.Since(last) < stormWindow {
+				over = time.After(stormEnd)
+				percent := max(stormGCPercent(readHeap()), calmPercent)
+				if percent != current { // setting it stops the world
+					current = percent
+					debug.SetGCPercent(percent)
+				}
+			}
+			last = time.Now()
+		}
+	}
+}
+
+// readHeap returns the bytes that GOGC refers to, which are the live heap and the stacks, and the room between the
+// memory in use and the runtime's limit.
+func readHeap() (live, room int64) {
+	samples := [...]metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(samples[:])
+	value := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
+	return value(0) + value(1), value(2) - ReadRuntime().Needed
+}
+
+// stormGCPercent returns GOGC for a storm, in steps of 50.
+func stormGCPercent(live, room int64) int {
+	const minHeap = 4 << 20 // the runtime paces a smaller heap as if it had this size
+	percent := min(room/4, stormGarbage) * 100 / max(live, minHeap)
+	return int(min(percent, stormPercent)) / 50 * 50
+}
