@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -18,6 +19,9 @@ import (
 //
 // A server that returns must not be overrun by all waiters at once, so only a window of them is connecting at any time.
 // As in TCP, each success widens the window and a failure resets it.
+//
+// While clients give up in a long queue, the oldest would leave before they are connected, so the newest are
+// served first (see package overload). As long as clients are patient, the order stays fair however long the queue is.
 type waitQueue struct {
 	pool   *Pool
 	length atomic.Int64
@@ -26,16 +30,22 @@ type waitQueue struct {
 	waiters    list.List  // of *waiter
 	connecting int        // dequeued clients whose attempts have not ended
 	growth     int        // of the window beyond initialWindow
+	gaveUp     time.Time  // when a client last left after a long wait, or while it was connecting
 	timer      *time.Timer
 	due        time.Time // of timer
 }
 
-const initialWindow = 128
+const (
+	initialWindow = 128
+	// overloadTime is how long the newest are served first after a client has given up.
+	overloadTime = time.Second
+)
 
 // A waiter is one client in the queue.
 type waiter struct {
 	lease   Lease // a copy on which the queue acquires; it goes back to the client with err
 	err     error
+	since   time.Time
 	element *list.Element // nil once it has left the queue
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
 }
@@ -106,7 +116,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	if r.deadline.IsZero() {
 		r.deadline = deadline
 	}
-	w := &waiter{lease: *l}
+	w := &waiter{lease: *l, since: time.Now()}
 	w.lease.retry = &retryState{skipped: slices.Clone(r.skipped), err: r.err, deadline: r.deadline}
 	return w
 }
@@ -144,6 +154,9 @@ func (q *waitQueue) cancel(w *waiter) bool {
 	waiting := w.element != nil
 	if waiting {
 		q.remove(w)
+		if time.Since(w.since) >= overload.MaxDelay {
+			q.gaveUp = time.Now()
+		}
 	}
 	return waiting
 }
@@ -154,10 +167,19 @@ func (q *waitQueue) remove(w *waiter) {
 	q.length.Add(-1)
 }
 
+// isOverloaded reports whether the queue is long and clients are giving up. Held lock: mu.
+func (q *waitQueue) isOverloaded() bool {
+	oldest := q.waiters.Front()
+	return oldest != nil && time.Since(q.gaveUp) < overloadTime && time.Since(oldest.Value.(*waiter).since) >= overload.MaxDelay
+}
+
 // attemptEnded makes room in the window.
 func (q *waitQueue) attemptEnded(o outcome) {
 	q.mu.Lock()
 	q.connecting--
+	if o == abandoned {
+		q.gaveUp = time.Now()
+	}
 	switch {
 	case o == failed || q.waiters.Len() == 0:
 		q.growth = 0
@@ -176,12 +198,16 @@ func (q *waitQueue) dispatch() {
 }
 
 // serveAndUnlock ends the wait of those from first on that get an endpoint or a final error, and of all whose deadline
-// has passed.
+// has passed. An overloaded queue is served from its end instead.
 func (q *waitQueue) serveAndUnlock(first *list.Element) {
 	var served []*waiter
+	next := (*list.Element).Next
+	if q.isOverloaded() {
+		first, next = q.waiters.Back(), (*list.Element).Prev
+	}
 	for e := first; e != nil && q.connecting < initialWindow+q.growth; {
 		w := e.Value.(*waiter)
-		e = e.Next()
+		e = next(e)
 		w.err = w.lease.Acquire()
 		if errors.Is(w.err, ErrBusy) {
 			if q.mayServeOthers(w) {

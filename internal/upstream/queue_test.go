@@ -133,3 +133,35 @@ func TestMaximumHoldsForAllLoops(t *testing.T) {
 		t.Errorf("%d leases, %d waiters and %d attempts are left", n, r.Waiting(), r.queue.connecting)
 	}
 }
+
+// A backend that completes 50 connects a second gets 125 a second, from clients that give up after 1 s.
+func TestWaitQueueKeepsGoodputUnderOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seconds = 10
+		r := newRig(t, 1, Options{Maximum: 5})
+		var inTime atomic.Int64
+		var clients sync.WaitGroup
+		for range seconds * 125 {
+			clients.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				l := r.NewLease(Request{})
+				defer l.Release()
+				if l.AcquireContext(ctx, time.Time{}) != nil {
+					return
+				}
+				select {
+				case <-time.After(100 * time.Millisecond):
+					l.Connected(100 * time.Millisecond)
+					inTime.Add(1)
+				case <-ctx.Done():
+				}
+			})
+			time.Sleep(time.Second / 125)
+		}
+		clients.Wait()
+		if inTime.Load() < seconds*50*8/10 {
+			t.Errorf("%d of %d possible clients were connected in time", inTime.Load(), seconds*50)
+		}
+	})
+}
