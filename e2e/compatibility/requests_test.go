@@ -53,7 +53,7 @@ var requestLines = map[string]string{
 	"websocket": "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n",
 	"kaazing":   "Sec-WebSocket-Protocol: x-kaazing-handshake\r\n",
 	"protocol":  "Sec-WebSocket-Protocol: chat\r\n",
-	"follows":   "Kz-Redirect: follow\r\n",
+	"follows":   "Kz-Redirect: follow, always\r\n",
 	"old":       "Sec-WebSocket-Version: 8\r\n",
 	"emulated":  "X-WebSocket-Version: wseb-1.0\r\nX-Sequence-No: 5\r\n",
 }
