@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/setup/check"
@@ -54,6 +55,7 @@ func (g *Gateway) doctor() *doctor {
 		{"member names", "each member has a name of its own", g.members.CheckMemberNames},
 	}
 	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
+	d.troubles = append(d.troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	return d
 }
 

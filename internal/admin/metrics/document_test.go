@@ -31,6 +31,7 @@ var chapters = map[*Metric]string{
 	BuildInfo: "Process", ListenerConnections: "Listeners and TLS", HTTPRequests: "HTTP",
 	Sessions: "Sessions", UpstreamConnections: "Backends and services",
 	TunnelUp: "Tunnels", AuthAttempts: "Authentication", BalancerRedirects: "Balancer", ClusterInfo: "Cluster", ManagementSessions: "Management",
+	TLSQueueLength: "Overload",
 }
 
 // formerly says where the figures are that the predecessor gave by SNMP (spec/management.md

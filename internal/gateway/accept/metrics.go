@@ -66,6 +66,7 @@ func (ls *Listeners) Measure(e metrics.Emitter) {
 		k.counts.emit(e, report.Address(k.addr))
 		if k.shaker != nil {
 			k.counts.emitTLS(e, report.Address(k.addr))
+			k.measureQueue(e)
 		}
 		if k.udp {
 			k.counts.Counts.Emit(e, report.Address(k.addr))

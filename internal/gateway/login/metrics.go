@@ -46,6 +46,11 @@ func (l *Logins) Measure(e metrics.Emitter) {
 		}
 		counts, sum := r.took.Read()
 		e.Histogram(metrics.AuthDuration, counts, sum, c.Name)
+		if r.asking != nil {
+			waiting, delay := r.asking.Waiting()
+			e.Value(metrics.AuthQueueLength, float64(waiting), c.Name)
+			e.Value(metrics.AuthQueueDelay, delay.Seconds(), c.Name)
+		}
 	}
 	for _, g := range l.guards {
 		for i, role := range g.roles {

@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
@@ -52,10 +53,10 @@ type realm struct {
 	identity     string
 	certificates bool // a module wants those that clients show
 
-	ctx    context.Context // ends with the gateway
-	atOnce context.Context // for checks that ask nobody
-	queue  chan struct{}   // has a place for each login under way; nil when no module asks a server
-	asking chan struct{}   // and for each that asks
+	ctx    context.Context     // ends with the gateway
+	atOnce context.Context     // for checks that ask nobody
+	queue  chan struct{}       // has a place for each login under way; nil when no module asks a server
+	asking *overload.Semaphore // bounds those that ask
 	down   *outage.BackEnd
 	logins sync.WaitGroup
 	loginCounts
@@ -102,7 +103,7 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 			continue
 		}
 		if r.queue == nil {
-			r.queue, r.asking = make(chan struct{}, maxLogins), make(chan struct{}, maxAsking)
+			r.queue, r.asking = make(chan struct{}, maxLogins), overload.NewSemaphore(maxAsking)
 			r.down = outage.New(l.log, "login server of realm "+c.Name)
 		}
 	}
@@ -226,12 +227,11 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, loginTimeout)
 	defer cancel()
-	select {
-	case r.asking <- struct{}{}:
-		defer func() { <-r.asking }()
-	case <-ctx.Done():
+	err := r.asking.Acquire(ctx)
+	if err != nil {
 		return r.unavailable(errLogins)
 	}
+	defer r.asking.Release()
 	res := r.Check(ctx, client, authorization, roles)
 	switch {
 	case res.Status == auth.Unavailable && !res.KeyPending:

@@ -4,13 +4,16 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/auth"
+	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -26,7 +29,7 @@ func TestBadCredentialsDoNotEndAnOutage(t *testing.T) {
 		var log strings.Builder
 		r := &realm{
 			Realm: auth.Realm{Modules: []auth.Module{{Login: deadServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, 1), asking: make(chan struct{}, 1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
+			queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
 		}
 		defer r.end()
 		r.check(auth.Client{}, []byte("Basic am9lOng="), nil)
@@ -46,7 +49,7 @@ func TestUserOfFileSaysNothingOfServer(t *testing.T) {
 			{Success: auth.Sufficient, Login: auth.NewUsers([]auth.User{{Name: "joe", Password: "secret"}})}, {Login: deadServer{}},
 		}},
 		ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
-		queue: make(chan struct{}, 1), asking: make(chan struct{}, 1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
+		queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
 	}
 	defer r.end()
 	stranger := r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("stranger:secret"))), nil)
@@ -54,4 +57,38 @@ func TestUserOfFileSaysNothingOfServer(t *testing.T) {
 	if worked, failed, _ := r.down.Trials(); stranger.Status != auth.Unavailable || joe.Status != auth.OK || worked != 0 || failed != 1 {
 		t.Errorf("stranger %v, joe %v; the server is said to have worked %d times, and failed %d times", stranger.Status, joe.Status, worked, failed)
 	}
+}
+
+type slowServer struct{}
+
+func (slowServer) Login(context.Context, *auth.Credentials) ([]string, error) {
+	time.Sleep(20 * time.Millisecond)
+	return []string{"user"}, nil
+}
+
+// A server for 50 logins a second gets 125 a second, from clients that give up after 1 s.
+func TestLoginsKeepGoodputUnderOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &realm{
+			Realm: auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
+			queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
+		}
+		defer r.end()
+		const seconds = 8
+		var inTime atomic.Int64
+		for i := range seconds * 125 {
+			r.logins.Go(func() {
+				began := time.Now()
+				res := r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "user%d:secret", i))), nil)
+				if res.Status == auth.OK && time.Since(began) < time.Second {
+					inTime.Add(1)
+				}
+			})
+			time.Sleep(time.Second / 125)
+		}
+		r.logins.Wait()
+		if inTime.Load() < seconds*50*8/10 {
+			t.Errorf("%d of %d possible logins succeeded in time", inTime.Load(), seconds*50)
+		}
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
+	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
@@ -54,7 +55,7 @@ func newDesk(t *testing.T, id string, p *people, timeout time.Duration) *desk {
 	d := &desk{id: id, clients: logincache.New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")}), loop: &looptest.Loop[session.Transport]{Time: time.Now(), Posted: make(chan func(), 8)}}
 	r := &realm{
 		Realm: auth.Realm{Modules: []auth.Module{{Login: &auth.Remote{URL: "http://people/", Client: &http.Client{Transport: p}}}}}, identity: "people", ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
-		queue: make(chan struct{}, 1), asking: make(chan struct{}, 1), down: outage.New(slog.New(slog.DiscardHandler), "people"),
+		queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "people"),
 	}
 	t.Cleanup(r.end)
 	d.guard = &guard{realm: r, clients: d.clients, Timeout: timeout}
