@@ -35,6 +35,7 @@ type AcceptOptions struct {
 	CookieAPI           bool           `conf:"kz:http.cookie.api=compat"`
 	MaximumPendingBytes int64          `conf:"kz:maximum.pending.bytes"` // per connection; 0 the engine's limit
 	KeepQuery           bool           `conf:"kz:location.query=keep"`   // the query survives the service's own redirects
+	Clients             ClientLimits
 }
 
 var acceptBlock = blockOf("accept-options",
@@ -71,7 +72,7 @@ var acceptBlock = blockOf("accept-options",
 	word("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", "compat", "off"),
 	row("kz:maximum.pending.bytes", Size, "0", "Send queue size at which a connection is reset").unset("16M; 1M for emulated WebSockets and event streams"),
 	word("kz:location.query", "keep", "Query string on redirects that this service issues", "keep", "drop"),
-).inAnyOrder().fills(AcceptOptions{})
+).with(clientLimitRows...).inAnyOrder().fills(AcceptOptions{})
 
 // resolveOptions merges the option blocks of a service, option by option over
 // those of service-defaults (§8).
@@ -94,6 +95,7 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 	l.checkMessageSize(n, s, o)
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
 	l.checkProxyURL(n, s)
+	l.clientLimits(n, s, &o.Clients)
 	carriers, _ := parseCSV(s.text("kz:ws.carriers"))
 	o.Without = withoutCarriers(carriers)
 	o.KeepaliveTimeout = l.keepalive(n, s, o.KeepaliveTimeout, o.InactivityTimeout)

@@ -26,6 +26,7 @@ type Entry struct {
 	rule   string                                // rule of a value that does not fit; "" E-4
 	many   string                                // rule of one too many; "" E-3
 	items  func(items []string, e *Entry) string // what is wrong with the items of a CSV; "" nothing
+	syntax *syntax                               // of its value, in place of that of Type; nil for most
 	ofHost bool                                  // its value is that of a member's own host or place
 	also   string                                // another spelling, which gets a row of its own
 }
@@ -95,6 +96,7 @@ func (e Entry) or(alias string) Entry              { e.also = alias; return e }
 func (e Entry) until(n Namespace) Entry            { e.Until = n; return e }
 func (e Entry) breaking(value, count string) Entry { e.rule, e.many = value, count; return e }
 func (e Entry) unset(applies string) Entry         { e.Unset = applies; return e }
+func (e Entry) reading(s *syntax) Entry            { e.syntax = s; return e }
 func (e Entry) perHost() Entry                     { e.ofHost = true; return e }
 
 func (e Entry) each(fault func([]string, *Entry) string) Entry { e.items = fault; return e }

@@ -106,7 +106,7 @@ func TestRegistryIsACopy(t *testing.T) {
 func TestEveryOptionLoads(t *testing.T) {
 	sample := map[ValueType]string{
 		Text: "x", Name: "x", Size: "1k", Rate: "1MB/s", Interval: "1 s", CSV: "HIGH", Switch: "enabled",
-		Integer: "1", BindValue: "8001", Path: "x", URIValue: "tcp://h:1", Networks: "10.0.0.0/8,::1",
+		Integer: "1", BindValue: "8001", Path: "x", URIValue: "tcp://h:1", Networks: "10.0.0.0/8,::1", PerPeriod: "10/s",
 	}
 	for _, e := range Registry() {
 		if e.Parent != "accept-options" && e.Parent != "connect-options" || e.State == Refused {

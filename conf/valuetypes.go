@@ -28,15 +28,25 @@ const (
 	CacheControl                  // no-store, max-age=m+1 year
 	Path                          // a file
 	Networks                      // 10.0.0.0/8,192.0.2.7
+	PerPeriod                     // events: 10/s, 30 per minute
 )
 
 // String names the type as messages do.
 func (t ValueType) String() string {
-	return [...]string{"block", "text", "text", "size", "rate", "interval", "list", "switch", "number", "word", "URI", "bind address", "cache-control", "path", "list of networks"}[t]
+	return [...]string{"block", "text", "text", "size", "rate", "interval", "list", "switch", "number", "word", "URI", "bind address", "cache-control", "path", "list of networks", "frequency"}[t]
+}
+
+// A syntax reads the values of a row that takes more forms than its type.
+type syntax struct {
+	forms string // for messages
+	parse func(text string) (value any, ok bool)
 }
 
 // forms gives examples of a type for messages.
 func (e *Entry) forms() string {
+	if e.syntax != nil {
+		return e.syntax.forms
+	}
 	switch e.Type {
 	case Size:
 		return "examples: 65536, 64k, 128 kB, 1.5 MB; at most 2147483647 bytes"
@@ -54,6 +64,8 @@ func (e *Entry) forms() string {
 		return "write one of: " + list(e.Values)
 	case Networks:
 		return "examples: 10.0.0.0/8 or 192.0.2.7,2001:db8::/32"
+	case PerPeriod:
+		return "examples: 10/s, 30 per minute, 5/10s, unlimited; at least 1 a day"
 	case CacheControl:
 		return "examples: no-store, max-age=1 day, max-age=m+1 year,public"
 	}
@@ -73,6 +85,9 @@ func (e *Entry) bounds() string {
 // parse gives what a text stands for by the type of its row, and whether it has that form. URIs are
 // texts: whoever uses them says what is wrong.
 func (e *Entry) parse(text string) (value any, ok bool) {
+	if e.syntax != nil {
+		return e.syntax.parse(text)
+	}
 	switch e.Type {
 	case Name, Path:
 		return text, text != ""
@@ -96,6 +111,8 @@ func (e *Entry) parse(text string) (value any, ok bool) {
 		return int(n), ok && n >= e.Low && (e.High == 0 || n <= e.High)
 	case Networks:
 		return parseNetworks(text)
+	case PerPeriod:
+		return parseFrequency(text)
 	case CacheControl:
 		return parseCacheControl(text)
 	case BindValue:

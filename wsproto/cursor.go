@@ -80,3 +80,48 @@ func (c *Cursor) Restore(b []byte) (rest []byte, ok bool) {
 	*c = Cursor{payload: binary.BigEndian.Uint64(b), closed: b[8] != 0, have: b[9]}
 	return b[fixed+copy(c.header[:c.have], b[fixed:]):], true
 }
+
+// Cursor returns a cursor at the position of d, which must decode a client's frames.
+func (d *Decoder) Cursor() (c Cursor) {
+	if d.flags&inFrame != 0 {
+		c.payload = uint64(d.left)
+	} else {
+		c.Skip(d.head[:d.have])
+	}
+	return c
+}
+
+// SkipMessages advances over p until more than most messages would have begun. It returns the number of bytes that it
+// has passed, and of messages that begin in them. Control frames and further fragments begin none.
+func (c *Cursor) SkipMessages(p []byte, most int) (n, messages int) {
+	for n < len(p) {
+		if !c.AtBoundary() {
+			n += c.SkipFrame(p[n:])
+			continue
+		}
+		op := Opcode(p[n] & 0x0F)
+		if op != OpContinuation && !op.Control() {
+			if messages == most {
+				break
+			}
+			messages++
+		}
+		if size := shortFrame(p[n:]); size > 0 && op != OpClose {
+			n += size
+		} else {
+			n += c.SkipFrame(p[n:])
+		}
+	}
+	return n, messages
+}
+
+// shortFrame returns the size of the frame at the front of p if that is masked, whole and has a 7-bit length; else 0.
+func shortFrame(p []byte) int {
+	if len(p) < 2 || p[1] < bitMask || p[1]&^bitMask >= 126 {
+		return 0
+	}
+	if size := 6 + int(p[1]&^bitMask); size <= len(p) {
+		return size
+	}
+	return 0
+}

@@ -58,3 +58,42 @@ func FuzzCursor(f *testing.F) {
 		}
 	})
 }
+
+// A cursor that is taken from a decoder at any position stops where the next message begins.
+func TestSkipMessagesFromEveryPositionOfADecoder(t *testing.T) {
+	var stream []byte
+	var starts []int
+	for _, f := range []struct {
+		op   Opcode
+		size int
+		more bool
+	}{{OpBinary, 0, false}, {OpPing, 3, false}, {OpBinary, 126, true}, {OpPong, 0, false}, {OpContinuation, 5, false}, {OpBinary, 125, false}, {OpText, 1, false}} {
+		at := len(stream)
+		stream = AppendMaskedFrame(stream, f.op, make([]byte, f.size), [4]byte{1, 2, 3, 4})
+		if f.more {
+			stream[at] &^= bitFin
+		}
+		if f.op == OpBinary || f.op == OpText {
+			starts = append(starts, at)
+		}
+	}
+	for cut := range len(stream) {
+		var d Decoder
+		for p := append([]byte(nil), stream[:cut]...); len(p) > 0; {
+			n, _, err := d.Next(p, new(Limits), new(Frame))
+			if err != nil {
+				t.Fatal(err)
+			}
+			p = p[n:]
+		}
+		for len(starts) > 0 && starts[0] < cut {
+			starts = starts[1:]
+		}
+		for most, end := range append(starts, len(stream)) {
+			c := d.Cursor()
+			if n, messages := c.SkipMessages(stream[cut:], most); cut+n != end || messages != most {
+				t.Fatalf("from %d, at most %d: stops at %d after %d messages, want %d", cut, most, cut+n, messages, end)
+			}
+		}
+	}
+}

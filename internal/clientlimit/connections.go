@@ -1,0 +1,138 @@
+package clientlimit
+
+import (
+	"hash/maphash"
+	"math"
+	"net/netip"
+	"sync"
+)
+
+// shards is the number of locks of a table.
+const shards = 64
+
+// counts are the open connections by key. A key is removed with its last connection, so the table is never larger than
+// the number of connections and never has to evict.
+//
+// A key is a 64-bit hash with a secret seed, so that no client can choose to collide with another. 0 is no key.
+type counts [shards]struct {
+	mu   sync.Mutex
+	open map[uint64]int32
+}
+
+// add counts a connection unless the key has most already.
+func (c *counts) add(key uint64, most int) (added bool) {
+	if key == 0 {
+		return true
+	}
+	s := &c[key%shards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.open[key]
+	if int(n) >= most {
+		return false
+	}
+	if s.open == nil {
+		s.open = make(map[uint64]int32)
+	}
+	s.open[key] = n + 1
+	return true
+}
+
+func (c *counts) remove(key uint64) {
+	if key == 0 {
+		return
+	}
+	s := &c[key%shards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := s.open[key]; n > 1 {
+		s.open[key] = n - 1
+	} else {
+		delete(s.open, key)
+	}
+}
+
+// A Claim is one connection in the counts of its address and its user. The zero value counts nowhere.
+type Claim struct {
+	counts     *counts
+	addr, user uint64
+}
+
+// claimFor returns the keys that l counts, without counting them.
+func (l *Limits) claimFor(addr netip.Addr, name string) (c Claim) {
+	if l == nil {
+		return c
+	}
+	if l.Connections > 0 {
+		if who, ok := l.clientAt(addr); ok {
+			c.addr = maphash.Comparable(l.tables.seed, who)
+		}
+	}
+	if l.UserConnections > 0 && name != "" {
+		c.user = maphash.Comparable(l.tables.seed, user{l.service, name})
+	}
+	if c.addr != 0 || c.user != 0 {
+		c.counts = &l.tables.connections
+	}
+	return c
+}
+
+// A user is one login name at one service.
+type user struct {
+	service uint64
+	name    string
+}
+
+// Reserve counts a new connection from addr, or returns the option that it would exceed. user is "" without a login.
+// l may be nil.
+func (l *Limits) Reserve(addr netip.Addr, user string) (_ Claim, exceeded Option) {
+	c := l.claimFor(addr, user)
+	if c.counts == nil {
+		return c, None
+	}
+	if added := c.counts.add(c.addr, l.Connections); !added {
+		return Claim{}, Connections
+	}
+	if added := c.counts.add(c.user, l.UserConnections); !added {
+		c.counts.remove(c.addr)
+		return Claim{}, UserConnections
+	}
+	return c, None
+}
+
+// Recount replaces old, the claim of an established connection, by one under l, even if that exceeds a limit. l may be nil.
+func (l *Limits) Recount(old Claim, addr netip.Addr, user string) Claim {
+	c := l.claimFor(addr, user)
+	if c == old {
+		return c
+	}
+	if c.counts != nil {
+		c.counts.add(c.addr, math.MaxInt32)
+		c.counts.add(c.user, math.MaxInt32)
+	}
+	old.Release()
+	return c
+}
+
+// IsZero reports whether c counts nowhere.
+func (c *Claim) IsZero() bool { return c.counts == nil }
+
+// Take returns c and leaves the zero value in its place.
+func (c *Claim) Take() Claim {
+	taken := *c
+	*c = Claim{}
+	return taken
+}
+
+// Release ends the claim and zeroes it.
+func (c *Claim) Release() {
+	if c.counts != nil {
+		c.release()
+	}
+}
+
+func (c *Claim) release() {
+	c.counts.remove(c.addr)
+	c.counts.remove(c.user)
+	*c = Claim{}
+}

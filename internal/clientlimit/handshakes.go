@@ -1,0 +1,109 @@
+package clientlimit
+
+import (
+	"hash/maphash"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// The table of handshake rates has room for 131,072 clients in 4 MiB.
+const (
+	setsPerShard = 256
+	setSize      = 8
+)
+
+// buckets is a set-associative cache of token buckets. A bucket is stored as the time at which it is full again, so one
+// that is full needs no slot.
+//
+// A new client always gets a slot: that of its set which is nearest to full. So a crowd of addresses locks nobody out,
+// and evicts a client that is at its limit only if each of them has used up as much. Which set an address falls into
+// depends on a secret seed.
+type buckets [shards]struct {
+	mu   sync.Mutex
+	sets *[setsPerShard][setSize]bucket // nil until the first client
+}
+
+type bucket struct {
+	client client
+	fullAt time.Duration // since epoch
+}
+
+// epoch puts the times of buckets on the monotonic clock.
+var epoch = time.Now()
+
+// update replaces the time at which the bucket of c is full by the result of fn.
+func (t *Tables) update(c client, fn func(fullAt time.Duration) time.Duration) {
+	hash := maphash.Comparable(t.seed, c)
+	s := &t.handshakes[hash%shards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sets == nil {
+		s.sets = new([setsPerShard][setSize]bucket)
+	}
+	set := &s.sets[hash/shards%setsPerShard]
+	fullest := &set[0]
+	for i := range set {
+		b := &set[i]
+		if b.client == c {
+			b.fullAt = fn(b.fullAt)
+			return
+		}
+		if b.fullAt < fullest.fullAt {
+			fullest = b
+		}
+	}
+	*fullest = bucket{c, fn(0)}
+}
+
+// Handshake takes a token for a handshake from addr, or returns how long the client has to wait for one. A refused
+// handshake takes none.
+func (l *Limits) Handshake(addr netip.Addr, now time.Time) (wait time.Duration) {
+	c, ok := l.clientAt(addr)
+	if !ok || !l.Handshakes.IsSet() {
+		return 0
+	}
+	const longest = 1 << 61 // 73 years: sums with it do not overflow
+	each := time.Duration(float64(time.Second) / l.Handshakes.PerSecond)
+	refill, at := time.Duration(min(float64(each)*l.Handshakes.Burst, longest)), now.Sub(epoch)
+	l.tables.update(c, func(fullAt time.Duration) time.Duration {
+		fullAt = min(max(fullAt, at), at+refill) // a slower rate may have set it before a reload
+		if wait = max(fullAt+each-refill-at, 0); wait > 0 {
+			return fullAt
+		}
+		return fullAt + each
+	})
+	return wait
+}
+
+// A KeptBucket is the snapshot of a client that has used some of its handshakes.
+type KeptBucket struct {
+	Service uint64 // FNV-1a hash of its name
+	Addr    [16]byte
+	Refill  time.Duration // until the bucket is full
+}
+
+// Keep returns what a new process cannot count anew from its connections.
+func (t *Tables) Keep(now time.Time) (list []KeptBucket) {
+	at := now.Sub(epoch)
+	for i := range t.handshakes {
+		s := &t.handshakes[i]
+		s.mu.Lock()
+		for j := 0; s.sets != nil && j < setsPerShard; j++ {
+			for _, b := range &s.sets[j] {
+				if b.fullAt > at {
+					list = append(list, KeptBucket{b.client.service, b.client.addr, b.fullAt - at})
+				}
+			}
+		}
+		s.mu.Unlock()
+	}
+	return list
+}
+
+// Resume restores a result of Keep.
+func (t *Tables) Resume(list []KeptBucket, now time.Time) {
+	for _, k := range list {
+		t.update(client{k.Service, k.Addr}, func(fullAt time.Duration) time.Duration { return max(fullAt, now.Sub(epoch)+k.Refill) })
+	}
+}

@@ -1,0 +1,125 @@
+// Package clientlimit limits what one client may use of a service: which networks it may come from, how often it may
+// connect, how many connections it may hold, and how fast it may send.
+//
+//	limits := tables.Limits(rules) // once for each service and configuration
+//	exceeded, wait := limits.Screen(addr)
+//	claim, exceeded := limits.Reserve(addr, user) // after the login
+//	defer claim.Release()
+//
+// The package only counts: it knows no sockets, answers no client and starts no goroutine.
+package clientlimit
+
+import (
+	"hash/fnv"
+	"hash/maphash"
+	"net/netip"
+	"time"
+)
+
+// An Option is one of the limits.
+type Option uint8
+
+// The options.
+const (
+	None Option = iota
+	Allow
+	Deny
+	HandshakeRate
+	Connections
+	UserConnections
+	MessageRate
+	ByteRate
+	NumOptions
+)
+
+// String returns the name of the option in the configuration.
+func (o Option) String() string {
+	return [NumOptions]string{
+		"", "kz:client.allow", "kz:client.deny", "kz:client.handshake.rate", "kz:client.connections", "kz:user.connections",
+		"kz:client.message.rate", "kz:client.byte.rate",
+	}[o]
+}
+
+// A Rate is a token bucket that holds Burst tokens and gains PerSecond. The zero value is no limit.
+type Rate struct{ PerSecond, Burst float64 }
+
+// IsSet reports whether r is a limit.
+func (r Rate) IsSet() bool { return r.PerSecond > 0 }
+
+// Rules are the limits of one service. A zero field is no limit.
+type Rules struct {
+	Service         string // rules with the same name share their counts
+	Allow, Deny     []netip.Prefix
+	IPv6Prefix      int // leading bits of an IPv6 address that identify a client; 0 is 64
+	Handshakes      Rate
+	Connections     int
+	UserConnections int
+	Traffic         Traffic
+}
+
+// Tables hold the counts of all services of a process, and outlast its configurations. They are safe for any goroutine,
+// and their locks are leaves.
+type Tables struct {
+	seed        maphash.Seed
+	connections counts
+	handshakes  buckets
+}
+
+// NewTables returns empty tables, which take a few kilobytes until a limit uses them.
+func NewTables() *Tables { return &Tables{seed: maphash.MakeSeed()} }
+
+// Limits apply the rules of one service. They are immutable, and safe for any goroutine.
+type Limits struct {
+	Rules
+	tables   *Tables
+	service  uint64 // hash of the name, equal in all processes
+	networks networks
+}
+
+// Limits returns nil if r limits nothing.
+func (t *Tables) Limits(r Rules) *Limits {
+	if len(r.Allow)+len(r.Deny)+r.Connections+r.UserConnections == 0 && !r.Handshakes.IsSet() && !r.Traffic.IsSet() {
+		return nil
+	}
+	if r.IPv6Prefix == 0 {
+		r.IPv6Prefix = 64
+	}
+	name := fnv.New64a()
+	_, _ = name.Write([]byte(r.Service)) // it never fails
+	return &Limits{Rules: r, tables: t, service: name.Sum64(), networks: newNetworks(r.Allow, r.Deny)}
+}
+
+// A client is one IPv4 address or IPv6 prefix at one service.
+type client struct {
+	service uint64
+	addr    [16]byte
+}
+
+// clientAt reports false for a peer without an IP address, such as another service behind a pipe.
+func (l *Limits) clientAt(addr netip.Addr) (c client, ok bool) {
+	if addr, ok = canonical(addr); !ok {
+		return c, false
+	}
+	if addr.Is6() {
+		p, _ := addr.Prefix(l.IPv6Prefix) // it fails only for a length outside 0 to 128
+		addr = p.Addr()
+	}
+	return client{l.service, addr.As16()}, true
+}
+
+func canonical(addr netip.Addr) (_ netip.Addr, isIP bool) {
+	addr = addr.Unmap().WithZone("")
+	return addr, addr.IsValid() && !addr.IsUnspecified()
+}
+
+// Screen applies the networks and the handshake rate to a new connection or request from addr. It returns the option that
+// refuses it, or None, and for the rate how long the client has to wait.
+func (l *Limits) Screen(addr netip.Addr) (exceeded Option, wait time.Duration) {
+	if denied := l.Denies(addr); denied != None || !l.Handshakes.IsSet() {
+		return denied, 0
+	}
+	if wait = l.Handshake(addr, time.Now()); wait > 0 {
+		return HandshakeRate, wait
+	}
+	return None, 0
+}

@@ -1,0 +1,82 @@
+package clientlimit
+
+import (
+	"math"
+	"time"
+)
+
+// Traffic limits what one connection sends.
+type Traffic struct{ Messages, Bytes Rate }
+
+// IsSet reports whether t limits anything.
+func (t *Traffic) IsSet() bool { return t.Messages.IsSet() || t.Bytes.IsSet() }
+
+// A Meter has the token buckets of one connection. The zero value limits nothing. It belongs to one goroutine. Times are
+// those of any one monotonic clock.
+type Meter struct {
+	limits          Traffic
+	messages, bytes float64 // tokens; negative after a message that could not be cut
+	at              time.Duration
+	waiting         bool
+}
+
+// lateness is how late a timer may fire. A connection that waits earns tokens for that long beyond its burst, so that it
+// gets its whole rate even if the burst is a single message.
+const lateness = 300 * time.Millisecond
+
+// SetLimits fills the buckets, unless the limits are the ones that m has already.
+func (m *Meter) SetLimits(t *Traffic, now time.Duration) {
+	if m.limits != *t {
+		*m = Meter{limits: *t, messages: t.Messages.Burst, bytes: t.Bytes.Burst, at: now}
+	}
+}
+
+// Empty takes all tokens.
+func (m *Meter) Empty() { m.messages, m.bytes = 0, 0 }
+
+// Allowance returns how many messages may begin now, and how many bytes may pass.
+func (m *Meter) Allowance(now time.Duration) (messages, bytes int) {
+	if now > m.at {
+		m.refill(now)
+	}
+	return whole(m.messages, m.limits.Messages), whole(m.bytes, m.limits.Bytes)
+}
+
+func (m *Meter) refill(now time.Duration) {
+	elapsed, extra := (now - m.at).Seconds(), 0.0
+	if m.waiting {
+		extra = lateness.Seconds()
+	}
+	add := func(tokens float64, r Rate) float64 {
+		return min(tokens+elapsed*r.PerSecond, r.Burst+extra*r.PerSecond)
+	}
+	m.messages, m.bytes = add(m.messages, m.limits.Messages), add(m.bytes, m.limits.Bytes)
+	m.at, m.waiting = now, false
+}
+
+func whole(tokens float64, r Rate) int {
+	if !r.IsSet() {
+		return math.MaxInt32
+	}
+	return max(int(tokens+1e-6), 0) // ten tenths are one token
+}
+
+// Charge takes the tokens for what has passed.
+func (m *Meter) Charge(messages, bytes int) {
+	m.messages -= float64(messages)
+	m.bytes -= float64(bytes)
+}
+
+// Wait returns how long the connection has to wait for its next token, and for which option. It returns None if both
+// buckets have one.
+func (m *Meter) Wait() (time.Duration, Option) {
+	tokens, rate, option := m.bytes, m.limits.Bytes, ByteRate
+	if whole(tokens, rate) > 0 {
+		tokens, rate, option = m.messages, m.limits.Messages, MessageRate
+	}
+	if whole(tokens, rate) > 0 {
+		return 0, None
+	}
+	m.waiting = true
+	return time.Duration((1 - tokens) / rate.PerSecond * float64(time.Second)), option
+}

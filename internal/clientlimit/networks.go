@@ -1,0 +1,64 @@
+package clientlimit
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// networks finds the longest prefix that contains an address, with one lookup for each prefix length in use.
+type networks struct {
+	verdicts map[netip.Prefix]Option // None or Deny
+	v4, v6   []int                   // lengths, longest first
+	unlisted Option
+}
+
+func newNetworks(allow, deny []netip.Prefix) networks {
+	n := networks{verdicts: make(map[netip.Prefix]Option)}
+	if len(allow) > 0 {
+		n.unlisted = Allow
+	}
+	n.add(allow, None)
+	n.add(deny, Deny)
+	for _, lengths := range [][]int{n.v4, n.v6} {
+		slices.Sort(lengths)
+		slices.Reverse(lengths)
+	}
+	return n
+}
+
+func (n *networks) add(list []netip.Prefix, verdict Option) {
+	for _, p := range list {
+		n.verdicts[p.Masked()] = verdict
+		lengths := &n.v6
+		if p.Addr().Is4() {
+			lengths = &n.v4
+		}
+		if !slices.Contains(*lengths, p.Bits()) {
+			*lengths = append(*lengths, p.Bits())
+		}
+	}
+}
+
+// Denies returns the option that keeps addr out, or None. The most specific network decides, and Deny wins a tie. An
+// address in neither list, and a peer without one, is denied only if Allow lists a network. l may be nil.
+func (l *Limits) Denies(addr netip.Addr) Option {
+	if l == nil {
+		return None
+	}
+	n := &l.networks
+	addr, isIP := canonical(addr)
+	if !isIP {
+		return n.unlisted
+	}
+	lengths := n.v6
+	if addr.Is4() {
+		lengths = n.v4
+	}
+	for _, bits := range lengths {
+		p, _ := addr.Prefix(bits) // the length is that of a prefix of the same family
+		if verdict, listed := n.verdicts[p]; listed {
+			return verdict
+		}
+	}
+	return n.unlisted
+}
