@@ -130,6 +130,7 @@ func (x *exchange) answer() bool {
 // sends it.
 func (x *exchange) settled(route *Route) {
 	x.endInquiry()
+	x.admission.end()
 	x.tried, x.logins, x.again = nil, nil, 0
 	if route != nil {
 		x.keep = route.KeepAlive

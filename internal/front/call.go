@@ -73,6 +73,9 @@ func (x *exchange) plain(r *http1.Request, p []byte, n int) outcome {
 	if c.place == placeWSE && c.wse.Kind == wse.Upstream && c.via != httpxe.Enveloped && c.route.Balancer == nil {
 		return x.upstream(c, p, n)
 	}
+	if c.place == placeWSE && c.wse.Kind == wse.Upstream && x.w.isBeyondLimit(c) {
+		return x.putOff(p)
+	}
 	limit := maxContent
 	if c.via == httpxe.Enveloped {
 		limit = MaxEnvelope

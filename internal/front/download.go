@@ -26,6 +26,7 @@ func (d *Download) Pipelined() []byte { return d.Conn.in }
 
 // OpenDownload is [Worker.Open] for the connection of d.
 func (w *Worker) OpenDownload(t session.Transport, d *Download) session.Handler {
+	d.Conn.releaseClaim() // the visit counts instead
 	s := &d.Served
 	k := KeptVisit{Status: s.Status, Request: KeptRequest{
 		Close: d.Close, Carrier: session.Requests, Took: s.Duration, Recorded: true, Method: s.Method, Path: s.Path, Agent: s.Agent,

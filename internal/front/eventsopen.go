@@ -44,6 +44,9 @@ func (x *exchange) events(c *call) outcome {
 	if x.w.closed(c.route) || !x.w.room(x.t.RemoteAddr()) {
 		return x.later(c.route, c.r)
 	}
+	if admitted := x.reserve(c.route, c.r, l.Principal); !admitted {
+		return answered
+	}
 	agreed, then, _ := x.agree(c.route, l, c.r, &wanted{fields: c.fields(), page: c.page})
 	if agreed == nil {
 		return then
@@ -55,6 +58,7 @@ func (x *exchange) events(c *call) outcome {
 	}
 	w.streams[s.id] = s
 	w.Add(s, &c.route.Route, session.EventStream)
+	s.Hold(&x.admission.claim)
 	s.tally, w.text = s.Tally, w.text[:0]
 	if c.source {
 		w.text = sse.AppendRetry(w.text, retryTime())

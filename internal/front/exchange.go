@@ -33,6 +33,8 @@ type exchange struct {
 	tried  []string         // members that did not let the request at hand in
 	logins map[*Route]Login // what guards that took their time say about it
 
+	admission admission // of the request at hand
+
 	wait    await         // while gathers: for the content of the request at the front of held
 	keep    time.Duration // http.keepalive.timeout of the last route; 0 is that of the port
 	next    int           // where in the bytes at hand the next request begins
@@ -79,6 +81,7 @@ func (x *exchange) leave() {
 	x.speaks()
 	x.release()
 	x.endInquiry()
+	x.admission.end()
 	if x.companion != nil {
 		x.companion.Close()
 	}
@@ -310,6 +313,9 @@ func (x *exchange) Timeout() {
 		return
 	case x.poll != nil:
 		x.poll.Timeout()
+		return
+	case x.up != nil && x.up.throttled:
+		x.wakeUpload()
 		return
 	case x.behind:
 		x.behind = false

@@ -58,6 +58,9 @@ var (
 // balancer, nil for a client that has come to the service itself.
 func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a *Answer, early []byte) outcome {
 	w := x.w
+	if admitted := x.reserve(route, r, ""); !admitted {
+		return answered
+	}
 	if route.Forwards {
 		page, _ := r.Header("Origin")
 		if then, ok := x.sheltered(r, new(Login), page); !ok {
@@ -98,10 +101,11 @@ func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a 
 		i.target = bytes.Clone(a.Location)
 	}
 	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Open: session.Open{Origin: i.outer.page}, Extensions: granted})
-	x.t.SetHandler(innerConn{i})
+	i.ws.Hold(&x.admission.claim)
+	i.ws.SetHandler(innerConn{i})
 	i.arm()
 	if len(early) > 0 {
-		innerConn{i}.Data(early)
+		i.ws.HandlerFor(innerConn{i}).Data(early)
 	}
 	x.leave() // early may stand in a buffer of x
 	return ended
@@ -121,6 +125,7 @@ func (w *Worker) phase(i *inner) *session.Route {
 		p = &phase{route: i.route}
 		p.Service = p
 		p.Options = session.Options{Limits: wsproto.Limits{MaxMessage: wsx.MaxRequest}, Inactivity: i.route.Options.Inactivity}
+		p.Options.Clients, p.Options.Limited = i.route.Options.Clients, i.route.Options.Limited
 		w.phases[i.route] = p
 	}
 	p.next = i
@@ -239,6 +244,10 @@ func (i *inner) serve(r *wsx.Request) {
 		i.refuse(errSubprotocol)
 		return
 	}
+	claim, ok := i.reserve()
+	if !ok {
+		return
+	}
 	granted := r.Extensions(i.route.extensions())
 	var resp http1.Reply
 	wsx.Upgrade(&resp, i.outer.accept, []byte(protocol), i.outer.upgrade, granted)
@@ -252,11 +261,12 @@ func (i *inner) serve(r *wsx.Request) {
 	i.release()
 	i.t.Resume()
 	i.t.SetTimeout(0)
-	i.t.SetHandler(i.ws)
+	i.ws.SetHandler(i.ws)
 	i.ws.Continue(&i.route.Route, &session.Upgrade{
 		Open:       session.Open{Protocol: protocol, Principal: i.login.Principal, Expires: i.login.Expires, Ticket: i.login.Ticket, Origin: i.outer.page, Client: i.t, Vendor: true, Request: i.outer.request},
 		Extensions: granted,
 	})
+	i.ws.Hold(&claim)
 }
 
 // protocol negotiates the application's subprotocol.

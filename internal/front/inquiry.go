@@ -110,6 +110,9 @@ func (x *exchange) sheltered(r *http1.Request, l *Login, page []byte) (then outc
 	if other == nil {
 		return answered, true
 	}
+	if admitted := x.screen(other, r); !admitted {
+		return answered, false
+	}
 	d := origin.Decide(other.Origins, &origin.Request{Method: r.Method, Origin: page, Host: r.Authority, Secure: x.port.Secure})
 	if d.Verdict == origin.Refuse {
 		x.refused(OriginRefused, other, r, nil)

@@ -26,6 +26,7 @@ type KeptRelay struct {
 	Unframed        bool   // the protocol does not show truncation
 	NearEOF, FarEOF bool   // that side has half-closed
 	BackEnd         string // URI, of an upgrade through a site
+	Throttle        *session.KeptThrottle
 }
 
 // Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
@@ -55,9 +56,10 @@ func (b *bridge) keep(k *KeptRelay, expiry *loginEnd, p session.Passage) (_ any,
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
 	k.Frames, k.Unframed, k.NearEOF, k.FarEOF = b.frames.snapshot(), !b.client.Framed, b.client.SawEOF, b.server.SawEOF
-	k.Near, k.Far, ok = -1, -1, true
-	if b.client.Conn != nil {
-		k.Near, ok = p.Keep(b.conn)
+	k.Near, k.Far = -1, -1
+	k.Throttle, ok = session.KeepThrottle(b.conn, p)
+	if ok && b.client.Conn != nil {
+		k.Near, ok = p.Keep(session.Unthrottled(b.conn))
 	}
 	if server, open := b.server.Conn.(session.Transport); ok && open {
 		k.Far, ok = p.Keep(server)
@@ -88,6 +90,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
+	y.throttle(&y.near, session.Unframed, k.Throttle)
 	upgrade.reclaim(k.BackEnd, p)
 	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
 		y.Close(f.Farewell())

@@ -109,9 +109,9 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 // restore returns the visit of k on t, without a visitor. port is nil if nothing listens any more where t came in.
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *session.Kept, r *Route) *visit {
 	v := w.takeVisit()
-	w.Continue(v, about, &r.Route)
 	x := k.Request.exchange(w, t, port)
 	v.x, v.visitor, v.delivery, v.login.Principal = x, session.Lend, k.Request.delivery(r), about.User
+	w.Continue(v, about, &r.Route)
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.status, v.kept = k.Body.Body(), k.Status, k.Head
 	v.whole, v.old, v.paused, v.duplex, v.unframed = v.body.Done(), k.HTTP10, k.Paused, k.Duplex, k.Unframed

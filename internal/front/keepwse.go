@@ -124,7 +124,12 @@ func (k *KeptUpload) goOn(s *emulated, p Passage) {
 		u := &upload{s: s, x: x, dec: k.Decoder.Decoder(), body: k.Body.Body(), delivery: d, owned: true}
 		u.opts = s.uploadOptions(wse.Layers(k.Layers))
 		s.up, x.up = u, u
-		if !s.is(modePaused) {
+		switch {
+		case s.is(modePaused):
+		case x.held != nil:
+			u.throttled = true
+			x.t.SetTimeout(session.Tick)
+		default:
 			x.t.SetTimeout(contentTimeout)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 )
@@ -44,6 +45,7 @@ func (x *exchange) lend(c *call, user *Login, p []byte, n int) outcome {
 	lent := newLentConn(socket, x.port, c.route, c.r, p, n)
 	lent.Client, lent.User, lent.CORS = client, *user, ownFields(c.cors)
 	lent.Method, lent.Path, lent.EventSource = string(c.method), string(c.rawPath), IsEventSource(c.r)
+	lent.claim = c.route.Options.Clients.Recount(x.admission.claim.Take(), client.Addr(), user.Principal)
 	if c.varies {
 		lent.CORS = append(lent.CORS, http1.Field{Name: nameVary, Value: valueOrigin})
 	}
@@ -73,14 +75,15 @@ type LentConn struct {
 	back   atomic.Bool            // Close gives the socket back
 	status atomic.Pointer[[]byte] // line of the next head; nil leaves it to net/http
 
-	mu     sync.Mutex // of what is below: net/http may still read when it says that the request is answered
-	in     []byte     // received and not yet read by net/http
-	route  *Route     // of the request; nil behind it
-	head   int        // bytes of its head still to be read
-	eager  bool       // its content came with its head, whatever it expects
-	body   http1.Body // its content still to be read
-	opaque bool       // all bytes pass: in a tunnel, or behind broken content
-	eof    bool       // HalfClosed is closed
+	mu     sync.Mutex        // of what is below: net/http may still read when it says that the request is answered
+	in     []byte            // received and not yet read by net/http
+	route  *Route            // of the request; nil behind it
+	head   int               // bytes of its head still to be read
+	eager  bool              // its content came with its head, whatever it expects
+	body   http1.Body        // its content still to be read
+	opaque bool              // all bytes pass: in a tunnel, or behind broken content
+	eof    bool              // HalfClosed is closed
+	claim  clientlimit.Claim // of the request
 }
 
 // newLentConn lends c for r, whose head is in[:n].
@@ -112,6 +115,13 @@ func (c *LentConn) Answered() {
 	defer c.mu.Unlock()
 	c.route = nil
 	c.opaque = c.opaque || c.head > 0 || !c.body.Done()
+}
+
+// releaseClaim takes the request out of the counts of its client.
+func (c *LentConn) releaseClaim() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.claim.Release()
 }
 
 // Tunnel lets all bytes behind the request pass.
@@ -166,6 +176,7 @@ func (c *LentConn) pass(p []byte) int {
 
 // Close implements [net.Conn].
 func (c *LentConn) Close() error {
+	c.releaseClaim()
 	if c.back.Swap(false) {
 		c.port.TakeBack(c.Conn, c.in)
 		return nil

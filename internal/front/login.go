@@ -60,6 +60,9 @@ func (r *Route) credentials(q *http1.Request) []byte {
 // admit asks the route's guard about an upgrade. It gives nil for a request that is
 // refused or has to wait: then says which.
 func (x *exchange) admit(route *Route, r *http1.Request) (l *Login, then outcome) {
+	if admitted := x.screen(route, r); !admitted {
+		return nil, answered
+	}
 	if route.Guard == nil {
 		return x.w.admitted(Login{}), answered
 	}
@@ -68,6 +71,9 @@ func (x *exchange) admit(route *Route, r *http1.Request) (l *Login, then outcome
 
 // authorize is admit for a plain request.
 func (x *exchange) authorize(c *call) (l *Login, then outcome) {
+	if admitted := c.events.Session || x.screen(c.route, c.r); !admitted { // a stream's next request is no handshake
+		return nil, answered
+	}
 	if c.route.Guard == nil {
 		return x.w.admitted(Login{}), answered
 	}

@@ -30,11 +30,14 @@ func (x *exchange) page(c *call, kind Kind, p []byte, n int) outcome {
 	c.method, c.rawPath = method, path
 	c.identify(c.r)
 	user, then, ok := x.admitsTo(c, kind)
-	switch {
-	case !ok:
+	if !ok {
 		x.forPage = then == waits && !c.r.IsUpgrade()
 		return then
-	case c.route.Site == nil:
+	}
+	if admitted := x.reserve(c.route, c.r, user.Principal); !admitted {
+		return answered
+	}
+	if c.route.Site == nil {
 		return x.lend(c, &user, p, n)
 	}
 	return x.visit(c, &user, path, p, n)
@@ -63,6 +66,9 @@ func (x *exchange) admits(c *call) (user Login, then outcome, ok bool) {
 	if then, ok = x.allowed(c); !ok {
 		x.w.res.cors = x.w.cors // the page is to see why
 		return user, then, false
+	}
+	if admitted := x.screen(c.route, c.r); !admitted {
+		return user, answered, false
 	}
 	if c.route.Guard == nil {
 		return user, answered, true
@@ -106,6 +112,7 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 	v.body, v.old = http1.BodyOf(c.r), c.r.Minor == 0
 	v.close = c.r.Close && !(v.old && c.r.HasToken("Connection", "keep-alive"))
 	w.Add(v, &c.route.Route, session.Requests)
+	v.Hold(&x.admission.claim)
 	if c.route.Options.Tune != nil {
 		c.route.Tune(x.t)
 	}

@@ -53,6 +53,10 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimAdopter) bool 
 	if session.IsWaiting(session.Served(c)) {
 		return false
 	}
+	user := ""
+	if r.Options.Clients != nil {
+		user = UserOf(session.WorkerOf(c), c)
+	}
 	switch c := c.(type) {
 	case interface{ Reassign(*session.Route) }:
 		c.Reassign(&r.Route)
@@ -70,14 +74,17 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimAdopter) bool 
 		c.reassign(r, site)
 	case *upgradeRelay:
 		session.Reassign(c, &r.Route)
+		c.throttle(&c.near, session.Unframed, nil)
 		c.reassign(site)
 	case *relay:
 		if c.asks() {
 			return false
 		}
 		session.Reassign(c, &r.Route)
+		c.throttle(&c.near, session.Unframed, nil)
 		c.port = nil
 	}
+	session.Recount(c, user)
 	return true
 }
 
@@ -98,6 +105,9 @@ func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
 // of the old generation any more.
 func (v *visit) reassign(r *Route, site session.ClaimAdopter) {
 	session.Reassign(v, &r.Route)
+	if v.tunnels {
+		v.throttle(v.x, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
+	}
 	v.dropClaim()
 	old, ok := v.visitor.(session.Claim)
 	if !ok || site == nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -28,6 +29,8 @@ const (
 	Late                        // the request did not come in time
 	NoTarget                    // the balancer has no member for the client
 	NotUpgraded                 // plain HTTP for a WebSocket service
+	NetworkDenied               // the client's address may not use the service
+	AtClientLimit               // the client has too many connections, or makes too many
 	NumReasons
 )
 
@@ -36,7 +39,7 @@ func (r Reason) status() int {
 	switch r {
 	case NothingBound, PathBeyond, NoSubprotocol:
 		return 404
-	case OriginRefused:
+	case OriginRefused, NetworkDenied:
 		return 403
 	case LoginRefused:
 		return 401
@@ -46,6 +49,8 @@ func (r Reason) status() int {
 		return 400
 	case NotUpgraded:
 		return 426
+	case AtClientLimit:
+		return 429
 	}
 	return 0
 }
@@ -64,12 +69,26 @@ type Refusal struct {
 	Origin []byte // nil for none
 	Err    error  // what is wrong with a bad request
 	Status int    // of the answer; 0 for that which goes with the reason
+
+	Option     clientlimit.Option // that refuses the client; None for other reasons
+	Unanswered bool               // the client speaks no HTTP, and is closed
+}
+
+// Limited returns the refusal of a client by a per-client limit.
+func Limited(route *Route, c Client, o clientlimit.Option) Refusal {
+	f := Refusal{Reason: AtClientLimit, Route: route, Client: c, Option: o}
+	if o == clientlimit.Allow || o == clientlimit.Deny {
+		f.Reason = NetworkDenied
+	}
+	return f
 }
 
 // Answer is the status that the client gets, 0 for none.
 func (f *Refusal) Answer() int {
 	var e *http1.StatusError
 	switch {
+	case f.Unanswered:
+		return 0
 	case f.Status != 0:
 		return f.Status
 	case errors.As(f.Err, &e):

@@ -58,6 +58,9 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 	if w.closed(route) {
 		return x.later(route, r)
 	}
+	if admitted := x.reserve(route, r, ""); !admitted {
+		return answered
+	}
 	y := w.newRelay()
 	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, bytebufferpool.Get(), bytes.Clone(a.SetCookie)
 	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(p), n
@@ -79,6 +82,7 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 	x.t.SetTimeout(0)
 	x.t.SetHandler(&y.near)
 	w.Add(y, &route.Route, session.Relays)
+	y.Hold(&x.admission.claim)
 	page, _ := r.Header("Origin")
 	w.ComesFrom(y, page)
 	patience := 3 * memberTimeout
@@ -259,6 +263,7 @@ func (y *relay) giveUp() {
 
 // back is an exchange that has the client's connection again.
 func (y *relay) back() *exchange {
+	y.ReleaseLimits()
 	x := y.w.takeExchange()
 	x.t, x.w, x.port = y.near.t, y.w, y.port
 	y.near.t = nil

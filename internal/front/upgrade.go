@@ -20,7 +20,11 @@ func (x *exchange) upgrade(route *Route, rest []byte, r *http1.Request, p []byte
 		return x.odd(r)
 	case route.Events:
 		return x.nothing()
-	case route.Meeting != nil && (len(rest) == 0 || string(rest) == "/"):
+	}
+	if admitted := x.screen(route, r); !admitted {
+		return answered
+	}
+	if route.Meeting != nil && (len(rest) == 0 || string(rest) == "/") {
 		return x.meet(route, r, p[n:])
 	}
 	extended := !route.NoExtended && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol)
@@ -108,6 +112,9 @@ func (x *exchange) accept(route *Route, r *http1.Request, came session.Arrival, 
 	if x.w.closed(route) {
 		return x.later(route, r)
 	}
+	if admitted := x.reserve(route, r, l.Principal); !admitted {
+		return answered
+	}
 	page, _ := r.Header("Origin")
 	granted := wsx.Negotiate(r, route.extensions())
 	var extension string
@@ -147,8 +154,9 @@ func (x *exchange) accept(route *Route, r *http1.Request, came session.Arrival, 
 		Deflate: deflate, Heartbeat: beat, Mover: session.Mover(r), Extensions: granted, Arrival: came,
 	}
 	s := w.Accept(x.t, &route.Route, &w.upgrade)
+	s.Hold(&x.admission.claim)
 	if len(early) > 0 {
-		s.Data(early)
+		s.HandlerFor(s).Data(early)
 	}
 	x.leave() // early may stand in a buffer of x
 	return ended

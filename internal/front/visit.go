@@ -177,8 +177,9 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	v.answers(101)
 	v.tunnels, v.close = true, true
 	protocol, _ := http1.Find(fields, "Upgrade")
+	framing := session.Unframed
 	if http1.EqualFold(protocol, "websocket") {
-		v.frames.state = passOpen
+		v.frames.state, framing = passOpen, session.Frames
 	}
 	v.expiry.arm(v, &v.Entry, 0)
 	x, early := v.x, v.x.held
@@ -186,6 +187,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	x.t.Write(append(v.w.Out, '\r', '\n'))
 	x.t.SetTimeout(0)
 	v.join(&v.Entry, x.t, server, v.frames.state == passOpen)
+	client := v.throttle(x, framing, nil)
 	server.SetHandler(bridgedServer{&v.server, &v.bridge})
 	if len(first) > 0 {
 		v.fromServer(first)
@@ -194,12 +196,12 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		x.held = nil
 		x.t.Resume()
 		if p := early.B[v.kept:]; len(p) > 0 { // the client has been quick
-			v.fromClient(p)
+			client.Data(p)
 		}
 		bytebufferpool.Put(early)
 	}
 	if x.half {
-		v.client.EOF()
+		client.EOF()
 	}
 }
 

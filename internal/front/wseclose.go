@@ -183,7 +183,7 @@ func (s *emulated) beat() {
 	half := s.route.Options.Inactivity / 2
 	switch {
 	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		if s.is(modePinged) {
+		if s.is(modePinged) && (s.up == nil || !s.up.throttled) { // else its pong may wait in the upload
 			s.Ends(session.ByIdling)
 			s.set(modePeerClosed, true)
 			s.sayClose()

@@ -63,6 +63,9 @@ func (x *exchange) create(c *call) outcome {
 	if x.w.closed(c.route) || !x.w.room(x.t.RemoteAddr()) {
 		return x.later(c.route, c.r)
 	}
+	if admitted := x.reserve(c.route, c.r, l.Principal); !admitted {
+		return answered
+	}
 	agreed, then, known := x.agree(c.route, l, c.r, &wanted{fields: c.fields(), protocols: c.header("X-WebSocket-Protocol"), page: c.page})
 	switch {
 	case !known:
@@ -76,6 +79,7 @@ func (x *exchange) create(c *call) outcome {
 	granted.Grant(wsx.Extensions{Idle: o.Inactivity}, c.header("X-WebSocket-Extensions"))
 
 	s := x.w.newEmulated(x.t, c, &wish)
+	s.Hold(&x.admission.claim)
 	x.created(s, c, protocol, granted)
 	x.w.res.Cookies = cookiesOf(agreed, x.w.res.Cookies)
 	s.set(modePromised, granted.Idle > 0)

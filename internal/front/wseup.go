@@ -19,6 +19,9 @@ type upload struct {
 	delivery
 	late  int  // bytes since the session has ended under it
 	owned bool // delivery owns its bytes
+
+	enveloped bool // all of the content is decoded at once
+	throttled bool // the exchange holds bytes that are beyond the limits of the route
 }
 
 // maxLate bounds them: what is left of a body that was in order is RECONNECT, in any encoding.
@@ -66,7 +69,7 @@ func (x *exchange) enveloped(c *call) outcome {
 	if err != nil {
 		return x.refuseWSE(err)
 	}
-	x.begin(s, c, http1.Body{Left: int64(len(c.body))})
+	x.begin(s, c, http1.Body{Left: int64(len(c.body))}).enveloped = true
 	next := x.next
 	then := x.receive(c.body, 0)
 	x.next = next
@@ -142,15 +145,22 @@ func maxMessage(r *Route) int64 {
 func (x *exchange) receive(p []byte, at int) outcome {
 	u := x.up
 	for !u.body.Done() && at < len(p) {
-		data, n, err := u.body.Next(p[at:])
+		next, meter := p[at:], u.meter()
+		if meter != nil && !u.enveloped {
+			if next = next[:u.s.allowance(meter, len(next))]; len(next) == 0 {
+				return x.throttleUpload(meter, p[at:])
+			}
+		}
+		data, n, err := u.body.Next(next)
 		at += n
 		if err == nil && len(data) > 0 {
-			err = u.decode(data)
+			err = u.decodeWith(meter, data)
 		}
 		if err != nil {
 			return x.breakUpload(err)
 		}
 	}
+	x.unthrottleUpload()
 	if !u.body.Done() {
 		u.own()
 		x.release()
@@ -294,12 +304,16 @@ func (u *upload) own() {
 // stall stops reading an upload for a service that takes no more. However
 // long it takes, that is not the client's fault.
 func (x *exchange) stall() {
+	x.up.throttled = false
 	x.t.Pause()
 	x.t.SetTimeout(0)
 }
 
 // unpause goes on with an upload whose session may be delivered to again.
 func (x *exchange) unpause() {
+	if x.up != nil && x.up.throttled { // its timer goes on with it
+		return
+	}
 	x.t.Resume()
 	x.t.SetTimeout(contentTimeout)
 	if x.held == nil {

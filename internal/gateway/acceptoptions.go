@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/limits"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
@@ -61,6 +62,9 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoEmulated:   a.Without&conf.Emulated != 0,
 		NoCookieAPI:  !o.CookieAPI,
 		NoServer:     !o.ServerHeader,
+	}
+	if r.Options.Clients = g.clientLimits.Limits(limits.RulesOf(c)); r.Options.Clients != nil {
+		r.Options.Limited = g.refusals.Limited(r)
 	}
 	if rate := nethttp.Limited(o.MaximumOutboundRate); rate > 0 {
 		r.Options.Tune = nethttp.Pace(rate)

@@ -139,7 +139,7 @@ func (g handover) keepKnowledge(s *state, routes *kept.Routes) (files []int, err
 func (g handover) keepBackground(routes *kept.Routes) ([]byte, error) {
 	counts := keptCounts{
 		Requests: g.pages.Requests.Keep(routes), Refusals: g.refusals.Keep(routes), SentOn: g.balancers.Keep(routes),
-		Sent: g.members.Table.KeepSent(), Failures: g.logins.Keep(routes),
+		Sent: g.members.Table.KeepSent(), Failures: g.logins.Keep(routes), Handshakes: g.clientLimits.Keep(time.Now()),
 	}
 	var b bytes.Buffer
 	err := gob.NewEncoder(&b).Encode(&background{g.management.server.Keep(), counts})

@@ -16,6 +16,7 @@ import (
 // resumeKnowledge takes over what counts before the first client goes on.
 func (g *Gateway) resumeKnowledge(s *wholeState) {
 	g.process.began, g.process.reloads = s.Began, s.Reloads
+	g.clientLimits.Resume(s.seen.Counts.Handshakes, time.Now())
 	g.management.listeners.Resume(s.Doors)
 	g.management.changes.Lock() // until disown has restored all that operators have ordered
 	g.steering().Resume(s.Steering, nil)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/admin/record"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
@@ -15,16 +16,17 @@ import (
 // shared is what all generations of a gateway have in common, besides the engine and the cluster membership. It reaches
 // them only through current, so that the collector frees the others.
 type shared struct {
-	lifetime   *tasks.Group   // ends with Stop
-	panics     panics.Catcher // of whatever answers operators, probes and other members
-	report     *report.Reporter
-	lent       nethttp.Requests
-	management *management
-	current    atomic.Pointer[Gateway]
+	lifetime     *tasks.Group   // ends with Stop
+	panics       panics.Catcher // of whatever answers operators, probes and other members
+	report       *report.Reporter
+	lent         nethttp.Requests
+	management   *management
+	clientLimits *clientlimit.Tables
+	current      atomic.Pointer[Gateway]
 }
 
 func newShared(o *Options) *shared {
-	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}}
+	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables()}
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
 	return s
 }

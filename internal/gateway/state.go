@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/record"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
@@ -96,11 +97,12 @@ type background struct {
 // keptCounts are the counts that the Command Center shows, and those by which somebody has to wait.
 // What only Prometheus gets is in [admin.Kept].
 type keptCounts struct {
-	Requests []session.KeptTally
-	Refusals []refusals.Kept
-	SentOn   map[string]uint64 // by balancer
-	Sent     []balance.KeptSent
-	Failures map[string][]auth.KeptFailures // by realm
+	Requests   []session.KeptTally
+	Refusals   []refusals.Kept
+	SentOn     map[string]uint64 // by balancer
+	Sent       []balance.KeptSent
+	Failures   map[string][]auth.KeptFailures // by realm
+	Handshakes []clientlimit.KeptBucket
 }
 
 // Each subject keeps and resumes its part in the same way.

@@ -195,6 +195,7 @@ func (w *Worker) Over(c Conversation, code wsproto.Code) {
 	if t.Route == nil {
 		return
 	}
+	e.ReleaseLimits() // before the socket closes: the client may be connecting again already
 	e.Ends(ByFault)
 	t.End(e.end, w.age(e))
 	if e.end == ByClient || e.end == ByFault && code == wsproto.CodeAbnormal {

@@ -93,6 +93,7 @@ func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	if k.Paused {
 		e.Pauses()
 	}
+	Recount(c, k.User)
 }
 
 // Resume has the service of r go on with a conversation, and counts it as lost if that cannot.

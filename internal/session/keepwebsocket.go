@@ -38,6 +38,7 @@ type KeptWebSocket struct {
 	Mask      [4]byte // of the frame that we, the client, are sending
 	Receiver  any     // of a client's; that of a back end belongs to the client's
 	State     State   // of that to a back end; that of a client is in its Kept
+	Throttle  *KeptThrottle
 }
 
 // A KeptDeflate has the compressed messages that are not complete, from the client and to it.
@@ -99,7 +100,10 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 			return nil, false
 		}
 	}
-	k.Transport, ok = p.Keep(s.t)
+	if k.Throttle, ok = KeepThrottle(s.t, p); !ok {
+		return nil, false
+	}
+	k.Transport, ok = p.Keep(Unthrottled(s.t))
 	return k, ok
 }
 
@@ -158,6 +162,7 @@ func (k *KeptWebSocket) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 			s.more().ext = k.Extension.open(w)
 		}
 		r.Tune(t)
+		s.t = k.Throttle.Restore(&s.Entry, t, s, Frames)
 		if s.State == StateOpen {
 			s.silence.allow(w, r.Options.Inactivity)
 			s.arm()
@@ -166,7 +171,7 @@ func (k *KeptWebSocket) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 		if k.Heartbeat != nil {
 			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
 		}
-		return s
+		return s.HandlerFor(s)
 	})
 }
 
@@ -220,6 +225,7 @@ type KeptStream struct {
 	Message   any    // part of a datagram
 	Framed    bool   // they come over a stream,
 	Part      []byte // of which this is not a whole one yet
+	Throttle  *KeptThrottle
 }
 
 // opening is open for the transport that was kept.
@@ -256,7 +262,10 @@ func (s *Stream) Keep(p Passage) (any, bool) {
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()
 	}
-	t := s.t
+	if k.Throttle, ok = KeepThrottle(s.t, p); !ok {
+		return nil, false
+	}
+	t := Unthrottled(s.t)
 	if d, framed := t.(*datagramStream); framed {
 		t, k.Framed, k.Part = d.Transport, true, slices.Clone(d.partial)
 	}
@@ -270,8 +279,9 @@ func (k *KeptStream) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 		s := k.open(t, Discard{})
 		w.Continue(s, about, r)
 		r.Tune(t)
+		s.t = k.Throttle.Restore(&s.Entry, t, s, s.framing())
 		s.recv = r.Resume(s, k.Receiver, p)
-		return s
+		return HandlerOf(s.t, s)
 	}))
 }
 

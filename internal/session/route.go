@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -35,6 +36,9 @@ type Options struct {
 	// Tune sets options of the socket of each conversation; nil for none. What
 	// it cannot set stays as it is.
 	Tune func(fd int) error
+
+	Clients *clientlimit.Limits // nil for none
+	Limited LimitFunc           // set with Clients
 }
 
 // Open has the service begin a conversation. What a service that refuses it is told
@@ -60,7 +64,7 @@ func (r *Route) Tune(t Transport) {
 	if r.Options.Tune == nil {
 		return
 	}
-	if c, ok := t.(interface {
+	if c, ok := Unthrottled(t).(interface {
 		Control(func(fd int) error) error
 	}); ok {
 		_ = c.Control(r.Options.Tune)

@@ -25,17 +25,24 @@ const MaxDatagram = 65507
 // AcceptStream begins the conversation of a client that speaks no protocol of ours:
 // an accepted tcp connection, or the datagrams of one address. o says who it is.
 func (w *Worker) AcceptStream(t Transport, r *Route, by Carrier, o Open) Handler {
+	claim, ok := r.Admit(t, o.Principal)
+	if !ok {
+		t.CloseFast()
+		return Ignore{}
+	}
 	s := &Stream{t: t, recv: Discard{}}
 	if by == Datagrams {
 		s.message = new(Assembler)
 	}
 	t.SetHandler(s)
 	w.Add(s, r, by)
+	s.Hold(&claim)
 	r.Tune(t)
+	s.t = s.Throttled(t, s, s.framing())
 	w.open = o
 	w.open.Client = t
 	s.recv = r.Open(s, &w.open)
-	return s
+	return HandlerOf(s.t, s)
 }
 
 // DialStream connects to addr, over TLS unless tls is nil, and returns the

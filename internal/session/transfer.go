@@ -68,6 +68,7 @@ func (s *WebSocket) Reassign(r *Route) {
 		x.deflate.limits, x.deflate.out.off, x.deflate.passes = fresh.limits, fresh.out.off, false
 	}
 	r.Tune(s.t)
+	s.t = s.Throttled(s.t, s, Frames)
 	s.silence.allow(s.Worker(), r.Options.Inactivity)
 	s.arm()
 	recv := &s.recv
@@ -81,6 +82,7 @@ func (s *WebSocket) Reassign(r *Route) {
 func (s *Stream) Reassign(r *Route) {
 	Reassign(s, r)
 	r.Tune(s.t)
+	s.t = s.Throttled(s.t, s, s.framing())
 	s.recv = Transfer(r.Service, s, s.recv)
 }
 

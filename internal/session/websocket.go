@@ -92,6 +92,7 @@ func (s *WebSocket) begin(u *Upgrade) {
 	}
 	s.silence.heard(s.Worker())
 	r.Tune(s.t)
+	s.t = s.Throttled(s.t, s, Frames)
 	s.recv = Discard{}
 	u.Open.Deflate = u.Deflate
 	s.recv = r.Open(s, &u.Open)

@@ -48,6 +48,7 @@ type Worker struct {
 	leaving int
 	// clients are the addresses for Ended, which the kernel forgets with a lost connection.
 	clients map[*Entry]netip.AddrPort
+	limits  clientLimits
 
 	CloseTimeout time.Duration // for the peer's Close frame
 
@@ -114,6 +115,7 @@ func (w *Worker) Remove(c Conversation) {
 	}
 	w.conversations.remove(e, &w.origins)
 	e.Route().Latest().Sessions.Add(-1)
+	e.ReleaseLimits()
 	if len(w.users) > 0 {
 		delete(w.users, e)
 	}

@@ -89,7 +89,14 @@ const refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nConten
 // openOn makes sessions of a socket's connections.
 func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 	if k.raw != nil && k.raw.Meeting != nil {
-		return func(c accepted) engine.Handler { return k.raw.Meeting.Meet(c) }
+		return func(c accepted) engine.Handler {
+			claim, ok := k.raw.Admit(c, "")
+			if !ok {
+				return nil
+			}
+			claim.Release() // a tunnel is no client's connection
+			return k.raw.Meeting.Meet(c)
+		}
 	}
 	if k.raw != nil {
 		return func(c accepted) engine.Handler {

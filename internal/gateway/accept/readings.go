@@ -25,8 +25,11 @@ type shelter struct {
 	loosest string
 }
 
-// isProtected reports whether r asks for a login, or says which foreign pages may use it.
+// isProtected reports whether r asks for a login, or says which networks or foreign pages may use it.
 func isProtected(r *front.Route) bool {
+	if l := r.Options.Clients; l != nil && len(l.Allow)+len(l.Deny) > 0 {
+		return true
+	}
 	return r.Guard != nil || r.Origins != nil && len(r.Origins.Constraints) > 0
 }
 

@@ -51,7 +51,7 @@ func (c *Client) expire() {
 		c.w.Loop.After(left, c.expire)
 		return
 	}
-	if ch, ok := c.handler.(session.Channel); ok {
+	if ch, ok := session.UnthrottledHandler(c.handler).(session.Channel); ok {
 		session.Because(ch, session.ByIdling)
 	}
 	c.Close()

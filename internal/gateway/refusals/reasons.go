@@ -53,6 +53,8 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 		return "the TLS handshake failed", "", at
 	case front.Draining:
 		return "this member is being stopped", "", at
+	case front.NetworkDenied, front.AtClientLimit:
+		return r.explainLimit(f.Option)
 	case front.NoRoom:
 		return "this member holds as many connections as it may", "raise kz:maximum.connections and the limit of open files, or the memory limit if the alarm memory_scarce is raised; or add a member", at
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
@@ -59,7 +60,8 @@ type OfAccept struct {
 	byWhy   [front.NumReasons]struct {
 		all atomic.Uint64
 	}
-	pages refusedPages
+	pages    refusedPages
+	byOption [clientlimit.NumOptions]atomic.Uint64
 
 	logged    throttle.Throttle // by reason and status, or by limit
 	oversized refusedPages      // by the reason of a limit in place of an origin
@@ -82,13 +84,14 @@ func (c *Counter) Add(f *front.Refusal) {
 	}
 	why := &r.byWhy[f.Reason]
 	why.all.Add(1)
+	r.byOption[f.Option].Add(1)
 	page := ""
 	if f.Reason == front.OriginRefused {
 		if page = origin.Canonical(f.Origin); page != "" {
 			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
 	}
-	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer()), 1, time.Second, time.Now())
+	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer(), f.Option), 1, time.Second, time.Now())
 	if !ok {
 		return
 	}
@@ -106,6 +109,9 @@ func (c *Counter) Add(f *front.Refusal) {
 	}
 	if f.Origin != nil {
 		about = append(about, "origin", report.Excerpt(f.Origin))
+	}
+	if f.Option != clientlimit.None {
+		about = append(about, "option", f.Option.String())
 	}
 	if f.Err != nil {
 		about = append(about, "err", f.Err)
@@ -163,6 +169,7 @@ var failures = [front.NumReasons]string{
 	front.NoTLS: "bad_request", front.NotUpgraded: "bad_request", front.BadVersion: "version", front.OriginRefused: "forbidden_origin",
 	front.LoginRefused: "unauthorized", front.LoginPutOff: "unauthorized", front.Draining: "limit", front.NoRoom: "limit",
 	front.Late: "timeout", front.Withdrawn: "upstream", front.NoTarget: "no_target",
+	front.NetworkDenied: "forbidden_address", front.AtClientLimit: "limit",
 }
 
 // Measure is a metrics.Source.
@@ -172,6 +179,7 @@ func (c *Counter) Measure(e metrics.Emitter) {
 		if r.Service != nil {
 			service = r.Service.Name
 			e.Value(metrics.HTTPCORSRejected, float64(r.byWhy[front.OriginRefused].all.Load()), service)
+			r.measureLimits(e)
 		}
 		for why := range r.byWhy {
 			if n := r.byWhy[why].all.Load(); n > 0 {

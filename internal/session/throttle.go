@@ -1,0 +1,330 @@
+package session
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Throttle limits the messages and bytes that a client sends. It stands between a connection and its handler, as the
+// transport of the one and the handler of the other, and only where a route has such a limit.
+//
+//	connection ──Data──▶ Throttle ──Data──▶ handler
+//	           ◀─Pause──          ◀─Pause──
+//
+// It passes on as much of a read as the meter allows, holds the rest, and pauses the connection until that has passed too.
+// The connection is read only while neither the throttle nor the handler wants a pause.
+type Throttle struct {
+	Transport
+	Handler
+	w       *Worker
+	route   *Route
+	ws      *WebSocket // whose decoder knows where messages begin; nil for other handlers
+	framing Framing
+	cursor  wsproto.Cursor // with Frames
+	meter   clientlimit.Meter
+
+	held    []byte // at most one read
+	stop    func() // of the timer; nil without
+	waiting bool   // the connection is paused for the limit
+	paused  bool   // by the handler
+	eof     bool   // follows held
+	closed  bool   // by the handler, which gets no more bytes
+}
+
+// A Framing says what a [Throttle] counts as a message.
+type Framing uint8
+
+// The framings. The numbers are part of snapshots.
+const (
+	Unframed Framing = iota // nothing
+	Frames                  // the messages of a WebSocket
+	reads                   // each read, which is a datagram and cannot be cut
+)
+
+// Throttled returns the transport that h is to use in place of t, for the client of e. That is t itself if the route does
+// not limit traffic, and a new throttle otherwise. If t is a throttle already, it gets the limits of the route.
+func (e *Entry) Throttled(t Transport, h Handler, f Framing) Transport {
+	th, ok := t.(*Throttle)
+	if !ok {
+		if e.Route().traffic() == nil {
+			return t
+		}
+		th = newThrottle(t, h, f)
+	}
+	th.follow(e)
+	return th
+}
+
+func newThrottle(t Transport, h Handler, f Framing) *Throttle {
+	th := &Throttle{Transport: t, Handler: h, framing: f}
+	th.ws, _ = h.(*WebSocket)
+	return th
+}
+
+func (t *Throttle) follow(e *Entry) {
+	t.w, t.route = e.Worker(), e.Route()
+	t.meter.SetLimits(cmp.Or(t.route.traffic(), new(clientlimit.Traffic)), t.w.Uptime())
+	t.Transport.SetHandler(t.handler())
+	if t.waiting {
+		t.w.Loop.Post(t.wake)
+	}
+}
+
+// A finishingThrottle is the throttle of a handler that wants all that its peer has sent.
+type finishingThrottle struct{ *Throttle }
+
+func (finishingThrottle) ReadsToEnd() {}
+
+func (t *Throttle) handler() Handler {
+	if _, ok := t.Handler.(interface{ ReadsToEnd() }); ok {
+		return finishingThrottle{t}
+	}
+	return t
+}
+
+// HandlerOf returns what has to receive the events of t, which is a result of [Entry.Throttled] for h.
+func HandlerOf(t Transport, h Handler) Handler {
+	if th, ok := t.(*Throttle); ok {
+		return th.handler()
+	}
+	return h
+}
+
+// Data implements [Handler].
+func (t *Throttle) Data(p []byte) {
+	if t.waiting && t.framing != reads {
+		t.held = append(t.held, p...)
+		t.Transport.Pause()
+		return
+	}
+	rest := t.pass(p)
+	if t.waiting || t.closed || len(rest) == 0 && t.framing != reads {
+		return
+	}
+	wait, option := t.meter.Wait()
+	if len(rest) == 0 && option == clientlimit.None {
+		return
+	}
+	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.w.Loop.After(wait, t.wake)
+	t.Transport.Pause()
+	if option != clientlimit.None {
+		t.route.Options.Limited(t.RemoteAddr(), option, Paused)
+	}
+}
+
+// pass gives the handler as much of p as the limits allow, and returns the rest.
+func (t *Throttle) pass(p []byte) (rest []byte) {
+	messages, bytes := t.meter.Allowance(t.w.Uptime())
+	n, count := min(len(p), bytes), 0
+	switch {
+	case t.isLifted():
+		n = len(p)
+	case t.ws != nil:
+		cursor := t.ws.dec.Cursor()
+		n, count = cursor.SkipMessages(p[:n], messages)
+	case t.framing == Frames:
+		n, count = t.cursor.SkipMessages(p[:n], messages)
+	case t.framing == reads && len(p) > 0:
+		n, count = len(p), 1
+	}
+	t.meter.Charge(count, n)
+	if n > 0 {
+		t.Handler.Data(p[:n])
+	}
+	return p[n:]
+}
+
+// isLifted reports whether the WebSocket only looks for its client's Close frame, and drops all messages.
+func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.State != StateOpen }
+
+// wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
+func (t *Throttle) wake() {
+	t.disarm()
+	if !t.waiting || t.paused {
+		return
+	}
+	rest := t.pass(t.held)
+	if t.closed {
+		return
+	}
+	t.held = rest
+	wait, option := t.meter.Wait()
+	if len(t.held) > 0 || t.framing == reads && option != clientlimit.None {
+		t.stop = t.w.Loop.After(wait, t.wake)
+		return
+	}
+	t.held, t.waiting = nil, false
+	if !t.paused {
+		t.Transport.Resume()
+	}
+	if t.eof {
+		t.eof = false
+		t.Handler.EOF()
+	}
+}
+
+func (t *Throttle) disarm() {
+	if t.stop != nil {
+		t.stop()
+		t.stop = nil
+	}
+}
+
+// EOF implements [Handler].
+func (t *Throttle) EOF() {
+	if t.eof = t.waiting; !t.eof {
+		t.Handler.EOF()
+	}
+}
+
+// Timeout implements [Handler]. A client whose bytes wait here is not silent.
+func (t *Throttle) Timeout() {
+	if t.waiting && t.ws != nil {
+		t.ws.silence.heard(t.w)
+	}
+	t.Handler.Timeout()
+}
+
+// Closed implements [Handler].
+func (t *Throttle) Closed(err error) {
+	t.drop()
+	t.Handler.Closed(err)
+}
+
+// drop forgets what is held, as the kernel does with unread bytes.
+func (t *Throttle) drop() {
+	t.disarm()
+	t.held, t.waiting, t.closed = nil, false, true
+}
+
+// Close, CloseFast and Abort implement [Transport].
+func (t *Throttle) Close()     { t.drop(); t.Transport.Close() }
+func (t *Throttle) CloseFast() { t.drop(); t.Transport.CloseFast() }
+func (t *Throttle) Abort()     { t.drop(); t.Transport.Abort() }
+
+// CloseWrite half-closes the connection, or closes one that cannot.
+func (t *Throttle) CloseWrite() {
+	if half, ok := t.Transport.(interface{ CloseWrite() }); ok {
+		half.CloseWrite()
+	} else {
+		t.Close()
+	}
+}
+
+// Sending is [Sending] for the connection.
+func (t *Throttle) Sending() bool { return Sending(t.Transport) }
+
+// Discarded tells the handler of bytes that have come after Close, and reports whether the connection may stay.
+func (t *Throttle) Discarded(n int) bool {
+	h, ok := t.Handler.(interface{ Discarded(int) bool })
+	return !ok || h.Discarded(n)
+}
+
+// HasEOF reports whether the handler has been told that the client sends no more.
+func (t *Throttle) HasEOF() bool {
+	c, ok := t.Transport.(interface{ HasEOF() bool })
+	return ok && c.HasEOF() && !t.eof
+}
+
+// Pause implements [Transport].
+func (t *Throttle) Pause() {
+	t.paused = true
+	t.Transport.Pause()
+}
+
+// Resume implements [Transport].
+func (t *Throttle) Resume() {
+	t.paused = false
+	switch {
+	case !t.waiting:
+		t.Transport.Resume()
+	case t.stop == nil || t.isLifted():
+		t.w.Loop.Post(t.wake)
+	}
+}
+
+// SetHandler implements [Transport].
+func (t *Throttle) SetHandler(h Handler) { t.Handler = h }
+
+// IsClosing is [Entry.IsClosing] of the handler.
+func (t *Throttle) IsClosing() bool {
+	h, ok := t.Handler.(interface{ IsClosing() bool })
+	return ok && h.IsClosing()
+}
+
+// Unthrottled returns the connection below t if that is a throttle, and t otherwise.
+func Unthrottled(t Transport) Transport {
+	if th, ok := t.(*Throttle); ok {
+		return th.Transport
+	}
+	return t
+}
+
+// UnthrottledHandler returns the handler behind h if that is a throttle, and h otherwise.
+func UnthrottledHandler(h Handler) Handler {
+	switch th := h.(type) {
+	case *Throttle:
+		return th.Handler
+	case finishingThrottle:
+		return th.Handler
+	}
+	return h
+}
+
+// A KeptThrottle is the snapshot of a [Throttle]. Its meter starts anew: empty if the client is waiting, else full.
+type KeptThrottle struct {
+	Held                 []byte
+	Waiting, Paused, EOF bool
+	Framing              Framing
+	Cursor               []byte // see [wsproto.Cursor.Append]
+}
+
+// KeepThrottle describes t, and returns nil if that is no throttle or has nothing to keep. It reports false if t holds
+// bytes that the next process would not know of.
+func KeepThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
+	th, ok := t.(*Throttle)
+	if !ok {
+		return nil, true
+	}
+	tracks := th.framing == Frames && th.ws == nil
+	if !th.waiting && !tracks {
+		return nil, true
+	}
+	k = &KeptThrottle{Held: slices.Clone(th.held), Waiting: th.waiting, Paused: th.paused, EOF: th.eof, Framing: th.framing}
+	if tracks {
+		k.Cursor = th.cursor.Append(nil)
+	}
+	d, canTell := p.(interface{ IsDowngrade() bool })
+	return k, !th.waiting || !canTell || !d.IsDowngrade()
+}
+
+// Restore is [Entry.Throttled] in the new process. k may be nil, and f is for that case.
+func (k *KeptThrottle) Restore(e *Entry, t Transport, h Handler, f Framing) Transport {
+	if k == nil {
+		return e.Throttled(t, h, f)
+	}
+	th := newThrottle(t, h, k.Framing)
+	th.held, th.waiting, th.paused, th.eof = k.Held, k.Waiting, k.Paused, k.EOF
+	th.cursor.Restore(k.Cursor)
+	th.follow(e)
+	if k.Waiting {
+		th.meter.Empty()
+	}
+	return th
+}
+
+// HandlerFor returns what has to receive the bytes of the client for h, which is s or was given to SetHandler.
+func (s *WebSocket) HandlerFor(h Handler) Handler { return HandlerOf(s.t, h) }
+
+// SetHandler makes h receive the events of the client's connection in place of s.
+func (s *WebSocket) SetHandler(h Handler) { s.t.SetHandler(h) }
+
+func (s *Stream) framing() Framing {
+	if s.message != nil {
+		return reads
+	}
+	return Unframed
+}
