@@ -29,12 +29,7 @@ type KeptVisit struct {
 	Expiring  bool // the response ends with the login
 
 	Visitor any // a session.KeptVisitor
-
-	user string // travels in session.Kept
 }
-
-// User returns who has logged in to send the request, for [session.Kept].User.
-func (k *KeptVisit) User() string { return k.user }
 
 // Busy is for [session.Kept].Busy: a service of another type cannot complete the request.
 func (k *KeptVisit) Busy() bool { return true }
@@ -62,7 +57,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
-		Body: v.body.Keep(), Status: v.status, Head: v.kept, Retries: v.x.again, user: v.login.Principal,
+		Body: v.body.Keep(), Status: v.status, Head: v.kept, Retries: v.x.again,
 		HTTP10: v.old, HalfClosed: v.x.half, Paused: v.paused, Duplex: v.duplex, Unframed: v.unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}

@@ -26,8 +26,8 @@ func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*se
 	p.Refused = ""
 	k, ok := w.Keep(c, p)
 	if ok && k != nil && k.What != nil {
-		if v, isRequest := k.What.(*front.KeptVisit); isRequest {
-			k.User = v.User()
+		if k.Carrier == session.Requests { // upgraded or not
+			k.User = front.UserOf(w, c)
 		}
 		return k, nil
 	}

@@ -72,6 +72,11 @@ var notRestored = map[string]string{
 	"members.KeptMembers.Open":        "counts only for members that are there, and a sample has none",
 	"members.KeptMembers.Claims":      "counts only in a cluster without a key, and a sample has one",
 
+	"session.KeptWebSocket.Throttle": "needs a route with limits, see TestClientLimitsSurviveAReload in e2e",
+	"session.KeptStream.Throttle":    "as that of a WebSocket",
+	"front.KeptRelay.Throttle":       "as that of a WebSocket",
+	"gateway.keptCounts.Handshakes":  "run down with time, see package clientlimit",
+
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",
 	"session.Counts.Queued":      "a gauge, which conversations count anew",

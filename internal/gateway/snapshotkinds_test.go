@@ -107,6 +107,7 @@ func (g *generator) decoder(k *wsproto.KeptDecoder) {
 
 func (g *generator) anyWebSocket(port netip.AddrPort) *session.KeptWebSocket {
 	k := random[session.KeptWebSocket](g.sample)
+	k.Throttle = nil
 	g.stream(&k.Transport, port)
 	g.decoder(k.Decoder)
 	if !k.PongOwed {
@@ -135,6 +136,7 @@ func (g *generator) dialedWebSocket() *session.KeptWebSocket {
 
 func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptStream {
 	k := random[session.KeptStream](g.sample)
+	k.Throttle = nil
 	g.stream(&k.Transport, port)
 	if k.Receiver = receiver; k.Datagrams {
 		k.Message = g.message()
@@ -224,6 +226,7 @@ func (g *generator) emulated(receiver any) *front.KeptEmulated {
 
 func (g *generator) relay(backEnd string) *front.KeptRelay {
 	k := random[front.KeptRelay](g.sample)
+	k.Throttle = nil
 	var cursor wsproto.Cursor
 	cursor.Skip([]byte{0x82, 126, 1, 0, 0}[:g.IntN(6)])
 	k.BackEnd, k.Frames = backEnd, append(cursor.Append(nil), byte(1+g.IntN(3)))
