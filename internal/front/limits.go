@@ -110,7 +110,8 @@ func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.KeptT
 	if b.client.Conn == nil || b.entry.Tally.Carrier == session.Relays {
 		return h
 	}
-	if t := k.Restore(b.entry, b.conn, h, f); t != b.conn {
+	t, ok := k.Restore(b.entry, b.conn, h, f).(*session.Throttle) // not every transport is comparable
+	if ok {
 		b.conn, b.client.Conn = t, bridgedClient{t, &b.frames}
 	}
 	return session.HandlerOf(b.conn, h)
