@@ -24,6 +24,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
+	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
@@ -213,6 +214,8 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	if _, err := h.keepKnowledge(s, routes); err != nil || decode(s.Background, seen) != nil {
 		t.Fatal("background: ", err)
 	}
+	// The random bytes behind a request may have been parsed since the loop thawed, and refused at no route.
+	seen.Counts.Refusals = slices.DeleteFunc(seen.Counts.Refusals, func(k refusals.Kept) bool { return k.Route < 0 })
 	if err := g.listeners.Listen(false); err != nil {
 		t.Fatal(err)
 	}
