@@ -156,6 +156,9 @@ func (u *churner) progress() int64 { return u.count }
 
 func (g *generator) churn() error {
 	u := &churner{g: g, budget: -1}
+	if g.o.Next != nil {
+		return g.rounds(u.round)
+	}
 	if g.o.Rate > 0 {
 		u.clock = &clock{every: time.Second / time.Duration(g.o.Rate), next: time.Now(), since: make(map[*conn]time.Time), record: newRecord()}
 	}

@@ -85,6 +85,9 @@ func (g *generator) echo() error {
 	if e.conns, err = g.open(g.o.Conns, e, g.request); err != nil {
 		return err
 	}
+	if g.o.Next != nil {
+		return g.rounds(e.round)
+	}
 	if g.o.Rate > 0 {
 		err = e.openLoop()
 	} else {
@@ -93,7 +96,14 @@ func (g *generator) echo() error {
 	if err != nil {
 		return err
 	}
-	if err := g.until("waiting for the last messages", func() int64 { return e.count }, func() bool { return e.count == e.sent }); err != nil {
+	return e.drain()
+}
+
+func (e *echoer) progress() int64 { return e.count }
+
+// drain waits for the messages in flight.
+func (e *echoer) drain() error {
+	if err := e.g.until("waiting for the last messages", e.progress, func() bool { return e.count == e.sent }); err != nil {
 		return fmt.Errorf("%w: %d of %d: %w", errNotWhole, e.count, e.sent, err)
 	}
 	return nil
@@ -216,8 +226,8 @@ func latency(record *hdrhistogram.Histogram) *Latency {
 	return &Latency{P50: q(50), P90: q(90), P99: q(99), P999: q(99.9), Max: float64(record.Max()) / 1e3}
 }
 
-// pace sends what is due until end. It never sleeps longer than a millisecond:
-// the generator has a core of its own.
+// pace sends what is due until end. It never sleeps, but yields: a proxy's backend shares
+// the generator's core, and would otherwise wait for the end of a time slice.
 func (e *echoer) pace(end time.Time) error {
 	for now := time.Now(); now.Before(end); now = time.Now() {
 		due := int64(float64(now.Sub(e.start)) / e.every)
@@ -236,6 +246,7 @@ func (e *echoer) pace(end time.Time) error {
 		if err := e.g.turn(0); err != nil {
 			return err
 		}
+		yield()
 	}
 	return nil
 }

@@ -90,6 +90,8 @@ func (g *generator) run() (err error) {
 		return g.idle()
 	case Redirect, Handshake:
 		return g.churn()
+	case Overload:
+		return g.overload()
 	case Broadcast:
 		return g.broadcast()
 	case Stays:
@@ -112,7 +114,7 @@ func (g *generator) run() (err error) {
 		}
 		return g.end(s, 0)
 	}
-	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, broadcast, hold, stay or page", g.o.Mode)
+	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, overload, broadcast, hold, stay or page", g.o.Mode)
 }
 
 // arm prepares what connections need: the poller, the opening handshake and the
@@ -126,6 +128,7 @@ func (g *generator) arm() (err error) {
 			return err
 		}
 		g.plain = make([]byte, 16<<10)
+		g.watchKeyExchange()
 	}
 	if g.o.Resume {
 		g.config.ClientSessionCache = tls.NewLRUClientSessionCache(0)
@@ -135,12 +138,24 @@ func (g *generator) arm() (err error) {
 	g.key = base64.StdEncoding.EncodeToString(random[:16])
 	g.request = wire.AppendRequest(nil, g.to.host, g.to.path, g.key)
 	if g.o.Mode == Redirect {
-		g.request = append(follows(g.request), "\r\n"...)
+		g.request = append(follows(g.request), "Kz-Redirect: always\r\n\r\n"...) // even to the member that it has reached
 	}
 	g.accept = wire.Accept(g.key)
 	g.pat = newPattern(g.o.Size, g.o.Letter, g.o.Text, [4]byte(random[16:]))
 	g.stream = &stream{pat: g.pat, op: opcode(g.o.Text), loose: g.o.Stream}
 	return nil
+}
+
+// watchKeyExchange offers the groups that the options ask for, and records the one that the server chooses.
+func (g *generator) watchKeyExchange() {
+	if g.o.Hybrid {
+		g.config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.X25519}
+	}
+	verify := g.config.VerifyConnection
+	g.config.VerifyConnection = func(s tls.ConnectionState) error {
+		g.result.KeyExchange = s.CurveID.String()
+		return verify(s)
+	}
 }
 
 func (g *generator) closeAll() {

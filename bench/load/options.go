@@ -22,18 +22,20 @@ const (
 	Hold      Mode = "hold"      // connections are opened and held for Duration
 	Stays     Mode = "stay"      // the same while Conns of them talk at Rate; those that end are counted
 	Page      Mode = "page"      // one page is asked for again and again
+	Overload  Mode = "overload"  // as Handshake, but clients arrive at Rate whatever the server does, and give up after Patience
 )
 
 // Options describe one run. The zero value of a field means what its comment
 // says, except that Mode, URL and Conns are required.
 type Options struct {
 	Mode   Mode   `json:"mode"`
-	URL    string `json:"url"`    // ws://ADDR:PORT/PATH; ADDR is an address, no name, unless there are doors
-	Doors  string `json:"doors"`  // ADDR:PORT, with commas: where connections arrive in turn (echo: those of one door talk at a time); empty: at URL
-	Host   string `json:"host"`   // Host header; empty: that of URL
-	Cert   string `json:"cert"`   // PEM file with the server's certificate; empty: no TLS
-	Resume bool   `json:"resume"` // resume TLS sessions
-	Conns  int    `json:"conns"`  // connections, or concurrent slots for redirect and handshake
+	URL    string `json:"url"`              // ws://ADDR:PORT/PATH; ADDR is an address, no name, unless there are doors
+	Doors  string `json:"doors"`            // ADDR:PORT, with commas: where connections arrive in turn (echo: those of one door talk at a time); empty: at URL
+	Host   string `json:"host"`             // Host header; empty: that of URL
+	Cert   string `json:"cert"`             // PEM file with the server's certificate; empty: no TLS
+	Resume bool   `json:"resume"`           // resume TLS sessions
+	Hybrid bool   `json:"hybrid,omitempty"` // offer X25519MLKEM768 before X25519, as browsers do
+	Conns  int    `json:"conns"`            // connections, or concurrent slots for redirect and handshake
 
 	Depth   int  `json:"depth"`   // messages in flight per connection; 0 = 1
 	Size    int  `json:"size"`    // payload bytes; 0 = 125
@@ -56,13 +58,29 @@ type Options struct {
 	Location string `json:"location"` // redirect: what the Location must start with
 	Page     string `json:"page"`     // page: file with what the server must answer
 
-	Warmup   time.Duration `json:"warmup"`         // before the measured interval
-	Duration time.Duration `json:"duration"`       // the measured interval; 0 = 5 s
-	Settle   time.Duration `json:"settle"`         // idle: wait before each memory reading
-	PID      int           `json:"pid"`            // server, measured with its descendants; 0 = not measured
-	Also     int           `json:"also,omitempty"` // a second process that counts with it, such as the other end of a tunnel
+	Warmup   time.Duration `json:"warmup"`             // before the measured interval
+	Duration time.Duration `json:"duration"`           // the measured interval; 0 = 5 s
+	Settle   time.Duration `json:"settle"`             // idle: wait before each memory reading
+	Patience time.Duration `json:"patience,omitempty"` // overload: how long a client waits for its 101
+	PID      int           `json:"pid"`                // server, measured with its descendants; 0 = not measured
+	Also     int           `json:"also,omitempty"`     // a second process that counts with it, such as the other end of a tunnel
 
 	Ready func() `json:"-"` // stay: called when all connections are open
+
+	// Next, if set, turns a run of echo, redirect or handshake into rounds on the same connections: one of
+	// Warmup, then one of Duration each time it returns true. It gets the result of each.
+	Next func(*Result) bool `json:"-"`
+}
+
+// waiting is the most clients that wait at once in mode overload.
+func (o *Options) waiting() int { return int(o.Patience.Seconds() * float64(o.Rate)) }
+
+// hasRounds reports whether the run can be divided into rounds.
+func (o *Options) hasRounds() bool {
+	if o.Mode == Echo {
+		return o.Kind == "ws" && !o.Deflate && o.Flood == 0
+	}
+	return (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
 }
 
 // maxConns is what 16 bits of a message's tag can name; the descriptor limit
@@ -120,6 +138,10 @@ func (o *Options) complete() (target, error) {
 	switch {
 	case o.Conns < 1 || o.Conns+o.Extra > maxConns:
 		return t, fmt.Errorf("conns %d and extra %d: want 1 to %d in all", o.Conns, o.Extra, maxConns)
+	case o.Mode == Overload && (o.waiting() < 1 || o.waiting() > maxConns):
+		return t, fmt.Errorf("rate %d, patience %v: want 1 to %d clients waiting at once", o.Rate, o.Patience, maxConns)
+	case o.Next != nil && !o.hasRounds():
+		return t, fmt.Errorf("mode %q: rounds need plain WebSocket echoes, or redirects or handshakes without a rate", o.Mode)
 	case o.Size < tagBytes:
 		return t, fmt.Errorf("size %d: a message needs %d bytes for its tag", o.Size, tagBytes)
 	case o.Letter < 1 || o.Letter > 4 || (o.Size-tagBytes)%o.Letter != 0:

@@ -41,6 +41,9 @@ func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
 	return p.events[:n]
 }
 
+// yield lets other processes that are ready run on this core.
+func yield() { _, _, _ = syscall.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
+
 func rawRead(fd int, b []byte) (int, syscall.Errno) {
 	n, _, errno := syscall.RawSyscall(unix.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
 	return int(n), errno

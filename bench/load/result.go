@@ -19,6 +19,9 @@ type Result struct {
 	ServerCPU time.Duration `json:"serverCPU"` // in the interval; 0 when not measured
 	LoadCPU   time.Duration `json:"loadCPU"`   // the generator's own
 
+	Arrived     int64  `json:"arrived,omitempty"`     // overload: clients that came in the interval
+	KeyExchange string `json:"keyExchange,omitempty"` // of the last TLS handshake
+
 	Latency *Latency `json:"latency,omitempty"` // open loop only
 	Calm    *Latency `json:"calm,omitempty"`    // the same before the flood
 	Memory  *Memory  `json:"memory,omitempty"`  // idle only

@@ -1,5 +1,5 @@
 // Package proc reads what the kernel knows about a process: CPU time and
-// resident memory, from /proc.
+// resident memory.
 //
 // It never samples in the background; a caller takes two readings and
 // subtracts. All functions may be called from any goroutine.
@@ -114,11 +114,11 @@ func Tree(pid int) ([]int, error) {
 func CPU(pids []int) (time.Duration, error) {
 	var sum time.Duration
 	for _, pid := range pids {
-		s, err := read(pid)
+		t, err := cpuTime(pid)
 		if err != nil {
 			return 0, err
 		}
-		sum += s.CPU
+		sum += t
 	}
 	return sum, nil
 }

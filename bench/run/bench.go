@@ -41,6 +41,8 @@ type Bench struct {
 	Workloads []string  // names; empty: all
 	Log       io.Writer // progress
 
+	HandshakeNginx string // program for the new TLS clients of the headline table; empty: the system's
+
 	Brief bool          // what the summary needs and no more
 	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
 
@@ -315,8 +317,8 @@ func (b *Bench) options(w Workload, s Server, p *process) load.Options {
 	return o
 }
 
-// drive runs the load generator as a process of its own. One that stays ends in order with ctx, and has a result.
-func (b *Bench) drive(ctx context.Context, o load.Options) (*load.Result, error) {
+// loadCommand is the load generator with the flags for o.
+func (b *Bench) loadCommand(ctx context.Context, o load.Options, more ...string) *exec.Cmd {
 	args := []string{b.bin("load"), "-mode", string(o.Mode), "-url", o.URL, "-doors", o.Doors, "-cert", o.Cert, "-page", o.Page,
 		"-conns", strconv.Itoa(o.Conns), "-depth", strconv.Itoa(max(o.Depth, 1)), "-size", strconv.Itoa(max(o.Size, 125)), "-letter", strconv.Itoa(max(o.Letter, 1)),
 		"-rate", strconv.Itoa(o.Rate), "-extra", strconv.Itoa(o.Extra), "-flood", strconv.Itoa(o.Flood), "-churn", strconv.Itoa(o.Churn),
@@ -329,8 +331,19 @@ func (b *Bench) drive(ctx context.Context, o load.Options) (*load.Result, error)
 	if o.Also != 0 {
 		args = append(args, "-also", strconv.Itoa(o.Also))
 	}
-	args = b.pinned(b.LoadCPU, args)
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	if o.Hybrid {
+		args = append(args, "-hybrid")
+	}
+	if o.Patience != 0 {
+		args = append(args, "-patience", o.Patience.String())
+	}
+	args = b.pinned(b.LoadCPU, append(args, more...))
+	return exec.CommandContext(ctx, args[0], args[1:]...)
+}
+
+// drive runs the load generator as a process of its own. One that stays ends in order with ctx, and has a result.
+func (b *Bench) drive(ctx context.Context, o load.Options) (*load.Result, error) {
+	cmd := b.loadCommand(ctx, o)
 	var out, fault bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &fault
 	if o.Mode == load.Stays {

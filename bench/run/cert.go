@@ -1,9 +1,11 @@
 package run
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -26,6 +28,19 @@ func (b *Bench) makeStore() error {
 	if err != nil {
 		return err
 	}
+	return b.writeStore(key)
+}
+
+// makeRSAStore does the same with an RSA key of 2,048 bits.
+func (b *Bench) makeRSAStore() error {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		return err
+	}
+	return b.writeStore(key)
+}
+
+func (b *Bench) writeStore(key crypto.Signer) error {
 	now := time.Now()
 	c := &x509.Certificate{
 		SerialNumber: big.NewInt(now.UnixNano()),

@@ -127,7 +127,6 @@ func haproxy(b *Bench, r Role) []string {
 const caddyConf = `{
 	admin off
 	auto_https off
-	persist_config off
 }
 %s://%s {
 	%s

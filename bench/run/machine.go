@@ -53,6 +53,9 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 			m.Versions = append(m.Versions, args[0]+": "+v)
 		}
 	}
+	if b.HandshakeNginx != "" {
+		m.Versions = append(m.Versions, handshakeNginx+": "+b.output(ctx, b.HandshakeNginx, "-v"))
+	}
 	return m
 }
 

@@ -67,6 +67,8 @@ func (b *Bench) launch(name string, cpu int, args []string, gctrace bool) (*proc
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.cmd.Dir = b.Root
 	p.cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(b.Procs))
+	// Caddy saves its configuration and state there, and only later releases have an option against it.
+	p.cmd.Env = append(p.cmd.Env, "XDG_CONFIG_HOME="+b.Out, "XDG_DATA_HOME="+b.Out)
 	if gctrace {
 		p.cmd.Env = append(p.cmd.Env, "GODEBUG=gctrace=1")
 	}

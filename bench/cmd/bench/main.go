@@ -2,6 +2,7 @@
 // ratios. Run it in the folder bench:
 //
 //	go run ./cmd/bench -summary -out ../BENCHMARKS.md
+//	go run ./cmd/bench -headline -rounds 2
 //	go run ./cmd/bench -tunnels
 //	go run ./cmd/bench -quick -only kzfast,floor-c -workloads echo,echo-16k
 //
@@ -32,14 +33,16 @@ func main() {
 
 func command() error {
 	b := &run.Bench{Log: os.Stderr}
-	var summary, tunnels, quick, list bool
+	var headline, summary, tunnels, quick, list bool
 	var only, workloads, out, stored string
 	build := true
 	flag.StringVar(&b.Root, "root", "..", "repository")
 	flag.StringVar(&b.Base, "base", "", "another checkout, whose kzfast takes turns as the server base")
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
-	flag.BoolVar(&summary, "summary", false, "five minutes, and one table that fits a screen")
+	flag.BoolVar(&summary, "summary", false, "the headline table, then five minutes for a table of rates and memory")
+	flag.BoolVar(&headline, "headline", false, "only the headline table of ratios and goals, from 20 short rounds: six minutes")
+	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: conda-forge's, by micromamba")
 	flag.BoolVar(&tunnels, "tunnels", false, "reverse connectivity beside frp and chisel, instead of all else: three minutes")
 	flag.BoolVar(&quick, "quick", false, "one round, short cells, a tenth of the idle connections: does it work?")
 	flag.StringVar(&only, "only", "", "`servers` to measure, with commas; empty: all")
@@ -63,7 +66,22 @@ func command() error {
 		return nil
 	}
 	var err error
+	// The headline has its own defaults, also when it precedes the summary.
+	rounds, duration := headlineRounds, headlineDuration
+	if quick {
+		rounds = 1
+	}
+	flag.Visit(func(f *flag.Flag) {
+		switch f.Name {
+		case "rounds":
+			rounds = b.Rounds
+		case "duration":
+			duration = b.Duration
+		}
+	})
 	switch {
+	case headline && !tunnels:
+		b.Servers = run.HeadlineServers()
 	case tunnels && !quick:
 		err = preset(map[string]string{"rounds": "5", "duration": "1200ms", "warmup": "200ms"})
 	case summary && !tunnels:
@@ -106,7 +124,38 @@ func command() error {
 			return err
 		}
 	}
+	if headline || summary && only == "" && workloads == "" {
+		h := *b
+		h.Rounds, h.Duration = rounds, duration
+		h.FindHandshakeNginx(ctx, build)
+		if headline {
+			return measureHeadline(ctx, &h, out, stored)
+		}
+		h.Servers, h.Workloads, h.Brief = nil, nil, false
+		if err := measureHeadline(ctx, &h, out, ""); err != nil {
+			return err
+		}
+	}
 	return measure(ctx, b, summary, out, stored)
+}
+
+const (
+	headlineRounds   = 20
+	headlineDuration = 400 * time.Millisecond
+)
+
+func measureHeadline(ctx context.Context, b *run.Bench, out, stored string) error {
+	r := &run.Report{Machine: b.Describe(ctx), Command: "go run ./cmd/bench " + strings.Join(os.Args[1:], " ")}
+	var err error
+	if r.Samples, err = b.RunHeadline(ctx); err != nil {
+		return err
+	}
+	fmt.Println()
+	r.WriteHeadline(os.Stdout)
+	if err := r.WriteJSON(cmp.Or(stored, filepath.Join(b.Out, "headline.json"))); err != nil || out == "" {
+		return err
+	}
+	return r.WriteHeadlineMarkdown(out)
 }
 
 func measure(ctx context.Context, b *run.Bench, summary bool, out, stored string) error {

@@ -5,6 +5,7 @@
 package main
 
 import (
+	"bufio"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 
 func main() {
 	var o load.Options
-	flag.Func("mode", "echo, idle, redirect, handshake, broadcast, hold, stay or page", func(s string) error { o.Mode = load.Mode(s); return nil })
+	flag.Func("mode", "echo, idle, redirect, handshake, overload, broadcast, hold, stay or page", func(s string) error { o.Mode = load.Mode(s); return nil })
 	flag.StringVar(&o.URL, "url", "ws://127.0.0.1:21080/echo", "what to connect to; an address, no name")
 	flag.StringVar(&o.Doors, "doors", "", "`ADDR:PORT`, with commas: connections arrive there in turn, and the URL may have a name")
 	flag.StringVar(&o.Page, "page", "", "page: `file` with what the server must answer")
@@ -45,6 +46,9 @@ func main() {
 	flag.DurationVar(&o.Settle, "settle", 2*time.Second, "idle: wait before each memory reading")
 	flag.IntVar(&o.PID, "pid", 0, "server process, measured with its descendants")
 	flag.IntVar(&o.Also, "also", 0, "a second process that counts with it, such as the other end of a tunnel")
+	flag.BoolVar(&o.Hybrid, "hybrid", false, "offer the key exchange X25519MLKEM768 before X25519")
+	flag.DurationVar(&o.Patience, "patience", time.Second, "overload: how long a client waits")
+	rounds := flag.Bool("rounds", false, "keep the connections after the warm-up, and measure a round for each line of input; prints each result")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "load: unknown argument %q\n", flag.Arg(0))
@@ -52,9 +56,16 @@ func main() {
 	}
 
 	o.Ready = func() { fmt.Fprintln(os.Stderr, "ready") }
-	r, err := load.Run(o)
 	out := json.NewEncoder(os.Stdout)
 	out.SetIndent("", "  ")
+	if *rounds {
+		in := bufio.NewScanner(os.Stdin)
+		o.Next = func(r *load.Result) bool { return out.Encode(r) == nil && in.Scan() }
+	}
+	r, err := load.Run(o)
+	if *rounds && err == nil {
+		return
+	}
 	if out.Encode(r) != nil || err != nil {
 		fmt.Fprintln(os.Stderr, "load:", err)
 		os.Exit(1)

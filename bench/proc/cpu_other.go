@@ -1,0 +1,10 @@
+//go:build !linux
+
+package proc
+
+import "time"
+
+func cpuTime(pid int) (time.Duration, error) {
+	s, err := read(pid)
+	return s.CPU, err
+}
