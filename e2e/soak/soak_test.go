@@ -42,6 +42,7 @@ var drills = []drill{
 	{"feed", "kill -9 of members that hear one feed, whose clients come back to their places", drillFeed},
 	{"slow", "most subscribers of a broadcast stop reading", drillSlow},
 	{"slow-read", "clients and backends read 1 MB at 2 kB/s, stall, or never read", drillSlowRead},
+	{"flood", "one client sends 100 times its limit beside 1,000 others", drillFlood},
 	{"renew", "the certificate of a member is replaced under its clients", drillRenew},
 	{"relay", "a relayed message against a proxied one", drillRelay},
 	{"reload", "a member reloads a hundred times under 15,000 WebSockets", drillReload},
