@@ -3,10 +3,15 @@
 package reload
 
 import (
+	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // Counts, used handshakes and the messages that a throttle holds all outlast a reload.
@@ -39,6 +44,57 @@ func TestClientLimitsSurviveAReload(t *testing.T) {
 		for i := range messages {
 			if got, err := slow.Next(); err != nil || string(got) != "hi" {
 				t.Fatalf("message %d: %q, %v", i, got, err)
+			}
+		}
+	})
+}
+
+// The clients of a network that a reload denies are in its dry run and in its report. The others stay, behind the same proxy.
+func TestReloadReportsClientsOfDeniedNetworks(t *testing.T) {
+	harness.BothWays(t, func(t *testing.T) {
+		rig := harness.NewRig(t, 1)
+		backend := harness.WSBackend(t, rig.Network+".240", func(_ *http.Request, c *harness.WSConn) {
+			for {
+				first, p, err := c.RawFrame()
+				if err != nil {
+					return
+				}
+				c.Reply(first, p)
+			}
+		})
+		options := harness.Options("kz:trusted.proxies", "127.0.0.0/8", "kz:client.deny", "none")
+		m := rig.Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", options)+
+			harness.Svc("site", "http.proxy", "http", "/site/", "<connect>http://"+backend.Addr+"/site/</connect>", options))
+		var denied, others []*harness.WSConn
+		for _, path := range []string{"/echo", "/site/"} {
+			denied = append(denied, m.Connect(t, path, "X-Forwarded-For: 192.0.2.1"))
+			others = append(others, m.Connect(t, path, "X-Forwarded-For: 198.51.100.1"))
+		}
+		file := filepath.Join(rig.Dir, m.Name+".xml")
+		config := strings.ReplaceAll(string(harness.ReadFile(t, file)), ">none<", ">192.0.2.0/24<")
+		if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		const reason = "address not allowed any more"
+		forecast := m.ReloadReport("--dry-run").Forecast
+		if forecast == nil || len(forecast.Services) != 2 {
+			t.Fatalf("the dry run says %+v", forecast)
+		}
+		for _, s := range forecast.Services {
+			if s.Kept != 1 || !slices.Equal(s.Closed, []api.Farewell{{Count: 1, Code: 1008, Reason: reason}}) {
+				t.Errorf("the dry run says %+v", s)
+			}
+		}
+		if report := m.ReloadReport(); len(report.Closed) != 1 || report.Closed[reason] != len(denied) {
+			t.Errorf("the report says %+v", report)
+		}
+		for i := range denied {
+			if code, err := denied[i].Ends(); code != 1008 {
+				t.Errorf("denied client %d: closed with %d, %v; want 1008", i, code, err)
+			}
+			if err := others[i].Echo("still here"); err != nil {
+				t.Errorf("other client %d: %v", i, err)
 			}
 		}
 	})

@@ -73,7 +73,7 @@ type Limits struct {
 	Rules
 	tables   *Tables
 	service  uint64 // hash of the name, equal in all processes
-	networks networks
+	networks Networks
 }
 
 // Limits returns nil if r limits nothing.
@@ -86,7 +86,7 @@ func (t *Tables) Limits(r Rules) *Limits {
 	}
 	name := fnv.New64a()
 	_, _ = name.Write([]byte(r.Service)) // it never fails
-	return &Limits{Rules: r, tables: t, service: name.Sum64(), networks: newNetworks(r.Allow, r.Deny)}
+	return &Limits{Rules: r, tables: t, service: name.Sum64(), networks: NewNetworks(r.Allow, r.Deny)}
 }
 
 // A client is one IPv4 address or IPv6 prefix at one service.

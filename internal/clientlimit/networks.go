@@ -5,15 +5,17 @@ import (
 	"slices"
 )
 
-// networks finds the longest prefix that contains an address, with one lookup for each prefix length in use.
-type networks struct {
+// Networks are the allowed and denied networks of a service. They find the longest prefix that contains an address,
+// with one lookup for each prefix length in use. The zero value denies nobody.
+type Networks struct {
 	verdicts map[netip.Prefix]Option // None or Deny
 	v4, v6   []int                   // lengths, longest first
 	unlisted Option
 }
 
-func newNetworks(allow, deny []netip.Prefix) networks {
-	n := networks{verdicts: make(map[netip.Prefix]Option)}
+// NewNetworks indexes the two lists.
+func NewNetworks(allow, deny []netip.Prefix) Networks {
+	n := Networks{verdicts: make(map[netip.Prefix]Option)}
 	if len(allow) > 0 {
 		n.unlisted = Allow
 	}
@@ -26,7 +28,7 @@ func newNetworks(allow, deny []netip.Prefix) networks {
 	return n
 }
 
-func (n *networks) add(list []netip.Prefix, verdict Option) {
+func (n *Networks) add(list []netip.Prefix, verdict Option) {
 	for _, p := range list {
 		n.verdicts[p.Masked()] = verdict
 		lengths := &n.v6
@@ -40,12 +42,8 @@ func (n *networks) add(list []netip.Prefix, verdict Option) {
 }
 
 // Denies returns the option that keeps addr out, or None. The most specific network decides, and Deny wins a tie. An
-// address in neither list, and a peer without one, is denied only if Allow lists a network. l may be nil.
-func (l *Limits) Denies(addr netip.Addr) Option {
-	if l == nil {
-		return None
-	}
-	n := &l.networks
+// address in neither list, and a peer without one, is denied only if Allow lists a network.
+func (n *Networks) Denies(addr netip.Addr) Option {
 	addr, isIP := canonical(addr)
 	if !isIP {
 		return n.unlisted
@@ -61,4 +59,12 @@ func (l *Limits) Denies(addr netip.Addr) Option {
 		}
 	}
 	return n.unlisted
+}
+
+// Denies is [Networks.Denies] for the networks of l, which may be nil.
+func (l *Limits) Denies(addr netip.Addr) Option {
+	if l == nil {
+		return None
+	}
+	return l.networks.Denies(addr)
 }

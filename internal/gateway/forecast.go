@@ -1,13 +1,16 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -25,6 +28,8 @@ type ServiceOutlook struct {
 	Accepts    []string     // where it continues conversations
 	Rules      []*keptRules // of each
 	Continues  bool         // it can
+
+	Allow, Deny []netip.Prefix // networks of its clients
 }
 
 // Outlook describes g, which has not been started.
@@ -32,6 +37,7 @@ func (g *Gateway) Outlook() *Outlook {
 	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg), Reads: formats.State.Reads}
 	for _, s := range g.services.list {
 		about := ServiceOutlook{Name: s.conf.Name, Type: s.conf.Type}
+		about.Allow, about.Deny = s.conf.AcceptOptions.Clients.Allow, s.conf.AcceptOptions.Clients.Deny
 		_, about.Continues = s.ws.(session.Continuer)
 		for _, r := range s.routes {
 			about.Accepts, about.Rules = append(about.Accepts, r.Accept), append(about.Rules, g.services.rulesOf(r))
@@ -108,9 +114,10 @@ type outcome struct {
 
 // A prospect is what the conversations of a route have before them.
 type prospect struct {
-	service *service
-	next    *ServiceOutlook // nil if the service is removed
-	review  *review
+	service  *service
+	next     *ServiceOutlook // nil if the service is removed
+	review   *review
+	networks clientlimit.Networks // of next
 }
 
 // predict counts the outcomes of all conversations and requests, without holding up any loop.
@@ -121,6 +128,9 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 			p := &prospect{service: s, next: next.successor(s.conf.Name, r.Accept)}
 			if to := p.next; to != nil && len(to.Rules) == len(to.Accepts) {
 				p.review = newReview(g.services.rulesOf(r), to.Rules[slices.Index(to.Accepts, r.Accept)], realms, next.Realms)
+			}
+			if p.next != nil {
+				p.networks = clientlimit.NewNetworks(p.next.Allow, p.next.Deny)
 			}
 			prospects[&r.Route] = p
 		}
@@ -176,7 +186,16 @@ func (p *prospect) ofLent(q *nethttp.Request, survives bool) *farewell {
 	case p.next == nil:
 		return &serviceGone
 	}
-	return p.review.ofRequest(q.About().User)
+	about := q.About()
+	return cmp.Or(p.review.ofRequest(about.User), p.ofAddress(about.Client))
+}
+
+// ofAddress returns nil unless the next service denies the network of client.
+func (p *prospect) ofAddress(client netip.AddrPort) *farewell {
+	if p.networks.Denies(client.Addr()) == clientlimit.None {
+		return nil
+	}
+	return &addressDenied
 }
 
 // inPlace returns why a reload within the process would end a conversation, or nil. It runs on the conversation's loop.
@@ -184,7 +203,7 @@ func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell 
 	if p.next == nil {
 		return &serviceGone
 	}
-	return verdictOn(w, c, p.review, p.service.continues())
+	return cmp.Or(verdictOn(w, c, p.review, p.service.continues()), p.ofAddress(c.RemoteAddr()))
 }
 
 // inUpgrade is inPlace for a new process.
@@ -210,7 +229,7 @@ func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map
 	case !p.next.Continues && !sameType:
 		return &otherType
 	}
-	return p.review.of(about)
+	return cmp.Or(p.review.of(about), p.ofAddress(c.RemoteAddr()))
 }
 
 // count adds n conversations to f, which end for why, or go on if that is zero.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
@@ -149,6 +150,13 @@ func (m *migration) reviewLent(q *nethttp.Request) {
 	why := &serviceGone
 	if s.route != nil {
 		why = s.review.ofRequest(about.User)
+	}
+	if why == nil {
+		options := &s.route.Options
+		if option := options.Clients.Denies(about.Client.Addr()); option != clientlimit.None {
+			why = &addressDenied
+			options.Limited(about.Client, option, session.Disconnected)
+		}
 	}
 	if why != nil {
 		s.count(why)

@@ -146,6 +146,7 @@ type farewell struct {
 var (
 	originWithdrawn = farewell{wsproto.CodePolicyViolation, "origin not allowed any more"}
 	userWithdrawn   = farewell{wsproto.CodePolicyViolation, "user not admitted any more"}
+	addressDenied   = farewell{wsproto.CodePolicyViolation, session.AddressDenied} // by session.Recount, which knows the address
 	originUnsure    = farewell{wsproto.CodeServiceRestart, "allowed origins have changed"}
 	loginNeeded     = farewell{wsproto.CodeServiceRestart, "login needed"}
 	loginChanged    = farewell{wsproto.CodeServiceRestart, "logins have changed"}

@@ -132,9 +132,12 @@ func (s *successor) of(k *session.Kept) *front.Route {
 
 // count notes that a client is closed.
 func (s *successor) count(why *farewell) {
-	if why == &notContinued {
+	switch why {
+	case &notContinued:
 		s.route.Lost.Add(1)
-	} else {
+	case &addressDenied:
+		s.route.Denied.Add(1)
+	default:
 		s.partings[why].clients.Add(1)
 	}
 }
@@ -163,6 +166,7 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 		}
 		if s.route != nil {
 			count(s.route, &notContinued, s.route.Lost.Swap(0)) // several may have this successor
+			count(s.route, &addressDenied, s.route.Denied.Swap(0))
 		}
 	}
 	return all

@@ -41,7 +41,7 @@ const (
 	Disconnected
 )
 
-// A LimitFunc is told, on the client's loop, that a limit has taken effect.
+// A LimitFunc is told that a limit has taken effect. It is safe for any goroutine.
 type LimitFunc func(client netip.AddrPort, option clientlimit.Option, effect Effect)
 
 // Hold takes over a claim, and releases it when the conversation is over.
@@ -76,6 +76,9 @@ func (l *clientLimits) release(e *Entry) {
 // WorkerOf returns the worker that lists c.
 func WorkerOf(c Conversation) *Worker { return c.entry().Worker() }
 
+// AddressDenied is the reason with which a reload closes a client whose network is denied.
+const AddressDenied = "address not allowed any more"
+
 // Recount counts an established conversation under the limits of its present route, as after a reload. It stays open even
 // if it exceeds them, unless its network is denied.
 func Recount(c Conversation, user string) {
@@ -91,14 +94,15 @@ func Recount(c Conversation, user string) {
 	delete(w.limits.claims, e)
 	e.Hold(&claim)
 	option := limits.Denies(client.Addr())
-	if option == clientlimit.None {
+	if option == clientlimit.None || e.State != StateOpen {
 		return
 	}
+	r.Denied.Add(1)
 	id := e.id // a request's memory is reused
 	w.Loop.Post(func() {
 		if e.id == id && e.index >= 0 && !e.told && e.State == StateOpen {
 			r.Options.Limited(client, option, Disconnected)
-			c.Close(wsproto.CodePolicyViolation, "address not allowed any more")
+			c.Close(wsproto.CodePolicyViolation, AddressDenied)
 		}
 	})
 }

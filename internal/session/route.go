@@ -20,6 +20,7 @@ type Route struct {
 	_        [64]byte     // every message reads the cache lines above, and every accept writes the next
 	Sessions atomic.Int64 // conversations now; safe for any goroutine
 	Lost     atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
+	Denied   atomic.Int64 // conversations that a reload closes for their network; safe for any goroutine
 	Draining atomic.Bool  // no new conversations: 503; safe for any goroutine
 	Unbound  atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
 
