@@ -2,6 +2,7 @@ package front
 
 import (
 	"errors"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,7 @@ func (x *exchange) asked(r *http1.Request) {
 	x.since = time.Now()
 	if x.w.options.Served != nil {
 		agent, _ := r.Header("User-Agent")
-		x.record = &Served{Method: string(r.Method), Path: string(r.Path), Agent: string(agent), Client: x.t}
+		x.record = &Served{Method: string(r.Method), Path: string(r.Path), Agent: string(agent), Client: addressOf(x.t)}
 	}
 }
 
@@ -77,3 +78,11 @@ func (f *Faults) count(err error) {
 		f.Malformed.Add(1)
 	}
 }
+
+// An address is a [Client] that outlasts its connection, whose peer the kernel forgets at a reset.
+type address netip.AddrPort
+
+func addressOf(c Client) address { return address(c.RemoteAddr()) }
+
+// RemoteAddr implements [Client].
+func (a address) RemoteAddr() netip.AddrPort { return netip.AddrPort(a) }

@@ -60,7 +60,7 @@ func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exch
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.since = t, w, port, time.Now().Add(-k.Took)
 	if k.Recorded {
-		x.record = &Served{Method: k.Method, Path: k.Path, Agent: k.Agent, User: k.User, Client: t}
+		x.record = &Served{Method: k.Method, Path: k.Path, Agent: k.Agent, User: k.User, Client: addressOf(t)}
 	}
 	if len(k.Held) > 0 {
 		x.keepBytes(k.Held)

@@ -100,7 +100,7 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 	if _, retired := r.Retired(); retired && w.Stale != nil {
 		w.Stale(c)
 	}
-	if w.Ended != nil && by != Requests {
+	if w.Ended != nil && (by != Requests || !IsRequest(c)) {
 		w.clients[e] = c.RemoteAddr()
 	}
 }
