@@ -102,7 +102,7 @@ func shakeWith(t testing.TB, e *Engine, next func(*TLS) Handler) (*net.TCPConn, 
 
 // outbound against a plain slice.
 func TestOutbound(t *testing.T) {
-	l := &Loop{}
+	l := &Loop{engine: new(Engine)}
 	o := new(outbound)
 	var model []byte
 	next := byte(0)
@@ -156,7 +156,7 @@ func TestOutbound(t *testing.T) {
 
 // What stays queued costs about what is counted, and oversized chunks are dropped.
 func TestQueuedMemory(t *testing.T) {
-	l := &Loop{}
+	l := &Loop{engine: new(Engine)}
 	big := &bytebufferpool.ByteBuffer{B: make([]byte, 0, chunkMax)}
 	o := &outbound{chunks: []chunk{{pooled: big}}}
 	o.add(l, []byte("a few bytes"))

@@ -118,8 +118,8 @@ func (p *Passage) Continue(number int, open func(session.Transport) session.Hand
 
 // Port implements [front.Passage].
 func (p *Passage) Port(number int, t session.Transport) *front.Port {
-	k, _ := p.Listeners.socketFor(p.Streams[number].Conn.Port, false)
-	if k == nil || k.raw != nil {
+	k := p.socketOf(number)
+	if k == nil {
 		return nil
 	}
 	if at := k.portOf(t.(accepted).LocalAddr()); at != nil {
@@ -196,7 +196,7 @@ func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (k
 	for _, q := range requests {
 		p.Try(func() {
 			p.Streams[q.Stream].Conn.Resume() // it may have waited for net/http
-			open := p.Listeners.opensAt(p.Streams[q.Stream].Conn.Port)
+			open := p.opener(q.Stream)
 			p.resume(q.Stream, q.Read, func(t accepted) session.Handler {
 				p.track(q.Stream, t)
 				return open(t)
@@ -264,10 +264,21 @@ func (ls *Listeners) resumeArrival(p *Passage, q *KeptRequest) {
 	p.resume(q.Stream, nil, func(accepted) session.Handler { return nil }) // nobody listens there any more
 }
 
-// opensAt is what serves the connections of an address, or closes them if nothing does.
-func (ls *Listeners) opensAt(addr netip.AddrPort) func(accepted) session.Handler {
-	if k, _ := ls.socketFor(addr, false); k != nil {
-		return ls.openOn(k)
+// socketOf returns the socket that serves further requests of a stream. It returns nil if nothing serves HTTP at its address,
+// or if the connection would have needed another handshake there.
+func (p *Passage) socketOf(number int) *socket {
+	c := &p.Streams[number].Conn
+	k, _ := p.Listeners.socketFor(c.Port, false)
+	if k == nil || k.raw != nil || (k.shaker != nil) != (c.TLS != nil) || k.requiresCertificate() && len(c.TLS.Chain) == 0 {
+		return nil
+	}
+	return k
+}
+
+// opener returns what serves the requests of a stream, or closes it if nothing does.
+func (p *Passage) opener(number int) func(accepted) session.Handler {
+	if k := p.socketOf(number); k != nil {
+		return p.Listeners.openOn(k)
 	}
 	return func(t accepted) session.Handler {
 		t.Close() // behind the responses that are queued
