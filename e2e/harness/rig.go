@@ -50,13 +50,19 @@ func (r *Rig) Run(i int, xml string) *Member {
 
 func (r *Rig) launch(m *Member, xml string) {
 	r.T.Helper()
+	r.WriteConfig(m, xml)
+	r.LaunchAgain(m)
+}
+
+// WriteConfig writes the file of a member as [Rig.Run] does.
+func (r *Rig) WriteConfig(m *Member, xml string) {
+	r.T.Helper()
 	file := filepath.Join(r.Dir, m.Name+".xml")
 	text := `<?xml version="1.0"?>` + "\n" + `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">` +
 		strings.NewReplacer("{ip}", m.IP, "{port}", Itoa(r.Port), "{balancer}", r.Authority()).Replace(xml) + "</gateway-config>\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		r.T.Fatal(err)
 	}
-	r.LaunchAgain(m)
 }
 
 // LaunchAgain starts a member with the file that it has.

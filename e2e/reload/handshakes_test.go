@@ -48,7 +48,7 @@ func TestOldConnectionsDoNotBypassANewHandshake(t *testing.T) {
 		if !served(plain) || !served(anonymous) {
 			t.Fatal("not served before the reload")
 		}
-		r.Configure(m, config("https", harness.Options("ssl.verify-client", "required")))
+		r.WriteConfig(m, config("https", harness.Options("ssl.verify-client", "required")))
 		m.Reload()
 		if served(plain) {
 			t.Error("a plain connection is served at a TLS port")

@@ -149,9 +149,11 @@ func TestCloseAllLeavesNewRequestsAlone(t *testing.T) {
 	}
 	ask(0)
 	ask(1)
+	closing := make(map[*session.Route]bool)
 	for c := range w.All() {
-		session.CloseNow(c, 1001)
+		closing[w.RouteOf(c)] = true
 	}
+	session.CloseThose([]*session.Worker{w.Worker}, 1001, func(w *session.Worker, c session.Conversation) bool { return closing[w.RouteOf(c)] })
 	sites[1].visit.Reply().Fail(502, "")
 	sites[1].visit.Answer()
 	ask(2)
