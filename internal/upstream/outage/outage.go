@@ -129,7 +129,7 @@ func (b *BackEnd) say() {
 	} else {
 		b.log.Warn("back end failed", about...)
 		b.said = b.trouble.Load()
-		if !b.said && !isOverload(b.err) {
+		if !b.said && !isOverload(b.err) && !b.since.IsZero() { // an upgrade keeps only the text of an overload
 			b.sayWorks()
 		}
 	}
