@@ -1,5 +1,5 @@
 // Package takeover puts another program in the place of this one and hands it open files and bytes, so that
-// its clients notice nothing. The process keeps its id (docs/dev/decisions.md, "A reload is a start"), and yet we
+// its clients notice nothing. The process keeps its id (docs/dev/decisions.md, "An upgrade re-executes the process"), and yet we
 // speak of the old and the new process.
 //
 //	old process                          new process
