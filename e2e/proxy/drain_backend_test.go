@@ -12,7 +12,9 @@ import (
 
 // An operator takes a back end out of a cluster, restarts it, and takes it back. All members send new clients to the
 // other one meanwhile, also after a reload. The clients that it had are told to come back.
-func TestBackEndIsTakenOutForItsRestart(t *testing.T) { harness.BothWays(t, testBackEndIsTakenOutForItsRestart) }
+func TestBackEndIsTakenOutForItsRestart(t *testing.T) {
+	harness.BothWays(t, testBackEndIsTakenOutForItsRestart)
+}
 
 func testBackEndIsTakenOutForItsRestart(t *testing.T) {
 	r := harness.NewRig(t, 2)

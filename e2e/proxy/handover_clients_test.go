@@ -314,7 +314,9 @@ func TestHandoverWithoutLogin(t *testing.T) {
 }
 
 // What a client has said arrives although it leaves while no back end is there, and the gateway reloads.
-func TestHandoverOfAClientThatLeaves(t *testing.T) { harness.BothWays(t, testHandoverOfAClientThatLeaves) }
+func TestHandoverOfAClientThatLeaves(t *testing.T) {
+	harness.BothWays(t, testHandoverOfAClientThatLeaves)
+}
 
 func testHandoverOfAClientThatLeaves(t *testing.T) {
 	r := harness.NewRig(t, 1)

@@ -18,7 +18,9 @@ import (
 
 // A back end that is asked what the client has asked thinks while the member reloads. A new process
 // asks it again. Either way the client gets its answer.
-func TestReloadWhileABackEndIsAsked(t *testing.T) { harness.BothWays(t, testReloadWhileABackEndIsAsked) }
+func TestReloadWhileABackEndIsAsked(t *testing.T) {
+	harness.BothWays(t, testReloadWhileABackEndIsAsked)
+}
 
 func testReloadWhileABackEndIsAsked(t *testing.T) {
 	r := harness.NewRig(t, 1)

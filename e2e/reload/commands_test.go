@@ -13,7 +13,9 @@ import (
 )
 
 // Each command is refused unless the one before it has held. A stalled TLS handshake makes every reload last a second.
-func TestCommandsDuringReloadsWaitAndHold(t *testing.T) { harness.BothWays(t, testCommandsDuringReloadsWaitAndHold) }
+func TestCommandsDuringReloadsWaitAndHold(t *testing.T) {
+	harness.BothWays(t, testCommandsDuringReloadsWaitAndHold)
+}
 
 func testCommandsDuringReloadsWaitAndHold(t *testing.T) {
 	r := harness.NewRig(t, 2)

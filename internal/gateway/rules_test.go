@@ -178,7 +178,7 @@ func TestSessionTimeoutAfterReload(t *testing.T) {
 func TestRateWithdrawn(t *testing.T) {
 	g := house{}.build(t)
 	r := keptRoute{Service: "s", Accept: "ws://127.0.0.1:8001/s", Paced: true}
-	if next := g.services.successorOf(&r, nil, nil); next.route.Options.Tune == nil {
+	if next := g.services.successors(&state{Routes: []keptRoute{r}})[0]; next.route.Options.Tune == nil {
 		t.Error("the rate stays")
 	}
 	if next := g.services.successorOf(&keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}, nil, nil); next.of(new(session.Kept)).Service != (parting{farewell: serviceGone}) {

@@ -88,7 +88,9 @@ func (p *pair) connect() {
 	p.state, p.began = stateDialing, p.s.clock()
 	switch {
 	case t.Datagrams != nil:
-		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) { t.Datagrams(w, addr, p.layers(t, t.TLS).Open(open)) }, p)
+		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) {
+			t.Datagrams(w, addr, p.layers(t, t.TLS).Open(open))
+		}, p)
 	case t.WebSocket != nil:
 		p.far = p.dialWebSocket(t, addr)
 	default:
