@@ -43,6 +43,13 @@ func TestNotify(t *testing.T) {
 	hears("READY=1", "STATUS=running")
 	p.signal(syscall.SIGHUP)
 	hears("RELOADING=1", "MONOTONIC_USEC=")
+	hears("READY=1", "STATUS=reloaded in ")
+	needsNewProcess, _ := echoMember(t, "<kz:gateway><kz:send.timeout>9 s</kz:send.timeout></kz:gateway>")
+	if err := os.Rename(needsNewProcess, file); err != nil {
+		t.Fatal(err)
+	}
+	p.signal(syscall.SIGHUP)
+	hears("RELOADING=1", "MONOTONIC_USEC=")
 	hears("RELOADING=1", "MONOTONIC_USEC=")
 	hears("READY=1", "STATUS=reloaded in ")
 	if err := os.WriteFile(file, []byte("spoilt"), 0o600); err != nil {

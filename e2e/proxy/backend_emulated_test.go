@@ -168,15 +168,15 @@ func testReloadDuringHandshakes(t *testing.T) {
 	c := m.Connect(t, "/tls")
 	shaking(2)
 	m.Reload()
-	connections := int32(2)
 	if harness.Execs(t) { // a new process dials again
-		connections++
+		shaking(3)
 	}
-	shaking(connections)
 	if err := c.Send(0x01, []byte("said during a handshake")); err != nil {
 		t.Fatal(err)
 	}
-	shaking(connections + 1)
+	if harness.Execs(t) { // and lacks the idle connection that would carry the message
+		shaking(4)
+	}
 	m.Reload()
 	shakes.Unlock()
 	_ = c.SetReadDeadline(harness.Deadline())
