@@ -75,6 +75,12 @@ func keepsMeaning(t *testing.T, text []byte) {
 	if old == nil {
 		return
 	}
+	if doc, err := parse(string(text)); err == nil && doc.space == "" { // only kzfast reads such a file
+		if f := p.Files[0]; f.Target != "" || f.New != "" {
+			t.Fatalf("a file without a namespace is migrated to %q:\n%s", f.Target, f.New)
+		}
+		return
+	}
 	now, found := conf.Parse(file, []byte(p.Files[0].New), o)
 	if now == nil {
 		t.Fatalf("refused:\n%s\n%s", found, p.Files[0].New)
