@@ -63,7 +63,7 @@ type memoryWatcher struct {
 	state atomic.Pointer[MemoryState]
 
 	// Owned by run.
-	exhaustedAt    int64     // the fewest conns since a sample last had memory to spare
+	exhaustedAt    int64     // the number of conns at which the spare memory runs out, or has run out
 	collected      time.Time // the end of the last forced collection
 	collectTook    time.Duration
 	collectedConns int64
@@ -142,10 +142,12 @@ func (w *memoryWatcher) sample() error {
 		step = spare
 	}
 	e.limits.stay.Store(conns + room/connBytes)
-	if spare > 0 || conns < w.exhaustedAt {
-		w.exhaustedAt = conns
+	if spare > 0 {
+		w.exhaustedAt = conns + spare
+	} else {
+		w.exhaustedAt = min(w.exhaustedAt, conns)
 	}
-	e.limits.accept.Store(max(conns+spare, w.exhaustedAt+minSpare))
+	e.limits.accept.Store(max(conns+spare, min(w.exhaustedAt, conns)+minSpare))
 	e.limits.resample.Store(conns + max(step/4, 1))
 	e.limits.handshakes.Store(max((free-reserve/2)/2/memory.HandshakeBytes, minHandshakes))
 	e.limits.pending.Store(min(e.opts.MaxPending, max(pending+(free-reserve/4)/2, reserve/8)))

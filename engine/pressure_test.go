@@ -91,6 +91,24 @@ func TestPressureWithoutConnsMakesFull(t *testing.T) {
 	testkit.Eventually(t, "room at 70 %", func() bool { return e.HasRoom(0) })
 }
 
+// Buffers can use up the reserve between two samples. New clients must still get a response.
+func TestSuddenPressureLeavesSpareConns(t *testing.T) {
+	t.Parallel()
+	m := &fakeMemory{limit: 100 << 20}
+	e := start(t, Options{Loops: 1, readMemory: m.read})
+	addr := listenWith(t, e, ListenOptions{Open: echoSend.on})
+	held, _ := flood(t, addr, 2*minSpare)
+	m.other.Store(95 << 20)
+	testkit.Eventually(t, "the sample at 95 %", func() bool { return e.Memory().Used >= 95<<20 })
+	served, _ := flood(t, addr, 2*minSpare)
+	if len(served) != minSpare {
+		t.Errorf("%d conns are accepted to be sent elsewhere, want %d", len(served), minSpare)
+	}
+	for _, c := range append(held, served...) {
+		_ = c.Close()
+	}
+}
+
 func TestHandshakesWaitForMemory(t *testing.T) {
 	t.Parallel()
 	m := &fakeMemory{limit: 200 * connBytes} // too little for more than minHandshakes
