@@ -44,6 +44,8 @@ var chaosGrants = []chaosGrant{
 	{during: inUpgrade, whom: isHTTP2, ends: endRefused},
 	{during: inUpgrade, whom: isHTTP2, ends: endAborted, after: chaosDeadlineGrace},
 	{during: inUpgrade, whom: isHTTP2 | isFeedEvents, ends: endAborted},
+	// Other members send no new clients to a member whose pause has lasted a second.
+	{during: inUpgrade, whom: isIndirect, ends: endRefused, after: 900 * time.Millisecond},
 
 	// A reload ends only what the new file withdraws.
 	{during: inRemoval, whom: isSpare, ends: endRefused | endNotFound | endCode1001},
