@@ -24,8 +24,10 @@ type cause struct {
 
 // Alarms are those that this member has raised.
 type Alarms struct {
-	o     Options
-	sight sight
+	o Options
+
+	judging sync.Mutex // held throughout Judge, and taken before mu
+	sight   sight
 
 	mu    sync.Mutex // taken before that of the journal
 	known map[api.Identity]*watched

@@ -19,7 +19,7 @@ const (
 	certificateTime = time.Minute      // between two looks at the certificates
 )
 
-// Options is where an alarm's causes are seen. All functions are called by one goroutine.
+// Options is where an alarm's causes are seen. No two of its functions are called at the same time.
 type Options struct {
 	Cluster      func() string // its name, "" for a single gateway
 	Balancers    func() []api.BalancerURI
@@ -42,6 +42,8 @@ func New(o Options, k Kept) *Alarms {
 
 // Judge raises and clears alarms. members are all of the cluster, this one first. Call it once a second.
 func (a *Alarms) Judge(now time.Time, members []api.Member) {
+	a.judging.Lock()
+	defer a.judging.Unlock()
 	a.update(now, a.facts(now, members).judge(), a.o.Journal)
 }
 
@@ -80,7 +82,7 @@ func (a *Alarms) facts(now time.Time, members []api.Member) *facts {
 }
 
 // A sight has facts that alarms depend on and that are read less often than once a second, or remembered. It
-// belongs to the goroutine that calls [Alarms.Judge].
+// is guarded by Alarms.judging.
 type sight struct {
 	writing        sync.Mutex // of plenty, which Keep reads
 	plenty         map[string]time.Time
