@@ -39,6 +39,7 @@ const (
 // A Call is one end of a connection between two members.
 type Call struct {
 	net.Conn
+	stream  *stream
 	private bool
 	end     func()
 	idle    *time.Timer // nil: no limit
@@ -49,7 +50,10 @@ type Call struct {
 func (c *Call) Private() bool { return c.private }
 
 // Read implements [net.Conn].
-func (c *Call) Read(b []byte) (int, error) { return c.said(c.Conn.Read(b)) }
+func (c *Call) Read(b []byte) (int, error) {
+	c.stream.opening.Store(false)
+	return c.said(c.Conn.Read(b))
+}
 
 // Write implements [net.Conn].
 func (c *Call) Write(b []byte) (int, error) { return c.said(c.Conn.Write(b)) }
@@ -190,7 +194,7 @@ func (l *calls) take(s *stream) {
 		s.Close()
 		return
 	}
-	c := &Call{Conn: t, private: l.private, end: sync.OnceFunc(func() { <-l.places })}
+	c := &Call{Conn: t, stream: s, private: l.private, end: sync.OnceFunc(func() { <-l.places })}
 	if l.private {
 		s.known()
 	} else {
@@ -250,7 +254,7 @@ func (c *Cluster) Dial(ctx context.Context, id string) (net.Conn, error) {
 		s.Close()
 		return nil, fmt.Errorf("call to %s: %w", id, explainCall(err))
 	}
-	return &Call{Conn: t, private: c.calls.private, end: func() {}}, nil
+	return &Call{Conn: t, stream: s, private: c.calls.private, end: func() {}}, nil
 }
 
 // explainCall says what an operator can do about a call that was refused.

@@ -76,29 +76,39 @@ func (c *Cluster) Hold(ctx context.Context, pause time.Duration) (goOn func()) {
 		return func() {}
 	}
 	end, release := c.announcePause(pause), c.sockets.hold()
-	ctx, cancel := context.WithTimeout(ctx, holdTime)
-	defer cancel()
-	for ctx.Err() == nil && c.mux.gossips() {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-		}
-	}
+	c.mux.awaitNone(ctx, holdCallTime, func(s *stream) bool { return s.opening.Load() })
+	c.mux.awaitNone(ctx, holdGossipTime, func(s *stream) bool { return s.gossip })
 	return func() {
 		release()
 		end()
 	}
 }
 
-// holdTime bounds the wait for gossip under way, which another member repeats if it is lost.
-const holdTime = 100 * time.Millisecond
+// These bound how long Hold waits for streams that are open.
+const (
+	// A call carries an operator's command, which is not repeated. The admin server waits for it only after the TLS handshake.
+	holdCallTime = 500 * time.Millisecond
+	// Another member repeats gossip that is lost.
+	holdGossipTime = 100 * time.Millisecond
+)
 
-// gossips reports whether a stream of memberlist is open.
-func (m *mux) gossips() bool {
+// awaitNone waits until no open stream matches, or for timeout. It calls match with the lock of m.
+func (m *mux) awaitNone(ctx context.Context, timeout time.Duration, match func(*stream) bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for ctx.Err() == nil && m.hasStream(match) {
+		select {
+		case <-time.After(time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (m *mux) hasStream(match func(*stream) bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for s := range m.open {
-		if s.gossip {
+		if match(s) {
 			return true
 		}
 	}

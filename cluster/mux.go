@@ -107,6 +107,7 @@ func (m *mux) admit(c net.Conn) *stream {
 	}
 	m.tcpIn.add(1, 0)
 	s := &stream{Conn: c, mux: m, stranger: from}
+	s.opening.Store(true)
 	m.strangers[from]++
 	m.total++
 	m.open[s] = struct{}{}
@@ -133,6 +134,7 @@ func (m *mux) assign(s *stream) {
 		return
 	}
 	s.SetReadDeadline(time.Time{})
+	s.opening.Store(first[0] == callByte)
 	if take := m.takes[first[0]]; take != nil {
 		take(s)
 		return

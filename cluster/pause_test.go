@@ -83,3 +83,28 @@ func TestAnnouncedPauseIsBounded(t *testing.T) {
 		t.Errorf("a pause of %v after a heartbeat", in.pause)
 	}
 }
+
+// Only the server that reads from a call can let its command finish before an upgrade.
+func TestHoldWaitsUntilAnAcceptedCallIsRead(t *testing.T) {
+	t.Parallel()
+	a, b := linkedPair(t)
+	call, err := b.Dial(t.Context(), a.Self().ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer call.Close()
+	began := time.Now()
+	a.Hold(t.Context(), time.Second)()
+	if took := time.Since(began); took < holdCallTime {
+		t.Errorf("Hold returned after %v, although a call was waiting for its server", took)
+	}
+	accepted, err := a.Calls().Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer accepted.Close()
+	_, _ = call.Write([]byte{1})
+	if _, err := accepted.Read(make([]byte, 1)); err != nil || accepted.(*Call).stream.opening.Load() {
+		t.Errorf("after a read with error %v, Hold would still wait for the call", err)
+	}
+}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"io"
 	"net"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +14,8 @@ type stream struct {
 	stranger string // address it counts against, "" = none
 
 	gossip bool // memberlist reads it; written with the lock of mux
+
+	opening atomic.Bool // accepted, and perhaps a call, from which the admin server has not read yet
 
 	// Touched by its reader only.
 	measured bool
