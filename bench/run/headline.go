@@ -44,7 +44,7 @@ func contests() []contest {
 	calm, resumed := busy, full
 	calm.Rate, resumed.Resume = 5000, true
 	return []contest{
-		{"busy", Proxy, busy, proxies},
+		{"busy", Proxy, busy, append(proxies, noRing)},
 		{"busy-tls", EchoTLS, busy, proxies},
 		{"echo", Echo, busy, []string{"kzfast", "uwebsockets"}},
 		{"tls-resumed", EchoTLS, resumed, proxies},
@@ -56,8 +56,11 @@ func contests() []contest {
 	}
 }
 
-// twin is a second process of kzfast-ws. The ratio of the two is the method's own error.
-const twin = "kzfast-twin"
+// These servers are further processes of a contest's kzfast.
+const (
+	twin   = "kzfast-twin"    // identical: the ratio of the two is the method's own error
+	noRing = "kzfast-no-ring" // without io_uring, as in a container
+)
 
 // HeadlineServers lists the servers that [Bench.RunHeadline] needs built.
 func HeadlineServers() (names []string) {
@@ -127,7 +130,7 @@ func (b *Bench) entrants(c contest) (list []entrant) {
 	servers := Servers()
 	for i, name := range c.servers {
 		e := entrant{Server: servers[slices.IndexFunc(servers, func(s Server) bool {
-			return s.Name == name || name == twin && s.Name == c.servers[0]
+			return s.Name == name || (name == twin || name == noRing) && s.Name == c.servers[0]
 		})]}
 		e.Name = name
 		if name == "nginx" && c.load.Mode != load.Echo && b.HandshakeNginx != "" {
@@ -145,6 +148,9 @@ func (b *Bench) entrants(c contest) (list []entrant) {
 			e.args = b.movedTo(e.port, e.command(b, c.role))
 		} else {
 			e.args = threeMembers(e.command(b, c.role))
+		}
+		if name == noRing {
+			e.args = append([]string{"env", "KZFAST_SENDS=no-ring"}, e.args...)
 		}
 		list = append(list, e)
 	}

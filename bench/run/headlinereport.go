@@ -20,21 +20,23 @@ type headlineRow struct {
 	contest string
 	figure  func(*load.Result) float64 // in microseconds; nil for goodput
 	goal    float64                    // 0 for a check of the method, whose true ratio is 1
+	server  string                     // empty for the first of the contest
 }
 
 func headlineRows() []headlineRow {
 	cpu := (*load.Result).PerMillion
 	return []headlineRow{
-		{"busy proxied message", "busy", cpu, 0.85},
-		{"the same over `wss`", "busy-tls", cpu, 0.75},
-		{"echo", "echo", cpu, 0.95},
-		{"new TLS client, resumed", "tls-resumed", cpu, 1},
-		{"new TLS client, full", "tls-full", cpu, 1.05},
-		{"goodput under overload", "overload", nil, 0.8},
-		{"calm message, CPU time", "calm", cpu, 1.05},
-		{"calm message, p99", "calm", func(r *load.Result) float64 { return r.Latency.P99 }, 1.05},
-		{"check: kzfast to itself", "control", cpu, 0},
-		{"check: public address", "public", cpu, 0},
+		{"busy proxied message", "busy", cpu, 0.85, ""},
+		{"the same without io_uring", "busy", cpu, 0.95, noRing},
+		{"busy proxied message over `wss`", "busy-tls", cpu, 0.75, ""},
+		{"echo", "echo", cpu, 0.95, ""},
+		{"new TLS client, resumed", "tls-resumed", cpu, 1, ""},
+		{"new TLS client, full", "tls-full", cpu, 1.05, ""},
+		{"goodput under overload", "overload", nil, 0.8, ""},
+		{"calm message, CPU time", "calm", cpu, 1.05, ""},
+		{"calm message, p99", "calm", func(r *load.Result) float64 { return r.Latency.P99 }, 1.05, ""},
+		{"check: kzfast to itself", "control", cpu, 0, ""},
+		{"check: public address", "public", cpu, 0, ""},
 	}
 }
 
@@ -117,7 +119,7 @@ const (
 )
 
 func (r *Report) ratioCells(row headlineRow, c contest) []string {
-	own := r.series(c.name, c.servers[0], row.figure)
+	own := r.series(c.name, cmp.Or(row.server, c.servers[0]), row.figure)
 	toBase, toHAProxy := own.over(r.series(c.name, c.servers[1], row.figure)), own.over(r.series(c.name, "haproxy", row.figure))
 	base := toBase.spread(1, ratioFormat)
 	if c.servers[1] == "uwebsockets" {
@@ -166,7 +168,7 @@ func (r *Report) WriteHeadline(w io.Writer) {
 	for _, row := range headlineRows() {
 		c := byName[row.contest]
 		switch {
-		case !slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Workload == c.name }):
+		case !slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Workload == c.name && (row.server == "" || s.Server == row.server) }):
 		case row.figure == nil:
 			lines = append(lines, r.goodputCells(row, c))
 		default:
