@@ -114,6 +114,7 @@ func (c *Conn) fail(err error) {
 		err = nil
 	}
 	if c.fd >= 0 {
+		c.sendHeldBack()
 		_ = unix.SetsockoptLinger(int(c.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 	} else if c.isCarried() {
 		c.loop.Load().drop(c, true)

@@ -71,7 +71,7 @@ const (
 	flagNoRead  = flagDead | flagEOF | flagPaused | flagConnecting | flagMoving
 )
 
-// The bits above the port are about how a conn ends.
+// The bits above the port are about sending, and how a conn ends.
 const (
 	flagTracked  flags = 1 << (24 + iota) // in Loop.tracked
 	flagAdvanced                          // the kernel has taken bytes since the last sweep
@@ -79,6 +79,7 @@ const (
 	flagAwaited                           // Sending has reported true
 	flagSlow                              // the peer has been behind at two sweeps in a row
 	flagUnheard                           // the peer has closed its socket, and writes are dropped
+	flagBatched                           // in the loop's batch
 )
 
 // A Conn is one socket on one loop. It is one cache line, and holds no buffer

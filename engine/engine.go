@@ -154,7 +154,7 @@ func (l *Loop) lastTasks() {
 		l.runTasks()
 	}
 	l.abortAll()
-	l.settle()
+	l.settleAll()
 	l.publish(maxPorts)
 }
 

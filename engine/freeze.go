@@ -76,6 +76,6 @@ func (l *Loop) catchUp() (n int) {
 	for l.ran < len(l.running) {
 		l.runTasks()
 	}
-	l.settle()
+	l.settleAll()
 	return n
 }

@@ -39,6 +39,7 @@ type Loop struct {
 	causes     map[*Conn]error
 	tracked    map[*Conn]progress // nil unless a sweep is due
 	deferred   deferred
+	batch      batch
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
 	staggered  uint32         // tick of the last staggerProbes
@@ -94,6 +95,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 		causes:    make(map[*Conn]error),
 		acceptors: make(map[int]*acceptor),
 		watched:   make(map[int]func()),
+		batch:     newBatch(e.opts.Sends),
 	}
 	l.buf = l.space[maxRecord:]
 	l.tickTask = l.tick
@@ -140,6 +142,7 @@ func (l *Loop) run() {
 // closeFiles closes what newLoop opened.
 func (l *Loop) closeFiles() {
 	l.waker.close()
+	l.batch.closeRing()
 	_ = l.poller.Close()
 }
 
@@ -147,12 +150,14 @@ func (l *Loop) closeFiles() {
 func (l *Loop) event(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) error {
 	if fd == l.waker.fd {
 		l.waker.drain()
+		l.endPoll()
 		return l.runPosted()
 	}
 	l.dispatch(fd, ev, fl)
 	if len(l.dirty) > 0 {
 		l.settle()
 	}
+	l.endEvent()
 	return nil
 }
 
@@ -197,7 +202,7 @@ func (l *Loop) runPosted() error {
 		l.runTasks()
 	}
 	clear(l.running)
-	l.settle()
+	l.settleAll()
 	if l.stopping {
 		l.lastTasks()
 		return errors.ErrEngineShutdown

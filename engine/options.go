@@ -74,6 +74,8 @@ type Options struct {
 	// KeepAlive is the idle time before the kernel probes the peer, a sixth of it
 	// being the interval of 3 probes; 0 means 60 s, negative turns probes off.
 	KeepAlive time.Duration
+	// Sends says how loops send their output; empty means the environment variable KZFAST_SENDS, or else [SendAuto].
+	Sends SendMode
 	// Logger receives the engine's few log lines; nil means slog.Default().
 	Logger *slog.Logger
 
@@ -127,7 +129,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Limit = min(o.Limit, math.MaxInt32)
 	o.boundReceive(grantedReceive)
-	return o, nil
+	var err error
+	o.Sends, err = o.Sends.orDefault()
+	return o, err
 }
 
 // boundReceive asks for a fixed receive buffer only where the kernel grants all of

@@ -13,11 +13,22 @@ import (
 func (l *Loop) settle() {
 	for l.settled < len(l.dirty) {
 		l.settleSome()
+		if len(l.moves) > 0 && l.settled == len(l.dirty) {
+			l.sendBatch() // it must not refer to a conn of another loop
+		}
 	}
 	l.dirty, l.settled = l.dirty[:0], 0
 	if len(l.moves) > 0 {
 		l.sendMoves()
 	}
+}
+
+// settleAll is settle that holds no output back for the end of the poll.
+func (l *Loop) settleAll() {
+	for l.settle(); len(l.batch.conns) > 0; l.settle() {
+		l.sendBatch()
+	}
+	l.batch.direct = 0
 }
 
 func (l *Loop) settleSome() {
@@ -37,7 +48,12 @@ func (c *Conn) settle(l *Loop) {
 		l.deliverClosed(c)
 		return
 	}
-	if c.out != nil && c.flags&flagBlocked == 0 {
+	switch {
+	case c.out == nil || c.flags&flagBlocked != 0:
+	case c.out.n > 0 && l.batch.wants(c):
+		l.addToBatch(c)
+	default:
+		l.batch.direct++
 		c.flush(l)
 	}
 	if c.flags&flagMoving != 0 {

@@ -28,13 +28,14 @@ type Stats struct {
 	Panics        int64 // panics of handlers and posted functions
 	Handshakes    int64 // TLS handshakes completed
 	HandshakeErrs int64 // TLS handshakes failed
+	RingSends     int64 // sends that went through io_uring
 
 	Ports []PortStats // by listening address; the first is for all other conns
 }
 
 // counters are a loop's own, plain integers.
 type counters struct {
-	dialed, attached, detached, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs int64
+	dialed, attached, detached, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends int64
 }
 
 // A snapshot is what a loop had counted at some time.
@@ -109,6 +110,7 @@ func (s *Stats) add(i int, n *snapshot) {
 	s.SlowConsumers += n.slowConsumers
 	s.SendTimeouts += n.sendTimeouts
 	s.Panics += n.panics
+	s.RingSends += n.ringSends
 	s.Handshakes += n.handshakes
 	s.HandshakeErrs += n.handshakeErrs
 }

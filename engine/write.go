@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Write copies p and sends it at the end of the present turn, together with all
-// else that was written to c in it, in one system call. More than 64 KiB in one
-// turn go out earlier. A failure closes c later, never during the call; bytes
+// Write copies p and sends it at the end of the present turn, or of the poll under load, together with all
+// else that was written to c until then, in one system call. More than 64 KiB
+// go out earlier. A failure closes c later, never during the call; bytes
 // written after Close or CloseWrite are dropped.
 func (c *Conn) Write(p []byte) {
 	if len(p) == 0 || c.flags&flagNoWrite != 0 {
@@ -34,7 +34,7 @@ func (c *Conn) Write(p []byte) {
 
 // Send writes p at once, without a copy, if nothing is queued, and behind what
 // this turn has gathered in the same system call; it copies only what the kernel did not
-// take. p is the caller's again when Send returns. Failures are as for Write.
+// take, or a small p that joins a batch. p is the caller's again when Send returns. Failures are as for Write.
 func (c *Conn) Send(p []byte) { c.send(p, false) }
 
 // Lend is Send for bytes that never change again and may be sent to many conns:
@@ -51,9 +51,18 @@ func (c *Conn) send(p []byte, lent bool) {
 		return
 	}
 	l := c.loop.Load()
+	gathered := c.Pending()
+	if gathered+len(p) <= maxBatchedCopy && l.batch.wants(c) {
+		if c.out == nil {
+			c.out = l.takeOut()
+		}
+		c.out.add(l, p)
+		l.addToBatch(c)
+		return
+	}
+	l.batch.direct++
 	var n int
 	var errno syscall.Errno
-	gathered := c.Pending()
 	switch {
 	case c.isCarried():
 		n, errno = l.carriedOf(c).takeBoth(p)
@@ -152,33 +161,39 @@ func (c *Conn) overLimit(l *Loop, err error) {
 
 // flush sends what is gathered or queued, as far as the kernel takes it.
 func (c *Conn) flush(l *Loop) {
-	o := c.out
-	for o.n > 0 {
-		n, want, errno := l.sendOut(c, o)
-		if errno != 0 && errno != syscall.EAGAIN {
-			c.sendFailed(l, errno)
-			return
-		}
-		l.portOf(c).bytesOut += int64(n)
-		if n > 0 {
-			c.flags |= flagAdvanced
-		}
-		if n == o.n {
-			break
-		}
-		own := o.own()
-		o.consume(l, n)
-		if c.flags&flagBlocked != 0 {
-			l.engine.pending.Add(int64(o.own() - own))
-		}
-		if n < want {
-			if c.flags&flagBlocked == 0 {
-				c.block(l)
-			}
-			return
-		}
+	if c.out.n == 0 {
+		c.dropOut(l)
+		return
 	}
-	c.dropOut(l)
+	for more := true; more; {
+		n, want, errno := l.sendOut(c, c.out)
+		more = c.sent(l, n, want, errno)
+	}
+}
+
+// sent accounts for a send that offered want bytes of c.out, and reports whether another should follow.
+func (c *Conn) sent(l *Loop, n, want int, errno syscall.Errno) (more bool) {
+	if errno != 0 && errno != syscall.EAGAIN {
+		c.sendFailed(l, errno)
+		return false
+	}
+	o := c.out
+	l.portOf(c).bytesOut += int64(n)
+	if n > 0 {
+		c.flags |= flagAdvanced
+	}
+	if n == o.n {
+		c.dropOut(l)
+		return false
+	}
+	own := o.own()
+	o.consume(l, n)
+	if c.flags&flagBlocked != 0 {
+		l.engine.pending.Add(int64(o.own() - own))
+	} else if n < want {
+		c.block(l)
+	}
+	return n == want
 }
 
 // sendOut sends what it can of o in one call; want is how much it offered.

@@ -53,11 +53,21 @@ func TestAutobahn(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	f := harness.NewFleet(t, harness.FleetSpec{Members: 1, Echo: []harness.Setting{{Name: "kz:ws.compression", Text: "enabled"}, {Name: "ws.maximum.message.size", Text: "16m"}}})
+	for _, sends := range []string{"auto", "forced-batch", "forced-ring"} {
+		t.Run(sends, func(t *testing.T) { runAutobahn(t, packages, sends) })
+	}
+}
+
+// runAutobahn runs the suite against a gateway in one send mode. The forced modes get the short form.
+func runAutobahn(t *testing.T, packages, sends string) {
+	f := harness.NewFleet(t, harness.FleetSpec{
+		Members: 1, Env: []string{"KZFAST_SENDS=" + sends},
+		Echo: []harness.Setting{{Name: "kz:ws.compression", Text: "enabled"}, {Name: "ws.maximum.message.size", Text: "16m"}},
+	})
 	f.Start()
 	m := f.Members[0]
 	parts := autobahnParts
-	if testing.Short() { // without large messages and compression, which take minutes
+	if testing.Short() || sends != "auto" { // without large messages and compression, which take minutes
 		parts = [][]string{{"1.*", "2.*", "3.*", "4.*", "5.*", "6.*", "7.*", "10.*"}}
 	}
 	var all sync.WaitGroup

@@ -65,7 +65,8 @@ type Member struct {
 	Conf  Config
 	Began int // offset of the latest start in the log
 
-	Program string // whole path of what it runs; that of the fleet if empty
+	Program string   // whole path of what it runs; that of the fleet if empty
+	Env     []string // added to its environment, in a [Rig]
 }
 
 // NewFleet prepares members that do not run yet.

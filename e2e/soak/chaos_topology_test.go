@@ -85,7 +85,8 @@ func newChaosTopology(t *testing.T, find func(id string) *chaosFlow) *chaosTopol
 		"realm", harness.Elements("name", "staff", "authentication", harness.Elements("http-challenge-scheme", "Basic", "login-modules",
 			harness.Elements("login-module", harness.Elements("type", "file", "success", "required", "options", harness.Elements("file", users)))))))
 
-	for _, g := range p.all() {
+	for i, g := range p.all() { // every run has each way of sending
+		g.Env = []string{"KZFAST_SENDS=" + []string{"forced-ring", "forced-batch", "auto"}[i%3]}
 		p.Up(g.Member, p.configOf(g))
 	}
 	return p
