@@ -54,3 +54,16 @@ func openMachine(t *testing.T) *manual.Shell {
 	}
 	return s
 }
+
+// oneAddressPages must work on macOS and FreeBSD too, whose only IPv4 loopback address is 127.0.0.1.
+var oneAddressPages = []string{"README.md", "docs/quickstart.md"}
+
+// openOneAddressMachine is openMachine without the rest of 127.0.0.0/8.
+func openOneAddressMachine(t *testing.T) *manual.Shell {
+	t.Helper()
+	s := openMachine(t)
+	if said, ok := s.Try("ip address del 127.0.0.1/8 dev lo; ip address add 127.0.0.1/32 dev lo"); !ok {
+		t.Fatalf("cannot remove the other loopback addresses: %s", said)
+	}
+	return s
+}

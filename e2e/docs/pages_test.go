@@ -79,7 +79,10 @@ func TestPages(t *testing.T) {
 			if len(p.Faults) > 0 {
 				t.Fatal(strings.Join(p.Faults, "\n"))
 			}
-			if read {
+			switch {
+			case slices.Contains(oneAddressPages, file):
+				p.Run(t, "", openOneAddressMachine)
+			case read:
 				p.Run(t, "", openMachine)
 			}
 		})

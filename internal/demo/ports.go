@@ -29,8 +29,12 @@ const maxShift = 20
 // freePlaces finds places whose ports are all free: the usual ones, or the next
 // ones up. taken says who has a usual port when they have moved, else it is nil.
 func freePlaces(ctx context.Context) (list []*place, taken *takenError, err error) {
+	layout := placesAt
+	if !hasMemberAddresses(ctx) {
+		layout = placesOnOneAddress
+	}
 	for shift := range uint16(maxShift) {
-		list = placesAt(shift)
+		list = layout(shift)
 		if err = checkPorts(ctx, list); err == nil {
 			return list, taken, nil
 		}
@@ -41,6 +45,16 @@ func freePlaces(ctx context.Context) (list []*place, taken *takenError, err erro
 		taken = cmp.Or(taken, t)
 	}
 	return nil, nil, err
+}
+
+// hasMemberAddresses reports whether loopback has an address for each member. Linux has all of 127.0.0.0/8.
+func hasMemberAddresses(ctx context.Context) bool {
+	for _, p := range placesAt(0) {
+		if errors.Is(tryBind(ctx, socket{network: "tcp", addr: netip.AddrPortFrom(p.Host, 0)}), syscall.EADDRNOTAVAIL) {
+			return false
+		}
+	}
+	return true
 }
 
 // A takenError says who has an address that the demo needs.
@@ -116,7 +130,7 @@ func explain(s socket, err error) error {
 		}
 		return &takenError{s, who}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: this machine has no address %s; on macOS and BSD add it: sudo ifconfig lo0 alias %s", ErrPort, s.host, s.host)
+		return fmt.Errorf("%w: this machine has no address %s; is its loopback interface up?", ErrPort, s.addr.Addr())
 	}
 	return fmt.Errorf("%w: %s: %w", ErrPort, s, err)
 }

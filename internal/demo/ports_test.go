@@ -43,8 +43,10 @@ func TestTakenPort(t *testing.T) {
 // TestTakenPlace holds that the demo moves up when a port is taken, and says
 // who has it: this test, or whoever was first.
 func TestTakenPlace(t *testing.T) {
-	if l, err := net.Listen("tcp", placesAt(0)[1].address().String()); err == nil {
-		defer l.Close()
+	for _, second := range []*place{placesAt(0)[1], placesOnOneAddress(0)[1]} {
+		if l, err := net.Listen("tcp", second.address().String()); err == nil {
+			defer l.Close()
+		}
 	}
 	list, taken, err := freePlaces(t.Context())
 	if err != nil || list[0].Public == publicPort || list[1].Public != list[0].Public {

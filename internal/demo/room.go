@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"embed"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -106,25 +105,13 @@ func (r *room) fill(program string, places []*place) error {
 			return err
 		}
 	}
-	if err := r.movePage(places[0].Public); err != nil {
+	if err := r.relocate(places); err != nil {
 		return err
 	}
 	if err := errors.Join(r.write(reportFile, report{}), r.write(lostFile, []string{})); err != nil {
 		return err
 	}
 	return os.WriteFile(r.page("kzfast.js"), js.Source, 0o644)
-}
-
-// movePage gives the page, whose security policy names the members' addresses,
-// the port that they have.
-func (r *room) movePage(port uint16) error {
-	name := r.page("index.html")
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return err
-	}
-	b = bytes.ReplaceAll(b, fmt.Appendf(nil, ":%d", publicPort), fmt.Appendf(nil, ":%d", port))
-	return os.WriteFile(name, b, 0o644)
 }
 
 // page is a file of the page that the members serve.

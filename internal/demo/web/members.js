@@ -1,11 +1,11 @@
 // The members of the demo cluster, as the rest of the page names and paints them.
 
-const KNOWN = { '127.0.0.4': ['member-1', 'one'], '127.0.0.5': ['member-2', 'two'] };
+const KNOWN = { '127.0.0.4:8001': ['member-1', 'one'], '127.0.0.5:8001': ['member-2', 'two'] };
 
 /** The member behind a URI: its name, its colour class, its host. */
 export function member(uri) {
-  const { hostname, host } = new URL(uri);
-  const [name, tone] = KNOWN[hostname] ?? [host, 'other'];
+  const { host } = new URL(uri);
+  const [name, tone] = KNOWN[host] ?? [host, 'other'];
   return { name, tone, host };
 }
 
