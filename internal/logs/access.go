@@ -24,6 +24,19 @@ type accessFile struct {
 	file  io.WriteCloser
 }
 
+// A rotatingFile is renamed and replaced when it reaches its size.
+type rotatingFile struct{ *lumberjack.Logger }
+
+// Write tries twice. A rotation fails at its last step where chown is forbidden, as under the systemd unit,
+// but it has created the new file by then.
+func (f rotatingFile) Write(p []byte) (int, error) {
+	n, err := f.Logger.Write(p)
+	if err != nil && n == 0 {
+		return f.Logger.Write(p)
+	}
+	return n, err
+}
+
 // Access opens an access log, which has a line for each HTTP request and for each
 // conversation that ended, as text or JSON: at a path, or on "stdout" with the log itself.
 func (l *Log) Access(target string, json bool) (*slog.Logger, error) {
@@ -45,7 +58,7 @@ func (l *Log) Access(target string, json bool) (*slog.Logger, error) {
 	a := &accessFile{path: target, json: json, file: f}
 	if info, err := f.Stat(); err != nil || info.Mode().IsRegular() {
 		f.Close()
-		a.file = &lumberjack.Logger{Filename: target, MaxSize: accessMegabytes, MaxBackups: accessFiles}
+		a.file = rotatingFile{&lumberjack.Logger{Filename: target, MaxSize: accessMegabytes, MaxBackups: accessFiles}}
 	}
 	a.queue = newQueue(a.file, notice(handler))
 	l.mu.Lock()
@@ -86,7 +99,7 @@ func (l *Log) Reopen() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.files {
-		if rotated, ok := a.file.(*lumberjack.Logger); ok {
+		if rotated, ok := a.file.(rotatingFile); ok {
 			if err := rotated.Close(); err != nil {
 				return err
 			}

@@ -17,8 +17,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopkg.in/natefinch/lumberjack.v2"
-
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -189,7 +187,7 @@ func TestAccessLogOfPipe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, rotated := l.files[0].file.(*lumberjack.Logger); rotated {
+	if _, rotated := l.files[0].file.(rotatingFile); rotated {
 		t.Error("it will be renamed")
 	}
 	access.Info("request")
