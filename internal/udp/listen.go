@@ -27,7 +27,8 @@ func Listen(addr netip.AddrPort, interfaces ...string) (*net.UDPConn, error) {
 	}
 	c, err := net.ListenUDP(network, net.UDPAddrFromAddrPort(addr))
 	if err == nil {
-		_ = c.SetReadBuffer(room)
+		raw, _ := c.SyscallConn() // fails only for a nil conn
+		_ = raw.Control(func(fd uintptr) { GrowBuffers(int(fd), room) })
 	}
 	if err != nil || !addr.Addr().IsMulticast() {
 		return c, err

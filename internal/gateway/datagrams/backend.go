@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/udp"
 )
 
 // A watcher is an event loop that also looks at sockets which are not its own.
@@ -78,7 +79,7 @@ func socket(addr netip.AddrPort) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, reloadRoom)
+	udp.GrowBuffers(fd, reloadRoom)
 	return fd, unix.SetNonblock(fd, true)
 }
 
