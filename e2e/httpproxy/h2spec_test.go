@@ -28,10 +28,8 @@ var h2spec = sync.OnceValue(func() error {
 
 // lenient are the cases in which we do otherwise, and why.
 var lenient = map[string]string{
-	"closed: Sends a HEADERS frame":                                     "we may have ended the stream, and the client may not have heard: others go on",
-	"Sends stream identifier that is numerically smaller than previous": "the same",
-	"Sends HEADERS frame that depend on itself":                         "RFC 9113 has no priorities any more",
-	"Sends PRIORITY frame that depend on itself":                        "the same",
+	"Sends HEADERS frame that depend on itself":  "RFC 9113 has no priorities any more",
+	"Sends PRIORITY frame that depend on itself": "the same",
 	`Sends a HEADERS frame with the "content-length" header field which does not equal the DATA frame payload length`:                      "a folder answers before the content has come",
 	`Sends a HEADERS frame with the "content-length" header field which does not equal the sum of the multiple DATA frames payload length`: "the same",
 }

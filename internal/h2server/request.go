@@ -65,7 +65,9 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 		return http2.Error{Code: http2.CompressionError, Text: err.Error()}
 	case s != nil:
 		return s.trailers(h, r)
-	case h.Stream <= c.last:
+	case h.Stream <= c.last && r.HasPseudo(): // RFC 9113 §5.1.1
+		return http2.Error{Code: http2.ProtocolError, Text: "a request whose stream ID is not above the earlier ones"}
+	case h.Stream <= c.last: // trailers that crossed our reset
 		return c.refuse(h.Stream, http2.StreamClosed)
 	}
 	c.last = h.Stream

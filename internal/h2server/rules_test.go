@@ -173,6 +173,35 @@ func TestBrokenConnections(t *testing.T) {
 	}
 }
 
+func TestStreamIDsMustIncrease(t *testing.T) {
+	for name, id := range map[string]uint32{"lower": 3, "used before": 5} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, text("ok"))
+			r.ask(5, true, get("/")...)
+			r.say()
+			r.want(5, "200", "ok")
+			r.ask(id, true, get("/")...)
+			r.say()
+			if len(r.away) != 1 || r.away[0].ErrCode != xhttp2.ErrCodeProtocol || !r.conn.Closed || len(r.opened) != 1 {
+				t.Errorf("got %v, closed %v, %d handlers; want GOAWAY with PROTOCOL_ERROR", r.away, r.conn.Closed, len(r.opened))
+			}
+		})
+	}
+}
+
+// A client may have sent trailers before it learned that their stream was reset.
+func TestTrailersOfAResetStream(t *testing.T) {
+	r := newRig(t, text("ok"))
+	r.ask(1, false, get("/", "connection", "close")...)
+	r.ask(1, true, "x-checksum", "1")
+	r.ask(3, true, get("/")...)
+	r.say()
+	if !r.answer(1).reset || len(r.away) > 0 {
+		t.Errorf("reset %v, GOAWAY %v; want only the reset", r.answer(1).reset, r.away)
+	}
+	r.want(3, "200", "ok")
+}
+
 func repeated(frame []byte) []byte { return slices.Repeat(frame, maxStrain+1) }
 
 // Requests that are taken back at once cost the client its connection (CVE-2023-44487).

@@ -45,6 +45,9 @@ func (r *Request) BeginTrailers(limit int) {
 	r.began = true
 }
 
+// HasPseudo reports whether a pseudo header was added, which tells a head from trailers (RFC 9113 §8.1).
+func (r *Request) HasPseudo() bool { return r.has != 0 }
+
 func (r *Request) fail(why string) {
 	if r.fault == "" {
 		r.fault = why
