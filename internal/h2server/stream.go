@@ -166,8 +166,7 @@ func (s *Stream) Sending() bool { return !s.dead && (s.out.len() > 0 || s.isInSo
 // isInSocket reports whether the last bytes of s have yet to reach the client. Once another stream has written behind
 // them that is unknown, and a busy connection must not keep a stalled stream alive.
 func (s *Stream) isInSocket() bool {
-	t, ok := s.c.t.(interface{ Sending() bool })
-	return s.c.lastWriter == s.number && ok && t.Sending()
+	return s.c.lastWriter == s.number && session.Sending(s.c.t)
 }
 
 // restartSendTimeout gives the client the whole send timeout to take more of what is queued.

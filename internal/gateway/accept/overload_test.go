@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -63,6 +64,9 @@ func TestOverloadedListenerRaisesAnAlarm(t *testing.T) {
 		troubles := OverloadAlarms(ls, time.Now())
 		return sample(metrics.TLSQueueLength.Name) == 2 && len(troubles) == 1 && troubles[0].Name == "tls_overloaded"
 	})
+	if delay := sample(metrics.TLSQueueDelay.Name); delay < overload.MaxDelay.Seconds() {
+		t.Errorf("the oldest handshake has waited %v s, yet the alarm is raised", delay)
+	}
 	leave()
 	testkit.Eventually(t, "both have left, and the alarm is cleared", func() bool {
 		return sample(metrics.TLSQueueDropped.Name+"client_left") == 2 && len(OverloadAlarms(ls, time.Now())) == 0

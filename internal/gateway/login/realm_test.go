@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -64,6 +66,33 @@ type slowServer struct{}
 func (slowServer) Login(context.Context, *auth.Credentials) ([]string, error) {
 	time.Sleep(20 * time.Millisecond)
 	return []string{"user"}, nil
+}
+
+type gauges map[string]float64
+
+func (g gauges) Value(m *metrics.Metric, v float64, _ ...string)       { g[m.Name] = v }
+func (gauges) Histogram(*metrics.Metric, []uint64, float64, ...string) {}
+
+func TestMetricsShowLoginsThatWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &realm{
+			Realm: auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
+			queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
+		}
+		defer r.end()
+		for i := range 3 {
+			r.logins.Go(func() {
+				r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "user%d:secret", i))), nil)
+			})
+		}
+		time.Sleep(10 * time.Millisecond)
+		got := gauges{}
+		(&Logins{realms: map[*conf.Realm]*realm{{Name: "staff"}: r}}).Measure(got)
+		if n, delay := got[metrics.AuthQueueLength.Name], got[metrics.AuthQueueDelay.Name]; n != 2 || delay != 0.01 {
+			t.Errorf("%v logins have waited for %v s, want 2 and 0.01", n, delay)
+		}
+		r.logins.Wait()
+	})
 }
 
 // A server for 50 logins a second gets 125 a second, from clients that give up after 1 s.
