@@ -22,7 +22,7 @@ const (
 	probeEvery = 32
 	// ringFrom is the size from which a batch costs less through the ring than with a system call for each conn.
 	ringFrom = 8
-	// maxBatch is the number of conns at which a batch leaves without waiting for the end of the poll.
+	// maxBatch is the number of conns, or of events, at which a batch leaves without waiting for the end of the poll.
 	maxBatch = 128
 	// maxBatchedCopy is the most bytes that [Conn.Send] copies for the sake of a batch.
 	maxBatchedCopy = 2 << 10
@@ -102,11 +102,11 @@ func (l *Loop) addToBatch(c *Conn) {
 // endEvent ends the turn of a socket's event, and queues the marker if the loop is busy or due for a measurement.
 func (l *Loop) endEvent() {
 	b := &l.batch
-	if len(b.conns) > 0 && !b.isBusy() {
+	b.events++
+	if len(b.conns) > 0 && (!b.isBusy() || b.events%maxBatch == 0) {
 		l.settleAll()
 	}
 	b.direct = 0
-	b.events++
 	if !b.marked && (b.isBusy() || b.events >= probeEvery) {
 		b.marked, b.events = true, 1
 		l.waker.wake()

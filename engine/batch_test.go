@@ -170,6 +170,26 @@ func TestTasksAndFreezeFindNoOutputHeldBack(t *testing.T) {
 	})
 }
 
+func TestBatchDoesNotWaitForAllOfALongPoll(t *testing.T) {
+	onBothPaths(t, func(t *testing.T, e *Engine) {
+		var first *Conn
+		pending := make(chan int, 2*maxBatch)
+		clients, _ := crowdOn(t, e, cap(pending), funcs{data: func(c *Conn, p []byte) {
+			if first == nil {
+				first = c
+				c.Write(p)
+			}
+			pending <- first.Pending()
+		}})
+		inOnePoll(t, e.loop[0], clients, func(int) string { return "x" })
+		for i := range clients {
+			if n := receive(t, "message", pending); n > 0 && i > maxBatch {
+				t.Fatalf("the first response is still held back after %d events", i)
+			}
+		}
+	})
+}
+
 func TestBatchesFollowTheLoad(t *testing.T) {
 	e := start(t, Options{Sends: SendNoRing})
 	held := 0
