@@ -36,7 +36,7 @@
 // the record's. It travels three ways, all idempotent: to each member over TCP
 // when it changes, as a version in the metadata that gossip carries, whose reader
 // asks for what it lacks, and in memberlist's push/pull
-// (docs/dev/decisions.md, "Each member writes one record, its own").
+// (docs/dev/decisions.md, "Each member writes only its own record").
 //
 // # What memberlist leaves to us
 //

@@ -20,7 +20,7 @@ import (
 //	      descriptor free for a connection to it
 //	1000  none of these, or the client is KAAZING Gateway's
 //
-// The reasons are in docs/dev/decisions.md, "A lost back end is not a normal end".
+// The reasons are in docs/dev/decisions.md, "A lost backend is not a normal closure".
 // 1014 would fit too, but some libraries take it for a fault of ours. The code
 // and reason of a WebSocket back end's own Close frame are passed on.
 type Outage uint8
