@@ -57,5 +57,5 @@ func (d *Directory) reportShared(one, other, name string) {
 	}
 	d.sharedNames[r] = true
 	d.o.Logger.Error("member name taken twice", "component", "balance", "name", name, "member", r.one, "other", r.other,
-		"hint", "give each member a kz:name of its own; until then affinity cookies of these members do not outlive a change of their address")
+		"hint", "give each member a unique kz:name; until then, their affinity cookies do not survive a change of address")
 }

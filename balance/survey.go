@@ -36,8 +36,8 @@ func (d *Directory) Survey() (uris []string, targets map[string][]Prospect) {
 // Reason says in words what speaks against a standing, "" for [Active].
 func (s Standing) Reason() string {
 	return [...]string{
-		"", "its member may take no clients", "there is no connection to its member", "its member is full",
-		"its member drains", "its member starts or stops", "an operator has disabled it",
+		"", "its member may not be accepting clients", "there is no connection to its member", "its member is full",
+		"its member is draining", "its member is starting or stopping", "disabled by an operator",
 	}[s]
 }
 
@@ -50,15 +50,15 @@ func (d *Directory) Why(q *Query, x *Prospect) string {
 	case x.class != q.Class:
 		return "it is for clients of another protocol"
 	case x.Secure && !q.Secure:
-		return "it is for clients that speak TLS"
+		return "it is for TLS clients only"
 	case q.Secure && !x.Secure:
-		return "it is for clients that do not speak TLS"
+		return "it is for clients without TLS only"
 	case x.Standing > Unlinked:
 		return x.Standing.Reason()
 	case x.Hidden:
-		return "its member has another target, with the port and path of the balancer"
+		return "its member has another target with the balancer's port and path"
 	case x.Standing != Active:
-		return x.Standing.Reason() + ", and others are in order"
+		return x.Standing.Reason() + ", and other targets are healthy"
 	}
-	return "the targets have changed this moment"
+	return "the targets have just changed"
 }

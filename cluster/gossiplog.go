@@ -66,11 +66,11 @@ func explain(err error) (text string, why result) {
 	case errors.Is(err, syscall.ECONNREFUSED) || strings.Contains(s, "connection refused"):
 		return "connection refused: no member listens there", noListener
 	case (isTimeout(err) || strings.Contains(s, "i/o timeout")) && !strings.Contains(s, textDial):
-		return "the member takes connections and does not answer: its process is paused, or its machine overloaded", noAnswer
+		return "the member accepts connections but does not respond: its process is paused, or its machine overloaded", noAnswer
 	case isTimeout(err) || strings.Contains(s, "i/o timeout"):
-		return "no answer: the host is down or a firewall drops TCP", noAnswer
+		return "no response: the host is down or a firewall drops TCP", noAnswer
 	case errors.Is(err, io.EOF) || strings.HasSuffix(strings.TrimSpace(s), "EOF") || strings.Contains(s, "connection reset") || strings.Contains(s, "broken pipe"):
-		return "the member closed the connection: wrong cluster name or key, its connects do not name us, or it is too busy", otherCluster
+		return "the member closed the connection: wrong cluster name or key, its connects do not list this member, or it is too busy", otherCluster
 	}
 	return clip(strings.Join(strings.Fields(s), " "), 300), otherFault
 }
@@ -113,7 +113,7 @@ func (g *gossipLog) Write(p []byte) (int, error) {
 	case overTCP != nil:
 		if g.once.First("udp "+overTCP[1], time.Now()) {
 			g.tell(slog.LevelWarn, "udp blocked between members", slog.String("member", idOf(overTCP[1])),
-				slog.String("hint", "the cluster port must be open for TCP and UDP; membership goes on over TCP, slower"))
+				slog.String("hint", "the cluster port must be open for TCP and UDP; until then membership falls back to TCP, which is slower"))
 		}
 	case g.replaced && textReplaced.MatchString(text), strings.Contains(text, textNotTaken):
 	case strings.Contains(text, textLabel):

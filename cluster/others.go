@@ -78,7 +78,7 @@ func (r *registry) forget(name string) error {
 	case s == nil || s.since.IsZero():
 		return fmt.Errorf("not known")
 	case s.online || s.alive:
-		return fmt.Errorf("it is alive; only members that are gone can be forgotten")
+		return fmt.Errorf("it is alive; only members that have failed or left can be forgotten")
 	}
 	r.drop(s)
 	return nil

@@ -8,8 +8,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Prometheus has not reached it for a minute. It may be down, or only the way to its metrics.
+          summary: "{{ $labels.instance }} is unreachable"
+          description: Prometheus has not reached it for a minute. The member may be down, or only its metrics endpoint.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayunreachable
 
       - alert: GatewayMemberFailed
@@ -18,7 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Failed members of {{ $labels.job }}: {{ $value }}"
-          description: They left without a word. Their clients have gone to the other members, which have that much less in reserve.
+          description: They stopped responding without a graceful shutdown. Their clients have moved to the other members, which now have less spare capacity.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaymemberfailed
 
       - alert: GatewayNoActiveTarget
@@ -26,8 +26,8 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: Nobody serves clients of {{ $labels.balance_uri }}
-          description: At least one member knows no target to send its clients to. They are turned away.
+          summary: No member serves clients of {{ $labels.balance_uri }}
+          description: At least one member has no target for this balancer, and rejects its clients.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaynoactivetarget
 
       - alert: GatewayClientsWithoutTarget
@@ -35,8 +35,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Clients of {{ $labels.balance_uri }} are turned away
-          description: 'For two minutes there have been clients for whom the balancer had no target: {{ printf "%.1f" $value }} a second.'
+          summary: Clients of {{ $labels.balance_uri }} are being rejected
+          description: 'For two minutes the balancer has had no target for some clients: {{ printf "%.1f" $value }} a second.'
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayclientswithouttarget
 
       - alert: GatewayBackEndFails
@@ -44,8 +44,8 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: 'Clients of {{ $labels.job }} miss a server behind it: {{ $labels.alarm }}'
-          description: A back end or login server is down, fails again and again, or keeps clients waiting. 'kzfast alarms' names it, with the reason.
+          summary: 'A backend of {{ $labels.job }} is failing: {{ $labels.alarm }}'
+          description: A backend or authentication server is down, fails repeatedly, or is slow. 'kzfast alarms' names it, with the reason.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaybackendfails
 
       - alert: GatewayTunnelFails
@@ -53,14 +53,14 @@ groups:
         for: 30s
         annotations:
           summary: 'A tunnel of {{ $labels.job }} is missing or refused: {{ $labels.alarm }}'
-          description: An outer and an inner gateway do not meet. 'kzfast tunnels' names them, with the reason.
+          description: An inner gateway has no working tunnel to an outer gateway. 'kzfast tunnels' names them, with the reason.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaytunnelfails
 
       - alert: GatewayRecordLate
         expr: gateway_cluster_registry_lag_seconds > 10
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has old news of {{ $labels.peer }}"
+          summary: "{{ $labels.instance }} has stale information about {{ $labels.peer }}"
           description: '{{ $labels.peer }} announced a change {{ printf "%.0f" $value }} s ago that has not arrived. Clients may be sent where they are no longer served.'
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayrecordlate
 
@@ -69,7 +69,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The certificate for {{ $labels.alias }} expires in {{ humanizeDuration $value }}
-          description: Afterwards clients refuse to connect.
+          description: Once it has expired, clients refuse to connect.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificateexpires
 
       - alert: GatewayFilesScarce
@@ -78,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ humanizePercentage $value }} of its file descriptors"
-          description: Each connection takes one. When none is left, new clients are turned away.
+          description: Each connection takes one. When none is left, new clients are rejected.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayfilesscarce
 
       - alert: GatewayReloadFailed
@@ -86,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has refused its new configuration"
-          description: It goes on with the old one. After a restart it would not start.
+          description: The old configuration stays active, but a restart would fail.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayreloadfailed
 
       - alert: GatewayConfigurationsDiffer
@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Members of {{ $labels.job }} have {{ $value }} different configurations
-          description: What a client may do depends on the member that it comes to.
+          description: Members may treat the same client differently.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayconfigurationsdiffer
 
       - alert: GatewayHandshakesFail
@@ -106,8 +106,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ humanizePercentage $value }} of the clients of {{ $labels.job }} do not get in"
-          description: More than one handshake of twenty has failed for five minutes.
+          summary: "{{ humanizePercentage $value }} of the clients of {{ $labels.job }} are rejected"
+          description: More than 5% of handshakes have failed for five minutes.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayhandshakesfail
 
       - alert: GatewayGossipSlow
@@ -115,6 +115,6 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} answers other members late"
-          description: If that gets worse, they take it for dead and send their clients elsewhere.
+          summary: "{{ $labels.instance }} responds slowly to other members"
+          description: If that gets worse, they declare it dead and stop sending it clients.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaygossipslow

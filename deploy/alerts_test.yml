@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, instance: a, severity: critical}
             exp_annotations:
-              summary: 'a does not answer'
-              description: 'Prometheus has not reached it for a minute. It may be down, or only the way to its metrics.'
+              summary: 'a is unreachable'
+              description: 'Prometheus has not reached it for a minute. The member may be down, or only its metrics endpoint.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayunreachable
   - name: GatewayMemberFailed
     interval: 30s
@@ -32,7 +32,7 @@ tests:
           - exp_labels: {job: kzfast, severity: critical}
             exp_annotations:
               summary: 'Failed members of kzfast: 1'
-              description: 'They left without a word. Their clients have gone to the other members, which have that much less in reserve.'
+              description: 'They stopped responding without a graceful shutdown. Their clients have moved to the other members, which now have less spare capacity.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaymemberfailed
   - name: GatewayNoActiveTarget
     interval: 30s
@@ -48,8 +48,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, balance_uri: 'ws://h:80/a', severity: critical}
             exp_annotations:
-              summary: 'Nobody serves clients of ws://h:80/a'
-              description: 'At least one member knows no target to send its clients to. They are turned away.'
+              summary: 'No member serves clients of ws://h:80/a'
+              description: 'At least one member has no target for this balancer, and rejects its clients.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaynoactivetarget
   - name: GatewayClientsWithoutTarget
     interval: 30s
@@ -63,8 +63,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, balance_uri: 'ws://h:80/a', severity: critical}
             exp_annotations:
-              summary: 'Clients of ws://h:80/a are turned away'
-              description: 'For two minutes there have been clients for whom the balancer had no target: 2.0 a second.'
+              summary: 'Clients of ws://h:80/a are being rejected'
+              description: 'For two minutes the balancer has had no target for some clients: 2.0 a second.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayclientswithouttarget
   - name: GatewayBackEndFails
     interval: 30s
@@ -79,8 +79,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, alarm: back_end_down, severity: critical}
             exp_annotations:
-              summary: 'Clients of kzfast miss a server behind it: back_end_down'
-              description: "A back end or login server is down, fails again and again, or keeps clients waiting. 'kzfast alarms' names it, with the reason."
+              summary: 'A backend of kzfast is failing: back_end_down'
+              description: "A backend or authentication server is down, fails repeatedly, or is slow. 'kzfast alarms' names it, with the reason."
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaybackendfails
   - name: GatewayTunnelFails
     interval: 30s
@@ -96,7 +96,7 @@ tests:
           - exp_labels: {job: kzfast, alarm: tunnel_missing, severity: warning}
             exp_annotations:
               summary: 'A tunnel of kzfast is missing or refused: tunnel_missing'
-              description: "An outer and an inner gateway do not meet. 'kzfast tunnels' names them, with the reason."
+              description: "An inner gateway has no working tunnel to an outer gateway. 'kzfast tunnels' names them, with the reason."
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaytunnelfails
   - name: GatewayRecordLate
     interval: 30s
@@ -110,7 +110,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, instance: a, peer: 'tcp://b:5942', severity: warning}
             exp_annotations:
-              summary: 'a has old news of tcp://b:5942'
+              summary: 'a has stale information about tcp://b:5942'
               description: 'tcp://b:5942 announced a change 15 s ago that has not arrived. Clients may be sent where they are no longer served.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayrecordlate
   - name: GatewayCertificateExpires
@@ -126,7 +126,7 @@ tests:
           - exp_labels: {job: kzfast, alias: h, severity: warning}
             exp_annotations:
               summary: 'The certificate for h expires in 10d 0h 0m 0s'
-              description: 'Afterwards clients refuse to connect.'
+              description: 'Once it has expired, clients refuse to connect.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificateexpires
   - name: GatewayFilesScarce
     interval: 30s
@@ -144,7 +144,7 @@ tests:
           - exp_labels: {job: kzfast, instance: a, severity: warning}
             exp_annotations:
               summary: 'a has used 90% of its file descriptors'
-              description: 'Each connection takes one. When none is left, new clients are turned away.'
+              description: 'Each connection takes one. When none is left, new clients are rejected.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayfilesscarce
   - name: GatewayReloadFailed
     interval: 30s
@@ -159,7 +159,7 @@ tests:
           - exp_labels: {job: kzfast, instance: a, severity: warning}
             exp_annotations:
               summary: 'a has refused its new configuration'
-              description: 'It goes on with the old one. After a restart it would not start.'
+              description: 'The old configuration stays active, but a restart would fail.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayreloadfailed
   - name: GatewayConfigurationsDiffer
     interval: 30s
@@ -175,7 +175,7 @@ tests:
           - exp_labels: {job: kzfast, severity: warning}
             exp_annotations:
               summary: 'Members of kzfast have 2 different configurations'
-              description: 'What a client may do depends on the member that it comes to.'
+              description: 'Members may treat the same client differently.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayconfigurationsdiffer
   - name: GatewayHandshakesFail
     interval: 30s
@@ -191,8 +191,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, severity: warning}
             exp_annotations:
-              summary: '10% of the clients of kzfast do not get in'
-              description: 'More than one handshake of twenty has failed for five minutes.'
+              summary: '10% of the clients of kzfast are rejected'
+              description: 'More than 5% of handshakes have failed for five minutes.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayhandshakesfail
   - name: GatewayGossipSlow
     interval: 30s
@@ -206,6 +206,6 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, instance: a, severity: warning}
             exp_annotations:
-              summary: 'a answers other members late'
-              description: 'If that gets worse, they take it for dead and send their clients elsewhere.'
+              summary: 'a responds slowly to other members'
+              description: 'If that gets worse, they declare it dead and stop sending it clients.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaygossipslow

@@ -9,7 +9,7 @@
 #     <kz:probe.metrics>enabled</kz:probe.metrics>
 #   </kz:gateway>
 #
-# That needs no login, so it belongs into a network that clients cannot reach.
+# That listener needs no login, so keep it on a network that clients cannot reach.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

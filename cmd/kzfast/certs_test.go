@@ -33,7 +33,7 @@ func TestMadeCertificateIsListed(t *testing.T) {
 	if out, err := output(newCerts(), file); err != nil || !strings.Contains(out, "*.example.com 127.0.0.1") || !strings.Contains(out, "days") {
 		t.Errorf("%v, %s", err, out)
 	}
-	if out, err := output(newCerts(), "--make", "*.example.com"); !errors.Is(err, errReported) || !strings.Contains(out, "not written over") {
+	if out, err := output(newCerts(), "--make", "*.example.com"); !errors.Is(err, errReported) || !strings.Contains(out, "not overwritten") {
 		t.Errorf("second time: %v, %s", err, out)
 	}
 }

@@ -142,7 +142,7 @@ func (r *reporter) failed(err error) {
 		r.say("failed: %v", err)
 		var refused *client.StatusError
 		if errors.As(err, &refused) && (refused.Code == 403 || refused.Code == 404) {
-			r.say("on the gateway's host 'kzfast refusals' has the reason and the remedy")
+			r.say("run 'kzfast refusals' on the gateway's host for the reason and the remedy")
 		}
 	}
 }

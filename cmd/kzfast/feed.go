@@ -88,12 +88,12 @@ func runFeed(ctx context.Context, uris [2]string, f feedFlags, out, errOut io.Wr
 	fmt.Fprintf(errOut, "listening for %v: A is %s, B is %s\n", f.time, conns[0].URI(), conns[1].URI())
 	received := captureBoth(ctx, conns, f.time, errOut)
 	if len(received[0])+len(received[1]) == 0 {
-		fmt.Fprintln(errOut, "neither has heard anything: listen for a longer --time")
+		fmt.Fprintln(errOut, "neither received any messages: listen for a longer --time")
 		return errReported
 	}
 	same := printComparison(out, received[0], received[1], ignore)
 	if conns[0].URI() == conns[1].URI() {
-		fmt.Fprintln(out, "One address has answered both. If it is a gateway, it hears its back end once for all clients: name two members.")
+		fmt.Fprintln(out, "Both connections reached the same address. A gateway shares one backend connection among all its clients, so name two members.")
 	}
 	if !same {
 		return &cli.Failure{Status: 1}

@@ -13,18 +13,18 @@ import (
 func printComparison(out io.Writer, a, b []message, ignore *regexp.Regexp) (same bool) {
 	c := compare(a, b, ignore)
 	if c.same {
-		fmt.Fprintf(out, "Both hear the same, in the same order: %d messages.\n", c.to-c.from)
+		fmt.Fprintf(out, "Both received the same messages in the same order: %d messages.\n", c.to-c.from)
 		printSkew(out, &c)
 		if c.kinds == 1 {
-			fmt.Fprintln(out, "But all messages are equal, which says little: listen when the feed has more to say.")
+			fmt.Fprintln(out, "But all messages are identical, which proves little: try again when the feed is more active.")
 		}
 		return true
 	}
 	switch e := proposeIgnore(a, b); {
 	case len(a) == 0 || len(b) == 0:
-		fmt.Fprintf(out, "Only one hears something: A %d messages, B %d.\n", len(a), len(b))
+		fmt.Fprintf(out, "Only one received messages: A %d messages, B %d.\n", len(a), len(b))
 	case e != nil:
-		fmt.Fprintln(out, "Both hear the same but for what differs by connection:")
+		fmt.Fprintln(out, "Both received the same messages, except for parts that differ per connection:")
 		whole := c
 		c = compare(a, b, e)
 		if c.firstRawDiff() < 0 { // some messages reach only one connection
@@ -32,17 +32,17 @@ func printComparison(out io.Writer, a, b []message, ignore *regexp.Regexp) (same
 		} else {
 			printDifference(out, &c, c.firstRawDiff())
 		}
-		fmt.Fprintf(out, "If clients can do without it, this puts it right, with %d messages the same:\n  <kz:resume.ignore>%s</kz:resume.ignore>\n",
+		fmt.Fprintf(out, "If clients do not need those parts, this option ignores them, and %d messages match:\n  <kz:resume.ignore>%s</kz:resume.ignore>\n",
 			c.to-c.from, xmlEscaper.Replace(e.String()))
 		printSkew(out, &c)
 	case sameBytes(a, b):
-		fmt.Fprintln(out, "Both hear the same bytes, but their messages end elsewhere:")
+		fmt.Fprintln(out, "Both received the same bytes, but with different message boundaries:")
 		printDifference(out, &c, c.to)
-		fmt.Fprintln(out, "Say by kz:message.end or kz:message.length where the messages of the back end end.")
+		fmt.Fprintln(out, "Define the backend's message boundaries with kz:message.end or kz:message.length.")
 	default:
-		fmt.Fprintf(out, "They do not hear the same. After %d equal messages comes:\n", c.to-c.from)
+		fmt.Fprintf(out, "They received different messages. The first difference, after %d equal messages:\n", c.to-c.from)
 		printDifference(out, &c, c.to)
-		fmt.Fprintln(out, "Clients of such a feed that come back to another member are told of a gap.")
+		fmt.Fprintln(out, "Clients of this feed that reconnect to another member are notified of a gap.")
 	}
 	return false
 }
@@ -56,7 +56,7 @@ const defaultSkew = time.Second
 // printSkew recommends a kz:resume.skew of twice the observed delay, to allow for worse moments and for clock skew.
 func printSkew(out io.Writer, c *comparison) {
 	median, longest := c.delays()
-	fmt.Fprintf(out, "They are %v apart at most, half of them no more than %v: ", longest.Round(100*time.Microsecond), median.Round(100*time.Microsecond))
+	fmt.Fprintf(out, "Arrival times differ by at most %v, with a median of %v: ", longest.Round(100*time.Microsecond), median.Round(100*time.Microsecond))
 	if 2*longest <= defaultSkew {
 		fmt.Fprintf(out, "kz:resume.skew may stay %v, its default.\n", defaultSkew)
 	} else {

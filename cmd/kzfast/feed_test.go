@@ -66,13 +66,13 @@ func TestFeedIsJudged(t *testing.T) {
 		a, b []message
 		want []string
 	}{
-		{"the same", prices(0, 0, plain), prices(12, 300, plain), []string{"Both hear the same, in the same order: 988 messages.", "300ms apart", "may stay 1s"}},
-		{"far apart", prices(3, 2200, plain), prices(0, 0, plain), []string{"Both hear the same, in", "set kz:resume.skew to 5s"}},
-		{"equal messages", prices(0, 0, equal), prices(0, 1, equal), []string{"Both hear the same, in the same order: 1000 messages.", "all messages are equal"}},
+		{"the same", prices(0, 0, plain), prices(12, 300, plain), []string{"Both received the same messages in the same order: 988 messages.", "at most 300ms", "may stay 1s"}},
+		{"far apart", prices(3, 2200, plain), prices(0, 0, plain), []string{"Both received the same messages in", "set kz:resume.skew to 5s"}},
+		{"equal messages", prices(0, 0, equal), prices(0, 1, equal), []string{"Both received the same messages in the same order: 1000 messages.", "all messages are identical"}},
 		{"a greeting", append([]message{{data: []byte("welcome 7")}}, prices(0, 0, plain)...), append([]message{{data: []byte("welcome 8")}}, prices(0, 0, plain)...),
-			[]string{"Both hear the same, in the same order: 1000 messages."}},
+			[]string{"Both received the same messages in the same order: 1000 messages."}},
 		{"a timestamp", prices(0, 0, stamped(1e6)), prices(5, 0, stamped(1e6+3)),
-			[]string{"but for what differs by connection", `{"ts":1000055,`, `{"ts":1000058,`, `<kz:resume.ignore>"ts":\d+</kz:resume.ignore>`, "995 messages the same"}},
+			[]string{"except for parts that differ per connection", `{"ts":1000055,`, `{"ts":1000058,`, `<kz:resume.ignore>"ts":\d+</kz:resume.ignore>`, "995 messages match"}},
 		{"a number of the connection", prices(0, 0, func(i int, p string) string { return "conn=71;price=" + p }), prices(0, 0, func(i int, p string) string { return "conn=72;price=" + p }),
 			[]string{`<kz:resume.ignore>conn=\d+</kz:resume.ignore>`}},
 		{"a time without a name", prices(0, 0, func(i int, p string) string { return fmt.Sprintf("12:%02d:%02d.17 <%s>", i/60, i%60, p) }),
@@ -85,9 +85,9 @@ func TestFeedIsJudged(t *testing.T) {
 				return ""
 			}
 			return plain(i, p)
-		}), []string{"They do not hear the same. After 600 equal messages", `A  {"symbol":"S5"`, `B  {"symbol":"S6"`}},
-		{"other prices", prices(0, 0, plain), prices(0, 0, func(i int, p string) string { return plain(i, p[:4]) }), []string{"They do not hear the same. After 0 equal"}},
-		{"silence", prices(0, 0, plain), nil, []string{"Only one hears something: A 1000 messages, B 0."}},
+		}), []string{"They received different messages. The first difference, after 600 equal messages", `A  {"symbol":"S5"`, `B  {"symbol":"S6"`}},
+		{"other prices", prices(0, 0, plain), prices(0, 0, func(i int, p string) string { return plain(i, p[:4]) }), []string{"They received different messages. The first difference, after 0 equal"}},
+		{"silence", prices(0, 0, plain), nil, []string{"Only one received messages: A 1000 messages, B 0."}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out bytes.Buffer
@@ -97,7 +97,7 @@ func TestFeedIsJudged(t *testing.T) {
 					t.Errorf("no %q in:\n%s", want, out.String())
 				}
 			}
-			if want := strings.HasPrefix(c.want[0], "Both hear the same, in"); same != want {
+			if want := strings.HasPrefix(c.want[0], "Both received the same messages in"); same != want {
 				t.Errorf("the same: %v, want %v", same, want)
 			}
 		})
@@ -151,9 +151,9 @@ func TestFeedCommand(t *testing.T) {
 		if errors.As(err, &no) != differs || !differs && err != nil {
 			t.Errorf("differs %v: %v\n%s%s", differs, err, &errOut, &out)
 		}
-		want := "Both hear the same, in the same order: 20 messages."
+		want := "Both received the same messages in the same order: 20 messages."
 		if differs {
-			want = "After 10 equal messages comes:\n  A  for /a\n  B  for /b\n"
+			want = "after 10 equal messages:\n  A  for /a\n  B  for /b\n"
 		}
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in:\n%s", want, &out)

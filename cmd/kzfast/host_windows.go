@@ -11,7 +11,7 @@ import (
 const rehearsalFlag = "rehearse"
 
 var errNoHost = &cli.Failure{Status: exitFailed, Text: "a gateway runs on Linux, macOS and FreeBSD; on Windows you can prepare its configuration (new, check, migrate, certs, keys), " +
-	"connect to it (client), and ask and steer it (members and others, with --url https://HOST:PORT)"}
+	"connect to it (client), and manage it (members and other commands, with --url https://HOST:PORT)"}
 
 func shareSecret(string) error { return nil }
 

@@ -49,12 +49,12 @@ const nextSteps = `Made %[1]s. Start the gateway:
 
   %[1]s/bin/gateway.start
 
-and open http://localhost:8000/, which leads to demos and the Command Center (user admin, password %[2]s).
+and open http://localhost:8000/, which links to demos and the Command Center (user admin, password %[2]s).
 
-Or see two members serve one address. Start each in a terminal of its own:
+Or run two members behind one address. Start each in its own terminal:
 
   %[1]s/bin/gateway.start --config %[1]s/conf/cluster-member-1-config.xml
   %[1]s/bin/gateway.start --config %[1]s/conf/cluster-member-2-config.xml
 
-and open http://localhost:8001/. Kill the one that answers, and its clients go on at the other.
+and open http://localhost:8001/. Kill one member, and its clients reconnect to the other.
 `

@@ -50,7 +50,7 @@ func TestMadeKeysMendTheWarning(t *testing.T) {
 	}
 	out, err = keys("--make", file)
 	after, _ := os.ReadFile(file)
-	if !errors.Is(err, errReported) || !strings.Contains(out, "not written over") || !bytes.Equal(before, after) {
+	if !errors.Is(err, errReported) || !strings.Contains(out, "not overwritten") || !bytes.Equal(before, after) {
 		t.Errorf("second time: %v, %s", err, out)
 	}
 }

@@ -50,7 +50,7 @@ Clients must trust %s, for example:
 func writeNew(file string, data []byte, mode fs.FileMode) error {
 	err := outfile.Write(file, data, mode, false)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w; remove it first, or work in another folder", err)
+		return fmt.Errorf("%w; remove it first, or use another directory", err)
 	}
 	return err
 }

@@ -70,7 +70,7 @@ func sourcesOf(files []string, to string) (sources []migrate.Source, err error) 
 	inFolder := err == nil && folder.IsDir()
 	if len(files) > 1 && to != "" && !inFolder {
 		if to == "-" || !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("--output %s is no folder, and there are %d files; name a folder", to, len(files))
+			return nil, fmt.Errorf("--output %s is not a directory, and there are %d files; name a directory", to, len(files))
 		}
 		inFolder = true // it will be made
 	}
@@ -108,7 +108,7 @@ func tellMigration(cmd *cobra.Command, report *migrate.Report, to, page string) 
 		switch {
 		case f.New == "" || to == "-":
 		case f.Target == f.Name && f.New == string(f.Text):
-			fmt.Fprintf(out, "Nothing has to change in %s.\n", f.Name)
+			fmt.Fprintf(out, "No changes are needed in %s.\n", f.Name)
 		default:
 			if err := writeMigrated(f, to == ""); err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "kzfast: %v\n", err)
@@ -137,7 +137,7 @@ func tellMigration(cmd *cobra.Command, report *migrate.Report, to, page string) 
 // One that nobody has named does not take the place of another text: somebody may have worked on it.
 func writeMigrated(f *migrate.File, unnamed bool) error {
 	if old, err := os.ReadFile(f.Target); unnamed && err == nil && string(old) != f.New {
-		return fmt.Errorf("%s is there already and has another text; remove it, or name a file with --output", f.Target)
+		return fmt.Errorf("%s already exists with different contents; remove it, or name a file with --output", f.Target)
 	}
 	mode := os.FileMode(0o644)
 	if info, err := os.Stat(f.Name); err == nil {

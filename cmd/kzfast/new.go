@@ -256,7 +256,7 @@ func writeBeside(dir string, p *draft.Plan, force bool) (names []string, err err
 		case err == nil:
 			return names, nil
 		case !force:
-			return nil, fmt.Errorf("%w; add --force to have another one made", err)
+			return nil, fmt.Errorf("%w; add --force to generate a new one", err)
 		}
 		if err := errors.Join(os.Remove(file), os.RemoveAll(trusted)); err != nil {
 			return nil, err

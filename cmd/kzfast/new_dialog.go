@@ -31,28 +31,28 @@ const (
 	askBehind = `Three questions. Enter takes the answer in brackets.
 
 1. What is behind the gateway?
-   echo                       nothing yet: each message comes back, to try it
+   echo                       nothing yet: echo each message, for testing
    mqtt, stomp, amqp, redis   a message broker on this machine; elsewhere: mqtt://HOST
-   tcp://HOST:PORT            another server
+   tcp://HOST:PORT            any TCP server
    ws://HOST:PORT/PATH        a WebSocket server
    http://HOST:PORT/          a web site
 `
 	askFirewall = `
-   Is that server behind a firewall, so that the gateway cannot connect to it? Then a second gateway runs beside it, and connects out.
+   Is that server behind a firewall, so that the gateway cannot connect to it? Then a second gateway runs next to it and dials out.
 `
 	askFront = `
 2. What do clients connect to?
-   %-26s on this machine only, to try it
+   %-26s on this machine only, for testing
    %-26s a public name, encrypted
 `
 	askCertificate = `
-   Which certificate do they get? Name a PEM file with certificate, chain and key, or two: fullchain.pem,privkey.pem
+   Which TLS certificate should it use? Name a PEM file with certificate, chain and key, or two: fullchain.pem,privkey.pem
 `
 	askPages = `
-   Which web sites may connect, besides the one at that address? For example https://www.example.com
+   Which other origins (web sites) may connect? For example https://www.example.com
 `
 	askHosts = `
-3. On which hosts does it run? For several give their addresses: 10.0.0.1 10.0.0.2
+3. Which hosts does it run on? For a cluster, list their addresses: 10.0.0.1 10.0.0.2
 `
 )
 
@@ -87,7 +87,7 @@ func (d *dialog) rest(p *draft.Plan) error {
 	if err == nil && p.Secure() {
 		standard := "obtained from Let's Encrypt, whose terms you agree to"
 		if p.ForDevelopment() {
-			standard = "one for development is made"
+			standard = "generate one for development"
 		}
 		err = d.ask(askCertificate, standard, "", p.Certificate)
 	}

@@ -17,15 +17,15 @@ import (
 func mayWriteBoth(outer string, force bool) error {
 	switch name := filepath.Base(outer); {
 	case isStream(outer):
-		return errors.New("--firewall writes several files, and one stream cannot take them; name a file, or none")
+		return errors.New("--firewall writes several files, so it cannot write to a stream; name a file, or none")
 	case name == draft.InnerFile || name == draft.ReverseKeyFile:
-		return fmt.Errorf("%s is written for the inner gateway; give the file of the outer one another name", name)
+		return fmt.Errorf("%s is the inner gateway's file; choose another name for the outer gateway's file", name)
 	}
 	if err := mayWrite(outer, force); err != nil {
 		return err
 	}
 	if err := outfile.Check(filepath.Join(filepath.Dir(outer), draft.InnerFile), force); err != nil {
-		return fmt.Errorf("%w; work in another folder, or add --force", err)
+		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func writeTrusted(file string, text []byte, force bool) error {
 		return nil
 	}
 	if err := outfile.Check(file, force); err != nil {
-		return fmt.Errorf("%w; work in another folder, or add --force", err)
+		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
 	return outfile.Write(file, text, 0o644, true)
 }
@@ -71,13 +71,13 @@ func deploymentNotes(outer string, beside []string, p *draft.Plan) string {
 	fmt.Fprintf(&b, "Inside, behind the firewall:    %s\n", strings.Join(inside, ", "))
 	fmt.Fprintf(&b, "The inner gateway opens no port. It connects to %s.\n", p.Meeting())
 	if !p.Secure() && p.Named() {
-		b.WriteString("That is not encrypted: whoever is on the way can read and change all that passes. Let clients connect by wss or https.\n")
+		b.WriteString("The tunnel is not encrypted, so its traffic can be read and changed in transit. Use a wss or https address for clients.\n")
 	}
 	if p.Trusted() != nil {
-		fmt.Fprintf(&b, "This system does not trust the certificate, so %s has the end of its chain. Put the authority there, and a renewal changes nothing inside.\n", p.TrustedFile())
+		fmt.Fprintf(&b, "This system does not trust the certificate, so %s holds the last certificate of its chain. Put the CA's certificate there, so that renewals need no change on the inner gateway.\n", p.TrustedFile())
 	}
 	if p.TrustedFile() != "" && p.Back().Secure() {
-		fmt.Fprintf(&b, "The inner gateway trusts nothing but %s: add the authority of %s to that file.\n", p.TrustedFile(), p.Back().Connect)
+		fmt.Fprintf(&b, "The inner gateway trusts only %s: add the CA of %s to that file.\n", p.TrustedFile(), p.Back().Connect)
 	}
 	return b.String()
 }

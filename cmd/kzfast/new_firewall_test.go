@@ -36,7 +36,7 @@ func TestNewWithFirewall(t *testing.T) {
 	for name, test := range map[string]struct{ args, outside, inside, says string }{
 		"alone":       {"", "outer.xml, reverse.key", "inner.xml, reverse.key", "ws://localhost:8000/kzfast/tunnel"},
 		"broker":      {"--behind mqtt", "outer.xml, reverse.key", "inner.xml, reverse.key", "kzfast client ws://localhost:8000/mqtt"},
-		"development": {"--behind wss://127.0.0.1:3000/ --front wss://localhost:8443", "outer.xml, reverse.key, localhost.pem", "inner.xml, reverse.key, localhost-ca.pem", "add the authority of wss://127.0.0.1:3000/"},
+		"development": {"--behind wss://127.0.0.1:3000/ --front wss://localhost:8443", "outer.xml, reverse.key, localhost.pem", "inner.xml, reverse.key, localhost-ca.pem", "add the CA of wss://127.0.0.1:3000/"},
 		"certificate": {"--behind http://127.0.0.1:3000/ --front https://127.0.0.1:8443 --certificate " + own, "outer.xml, reverse.key", "inner.xml, reverse.key, outer-trusted.pem", "does not trust"},
 		"cluster":     {"--hosts 127.0.0.2,127.0.0.3", "outer.xml, reverse.key, cluster.key", "inner.xml, reverse.key", "-config outer.xml -D member=127.0.0.3"},
 	} {

@@ -62,7 +62,7 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 	case p.Firewall && p.Named():
 		say("Start the inner gateway, behind the firewall", "kzfast -config "+draft.InnerFile)
 	case p.Firewall:
-		say("Start the inner gateway, in a terminal of its own", "kzfast -config "+quoted(filepath.Join(filepath.Dir(file), draft.InnerFile)))
+		say("Start the inner gateway, in its own terminal", "kzfast -config "+quoted(filepath.Join(filepath.Dir(file), draft.InnerFile)))
 	}
 	say("Connect, from another terminal", connectCommand(filepath.Dir(file), p))
 	say(changed, reload)

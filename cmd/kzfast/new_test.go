@@ -199,12 +199,12 @@ func TestNewAsks(t *testing.T) {
 		{"1. What is behind the gateway?", "rabbits"},
 		{`"rabbits" is none of these`, ""},
 		{"2. What do clients connect to?", "ws://localhost:" + port},
-		{"Which web sites may connect", ""},
-		{"3. On which hosts does it run?", "10.0.0.1 10.0.0.2"},
-		{"let them connect to a name that leads to all hosts", "wss://localhost:" + port},
-		{"[one for development is made]", ""},
-		{"Which web sites may connect", ""},
-		{"3. On which hosts does it run?", ""},
+		{"Which other origins (web sites) may connect", ""},
+		{"3. Which hosts does it run on?", "10.0.0.1 10.0.0.2"},
+		{"use a name that resolves to all hosts", "wss://localhost:" + port},
+		{"[generate one for development]", ""},
+		{"Which other origins (web sites) may connect", ""},
+		{"3. Which hosts does it run on?", ""},
 	} {
 		eventually(t, step.asked, func() bool { return s.has(step.asked) })
 		if _, err := os.Stat("member.xml"); err == nil {
@@ -253,7 +253,7 @@ func TestNewFromPipe(t *testing.T) {
 	if err != nil || !strings.Contains(string(before), "<connect>tcp://127.0.0.1:6379</connect>") {
 		t.Errorf("%v, %s", err, before)
 	}
-	if out, err := run("echo"); err == nil || !strings.Contains(out, "member.xml exists and is not written over") || strings.Contains(out, "What is behind") {
+	if out, err := run("echo"); err == nil || !strings.Contains(out, "member.xml exists and is not overwritten") || strings.Contains(out, "What is behind") {
 		t.Errorf("%v, %s", err, out)
 	}
 	if out, err := run("echo", "/proc/member.xml"); err == nil || !strings.Contains(out, "cannot be written") || strings.Contains(out, "What is behind") {

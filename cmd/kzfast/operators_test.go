@@ -66,7 +66,7 @@ func (p *played) Dial(context.Context, string) (net.Conn, error) {
 func (p *played) Services() []api.Service {
 	return []api.Service{
 		{Member: "tcp://10.0.0.1:5942", Name: "echo", Type: "echo", State: "up", Accepts: []string{"ws://gw/echo"}, Sessions: api.Kinds{WebSocket: 6}, BytesIn: 22500},
-		{Member: "tcp://10.0.0.1:5942", Name: "chat", Type: "proxy", State: "withdrawn", Reason: "its back end is gone"},
+		{Member: "tcp://10.0.0.1:5942", Name: "chat", Type: "proxy", State: "withdrawn", Reason: "its backend is down"},
 		{Member: "tcp://10.0.0.1:5942", Name: "news", Type: "proxy", State: "up", BackEnds: []api.Target{{URI: "ws://a:80/", State: p.first()}, {URI: "ws://b:80/", State: "active", Sessions: 3}}},
 	}
 }

@@ -237,7 +237,7 @@ func TestFailedStart(t *testing.T) {
 		t.Errorf("exit status %d, want %d", code, exitFailed)
 	}
 	for _, want := range []string{
-		"ERROR Error starting Gateway: caught exception ", "\nkzfast: " + file, "has it: end that, or take another port\nGateway failed to launch\n",
+		"ERROR Error starting Gateway: caught exception ", "\nkzfast: " + file, ": stop that process, or use another port\nGateway failed to launch\n",
 	} {
 		_, rest, ok := strings.Cut(text, want)
 		if !ok {

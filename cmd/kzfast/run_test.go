@@ -123,7 +123,7 @@ func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
 			if log := p.rest(); p.exit() != 0 || !strings.Contains(log, "Stopped server successfully") {
 				t.Errorf("exit status %d:\n%s", p.exit(), log)
 			}
-			s.expect(3, "no gateway runs", "stop", "--config", "/dev/stdin")
+			s.expect(3, "no gateway is running", "stop", "--config", "/dev/stdin")
 			if left, _ := os.ReadDir(s.dir); len(left) > 0 {
 				t.Errorf("the gateway wrote %v", left)
 			}

@@ -44,12 +44,12 @@ func suggestRun(err error) string {
 	name, _ := strconv.QuotedPrefix(strings.TrimPrefix(err.Error(), "unknown command "))
 	name, _ = strconv.Unquote(name)
 	if hint := hints[name]; hint != "" {
-		return fmt.Sprintf("%s is no command; %s", name, hint)
+		return fmt.Sprintf("%s is not a command; %s", name, hint)
 	}
 	if info, err := os.Stat(name); !strings.HasSuffix(name, ".xml") && (err != nil || info.IsDir()) {
 		return ""
 	}
-	return fmt.Sprintf("%s is no command; did you mean 'kzfast -config %s'?", name, quoted(name))
+	return fmt.Sprintf("%s is not a command; did you mean 'kzfast -config %s'?", name, quoted(name))
 }
 
 // explainArgs has c, and the commands below it, say what is missing or too much.
@@ -68,7 +68,7 @@ func explainArgs(c *cobra.Command) {
 		case err == nil:
 			return nil
 		case wants == "" && c.Flags().Lookup("config") != nil && strings.HasSuffix(args[0], ".xml"):
-			return fmt.Errorf("%s asks a running gateway; did you mean 'kzfast %[1]s --config %s'?", name, quoted(args[0]))
+			return fmt.Errorf("%s queries a running gateway; did you mean 'kzfast %[1]s --config %s'?", name, quoted(args[0]))
 		case wants == "":
 			return fmt.Errorf("%s takes no argument, such as %q", name, args[0])
 		case len(args) > 0:

@@ -21,7 +21,7 @@ func TestCommandLinesThatAreNearlyRight(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ line, want string }{
-		{"member.xml", "member.xml is no command; did you mean 'kzfast -config member.xml'?"},
+		{"member.xml", "member.xml is not a command; did you mean 'kzfast -config member.xml'?"},
 		{"gateway.conf", "did you mean 'kzfast -config gateway.conf'?"},
 		{"start", "did you mean 'kzfast run'?"},
 		{"validate", "did you mean 'kzfast check FILE'?"},
@@ -32,7 +32,7 @@ func TestCommandLinesThatAreNearlyRight(t *testing.T) {
 		{"client", "kzfast: client needs URI\n"},
 		{"client ws://a ws://b", "kzfast: client takes URI, not 2 arguments\n"},
 		{"members all", "kzfast: members takes no argument, such as \"all\"\n"},
-		{"reload member.xml", "kzfast: reload asks a running gateway; did you mean 'kzfast reload --config member.xml'?\n"},
+		{"reload member.xml", "kzfast: reload queries a running gateway; did you mean 'kzfast reload --config member.xml'?\n"},
 		{"-config", "\n\nkzfast: flag needs an argument: --config\n"},
 	} {
 		cmd := exec.Command(os.Args[0], strings.Fields(c.line)...)

@@ -103,7 +103,7 @@ func TestWithChromiumBackEndRestarts(t *testing.T) {
 	chrome.Until(t, ctx, gone)
 	chrome.KeepPicture(t, ctx)
 	chrome.Until(t, ctx, "!"+gone)
-	chrome.Until(t, ctx, `document.getElementById('changes').textContent.includes('back end restarted, 0 sockets lost')`)
+	chrome.Until(t, ctx, `document.getElementById('changes').textContent.includes('backend restarted, 0 sockets lost')`)
 	chrome.Do(t, ctx, "ask on the plain socket", chromedp.Click("#bare-send"))
 	chrome.Until(t, ctx, `document.getElementById('bare-log').textContent.includes('← 1 hello')`)
 	chrome.See(t, ctx, `['sockets-open', 'restarts', 'sockets-lost', 'outage'].map((id) => document.getElementById(id).textContent).join()`, "26,1,0,none")

@@ -208,7 +208,7 @@ func (m *madeUp) Services() (list []api.Service) {
 			s.Accepts = []string{"wss://" + host + "/" + name}
 		}
 		if m.stopped[name] {
-			s.State, s.Reason = "stopped", "an operator has stopped it"
+			s.State, s.Reason = "stopped", "stopped by an operator"
 		}
 		if name == "wiki" {
 			s.Sessions.HTTP = open[name]
@@ -224,7 +224,7 @@ func (m *madeUp) Services() (list []api.Service) {
 	for i, uri := range quotes.Connects {
 		b := api.Target{URI: uri, State: "active", Sessions: (int(open["quotes"]) + i) / 2}
 		if m.drained[uri] {
-			b.State, b.Reason = "drained", "an operator has taken it out"
+			b.State, b.Reason = "drained", "drained by an operator"
 		}
 		quotes.BackEnds = append(quotes.BackEnds, b)
 	}
@@ -233,7 +233,7 @@ func (m *madeUp) Services() (list []api.Service) {
 	add("wiki", "http.proxy", api.Service{Accepts: []string{"https://" + host + "/wiki"}, Connects: []string{"http://wiki.internal/"}})
 	if m.index == 1 && !m.stopped["news"] {
 		s := &list[2]
-		s.State, s.Reason = "withdrawn", "its back end is gone"
+		s.State, s.Reason = "withdrawn", "its backend is down"
 		s.Errors, s.LastError, s.LastErrorAt = 3, "tcp://news.internal:7100: connection refused", time.Now().Add(-4*time.Minute)
 		s.BackEnds = []api.Target{{URI: "tcp://news.internal:7100", State: "down", Reason: "connection refused"}}
 	}
@@ -254,9 +254,9 @@ func (m *madeUp) Balancers() []api.BalancerURI {
 			o.mu.Lock()
 			switch {
 			case o.disabled[list[i].URI+t.URI]:
-				t.State, t.Reason = "disabled", "an operator has disabled it"
+				t.State, t.Reason = "disabled", "disabled by an operator"
 			case s.State == api.Draining:
-				t.State, t.Reason = "draining", "its member drains"
+				t.State, t.Reason = "draining", "its member is draining"
 			case s.State == api.Failed:
 				t.State, t.Reason = "ejected", "there is no connection to its member"
 			}

@@ -58,7 +58,7 @@ func seeTheDemo(t *testing.T, ctx context.Context, d *demoRun) {
 	chrome.Until(t, ctx, memberIs(name, "ejected", "failed"))
 	t.Logf("%s, which answered the page, was killed; the page showed it after %.2f s", name, time.Since(killed).Seconds())
 	chrome.Until(t, ctx, fmt.Sprintf(`document.getElementById('link').dataset.state === 'open' && %s !== %q`, answering, name))
-	d.WaitFor("has counted "+name+" out", 0, harness.DemoPatience)
+	d.WaitFor("declared "+name+" dead", 0, harness.DemoPatience)
 	d.press(t, "r")
 	chrome.Until(t, ctx, memberIs(name, "up"))
 }

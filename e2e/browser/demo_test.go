@@ -147,9 +147,9 @@ func demoKeys(t *testing.T) {
 	text := d.Text(0)
 	t.Log("\n" + text)
 	harness.InOrder(t, text, "cluster formed in", "all 20 clients connected",
-		"member-1 told to reload", "goes on after a pause of", "member-2 told to reload", "goes on after a pause of", "sockets lost 0, echoes lost 0",
-		"back end told to end", "back end started again", "sockets lost 0, echoes lost 0",
-		"member-1 killed", "has counted member-1 out", "member-1 started again", "cluster formed in",
+		"member-1 told to reload", "reloaded with a pause of", "member-2 told to reload", "reloaded with a pause of", "sockets lost 0, echoes lost 0",
+		"backend told to stop", "backend started again", "sockets lost 0, echoes lost 0",
+		"member-1 killed", "declared member-1 dead", "member-1 started again", "cluster formed in",
 		"member-2 killed", " back after", "member-2 started again", "cluster formed in",
 		"told to drain", "has drained and left", "started again", "cluster formed in", "ended; no process")
 	back := regexp.MustCompile(`(?m)^  (all \d+ back|no client was on it).* echoes lost 0,`).FindAllString(text, -1)
@@ -223,7 +223,7 @@ func demoMemberKilled(t *testing.T) {
 	if code := c.Exit(harness.DemoPatience); code != 0 {
 		t.Errorf("exit status %d, want 0", code)
 	}
-	for _, word := range []string{name + " exited unexpectedly (signal: killed)", "has counted " + name + " out", "echoes lost 0"} {
+	for _, word := range []string{name + " exited unexpectedly (signal: killed)", "declared " + name + " dead", "echoes lost 0"} {
 		d.WaitFor(word, 0, harness.DemoPatience)
 	}
 	var sum struct {

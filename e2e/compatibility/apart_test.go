@@ -20,6 +20,6 @@ func TestReleasesApart(t *testing.T) {
 		m.Start()
 	}
 	began := time.Now()
-	f.WantAlarm(f.Members[1], "member_release", "this one", first.Commit, "zero-downtime.md")
+	f.WantAlarm(f.Members[1], "member_release", "this member runs", first.Commit, "zero-downtime.md")
 	t.Logf("raised after %v", time.Since(began))
 }

@@ -90,7 +90,7 @@ func TestWithChromiumGuideToTheLetter(t *testing.T) {
 	follow(t, ctx, "WebSocket")
 	echoed(t, ctx, "by a plain WebSocket")
 	chrome.Do(t, ctx, "go back", chromedp.Navigate("http://example.com:8001/demo/"))
-	follow(t, ctx, "A client that comes back")
+	follow(t, ctx, "A client that reconnects")
 	echoed(t, ctx, "by our client")
 
 	s.Run(next("sh")) // drain

@@ -109,22 +109,22 @@ func TestBackEndAlarms(t *testing.T) {
 			c.Close()
 		}
 	}
-	m.WantAlarm(t, "back_end_down", "proxy /lost", "its host name has no address", "add the name to the DNS", m.Name+".xml:")
+	m.WantAlarm(t, "back_end_down", "proxy /lost", "its host name has no address", "add the name to DNS", m.Name+".xml:")
 
 	one.Stop()
 	visit()
-	took := m.WantAlarm(t, "back_end_down", "one of 2 back ends of service shop is down", one.Addr, "connection refused", "start it", m.Name+".xml:")
+	took := m.WantAlarm(t, "back_end_down", "one of 2 backends of service shop is down", one.Addr, "connection refused", "start it", m.Name+".xml:")
 	t.Logf("one of two back ends: alarm after %v", took)
 	if said := m.Says("services"); !strings.Contains(said, "impaired") || !strings.Contains(said, one.Addr+" is down") {
 		t.Errorf("kzfast services says\n%s", said)
 	}
 	two.Stop()
 	visit()
-	t.Logf("both back ends: told after %v", m.WantAlarm(t, "back_end_down", "2 of 2 back ends of service shop", "turned away"))
+	t.Logf("both back ends: told after %v", m.WantAlarm(t, "back_end_down", "2 of 2 backends of service shop", "rejected"))
 	if said := m.Says("services", "shop"); !strings.Contains(said, "failing") {
 		t.Errorf("kzfast services says\n%s", said)
 	}
-	if said := m.Says("doctor"); !strings.Contains(said, "2 of 2 back ends of service shop") {
+	if said := m.Says("doctor"); !strings.Contains(said, "2 of 2 backends of service shop") {
 		t.Errorf("kzfast doctor says\n%s", said)
 	}
 	one.Start()

@@ -59,27 +59,27 @@ const (
 )
 
 var patients = []patient{
-	{name: "another key", finding: "another cluster key", remedy: "same key file", prepare: makeKeys, members: []string{
+	{name: "another key", finding: "a different cluster key", remedy: "same key file", prepare: makeKeys, members: []string{
 		clusterOf(1, "<kz:key-file>one.key</kz:key-file>") + echoOf(1, ""), clusterOf(2, "<kz:key-file>two.key</kz:key-file>") + echoOf(2, "")}},
-	{name: "another cluster name", finding: "a cluster of another name", remedy: "same <name>", members: []string{
+	{name: "another cluster name", finding: "a different cluster name", remedy: "same <name>", members: []string{
 		clusterOf(1, "") + echoOf(1, ""), strings.Replace(clusterOf(2, ""), "ward", "word", 1) + echoOf(2, "")}},
 	{name: "nobody at a seed", finding: "no gateway listens at", remedy: "start the member there", members: []string{clusterOf(1, "") + echoOf(1, "")}},
-	{name: "duplicate name", finding: "have the name twin", remedy: "<kz:name> of its own", members: []string{
+	{name: "duplicate name", finding: "have the name twin", remedy: "a unique <kz:name>", members: []string{
 		clusterOf(1, "<kz:name>twin</kz:name>") + balancerElement + echoOf(1, balanceElement), clusterOf(2, "<kz:name>twin</kz:name>") + strings.Replace(balancerElement, "</type>", "</type><accept-options><ws.bind>{net}.8:8001</ws.bind></accept-options>", 1) + echoOf(2, balanceElement)}},
-	{name: "few files", finding: "may open 1000 files", remedy: "LimitNOFILE", wrap: "ulimit -n 1000;", members: []string{echoOf(1, "")}},
+	{name: "few files", finding: "limited to 1000 open files", remedy: "LimitNOFILE", wrap: "ulimit -n 1000;", members: []string{echoOf(1, "")}},
 	{name: "expired certificate", finding: "expired on", remedy: "renew it", prepare: makeExpired, members: []string{
 		`<security><keystore><type>PEM</type><file>expired.pem</file></keystore></security>` + strings.Replace(echoOf(1, ""), "ws:", "wss:", 1)}},
-	{name: "UDP blocked", finding: "by TCP and not by UDP", remedy: "for UDP too", prepare: forwardTCP, members: []string{
+	{name: "UDP blocked", finding: "over TCP but not UDP", remedy: "for UDP too", prepare: forwardTCP, members: []string{
 		strings.Replace(clusterOf(1, ""), "{net}.2", "{net}.3", 1) + echoOf(1, ""), clusterOf(2, "<kz:advertise>{net}.3:5942</kz:advertise>") + echoOf(2, "")}},
-	{name: "multicast on another interface", finding: "no other member is heard", remedy: "<kz:multicast.interface>", hosts: true, members: []string{
+	{name: "multicast on another interface", finding: "no other member announces itself", remedy: "<kz:multicast.interface>", hosts: true, members: []string{
 		fmt.Sprintf(inGroup, 1, "lo") + echoOf(1, ""), fmt.Sprintf(inGroup, 2, "eth0") + echoOf(2, "")}},
-	{name: "back end gone", finding: "the back end of service echo is down", remedy: "start it", members: []string{
+	{name: "back end gone", finding: "the backend of service echo is down", remedy: "start it", members: []string{
 		`<service><name>echo</name><accept>ws://{net}.1:8001/echo</accept><connect>tcp://{net}.1:9</connect><type>proxy</type><properties><maximum.recovery.interval>1</maximum.recovery.interval></properties></service>`}},
-	{name: "client port closed", finding: "do not get in at port 8001", remedy: "open that port", members: []string{
+	{name: "client port closed", finding: "cannot connect to port 8001", remedy: "open that port", members: []string{
 		clusterOf(1, "") + balancerElement + echoOf(1, balanceElement),
 		clusterOf(2, "") + strings.Replace(balancerElement, "</type>", "</type><accept-options><ws.bind>{net}.8:8001</ws.bind></accept-options>", 1) +
 			strings.Replace(echoOf(2, balanceElement), "</type>", "</type><accept-options><ws.bind>{net}.4:8001</ws.bind></accept-options>", 1)}},
-	{name: "unknown host", finding: "cannot be looked up", remedy: "hosts files", members: []string{
+	{name: "unknown host", finding: "does not resolve", remedy: "hosts files", members: []string{
 		`<service><name>echo</name><accept>ws://nowhere.invalid:8001/echo</accept><type>echo</type><accept-options><ws.bind>{net}.1:8001</ws.bind></accept-options></service>`}},
 	{name: "configurations differ", finding: "different configurations", remedy: "same settings", members: []string{
 		clusterOf(1, "") + echoOf(1, ""), clusterOf(2, "") + strings.Replace(echoOf(2, ""), "</type>", "</type><accept-options><ws.inactivity.timeout>1 min</ws.inactivity.timeout></accept-options>", 1)}},

@@ -39,7 +39,7 @@ func TestSecondProcessIsRefused(t *testing.T) {
 				t.Errorf("exit status %d, want %d", code, harness.ExitFailed)
 			}
 			text := s.Text(0)
-			if !strings.Contains(text, "already in use") || !strings.Contains(text, fmt.Sprintf("; \"kzfast\" (pid %d) has it", m.Cmd.Process.Pid)) || !strings.Contains(text, v.addr) {
+			if !strings.Contains(text, "already in use") || !strings.Contains(text, fmt.Sprintf("; in use by \"kzfast\" (pid %d)", m.Cmd.Process.Pid)) || !strings.Contains(text, v.addr) {
 				t.Errorf("no clear message about %s:\n%s", v.addr, text)
 			}
 			if !strings.HasSuffix(text, "Gateway failed to launch\n") || strings.Contains(text, harness.Started) {

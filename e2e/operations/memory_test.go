@@ -62,7 +62,7 @@ func TestMemberFullOfBuffersSendsClientsOn(t *testing.T) {
 func wantFull(t *testing.T, m *harness.Member, dial harness.Dialer, source string) {
 	t.Helper()
 	m.WantReady("", http.StatusServiceUnavailable)
-	m.WantAlarm(t, "memory_scarce", "takes no new clients", source)
+	m.WantAlarm(t, "memory_scarce", "accepts no new clients", source)
 	harness.Eventually(t, harness.Patience, func() bool {
 		if c, err := harness.Open(dial, m.Addr(), m.URI()); err == nil {
 			_ = c.Close()

@@ -52,7 +52,7 @@ func testBackEndIsTakenOutForItsRestart(t *testing.T) {
 	first, second := r.Members[0], r.Members[1]
 	r.SeeOneAnother()
 
-	if said := first.Command("drain", "--backend", "tcp://"+one.Addr); !strings.Contains(said, "those it has stay") {
+	if said := first.Command("drain", "--backend", "tcp://"+one.Addr); !strings.Contains(said, "its current clients stay connected") {
 		t.Errorf("drain says %q", said)
 	}
 	for _, m := range r.Members {
@@ -63,7 +63,7 @@ func testBackEndIsTakenOutForItsRestart(t *testing.T) {
 		c.Hears(t, "one")
 	}
 	second.Reload()
-	if said := first.Command("services", "chat"); strings.Count(said, "back end tcp://"+one.Addr+" is drained, 10 connections left") != 2 {
+	if said := first.Command("services", "chat"); strings.Count(said, "backend tcp://"+one.Addr+" is drained, 10 connections left") != 2 {
 		t.Errorf("after a reload, services says\n%s", said)
 	}
 	enter(second, "two")

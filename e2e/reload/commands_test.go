@@ -66,7 +66,7 @@ func TestReloadAfterSIGTERMIsRefused(t *testing.T) {
 	from := m.Mark()
 	m.Signal(syscall.SIGTERM)
 	m.WaitFor("quiesce begun", from, harness.Patience)
-	if out, err := m.Try("reload"); err == nil || !strings.Contains(out, "the gateway is being stopped") {
+	if out, err := m.Try("reload"); err == nil || !strings.Contains(out, "the gateway is shutting down") {
 		t.Errorf("%v: %s", err, out)
 	}
 	m.Kill()

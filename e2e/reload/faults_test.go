@@ -116,7 +116,7 @@ func TestReloadFaults(t *testing.T) {
 			_ = os.Remove(p.path("kzfast"))
 			return os.WriteFile(p.path("kzfast"), []byte("\x7fELF"), 0o700)
 		}, "exec format error"},
-		{"another program", func() error { p.install("kzfast", "exit 0"); return nil }, "is no kzfast"},
+		{"another program", func() error { p.install("kzfast", "exit 0"); return nil }, "is not a kzfast binary"},
 		{"program that crashes", func() error { p.install("kzfast", "kill -SEGV $$"); return nil }, "segmentation fault"},
 		{"earlier release", func() error { p.install("kzfast", "echo unknown flag >&2; exit 2"); return nil }, "unknown flag"},
 		{"program that goes after its check", func() error {
@@ -273,7 +273,7 @@ esac`)
 		return err == nil && strings.HasPrefix(string(text), "\x7fELF")
 	}, "the old program is not in place again")
 	p.Start() // as a service manager does
-	if out := <-said; !strings.Contains(out, "the process has ended") || !strings.Contains(out, "runs again, in a new process") || !strings.HasSuffix(out, "exit status 1") {
+	if out := <-said; !strings.Contains(out, "the process has exited") || !strings.Contains(out, "is running again, in a new process") || !strings.HasSuffix(out, "exit status 1") {
 		t.Error(out)
 	}
 	p.crowd.Settle(harness.Patience, "visitors after the restart")

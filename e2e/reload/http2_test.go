@@ -107,7 +107,7 @@ func TestShutdownEndsTheWaitOfAnUpgrade(t *testing.T) {
 	beginUpgrade(s.Member)
 	s.WaitFor("upgrade waits for requests", at, harness.Patience)
 	s.Signal(syscall.SIGTERM)
-	s.WaitFor("the gateway is being stopped", at, harness.Patience)
+	s.WaitFor("the gateway is shutting down", at, harness.Patience)
 	s.app.release()
 	if got, err := io.ReadAll(rows); err != nil || string(got) != firstRow+lastRow {
 		t.Errorf("the response is %q, %v", got, err)

@@ -79,7 +79,7 @@ func testReloadUnderOperators(t *testing.T) {
 			c.Close()
 		}
 		return err != nil
-	}, "the member does not drain")
+	}, "the member is not draining")
 	browser.Request("GET events", &events)
 	known := len(events.Items)
 	socket.Request("GET cluster", &before)

@@ -27,7 +27,7 @@ func TestUpgradeThatLoses(t *testing.T) {
 	for _, want := range []string{"no connection to members that are alive: member-2, member-3", " missing"} {
 		f.SeeOneAnother()
 		out, err := exec.Command(harness.Kzfast(t), "upgrade", next, "--watch", "10s", "--config", filepath.Join(f.Dir, m.Name+".xml")).CombinedOutput()
-		if err == nil || !strings.Contains(string(out), want) || !strings.Contains(string(out), "runs again") {
+		if err == nil || !strings.Contains(string(out), want) || !strings.Contains(string(out), "is running again") {
 			t.Errorf("no failure for %q: %v\n%s", want, err, out)
 		}
 		if string(harness.ReadFile(t, m.Program)) != string(before) {

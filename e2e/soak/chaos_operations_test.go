@@ -121,7 +121,7 @@ func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) {
 		switch status := cmd.ProcessState.ExitCode(); {
 		case ctx.Err() != nil:
 			c.failf("%s: kzfast %v hangs: %s", e.target, args, out)
-		case strings.Contains(string(out), "a reload is under way"): // the last steps of one by SIGHUP, behind its log line
+		case strings.Contains(string(out), "a reload is in progress"): // the last steps of one by SIGHUP, behind its log line
 			continue
 		case status != wantStatus:
 			c.failUnlessStopped(e, "kzfast %v: exit status %d, want %d: %s", args, status, wantStatus, out)

@@ -48,8 +48,8 @@ func (s *Server) ServeMembers(l net.Listener) error {
 				o.Role = api.Viewer
 				if !slices.Contains(open, r.URL.Path) {
 					api.Refuse(rw, &api.Problem{
-						Status: http.StatusForbidden, Title: "the cluster has no key, so members do not trust one another with this",
-						Detail: "make one with kzfast keys --make FILE and name it in <kz:key-file> on every member, or run kzfast commandcenter on this member's machine",
+						Status: http.StatusForbidden, Title: "the cluster has no key, so members do not accept this request from each other",
+						Detail: "generate one with kzfast keys --make FILE and set it as <kz:key-file> on every member, or run kzfast commandcenter on this member's machine",
 					})
 					return
 				}

@@ -149,12 +149,12 @@ func (s *others) askOne(ctx context.Context, member string, q question, answer a
 	case err != nil:
 		return silence(err)
 	case len(text) > maxAnswerBytes || bytes.Count(text, []byte{','}) > maxAnswerValues:
-		return errors.New("its answer is too long")
+		return errors.New("its response is too long")
 	case resp.StatusCode >= 300:
 		return problemIn(resp.StatusCode, text)
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		return fmt.Errorf("its answer makes no sense; does it run another version? %w", err)
+		return fmt.Errorf("its response is invalid; does it run another version? %w", err)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func problemIn(status int, text []byte) error {
 		if status == http.StatusNotFound {
 			return &api.Problem{Status: http.StatusBadGateway, Title: "its release cannot do this: upgrade it first"}
 		}
-		return &api.Problem{Status: http.StatusBadGateway, Title: fmt.Sprintf("it answered with status %d", status)}
+		return &api.Problem{Status: http.StatusBadGateway, Title: fmt.Sprintf("it responded with status %d", status)}
 	}
 	p.Status = status
 	return &p
@@ -184,7 +184,7 @@ func problemIn(status int, text []byte) error {
 // silence says in an operator's words why there is no answer.
 func silence(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no answer within %v", answerTime)
+		return fmt.Errorf("no response within %v", answerTime)
 	}
 	return err
 }

@@ -33,9 +33,9 @@ func (s steering) drainBackEnd(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	what, then := "drain back end "+req.BackEnd, "those it has stay"
+	what, then := "drain back end "+req.BackEnd, "its current clients stay connected"
 	if deadline > 0 {
-		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("those it has connect again within %v", deadline)
+		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
 	}
 	return s.changeOn(r, self, others, req, what, func() (api.Done, error) {
 		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, BackEnd: req.BackEnd}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
@@ -92,9 +92,9 @@ func (s steering) usersOf(r *http.Request, uri, service string) (self bool, othe
 	if found {
 		return self, users, nil
 	}
-	p := &api.Problem{Status: http.StatusNotFound, Title: "no service has the back end " + uri, Detail: "no service has any"}
+	p := &api.Problem{Status: http.StatusNotFound, Title: "no service has the backend " + uri, Detail: "no service has a backend"}
 	if service != "" {
-		p.Title = "service " + service + " has no back end " + uri
+		p.Title = "service " + service + " has no backend " + uri
 	}
 	if len(known) > 0 {
 		slices.Sort(known)

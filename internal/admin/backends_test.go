@@ -47,10 +47,10 @@ func TestBackEndIsDrainedByItsUsers(t *testing.T) {
 			}
 		}
 		for request, want := range map[string]string{
-			`POST backends/drain {"backEnd":"ws://d:80/"}`:                      "no service has the back end ws://d:80/: there are ws://b:80/ of chat, ws://c:80/ of chat, ws://localhost:90/ of chat",
-			`POST backends/drain {"backEnd":"ws://b:80/","service":"news"}`:     "service news has no back end ws://b:80/: there are",
+			`POST backends/drain {"backEnd":"ws://d:80/"}`:                      "no service has the backend ws://d:80/: there are ws://b:80/ of chat, ws://c:80/ of chat, ws://localhost:90/ of chat",
+			`POST backends/drain {"backEnd":"ws://b:80/","service":"news"}`:     "service news has no backend ws://b:80/: there are",
 			`POST backends/undrain?member=member-3 {"backEnd":"ws://c:80/"}`:    "there are ws://b:80/ of chat",
-			`POST backends/drain {"backEnd":"ws://b:80/","deadline":"at noon"}`: "deadline is a duration",
+			`POST backends/drain {"backEnd":"ws://b:80/","deadline":"at noon"}`: "deadline must be a duration",
 		} {
 			var p api.Problem
 			if g.ask(request, &p); !strings.Contains(p.Error(), want) {

@@ -22,7 +22,7 @@ func (s balancers) targets(r *http.Request) (any, error) {
 		b.Targets = slices.Clone(b.Targets)
 		for i := range b.Targets {
 			if t := &b.Targets[i]; known != nil && !known[[3]string{b.URI, t.URI, t.Member}] {
-				t.State, t.Reason = "refused", "it is told by a member that has no key of the cluster, and this one does not take it"
+				t.State, t.Reason = "refused", "it is advertised by a member without the cluster key, and this member refuses it"
 			}
 		}
 		i := slices.IndexFunc(all, func(known api.BalancerURI) bool { return known.URI == b.URI })
@@ -68,12 +68,12 @@ func (s balancers) explain(r *http.Request) (any, error) {
 	var err error
 	if client := r.FormValue("client"); client != "" {
 		if q.Client, err = netip.ParseAddr(client); err != nil {
-			return nil, &api.Problem{Status: http.StatusBadRequest, Title: "client is an address, such as 10.1.2.3"}
+			return nil, &api.Problem{Status: http.StatusBadRequest, Title: "client must be an IP address, such as 10.1.2.3"}
 		}
 	}
 	if secure := r.FormValue("secure"); secure != "" {
 		if q.Secure, err = strconv.ParseBool(secure); err != nil {
-			return nil, &api.Problem{Status: http.StatusBadRequest, Title: "secure is true or false"}
+			return nil, &api.Problem{Status: http.StatusBadRequest, Title: "secure must be true or false"}
 		}
 	}
 	self, others, err := s.scope(r, "self")

@@ -63,7 +63,7 @@ func (a reply[T]) problem() error {
 	if a.err == nil || errors.As(a.err, &p) {
 		return a.err
 	}
-	return &api.Problem{Status: http.StatusBadGateway, Title: "member " + a.member + " did not answer", Detail: a.err.Error()}
+	return &api.Problem{Status: http.StatusBadGateway, Title: "member " + a.member + " did not respond", Detail: a.err.Error()}
 }
 
 // duration reads a parameter; "" is 0.
@@ -72,7 +72,7 @@ func duration(name, text string) (d time.Duration, err error) {
 		d, err = time.ParseDuration(text)
 	}
 	if err != nil || d < 0 {
-		return 0, &api.Problem{Status: http.StatusBadRequest, Title: name + " is a duration, such as 5m"}
+		return 0, &api.Problem{Status: http.StatusBadRequest, Title: name + " must be a duration, such as 5m"}
 	}
 	return d, nil
 }

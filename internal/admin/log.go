@@ -31,7 +31,7 @@ const (
 	maxFollowers = 64 // each costs whoever logs, event loops among them
 )
 
-var errNoLog = &api.Problem{Status: http.StatusNotFound, Title: "this gateway keeps no log for operators"}
+var errNoLog = &api.Problem{Status: http.StatusNotFound, Title: "this gateway keeps no log buffer"}
 
 // logs has the endpoints for the log.
 type logs struct {
@@ -58,7 +58,7 @@ func (s *logs) lines(r *http.Request) (any, error) {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		defer s.followers.Add(-1)
 		if s.followers.Add(1) > maxFollowers {
-			api.Refuse(rw, &api.Problem{Status: http.StatusServiceUnavailable, Title: "too many follow the log", Detail: "end kzfast logs --follow where nobody looks"})
+			api.Refuse(rw, &api.Problem{Status: http.StatusServiceUnavailable, Title: "too many clients are following the log", Detail: "stop unused 'kzfast logs --follow' commands"})
 			return
 		}
 		last, next, stop := s.o.Log.Tail(lines)
@@ -151,7 +151,7 @@ func (s *others) elsewhere(r *http.Request) (http.Handler, error) {
 	s.speaker(r.Context()).Introduce(q.Header)
 	answer, err := s.transport.RoundTrip(q)
 	if err != nil {
-		return nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + others[0].ID + " did not answer", Detail: silence(err).Error()}
+		return nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + others[0].ID + " did not respond", Detail: silence(err).Error()}
 	}
 	if answer.StatusCode != http.StatusOK {
 		defer answer.Body.Close()

@@ -69,7 +69,7 @@ func TestChangesAreInTheJournal(t *testing.T) {
 
 func TestProbes(t *testing.T) {
 	f := single(t, func(*Options) {})
-	bad := single(t, func(o *Options) { o.Condition = condition{errors.New("the member drains")} })
+	bad := single(t, func(o *Options) { o.Condition = condition{errors.New("the member is draining")} })
 	probe := func(f *fake, path string) *httptest.ResponseRecorder {
 		rec := httptest.NewRecorder()
 		f.server.probes(false).ServeHTTP(rec, httptest.NewRequest("GET", path, nil))
@@ -82,7 +82,7 @@ func TestProbes(t *testing.T) {
 	wants(t, "metrics that are off", probe(f, "/metrics"), http.StatusNotFound)
 	wants(t, "the API", probe(f, "/api/v1/cluster"), http.StatusNotFound)
 	rec := probe(bad, "/ready")
-	if wants(t, "not ready", rec, http.StatusServiceUnavailable); !strings.Contains(rec.Body.String(), "drains") {
+	if wants(t, "not ready", rec, http.StatusServiceUnavailable); !strings.Contains(rec.Body.String(), "is draining") {
 		t.Errorf("without a reason: %s", rec.Body)
 	}
 	if strings.Contains(probe(f, "/ready?verbose").Body.String(), f.self.ID) {

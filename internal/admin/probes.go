@@ -68,7 +68,7 @@ func (s *Server) meets(require string) error {
 	count, ok := strings.CutPrefix(require, "cluster:")
 	want, err := strconv.Atoi(count)
 	if !ok || err != nil {
-		return fmt.Errorf("require=%s is not understood; write cluster:2 or tunnels", record.Excerpt(require))
+		return fmt.Errorf("require=%s is invalid; use cluster:2 or tunnels", record.Excerpt(require))
 	}
 	up := 0
 	for _, m := range append(s.o.Members.Others(), s.o.Members.Self()) {
@@ -77,7 +77,7 @@ func (s *Server) meets(require string) error {
 		}
 	}
 	if up < want {
-		return fmt.Errorf("%d of %d members take clients", up, want)
+		return fmt.Errorf("%d of %d members accept clients", up, want)
 	}
 	return nil
 }

@@ -136,7 +136,7 @@ func (s *others) askPulse(member string, n *neighbour, q question) {
 		s.hearLogouts(told.Logouts)
 	}
 	if err == nil && record.Long(told.Member) {
-		err = errors.New("it says too much of itself")
+		err = errors.New("its status is too large")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,9 +168,9 @@ func (n *neighbour) describe(m *api.Member) {
 	case n.err != nil:
 		m.Silent = n.err.Error()
 	case n.at.IsZero():
-		m.Silent = "it has not answered yet"
+		m.Silent = "it has not responded yet"
 	case time.Since(n.at) > staleTime && n.asking != nil:
-		m.Silent = "no answer for " + time.Since(n.at).Round(time.Second).String()
+		m.Silent = "no response for " + time.Since(n.at).Round(time.Second).String()
 	default:
 		m.Process, m.Figures = n.told.Member.Process, n.told.Member.Figures
 		m.Sessions, m.MeetingPlaces = n.told.Member.Sessions, n.told.Member.MeetingPlaces

@@ -73,7 +73,7 @@ func TestReference(t *testing.T) {
 func furnish(g *rig) {
 	balancers := []api.BalancerURI{{URI: "ws://example.com:8000/echo", Policy: "random", Affinity: "cookie", Targets: []api.Target{
 		{URI: "ws://10.0.0.1:8001/echo", Member: "tcp://10.0.0.1:5942", State: "active", Sessions: 2, Sent: 40},
-		{URI: "ws://10.0.0.2:8001/echo", Member: "tcp://10.0.0.2:5942", State: "disabled", Reason: "an operator has disabled it", Sent: 2},
+		{URI: "ws://10.0.0.2:8001/echo", Member: "tcp://10.0.0.2:5942", State: "disabled", Reason: "disabled by an operator", Sent: 2},
 	}}}
 	for i, f := range g.members {
 		b := &book{lines: "INFO  Started server successfully\n", level: "info"}

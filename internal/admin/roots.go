@@ -44,11 +44,11 @@ const maxProfileSeconds = 60
 
 func (s *Server) profile(r *http.Request) (any, error) {
 	if !s.current.Load().Profiles {
-		return nil, &api.Problem{Status: http.StatusNotFound, Title: "profiles are off", Detail: "switch them on with <kz:admin.pprof>enabled</kz:admin.pprof>"}
+		return nil, &api.Problem{Status: http.StatusNotFound, Title: "profiling is disabled", Detail: "enable it with <kz:admin.pprof>enabled</kz:admin.pprof>"}
 	}
 	if text := r.FormValue("seconds"); text != "" {
 		if n, err := strconv.Atoi(text); err != nil || n < 1 || n > maxProfileSeconds {
-			return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("seconds is a number up to %d", maxProfileSeconds)}
+			return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("seconds must be a number up to %d", maxProfileSeconds)}
 		}
 	}
 	switch r.URL.Path {

@@ -97,7 +97,7 @@ func (s sessions) closeMany(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if len(c.Filter) == 0 && len(c.IDs) == 0 && c.Max < 1 && !c.DryRun {
-		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "this would close every session", Detail: "name a filter, ids, or the largest number to close as max"}
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "this would close every session", Detail: "give a filter, IDs, or a limit in max"}
 	}
 	return s.closeAll(r, c)
 }
@@ -109,7 +109,7 @@ func (s sessions) closeUser(r *http.Request) (any, error) {
 func (s sessions) closeOne(r *http.Request) (any, error) {
 	id, err := strconv.ParseUint(r.PathValue("id"), 10, 32)
 	if err != nil {
-		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "the id of a session is a number"}
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "a session ID must be a number"}
 	}
 	self, others, err := s.find(r, r.PathValue("member"))
 	if err != nil {
@@ -118,7 +118,7 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 	return s.changeOn(r, self, others, nil, fmt.Sprintf("close session %d", id), func() (api.Done, error) {
 		n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)})
 		if err == nil && n == 0 {
-			err = &api.Problem{Status: http.StatusNotFound, Title: "there is no such session any more"}
+			err = &api.Problem{Status: http.StatusNotFound, Title: "the session no longer exists"}
 		}
 		return closed(n, false), err
 	})

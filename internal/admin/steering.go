@@ -23,7 +23,7 @@ func (s steering) drain(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	what, then := "drain", "those it has move if they can"
+	what, then := "drain", "its current clients move if they can"
 	if deadline > 0 {
 		what, then = fmt.Sprintf("drain within %v", deadline), fmt.Sprintf("its sessions are closed after %v", deadline)
 	}
@@ -35,7 +35,7 @@ func (s steering) undrain(r *http.Request) (any, error) {
 }
 
 func (s steering) shutdown(r *http.Request) (any, error) {
-	return s.steer(r, nil, "shut down", "the member drains and stops", func() error { s.o.Steering.Quit(); return nil })
+	return s.steer(r, nil, "shut down", "the member is draining and will stop", func() error { s.o.Steering.Quit(); return nil })
 }
 
 // steer changes the member that the path names.
@@ -58,7 +58,7 @@ func (s steering) forget(r *http.Request) (any, error) {
 		switch {
 		case !m.Is(r.PathValue("id")):
 		case m.Alive():
-			return nil, &api.Problem{Status: http.StatusConflict, Title: "member " + m.Title() + " runs: only one that has failed or left can be forgotten"}
+			return nil, &api.Problem{Status: http.StatusConflict, Title: "member " + m.Title() + " is running: only a member that has failed or left can be forgotten"}
 		default:
 			id = m.ID
 		}
@@ -157,6 +157,6 @@ func (s steering) undrainSelf(r *http.Request) (any, error) {
 func (s steering) quit(r *http.Request) (any, error) {
 	return s.change(r, "quit", func() (api.Done, error) {
 		s.o.Steering.Quit()
-		return api.Done{Text: "the member drains and stops"}, nil
+		return api.Done{Text: "the member is draining and will stop"}, nil
 	})
 }

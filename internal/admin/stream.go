@@ -19,7 +19,7 @@ func (s *Server) stream(r *http.Request) (any, error) {
 	}
 	reader := s.news.Subscribe(r.Header.Get("Last-Event-ID"), overview)
 	if reader == nil {
-		return nil, &api.Problem{Status: http.StatusServiceUnavailable, Title: "too many streams are open", Detail: "close pages that nobody looks at"}
+		return nil, &api.Problem{Status: http.StatusServiceUnavailable, Title: "too many streams are open", Detail: "close unused Command Center tabs"}
 	}
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		defer s.news.Unsubscribe(reader)

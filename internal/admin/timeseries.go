@@ -21,7 +21,7 @@ func (s *Server) timeseries(r *http.Request) (list []api.Series, err error) {
 	n, err := strconv.Atoi(seconds)
 	reach := time.Duration(n) * time.Second
 	if err != nil || !slices.Contains(record.Reaches(), reach) {
-		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "range is 300, 3600 or 86400"}
+		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "range must be 300, 3600 or 86400"}
 	}
 	known := record.FigureNames()
 	for _, name := range strings.Split(r.FormValue("figure"), ",") {

@@ -22,7 +22,7 @@ func (s *Server) tunnels(*http.Request) ([]api.Tunnel, error) { return s.o.Tunne
 func (s *Server) hasTunnels() error {
 	for _, t := range s.o.Tunnels.Tunnels() {
 		if t.Lacks() {
-			return errors.New("a name has no tunnel; 'kzfast tunnels' says which")
+			return errors.New("a name has no tunnel; see 'kzfast tunnels'")
 		}
 	}
 	return nil

@@ -38,9 +38,9 @@ func (s *others) find(r *http.Request, which string) (self bool, other []api.Mem
 		switch {
 		case !m.Is(which):
 		case m.Paused:
-			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " cannot be asked: it is paused"}
+			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " is unreachable: it is paused"}
 		case !m.Alive():
-			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " cannot be asked: it has " + string(m.State)}
+			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " is unreachable: it has " + string(m.State)}
 		default:
 			return false, []api.Member{m}, nil
 		}

@@ -175,7 +175,7 @@ func (j *JWT) fetch(ctx context.Context, from string) (*keySet, error) {
 	}
 	if json.Unmarshal(text, &discovery) == nil && discovery.Keys == nil && discovery.At != "" {
 		if strings.HasPrefix(from, "https:") && !strings.HasPrefix(discovery.At, "https:") {
-			return nil, fmt.Errorf("%s says that the keys are at %s, which anybody on the way could change", from, discovery.At)
+			return nil, fmt.Errorf("%s points to keys at %s, where they could be tampered with in transit", from, discovery.At)
 		}
 		if text, err = j.get(ctx, discovery.At); err != nil {
 			return nil, err
@@ -204,7 +204,7 @@ func (j *JWT) get(ctx context.Context, from string) ([]byte, error) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", from, res.Status)
+		return nil, fmt.Errorf("%s returned %s", from, res.Status)
 	}
 	return io.ReadAll(io.LimitReader(res.Body, maxKeys))
 }

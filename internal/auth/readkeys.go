@@ -35,7 +35,7 @@ func readKeys(text []byte) (*keySet, error) {
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
-		return nil, fmt.Errorf("what comes is no key set: %w", err)
+		return nil, fmt.Errorf("the response is not a key set: %w", err)
 	}
 	s := &keySet{known: make(map[tokenHash]map[string]any)}
 	list, err := keysIn(fields)
@@ -54,7 +54,7 @@ func readKeys(text []byte) (*keySet, error) {
 	case len(list) == 0:
 		return nil, errors.New("the key set is empty")
 	case len(s.verifiers) == 0:
-		return nil, fmt.Errorf("no key of the set is for signatures that are known here: %s", s.skipReasons())
+		return nil, fmt.Errorf("the key set has no supported signing key: %s", s.skipReasons())
 	}
 	return s, nil
 }
@@ -73,7 +73,7 @@ func (s *keySet) skipReasons() string {
 func keysIn(fields map[string]json.RawMessage) (list []json.RawMessage, err error) {
 	if keys, ok := fields["keys"]; ok {
 		if err := json.Unmarshal(keys, &list); err != nil {
-			return nil, fmt.Errorf("the keys of the set are no list: %w", err)
+			return nil, fmt.Errorf("the keys of the set are not a list: %w", err)
 		}
 		return list, nil
 	}
@@ -91,7 +91,7 @@ func keysIn(fields map[string]json.RawMessage) (list []json.RawMessage, err erro
 		}
 	}
 	if len(list) == 0 {
-		return nil, errors.New("what comes is no key set: it has no keys")
+		return nil, errors.New("the response is not a key set: it has no keys")
 	}
 	return list, nil
 }
@@ -115,7 +115,7 @@ func newVerifier(text []byte) (v verifier, err error) {
 		v.algs = slices.DeleteFunc(v.algs, func(a string) bool { return a != k.Alg })
 	}
 	if len(v.algs) == 0 {
-		return v, fmt.Errorf("its algorithm %q is not known here", cmp.Or(k.Alg, k.Crv, k.Type))
+		return v, fmt.Errorf("its algorithm %q is not supported", cmp.Or(k.Alg, k.Crv, k.Type))
 	}
 	return v, nil
 }
@@ -126,7 +126,7 @@ func (k *publicKey) parse() (key any, err error) {
 	case "RSA", "EC", "OKP", "oct":
 	case "":
 	default:
-		return nil, fmt.Errorf("its type %q is not known here", k.Type)
+		return nil, fmt.Errorf("its type %q is not supported", k.Type)
 	}
 	var chain [][]byte // base64 in the set (RFC 7517 §4.7)
 	if k.N+k.X+k.K == "" && json.Unmarshal(k.X5C, &chain) == nil && len(chain) > 0 {

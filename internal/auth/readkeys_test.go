@@ -110,14 +110,14 @@ func TestSkippedKeysAreSaid(t *testing.T) {
 		m.got, m.asked = m.got.Add(-keysAge), m.asked.Add(-keysAge)
 	}
 	text := said.String()
-	if n := strings.Count(text, "\n"); n != 1 || !strings.Contains(text, "skipped=2") || !strings.Contains(text, `key pq: its type \"AKP\" is not known here; key 2: it is for \"enc\"`) {
+	if n := strings.Count(text, "\n"); n != 1 || !strings.Contains(text, "skipped=2") || !strings.Contains(text, `key pq: its type \"AKP\" is not supported; key 2: it is for \"enc\"`) {
 		t.Errorf("%d lines: %s", n, text)
 	}
 	for document, want := range map[string]string{
-		`{"keys":[{"kty":"AKP","kid":"pq"}]}`: `key pq: its type "AKP" is not known here`,
+		`{"keys":[{"kty":"AKP","kid":"pq"}]}`: `key pq: its type "AKP" is not supported`,
 		`{"keys":[]}`:                         "the key set is empty",
 		`{"error":"no such tenant"}`:          "no keys",
-		`<!DOCTYPE html>`:                     "no key set",
+		`<!DOCTYPE html>`:                     "not a key set",
 	} {
 		b := []byte(document)
 		i.set.Store(&b)

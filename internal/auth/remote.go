@@ -35,14 +35,14 @@ func (m *Remote) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
 		return nil, ErrRefused
 	case res.StatusCode/100 != 2:
-		return nil, fmt.Errorf("%s answers %s", m.URL, res.Status)
+		return nil, fmt.Errorf("%s returned %s", m.URL, res.Status)
 	}
 	user := res.Header.Get("Remote-User")
 	if user == "" {
 		user = c.Name
 	}
 	if user == "" {
-		return nil, fmt.Errorf("%s answers without Remote-User", m.URL)
+		return nil, fmt.Errorf("%s responded without Remote-User", m.URL)
 	}
 	principals := []string{user}
 	for _, line := range res.Header.Values("Remote-Groups") {

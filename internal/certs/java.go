@@ -235,7 +235,7 @@ func openJavaKey(sealed []byte, password string) ([]byte, error) {
 	case info.Algorithm.Algorithm.Equal(sealedByJCEKS):
 		return openJCEKS(info.Data, info.Algorithm.Parameters.FullBytes, password)
 	}
-	return nil, errors.New("a key is encrypted in a way that is not known here; convert the store to PKCS12 with keytool -importkeystore")
+	return nil, errors.New("a key is encrypted with an unsupported algorithm; convert the store to PKCS12 with keytool -importkeystore")
 }
 
 // openJKS undoes the cipher of JKS: salt (20), key XOR a chain of digests,

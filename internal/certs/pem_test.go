@@ -128,7 +128,7 @@ func TestUnusedParts(t *testing.T) {
 	put(t, file, []byte(crl+good+odd))
 	log := new(lines)
 	s := open(t, Options{File: file, Log: slog.New(slog.NewTextHandler(log, nil))})
-	for i, want := range []string{file + ":1: a X509 CRL is of no use here", fmt.Sprintf("%s:%d: a certificate is of a kind that cannot be used", file, strings.Count(crl+good, "\n")+1)} {
+	for i, want := range []string{file + ":1: a X509 CRL is not used here", fmt.Sprintf("%s:%d: a certificate is of a kind that cannot be used", file, strings.Count(crl+good, "\n")+1)} {
 		if got := s.Unused(); len(got) != 2 || !strings.HasPrefix(got[i], want) || !strings.Contains(log.text, want) {
 			t.Errorf("%q, want %q; log:\n%s", got, want, log.text)
 		}

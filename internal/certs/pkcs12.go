@@ -12,7 +12,7 @@ import (
 // readPKCS12 tries the library's three decoders: any number of RSA and ECDSA keys, one key of any type, Java trust stores.
 func (c *contents) readPKCS12(data []byte, password string) error {
 	if !hasBoundedMAC(data, maxRounds) {
-		return errors.New("the PKCS12 store is damaged or not protected by a password; make it anew with one, or use PEM")
+		return errors.New("the PKCS12 store is damaged or not protected by a password; export it again with a password, or use PEM")
 	}
 	//lint:ignore SA1019 DecodeChain supports only one key, and this package handles the quirks of these blocks
 	found, err := pkcs12.ToPEM(data, password)

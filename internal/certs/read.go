@@ -20,12 +20,12 @@ var (
 	errOpenSSH     = errors.New("its private key is in the format of OpenSSH; turn it into PEM with ssh-keygen -p -m PEM -f FILE")
 	errNothing     = errors.New("it holds no certificate; copy it again, from -----BEGIN CERTIFICATE----- on")
 	errNoKey       = errors.New("it has no private key; add the key of the certificate")
-	errKeyless     = errors.New("it holds no private key; name the file with the key of the certificate")
+	errKeyless     = errors.New("it holds no private key; name the certificate's key file")
 	errLoneKey     = errors.New("it has a private key without a certificate for it; add the certificate")
-	errOtherKey    = errors.New("its private key does not belong to the certificate; take the two files that were made together")
-	errPassword    = errors.New("the password is wrong; the first line of <password-file> must be that of the store")
+	errOtherKey    = errors.New("its private key does not match the certificate; use the key that was generated with it")
+	errPassword    = errors.New("the password is wrong; the first line of <password-file> must be the store's password")
 	errNoPassword  = errors.New("the store needs a password; name a <password-file>")
-	errKeyPassword = errors.New("a key has another password than the store; make them equal with keytool -keypasswd")
+	errKeyPassword = errors.New("a key's password differs from the store's; make them equal with keytool -keypasswd")
 )
 
 // A part of a file cannot be used, and that is an error or is said.
@@ -149,7 +149,7 @@ func (c *contents) take(all []block) error {
 			}
 		case b.kind == "EC PARAMETERS", b.kind == "DH PARAMETERS": // keys name their curve, and handshakes need none
 		default:
-			c.skip(b.at, "a %s is of no use here", b.kind)
+			c.skip(b.at, "a %s is not used here", b.kind)
 		}
 	}
 	if err := c.match(keys); err != nil || len(c.trusted) > 0 {
@@ -307,7 +307,7 @@ func (c *contents) addPair(der []byte, chain []*x509.Certificate) error {
 		return err
 	}
 	if !same(key, chain[0]) {
-		return fmt.Errorf("the private key of %q does not belong to its certificate", name(chain[0]))
+		return fmt.Errorf("the private key of %q does not match its certificate", name(chain[0]))
 	}
 	c.pairs = append(c.pairs, pair{key, chain[0]})
 	c.links = append(c.links, chain...)

@@ -71,7 +71,7 @@ func (v Verdict) Authority() string {
 func (v Verdict) For(host string) string {
 	what := "the certificate for " + host
 	if by := v.Authority(); by != "" {
-		what = fmt.Sprintf("%s comes with that of its authority %q, which", what, by)
+		what = fmt.Sprintf("%s chains to the certificate of its authority %q, which", what, by)
 	}
 	switch v.State {
 	case Expired:

@@ -133,7 +133,7 @@ func TestVerdict(t *testing.T) {
 		{[2]time.Duration{-day, 90 * day}, [2]time.Duration{-day, 900 * day}, true, ""},
 		{[2]time.Duration{-9 * day, -day}, [2]time.Duration{-day, 900 * day}, false, "the certificate for gw.example.com expired on "},
 		{[2]time.Duration{day, 90 * day}, [2]time.Duration{-day, 900 * day}, false, "the certificate for gw.example.com is not valid before "},
-		{[2]time.Duration{-day, 90 * day}, [2]time.Duration{-900 * day, -day}, false, `comes with that of its authority "between", which expired on `},
+		{[2]time.Duration{-day, 90 * day}, [2]time.Duration{-900 * day, -day}, false, `chains to the certificate of its authority "between", which expired on `},
 		{[2]time.Duration{-day, 90 * day}, [2]time.Duration{day, 900 * day}, false, `"between", which is not valid before `},
 		{[2]time.Duration{-80 * day, 10 * day}, [2]time.Duration{-900 * day, 5 * day}, true, `"between", which expires on `},
 	} {

@@ -57,7 +57,7 @@ func (s *show) drain(arg byte) {
 		}
 	}
 	if m == nil {
-		s.screen.say("no running member to drain; r restarts the dead")
+		s.screen.say("no running member to drain; r restarts dead members")
 		return
 	}
 	m.drain()
@@ -67,7 +67,7 @@ func (s *show) drain(arg byte) {
 
 func (s *show) nobody() string {
 	if len(s.alive()) == 0 {
-		return "; nobody is left to take them: r restarts the dead"
+		return "; no member is left to serve them: r restarts dead members"
 	}
 	return ""
 }

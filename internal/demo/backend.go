@@ -37,7 +37,7 @@ func (s *show) restartBackEnd() {
 	}
 	s.beginRestart()
 	b.drain()
-	s.screen.say("back end told to end (SIGTERM, pid %d): it answers %s", b.pid(), plural(s.connected(), "client"))
+	s.screen.say("backend told to stop (SIGTERM, pid %d): it serves %s", b.pid(), plural(s.connected(), "client"))
 }
 
 func (s *show) beginRestart() {
@@ -63,13 +63,13 @@ func (s *show) backEndExited(err error) {
 		s.screen.say("  backend exited; restarting it in %v", restartDelay)
 		return
 	case s.crowd.cancel == nil:
-		s.fault = fmt.Errorf("the back end could not start (%s):\n%s", ending(err), indent(b.tail))
+		s.fault = fmt.Errorf("the backend could not start (%s):\n%s", ending(err), indent(b.tail))
 		return
 	case b.restart == nil:
 		s.beginRestart()
 	}
 	b.restart.crashed = err != nil
-	s.screen.say("back end exited unexpectedly (%s); restarting it in %v", ending(err), restartDelay)
+	s.screen.say("backend exited unexpectedly (%s); restarting it in %v", ending(err), restartDelay)
 	if len(b.tail) > 0 {
 		s.screen.say("%s", indent(b.tail))
 	}
@@ -86,7 +86,7 @@ func (s *show) followBackEnd() error {
 			return err
 		}
 		r.echoes = s.crowd.echoes.Load()
-		s.screen.say("  back end started again, pid %d", b.pid())
+		s.screen.say("  backend started again, pid %d", b.pid())
 	case b.alive() && (s.echoedSince(r.echoes) || len(s.alive()) == 0):
 		b.restart = nil
 		if r.crashed {

@@ -130,7 +130,7 @@ func (s *show) open(ctx context.Context) error {
 	}
 	s.screen.say("")
 	s.screen.say("  Demo page       %s", s.screen.strong(first.PageURI()))
-	s.screen.say("  Command Center  %s   lets you in", s.screen.strong(s.center.uri))
+	s.screen.say("  Command Center  %s   logs you in", s.screen.strong(s.center.uri))
 	s.screen.say("  or log in at    %s", first.CenterURI())
 	s.screen.say("                  user %s, password %s", s.room.operator.user, s.room.operator.password)
 	s.screen.say("")
@@ -138,7 +138,7 @@ func (s *show) open(ctx context.Context) error {
 	for _, m := range s.members {
 		s.screen.say("  %-10s  %s   pid %d", m.Name, m.URI(), m.pid())
 	}
-	s.screen.say("  back end    ws://%s/   pid %d", first.backEnd(), s.backEnd.pid())
+	s.screen.say("  backend     ws://%s/   pid %d", first.backEnd(), s.backEnd.pid())
 	s.screen.say("  logs        %s", s.room.path("member-*.log"))
 	s.screen.say("")
 	return nil
@@ -195,7 +195,7 @@ func (s *show) form(ctx context.Context) error {
 	return nil
 }
 
-const keyHelp = "keys: 1 or 2 kill -9 that member, r restart it, d drain one, u reload both, b restart the back end, s status, q quit"
+const keyHelp = "keys: 1 or 2 kill -9 that member, r restart it, d drain one, u reload both, b restart the backend, s status, q quit"
 
 // whole reports whether the live members agree on who they are.
 func (s *show) whole() bool {

@@ -76,7 +76,7 @@ func passOn(sockets []string) http.Handler {
 		},
 		ErrorLog: log.New(io.Discard, "", 0), // a reload ends the page's event stream, which reconnects
 		ErrorHandler: func(rw http.ResponseWriter, _ *http.Request, err error) {
-			http.Error(rw, "No member answers: "+err.Error()+"\nLoad this page again in a moment.", http.StatusServiceUnavailable)
+			http.Error(rw, "No member responds: "+err.Error()+"\nLoad this page again in a moment.", http.StatusServiceUnavailable)
 		},
 	}
 }
@@ -111,7 +111,7 @@ func firstBrowser(next http.Handler) http.Handler {
 		case taken.CompareAndSwap(false, true):
 			http.SetCookie(rw, &http.Cookie{Name: name, Value: key, Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode})
 		default:
-			http.Error(rw, "Another browser has opened this link already. Go on there, or start the demo again for a new link.", http.StatusForbidden)
+			http.Error(rw, "This link is already in use by another browser. Continue there, or restart the demo for a new link.", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(rw, r)

@@ -23,7 +23,7 @@ func (s *show) heard(m *member, line string) {
 	}
 	for _, other := range s.members {
 		if other != m && other.phase == dead && m.alive() && before == 2 && m.view.members == 1 {
-			s.screen.say("  %s has counted %s out after %s", m.Name, other.Name, seconds(time.Since(other.since)))
+			s.screen.say("  %s declared %s dead after %s", m.Name, other.Name, seconds(time.Since(other.since)))
 		}
 	}
 }

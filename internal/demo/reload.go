@@ -31,7 +31,7 @@ func (s *show) reload() {
 	case s.reloading != nil:
 		s.screen.say("a reload is in progress")
 	case len(r.rest) == 0:
-		s.screen.say("no running member to reload; r restarts the dead")
+		s.screen.say("no running member to reload; r restarts dead members")
 	default:
 		s.reloading = r
 	}
@@ -77,7 +77,7 @@ func (r *reload) heard(line string) (said string) {
 		pause, _ := time.ParseDuration(m[1] + m[2]) // the pattern lets nothing else through
 		r.done = true
 		r.pause = max(r.pause, pause)
-		return "goes on after a pause of " + pause.String()
+		return "reloaded with a pause of " + pause.String()
 	}
 	if said = refusedLine.FindString(line); said != "" {
 		r.done, r.failed = true, true

@@ -59,6 +59,6 @@ func (x *exchange) notUpgraded(c *call) (then outcome, ok bool) {
 	r.Add([]byte("Content-Type"), []byte("text/plain"))
 	r.Add([]byte("Upgrade"), []byte("websocket"))
 	r.Add([]byte("X-Content-Type-Options"), []byte("nosniff")) // the host is as the client wrote it
-	r.Body = []byte("This address is for WebSockets. Try it with a client for those:\n\n  kzfast client " + address + "\n")
+	r.Body = []byte("This is a WebSocket endpoint. Try it with a WebSocket client:\n\n  kzfast client " + address + "\n")
 	return answered, true
 }

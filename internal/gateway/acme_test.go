@@ -51,11 +51,11 @@ func TestObtaining(t *testing.T) {
 		{name: "HTTP alone", config: "<kz:acme/>" + accepting("wss://a.example.com:8443/", "ws://a.example.com/"), hosts: []string{"a.example.com"}, http: true},
 		{name: "none", config: keys + "<kz:acme/>" + accepting("wss://a.example.com:8443/")},
 		{name: "no port", config: "<kz:acme/>" + accepting("wss://a.example.com:8443/"),
-			fault: "[T-6] error: no certificate can be obtained for a.example.com: the authority asks for a proof on port 443 or 80"},
+			fault: "[T-6] error: no certificate can be obtained for a.example.com: the CA validates on port 443 or 80"},
 		{name: "localhost", config: "<kz:acme/>" + accepting("wss://localhost/"),
 			fault: "[T-6] error: accept wss://localhost:443/: no certificate can be obtained for localhost"},
 		{name: "address", config: "<kz:acme/>" + accepting("wss://127.0.0.1/"), fault: "it is an address"},
-		{name: "no public name", config: "<kz:acme/>" + accepting("wss://gw.internal/"), fault: "it is no public name"},
+		{name: "no public name", config: "<kz:acme/>" + accepting("wss://gw.internal/"), fault: "it is not a public name"},
 		{name: "no CA file", config: "<kz:acme><kz:ca-file>none.PEM</kz:ca-file></kz:acme>" + accepting("wss://a.example.com/"), fault: "[T-2] error: <kz:ca-file>"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -232,7 +232,7 @@ func TestStopWithSilentFolder(t *testing.T) {
 	go func() { stopped <- g.Stop(ctx) }()
 	select {
 	case err := <-stopped:
-		if err == nil || !strings.Contains(err.Error(), "the folder of the certificates does not answer") {
+		if err == nil || !strings.Contains(err.Error(), "the certificate directory is not responding") {
 			t.Errorf("stop: %v", err)
 		}
 	case <-time.After(patience):

@@ -34,7 +34,7 @@ func (g *Gateway) views() admin.Options {
 	g.backEnds.Through(seen.Reached)
 	d, with := g.doctor(), withTunnels{g.services, g.balancers, seen}
 	if len(g.cfg.Meetings) > 0 {
-		d.examinations = append(d.examinations, examination{"tunnels", "all names have their tunnels, but for those with a finding of their own", seen.Check})
+		d.examinations = append(d.examinations, examination{"tunnels", "all names have a tunnel, except any reported separately", seen.Check})
 		d.troubles = append(d.troubles, seen.Troubles)
 	}
 	o := &g.cfg.Gateway.Operators
@@ -185,7 +185,7 @@ func (s butMeetingPlaces) StartService(name string) error {
 
 func (s butMeetingPlaces) steer(name string, do func(string) error) error {
 	if c := s.cfg.Service(name); c != nil && c.Type == conf.ReverseType {
-		return errors.New("a meeting place is open for as long as services connect through it; stop those, or drain the inner gateway")
+		return errors.New("a tunnel endpoint stays open while services connect through it; stop those services, or drain the inner gateway")
 	}
 	return do(name)
 }

@@ -73,14 +73,14 @@ func TestProxyOverTLS(t *testing.T) {
 			name: "no client certificate that fits", back: &tls.Config{Certificates: good, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trusting(here).RootCAs},
 			reason: "asks for a client certificate: the keystore has none that fits",
 		},
-		{name: "expired", back: &tls.Config{Certificates: []tls.Certificate{old.Cert}}, reason: "has expired on"},
+		{name: "expired", back: &tls.Config{Certificates: []tls.Certificate{old.Cert}}, reason: "certificate expired on"},
 		{name: "unknown authority", back: &tls.Config{Certificates: []tls.Certificate{testkit.NewIdentity("localhost").Cert}}, reason: "unknown authority"},
 		{name: "wrong name", back: &tls.Config{Certificates: []tls.Certificate{elsewhere.Cert}}, reason: "not for localhost but for other.example.com"},
 		{
 			name: "no common version", back: &tls.Config{Certificates: good, MaxVersion: tls.VersionTLS12},
 			options: "<ssl.protocols>TLSv1.3</ssl.protocols>", reason: "none of our TLS versions",
 		},
-		{name: "no TLS", reason: "speaks no TLS"},
+		{name: "no TLS", reason: "does not speak TLS"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

@@ -164,7 +164,7 @@ func TestStoreOfAnotherType(t *testing.T) {
 	const ip = "127.0.0.127"
 	at := freeport.At(t, ip)
 	file := writeConfig(t, "\n<security>"+strings.Replace(store(t, "keystore", testkit.NewIdentity(ip)), "PEM", "JKS", 1)+"</security>"+echoAt("echo", "wss://"+at+"/echo", ""))
-	const want = "is declared JKS but is PEM"
+	const want = "is declared as JKS but is read as PEM"
 	faults := check.Files([]string{file}, conf.Options{}, false)
 	if len(faults) != 1 || faults[0].Rule != "T-4" || faults.Failed() || faults[0].Line != 2 || !strings.Contains(faults[0].Text, want) {
 		t.Errorf("check: %v", faults)
@@ -201,7 +201,7 @@ func TestPartsThatAreNotUsed(t *testing.T) {
 	id.PEM = append(id.PEM, "-----BEGIN X509 CRL-----\nMAA=\n-----END X509 CRL-----\n"...)
 	at := freeport.At(t, ip)
 	body := "<security>" + store(t, "keystore", id) + "</security>" + echoAt("echo", "wss://"+at+"/echo", "")
-	const want = "a X509 CRL is of no use here"
+	const want = "a X509 CRL is not used here"
 	if found := check.Files([]string{writeConfig(t, body)}, conf.Options{}, false); len(found) != 1 || found.Failed() || !strings.Contains(found[0].Text, want) {
 		t.Errorf("check: %v", found)
 	}
@@ -236,7 +236,7 @@ func TestAlarmsForCertificates(t *testing.T) {
 	}
 	eventually(t, "the new certificate with what is wrong", func() bool {
 		shown := g.stores.View("")
-		return len(shown) == 2 && shown[0].Severity == api.Warning && strings.Contains(shown[0].Fault, "not valid before") && strings.Contains(shown[0].Fault, "the one before") && shown[1].Fault == ""
+		return len(shown) == 2 && shown[0].Severity == api.Warning && strings.Contains(shown[0].Fault, "not valid before") && strings.Contains(shown[0].Fault, "the previous certificate") && shown[1].Fault == ""
 	})
 }
 

@@ -32,7 +32,7 @@ func (c *center) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	h := c.now.Load()
 	if h == nil {
 		rw.Header().Set("Retry-After", "1")
-		http.Error(rw, "The gateway starts.", http.StatusServiceUnavailable)
+		http.Error(rw, "The gateway is starting.", http.StatusServiceUnavailable)
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())
@@ -77,7 +77,7 @@ func (m *management) openCenters(l *services) {
 		}
 		if others, level := sameOrigin(l.list, u); len(others) > 0 {
 			m.log.Log(m.tasks.Ctx, level, "command center beside other pages", "uri", u.String(), "services", strings.Join(others, ", "),
-				"reason", "a script in their pages can do all that an operator may who is logged in", "remedy", "give the command center a port of its own")
+				"reason", "a script on their pages can act as a logged-in operator", "remedy", "give the Command Center its own port")
 		}
 		h := m.server.Folder(u.Path, u.Secure())
 		c.now.Store(&h)

@@ -27,12 +27,12 @@ type condition struct {
 // Alive implements [admin.Condition]. However often it is asked, one question at a time is
 // under way to the loops.
 func (c *condition) Alive(ctx context.Context) error {
-	answer := c.pulse.DoChan("", func() (any, error) { return nil, c.panics.Run("question whether the loops live", c.touchLoops) })
+	answer := c.pulse.DoChan("", func() (any, error) { return nil, c.panics.Run("liveness check of the event loops", c.touchLoops) })
 	select {
 	case a := <-answer:
 		return a.Err
 	case <-ctx.Done():
-		return errors.New("an event loop does not answer")
+		return errors.New("an event loop is not responding")
 	}
 }
 
@@ -61,11 +61,11 @@ func (c *condition) Ready() error {
 	case api.Up:
 		return nil
 	case api.Full:
-		return errors.New("the member has no room for another client")
+		return errors.New("the member is at capacity")
 	case api.Starting:
-		return errors.New("the member starts")
+		return errors.New("the member is starting")
 	case api.Draining:
-		return errors.New("the member drains")
+		return errors.New("the member is draining")
 	}
 	return errors.New("the member is about to stop")
 }

@@ -127,7 +127,7 @@ func TestEveryLimitThatClosesAClientIsLoggedAndListed(t *testing.T) {
 		"request head": {
 			echo("<kz:http.header.max>4k</kz:http.header.max>"),
 			func(r limitRig) { r.dial("tcp", "GET /s HTTP/1.1\r\nCookie: "+strings.Repeat("x", 5000)+"\r\n\r\n") },
-			[]string{"head is too large", "kz:http.header.max"},
+			[]string{"headers are too large", "kz:http.header.max"},
 		},
 		"request target": {
 			echo(""), func(r limitRig) { r.dial("tcp", "GET /s?"+strings.Repeat("x", 9000)+" HTTP/1.1\r\n\r\n") },
@@ -135,7 +135,7 @@ func TestEveryLimitThatClosesAClientIsLoggedAndListed(t *testing.T) {
 		},
 		"handshake timeout": {
 			global("kz:handshake.timeout", "1 s") + echo(""), func(r limitRig) { r.dial("tcp", "GET /s HTTP/1.1\r\n") },
-			[]string{"did not come in time", "kz:handshake.timeout"},
+			[]string{"request timed out", "kz:handshake.timeout"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

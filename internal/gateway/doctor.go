@@ -43,16 +43,16 @@ type examination struct {
 func (g *Gateway) doctor() *doctor {
 	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
 	d.examinations = []examination{
-		{"open files", "the limit of open files leaves room for clients", d.checkFiles},
-		{"addresses", "the hosts that clients are given can be looked up", d.checkNames},
-		{"public names", "the names of the balancers lead to this member, and to no stranger", g.members.CheckPublicNames},
-		{"client ports", "this member reaches all ports to which clients are sent", g.members.Reach.Check},
+		{"open files", "the open file limit is high enough", d.checkFiles},
+		{"addresses", "the host names given to clients resolve", d.checkNames},
+		{"public names", "balancer host names resolve to this member, and only to members", g.members.CheckPublicNames},
+		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},
 		{"certificates", "all parts of the certificate files are used", g.stores.Check},
-		{"back ends", "all back ends answer, but for those with a finding of their own", g.backEnds.Check},
+		{"back ends", "all backends respond, except any reported separately", g.backEnds.Check},
 		{"seeds", "all configured members have joined", g.members.CheckSeeds},
-		{"multicast", "members hear each other's announcements", g.members.CheckMulticast},
-		{"udp", "members reach each other by UDP and TCP", g.members.CheckUDP},
-		{"member names", "each member has a name of its own", g.members.CheckMemberNames},
+		{"multicast", "members receive each other's multicast announcements", g.members.CheckMulticast},
+		{"udp", "members reach each other over UDP and TCP", g.members.CheckUDP},
+		{"member names", "member names are unique", g.members.CheckMemberNames},
 	}
 	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
 	d.troubles = append(d.troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
@@ -82,7 +82,7 @@ func (d *doctor) examine(ctx context.Context, each []examination) (list []api.Fi
 			err := d.panics.Run("doctor, "+c.name, func() error { found[i] = c.run(ctx); return nil })
 			switch {
 			case err != nil:
-				found[i] = []api.Finding{report.Finding(api.Warning, panics.Remedy, "not examined: %v", err)}
+				found[i] = []api.Finding{report.Finding(api.Warning, panics.Remedy, "not checked: %v", err)}
 			case len(found[i]) == 0:
 				found[i] = []api.Finding{{Text: c.well}}
 			}
@@ -119,7 +119,7 @@ func (d *doctor) checkFiles(context.Context) []api.Finding {
 		return nil
 	}
 	return []api.Finding{report.Finding(api.Warning, "raise it: LimitNOFILE=infinity in the systemd unit, or ulimit -n before the start",
-		"the process may open %d files, and each client is one", limit.Cur)}
+		"the process is limited to %d open files, and each client needs one", limit.Cur)}
 }
 
 // checkNames looks up the hosts of our accepts: clients are sent to them, or come by them.
@@ -136,8 +136,8 @@ func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
 			}
 			seen[host] = true
 			if _, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil {
-				list = append(list, report.Finding(api.Critical, "add it to the DNS, or to the hosts files of members and clients",
-					"the host of %s cannot be looked up: %v", a.URI, err))
+				list = append(list, report.Finding(api.Critical, "add it to DNS, or to the hosts files of members and clients",
+					"the host of %s does not resolve: %v", a.URI, err))
 			}
 		}
 	}

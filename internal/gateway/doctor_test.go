@@ -47,8 +47,8 @@ func TestPublicNames(t *testing.T) {
 		{"both", []string{"127.0.52.1 127.0.52.2"}, [2][]string{}},
 		{"one at a time", []string{"127.0.52.1", "127.0.52.2"}, [2][]string{}},
 		{"a load balancer in front", []string{"192.0.2.1"}, [2][]string{}},
-		{"the second is missing", []string{"127.0.52.1"}, [2][]string{nil, {"balancer.example.com leads to 127.0.52.1 and not to member tcp://127.0.52.2"}}},
-		{"a stranger", []string{"127.0.52.1 127.0.52.2 192.0.2.1"}, [2][]string{{"also leads to 192.0.2.1"}, {"also leads to 192.0.2.1"}}},
+		{"the second is missing", []string{"127.0.52.1"}, [2][]string{nil, {"balancer.example.com resolves to 127.0.52.1 but not to member tcp://127.0.52.2"}}},
+		{"a stranger", []string{"127.0.52.1 127.0.52.2 192.0.2.1"}, [2][]string{{"also resolves to 192.0.2.1"}, {"also resolves to 192.0.2.1"}}},
 	} {
 		for i, g := range p.gs {
 			asked := 0

@@ -91,11 +91,11 @@ func (b *backEnd) drain() {
 func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
 	list := s.services.backEnds(uri, service)
 	if len(list) == 0 {
-		return fmt.Errorf("no service of this member chooses whether %s gets clients", uri)
+		return fmt.Errorf("no service on this member balances clients to %s", uri)
 	}
 	for _, b := range list {
 		if !force && !b.hasAlternative() {
-			return fmt.Errorf("service %s has no other back end that works: its clients would be turned away; drain with --force if that is meant", b.service.conf.Name)
+			return fmt.Errorf("service %s has no other working backend, so its clients would be rejected; use --force to drain anyway", b.service.conf.Name)
 		}
 	}
 	until := time.Time{}
@@ -114,7 +114,7 @@ func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, for
 func (s *steering) UndrainBackEnd(uri, service string) error {
 	list := s.services.backEnds(uri, service)
 	if len(list) == 0 {
-		return fmt.Errorf("no service of this member chooses whether %s gets clients", uri)
+		return fmt.Errorf("no service on this member balances clients to %s", uri)
 	}
 	for _, b := range list {
 		s.evictBy(b, time.Time{})

@@ -38,7 +38,7 @@ func TestBackEndTakenOutAndBack(t *testing.T) {
 		t.Errorf("while it is drained: %+v", b)
 	}
 	echoes(t, stays, "still here")
-	if err := v.DrainBackEnd(two, "chat", 0, false); err == nil || !strings.Contains(err.Error(), "service chat has no other back end") {
+	if err := v.DrainBackEnd(two, "chat", 0, false); err == nil || !strings.Contains(err.Error(), "service chat has no other working backend") {
 		t.Errorf("the last one: %v", err)
 	}
 	if err := v.DrainBackEnd(two, "chat", 0, true); err != nil {

@@ -71,7 +71,7 @@ func TestBackEndGone(t *testing.T) {
 	}
 	visit(t, at)
 	// Nobody else comes: the gateway finds out by itself whether that was a mishap.
-	found := g.wantTrouble(t, "back_end_down", "one of 2 back ends of service wire is down: tcp://"+one, "connection refused", "start it", "member.xml:2")
+	found := g.wantTrouble(t, "back_end_down", "one of 2 backends of service wire is down: tcp://"+one, "connection refused", "start it", "member.xml:2")
 	if found.Severity != api.Warning {
 		t.Errorf("one of two: %+v", found)
 	}
@@ -80,7 +80,7 @@ func TestBackEndGone(t *testing.T) {
 	}
 	closeTwo()
 	visit(t, at)
-	found = g.wantTrouble(t, "back_end_down", "2 of 2 back ends", one, two, "clients are turned away")
+	found = g.wantTrouble(t, "back_end_down", "2 of 2 backends", one, two, "clients are rejected")
 	if found.Severity != api.Critical {
 		t.Errorf("both: %+v", found)
 	}
@@ -200,7 +200,7 @@ func TestDoctorTriesBackEnds(t *testing.T) {
 	eventually(t, "all is well", func() bool { return len(g.backEnds.Check(t.Context())) == 0 })
 	end()
 	list := g.backEnds.Check(t.Context())
-	if len(list) != 1 || !strings.Contains(list[0].Text, "the back end of service wire is down: tcp://"+back) || !strings.Contains(list[0].Remedy, "member.xml:2") {
+	if len(list) != 1 || !strings.Contains(list[0].Text, "the backend of service wire is down: tcp://"+back) || !strings.Contains(list[0].Remedy, "member.xml:2") {
 		t.Errorf("got %+v", list)
 	}
 	g.wantTrouble(t, "back_end_down", "service wire")

@@ -29,7 +29,7 @@ func TestLoginServerGone(t *testing.T) {
 		t.Errorf("after one login: status %d, %d alarms", status, look())
 	}
 	eventually(t, "an alarm", func() bool { return login() == 503 && look() == 1 })
-	g.wantTrouble(t, "login_server_down", "realm staff cannot be asked", "connection refused", "start it", "member.xml:1")
+	g.wantTrouble(t, "login_server_down", "realm staff is unreachable", "connection refused", "start it", "member.xml:1")
 }
 
 // Those who need no server to log in do not show that it works.

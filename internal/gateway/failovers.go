@@ -49,8 +49,8 @@ func (l *services) failoverLoops(now time.Time) (list []api.Trouble) {
 		}
 		list = append(list, api.Trouble{Alarm: api.Alarm{
 			Name: "back_end_circles", Severity: api.Warning, About: s.conf.Name, Since: m.Totals().LastLoop,
-			Text:   fmt.Sprintf("back ends of service %s hand clients over as soon as they get them; after five in a row, a client is closed", s.conf.Name),
-			Remedy: "read the logs of its back ends: they close WebSockets with 1012 within a second; <service> is at " + report.Place(s.conf.Pos),
+			Text:   fmt.Sprintf("backends of service %s hand clients over immediately after accepting them; a client is closed after five handovers in a row", s.conf.Name),
+			Remedy: "check the backends' logs: they close WebSockets with 1012 within a second; <service> is at " + report.Place(s.conf.Pos),
 		}})
 	}
 	return list

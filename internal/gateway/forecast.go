@@ -59,7 +59,7 @@ func (g *Gateway) Outlook() *Outlook {
 func (g *Gateway) CutOff(next *Outlook) error {
 	for host, why := range next.Invalid {
 		if g.stores.Keys != nil && g.stores.Keys.Fault(host) == nil {
-			return fmt.Errorf("%s, and clients get the one before, which a new process would not have; put a valid one into its place", why)
+			return fmt.Errorf("%s; clients get the previous certificate, which a new process would not have; install a valid certificate", why)
 		}
 	}
 	return nil

@@ -287,7 +287,7 @@ func (g builder) buildACME() error {
 		return err
 	}
 	if err := o.MakeFolders(); err != nil {
-		return fmt.Errorf("%s: <kz:storage>: %w; make the folder writable for the gateway", g.cfg.ACME.Pos, err)
+		return fmt.Errorf("%s: <kz:storage>: %w; make the directory writable by the gateway", g.cfg.ACME.Pos, err)
 	}
 	o.Log, o.Changed = g.log, g.members.Own.Republish
 	g.acme = acme.New(*o)

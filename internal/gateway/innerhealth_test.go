@@ -111,7 +111,7 @@ func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
 			if got := servedBy(t, c.scheme, at); !strings.Contains(got, "503") && !strings.Contains(got, "1013") {
 				t.Errorf("both are stopped, and a client gets %q", got)
 			}
-			eventually(t, "the log has the cause", func() bool { return strings.Contains(log.String(), "without a back end") })
+			eventually(t, "the log has the cause", func() bool { return strings.Contains(log.String(), "has no backend") })
 
 			letterServer(t, c.backScheme, backs["a"], "a")
 			waitForInners(1)

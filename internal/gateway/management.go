@@ -110,7 +110,7 @@ func (m *management) serveOperators(o *conf.Operators) error {
 	}
 	return m.listen(o.Listen, func(l net.Listener) (func(), error) {
 		if at := l.Addr().(*net.TCPAddr); secure == nil && !at.IP.IsLoopback() {
-			return nil, fmt.Errorf("%s is reached from other machines, so passwords need TLS; write 127.0.0.1", at)
+			return nil, fmt.Errorf("%s is reachable from other machines, so passwords need TLS; use 127.0.0.1", at)
 		}
 		m.log.Info("command center", "addr", l.Addr().String(), "tls", secure != nil)
 		return m.server.Serve(m.tasks.Ctx, l, secure), nil

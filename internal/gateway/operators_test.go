@@ -245,7 +245,7 @@ func TestAdminAddress(t *testing.T) {
 	if err := g.steering().Drain(0, true); err != nil {
 		t.Fatal(err)
 	}
-	if res := get(t, at, "/ready", at); res.StatusCode != http.StatusServiceUnavailable || body(t, res) != "the member drains\n" {
+	if res := get(t, at, "/ready", at); res.StatusCode != http.StatusServiceUnavailable || body(t, res) != "the member is draining\n" {
 		t.Errorf("ready while it drains: %d", res.StatusCode)
 	}
 }

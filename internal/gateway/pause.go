@@ -23,10 +23,10 @@ func (d *drain) Drain(deadline time.Duration, force bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cancel != nil {
-		return errors.New("the member drains already")
+		return errors.New("the member is already draining")
 	}
 	if !force && d.takers() == 0 {
-		return errors.New("no other member takes clients: they would be turned away; drain with --force if that is meant")
+		return errors.New("no other member accepts clients, so they would be rejected; use --force to drain anyway")
 	}
 	d.log.Info("drain begun", "sessions", d.services.open(), "deadline", deadline.String())
 	d.beginPause(deadline)
@@ -58,7 +58,7 @@ func (d *drain) drainUntil(ctx context.Context, deadline time.Duration) {
 // Undrain implements [admin.Steering].
 func (d *drain) Undrain() error {
 	if !d.endPause() {
-		return errors.New("the member does not drain")
+		return errors.New("the member is not draining")
 	}
 	d.services.refuseNew(false)
 	d.members.Own.Publish(balance.Up)

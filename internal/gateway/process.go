@@ -152,10 +152,10 @@ func (p *process) troubles(time.Time) []api.Trouble {
 	}
 	t := api.Trouble{Lasts: 10 * time.Second, Alarm: api.Alarm{
 		Name: "memory_scarce", Severity: api.Warning, Text: "memory is nearly full: " + m.String(),
-		Remedy: "give the member more memory, or the cluster another member; 'kzfast doctor --clients N' says how much N clients need",
+		Remedy: "give the member more memory, or add a member; 'kzfast doctor --clients N' shows how much N clients need",
 	}}
 	if m.Full {
-		t.Lasts, t.Text = 0, "memory is full, so this member takes no new clients: "+m.String()
+		t.Lasts, t.Text = 0, "memory is full, so this member accepts no new clients: "+m.String()
 	}
 	return []api.Trouble{t}
 }

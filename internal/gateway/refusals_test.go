@@ -37,9 +37,9 @@ func TestRefusalsAreLogged(t *testing.T) {
 		{"login", "/closed", with(upgrade, "Authorization: Basic "+token("eve")), 401,
 			[]string{"level=WARN", "reason=\"wrong credentials", "service=closed", ".xml:6"}},
 		{"nothing there, and the key of a session", "/nowhere/;e/db/KEY", upgrade, 404, []string{"level=INFO", "no service accepts", "uri=" + at + "/nowhere/;e/ "}},
-		{"path", "/open/further", upgrade, 404, []string{"behind that of the service", "connect to ws://" + at + "/open", ".xml:3"}},
+		{"path", "/open/further", upgrade, 404, []string{"longer than the service's path", "connect to ws://" + at + "/open", ".xml:3"}},
 		{"version", "/open", []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 9", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="}, 426,
-			[]string{"breaks the protocol", "err=\"426 "}},
+			[]string{"violates the protocol", "err=\"426 "}},
 	} {
 		before := len(book.String())
 		if r := get(t, at, c.path, at, c.lines...); r.StatusCode != c.status {

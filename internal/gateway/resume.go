@@ -91,7 +91,7 @@ func (g *Gateway) tellReload(r api.Reload) {
 // NotReloaded tells operators why a reload was refused.
 func (g *Gateway) NotReloaded(why string) {
 	g.report.Tell(api.Event{
-		Kind: "config.rejected", Severity: api.Warning, Text: "not reloaded, all goes on as it was: " + why, Remedy: "correct it and reload again: a restart may fail as well",
+		Kind: "config.rejected", Severity: api.Warning, Text: "not reloaded, the old configuration stays active: " + why, Remedy: "fix the error and reload again; a restart may fail too",
 	}, "not reloaded")
 }
 

@@ -83,12 +83,12 @@ func (l *services) reconsider(s *service, why cause, change func()) {
 func (l *services) halt(name string, halted bool) error {
 	i := slices.IndexFunc(l.list, func(s *service) bool { return s.conf.Name == name })
 	if i < 0 {
-		return fmt.Errorf("no service %q runs here", name)
+		return fmt.Errorf("no service %q is running here", name)
 	}
 	s, was := l.list[i], false
 	l.reconsider(s, byAdmin, func() { was, s.halted = s.halted, halted })
 	if was == halted {
-		return fmt.Errorf("service %q is %s already", name, map[bool]string{true: "stopped", false: "started"}[halted])
+		return fmt.Errorf("service %q is already %s", name, map[bool]string{true: "stopped", false: "started"}[halted])
 	}
 	l.log.Info("service changed", "service", name, "stopped", halted)
 	if halted {

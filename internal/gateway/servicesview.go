@@ -46,9 +46,9 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 	defer run.changing.Unlock()
 	switch {
 	case run.halted:
-		s.State, s.Reason = "stopped", "an operator has stopped it"
+		s.State, s.Reason = "stopped", "stopped by an operator"
 	case run.gone:
-		s.State, s.Reason = "withdrawn", "its back end is gone"
+		s.State, s.Reason = "withdrawn", "its backend is down"
 	}
 	run.backEnds.Show(&s)
 	return s

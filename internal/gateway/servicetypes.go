@@ -99,7 +99,7 @@ func upstreamOptions(u *conf.Upstream) upstream.Options {
 func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
 	probe := g.dial.Probe(c, u, config)
 	return func(ctx context.Context, addr netip.AddrPort) error {
-		return g.panics.Run("try of back end "+u.String(), func() error { return probe(ctx, addr) })
+		return g.panics.Run("health check of backend "+u.String(), func() error { return probe(ctx, addr) })
 	}
 }
 
@@ -208,7 +208,7 @@ func (g builder) buildServices() error {
 		switch {
 		case c.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
 		case mk == nil:
-			return fmt.Errorf("%s: service %q: type %q is not served", c.Pos, c.Name, c.Type)
+			return fmt.Errorf("%s: service %q: type %q is not supported", c.Pos, c.Name, c.Type)
 		default:
 			if err := mk(g.Gateway, s); err != nil {
 				return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)

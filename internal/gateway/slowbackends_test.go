@@ -110,7 +110,7 @@ func TestFaultyBackEnd(t *testing.T) {
 			t.Fatal(r.Status)
 		}
 	}
-	g.wantTrouble(t, "back_end_faulty", "service shop does not do its work", "status of 500 or more", "member.xml:1")
+	g.wantTrouble(t, "back_end_faulty", "service shop returns errors", "status of 500 or above", "member.xml:1")
 }
 
 // A name that leads nowhere is told of before any client has come, and no more once it leads somewhere.
@@ -118,7 +118,7 @@ func TestBackEndWithoutAddress(t *testing.T) {
 	t.Parallel()
 	const ip = "127.0.0.42"
 	g := start(t, fmt.Sprintf("<service><name>shop</name><accept>ws://%s/</accept>\n<connect>ws://nowhere.invalid:8001/</connect><type>proxy</type></service>", freeport.At(t, ip)))
-	g.wantTrouble(t, "back_end_down", "ws://nowhere.invalid:8001/", "its host name has no address", "add the name to the DNS", "member.xml:2")
+	g.wantTrouble(t, "back_end_down", "ws://nowhere.invalid:8001/", "its host name has no address", "add the name to DNS", "member.xml:2")
 	g.dial.Names.Resume([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr(ip)}}})
 	g.wantTrouble(t, "")
 }

@@ -24,8 +24,8 @@ func makeSNMP(g *Gateway, s *service) error {
 	}
 	if c := g.cfg.Cluster; c != nil && len(c.Keys) == 0 {
 		g.log.Warn("operators' passwords may reach strangers", "service", s.conf.Name,
-			"reason", "the page of KAAZING Gateway sends them to every member, and without a key anybody can be one",
-			"remedy", "make a key with kzfast keys --make FILE and name it in <kz:key-file> on every member")
+			"reason", "KAAZING Gateway's Command Center sends them to every member, and without a key any host can join",
+			"remedy", "generate a key with kzfast keys --make FILE and set it as <kz:key-file> on every member")
 	}
 	m := snmp.New(o)
 	s.ws, s.run = m, m

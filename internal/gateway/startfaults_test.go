@@ -38,7 +38,7 @@ func TestStartFaultsNameTheirRule(t *testing.T) {
 		if !strings.HasPrefix(err.Error(), cfg.File+":1:") || !strings.Contains(err.Error(), ": ["+rule+"] error: ") {
 			t.Errorf("%s: got %q", rule, err)
 		}
-		if runtime.GOOS == "linux" && !strings.HasSuffix(err.Error(), "; this gateway has it itself: give each of its addresses a port of its own") {
+		if runtime.GOOS == "linux" && !strings.HasSuffix(err.Error(), "; this gateway already uses the port: give each of its addresses a different port") {
 			t.Errorf("%s: who has it is not said: %q", rule, err)
 		}
 	}

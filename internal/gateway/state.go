@@ -167,7 +167,7 @@ func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).D
 
 // cannotGoOn is told to the operator by the old process, which goes on.
 func cannotGoOn(release, before string, why error) error {
-	return fmt.Errorf("release %s cannot go on where release %s is: %w; drain the member, and restart it with the other program", release, before, why)
+	return fmt.Errorf("release %s cannot take over from release %s: %w; drain the member, and restart it with the new binary", release, before, why)
 }
 
 // strangers are files for which this release has no field.

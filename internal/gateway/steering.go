@@ -32,10 +32,10 @@ func (s *steering) StartService(name string) error { return s.services.halt(name
 // members, those of earlier releases included.
 func (s *steering) Enable(balancer, target string, enabled bool) error {
 	if !s.services.offers(balancer, target) {
-		return fmt.Errorf("this member has no target %s of the balancer %s; ask the member that offers it", target, balancer)
+		return fmt.Errorf("this member has no target %s for the balancer %s; send the request to the member that offers it", target, balancer)
 	}
 	if !s.members.Own.Enable(balancer, target, enabled) {
-		return fmt.Errorf("target %s is %s already", target, map[bool]string{true: "enabled", false: "disabled"}[enabled])
+		return fmt.Errorf("target %s is already %s", target, map[bool]string{true: "enabled", false: "disabled"}[enabled])
 	}
 	s.log.Info("target changed", "balancer", balancer, "target", target, "enabled", enabled)
 	return nil
@@ -44,7 +44,7 @@ func (s *steering) Enable(balancer, target string, enabled bool) error {
 // Forget implements [admin.Steering].
 func (s *steering) Forget(id string) error {
 	if s.members.Joined == nil {
-		return errors.New("this gateway is in no cluster")
+		return errors.New("this gateway is not in a cluster")
 	}
 	return s.members.Joined.Forget(id)
 }

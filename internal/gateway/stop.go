@@ -100,7 +100,7 @@ func (g *Gateway) stop(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	if files.Err() == nil { // a folder on a network may keep its reader for ever
-		errs = append(errs, errors.New("the folder of the certificates does not answer"))
+		errs = append(errs, errors.New("the certificate directory is not responding"))
 	}
 	return errors.Join(errs...)
 }

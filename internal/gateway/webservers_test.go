@@ -97,7 +97,7 @@ func TestWebServerSaysThatItIsIll(t *testing.T) {
 	eventually(t, "the ill one gets nothing", func() bool { return answering(t, at) == "2222" })
 	eventually(t, "the operator reads why", func() bool {
 		b := g.backEndsOf()[0]
-		return b.State == "down" && b.Reason == "it answers /health with 503 Service Unavailable"
+		return b.State == "down" && b.Reason == "it responded to /health with 503 Service Unavailable"
 	})
 	if testing.Short() {
 		t.Skip("a back end that works is asked every few seconds")
@@ -120,7 +120,7 @@ func TestOneOfSeveralWebServersIsFaulty(t *testing.T) {
 	for range 8 {
 		get(t, at, "/", at).Body.Close()
 	}
-	g.wantTrouble(t, "back_end_faulty", "one of 2 back ends of service shop does not do its work: "+two.URL, "status of 500 or more", "member.xml:1")
+	g.wantTrouble(t, "back_end_faulty", "one of 2 backends of service shop returns errors: "+two.URL, "status of 500 or above", "member.xml:1")
 }
 
 // Clients of all loops get their turn at servers that take one request at a time.

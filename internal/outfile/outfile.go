@@ -30,9 +30,9 @@ func Check(name string, overwrite bool) error {
 	case Stream(name):
 		return nil
 	case err == nil && info.IsDir():
-		return fmt.Errorf("%s is a folder; name a file", name)
+		return fmt.Errorf("%s is a directory; name a file", name)
 	case err == nil && !overwrite:
-		return fmt.Errorf("%s %w and is not written over", name, errExists)
+		return fmt.Errorf("%s %w and is not overwritten", name, errExists)
 	case err == nil:
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):

@@ -19,7 +19,7 @@ import (
 )
 
 // Remedy is what an operator does about an [Error].
-const Remedy = "clients are served as before; report it to the makers with what 'kzfast support' writes"
+const Remedy = "clients are not affected; please report this bug, with the output of 'kzfast support'"
 
 // An Error is what a panic becomes. Its text is for people.
 type Error struct {
@@ -29,7 +29,7 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	return fmt.Sprintf("%s: an internal error, whose stack is in the log: %v", e.Task, e.Value)
+	return fmt.Sprintf("%s: internal error, see the stack trace in the log: %v", e.Task, e.Value)
 }
 
 // A Catcher catches panics. Its methods are safe for any goroutine.

@@ -27,7 +27,7 @@ func TestRun(t *testing.T) {
 		}
 		for range 3 {
 			var p *Error
-			if err := c.Run("doctor", broken); !errors.As(err, &p) || !strings.HasPrefix(err.Error(), "doctor: an internal error") {
+			if err := c.Run("doctor", broken); !errors.As(err, &p) || !strings.HasPrefix(err.Error(), "doctor: internal error") {
 				t.Fatalf("got %v", err)
 			}
 		}

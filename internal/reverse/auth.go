@@ -101,18 +101,18 @@ func (n *OuterName) authorize(p *Peer, keys []Key) Refusal {
 func (r Refusal) explain(name string, candidates []string) string {
 	switch r {
 	case NoCertificate:
-		return name + " is bound only with a certificate that the outer gateway trusts, and none was shown; put one into the <keystore> of the inner gateway"
+		return name + " requires a certificate that the outer gateway trusts, and none was presented; add one to the <keystore> of the inner gateway"
 	case NoKey:
-		return name + " is bound only with a key of its <kz:reverse.key>; give both gateways the same file"
+		return name + " requires a key from its <kz:reverse.key>; give both gateways the same file"
 	case NotListed:
-		return "the <kz:reverse.from> of " + name + " names neither the certificate nor the key of this inner gateway"
+		return "the <kz:reverse.from> of " + name + " lists neither the certificate nor the key of this inner gateway"
 	case NotBind:
-		return "only BIND is answered: the meeting place is no proxy"
+		return "only BIND is supported: the tunnel endpoint is not a proxy"
 	}
 	text, nearest := "no service here connects to "+name, 4
 	for _, other := range candidates {
 		if d := levenshtein.Distance(name, other, levenshtein.NewParams().MaxCost(nearest)); d < nearest {
-			text, nearest = fmt.Sprintf("no service here connects to %s; it could be %s", name, other), d
+			text, nearest = fmt.Sprintf("no service here connects to %s; the closest match is %s", name, other), d
 		}
 	}
 	return text

@@ -55,13 +55,13 @@ func TestRefusedNames(t *testing.T) {
 		why          string // "" for bound
 	}{
 		"one key in common":          {outer: []Key{keyA, keyB}, inner: []Key{{"0c", []byte("old")}, keyB}},
-		"another key":                {outer: []Key{keyA}, inner: []Key{keyB}, why: "is bound only with a key"},
-		"no key inside":              {outer: []Key{keyA}, why: "is bound only with a key"},
-		"no key outside":             {inner: []Key{keyA}, why: "the outer gateway has no key"},
-		"a slip":                     {uri: "pipe://ofice", why: "no service here connects to pipe://ofice; it could be pipe://office"},
+		"another key":                {outer: []Key{keyA}, inner: []Key{keyB}, why: "requires a key"},
+		"no key inside":              {outer: []Key{keyA}, why: "requires a key"},
+		"no key outside":             {inner: []Key{keyA}, why: "the outer gateway has none of the keys"},
+		"a slip":                     {uri: "pipe://ofice", why: "no service here connects to pipe://ofice; the closest match is pipe://office"},
 		"a slip of a stranger":       {outer: []Key{keyA}, uri: "pipe://ofice", why: "no service here connects to pipe://ofice$"},
-		"published, a key outside":   {outer: []Key{keyA}, socksOnly: true, why: "does not let this one bind"},
-		"published, a key inside":    {inner: []Key{keyA}, socksOnly: true, why: "the outer gateway has no key"},
+		"published, a key outside":   {outer: []Key{keyA}, socksOnly: true, why: "does not allow this gateway to bind"},
+		"published, a key inside":    {inner: []Key{keyA}, socksOnly: true, why: "the outer gateway has none of the keys"},
 		"published, an unknown name": {uri: "pipe://ofice", socksOnly: true, why: "no service of the outer gateway connects to pipe://ofice"},
 	} {
 		t.Run(name, func(t *testing.T) {

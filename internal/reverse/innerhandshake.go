@@ -80,7 +80,7 @@ func (h *innerHandshake) readUpgrade(p []byte) (int, error) {
 		return 0, upgradeError(r.Status, h.upgrade.Target)
 	}
 	if _, err = h.upgrade.Check(&r); err != nil {
-		return 0, fmt.Errorf("the answer of the meeting place opens no WebSocket: %w", err)
+		return 0, fmt.Errorf("the tunnel endpoint's response is not a WebSocket upgrade: %w", err)
 	}
 	h.conn.webSocket = true
 	h.sendGreeting()
@@ -91,13 +91,13 @@ func (h *innerHandshake) readUpgrade(p []byte) (int, error) {
 func upgradeError(status int, target string) error {
 	switch {
 	case status == 404:
-		return fmt.Errorf("the meeting place answers 404: its host or path differs from ours, %s; write the same URI on both sides", target)
+		return fmt.Errorf("the tunnel endpoint returned 404: its host or path differs from %s; use the same URI on both sides", target)
 	case status == 400 || status == 426 || status/100 == 2:
-		return fmt.Errorf("the meeting place answers %d: a proxy on the way may have removed Upgrade; have it let WebSockets pass, or TLS untouched", status)
+		return fmt.Errorf("the tunnel endpoint returned %d: a proxy may have removed the Upgrade header; configure it to pass WebSockets, or to pass TLS through", status)
 	case status/100 == 3:
-		return fmt.Errorf("the meeting place answers %d, a redirect, which is not followed; write the URI of the meeting place itself", status)
+		return fmt.Errorf("the tunnel endpoint returned %d, and redirects are not followed; use the URI of the endpoint itself", status)
 	}
-	return fmt.Errorf("the meeting place answers %d; read the log of the outer gateway, and of proxies before it", status)
+	return fmt.Errorf("the tunnel endpoint returned %d; check the logs of the outer gateway and of any proxy in front of it", status)
 }
 
 // readMethod reads which kind of tunnel the outer gateway has selected.
@@ -113,7 +113,7 @@ func (h *innerHandshake) readMethod(p []byte) (int, error) {
 		h.endpoint.dedicated = true
 		h.finish(h.connector.assignIdle(h.conn, h.endpoint))
 	default:
-		return 0, errors.New("the meeting place wants a login of SOCKS, which kzfast does not have")
+		return 0, errors.New("the tunnel endpoint requires SOCKS authentication, which kzfast does not support")
 	}
 	return 2, nil
 }
@@ -129,7 +129,7 @@ func (h *innerHandshake) readWelcome(p []byte) (int, error) {
 	}
 	w.truncate()
 	if err := formats.Tunnel.Known(w.Format); err != nil {
-		return 0, fmt.Errorf("the outer gateway has release %s: %w; upgrade this one", w.Release, err)
+		return 0, fmt.Errorf("the outer gateway runs release %s: %w; upgrade this gateway", w.Release, err)
 	}
 	h.endpoint.dedicated = h.endpoint.hasIdle() // a load balancer may have both kinds of gateway
 	h.finish(h.connector.assignLink(h.conn, h.endpoint.Endpoint, &w))

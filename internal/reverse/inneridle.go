@@ -93,12 +93,12 @@ func (ic *innerIdleConn) readReply(p []byte) (int, error) {
 }
 
 func (ic *innerIdleConn) handleRefusal(code byte) {
-	reason := fmt.Sprintf("the outer gateway answers with code %d of SOCKS; read its log", code)
+	reason := fmt.Sprintf("the outer gateway returned SOCKS code %d; check its log", code)
 	switch code {
 	case replyUnknownName:
-		reason = "no service of the outer gateway connects to " + ic.name.RawURI + "; write the same URI on both sides"
+		reason = "no service of the outer gateway connects to " + ic.name.RawURI + "; use the same URI on both sides"
 	case replyNotAllowed:
-		reason = "the outer gateway does not let this one bind " + ic.name.RawURI + "; read its log"
+		reason = "the outer gateway does not allow this gateway to bind " + ic.name.RawURI + "; read its log"
 	}
 	delete(ic.shard.idle, ic)
 	ic.conn.shutdown()

@@ -37,7 +37,7 @@ const (
 )
 
 // unprovenKey is the refusal of a name whose key the outer gateway has not proved.
-const unprovenKey = "the outer gateway has no key of this <kz:reverse.key>; give both gateways the same file"
+const unprovenKey = "the outer gateway has none of the keys in <kz:reverse.key>; give both gateways the same file"
 
 func (sh *innerShard) newLink(ref *linkRef) *innerLink {
 	k := &innerLink{shard: sh, ref: ref, refusing: make([]bool, len(sh.inner.opts.Names))}
@@ -158,7 +158,7 @@ func (k *innerLink) verifyReply() (*bindReply, error) {
 func (k *innerLink) handleOpen(f frame) error {
 	m, n, err := parseSOCKS(f.payload)
 	if n == 0 || k.streams[f.stream] != nil {
-		return errors.Join(errors.New("the other gateway offers a client in a way that is not known here"), err)
+		return errors.Join(errors.New("the other gateway offers a client in an unknown format"), err)
 	}
 	in := k.shard.inner
 	name := in.names[string(f.payload[n:])]

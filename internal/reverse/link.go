@@ -78,8 +78,8 @@ const (
 func toTicks(d time.Duration) int { return int(d / session.Tick) }
 
 var (
-	errBye        = errors.New("the other gateway has ended the tunnel")
-	errSilent     = errors.New("the other gateway has fallen silent")
+	errBye        = errors.New("the other gateway closed the tunnel")
+	errSilent     = errors.New("the other gateway has stopped responding")
 	errNoAcks     = errors.New("the other gateway acknowledges nothing")
 	errTunnelLost = fmt.Errorf("its tunnel is lost: %w", syscall.ECONNRESET)
 )

@@ -208,7 +208,7 @@ func TestClientsWait(t *testing.T) {
 	}
 	o.waitForInners(t, 1)
 	in.Drain(true)
-	testkit.Eventually(t, "it is known to drain", func() bool { return strings.Contains(o.status().Missing, "has taken no clients") })
+	testkit.Eventually(t, "it is known to drain", func() bool { return strings.Contains(o.status().Missing, "has accepted no clients") })
 	in.Stop()
 	testkit.Eventually(t, "it has left", func() bool { return len(o.status().Peers) == 0 })
 	go func() {
@@ -217,7 +217,7 @@ func TestClientsWait(t *testing.T) {
 	}()
 	testkit.Eventually(t, "the next waits", func() bool { return o.status().Waiting == 1 })
 	o.engine.Advance(2 * o.name.Timeout)
-	if err := <-came; err == nil || !strings.HasPrefix(err.Error(), "no inner gateway for pipe://office: the last, 127.0.0.1, left ") {
+	if err := <-came; err == nil || !strings.HasPrefix(err.Error(), "no inner gateway for pipe://office: the last one, 127.0.0.1, disconnected ") {
 		t.Errorf("the error is: %v", err)
 	}
 	if s := o.status(); s.Waiting != 0 || s.TimedOut != 1 || s.Served != 1 {
@@ -229,7 +229,7 @@ func TestTooManyClientsAreTurnedAway(t *testing.T) {
 	t.Parallel()
 	o := newTestOuter(t, "outer", 1)
 	o.name.waiting.Add(maxWaiters)
-	if _, err := o.DialContext(context.Background(), o.name, someClient); err == nil || !strings.Contains(err.Error(), "10000 clients wait already") || o.status().TurnedAway != 1 {
+	if _, err := o.DialContext(context.Background(), o.name, someClient); err == nil || !strings.Contains(err.Error(), "10000 clients are already waiting") || o.status().TurnedAway != 1 {
 		t.Errorf("%v, status %+v", err, o.status())
 	}
 }

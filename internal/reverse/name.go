@@ -74,11 +74,11 @@ func (n *OuterName) noTunnelError() error {
 	why := "none has bound it since this gateway was started"
 	switch loss := n.lastLoss.Load(); {
 	case n.HasTunnel():
-		why = fmt.Sprintf("none has answered within %v", n.Timeout)
+		why = fmt.Sprintf("none responded within %v", n.Timeout)
 	case loss != nil && loss.state == Draining:
-		why = fmt.Sprintf("the last, %s, has taken no clients for %.0f s: it drains or is full, or its service is stopped or without a back end", loss.peer, time.Since(loss.at).Seconds())
+		why = fmt.Sprintf("the last one, %s, has accepted no clients for %.0f s: it is draining or full, or its service is stopped or has no backend", loss.peer, time.Since(loss.at).Seconds())
 	case loss != nil:
-		why = fmt.Sprintf("the last, %s, left %.0f s ago", loss.peer, time.Since(loss.at).Seconds())
+		why = fmt.Sprintf("the last one, %s, disconnected %.0f s ago", loss.peer, time.Since(loss.at).Seconds())
 	}
 	return outage.Unavailable("no inner gateway for " + n.Label + ": " + why)
 }

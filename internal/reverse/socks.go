@@ -47,7 +47,7 @@ func parseGreeting(p []byte) (methods []byte, n int, err error) {
 	return p[2 : 2+int(p[1])], 2 + int(p[1]), nil
 }
 
-func notSOCKS(p []byte) error { return fmt.Errorf("it says %.32q, which is not SOCKS 5", p) }
+func notSOCKS(p []byte) error { return fmt.Errorf("received %.32q, which is not SOCKS 5", p) }
 
 // A socksMessage is a SOCKS request or reply; both have the same layout.
 type socksMessage struct {

@@ -68,7 +68,7 @@ func (s *stream) handleFrame(f frame) error {
 	case typeData:
 		s.recvWindow -= int32(len(f.payload))
 		if s.recvWindow < 0 {
-			return fmt.Errorf("the other gateway sends %d bytes more than it may", -s.recvWindow)
+			return fmt.Errorf("the other gateway exceeded the flow control window by %d bytes", -s.recvWindow)
 		}
 		s.conn.Receive(f.payload)
 	case typeWindowUpdate:

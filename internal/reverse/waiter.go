@@ -47,7 +47,7 @@ func (sh *outerShard) dial(n *OuterName, open func(*engine.Conn) engine.Handler)
 	case w.timer == nil: // open has closed the conn
 	case waiting > maxWaiters:
 		n.turnedAway.Add(1)
-		w.conn.Fail(outage.Unavailable(fmt.Sprintf("%d clients wait already for an inner gateway for %s", maxWaiters, n.Label)))
+		w.conn.Fail(outage.Unavailable(fmt.Sprintf("%d clients are already waiting for an inner gateway for %s", maxWaiters, n.Label)))
 	default:
 		w.element = w.queue().PushBack(w)
 		w.countQueued(1)

@@ -71,7 +71,7 @@ func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
 	case <-ctx.Done():
 		return prepared{err: errStopping}
 	case <-time.After(rehearsalTime):
-		return prepared{err: fmt.Errorf("the configuration was not loaded within %v; look for a file or name server that does not answer", rehearsalTime)}
+		return prepared{err: fmt.Errorf("the configuration was not loaded within %v; check for an unresponsive file server or DNS server", rehearsalTime)}
 	}
 }
 
@@ -104,7 +104,7 @@ func load(file string, o conf.Options) (*conf.Config, string) {
 		fmt.Fprintln(&said, d)
 	}
 	if cfg != nil && cfg.Skipped > 0 {
-		fmt.Fprintf(&said, "%s: %d element(s) without effect, as said above\n", file, cfg.Skipped)
+		fmt.Fprintf(&said, "%s: %d element(s) without effect, listed above\n", file, cfg.Skipped)
 	}
 	return cfg, said.String()
 }

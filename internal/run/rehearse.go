@@ -56,7 +56,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook,
 	case err != nil:
 		return nil, fmt.Errorf("%s cannot be started: %w", program, err)
 	case !said:
-		return nil, fmt.Errorf("%s is no kzfast that can take over", program)
+		return nil, fmt.Errorf("%s is not a kzfast binary that can take over", program)
 	}
 	return next, nil
 }
@@ -69,7 +69,7 @@ func firstLine(b []byte) string {
 // Rehearse answers rehearse on the standard output.
 func Rehearse(format int, o Options) error {
 	if err := formats.State.Known(byte(format)); err != nil {
-		lastWords(fmt.Sprintf("release %s cannot go on: %v; go by way of a release between the two, or drain the member and restart it with the other program\n", o.Version, err)) // the first line counts
+		lastWords(fmt.Sprintf("release %s cannot take over: %v; upgrade through an intermediate release, or drain the member and restart it with the new binary\n", o.Version, err)) // the first line counts
 		return ErrReported
 	}
 	if conf.IsStream(o.Config) { // which the running gateway has read to its end; it pipes the text

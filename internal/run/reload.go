@@ -55,8 +55,8 @@ type request struct {
 }
 
 var (
-	errStopping  = errors.New("the gateway is being stopped")
-	errReloading = errors.New("a reload is under way")
+	errStopping  = errors.New("the gateway is shutting down")
+	errReloading = errors.New("a reload is in progress")
 )
 
 func newReloader(all *logs.Log, o Options, s *signals) *reloader {
@@ -190,7 +190,7 @@ func (r *reloader) attempt(ctx context.Context, q request) {
 // apply takes the way that the change on disk allows. A program that has changed may know other options, so only it
 // reads the configuration then.
 func (r *reloader) apply(ctx context.Context, q request, v *api.Reload) (err error) {
-	obstacle := "the program on disk has changed"
+	obstacle := "the binary on disk has changed"
 	if !gateway.ProgramChanged() {
 		if obstacle, err = r.inPlace(ctx, q, v); obstacle == "" {
 			return err

@@ -31,4 +31,4 @@ func OnLoop(ctx context.Context, l interface{ Post(func()) bool }, fn func()) er
 // ErrStopped is the end of a loop, and so of the gateway.
 var ErrStopped = errors.New("the gateway has stopped")
 
-var errPanicked = errors.New("an internal error, whose stack is in the log")
+var errPanicked = errors.New("internal error, see the stack trace in the log")

@@ -104,7 +104,7 @@ func UTF8(b []byte, declared string) ([]byte, error) {
 	return text, nil
 }
 
-var errBroken = errors.New("the text has characters that are broken or not of its encoding; save the file again, as UTF-8")
+var errBroken = errors.New("the file has characters that are invalid in its encoding; save it as UTF-8")
 
 // readAsUTF8 lists the declared encodings that are read as UTF-8. Programs that build text in memory declare UTF-16 but save
 // another encoding; real UTF-16 is recognized by its bytes.

@@ -88,7 +88,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 	condition, since := h.window.Judge(now, isHTTP)
 	switch condition {
 	case outage.Faulty:
-		return Health{condition, since, "it answers most requests with a status of 500 or more"}
+		return Health{condition, since, "most requests get a status of 500 or above"}
 	case outage.Slow:
 		return Health{condition, since, "most clients wait longer than " + outage.LateTime.String() + " for it"}
 	}

@@ -12,7 +12,7 @@ import (
 var ErrBusy = errors.New("no endpoint is free")
 
 // ErrDrained is the error of a client that comes while all backends are drained.
-const ErrDrained = outage.Unavailable("an operator has taken all back ends out")
+const ErrDrained = outage.Unavailable("all backends are drained")
 
 // A Lease is one client's claim on an endpoint: a place in the wait queue, then a slot that counts against the
 // endpoint's limits, and a connection that counts in the backend's gauge. [Lease.Release] gives up whichever of these it

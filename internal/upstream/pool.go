@@ -57,7 +57,7 @@ const resolveInterval = time.Second
 func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, defaultMaxBackoff)
 	p := &Pool{o: o, backends: backends}
-	p.removed = &Backend{Stats: outage.New(log, "a former back end"), Index: -1, pool: p}
+	p.removed = &Backend{Stats: outage.New(log, "a former backend"), Index: -1, pool: p}
 	for i, b := range backends {
 		b.pool, b.Index, b.weight = p, i, 1
 		if o.Weights != nil {

@@ -102,10 +102,10 @@ func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err erro
 			}
 			why := "unknown token"
 			if err != nil {
-				why = "no token is good: " + err.Error()
+				why = "no valid token: " + err.Error()
 			}
 			l.c.o.Audit.Denied("", r.RemoteAddr, why)
-			return o, &api.Problem{Status: http.StatusUnauthorized, Title: "the token is not good"}
+			return o, &api.Problem{Status: http.StatusUnauthorized, Title: "invalid token"}
 		}
 	}
 	passes := l.c.passes
@@ -120,7 +120,7 @@ func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err erro
 		e.pass, e.allowed = p, func() bool { return !passes.hasEnded(p.id) }
 		return api.Operator{Name: p.user, Role: p.role, Via: "login"}, nil
 	case time.Since(l.c.began) < joinTime && !strings.HasSuffix(r.URL.Path, "/login"):
-		return o, &api.Problem{Status: http.StatusServiceUnavailable, Title: "this member has just started and has yet to hear who has logged out"}
+		return o, &api.Problem{Status: http.StatusServiceUnavailable, Title: "this member has just started and has not received the list of logouts yet"}
 	}
 	return o, nil
 }
@@ -133,7 +133,7 @@ const joinTime = 5 * time.Second
 func proper(r *http.Request, o api.Operator) error {
 	asChange := &http.Request{Method: http.MethodPost, Host: r.Host, Header: r.Header, URL: r.URL}
 	if err := new(http.CrossOriginProtection).Check(asChange); err != nil || r.Header.Get("X-Origin") != "" {
-		return &api.Problem{Status: http.StatusForbidden, Title: "pages of other sites may not use this"}
+		return &api.Problem{Status: http.StatusForbidden, Title: "cross-site requests are not allowed"}
 	}
 	if changes(r) && o.Via != "token" && o.Via != "socket" && r.Header.Get("X-Requested-With") == "" {
 		return &api.Problem{Status: http.StatusForbidden, Title: "this needs the header X-Requested-With", Detail: "send X-Requested-With: kzfast"}
@@ -165,7 +165,7 @@ func takeBody(rw http.ResponseWriter, r *http.Request) error {
 		return &api.Problem{Status: http.StatusRequestEntityTooLarge, Title: "the request is too long"}
 	}
 	if err != nil {
-		return &api.Problem{Status: http.StatusBadRequest, Title: "the request did not arrive"}
+		return &api.Problem{Status: http.StatusBadRequest, Title: "the request body could not be read"}
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return nil

@@ -57,7 +57,7 @@ func newBrowserListener(ctx context.Context, c *Control) *browserListener {
 func (c *Control) Invite(r *http.Request) (any, error) {
 	l := entryIn(r.Context()).at
 	if l == nil || l.kind != socketListener {
-		return nil, &api.Problem{Status: http.StatusForbidden, Title: "only who is at the unix socket can be invited", Detail: "run kzfast commandcenter on the gateway's machine"}
+		return nil, &api.Problem{Status: http.StatusForbidden, Title: "invitations are only issued over the Unix socket", Detail: "run kzfast commandcenter on the gateway's machine"}
 	}
 	var whom struct {
 		Own bool `json:"own,omitempty"` // other users may see the URL, as they do in the arguments of a browser
@@ -158,9 +158,9 @@ func (l *listener) welcome(rw http.ResponseWriter, r *http.Request, folder strin
 	}
 	o, ok := l.browsers.redeem(r.URL.Query().Get("token"), func() string { return caller(r) }, time.Now())
 	if !ok {
-		l.c.o.Audit.Denied("", r.RemoteAddr, "invitation used before, too old, or of another user")
-		http.Error(rw, "This link has been used, is older than a minute, or is for a browser of the user who ran kzfast commandcenter.\n"+
-			"Run it again; with --print the link is good for any browser.", http.StatusForbidden)
+		l.c.o.Audit.Denied("", r.RemoteAddr, "invitation already used, expired, or for another user")
+		http.Error(rw, "This link has been used, is older than a minute, or works only for the user who ran kzfast commandcenter.\n"+
+			"Run the command again; with --print the link works in any browser.", http.StatusForbidden)
 		return
 	}
 	cookies, err := entry{at: l, folder: folder}.cookies(l.c.passes, l.c.passes.open(o.Name, o.Role, time.Now()))

@@ -138,7 +138,7 @@ func (l *listener) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		l.c.o.Audit.Denied("", r.RemoteAddr, "unknown host "+host)
 		api.Refuse(rw, &api.Problem{
 			Status: http.StatusForbidden, Title: "this gateway is not known as " + host,
-			Detail: "call it by its address, or name the host in <kz:admin.hosts>",
+			Detail: "use its IP address, or add the host to <kz:admin.hosts>",
 		})
 		return
 	}

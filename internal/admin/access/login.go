@@ -41,11 +41,11 @@ const maxNameBytes = 256
 func (c *Control) Login(r *http.Request) (any, error) {
 	e := entryIn(r.Context())
 	if e.at == nil || e.at.kind == socketListener {
-		return nil, &api.Problem{Status: http.StatusConflict, Title: "nobody has to log in here"}
+		return nil, &api.Problem{Status: http.StatusConflict, Title: "no login is needed here"}
 	}
 	users := c.rules.Load().users
 	if users == nil {
-		return nil, &api.Problem{Status: http.StatusForbidden, Title: "no operator has a password", Detail: "name a realm in <kz:admin.realm>, or run kzfast commandcenter on the gateway's machine"}
+		return nil, &api.Problem{Status: http.StatusForbidden, Title: "no operator has a password", Detail: "set a realm in <kz:admin.realm>, or run kzfast commandcenter on the gateway's machine"}
 	}
 	var given struct{ User, Password string }
 	if err := json.NewDecoder(r.Body).Decode(&given); err != nil || len(given.User) > maxNameBytes || len(given.Password) > maxNameBytes {
@@ -76,7 +76,7 @@ func (c *Control) Login(r *http.Request) (any, error) {
 	}), nil
 }
 
-var errNoOperator = errors.New("the user has no role of an operator")
+var errNoOperator = errors.New("the user has no operator role")
 
 // refuseLogin records a login that failed and gives its answer.
 func (c *Control) refuseLogin(name string, r *http.Request, err error) error {
@@ -89,7 +89,7 @@ func (c *Control) refuseLogin(name string, r *http.Request, err error) error {
 	case errors.Is(err, ErrLimited):
 		return &api.Problem{Status: http.StatusTooManyRequests, Title: err.Error(), Detail: "wait a minute, or run kzfast commandcenter on the gateway's machine"}
 	}
-	return &api.Problem{Status: http.StatusServiceUnavailable, Title: "the login server cannot be asked"}
+	return &api.Problem{Status: http.StatusServiceUnavailable, Title: "the authentication server is unreachable"}
 }
 
 // Logout is the endpoint that ends a login on all members.

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrBusy says that another gateway has the socket.
-var ErrBusy = errors.New("another gateway has it")
+var ErrBusy = errors.New("in use by another gateway")
 
 // SocketPath is where the gateway of a configuration listens for its operators, unless
 // the configuration says otherwise.

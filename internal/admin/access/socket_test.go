@@ -87,10 +87,10 @@ func TestSocketsThatAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		filepath.Join(dir, strings.Repeat("x", maxSocketPath)): "name a shorter one in <kz:admin.socket>",
-		filepath.Join(shared, "s"):                             "others may change",
-		filepath.Join(dir, "link", "s"):                        "is a link",
-		precious:                                               "no socket",
+		filepath.Join(dir, strings.Repeat("x", maxSocketPath)): "set a shorter path in <kz:admin.socket>",
+		filepath.Join(shared, "s"):                             "other users can write to",
+		filepath.Join(dir, "link", "s"):                        "is a symbolic link",
+		precious:                                               "not a socket",
 	} {
 		if _, err := d.ServeSocket(t.Context(), path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", path, err)

@@ -22,7 +22,7 @@ const maxSocketPath = 103
 // a socket that is there already is in use, also when two gateways start at once.
 func listenSocket(path string, all *inherit.Listeners) (l net.Listener, unlock func(), err error) {
 	if len(path) > maxSocketPath {
-		return nil, nil, fmt.Errorf("the path has %d characters and may have %d; name a shorter one in <kz:admin.socket>", len(path), maxSocketPath)
+		return nil, nil, fmt.Errorf("the path has %d characters, and the limit is %d; set a shorter path in <kz:admin.socket>", len(path), maxSocketPath)
 	}
 	if err := ownFolder(filepath.Dir(path)); err != nil {
 		return nil, nil, err
@@ -57,7 +57,7 @@ func removeStale(path string) error {
 	case err != nil:
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
-		return errors.New("there is a file that is no socket; name another path in <kz:admin.socket>")
+		return errors.New("the file exists and is not a socket; set another path in <kz:admin.socket>")
 	}
 	return os.Remove(path)
 }
@@ -75,11 +75,11 @@ func ownFolder(dir string) error {
 	owner := ownerOf(info)
 	switch {
 	case !info.IsDir():
-		return fmt.Errorf("%s is a link, or no folder; name the folder itself in <kz:admin.socket>", dir)
+		return fmt.Errorf("%s is a symbolic link or not a directory; use the directory itself in <kz:admin.socket>", dir)
 	case owner != os.Getuid() && owner != 0:
-		return fmt.Errorf("%s belongs to another user; remove it, or name another path in <kz:admin.socket>", dir)
+		return fmt.Errorf("%s belongs to another user; remove it, or set another path in <kz:admin.socket>", dir)
 	case info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0:
-		return fmt.Errorf("others may change %s; run: chmod go-w %s", dir, dir)
+		return fmt.Errorf("other users can write to %s; run: chmod go-w %s", dir, dir)
 	}
 	return nil
 }

@@ -130,10 +130,10 @@ func parseTokens(text string) (tokens []programToken, err error) {
 // ownerOnly says why a file does not keep a secret.
 func ownerOnly(info fs.FileInfo) error {
 	if !info.Mode().IsRegular() {
-		return errors.New("it is no regular file")
+		return errors.New("it is not a regular file")
 	}
 	if othersMay(info) {
-		return fmt.Errorf("others than its owner may read or change it (mode %04o); run: chmod 600", info.Mode().Perm())
+		return fmt.Errorf("other users can read or change it (mode %04o); run: chmod 600", info.Mode().Perm())
 	}
 	return nil
 }

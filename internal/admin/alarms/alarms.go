@@ -75,7 +75,7 @@ func (a *Alarms) update(now time.Time, causes []cause, j *record.Journal) {
 		if !w.up || now.Sub(w.changed) >= min(w.lasts, clearTime) {
 			delete(a.known, id)
 			if w.up {
-				j.Add(api.Event{Member: w.Member, Kind: "alarm.cleared", Severity: api.Info, Text: "no longer: " + w.Text, Alarm: w.Name})
+				j.Add(api.Event{Member: w.Member, Kind: "alarm.cleared", Severity: api.Info, Text: "cleared: " + w.Text, Alarm: w.Name})
 			}
 		}
 	}

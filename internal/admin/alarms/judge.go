@@ -46,17 +46,17 @@ func (f *facts) judgeMembers() (list []cause) {
 			alive++
 		}
 		if m.State == api.Failed {
-			c := f.cause("member_failed", api.Critical, m.ID, "member "+m.Title()+" has failed", "read the end of its log and start it again, or let the cluster forget it")
+			c := f.cause("member_failed", api.Critical, m.ID, "member "+m.Title()+" has failed", "read the end of its log and restart it, or remove it with 'kzfast forget'")
 			if m.Paused {
-				c = f.cause("member_paused", api.Critical, m.ID, "member "+m.Title()+" is paused: its process is there and does not answer",
-					"let it go on: resume its virtual machine, or run 'kill -CONT' with its process id; if nothing is stopped, see what keeps its machine busy")
+				c = f.cause("member_paused", api.Critical, m.ID, "member "+m.Title()+" is paused: its process exists but does not respond",
+					"resume its virtual machine, or run 'kill -CONT' with its process ID; if nothing is stopped, check the load of its machine")
 			}
 			c.Since = m.Since
 			list = append(list, c)
 		}
 	}
 	if alive == 1 && len(f.members) > 1 {
-		list = append(list, f.cause("last_member", api.Critical, "", fmt.Sprintf("one member is left of %d: if it fails, nobody serves", len(f.members)), "start the others again"))
+		list = append(list, f.cause("last_member", api.Critical, "", fmt.Sprintf("only one of %d members is left: there is no redundancy", len(f.members)), "restart the other members"))
 	}
 	return list
 }
@@ -84,7 +84,7 @@ func (f *facts) judgeConfigurations() []cause {
 	}
 	slices.Sort(groups)
 	c := f.cause(ConfigurationsDiffer, api.Warning, "", "members have different configurations: "+strings.Join(groups, " | "),
-		"see the differences in the Command Center or by 'kzfast config diff', and give all members the same settings")
+		"compare them in the Command Center or with 'kzfast config diff', and give all members the same settings")
 	c.lasts, c.from = time.Minute, f.configured // members are reloaded one after the other, and each is asked every 30 s
 	return []cause{c}
 }
@@ -94,8 +94,8 @@ func (f *facts) judgeClocks() []cause {
 	if math.Abs(worst.Skew) < 2 {
 		return nil
 	}
-	c := f.cause("clocks_differ", api.Warning, "", fmt.Sprintf("the clocks of members differ by %.0f s, that of %s for one", math.Abs(worst.Skew), worst.Title()),
-		"let all hosts follow the same time servers (chrony, systemd-timesyncd)")
+	c := f.cause("clocks_differ", api.Warning, "", fmt.Sprintf("the clocks of members differ by %.0f s, including the clock of %s", math.Abs(worst.Skew), worst.Title()),
+		"synchronize all hosts with the same time servers (chrony, systemd-timesyncd)")
 	c.lasts = 5 * time.Second
 	return []cause{c}
 }
@@ -105,9 +105,9 @@ func (f *facts) judgeBalancers() (list []cause) {
 		switch n := b.Usable(); {
 		case n == 0 && b.Reason != "": // the configuration makes it so, and the gateway says it at its start; or a missing tunnel, which has its own alarm
 		case n == 0:
-			list = append(list, f.cause("balancer_empty", api.Critical, b.URI, "no member serves clients of "+b.URI, "start a service that names it in <balance>, or enable a target"))
+			list = append(list, f.cause("balancer_empty", api.Critical, b.URI, "no member serves clients of "+b.URI, "start a service that lists it in <balance>, or enable a target"))
 		case n == 1 && f.now.Sub(f.plenty[b.URI]) < 24*time.Hour:
-			c := f.cause("balancer_single", api.Warning, b.URI, "one target is left for clients of "+b.URI, "see in the list of the balancer ('kzfast balancer') why the others get none")
+			c := f.cause("balancer_single", api.Warning, b.URI, "only one target is left for clients of "+b.URI, "run 'kzfast balancer' to see why the other targets get no clients")
 			c.lasts = 5 * time.Minute
 			list = append(list, c)
 		}
@@ -138,7 +138,7 @@ func (f *facts) judgeSelf() (list []cause) {
 		add("files_scarce", fmt.Sprintf("%d of %d file descriptors are in use", own.Files, own.FilesLimit), "raise LimitNOFILE of the unit, or ulimit -n")
 	}
 	if all := f.opened + f.refused; f.refused >= 20 && f.refused > .05*all {
-		add("handshakes_fail", fmt.Sprintf("%.0f %% of the clients were turned away in the last minute", 100*f.refused/all), "the list of refusals ('kzfast refusals') names each reason with its remedy")
+		add("handshakes_fail", fmt.Sprintf("%.0f%% of the clients were rejected in the last minute", 100*f.refused/all), "'kzfast refusals' lists each reason with its remedy")
 	}
 	return list
 }
@@ -148,17 +148,17 @@ func (f *facts) judgeGossip() (list []cause) {
 		return nil
 	}
 	if f.gossip.health > 2 {
-		c := f.cause("gossip_slow", api.Warning, "", "this member answers others late and may be taken for dead", "look for a busy processor, a full network or a paused virtual machine")
+		c := f.cause("gossip_slow", api.Warning, "", "this member responds slowly to the others and may be declared dead", "look for a busy CPU, a saturated network or a paused virtual machine")
 		c.lasts = 30 * time.Second
 		list = append(list, c)
 	}
 	for peer, lag := range f.gossip.lag {
 		if lag > 10 {
-			list = append(list, f.cause("record_late", api.Warning, peer, "what is known of "+peer+" is older than it announced", "check that members reach each other's cluster port by TCP"))
+			list = append(list, f.cause("record_late", api.Warning, peer, "the information about "+peer+" is stale: an announced update has not arrived", "check that members can reach each other's cluster port over TCP"))
 		}
 	}
 	if f.gossip.readable && !local(f.members[0].ID) {
-		list = append(list, f.cause("gossip_open", api.Warning, "", "members talk to each other without a key", "make one with kzfast keys --make FILE and name it in <kz:key-file> on every member"))
+		list = append(list, f.cause("gossip_open", api.Warning, "", "cluster traffic is not protected by a key", "generate one with kzfast keys --make FILE and set it as <kz:key-file> on every member"))
 	}
 	return list
 }

@@ -37,7 +37,7 @@ func TestJudge(t *testing.T) {
 	}{
 		"failed":         {func(f *facts) { f.members[1].State = api.Failed }, "member_failed critical, last_member critical", "10.0.0.2"},
 		"paused":         {func(f *facts) { f.members[1].State, f.members[1].Paused = api.Failed, true }, "member_paused critical, last_member critical", "kill -CONT"},
-		"left":           {func(f *facts) { f.members[1].State = api.Left }, "last_member critical", "one member is left of 2"},
+		"left":           {func(f *facts) { f.members[1].State = api.Left }, "last_member critical", "only one of 2"},
 		"configurations": {func(f *facts) { f.members[1].Process.ConfigHash = "b" }, "configurations_differ warning", "10.0.0.1:5942 | 10.0.0.2:5942"},
 		"no answer":      {func(f *facts) { f.members[1].Process = nil }, "", ""},
 		"clock":          {func(f *facts) { f.members[1].Skew = -2.5 }, "clocks_differ warning", "10.0.0.2"},
@@ -49,10 +49,10 @@ func TestJudge(t *testing.T) {
 		"files":          {func(f *facts) { f.members[0].Figures.Files = 801 }, "files_scarce warning", "801 of 1000"},
 
 		"few handshakes": {func(f *facts) { f.opened, f.refused = 2, 2 }, "", ""},
-		"handshakes":     {func(f *facts) { f.refused = 600 }, "handshakes_fail warning", "50 %"},
-		"health":         {func(f *facts) { f.gossip.health = 3 }, "gossip_slow warning", "late"},
+		"handshakes":     {func(f *facts) { f.refused = 600 }, "handshakes_fail warning", "50%"},
+		"health":         {func(f *facts) { f.gossip.health = 3 }, "gossip_slow warning", "responds slowly"},
 		"record":         {func(f *facts) { f.gossip.lag = map[string]float64{"m": 11} }, "record_late warning", "m"},
-		"no key":         {func(f *facts) { f.gossip.readable = true }, "gossip_open warning", "without a key"},
+		"no key":         {func(f *facts) { f.gossip.readable = true }, "gossip_open warning", "not protected by a key"},
 		"no key here":    {func(f *facts) { f.gossip.readable, f.members[0].ID = true, "tcp://127.0.0.1:5942" }, "", ""},
 	} {
 		f := well()

@@ -115,7 +115,7 @@ func ReadBody(r *http.Request, v any) error {
 	d := json.NewDecoder(io.LimitReader(r.Body, MaxBodyBytes))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil && err != io.EOF {
-		return &Problem{Status: http.StatusBadRequest, Title: "the request's JSON is wrong", Detail: err.Error()}
+		return &Problem{Status: http.StatusBadRequest, Title: "invalid JSON in the request", Detail: err.Error()}
 	}
 	return nil
 }

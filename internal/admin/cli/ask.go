@@ -46,7 +46,7 @@ func (g *gateway) send(method, path string, query url.Values, body, answer any) 
 	}
 	defer r.Body.Close()
 	if err := json.NewDecoder(r.Body).Decode(answer); err != nil {
-		return fail(Unreached, "%s: the answer breaks off: %v", g.name, err)
+		return fail(Unreached, "%s: the response was cut off: %v", g.name, err)
 	}
 	return nil
 }
@@ -82,11 +82,11 @@ func (g *gateway) open(ctx context.Context, method, path string, query url.Value
 			err = u.Err // without the URL
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
-			return nil, fail(Unreached, "%s: no answer within %v: the process is paused or its machine overloaded; ask another member", g.name, patience)
+			return nil, fail(Unreached, "%s: no response within %v: the process is paused or its machine overloaded; try another member", g.name, patience)
 		}
 		var unknown x509.UnknownAuthorityError
 		if errors.As(err, &unknown) {
-			return nil, fail(Unreached, "%s: %v; name the file of this authority with --cacert", g.name, err)
+			return nil, fail(Unreached, "%s: %v; pass this authority's certificate with --cacert", g.name, err)
 		}
 		return nil, fail(Unreached, "%s: %v", g.name, err)
 	}
@@ -104,7 +104,7 @@ func refusal(answer *http.Response) error {
 	if json.Unmarshal(text, &p) != nil || p.Title == "" {
 		p.Title = answer.Status
 		if p.Detail, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n"); answer.StatusCode == http.StatusNotFound {
-			p.Detail = "ask at the address in kz:admin.listen, with a kzfast of the gateway's version"
+			p.Detail = "use the address in kz:admin.listen, and the same kzfast version as the gateway"
 		}
 	}
 	switch answer.StatusCode {

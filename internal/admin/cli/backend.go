@@ -32,7 +32,7 @@ func backEndURIs(g *gateway) (uris []string) {
 // validate rejects flags that require --backend when it is missing.
 func (b *backEnd) validate() error {
 	if b.service != "" && b.uri == "" {
-		return fail(Usage, "--service %s goes with --backend URI", b.service)
+		return fail(Usage, "--service %s needs --backend URI", b.service)
 	}
 	return nil
 }
@@ -105,9 +105,9 @@ func (t *talk) waitDrained(b *backEnd, uri string) error {
 		}
 		switch {
 		case !drained && len(l.Missing) == 0:
-			return fail(No, "%s takes clients again", clean(uri))
+			return fail(No, "%s accepts clients again", clean(uri))
 		case drained && clients == 0 && len(l.Missing) == 0:
-			t.note("%s has no connection left", clean(uri))
+			t.note("%s has no connections left", clean(uri))
 			return nil
 		case clients != last:
 			last = clients

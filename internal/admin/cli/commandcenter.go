@@ -32,14 +32,14 @@ The link needs no password, works once and expires after a minute.`,
 		}
 		u, err := url.Parse(invited.URL)
 		if err != nil || u.Scheme != "http" || u.Hostname() != "127.0.0.1" {
-			return fail(No, "%s: it invites to %s, which is not on this machine", t.name, clean(invited.URL))
+			return fail(No, "%s: its link points to %s, which is not on this machine", t.name, clean(invited.URL))
 		}
 		if t.json {
 			return t.printJSON(invited)
 		}
 		t.println(invited.URL)
 		if os.Getenv("SSH_CONNECTION") != "" {
-			t.note("to open it where you sit, run this there first: ssh -N -L %s:%s HOST", u.Port(), u.Host)
+			t.note("to open it from your workstation, first run there: ssh -N -L %s:%s HOST", u.Port(), u.Host)
 			return nil
 		}
 		if program != "" {

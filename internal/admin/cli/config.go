@@ -60,7 +60,7 @@ func newConfigDiff(o Options) *cobra.Command {
 is 1 if there are differences.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		return showFaults(t, "config/diff", "The configurations of all members that answered mean the same.", differenceTable)
+		return showFaults(t, "config/diff", "All members that responded have equivalent configurations.", differenceTable)
 	}).Command
 }
 

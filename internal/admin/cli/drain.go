@@ -77,9 +77,9 @@ func (t *talk) waitEmpty(m api.Member) error {
 		case now == nil || now.State == api.Left || now.State == api.Failed:
 			return fail(No, "%s is gone", clean(m.Name))
 		case now.State == api.Up:
-			return fail(No, "%s takes clients again", clean(m.Name))
+			return fail(No, "%s accepts clients again", clean(m.Name))
 		case now.Sessions == 0:
-			t.note("%s has no session left", clean(m.Name))
+			t.note("%s has no sessions left", clean(m.Name))
 			return nil
 		case now.Sessions != last:
 			last = now.Sessions

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-const noGateway = "no gateway runs here: start one with kzfast -config FILE, or ask another machine with --url"
+const noGateway = "no gateway is running here: start one with kzfast run, or connect to another machine with --url"
 
 // An owner is the user and the group that a file belongs to.
 type owner struct{ uid, gid int }

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 )
 
-const noGateway = "no gateway runs on Windows: ask another machine with --url https://HOST:PORT --token-file FILE"
+const noGateway = "gateways do not run on Windows: connect to another machine with --url https://HOST:PORT --token-file FILE"
 
 // An owner is the user and the group that a file belongs to. They have no numbers here.
 type owner struct{ uid, gid int }

@@ -68,7 +68,7 @@ func (t *talk) complete(before *inventory, v api.Reload) error {
 		case err == nil && lost <= 0:
 			return nil
 		case err == nil:
-			err = fmt.Errorf("%s of %d missing", count(lost, "conversation"), before.open)
+			err = fmt.Errorf("%s of %d missing", count(lost, "session"), before.open)
 		}
 		if attempt == mostFaults { // retried because a slow loop is missing from the counts
 			return err

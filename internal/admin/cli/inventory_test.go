@@ -66,9 +66,9 @@ func TestUpgradeMissesWhatWasLost(t *testing.T) {
 		{name: "others have come", before: has(10, 100), after: has(12, 102)},
 		{name: "the reload has closed some", before: has(10, 100), after: has(7, 97), closed: 3},
 		{name: "the service is removed", before: has(10, 100), after: noService},
-		{name: "some are lost", before: has(10, 100), after: has(7, 97), closed: 1, want: "2 conversations of 10 missing"},
-		{name: "the reload could not go on with some", before: has(10, 100), after: has(7, 97), dropped: 3, want: "3 conversations of 10 missing"},
-		{name: "all are lost, with the counts", before: has(10, 100), after: has(0, 0), want: "10 conversations of 10 missing"},
+		{name: "some are lost", before: has(10, 100), after: has(7, 97), closed: 1, want: "2 sessions of 10 missing"},
+		{name: "the reload could not go on with some", before: has(10, 100), after: has(7, 97), dropped: 3, want: "3 sessions of 10 missing"},
+		{name: "all are lost, with the counts", before: has(10, 100), after: has(0, 0), want: "10 sessions of 10 missing"},
 
 		{name: "a member is there again", before: has(0, 0, other(l, api.Up, true)), after: has(0, 0, other(l, api.Draining, true))},
 		{name: "a member has left", before: has(0, 0, other(l, api.Up, true)), after: has(0, 0, other(l, api.Left, false))},

@@ -16,7 +16,7 @@ func newAlarms(o Options) *cobra.Command {
 		Long:  "List active alarms and their remedies. The exit status is 1 if an alarm is active.",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		return showFaults(t, "alarms", "No alarm is raised.", alarmTable)
+		return showFaults(t, "alarms", "No active alarms.", alarmTable)
 	}).Command
 }
 

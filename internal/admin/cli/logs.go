@@ -55,7 +55,7 @@ func newLogs(o Options) *cobra.Command {
 		case follow:
 			return t.followOn(m, q, least)
 		case err != nil:
-			return fail(Unreached, "%s: the log breaks off: %v", t.name, err)
+			return fail(Unreached, "%s: the log stream ended: %v", t.name, err)
 		}
 		return nil
 	})
@@ -70,7 +70,7 @@ func newLogs(o Options) *cobra.Command {
 
 // followOn waits for a member whose log has broken off, and follows it again.
 func (t *talk) followOn(m api.Member, q url.Values, least slog.Level) error {
-	t.note("the log of %s breaks off: it has ended, or logs faster than this is read; waiting for more", clean(m.Name))
+	t.note("the log stream of %s ended: the member has stopped, or logs faster than this command reads; waiting for more", clean(m.Name))
 	for {
 		select {
 		case <-time.After(pollPause):

@@ -25,7 +25,7 @@ func newMembers(o Options) *cobra.Command {
 			memberTable(c.Members).write(t.out, t.colour)
 			for _, m := range c.Members {
 				if m.Silent != "" {
-					t.note("%s did not answer: %s", clean(m.Name), clean(m.Silent))
+					t.note("%s did not respond: %s", clean(m.Name), clean(m.Silent))
 				}
 			}
 			t.printAlarms(c.Alarms)
@@ -82,7 +82,7 @@ func (g *gateway) member(name string) (api.Member, error) {
 		return near[0], nil
 	}
 	if len(near) > 1 {
-		return api.Member{}, fail(Usage, "%q can be several members; there are %s", name, strings.Join(names, ", "))
+		return api.Member{}, fail(Usage, "%q matches several members; there are %s", name, strings.Join(names, ", "))
 	}
 	return api.Member{}, fail(Usage, "no member %q; there are %s", name, strings.Join(names, ", "))
 }

@@ -70,7 +70,7 @@ func (l *look) total() string {
 	}
 	text := count(sessions, "session")
 	if all.known {
-		text += fmt.Sprintf("   a second: %s new, %s redirected, %s refused, %sB in, %sB out, %s messages",
+		text += fmt.Sprintf("   per second: %s new, %s redirected, %s refused, %sB in, %sB out, %s messages",
 			size(all.opened), size(all.redirects), size(all.refused), size(all.in), size(all.out), size(all.messages))
 	}
 	return text

@@ -142,15 +142,15 @@ func (g *gateway) reload(m api.Member, dryRun bool, ended func() bool) (v api.Re
 		var f *Failure
 		switch {
 		case err == nil && v.Number < asked:
-			return v, fail(No, "the process was started anew before it had reloaded; 'kzfast logs' may say why")
+			return v, fail(No, "the process was restarted before the reload finished; see 'kzfast logs'")
 		case err == nil && v.State != api.Reloading, errors.As(err, &f) && f.Status == Refused:
 			return v, err
 		case ended != nil && ended():
-			return v, fail(No, "the process has ended")
+			return v, fail(No, "the process has exited")
 		case ended == nil && err != nil && g.isGone():
-			return v, fail(No, "the gateway has stopped, or listens at another socket; its log says whether it has reloaded")
+			return v, fail(No, "the gateway has stopped or moved to another socket; check its log for the result of the reload")
 		case time.Now().After(end):
-			return v, fail(Unreached, "no word from the member within %v: %v", reloadTime, cmp.Or(err, errors.New("it still reloads")))
+			return v, fail(Unreached, "no response from the member within %v: %v", reloadTime, cmp.Or(err, errors.New("it is still reloading")))
 		}
 		select {
 		case <-time.After(reloadPause):
@@ -182,7 +182,7 @@ func (t *talk) printReload(v api.Reload, named bool) {
 			t.println(name + clean(strings.TrimSuffix(line, "\n")))
 		}
 	case v.State == api.Refused:
-		t.println(name + "not reloaded, everything goes on as it was: " + clean(v.Text))
+		t.println(name + "not reloaded, the old configuration stays active: " + clean(v.Text))
 	case v.Forecast != nil:
 		if named {
 			t.println(name)
@@ -223,5 +223,5 @@ func (t *talk) printForecast(f *api.Forecast) {
 	case api.Exec:
 		t.println("The gateway would re-execute itself, because " + clean(f.Reason) + ".")
 	}
-	t.println("Program on the disk: kzfast " + clean(f.Version) + ". Nothing was changed.")
+	t.println("Binary on disk: kzfast " + clean(f.Version) + ". Nothing was changed.")
 }

@@ -19,7 +19,7 @@ func replaceFile(file, place, before string) error {
 	if given, err := os.Stat(file); err != nil {
 		return err
 	} else if os.SameFile(given, old) {
-		return fmt.Errorf("%s is the program in place; 'kzfast reload' loads it", file)
+		return fmt.Errorf("%s is already the installed binary; 'kzfast reload' loads it", file)
 	}
 	next, err := copyFile(file, place, old)
 	if err != nil {

@@ -45,7 +45,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 			for _, s := range l.Items {
 				for _, b := range s.BackEnds {
 					if chosen(s.Name, names) && b.State == "drained" {
-						t.println(clean(fmt.Sprintf("%s on %s: back end %s is drained, %s left", s.Name, t.called(s.Member), b.URI, count(b.Sessions, "connection"))))
+						t.println(clean(fmt.Sprintf("%s on %s: backend %s is drained, %s left", s.Name, t.called(s.Member), b.URI, count(b.Sessions, "connection"))))
 					}
 				}
 			}
@@ -62,7 +62,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		err := ask(cmd, args)
 		if errors.Is(err, errNoGateway) && len(args) == 0 && cmd.Flags().NFlag() == 0 {
-			fmt.Fprintln(cmd.ErrOrStderr(), "kzfast: no gateway runs here. This is what a configuration may name, as 'kzfast types' prints it.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "kzfast: no gateway is running here. These are the configuration options, as listed by 'kzfast types'.")
 			_, err = io.WriteString(cmd.OutOrStdout(), o.Types())
 		}
 		return err

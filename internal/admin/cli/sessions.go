@@ -168,7 +168,7 @@ func (t *talk) copyCSV(q url.Values, limit int) error {
 		}
 		r.Body.Close()
 		if err != nil {
-			return fail(Unreached, "%s: the answer breaks off: %v", t.name, err)
+			return fail(Unreached, "%s: the response was cut off: %v", t.name, err)
 		}
 		next, ok := cursor(r.Header.Get("Link"))
 		if !ok {

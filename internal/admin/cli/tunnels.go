@@ -38,7 +38,7 @@ NAME is a name, a tunnel endpoint or a service. The exit status is 1 if a name h
 		case err != nil:
 			return err
 		case len(names) > 0 && len(l.Items) == 0:
-			return fail(No, "no tunnel has this name, meeting place or service")
+			return fail(No, "no tunnel has this name, endpoint or service")
 		case slices.ContainsFunc(l.Items, func(v api.Tunnel) bool { return v.Lacks() }):
 			return errNo
 		}
@@ -96,7 +96,7 @@ func (t *talk) printEndpoint(list []api.Tunnel) {
 			}
 		}
 		if v.Waiting > 0 || v.TimedOut > 0 || v.TurnedAway > 0 {
-			notes = append(notes, fmt.Sprintf("%s: %s waiting, %d timed out, %d turned away", about, count(v.Waiting, "client"), v.TimedOut, v.TurnedAway))
+			notes = append(notes, fmt.Sprintf("%s: %s waiting, %d timed out, %d rejected", about, count(v.Waiting, "client"), v.TimedOut, v.TurnedAway))
 		}
 	}
 	t.print(out)

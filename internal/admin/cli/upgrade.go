@@ -107,11 +107,11 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 			return fail(No, "%v", err)
 		}
 		u.Before, u.Failure = "", u.Reload.Text
-		t.say("%s is in place again.", u.From)
+		t.say("%s is restored.", u.From)
 		return nil
 	}
 	t.say("%s", u.Reload.Text)
-	t.say("%s runs in place of %s, which is kept as %s.", u.To, u.From, u.Before)
+	t.say("%s has replaced %s, which is kept as %s.", u.To, u.From, u.Before)
 	if err := t.complete(&before, u.Reload); err != nil && t.ctx.Err() == nil {
 		return t.goBack(u, m, err.Error())
 	}
@@ -119,7 +119,7 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 		return t.goBack(u, m, why)
 	}
 	if watch > 0 {
-		t.say("Healthy for %v; %s did not end in order.", watch, count(int(u.Errors), "conversation"))
+		t.say("Healthy for %v; %s did not close cleanly.", watch, count(int(u.Errors), "session"))
 	}
 	return nil
 }
@@ -143,10 +143,10 @@ func (t *talk) goBack(u *upgrade, m *local, why string) error {
 	}
 	v, err := t.reload(api.Member{ID: "self"}, false, m.ended) // it may have another id now
 	if err != nil || v.State == api.Refused {
-		return fail(No, "%s is in place again, but does not run: restart the member (%s)", u.From, clean(cmp.Or(v.Text, fmt.Sprint(err))))
+		return fail(No, "%s is restored, but not running: restart the member (%s)", u.From, clean(cmp.Or(v.Text, fmt.Sprint(err))))
 	}
 	u.Reload = v
-	t.say("%s runs again: %s", u.From, v.Text)
+	t.say("%s is running again: %s", u.From, v.Text)
 	return nil
 }
 
@@ -154,11 +154,11 @@ func (t *talk) goBack(u *upgrade, m *local, why string) error {
 func (t *talk) awaitRestart(u *upgrade) error {
 	for end := time.Now().Add(restartTime); time.Now().Before(end) && t.ctx.Err() == nil; time.Sleep(reloadPause) {
 		if _, err := t.member(""); err == nil {
-			t.say("%s runs again, in a new process: all clients had to come back.", u.From)
+			t.say("%s is running again, in a new process: all clients had to reconnect.", u.From)
 			return nil
 		}
 	}
-	return fail(No, "%s is in place again: start the member", u.From)
+	return fail(No, "%s is restored: start the member", u.From)
 }
 
 // watch looks after a member, which was connected to others, and says what is wrong with it.
@@ -208,7 +208,7 @@ func (t *talk) well(m *local) error {
 	r.Body.Close()
 	now, err := t.memberNow(m.ID)
 	if err == nil && now != nil && now.Process != nil && now.Process.PID != m.Process.PID {
-		err = errors.New("the process has ended, and was started anew")
+		err = errors.New("the process exited and was restarted")
 	}
 	return err
 }
@@ -232,7 +232,7 @@ func versionOf(ctx context.Context, program string) (string, error) {
 	said, err := exec.CommandContext(ctx, program, "version").Output()
 	words := strings.Fields(string(said))
 	if err == nil && (len(words) < 3 || words[0] != "kzfast") {
-		err = errors.New("it is no kzfast")
+		err = errors.New("it is not a kzfast binary")
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s cannot be started: %w", program, err)

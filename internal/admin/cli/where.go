@@ -63,8 +63,8 @@ func (w *where) find(ctx context.Context) (*gateway, error) {
 		case probes == "":
 			return nil, err
 		case !w.probes:
-			return nil, fail(Unreached, "the gateway that runs here could write to no folder, and has no socket for commands: "+
-				"give it one, as by --tmpfs /tmp or an emptyDir at /run, or name a path in <kz:admin.socket>; only kzfast healthcheck works without")
+			return nil, fail(Unreached, "the gateway on this machine found no writable directory, so it has no admin socket: "+
+				"provide one, such as --tmpfs /tmp or an emptyDir at /run, or set a path in <kz:admin.socket>; only kzfast healthcheck works without the socket")
 		}
 		socket = probes
 	}
@@ -93,7 +93,7 @@ func (w *where) local() (string, error) {
 		return "", err
 	}
 	if len(running) > 1 {
-		return "", fail(Usage, "%d gateways run here; choose one with --config FILE or\n  --socket %s\nor, for all commands of this shell, with export %s=%s",
+		return "", fail(Usage, "%d gateways are running here; choose one with --config FILE or\n  --socket %s\nor, for all commands of this shell, with export %s=%s",
 			len(running), strings.Join(running, "\n  --socket "), socketVariable, running[0])
 	}
 	return running[0], nil
@@ -106,7 +106,7 @@ func (w *where) remote(ctx context.Context) (*gateway, error) {
 		return nil, fail(Usage, "--url %s: want https://HOST:PORT", w.url)
 	}
 	if ip, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && u.Hostname() != "localhost" && (err != nil || !ip.IsLoopback()) {
-		return nil, fail(Usage, "--url %s: everybody on the way could read the token; use https", w.url)
+		return nil, fail(Usage, "--url %s: the token would be sent in clear text; use https", w.url)
 	}
 	if w.tokenFile == "" {
 		return nil, fail(Usage, "--url needs --token-file FILE: one of the tokens in the gateway's kz:admin.token-file")
@@ -153,7 +153,7 @@ func sockets() ([]string, error) {
 		}
 	}
 	if len(closedTo) > 0 {
-		return nil, fail(Unreached, "the gateways that run here belong to another user: ask as the one that owns %s, for example by sudo -u, or as root", closedTo[0])
+		return nil, fail(Unreached, "the gateways on this machine belong to another user: run this as the owner of %s (sudo -u), or as root", closedTo[0])
 	}
 	return nil, errNoGateway
 }
@@ -208,9 +208,9 @@ func knock(socket string) error {
 func closed(socket string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fail(Unreached, "%s belongs to another user: ask as the user that runs the gateway, or as root", socket)
+		return fail(Unreached, "%s belongs to another user: run this as the gateway's user, or as root", socket)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return fail(Unreached, "%s: no gateway runs there", socket)
+		return fail(Unreached, "%s: no gateway is running there", socket)
 	}
 	return fail(Unreached, "%v", err)
 }

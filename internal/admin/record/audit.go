@@ -99,10 +99,10 @@ func (a *Audit) tell(d *denials, now time.Time) {
 	d.told, d.untold = now, 0
 	a.mu.Unlock()
 	about := []any{"event", "auth.denied", "operator", last.name, "from", last.from, "reason", last.why}
-	text := fmt.Sprintf("%q from %s was not let in: %s", last.name, last.from, last.why)
+	text := fmt.Sprintf("%q from %s was denied: %s", last.name, last.from, last.why)
 	if others > 0 {
 		about = append(about, "others", others)
-		text += fmt.Sprintf("; so were %d others before", others)
+		text += fmt.Sprintf("; %d earlier attempts were denied too", others)
 	}
 	a.log.Warn("operator refused", about...)
 	a.journal.Add(api.Event{Member: a.member(), Kind: "auth.denied", Severity: api.Warning, Text: text, Count: others + 1})

@@ -91,7 +91,7 @@ func parseFilter(text string, now time.Time) (filter, error) {
 			return f.compare(op, value, now)
 		}
 	}
-	return nil, errors.New("there is no operator behind " + f.name + "; write " + f.name + "? for sessions that have one, or one of " + strings.Join(comparisons, " "))
+	return nil, errors.New("missing operator after " + f.name + "; write " + f.name + "? for sessions that have one, or one of " + strings.Join(comparisons, " "))
 }
 
 // compare makes the condition of an operator and a value.
@@ -133,7 +133,7 @@ func (f *field) within(value string, inside bool) (filter, error) {
 	if err != nil {
 		a, err := netip.ParseAddr(value)
 		if err != nil {
-			return nil, errors.New(f.name + " is an address: 10.1.2.3, 10.1.2.3:4567 or 10.1.0.0/16")
+			return nil, errors.New(f.name + " must be an address: 10.1.2.3, 10.1.2.3:4567 or 10.1.0.0/16")
 		}
 		network = netip.PrefixFrom(a.WithZone(""), a.BitLen())
 	}
@@ -148,13 +148,13 @@ func (f *field) parse(value string, now time.Time) (key, error) {
 	case f.number != nil:
 		n, err := parseSize(value)
 		if err != nil {
-			return key{}, errors.New(f.name + " is a number, such as 200, 10k or 1.5M")
+			return key{}, errors.New(f.name + " must be a number, such as 200, 10k or 1.5M")
 		}
 		return key{low: n}, nil
 	case f.flag != nil:
 		set, err := strconv.ParseBool(value)
 		if err != nil {
-			return key{}, errors.New(f.name + " is true or false")
+			return key{}, errors.New(f.name + " must be true or false")
 		}
 		if set {
 			return key{low: 1}, nil
@@ -163,19 +163,19 @@ func (f *field) parse(value string, now time.Time) (key, error) {
 	case f.moment != nil:
 		t, err := time.Parse(time.RFC3339, value)
 		if err != nil {
-			return key{}, errors.New(f.name + " is a time, such as 2026-12-18T17:00:00Z")
+			return key{}, errors.New(f.name + " must be a time, such as 2026-12-18T17:00:00Z")
 		}
 		return momentKey(t), nil
 	case f.span != nil:
 		d, err := time.ParseDuration(value)
 		if err != nil {
-			return key{}, errors.New(f.name + " is a duration, such as 30s, 10m or 1h30m")
+			return key{}, errors.New(f.name + " must be a duration, such as 30s, 10m or 1h30m")
 		}
 		return momentKey(now.Add(-d)), nil
 	}
 	a, err := netip.ParseAddr(value)
 	if err != nil {
-		return key{}, errors.New(f.name + " is an address, such as 10.1.2.3")
+		return key{}, errors.New(f.name + " must be an address, such as 10.1.2.3")
 	}
 	return addressKey(a), nil
 }

@@ -85,7 +85,7 @@ func parseScanCursor(text string) (c ScanCursor, err error) {
 		return c, err
 	}
 	if c.At.Loop < 0 {
-		return c, errors.New("it is not of an unsorted list")
+		return c, errors.New("it does not belong to an unsorted list")
 	}
 	return c, nil
 }

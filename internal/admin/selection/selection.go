@@ -73,13 +73,13 @@ func New(v url.Values, now time.Time) (*Selection, error) {
 func parseLimit(v url.Values) (int, error) {
 	limit, err := strconv.Atoi(cmp.Or(v.Get("limit"), "100"))
 	if err != nil || limit < 1 || limit > MaxRows {
-		return 0, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("limit is a number from 1 to %d", MaxRows)}
+		return 0, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("limit must be a number from 1 to %d", MaxRows)}
 	}
 	return limit, nil
 }
 
 func badCursor(err error) error {
-	return &api.Problem{Status: http.StatusBadRequest, Title: "cursor", Detail: "take the value of next from the page before, with the same sort, or leave it out: " + err.Error()}
+	return &api.Problem{Status: http.StatusBadRequest, Title: "cursor", Detail: "use the value of next from the previous page, with the same sort, or omit it: " + err.Error()}
 }
 
 // Sort returns the sessions in the order of pages with that parameter sort.
@@ -200,7 +200,7 @@ func parseCursor(text, sort string) (*place, error) {
 		return nil, err
 	}
 	if c.Sort != sort {
-		return nil, fmt.Errorf("it is of a list sorted by %.100q", c.Sort)
+		return nil, fmt.Errorf("it belongs to a list sorted by %.100q", c.Sort)
 	}
 	return &place{key{c.High, c.Low, string(c.Text)}, c.Member, c.ID}, nil
 }

@@ -163,7 +163,7 @@ func (i *issuer) login(ctx context.Context, c *acme.Client) (acme.Account, error
 // CheckAccount says what is wrong with Account and AccountKey, of which there is one at least.
 func (o *Options) CheckAccount() error {
 	if o.Account == "" || o.AccountKey == "" {
-		return errors.New("one needs the other")
+		return errors.New("both must be set")
 	}
 	if _, err := base64.RawURLEncoding.DecodeString(forURLs(o.AccountKey)); err != nil {
 		return errors.New("the key is not in base64")

@@ -111,9 +111,9 @@ func (o *Options) Refuses(host string) string {
 	case certmagic.SubjectIsIP(host):
 		return "it is an address, not a name"
 	case host == "localhost", strings.HasSuffix(host, ".localhost"):
-		return "each machine has its own"
+		return "it is local to each machine"
 	case public && (!strings.Contains(host, ".") || !certmagic.SubjectQualifiesForPublicCert(host)):
-		return "it is no public name"
+		return "it is not a public name"
 	}
 	return ""
 }

@@ -46,7 +46,7 @@ async function look(timeline) {
   lost += cost;
   $('pause').textContent = millis(now.pause);
   if (now.failed) timeline.note('reload failed; see the terminal');
-  else timeline.note(`${reloaded ? 'members reloaded' : 'back end restarted'}, `, el('strong', '', `${cost} socket${cost === 1 ? '' : 's'} lost`), `, pause ${millis(now.pause)}`);
+  else timeline.note(`${reloaded ? 'members reloaded' : 'backend restarted'}, `, el('strong', '', `${cost} socket${cost === 1 ? '' : 's'} lost`), `, pause ${millis(now.pause)}`);
   draw();
 }
 

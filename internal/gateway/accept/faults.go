@@ -37,17 +37,17 @@ func Remedy(network string, addr netip.AddrPort, err error, continued bool) stri
 	switch {
 	case errors.Is(err, syscall.EACCES) && addr.Port() < 1024:
 		program, _ := os.Executable()
-		return fmt.Sprintf("; a port below 1024 needs the right to it: AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit of systemd, or 'sudo setcap cap_net_bind_service=+ep %s'; or listen at a higher one", program)
+		return fmt.Sprintf("; ports below 1024 need a capability: set AmbientCapabilities=CAP_NET_BIND_SERVICE in the systemd unit, run 'sudo setcap cap_net_bind_service=+ep %s', or use a higher port", program)
 	case !errors.Is(err, syscall.EADDRINUSE):
 		return ""
 	case !continued: // else clients wait, and the search takes its time
 		if p, ok := portowner.Of(network, addr); ok && p.PID == os.Getpid() {
-			return "; this gateway has it itself: give each of its addresses a port of its own"
+			return "; this gateway already uses the port: give each of its addresses a different port"
 		} else if ok && p.Name == "kzfast" {
-			return fmt.Sprintf("; %s has it: 'kzfast reload' has that gateway take a changed configuration, and a second one needs another port", p)
+			return fmt.Sprintf("; in use by %s: run 'kzfast reload' to apply a changed configuration to that gateway, or use another port", p)
 		} else if ok {
-			return fmt.Sprintf("; %s has it: end that, or take another port", p)
+			return fmt.Sprintf("; in use by %s: stop that process, or use another port", p)
 		}
 	}
-	return fmt.Sprintf("; find who has it by \"ss -lnp 'sport = :%d'\" as root, and end that, or take another port", addr.Port())
+	return fmt.Sprintf("; find the process with \"ss -lnp 'sport = :%d'\" as root and stop it, or use another port", addr.Port())
 }

@@ -21,7 +21,7 @@ func TestOpenFaultOfAForeignAddress(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	k.addr = netip.MustParseAddrPort("127.0.0.1:80")
-	if got := k.openFault(syscall.EACCES, false).Error(); !strings.Contains(got, "permission denied; a port below 1024 needs the right to it: AmbientCapabilities=CAP_NET_BIND_SERVICE") {
+	if got := k.openFault(syscall.EACCES, false).Error(); !strings.Contains(got, "permission denied; ports below 1024 need a capability: set AmbientCapabilities=CAP_NET_BIND_SERVICE") {
 		t.Errorf("got %q", got)
 	}
 }

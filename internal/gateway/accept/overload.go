@@ -32,8 +32,8 @@ func OverloadAlarms(ls *Listeners, now time.Time) (list []api.Trouble) {
 		at := report.Address(k.addr)
 		list = append(list, api.Trouble{Lasts: overload.AlarmDelay, Alarm: api.Alarm{
 			Name: "tls_overloaded", Severity: api.Warning, About: at, Since: now.Add(-q.Delay),
-			Text:   fmt.Sprintf("more TLS handshakes arrive at %s than this member can do: %d are waiting, and the newest are served first", at, q.Waiting),
-			Remedy: "add processors, memory or members; use an ECDSA certificate instead of RSA; give the cluster a <kz:key-file> so that clients resume their sessions at any member",
+			Text:   fmt.Sprintf("TLS handshakes arrive at %s faster than this member can process them: %d are waiting, and the newest are served first", at, q.Waiting),
+			Remedy: "add CPUs, memory or members; use an ECDSA certificate instead of RSA; give the cluster a <kz:key-file> so that clients resume their sessions at any member",
 		}})
 	}
 	return list

@@ -117,7 +117,7 @@ const (
 
 var (
 	errPartialHead = errors.New("the head goes on")
-	errLongHead    = errors.New("the head of the PROXY protocol is too long")
+	errLongHead    = errors.New("the PROXY protocol header is too long")
 )
 
 // parseProxyHead reads the head of the PROXY protocol at the front of p, n bytes long.

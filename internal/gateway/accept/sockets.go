@@ -239,7 +239,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 // taken is the fault of two accepts that cannot share a socket. conf finds it
 // first, unless one address is written in two ways.
 func (k *socket) taken(x placed) error {
-	return fmt.Errorf("%s: service %q: %s is on %s, which %s of service %q has or needs for itself; use different ports",
+	return fmt.Errorf("%s: service %q: %s is on %s, which %s of service %q already uses; use different ports",
 		x.accept.Pos, x.service.Name, x.accept.URI, k.addr, k.accept.URI, k.owner.Name)
 }
 

@@ -27,8 +27,8 @@ var failing = []struct {
 	name, verb string
 }{
 	{outage.Down, "back_end_down", "is down"},
-	{outage.Unsteady, "back_end_unsteady", "fails again and again"},
-	{outage.Faulty, "back_end_faulty", "does not do its work"},
+	{outage.Unsteady, "back_end_unsteady", "fails repeatedly"},
+	{outage.Faulty, "back_end_faulty", "returns errors"},
 	{outage.Slow, "back_end_slow", "is slow"},
 }
 
@@ -67,7 +67,7 @@ func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
 			t.Since = h.Since
 		}
 		if i < mostNamed {
-			which = append(which, fmt.Sprintf("%s (%s)", b.uri, cmp.Or(h.Reason, "no reason is known")))
+			which = append(which, fmt.Sprintf("%s (%s)", b.uri, cmp.Or(h.Reason, "reason unknown")))
 		}
 	}
 	if len(ill) > mostNamed {
@@ -75,11 +75,11 @@ func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
 	}
 	switch all := len(s.List); {
 	case all == 1:
-		t.Text = fmt.Sprintf("the back end of service %s %s: %s", s.Config.Name, verb, which[0])
+		t.Text = fmt.Sprintf("the backend of service %s %s: %s", s.Config.Name, verb, which[0])
 	case len(ill) == 1:
-		t.Text = fmt.Sprintf("one of %d back ends of service %s %s: %s", all, s.Config.Name, verb, which[0])
+		t.Text = fmt.Sprintf("one of %d backends of service %s %s: %s", all, s.Config.Name, verb, which[0])
 	default:
-		t.Text = fmt.Sprintf("%d of %d back ends of service %s: each %s: %s", len(ill), all, s.Config.Name, verb, strings.Join(which, ", "))
+		t.Text = fmt.Sprintf("%d of %d backends of service %s: each %s: %s", len(ill), all, s.Config.Name, verb, strings.Join(which, ", "))
 	}
 	if first.Condition == outage.Down && !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.Drained() && !b.lacksTunnel() && b.Health().Condition != outage.Down }) {
 		var means string
@@ -96,12 +96,12 @@ func (s *Service) withoutBackEnd() (api.Severity, string) {
 	case s.Config.Broadcast != nil:
 		return api.Critical, "its clients get no messages"
 	case s.Withdrawn.Load() && len(s.Config.Balances) > 0:
-		return api.Warning, "clients are sent to other members until it answers"
+		return api.Warning, "clients are sent to other members until it recovers"
 	}
 	if p := s.Config.Proxy; p != nil && p.Handover != "never" {
-		return api.Critical, fmt.Sprintf("its clients wait for %v, and are turned away then", p.HandoverWait)
+		return api.Critical, fmt.Sprintf("its clients wait for %v and are then rejected", p.HandoverWait)
 	}
-	return api.Critical, "its clients are turned away"
+	return api.Critical, "its clients are rejected"
 }
 
 // remedy says what to do about a back end, and where it stands in the configuration.
@@ -109,12 +109,12 @@ func (b *BackEnd) remedy(h upstream.Health) string {
 	at := b.all.connectAt(b.service.Config, b.uri)
 	switch h.Condition {
 	case outage.Slow:
-		return "see what keeps it busy; <connect> is at " + report.Place(at)
+		return "check its load; <connect> is at " + report.Place(at)
 	case outage.Faulty:
-		return "read its log, and see whether what it needs is there; <connect> is at " + report.Place(at)
+		return "check its log and its dependencies; <connect> is at " + report.Place(at)
 	}
 	if b.reversed {
-		return "its tunnel stands: 'kzfast doctor' at the inner gateway says what fails behind it; <connect> is at " + report.Place(at)
+		return "its tunnel is up: run 'kzfast doctor' on the inner gateway to find the cause; <connect> is at " + report.Place(at)
 	}
 	return report.RemedyAt(h.Reason, "<connect>", at)
 }

@@ -39,7 +39,7 @@ func (w *BackEnds) Check(ctx context.Context) []api.Finding {
 				if len(s.List) > 1 {
 					which = "a"
 				}
-				list = append(list, report.Finding(api.Critical, b.remedy(upstream.Health{Reason: reason}), "%s back end of service %s is down: %s (%s)", which, s.Config.Name, b.uri, reason))
+				list = append(list, report.Finding(api.Critical, b.remedy(upstream.Health{Reason: reason}), "%s backend of service %s is down: %s (%s)", which, s.Config.Name, b.uri, reason))
 			})
 		}
 	}

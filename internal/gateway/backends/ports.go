@@ -86,7 +86,7 @@ func (b *BackEnd) portTrouble(now time.Time, ports engine.PortRange, used map[po
 		return t, false
 	}
 	t.Name, t.About = "ports_scarce", c.Name
-	t.Remedy = fmt.Sprintf("name more addresses of this host in <kz:connect.source>, give the backend more addresses or ports, or widen %s; <connect> is at %s",
+	t.Remedy = fmt.Sprintf("list more addresses of this host in <kz:connect.source>, give the backend more addresses or ports, or widen %s; <connect> is at %s",
 		ports.Setting, report.Place(b.all.connectAt(c, b.uri)))
 	return t, true
 }

@@ -18,15 +18,15 @@ func (s *Service) Show(to *api.Service) {
 		t := api.Target{URI: f.URI, State: "active", Sessions: int(f.Connections), Sent: f.Connects[outage.OK]}
 		switch {
 		case b.Drained():
-			t.State, t.Reason = "drained", "an operator has taken it out"
+			t.State, t.Reason = "drained", "drained by an operator"
 		case lacks:
 			t.State, t.Reason = "down", "it has no tunnel"
 			to.Health = api.Impaired
-			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s has no tunnel to an inner gateway; 'kzfast tunnels' says why", f.URI))
+			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s has no tunnel to an inner gateway; see 'kzfast tunnels'", f.URI))
 		case h.Condition != "":
 			t.State, t.Reason = string(h.Condition), h.Reason
 			to.Health = api.Impaired
-			to.Troubles = append(to.Troubles, fmt.Sprintf("back end %s is %s: %s; %s", f.URI, h.Condition, h.Reason, b.remedy(h)))
+			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s is %s: %s; %s", f.URI, h.Condition, h.Reason, b.remedy(h)))
 		case !f.Up:
 			t.State, t.Reason = "down", f.Error
 		}
@@ -39,7 +39,7 @@ func (s *Service) Show(to *api.Service) {
 	if none {
 		to.Health = api.Failing
 		if len(to.Troubles) == 0 {
-			to.Troubles = []string{"all back ends are drained: clients are turned away; take one back with kzfast undrain --backend"}
+			to.Troubles = []string{"all backends are drained, so clients are rejected; restore one with kzfast undrain --backend"}
 		}
 	}
 }

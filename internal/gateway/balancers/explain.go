@@ -28,7 +28,7 @@ var actions = map[front.Action]string{
 func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	i := slices.IndexFunc(l.list, func(b *balancer) bool { return b.uri == question.Balancer })
 	if i < 0 {
-		return c, &api.Problem{Status: http.StatusNotFound, Title: fmt.Sprintf("this member has no balancer %q", question.Balancer), Detail: "name it by its accept URI, as 'kzfast balancer' lists it"}
+		return c, &api.Problem{Status: http.StatusNotFound, Title: fmt.Sprintf("this member has no balancer %q", question.Balancer), Detail: "use its accept URI, as listed by 'kzfast balancer'"}
 	}
 	b := l.list[i]
 	sq, err := imagine(&question, b.class)
@@ -67,21 +67,21 @@ func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, chosen, here bool, chance float64) string {
 	switch {
 	case q.Cookie.Outcome(p.Target) == balance.Hit && chosen:
-		return "the client's cookie names its member"
+		return "the affinity cookie names its member"
 	case q.Cookie.Outcome(p.Target) == balance.Hit && here && b.affinity == balance.ByFreeCookie:
-		return "the client's cookie names its member, but that is not worth a tunnel; <kz:balancer.affinity> cookie changes it"
+		return "the affinity cookie names its member, but following it would need a relay; set <kz:balancer.affinity> to cookie to allow that"
 	case q.Cookie.Outcome(p.Target) == balance.Hit:
-		return "the client's cookie names its member, but the client has just come back from there, or the member is busier than the others"
+		return "the affinity cookie names its member, but the client has just left that member, or it is busier than the others"
 	case here && chosen && (b.policy == balance.Auto || b.policy == balance.Local):
-		return "this member serves the clients that come to it"
+		return "this member serves its clients locally"
 	case here && chosen:
-		return "this member serves the client itself, as it is not busier than the others"
+		return "this member serves the client locally, as it is no busier than the others"
 	case here:
-		return "the client is served where it has come"
+		return "the client is served by the member that it connected to"
 	case chance == 0:
 		return "its member is busier than the others, or cannot be reached from here"
 	case b.affinity == balance.ByCookieOrAddress && q.Client.IsValid():
-		return "the client's address belongs to its member"
+		return "the client's address hashes to its member"
 	}
 	return "the policy " + b.conf.Policy + " may choose it"
 }
@@ -98,14 +98,14 @@ func imagine(question *api.Question, class balance.Class) (*front.Query, error) 
 	sq := &front.Query{Request: new(http1.Request), Secure: question.Secure, Transport: imagined(question.Client)}
 	switch kind := question.Kind; {
 	case kind != "" && kind != "ws" && kind != "http" && kind != "sse":
-		return nil, fmt.Errorf("kind %q is none of ws, http and sse", kind)
+		return nil, fmt.Errorf("kind %q must be ws, http or sse", kind)
 	case kind == "sse", kind == "" && class == balance.SSE:
 		sq.Client = front.ClientEvents
 	case kind == "http", kind == "" && class == balance.HTTP:
 		sq.Client = front.ClientHTTP
 	}
 	if strings.ContainsAny(question.Cookie, "\r\n") {
-		return nil, errors.New("a cookie has one line")
+		return nil, errors.New("a cookie must be a single line")
 	}
 	head := "GET / HTTP/1.1\r\nHost: balancer\r\n"
 	if question.Cookie != "" {

@@ -55,7 +55,7 @@ func (l *Balancers) ailing(uri string) string {
 	if health == "" {
 		return ""
 	}
-	return fmt.Sprintf("service %s is %s there: 'kzfast services' says why", r.Name, health)
+	return fmt.Sprintf("service %s is %s there: see 'kzfast services'", r.Name, health)
 }
 
 // unstarted says why the service behind a balancer URI does not run here, if it is of a kind
@@ -75,7 +75,7 @@ func target(p *balance.Prospect) api.Target {
 		Reason: p.Standing.Reason(),
 	}
 	if p.Hidden && p.Standing <= balance.Unlinked {
-		t.State, t.Reason = "hidden", "its member has another target, with the port and path of the balancer"
+		t.State, t.Reason = "hidden", "its member has another target with the balancer's port and path"
 	}
 	for _, n := range p.Sent {
 		t.Sent += n

@@ -27,7 +27,7 @@ func proxyTo(m *conf.Meeting) (_ *forwardProxy, err error) {
 	u := m.Proxy
 	if u == nil && !m.Direct {
 		if u, err = http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: session.Proto(m.Place.Secure()), Host: m.Place.Authority()}}); err != nil {
-			return nil, errors.New("HTTPS_PROXY or HTTP_PROXY of the environment is no URL; write http://host:port")
+			return nil, errors.New("HTTPS_PROXY or HTTP_PROXY is not a URL; use http://host:port")
 		}
 	}
 	if u == nil {
@@ -35,7 +35,7 @@ func proxyTo(m *conf.Meeting) (_ *forwardProxy, err error) {
 	}
 	at, err := conf.ParseURI("tcp://" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))
 	if err != nil || u.Scheme != "http" {
-		return nil, fmt.Errorf("the proxy %s of the environment is not asked by plain HTTP; write one that is into <kz:reverse.proxy>, or name %s in NO_PROXY", u.Redacted(), m.Place.Host)
+		return nil, fmt.Errorf("the proxy %s from the environment is not a plain HTTP proxy; set one in <kz:reverse.proxy>, or add %s to NO_PROXY", u.Redacted(), m.Place.Host)
 	}
 	return &forwardProxy{at, u.User}, nil
 }
@@ -57,15 +57,15 @@ func (p *forwardProxy) answered(read []byte) (whole bool, err error) {
 	var r http1.Response
 	switch n, err := r.ParseLoose(read); {
 	case err != nil:
-		return true, fmt.Errorf("the proxy %s does not answer CONNECT by HTTP: %w", p.at.Authority(), err)
+		return true, fmt.Errorf("the proxy %s sent an invalid response to CONNECT: %w", p.at.Authority(), err)
 	case n == 0 && len(read) < 64<<10:
 		return false, nil
 	case n == 0:
-		return true, fmt.Errorf("the answer of the proxy %s to CONNECT does not end", p.at.Authority())
+		return true, fmt.Errorf("the response of the proxy %s to CONNECT is too long", p.at.Authority())
 	case r.Status == http.StatusProxyAuthRequired:
-		return true, fmt.Errorf("the proxy %s answers 407: it wants a user and a password, or others; write them before the host in <kz:reverse.proxy>", p.at.Authority())
+		return true, fmt.Errorf("the proxy %s returned 407: credentials are missing or wrong; put user:password@ before the host in <kz:reverse.proxy>", p.at.Authority())
 	case r.Status/100 != 2:
-		return true, fmt.Errorf("the proxy %s answers CONNECT with %d %.64s; have it allow the host and port of the meeting place", p.at.Authority(), r.Status, r.Reason)
+		return true, fmt.Errorf("the proxy %s refused CONNECT with %d %.64s; allow the host and port of the tunnel endpoint on the proxy", p.at.Authority(), r.Status, r.Reason)
 	}
 	return true, nil
 }

@@ -44,7 +44,7 @@ func TestAnswersOfAProxy(t *testing.T) {
 	for answer, want := range map[string]string{
 		"HTTP/1.1 200 Connection established\r\n\r\n":                        "",
 		"HTTP/1.0 200 OK\r\nProxy-Agent: old\r\n\r\n":                        "",
-		"HTTP/1.1 407 Who?\r\nProxy-Authenticate: Basic realm=\"a\"\r\n\r\n": "a user and a password",
+		"HTTP/1.1 407 Who?\r\nProxy-Authenticate: Basic realm=\"a\"\r\n\r\n": "credentials are missing or wrong",
 		"HTTP/1.1 403 Not there\r\nContent-Length: 0\r\n\r\n":                "403 Not there",
 	} {
 		for n := range len(answer) {

@@ -37,7 +37,7 @@ func TestProbe(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct{ page, want string }{
-		{"", ""}, {"/health", ""}, {"/busy", "it answers /busy with 503 Service Unavailable"}, {"/moved", "it answers /moved with 302 Found"}, {"/silent", "i/o timeout"},
+		{"", ""}, {"/health", ""}, {"/busy", "it responded to /busy with 503 Service Unavailable"}, {"/moved", "it responded to /moved with 302 Found"}, {"/silent", "i/o timeout"},
 	} {
 		c := &conf.Service{Connects: []conf.URI{u}, Properties: conf.Properties{Proxy: &conf.ProxyProperties{Upstream: conf.Upstream{Probe: tt.page}}}}
 		got := ""

@@ -24,12 +24,12 @@ func (l *Logins) Troubles(now time.Time) (list []api.Trouble) {
 		reason := r.down.Figures().Error
 		t := api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
 			Name: "login_server_down", Severity: api.Critical, About: c.Name, Since: since,
-			Text:   fmt.Sprintf("the login server of realm %s cannot be asked, so nobody new gets in: %s", c.Name, reason),
+			Text:   fmt.Sprintf("the authentication server of realm %s is unreachable, so new logins fail: %s", c.Name, reason),
 			Remedy: report.RemedyAt(reason, "the realm", c.Pos),
 		}}
 		if condition != outage.Down {
 			t.Name, t.Severity = "login_server_unsteady", api.Warning
-			t.Text = fmt.Sprintf("the login server of realm %s fails again and again: %s", c.Name, reason)
+			t.Text = fmt.Sprintf("the authentication server of realm %s fails repeatedly: %s", c.Name, reason)
 		}
 		list = append(list, t)
 	}

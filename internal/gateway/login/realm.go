@@ -191,7 +191,7 @@ func (l *Logins) outages(servers []string) func(server string, err error) {
 	}
 }
 
-var errLogins = errors.New("too many logins under way")
+var errLogins = errors.New("too many logins in progress")
 
 // check is [auth.Realm.Check] within the realm's bounds, counted if the client has shown
 // anything.

@@ -43,7 +43,7 @@ func (w *addrWatcher) troubles(member string) []api.Trouble {
 	}
 	return []api.Trouble{{Alarm: api.Alarm{
 		Name: "member_address", Severity: api.Warning, About: member,
-		Text:   fmt.Sprintf("the other members reach %s at %s, and it tells them another address", member, at),
-		Remedy: "run 'kzfast reload' there, which keeps all clients, or name the address in <kz:advertise>",
+		Text:   fmt.Sprintf("the other members reach %s at %s, but it advertises a different address", member, at),
+		Remedy: "run 'kzfast reload' on that member, or set the address in <kz:advertise>",
 	}}}
 }

@@ -14,15 +14,15 @@ import (
 // not reach, as members see no fault in it: they have another way to one another. Others are about releases.
 func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 	for _, u := range m.Table.Unreached() {
-		whose := "a part of the clients that are sent there does not reach it"
+		whose := "some clients redirected there cannot reach it"
 		if u.Missing == u.Sent {
-			whose = "no client that is sent there reaches it"
+			whose = "no client redirected there can reach it"
 		}
 		list = append(list, api.Trouble{Alarm: api.Alarm{
 			Name: "member_unreached", Severity: api.Warning, About: u.Member,
-			Text: fmt.Sprintf("member %s takes clients, but %s; they come back and are sent to others", strings.TrimPrefix(m.nameOf(u.Member), "tcp://"), whose),
+			Text: fmt.Sprintf("member %s accepts clients, but %s; they retry and are sent to other members", strings.TrimPrefix(m.nameOf(u.Member), "tcp://"), whose),
 			Remedy: "open " + strings.Join(m.addressesOf(u.Member), ", ") +
-				" to clients, in firewalls and by an address that they can reach; or give the balancer <kz:balancer.mode> relay, which sends no client there",
+				" to clients, in firewalls and at an address they can reach; or set <kz:balancer.mode> to relay, which never redirects",
 		}})
 	}
 	return append(append(list, m.addrWatch.troubles(m.ID)...), m.releaseAlarms(now)...)

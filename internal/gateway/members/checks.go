@@ -28,7 +28,7 @@ func (m *Members) CheckSeeds(context.Context) (list []api.Finding) {
 		}
 		addrs, err := u.Resolve(conf.SystemResolver{})
 		if err != nil {
-			list = append(list, report.Finding(api.Critical, "correct <connect>, or add the host to the DNS", "the member at %s cannot be looked up: %v", u, err))
+			list = append(list, report.Finding(api.Critical, "correct <connect>, or add the host to DNS", "the member address %s does not resolve: %v", u, err))
 			continue
 		}
 		for _, a := range addrs {
@@ -48,9 +48,9 @@ func (m *Members) absent(u conf.URI, a netip.AddrPort) api.Finding {
 		return m.stranger(u)
 	}
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return report.Finding(api.Critical, "start the member there, or take it out of <connect>", "no gateway listens at %s", u)
+		return report.Finding(api.Critical, "start the member there, or remove it from <connect>", "no gateway listens at %s", u)
 	}
-	return report.Finding(api.Critical, "see that the host is up, and open the cluster port for TCP and UDP in its firewall", "%s does not answer: %v", u, err)
+	return report.Finding(api.Critical, "check that the host is up, and open the cluster port for TCP and UDP in its firewall", "%s does not respond: %v", u, err)
 }
 
 // stranger says why somebody who listens at a seed's address is no member.
@@ -58,12 +58,12 @@ func (m *Members) stranger(u conf.URI) api.Finding {
 	joins := m.Joined.Stats().Joins
 	switch {
 	case joins[[2]string{"seed", "key"}] > 0:
-		return report.Finding(api.Critical, "give all members the same key file: kzfast keys", "the gateway at %s has another cluster key, or only one side has one", u)
+		return report.Finding(api.Critical, "give all members the same key file: kzfast keys", "the gateway at %s has a different cluster key, or only one side has a key", u)
 	case joins[[2]string{"seed", "label"}] > 0:
-		return report.Finding(api.Critical, "write the same <name> in <cluster> on all members; without a cluster key name all of them in each <connect>",
-			"the gateway at %s belongs to a cluster of another name, or its <connect> does not name this member", u)
+		return report.Finding(api.Critical, "use the same <name> in <cluster> on all members; without a cluster key, every member must list all others in <connect>",
+			"the gateway at %s has a different cluster name, or its <connect> does not list this member", u)
 	}
-	return report.Finding(api.Critical, "see that a member of this cluster listens there, and read its log", "somebody listens at %s and does not join", u)
+	return report.Finding(api.Critical, "check that a member of this cluster listens there, and read its log", "a process listens at %s but does not join", u)
 }
 
 // CheckMulticast reads what the beacon has heard since the start.
@@ -75,18 +75,18 @@ func (m *Members) CheckMulticast(context.Context) (list []api.Finding) {
 	in := func(result string) bool { return heard[[2]string{"in", result}] > 0 }
 	group := m.joining.Multicast.String()
 	if in("bad_mac") {
-		list = append(list, report.Finding(api.Critical, "give all members the same key file: kzfast keys", "somebody with another cluster key announces itself at %s", group))
+		list = append(list, report.Finding(api.Critical, "give all members the same key file: kzfast keys", "a gateway with a different cluster key announces itself at %s", group))
 	}
 	switch {
 	case in("ok"):
 	case !in("own"):
-		list = append(list, report.Finding(api.Critical, "name the interface in <kz:multicast.interface>, or list the members with <connect>tcp://host:port</connect>",
-			"this member does not hear its own announcements at %s: multicast does not work on its interface", group))
+		list = append(list, report.Finding(api.Critical, "set the interface in <kz:multicast.interface>, or list the members with <connect>tcp://host:port</connect>",
+			"this member does not receive its own announcements at %s: multicast does not work on its interface", group))
 	case in("foreign"):
-		list = append(list, report.Finding(api.Warning, "write the same <name> in <cluster> on all members", "only members of clusters with other names announce themselves at %s", group))
+		list = append(list, report.Finding(api.Warning, "use the same <name> in <cluster> on all members", "only members of clusters with other names announce themselves at %s", group))
 	case len(m.Joined.Members()) == 1:
-		list = append(list, report.Finding(api.Warning, "see that the others use the same group, and an interface of the same network: <kz:multicast.interface>; where networks drop multicast, list the members with <connect>tcp://host:port</connect>",
-			"no other member is heard at %s", group))
+		list = append(list, report.Finding(api.Warning, "check that the other members use the same group and network (<kz:multicast.interface>); if the network drops multicast, list the members with <connect>tcp://host:port</connect>",
+			"no other member announces itself at %s", group))
 	}
 	return list
 }
@@ -98,7 +98,7 @@ func (m *Members) CheckUDP(context.Context) (list []api.Finding) {
 	}
 	for _, o := range m.Joined.Others() {
 		if o.NoUDP {
-			list = append(list, report.Finding(api.Critical, "open the cluster port for UDP too, in both directions", "%s is reached by TCP and not by UDP: it may be taken for dead", o.ID))
+			list = append(list, report.Finding(api.Critical, "open the cluster port for UDP too, in both directions", "%s is reachable over TCP but not UDP, so it may be declared dead", o.ID))
 		}
 	}
 	return list
@@ -113,12 +113,12 @@ func (m *Members) CheckMemberNames(context.Context) (list []api.Finding) {
 			continue
 		}
 		if other, taken := byName[o.Name]; taken {
-			list = append(list, report.Finding(api.Critical, "give each member a <kz:name> of its own", "%s and %s have the name %s: returning clients are sent to either", other, o.ID, o.Name))
+			list = append(list, report.Finding(api.Critical, "give each member a unique <kz:name>", "%s and %s have the name %s: returning clients are sent to either", other, o.ID, o.Name))
 		}
 		byName[o.Name] = o.ID
 	}
 	if m.Joined != nil && m.Joined.Stats().Events["conflict"] > 0 {
-		list = append(list, report.Finding(api.Critical, "give each member a cluster <accept> of its own", "two gateways claim the same cluster address"))
+		list = append(list, report.Finding(api.Critical, "give each member a unique cluster <accept>", "two gateways claim the same cluster address"))
 	}
 	return list
 }

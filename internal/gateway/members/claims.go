@@ -111,7 +111,7 @@ func (c *claims) judge(id string, k *claim) *balance.Advert {
 		for _, t := range e.Targets {
 			u, err := conf.ParseURI(t)
 			if err != nil {
-				k.without(e.Balance, t, "it is no URI")
+				k.without(e.Balance, t, "it is not a URI")
 				continue
 			}
 			at := u.Scheme + " " + e.Balance
@@ -135,7 +135,7 @@ func (c *claims) judge(id string, k *claim) *balance.Advert {
 }
 
 // notFound is why nothing counts of what a member offers.
-const notFound = "no connection has shown that the member is at its address"
+const notFound = "no connection has confirmed the member's address"
 
 // without notes a target that does not count.
 func (k *claim) without(balance, uri, reason string) {

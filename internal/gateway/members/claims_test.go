@@ -84,7 +84,7 @@ func TestMemberNotFound(t *testing.T) {
 	for range 2 {
 		k.take(m, a)
 	}
-	if n := strings.Count(book.String(), "no connection has shown"); n != 1 {
+	if n := strings.Count(book.String(), "no connection has confirmed"); n != 1 {
 		t.Errorf("%d refusals in the log", n)
 	}
 	found = true

@@ -18,7 +18,7 @@ func (m *Members) hear(id string, a *balance.Advert) {
 	}
 	if a.State != o.state {
 		if a.State == balance.Draining {
-			m.Report.Tell(api.Event{Kind: "cluster.member_draining", Severity: api.Info, Text: m.called(id) + " drains: it takes no new clients"}, "more members drain")
+			m.Report.Tell(api.Event{Kind: "cluster.member_draining", Severity: api.Info, Text: m.called(id) + " is draining: it accepts no new clients"}, "more members are draining")
 		}
 		o.state, o.since = a.State, time.Now()
 	}
@@ -47,7 +47,7 @@ func (m *Members) chronicle(e cluster.Event) {
 		default:
 			m.Report.Tell(api.Event{
 				Kind: "cluster.member_down", Severity: api.Critical, Text: who + " has failed",
-				Remedy: "look whether its process and host run, and at the end of its log",
+				Remedy: "check that its host and process are running, and read the end of its log",
 			}, "more members have failed")
 		}
 	case cluster.LinkDown, cluster.LinkUp:
@@ -58,21 +58,21 @@ func (m *Members) chronicle(e cluster.Event) {
 		o.unlinked = down
 		if down {
 			m.Report.Tell(api.Event{
-				Kind: "cluster.link_down", Severity: api.Warning, Text: "no connection to " + who + "; clients are sent to others",
-				Remedy: "if the member runs, look at the network between the two",
+				Kind: "cluster.link_down", Severity: api.Warning, Text: "no connection to " + who + "; clients are sent to other members",
+				Remedy: "if the member is running, check the network between the two",
 			}, "no connection to more members")
 			return
 		}
-		m.Report.Tell(api.Event{Kind: "cluster.link_up", Severity: api.Info, Text: "the connection to " + who + " stands again"}, "the connections to more members stand again")
+		m.Report.Tell(api.Event{Kind: "cluster.link_up", Severity: api.Info, Text: "the connection to " + who + " is restored"}, "the connections to more members are restored")
 	case cluster.Conflict:
 		m.Report.Tell(api.Event{
 			Kind: "cluster.conflict", Severity: api.Critical, Text: "two processes claim to be " + who,
-			Remedy: "give each member a cluster accept of its own, and end the process that is not meant to run",
+			Remedy: "give each member a unique cluster accept, and stop the process that should not be running",
 		}, "more members are claimed by two processes")
 	case cluster.NotJoined:
 		m.Report.Tell(api.Event{
-			Kind: "cluster.join_failed", Severity: api.Warning, Text: "not joined with " + e.Member.ID + ": " + e.Reason,
-			Remedy: "start the member, or correct the cluster's connects, name and key here or there",
-		}, "not joined with more members")
+			Kind: "cluster.join_failed", Severity: api.Warning, Text: "cannot join " + e.Member.ID + ": " + e.Reason,
+			Remedy: "start the member, or correct the cluster's connects, name and key on both sides",
+		}, "cannot join more members")
 	}
 }

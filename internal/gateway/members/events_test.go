@@ -23,7 +23,7 @@ func TestJournalOfMembers(t *testing.T) {
 		{cluster.Event{Kind: cluster.Gone}, "cluster.member_down", "has failed"},
 		{cluster.Event{Kind: cluster.LinkUp}, "", ""},
 		{cluster.Event{Kind: cluster.LinkDown}, "cluster.link_down", "no connection"},
-		{cluster.Event{Kind: cluster.LinkUp}, "cluster.link_up", "stands again"},
+		{cluster.Event{Kind: cluster.LinkUp}, "cluster.link_up", "is restored"},
 		{cluster.Event{Kind: cluster.Conflict}, "cluster.conflict", "two processes"},
 		{cluster.Event{Kind: cluster.NotJoined, Reason: "wrong key"}, "cluster.join_failed", "wrong key"},
 	} {

@@ -23,8 +23,8 @@ func (m *Members) LeftOut(now time.Time) []api.Trouble {
 	}
 	return []api.Trouble{{Alarm: api.Alarm{
 		Name: "member_left_out", Severity: api.Warning,
-		Text: fmt.Sprintf("not taken as members of the cluster: %s; there is no cluster key, and no <connect> of %s names them", strings.Join(ids, ", "), m.ID),
-		Remedy: "if they are yours, run 'kzfast keys --make FILE' and name FILE in <kz:key-file> on every member, " +
-			"or have each member name all others by <connect>tcp://host:port</connect>",
+		Text: fmt.Sprintf("refused as cluster members: %s; there is no cluster key, and no <connect> of %s lists them", strings.Join(ids, ", "), m.ID),
+		Remedy: "if they are yours, run 'kzfast keys --make FILE' and set FILE as <kz:key-file> on every member, " +
+			"or list all other members in each member's <connect>tcp://host:port</connect>",
 	}}}
 }

@@ -17,7 +17,7 @@ func TestLeftOut(t *testing.T) {
 		m.leftOut.record(cluster.Event{Member: cluster.Member{ID: id}})
 	}
 	list := m.LeftOut(time.Now())
-	if len(list) != 1 || !strings.Contains(list[0].Text, "cluster: tcp://203.0.113.9:5942, tcp://[2001:db8::1]; ") || !strings.Contains(list[0].Remedy, "kzfast keys --make FILE") {
+	if len(list) != 1 || !strings.Contains(list[0].Text, "cluster members: tcp://203.0.113.9:5942, tcp://[2001:db8::1]; ") || !strings.Contains(list[0].Remedy, "kzfast keys --make FILE") {
 		t.Errorf("raised: %+v", list)
 	}
 	if list := m.LeftOut(time.Now().Add(outsiderTTL + time.Second)); len(list) > 0 {

@@ -38,13 +38,13 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 			continue
 		}
 		if len(own) > 0 && !hit(own) {
-			list = append(list, report.Finding(api.Warning, "add the address of this member to the name in the DNS",
-				"%s leads to %s and not to member %s: clients never come there first", host, addresses(leads), m.ID))
+			list = append(list, report.Finding(api.Warning, "add this member's address to the DNS name",
+				"%s resolves to %s but not to member %s, so clients never connect to it first", host, addresses(leads), m.ID))
 		}
 		strangers := slices.DeleteFunc(slices.Clone(leads), func(a netip.Addr) bool { return slices.Contains(others, a) || slices.Contains(own, a) })
 		if len(strangers) > 0 && hit(others) {
-			list = append(list, report.Finding(api.Warning, "take it out of the DNS, or start a member there",
-				"%s also leads to %s, where no member is: clients who try it find nobody", host, addresses(strangers)))
+			list = append(list, report.Finding(api.Warning, "remove the address from DNS, or start a member there",
+				"%s also resolves to %s, where no member runs, so clients that try it fail to connect", host, addresses(strangers)))
 		}
 	}
 	return list

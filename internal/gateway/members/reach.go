@@ -212,7 +212,7 @@ func (k *doorWatch) judge(a answer, now time.Time) {
 	if e.failures++; e.failures == doorFailures {
 		k.table.SetSuspect(id, true)
 		k.log.Warn("member takes no clients", "member", id, "err", a.err,
-			"reason", "it lives, but connections to where its clients arrive fail; they are sent to others: look at its firewall and its log")
+			"reason", "it is alive, but its client port is unreachable, so clients are sent to other members; check its firewall and its log")
 	}
 }
 
@@ -268,11 +268,11 @@ func (r *reach) Check(context.Context) []api.Finding {
 	r.table.Doors(func(member string, doors []balance.Door, _ uint64) {
 		for _, d := range doors {
 			tries.Go(func() {
-				if err := r.panics.Run("try of a door", func() error { return r.Try(d) }); err != nil {
+				if err := r.panics.Run("probe of a client port", func() error { return r.Try(d) }); err != nil {
 					mu.Lock()
 					defer mu.Unlock()
-					list = append(list, report.Finding(api.Critical, "open that port in the firewalls between the members, and see that the name leads to the member",
-						"clients that are sent to %s do not get in at port %d of %s: %v", member, d.Port, d.Host, err))
+					list = append(list, report.Finding(api.Critical, "open that port in the firewalls between the members, and check that the name resolves to the member",
+						"clients sent to %s cannot connect to port %d of %s: %v", member, d.Port, d.Host, err))
 				}
 			})
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
-const releaseRemedy = "run the same release on all members, or two that follow each other (docs/zero-downtime.md)"
+const releaseRemedy = "run the same release on all members, or two consecutive releases (docs/zero-downtime.md)"
 
 // releaseAlarms returns an alarm for each member with an incompatible release, and for each that lacks a link for any reason.
 func (m *Members) releaseAlarms(now time.Time) (list []api.Trouble) {
@@ -20,22 +20,22 @@ func (m *Members) releaseAlarms(now time.Time) (list []api.Trouble) {
 	raise := func(name string, severity api.Severity, o *cluster.Member, lasts time.Duration, text, remedy string) {
 		list = append(list, api.Trouble{Lasts: lasts, Alarm: api.Alarm{
 			Name: name, Severity: severity, About: o.ID, Remedy: remedy,
-			Text: fmt.Sprintf("member %s runs release %s, and this one %s: ", strings.TrimPrefix(m.nameOf(o.ID), "tcp://"), o.Product, m.release) + text,
+			Text: fmt.Sprintf("member %s runs release %s, and this member runs %s: ", strings.TrimPrefix(m.nameOf(o.ID), "tcp://"), o.Product, m.release) + text,
 		}})
 	}
 	for _, s := range m.strangers.active(now) {
-		raise("member_release", api.Critical, &s.Member, 0, "they do not form one cluster ("+s.reason+")", releaseRemedy)
+		raise("member_release", api.Critical, &s.Member, 0, "they cannot form a cluster ("+s.reason+")", releaseRemedy)
 	}
 	for _, o := range m.Joined.Others() {
 		if !o.Online {
 			continue
 		}
 		for _, u := range formats.Unread([]byte(o.Writes)) {
-			raise("member_release", api.Critical, &o.Member, 0, "this one cannot read what the other says of "+u.Name, releaseRemedy)
+			raise("member_release", api.Critical, &o.Member, 0, "this member cannot read the other's format of "+u.Name, releaseRemedy)
 		}
 		if !o.Linked {
-			raise("member_unlinked", api.Warning, &o.Member, unlinkedGrace, "no connection between them stands, and few clients are sent from one to the other",
-				"let members reach each other's cluster port by TCP; if their releases differ, "+releaseRemedy)
+			raise("member_unlinked", api.Warning, &o.Member, unlinkedGrace, "they have no connection, so few clients are sent from one to the other",
+				"open the cluster port for TCP between the members; if their releases differ, "+releaseRemedy)
 		}
 	}
 	return list

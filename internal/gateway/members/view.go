@@ -71,7 +71,7 @@ func (m *Members) Others() []api.Member {
 				about.State, about.Since = states[k.state], k.since
 			}
 			if k.unlinked {
-				about.Silent = "the connection to it broke; clients are sent to others"
+				about.Silent = "the connection to it was lost; clients are sent to other members"
 			}
 			if k.advert != nil {
 				about.Sessions = int(k.advert.Conns)
@@ -87,7 +87,7 @@ func (m *Members) Others() []api.Member {
 // Dial implements [admin.Members].
 func (m *Members) Dial(ctx context.Context, id string) (net.Conn, error) {
 	if m.Joined == nil {
-		return nil, errors.New("this gateway is in no cluster")
+		return nil, errors.New("this gateway is not in a cluster")
 	}
 	return m.Joined.Dial(ctx, id)
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-const behindProxy = "; if the address is that of a proxy, list it in kz:trusted.proxies"
+const behindProxy = "; if this is a proxy's address, list it in kz:trusted.proxies"
 
 var clientLimitTexts = [clientlimit.NumOptions]struct{ reason, remedy string }{
-	clientlimit.Allow:           {"the client's address is in no allowed network", "add its network to kz:client.allow" + behindProxy},
+	clientlimit.Allow:           {"the client's address is not in an allowed network", "add its network to kz:client.allow" + behindProxy},
 	clientlimit.Deny:            {"the client's address is in a denied network", "remove its network from kz:client.deny" + behindProxy},
 	clientlimit.HandshakeRate:   {"the client's address connects too often", "raise kz:client.handshake.rate or kz:client.handshake.burst" + behindProxy},
 	clientlimit.Connections:     {"the client's address has too many connections", "raise kz:client.connections" + behindProxy},

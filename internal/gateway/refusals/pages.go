@@ -104,9 +104,9 @@ func (c *Counter) Troubles(now time.Time) (list []api.Trouble) {
 		if page == "" || slices.ContainsFunc(list, func(t api.Trouble) bool { return t.About == s.Name }) {
 			continue
 		}
-		text := fmt.Sprintf("pages of %s may not use service %s: %d clients were turned away", page, s.Name, k.count)
+		text := fmt.Sprintf("pages of %s may not use service %s: %d clients were rejected", page, s.Name, k.count)
 		if others > 0 {
-			text += fmt.Sprintf("; so are those of %d other origins", others)
+			text += fmt.Sprintf("; so were clients of %d other origins", others)
 		}
 		list = append(list, api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
 			Name: "origin_refused", Severity: api.Warning, About: s.Name, Since: k.first, Text: text, Remedy: c.letIn(r, page),

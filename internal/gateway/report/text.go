@@ -45,7 +45,7 @@ func Path(path string) string {
 func RemedyAt(reason, what string, at conf.Pos) string {
 	remedy := outage.Remedy(reason)
 	if remedy == "" {
-		remedy = "see to it there"
+		remedy = "check that server"
 	}
 	return fmt.Sprintf("%s; %s is at %s", remedy, what, Place(at))
 }

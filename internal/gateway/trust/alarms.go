@@ -24,8 +24,8 @@ func (st *Stores) Troubles(time.Time) (list []api.Trouble) {
 	for _, s := range st.stores() {
 		for _, reason := range s.Refused() {
 			list = append(list, api.Trouble{Alarm: api.Alarm{
-				Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file is not used, what it held before is: " + reason,
-				Remedy: "correct the file; it is read again without a restart, and a restart would fail until then",
+				Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file was rejected, and its previous contents stay in use: " + reason,
+				Remedy: "fix the file; it is reloaded automatically, but a restart would fail until then",
 			}})
 		}
 	}

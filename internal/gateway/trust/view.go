@@ -47,7 +47,7 @@ func fault(keys *certs.Store, c *tls.Certificate, alias string, now time.Time) (
 	text := v.For(alias)
 	switch {
 	case v.State == certs.Early && replaced:
-		return api.Warning, text + "; clients get the one before until then"
+		return api.Warning, text + "; until then clients get the previous certificate"
 	case v.State == certs.Good || replaced:
 		return "", ""
 	case v.State == certs.Month:
@@ -55,7 +55,7 @@ func fault(keys *certs.Store, c *tls.Certificate, alias string, now time.Time) (
 	case v.State == certs.Week:
 		return api.Critical, text
 	}
-	return api.Critical, text + ": clients are turned away by their own checks"
+	return api.Critical, text + ": clients will reject it"
 }
 
 // storeName is how operators know a store: by its file, or that of its first certificate.

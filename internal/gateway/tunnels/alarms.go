@@ -40,17 +40,17 @@ func (p *rendezvous) diagnose(i int) diagnosis {
 
 func (p *rendezvous) diagnoseOuter(i int) diagnosis {
 	n, d := &p.status.Names[i], diagnosis{state: api.TunnelMissing}
-	d.remedy = "start an inner gateway that accepts it; if one runs, 'kzfast tunnels' there says what it meets"
+	d.remedy = "start an inner gateway that accepts it; if one is running, run 'kzfast tunnels' there to see the error"
 	switch {
 	case n.Missing == "":
 		return diagnosis{state: api.TunnelUp}
 	case slices.ContainsFunc(n.Peers, func(q reverse.PeerStatus) bool { return q.Multiplexed && q.State == reverse.Draining }):
-		d.reason = "those that are connected take no clients"
-		d.remedy = "see by 'kzfast doctor' there whether they drain, are full, have the service stopped or without a healthy back end, or want a key that is not here"
+		d.reason = "the connected inner gateways accept no clients"
+		d.remedy = "run 'kzfast doctor' there: they may be draining or full, have the service stopped or without a healthy backend, or require a key that this gateway lacks"
 	case hasPeer(n, reverse.Silent):
-		d.reason, d.remedy = "nothing is heard of those that were connected", "see whether they run, and what has changed in the network between"
+		d.reason, d.remedy = "the inner gateways have stopped responding", "check that they are running, and check the network in between"
 	case n.LastPeer.IsValid():
-		d.reason = fmt.Sprintf("the last inner gateway, %s, has left", address(n.LastPeer))
+		d.reason = fmt.Sprintf("the last inner gateway, %s, has disconnected", address(n.LastPeer))
 	default:
 		d.reason = "no inner gateway has bound it since the start or the last reload"
 	}
@@ -66,16 +66,16 @@ func (p *rendezvous) diagnoseInner(i int) diagnosis {
 	case refused != "" && !isBound(*n):
 		return diagnosis{api.TunnelRefused, refused, refusedRemedy(p.conf.Names[i].Pos)}
 	case isBound(*n), n.Closed && p.status.Err == nil: // a closed name has no idle connections
-		return diagnosis{state: api.TunnelDraining, reason: "this gateway takes no clients for it: it drains or is full, or the service is stopped or has no healthy back end"}
+		return diagnosis{state: api.TunnelDraining, reason: "this gateway accepts no clients for it: it is draining or full, or the service is stopped or has no healthy backend"}
 	}
-	reason := "it has not answered yet"
+	reason := "it has not responded yet"
 	if p.status.Err != nil {
 		reason = sanitize(outage.Reason(p.status.Err))
 	} else if hasPeer(n, reverse.Silent) {
-		reason = "nothing is heard of the outer gateway"
+		reason = "the outer gateway has stopped responding"
 	}
-	const remedy = "see that the outer gateway runs, and that the DNS, firewalls and proxies let this one connect to it"
-	return diagnosis{api.TunnelMissing, reason, remedy + "; the meeting place is at " + report.Place(p.conf.Pos)}
+	const remedy = "check that the outer gateway is running, and that DNS, firewalls and proxies let this gateway reach it"
+	return diagnosis{api.TunnelMissing, reason, remedy + "; the tunnel endpoint is at " + report.Place(p.conf.Pos)}
 }
 
 // refusalOf returns why an outer gateway refuses the name, or "" if none does.
@@ -138,7 +138,7 @@ func (v *View) outerTroubles(p *rendezvous, now time.Time) (list []api.Trouble) 
 	if len(others) > 0 {
 		about := fmt.Sprintf("port %d%s", p.conf.Place.Port, p.conf.Place.Path) // without the host, so that members share the alarm
 		list = append(list, trouble("tunnel_bind_refused", api.Warning, about, fmt.Sprintf("at %s, %s", p.conf.Place, describeRefusal(&others[0])),
-			"if that gateway is yours, 'kzfast check OUTER.xml INNER.xml' compares the two files; if not, keep its address out by a firewall; the meeting place is at "+report.Place(p.conf.Pos)))
+			"if that gateway is yours, compare the two files with 'kzfast check OUTER.xml INNER.xml'; if not, block its address in a firewall; the tunnel endpoint is at "+report.Place(p.conf.Pos)))
 	}
 	return list
 }
@@ -161,13 +161,13 @@ func (v *View) impact(r *conf.Reversed) (_ api.Severity, effect string) {
 	for _, s := range r.Services {
 		switch {
 		case v.hasBackEnd(s):
-			effect = cmp.Or(effect, fmt.Sprintf("clients of service %s get its other back ends", s.Name))
+			effect = cmp.Or(effect, fmt.Sprintf("clients of service %s are sent to its other backends", s.Name))
 		case v.servedElsewhere(s):
 			effect = fmt.Sprintf("balancers send the clients of service %s to other members", s.Name)
 		case s.Broadcast != nil:
 			return api.Critical, fmt.Sprintf("clients of service %s get no messages", s.Name)
 		default:
-			return api.Critical, fmt.Sprintf("clients of service %s are turned away", s.Name)
+			return api.Critical, fmt.Sprintf("clients of service %s are rejected", s.Name)
 		}
 	}
 	return api.Warning, effect
@@ -208,7 +208,7 @@ func (v *View) innerTroubles(p *rendezvous) (list []api.Trouble) {
 		t.Since = p.unboundSince
 		list = append(list, t)
 	} else if unreached != nil {
-		t := trouble("tunnel_place_unreached", severity[api.TunnelMissing], place, fmt.Sprintf("the meeting place %s is not reached: %s", place, unreached.reason), unreached.remedy)
+		t := trouble("tunnel_place_unreached", severity[api.TunnelMissing], place, fmt.Sprintf("the tunnel endpoint %s is unreachable: %s", place, unreached.reason), unreached.remedy)
 		t.Since = p.unboundSince
 		list = append(list, t)
 	}
@@ -237,10 +237,10 @@ func (p *rendezvous) missingMembersTrouble(missing []reverse.Member) api.Trouble
 	}
 	text := fmt.Sprintf("members of the outer cluster at %s have no tunnel to this gateway: %s", p.conf.Place, joinFirst(which, ", "))
 	if p.status.Err != nil {
-		text += "; the last try: " + sanitize(outage.Reason(p.status.Err))
+		text += "; last attempt: " + sanitize(outage.Reason(p.status.Err))
 	}
 	t := trouble("tunnel_member_missing", api.Warning, p.conf.Place.String(), text,
-		"let this gateway connect to the meeting place of each member, or have the host of the meeting place lead to all of them; it is at "+report.Place(p.conf.Pos))
+		"let this gateway connect to the tunnel endpoint of each member, or make the endpoint's host resolve to all of them; it is at "+report.Place(p.conf.Pos))
 	t.Lasts = discoveryGrace
 	return t
 }
@@ -260,7 +260,7 @@ func (v *View) Check(context.Context) (list []api.Finding) {
 	v.refresh(time.Now())
 	for _, p := range v.list {
 		if p.err != nil {
-			list = append(list, report.Finding(api.Warning, "see what keeps this member busy", "not examined: the event loops do not tell how %s does", p.conf.Place))
+			list = append(list, report.Finding(api.Warning, "check the load of this member", "not checked: the event loops did not report the state of %s", p.conf.Place))
 		}
 	}
 	return list

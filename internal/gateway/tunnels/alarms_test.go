@@ -15,7 +15,7 @@ import (
 
 func TestEachFaultHasOneAlarm(t *testing.T) {
 	lacking := func(n reverse.NameStatus) reverse.NameStatus { n.Missing = "none"; return n }
-	refusing := func(n reverse.NameStatus) reverse.NameStatus { n.Peers[0].Refused = "only with a key"; return n }
+	refusing := func(n reverse.NameStatus) reverse.NameStatus { n.Peers[0].Refused = "requires a key"; return n }
 	stands := func(name, text string) reverse.Status {
 		return reverse.Status{ActiveRefusals: []reverse.RefusedBind{{Name: name, Peer: office, Text: text}}}
 	}
@@ -29,13 +29,13 @@ func TestEachFaultHasOneAlarm(t *testing.T) {
 		words     string
 	}{
 		"outside, well":       {service: outerService, name: peersIn(reverse.Up, reverse.Draining, reverse.Silent)},
-		"nobody has come":     {outerService, lacking(peersIn()), reverse.Status{}, false, "tunnel_missing critical", "are turned away"},
+		"nobody has come":     {outerService, lacking(peersIn()), reverse.Status{}, false, "tunnel_missing critical", "are rejected"},
 		"other members serve": {outerService, lacking(peersIn()), reverse.Status{}, true, "tunnel_missing warning", "to other members"},
-		"the last has left":   {outerService, lacking(reverse.NameStatus{LastPeer: office}), reverse.Status{}, false, "tunnel_missing critical", "192.0.2.4, has left"},
-		"the last drains":     {outerService, lacking(peersIn(reverse.Draining)), reverse.Status{}, false, "tunnel_missing critical", "take no clients"},
-		"the last is silent":  {outerService, lacking(peersIn(reverse.Silent)), reverse.Status{}, false, "tunnel_missing critical", "nothing is heard"},
-		"the only is refused": {outerService, lacking(peersIn()), stands("pipe://office", "only with a key"), false, "tunnel_missing critical", "only with a key"},
-		"the only misspells":  {outerService, lacking(peersIn()), stands("pipe://ofice", "it could be pipe://office"), false, "tunnel_missing critical", "could be"},
+		"the last has left":   {outerService, lacking(reverse.NameStatus{LastPeer: office}), reverse.Status{}, false, "tunnel_missing critical", "192.0.2.4, has disconnected"},
+		"the last drains":     {outerService, lacking(peersIn(reverse.Draining)), reverse.Status{}, false, "tunnel_missing critical", "accept no clients"},
+		"the last is silent":  {outerService, lacking(peersIn(reverse.Silent)), reverse.Status{}, false, "tunnel_missing critical", "stopped responding"},
+		"the only is refused": {outerService, lacking(peersIn()), stands("pipe://office", "requires a key"), false, "tunnel_missing critical", "requires a key"},
+		"the only misspells":  {outerService, lacking(peersIn()), stands("pipe://ofice", "the closest match is pipe://office"), false, "tunnel_missing critical", "the closest match is"},
 		"another is refused":  {outerService, peersIn(reverse.Up), stands("pipe://other", "no service"), false, "tunnel_bind_refused warning", "192.0.2.4"},
 
 		"inside, well":           {service: innerService, name: peersIn(reverse.Up)},
@@ -43,10 +43,10 @@ func TestEachFaultHasOneAlarm(t *testing.T) {
 		"drains":                 {service: innerService, name: peersIn(reverse.Draining)},
 		"drains without singles": {service: innerService, name: reverse.NameStatus{Closed: true}},
 		"nothing listens":        {innerService, peersIn(), down, false, "tunnel_place_unreached critical", "connection refused"},
-		"the outer is silent":    {innerService, peersIn(reverse.Silent), reverse.Status{}, false, "tunnel_place_unreached critical", "nothing is heard"},
-		"all are refused":        {innerService, peersIn(), reverse.Status{Err: errors.New("refused"), Rejected: "only with a key"}, false, "tunnel_name_refused critical", "only with a key"},
-		"one is refused":         {innerService, refusing(peersIn(reverse.Unbound)), reverse.Status{}, false, "tunnel_name_refused critical", "only with a key"},
-		"one member refuses":     {innerService, refusing(peersIn(reverse.Unbound, reverse.Up)), reverse.Status{}, false, "tunnel_name_refused warning", "only with a key"},
+		"the outer is silent":    {innerService, peersIn(reverse.Silent), reverse.Status{}, false, "tunnel_place_unreached critical", "stopped responding"},
+		"all are refused":        {innerService, peersIn(), reverse.Status{Err: errors.New("refused"), Rejected: "requires a key"}, false, "tunnel_name_refused critical", "requires a key"},
+		"one is refused":         {innerService, refusing(peersIn(reverse.Unbound)), reverse.Status{}, false, "tunnel_name_refused critical", "requires a key"},
+		"one member refuses":     {innerService, refusing(peersIn(reverse.Unbound, reverse.Up)), reverse.Status{}, false, "tunnel_name_refused warning", "requires a key"},
 		"a member is missing":    {innerService, peersIn(reverse.Up), down, false, "tunnel_member_missing warning", "dmz-2 (at 192.0.2.2:8000)"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestRefusalsHaveToGoOn(t *testing.T) {
 
 // Of two addresses of a meeting place one refuses the names, and the other is dead.
 func TestRefusalOutlastsAFailure(t *testing.T) {
-	p := &fakeSource{rest: reverse.Status{Err: errors.New("refused"), Rejected: "only with a key"}}
+	p := &fakeSource{rest: reverse.Status{Err: errors.New("refused"), Rejected: "requires a key"}}
 	v, now := viewOf(t, innerService, p), time.Now()
 	v.Troubles(now)
 	p.rest = reverse.Status{Err: syscall.ECONNREFUSED}

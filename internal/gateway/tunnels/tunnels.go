@@ -54,7 +54,7 @@ func New(o Options) (*Tunnels, error) {
 		}
 		dialer, err := o.Dial.Meeting(m)
 		if err != nil {
-			return nil, fmt.Errorf("%s: meeting place %s: %w", m.Pos, m.Place, err)
+			return nil, fmt.Errorf("%s: tunnel endpoint %s: %w", m.Pos, m.Place, err)
 		}
 		t.inners = append(t.inners, &inner{conf: m, dialer: dialer})
 	}

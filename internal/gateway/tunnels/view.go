@@ -281,7 +281,7 @@ func (v *View) whyUnadvertised(balancer string, now time.Time) string {
 			for _, s := range r.Services {
 				behind := p.isOuter() && slices.ContainsFunc(s.Balances, func(u conf.URI) bool { return u.String() == balancer })
 				if behind && (!v.hasBackEnd(s) || now.Sub(p.lastMissing[i]) < advertiseDelay) {
-					return fmt.Sprintf("service %s has no tunnel to an inner gateway; 'kzfast tunnels' says why", s.Name)
+					return fmt.Sprintf("service %s has no tunnel to an inner gateway; see 'kzfast tunnels'", s.Name)
 				}
 			}
 		}

@@ -100,7 +100,7 @@ func (c *connection) switches(r *http1.Response, in []byte) {
 	a := &c.asked
 	switch {
 	case a.upgrade == "" || !http1.EqualFold(got, a.upgrade) || !r.HasToken("Connection", "upgrade"):
-		c.fail(fmt.Errorf("%w: it names %.64q, asked for was %.64q", errSwitched, got, a.upgrade))
+		c.fail(fmt.Errorf("%w: it names %.64q, but the request was for %.64q", errSwitched, got, a.upgrade))
 		return
 	case http1.EqualFold([]byte(a.upgrade), "websocket") && a.key == "": // the client's fault
 		c.abort(errSwitched)

@@ -152,7 +152,7 @@ func (s *Service) ask(w flushing, r *http.Request, c net.Conn, e *upstream.Endpo
 	abortIf(err)
 }
 
-var errSwitched = errors.New("the back end speaks another protocol than it was asked for")
+var errSwitched = errors.New("the backend switched to a protocol that was not requested")
 
 // client asks a target, and begins with the connection c.
 func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {

@@ -38,7 +38,7 @@ func Misnamed(st *conf.Store, s *certs.Store) string {
 	if st == nil || st.File == "" || st.Type == "" || st.Type == s.Type() {
 		return ""
 	}
-	return fmt.Sprintf("store %s is declared %s but is %s, and is read as that; correct <type> or leave it out", st.File, st.Type, s.Type())
+	return fmt.Sprintf("store %s is declared as %s but is read as %s, its actual format; correct <type> or omit it", st.File, st.Type, s.Type())
 }
 
 // TLSAccepts lists the accepts that need a certificate.

@@ -34,7 +34,7 @@ func Obtaining(cfg *conf.Config) (*acme.Options, conf.Diagnostics) {
 	if a.Account != "" || a.AccountKeyFile != "" {
 		o.Account, o.AccountKey = a.Account, a.AccountKey
 		if err := o.CheckAccount(); err != nil {
-			fault(a.Pos, "T-2", "<kz:account> and <kz:account-key-file> %s: %v; take both from the page of the authority on external accounts (EAB)", a.AccountKeyFile, err)
+			fault(a.Pos, "T-2", "<kz:account> and <kz:account-key-file> %s: %v; copy both from the CA's page on external account binding (EAB)", a.AccountKeyFile, err)
 		}
 	}
 	has := func(string) bool { return false }
@@ -51,17 +51,17 @@ func Obtaining(cfg *conf.Config) (*acme.Options, conf.Diagnostics) {
 			continue
 		}
 		if why := o.Refuses(host); why != "" {
-			fault(x.Pos, "T-6", "accept %s: no certificate can be obtained for %s: %s; accept a name that the authority can look up, or add a <kz:certificate>", x.URI, host, why)
+			fault(x.Pos, "T-6", "accept %s: no certificate can be obtained for %s: %s; use a public DNS name, or add a <kz:certificate>", x.URI, host, why)
 			continue
 		}
 		o.Hosts = append(o.Hosts, host)
 	}
 	if len(accepts) > 0 && len(o.Hosts)+len(found) == 0 && cfg.KeyStore == nil {
-		fault(accepts[0].Pos, "T-6", "accept %s: there is no host to obtain a certificate for; accept a name", accepts[0].URI)
+		fault(accepts[0].Pos, "T-6", "accept %s: there is no host to obtain a certificate for; use a DNS name", accepts[0].URI)
 	}
 	o.HTTP, o.TLS = asked(cfg)
 	if len(o.Hosts) > 0 && !o.HTTP && !o.TLS {
-		fault(a.Pos, "T-6", "no certificate can be obtained for %s: the authority asks for a proof on port 443 or 80, and no TLS accept has the public port 443 and no http or ws accept 80; add <accept>http://%s/</accept> to a service, with http.bind where the gateway listens on another port",
+		fault(a.Pos, "T-6", "no certificate can be obtained for %s: the CA validates on port 443 or 80, but there is no TLS accept on public port 443 and no http or ws accept on port 80; add <accept>http://%s/</accept> to a service, with http.bind if the gateway listens on another port",
 			strings.Join(o.Hosts, ", "), o.Hosts[0])
 	}
 	return o, found

@@ -20,7 +20,7 @@ func secretFiles(cfg *conf.Config) (found conf.Diagnostics) {
 		}
 		seen[path] = true
 		found = append(found, conf.Diagnostic{Pos: at, Rule: "KZ-12", Severity: conf.Warning, Text: fmt.Sprintf(
-			"%s has %s, and everybody on this host may read or change it (mode %04o); run: chmod 600 %[1]s", path, has, info.Mode().Perm())})
+			"%s contains %s, and every user on this host can read or change it (mode %04o); run: chmod 600 %[1]s", path, has, info.Mode().Perm())})
 	}
 	for _, at := range cfg.Secrets {
 		look(at, at.File, "a password")

@@ -63,7 +63,7 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 	}
 	if !strings.Contains(answer, "://") {
 		if host, port, err := net.SplitHostPort(answer); err == nil && host != "" && port != "" {
-			return b, correct(protocolAt(port)+"://"+answer, "%s does not say what the server speaks: tcp, ws or http", answer)
+			return b, correct(protocolAt(port)+"://"+answer, "%s has no scheme: tcp, ws or http", answer)
 		}
 	}
 	u, err := url.Parse(answer)
@@ -71,13 +71,13 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 		return b, fmt.Errorf("%q is none of these: echo, mqtt, stomp, amqp, redis, or an address such as tcp://127.0.0.1:7000", answer)
 	}
 	if u.RawQuery != "" && u.Scheme != "ws" && u.Scheme != "wss" {
-		return b, correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "%s: leave ?%s out: only a WebSocket server is asked for the same each time", answer, u.RawQuery)
+		return b, correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "%s: omit ?%s: only a WebSocket backend can have a fixed query", answer, u.RawQuery)
 	}
 	broker := brokers[u.Scheme]
 	switch scheme := u.Scheme; {
 	case broker != "" || scheme == "tcp":
 		if u.Path != "" && u.Path != "/" {
-			return b, correct(u.Scheme+"://"+u.Host, "%s: leave %s out: a TCP server has no paths", answer, u.Path)
+			return b, correct(u.Scheme+"://"+u.Host, "%s: omit %s: a TCP backend has no path", answer, u.Path)
 		}
 		port := u.Port()
 		if port == "" {
@@ -94,11 +94,11 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 		b = backEnd{Name: "server", Type: "proxy", Connect: withPath(u), Path: "/"}
 	case scheme == "http" || scheme == "https":
 		if !strings.HasSuffix(withPath(u), "/") {
-			return b, correct(answer+"/", "%s: end it with a /: the whole folder is served", answer)
+			return b, correct(answer+"/", "%s: end it with a /, since everything below the path is proxied", answer)
 		}
 		b = backEnd{Name: "site", Type: "http.proxy", Connect: withPath(u), Path: "/"}
 	default:
-		return b, fmt.Errorf("%s: the gateway does not speak %s to a server; write mqtt, stomp, amqp, redis, tcp, ws, wss, http or https", answer, scheme)
+		return b, fmt.Errorf("%s: %s is not supported for backends; use mqtt, stomp, amqp, redis, tcp, ws, wss, http or https", answer, scheme)
 	}
 	_, err = conf.ParseURI(b.Connect)
 	return b, err

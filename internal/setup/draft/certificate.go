@@ -46,8 +46,8 @@ func (p *Plan) Certificate(answer string) (err error) {
 	case answer != "" && !p.front.Secure:
 		return fmt.Errorf("%s has no use for a certificate; let clients connect to wss://%s/", p.Address(), p.front.Host)
 	case answer == "" && p.front.Secure && p.front.Port != "443" && !p.ForDevelopment():
-		return frontError("a certificate for %s can only be obtained automatically when clients come to port 443, where the authority looks for a proof; "+
-			"name the file of a certificate, or take port 443", p.front.Host)
+		return frontError("a certificate for %s can only be obtained automatically on port 443, where the CA validates the name; "+
+			"name a certificate file, or use port 443", p.front.Host)
 	case answer == "":
 		return nil
 	}

@@ -106,5 +106,5 @@ func chainOf(c *tls.Certificate) ([]*x509.Certificate, error) {
 // NewReverseKey returns the content of a [ReverseKeyFile] with one new key.
 func NewReverseKey() []byte {
 	_, key, _ := bytes.Cut(conf.NewKeyFile(), []byte("\n"))
-	return append([]byte("# Key of an outer and an inner kzfast. Whoever has it is sent the clients of their services.\n"), key...)
+	return append([]byte("# Shared key of an outer and an inner kzfast. Anyone who has it can receive the clients of their services.\n"), key...)
 }

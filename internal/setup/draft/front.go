@@ -59,7 +59,7 @@ func (p *Plan) Front(answer string) error {
 	case "":
 		f.Secure = !local(f.Host) && !wildcard(f.Host)
 	default:
-		return fmt.Errorf("%s: clients come by ws or wss, browsers for pages by http or https", answer)
+		return fmt.Errorf("%s: use ws or wss for WebSockets, and http or https for pages", answer)
 	}
 	switch {
 	case !wildcard(f.Host):
@@ -67,7 +67,7 @@ func (p *Plan) Front(answer string) error {
 		return fmt.Errorf("%s: a certificate needs a name; give the one that clients connect to, such as https://gw.example.com/", answer)
 	case !p.Wildcard:
 		return correct(strings.Replace(answer, u.Host, strings.TrimSuffix("localhost:"+f.Port, ":"), 1),
-			"%s: clients cannot connect to %s: give the name or the address by which they know this host, or localhost here and 0.0.0.0 in the file's <accept>, which takes any", answer, f.Host)
+			"%s: clients cannot connect to %s: use this host's public name or address, or use localhost here and put 0.0.0.0, which matches any host, in the file's <accept>", answer, f.Host)
 	}
 	if f.Port == "" {
 		f.Port = usualPort(f.Secure)
@@ -79,7 +79,7 @@ func (p *Plan) Front(answer string) error {
 		return err
 	}
 	if p.behindAt(f.Host, f.Port) {
-		return correct(p.here(8000), "%s is where the server behind the gateway is: the gateway would connect to itself", answer)
+		return correct(p.here(8000), "%s is the backend's address: the gateway would connect to itself", answer)
 	}
 	if path := strings.ToLower(u.Path) + "/"; p.Firewall && strings.HasPrefix(path, tunnelPath+"/") {
 		return fmt.Errorf("%s: the inner gateway connects at %s; let clients connect to another path", answer, tunnelPath)
@@ -149,10 +149,10 @@ func (p *Plan) Pages(answer string) error {
 	for _, o := range words(answer) {
 		u, err := url.Parse(o)
 		if site, fits := siteOf(o); fits && site != strings.TrimSuffix(o, "/") {
-			return correct(strings.Replace(answer, o, site, 1), "%q is not the address of a web site, which browsers name with its scheme and without a path", o)
+			return correct(strings.Replace(answer, o, site, 1), "%q is not an origin, which has a scheme and no path", o)
 		}
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
-			return fmt.Errorf("%q is not the address of a web site; write it as browsers do, without a path: https://www.example.com", o)
+			return fmt.Errorf("%q is not an origin; give a scheme and a host without a path: https://www.example.com", o)
 		}
 		o = u.Scheme + "://" + strings.Replace(u.Host, u.Hostname(), asked(u.Hostname()), 1)
 		if _, err := conf.ParseURI(o); err != nil {
@@ -190,25 +190,25 @@ func (p *Plan) Hosts(answer string) error {
 		}
 	}
 	if !slices.Equal(bare, hosts) {
-		return correct(strings.Join(bare, " "), "%s: all hosts listen at the port of %s", answer, p.Address())
+		return correct(strings.Join(bare, " "), "%s: all hosts listen on the port of %s", answer, p.Address())
 	}
 	switch len(hosts) {
 	case 0:
 		if p.Named() && !p.Firewall && p.behindAt("localhost", p.front.Port) {
-			return frontError("port %s of this machine is the server's that is behind the gateway, which would connect to itself; let clients connect to another port", p.front.Port)
+			return frontError("the backend uses port %s of this machine, so the gateway would connect to itself; let clients connect to another port", p.front.Port)
 		}
 		p.Members = nil
 		return nil
 	case 1:
-		return fmt.Errorf("%s: for one host answer nothing, for several give the addresses of all", answer)
+		return fmt.Errorf("%s: leave this empty for one host, or list all hosts of the cluster", answer)
 	}
 	away := slices.IndexFunc(hosts, func(h string) bool { return !local(h) })
 	if wildcard(p.front.Host) || away >= 0 && local(p.front.Host) {
-		return frontError("clients connect to %s, which leads them to no other host; "+
-			"let them connect to a name that leads to all hosts, such as wss://gw.example.com/", p.front.Host)
+		return frontError("clients connect to %s, which cannot reach any other host; "+
+			"use a name that resolves to all hosts, such as wss://gw.example.com/", p.front.Host)
 	}
 	if path, _ := url.PathUnescape(p.front.Path); !p.back.HTTP() && strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
-		return frontError("clients are sent from host to host, and %s cannot stand in such an answer; write the path in ASCII, without blanks", path)
+		return frontError("clients are redirected between hosts, and %s is not valid in a redirect; use an ASCII path without spaces", path)
 	}
 	for i, h := range hosts {
 		ip, err := netip.ParseAddr(h)
@@ -216,17 +216,17 @@ func (p *Plan) Hosts(answer string) error {
 		case err != nil && (strings.ContainsAny(h, "/:_*${}") || conf.CheckAccept("ws://"+h) != nil):
 			return fmt.Errorf("%q is not a host; write names or addresses without a port, such as 10.0.0.1 10.0.0.2", h)
 		case slices.Contains(hosts[:i], h):
-			return fmt.Errorf("%s is there twice; each host has an address of its own", h)
+			return fmt.Errorf("%s is listed twice; each host needs its own address", h)
 		case h == p.front.Host:
-			return fmt.Errorf("%s is what clients connect to; it must lead to all hosts, and each needs an address of its own too", h)
+			return fmt.Errorf("%s is the address for clients; it must resolve to all hosts, and each host also needs its own address", h)
 		case err == nil && ip.IsUnspecified() || h == "localhost":
-			return fmt.Errorf("%s is every host's name for itself; write the address by which the others reach it", h)
+			return fmt.Errorf("%s is local to each host; use the address at which the other hosts reach it", h)
 		case p.behindAt(h, p.front.Port):
-			return frontError("%s:%s is where the server behind the gateway is, which would connect to itself; let clients connect to another port", h, p.front.Port)
+			return frontError("%s:%s is the backend's address, so the gateway would connect to itself; let clients connect to another port", h, p.front.Port)
 		case p.certificate.File != "" && p.certificate.fault(h) != nil:
-			return frontError("clients are sent to each host by wss: %w; take a certificate for all hosts, or names that it has", p.certificate.fault(h))
+			return frontError("clients are redirected to each host over wss: %w; use a certificate for all hosts, or names that it covers", p.certificate.fault(h))
 		case p.front.Secure && p.certificate.File == "" && !p.ForDevelopment() && private(h):
-			return fmt.Errorf("clients are sent to each host by wss, and no authority gives a certificate for %s; write public names, such as gw1.example.com gw2.example.com", h)
+			return fmt.Errorf("clients are redirected to each host over wss, and no CA issues a certificate for %s; use public names, such as gw1.example.com gw2.example.com", h)
 		}
 	}
 	for i, h := range hosts {

@@ -1,22 +1,22 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
-     Pages that are named here are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
+     The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
 {{- if .Members}}
 
   <properties>
-    <!-- The address of this host. All hosts can have the same file: kzfast -config FILE -D member=ADDRESS -->
+    <!-- The address of this host. All hosts can use the same file: kzfast -config FILE -D member=ADDRESS -->
     <property><name>member</name><value>{{x (index .Members 0)}}</value></property>
   </properties>
 
   <cluster>
     <name>gateway</name>
     <accept>tcp://${member}:5942</accept>
-    <!-- All hosts. A new one needs to be known to one of the others only. -->
+    <!-- All hosts. A new member only needs to reach one of them. -->
 {{- range .Members}}
     <connect>tcp://{{x .}}:5942</connect>
 {{- end}}
-    <!-- Keeps strangers out; the same file on all hosts: security.md -->
+    <!-- Authenticates members and encrypts their traffic; use the same file on all hosts: security.md -->
     <kz:key-file>cluster.key</kz:key-file>
   </cluster>
 {{- end}}
@@ -25,7 +25,7 @@
   <service-defaults>
     <accept-options>
 {{- if .OnOneMachine}}
-      <!-- All members run on this machine and share the port. On several hosts write instead:
+      <!-- All members run on this machine and share the port. On several hosts, use instead:
       <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind> -->
       <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
 {{- else}}
@@ -37,14 +37,14 @@
 {{- end}}
 {{- if and .Members (not .Back.HTTP)}}
 
-  <!-- Clients connect here, on any host, and are served by any host: clients.md -->
+  <!-- The public address. Every member accepts it, and balances clients across the cluster: clients.md -->
   <service>
     <name>public</name>
     <accept>{{x .Address}}</accept>
     <type>balancer</type>
 {{- range .Origins}}
     <cross-site-constraint>
-      <!-- Pages of this site may connect, besides those of the gateway's own address: security.md -->
+      <!-- An allowed origin, in addition to the gateway's own: security.md -->
       <allow-origin>{{x .}}</allow-origin>
     </cross-site-constraint>
 {{- end}}
@@ -56,15 +56,15 @@
 {{- if and .Members (not .Back.HTTP)}}
     <accept>{{x .Own}}</accept>
 {{- else}}
-    <!-- What clients connect to. -->
+    <!-- The address that clients connect to. -->
     <accept>{{x .Address}}</accept>
 {{- end}}
 {{- if .Firewall}}
-    <!-- The name of the service behind the firewall: the same as the <accept> in inner.xml. It is not looked up. -->
+    <!-- The name of the service behind the firewall: the same as the <accept> in inner.xml. It is never resolved. -->
     <connect>{{x .Reversed}}</connect>
 {{- else}}
 {{- with .Back.Connect}}
-    <!-- What is behind the gateway.{{with $.Back.Recipe}} Clients for browsers and Node: {{.}}{{end}} -->
+    <!-- The backend.{{with $.Back.Recipe}} Clients for browsers and Node: {{.}}{{end}} -->
 {{- range $.Back.Connects}}
     <connect>{{x .}}</connect>
 {{- end}}
@@ -74,14 +74,14 @@
     <balance>{{x .Address}}</balance>
 {{- end}}
 {{- if eq .Type "echo"}}
-    <!-- Answers each message with the same. For a server behind the gateway write proxy, and above it
+    <!-- Echoes each message. To use a backend, change the type to proxy, and add above it
          <connect>tcp://HOST:PORT</connect>: recipes -->
 {{- end}}
     <type>{{.Type}}</type>
 {{- if or .Back.HTTP (and (not .Firewall) (or .Back.WebSocket .Back.Others))}}
     <properties>
 {{- if .Back.HTTP}}
-      <!-- Tells the site in X-Forwarded-For, X-Forwarded-Proto and others who asks, and that it was by {{.Scheme}}. -->
+      <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
       <use-forwarded>inject</use-forwarded>
 {{- end}}
 {{- if not .Firewall}}
@@ -95,22 +95,22 @@
 {{- template "size"}}
 {{- end}}
 {{- if and .Named (not .Members)}}
-      <!-- Listens on all addresses of this host; write ADDRESS:{{.Port}} for one. Behind a load balancer: tls.md -->
+      <!-- Listens on all addresses of this host; use ADDRESS:{{.Port}} for a single address. Behind a load balancer: tls.md -->
       <{{.Scheme}}.bind>{{.Port}}</{{.Scheme}}.bind>
 {{- end}}
     </accept-options>
 {{- end}}
 {{- if .Firewall}}
     <connect-options>
-      <!-- Where the inner gateway connects, and the key that both have: reverse.md -->
+      <!-- The tunnel endpoint that the inner gateway connects to, and the shared key: reverse.md -->
       <kz:reverse>{{x .Meeting}}</kz:reverse>
       <kz:reverse.key>reverse.key</kz:reverse.key>
 {{- if .Back.HTTP}}
-      <!-- The inner gateway is asked what the client asks. -->
+      <!-- Forwards the client's request to the inner gateway. -->
       <kz:connect.host>public</kz:connect.host>
       <kz:connect.via>disabled</kz:connect.via>
 {{- else if not .Back.Stream}}
-      <!-- The inner gateway is asked what the client asks. -->
+      <!-- Forwards the client's request to the inner gateway. -->
       <kz:connect.request>client</kz:connect.request>
 {{- if not .Members}}{{/* A client that was redirected asks for a member, whose host the inner gateway does not know. */}}
       <kz:connect.host>public</kz:connect.host>
@@ -124,12 +124,12 @@
 {{- end}}
 {{- range .Origins}}
     <cross-site-constraint>
-      <!-- Pages of this site may connect, besides those of the gateway's own address: security.md -->
+      <!-- An allowed origin, in addition to the gateway's own: security.md -->
       <allow-origin>{{x .}}</allow-origin>
     </cross-site-constraint>
 {{- else}}
 {{- if not .Back.HTTP}}
-    <!-- Pages of other web sites are refused. To let one connect{{if .Members}}, write this here and in the balancer{{end}}:
+    <!-- Pages from other origins are refused. To allow an origin{{if .Members}}, add this here and in the balancer{{end}}:
     <cross-site-constraint><allow-origin>https://www.example.com</allow-origin></cross-site-constraint> -->
 {{- end}}
 {{- end}}
@@ -139,18 +139,18 @@
   <security>
 {{- with .Certificates}}
 {{- if .Key}}
-    <!-- Used as soon as it is renewed: tls.md -->
+    <!-- Reloaded automatically when the files change: tls.md -->
     <kz:certificate>
       <kz:file>{{x .File}}</kz:file>
       <kz:key-file>{{x .Key}}</kz:key-file>
     </kz:certificate>
 {{- else if .File}}
-    <!-- Certificate, chain and key. Used as soon as it is renewed: tls.md -->
+    <!-- Certificate, chain and key. Reloaded automatically when the file changes: tls.md -->
     <keystore>
       <file>{{x .File}}</file>
     </keystore>
 {{- else if $.ForDevelopment}}
-    <!-- For development: clients must trust the authority beside this file, which ends in -ca.pem. For a public name write <kz:acme/> instead: tls.md -->
+    <!-- For development: clients must trust the CA in the -ca.pem file next to this one. For a public name, use <kz:acme/> instead: tls.md -->
     <keystore>
       <file>{{x $.CertificateFile}}</file>
     </keystore>
@@ -197,19 +197,19 @@
 {{- /* How a web server or a WebSocket server is asked. */}}
 {{define "asking"}}
 {{- if .Back.WebSocket}}
-      <!-- The server is asked what the client asks, with its path, cookies and headers, and answers it. -->
+      <!-- Forwards the client's path, query, cookies and headers to the backend, which accepts or rejects the handshake. -->
       <kz:connect.request>client</kz:connect.request>
 {{- end}}
 {{- if .Back.AnyHost}}
-      <!-- The server sees the host that clients ask for, with which it may compare where a page comes from. Write back-end
-           if it is there for its own name only. -->
+      <!-- Passes on the client's Host header, which the backend may compare with Origin. Use back-end
+           if the backend only serves its own host name. -->
       <kz:connect.host>public</kz:connect.host>
 {{- else}}
-      <!-- The server is asked by its own name. Write public if it is to see the host that clients ask for. -->
+      <!-- Sends the backend's own host name as Host. Use public to pass on the client's Host header. -->
       <kz:connect.host>back-end</kz:connect.host>
 {{- end}}
 {{- if .Back.HTTP}}
-      <!-- Without a line that names the gateway: nginx compresses nothing for those who send one. -->
+      <!-- Sends no Via header, because nginx does not compress responses to requests that have one. -->
       <kz:connect.via>disabled</kz:connect.via>
 {{- end}}
 {{- end -}}

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Made by 'kzfast new', for the gateway behind the firewall: it opens no port, and connects to the outer one.
-     Run it on several hosts, and clients get them in turn. After a change: 'kzfast check' this file, then 'kzfast reload'.
-     Pages that are named here are in https://github.com/kzfast/kzfast/tree/main/docs; begin with reverse.md. -->
+     Run it on several hosts to balance clients across them. After a change: 'kzfast check' this file, then 'kzfast reload'.
+     The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; begin with reverse.md. -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
 
   <service>
@@ -9,12 +9,12 @@
     <!-- The name of the service: the same as the <connect> of the outer gateway. Nothing listens there. -->
     <accept>{{x .Reversed}}</accept>
 {{- with .Back.Connect}}
-    <!-- The server, as this gateway reaches it. -->
+    <!-- The backend, as seen from this gateway. -->
 {{- range $.Back.Connects}}
     <connect>{{x .}}</connect>
 {{- end}}
 {{- else}}
-    <!-- Answers each message with the same. For a server write proxy, and above it <connect>tcp://HOST:PORT</connect>. -->
+    <!-- Echoes each message. To use a backend, change the type to proxy, and add above it <connect>tcp://HOST:PORT</connect>. -->
 {{- end}}
     <type>{{.Back.Type}}</type>
 {{- if or .Back.Others .HandoverMode}}
@@ -26,7 +26,7 @@
 {{- if not (or .Back.HTTP .Back.Stream)}}
 {{- template "size"}}
 {{- end}}
-      <!-- Where this gateway meets the outer one, and the key that both have. -->
+      <!-- The tunnel endpoint of the outer gateway, and the shared key. -->
       <kz:reverse>{{x .Meeting}}</kz:reverse>
       <kz:reverse.key>reverse.key</kz:reverse.key>
     </accept-options>
@@ -45,8 +45,8 @@
 {{- with .TrustedFile}}
 
   <security>
-    <!-- Vouches for the certificate of the outer gateway. It takes the place of the system's authorities, also for
-         a server behind this gateway that speaks TLS: add its authority to the file then. tls.md -->
+    <!-- Verifies the outer gateway's certificate. It replaces the system's CAs, so if a backend of this gateway
+         uses TLS, add its CA to the file too: tls.md -->
     <truststore>
       <file>{{x .}}</file>
     </truststore>

@@ -27,7 +27,7 @@ func (p *Plan) Behind(answer string) error {
 		case b.Connect == "" || b.Type != all.Type || b.Stream() != all.Stream():
 			return fmt.Errorf("%s and %s cannot share clients; name servers of one kind: all http, all ws or all tcp", list[0], text)
 		case slices.Contains(all.Connects(), b.Connect):
-			return fmt.Errorf("%s is there twice; name each server once", text)
+			return fmt.Errorf("%s is listed twice; name each server once", text)
 		default:
 			all.Others = append(all.Others, b.Connect)
 		}
@@ -70,9 +70,9 @@ func (p *Plan) Handover(answer string) error {
 	case mode == "" || mode == "never":
 		mode = ""
 	case !slices.Contains([]string{"resume", "restart", "any-end"}, mode):
-		return fmt.Errorf("%q is no mode; write resume for servers that pass on their state, and restart or any-end for stateless ones", answer)
+		return fmt.Errorf("%q is not a mode; use resume for servers that pass on their state, and restart or any-end for stateless ones", answer)
 	case !p.CanHandOver():
-		return errors.New("only the clients of a ws:// server can be handed over, and those of an http:// server that is not behind a firewall")
+		return errors.New("handover needs a ws:// backend, or an http:// backend that is not behind a firewall")
 	}
 	p.handover = mode
 	return nil

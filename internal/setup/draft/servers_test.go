@@ -64,10 +64,10 @@ func TestServersThatDoNotFit(t *testing.T) {
 		{behind: ",", want: "none of these"},
 		{behind: "http://a:1,http://localhost:8000", want: "would connect to itself"},
 		{behind: "http://localhost:8000", front: ":8000", want: "would connect to itself"},
-		{behind: "mqtt", handover: "resume", want: "only the clients of a ws:// server"},
-		{behind: "ws://a:1", handover: "yes", want: "is no mode"},
+		{behind: "mqtt", handover: "resume", want: "handover needs a ws:// backend"},
+		{behind: "ws://a:1", handover: "yes", want: "is not a mode"},
 		{behind: "echo", front: "wss://0.0.0.0", want: "a certificate needs a name"},
-		{behind: "echo", front: ":8000", hosts: "10.0.0.1,10.0.0.2", want: "leads to all hosts"},
+		{behind: "echo", front: ":8000", hosts: "10.0.0.1,10.0.0.2", want: "resolves to all hosts"},
 	} {
 		p := &Plan{Wildcard: true}
 		err := cmp.Or(p.Behind(c.behind), p.Front(cmp.Or(c.front, "localhost:8000")), p.Hosts(c.hosts), p.Handover(c.handover))

@@ -62,7 +62,7 @@ func TestConfigurationsAreRight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, example, _ := strings.Cut(string(text), "where your server is.\n")
+	before, example, _ := strings.Cut(string(text), "the address of your backend.\n")
 	if err := os.WriteFile(path, []byte(before+"-->"+strings.Replace(example, "-->", "", 1)), 0o644); err != nil {
 		t.Fatal(err)
 	}

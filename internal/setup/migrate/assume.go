@@ -25,7 +25,7 @@ func (d *draft) assume(found conf.Diagnostics) bool {
 		}
 		d.o.Define[strings.Trim(m[1], "${}")] = strconv.Itoa(firstAssumed + len(d.missing))
 		d.missing = append(d.missing, m[1])
-		d.notes = append(d.notes, note{Broken, offset(d.text, f.Pos), m[1] + " has no value here", "start kzfast with the -D words, GATEWAY_OPTS or environment of the old gateway"})
+		d.notes = append(d.notes, note{Broken, offset(d.text, f.Pos), m[1] + " has no value here", "start kzfast with the old gateway's -D options, GATEWAY_OPTS or environment"})
 	}
 	return len(d.missing) > before
 }

@@ -43,13 +43,13 @@ func checklists() []Checklist {
 	return []Checklist{
 		{"Cluster Migration Checklist", []Item{
 			{Number: 1, Text: "the cluster has the same name in all members", rules: []string{"M-2", "C-1"}, others: true},
-			{Number: 2, Text: "members find each other by one multicast address, or by their own", rules: []string{"M-3", "M-4", "M-12", "C-9", "C-10", "C-12", "C-13", "KZ-13"}, others: true},
+			{Number: 2, Text: "members find each other through one multicast address, or through their own addresses", rules: []string{"M-3", "M-4", "M-12", "C-9", "C-10", "C-12", "C-13", "KZ-13"}, others: true},
 		}},
 		{"Load Balancing Migration Checklist", []Item{
 			{Number: 1, Text: "each balancer is bound to the address of its own member", rules: []string{"M-6", "M-7"}, others: true},
 			{Number: 2, Text: "accept and balance URIs have the same port and path", rules: []string{"H-3", "H-4"}},
 			{Number: 3, Text: "every member has every balancer", rules: []string{"M-9", "H-1"}, others: true},
-			{Number: 4, Text: "the names of the balancers lead to all members (DNS)", rules: []string{"M-10"}, dns: true},
+			{Number: 4, Text: "balancer host names resolve to all members (DNS)", rules: []string{"M-10"}, dns: true},
 		}},
 	}
 }
@@ -69,7 +69,7 @@ func tick(members []*conf.Config, found conf.Diagnostics, resolved bool) (lists 
 			open := Finding{At: placesOf(found, x.rules)}
 			switch {
 			case x.dns && (len(open.At) > 0 || !resolved):
-				x.State, x.Detail = Open, strings.Join(names, ", ")+" must lead to "+strings.Join(addresses(members, names), ", ")
+				x.State, x.Detail = Open, strings.Join(names, ", ")+" must resolve to "+strings.Join(addresses(members, names), ", ")
 			case len(open.At) > 0:
 				x.State, x.Detail = Open, open.Places()
 			case x.others && alone:

@@ -71,19 +71,19 @@ func (d *draft) switchOff(k Kind, e *edits, s *element, what, remedy string) {
 	if w, instead, gone := counterpart(s.value("type")); gone {
 		k, what, remedy = Gone, w, instead
 	}
-	e.disable(s, "switched off by kzfast migrate: "+what)
-	d.say(k, s, "service "+cmp.Or(s.value("name"), s.value("type"))+" is switched off: "+what, remedy)
+	e.disable(s, "disabled by kzfast migrate: "+what)
+	d.say(k, s, "service "+cmp.Or(s.value("name"), s.value("type"))+" is disabled: "+what, remedy)
 }
 
 // switchOffRealm makes comments of a realm and of the services that ask for a login there.
 func (d *draft) switchOffRealm(doc *element, e *edits, realm *element, k Kind, what, remedy string, done map[*element]bool) {
 	name := realm.value("name")
-	e.disable(realm, "switched off by kzfast migrate: "+what)
-	d.say(k, realm, "realm "+name+" is switched off: "+what, remedy)
+	e.disable(realm, "disabled by kzfast migrate: "+what)
+	d.say(k, realm, "realm "+name+" is disabled: "+what, remedy)
 	for _, s := range doc.all("service") {
 		if s.value("realm-name") == name && !done[s] {
 			done[s] = true
-			d.switchOff(Look, e, s, "nobody can log in at realm "+name, "take it out of its comment when the realm is mended")
+			d.switchOff(Look, e, s, "nobody can log in to realm "+name, "uncomment it once the realm is fixed")
 		}
 	}
 }

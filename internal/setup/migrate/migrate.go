@@ -191,7 +191,7 @@ func (f *File) judge(d conf.Diagnostic, doc *element) {
 			f.add(Look, d.Pos, what, remedy)
 		}
 	case d.Rule == "KZ-18":
-		f.add(Advice, d.Pos, "the cluster has no key: whoever reaches its port can join, and is sent clients", "run 'kzfast keys --make FILE', which says what to do with it")
+		f.add(Advice, d.Pos, "the cluster has no key: any host that reaches its port can join and receive clients", "run 'kzfast keys --make FILE' and follow its instructions")
 	case !f.alone && (d.Rule == "H-1" || d.Rule == "H-2"): // what another member has counts
 	case d.Rule == "KZ-10" && strings.Contains(d.Text, "not started"), d.Rule == "E-9", d.Rule == "KZ-13", d.Rule == "KZ-23":
 		f.add(Look, d.Pos, what, remedy)

@@ -20,7 +20,7 @@ func (d *draft) modernize() {
 		for _, name := range []string{"management", "network"} { // of several the last one counted
 			if all := doc.all(name); len(all) > 1 {
 				for _, x := range all[:len(all)-1] {
-					e.disable(x, "had no effect, another one follows:")
+					e.disable(x, "had no effect, overridden by a later one:")
 				}
 			}
 		}
@@ -46,7 +46,7 @@ func (d *draft) modernize() {
 		}
 		for _, s := range sessions {
 			e.disable(s, "now in realms and services:")
-			d.say(Gone, s, "<session>: one login for several services, kept in a cookie", "each service asks by itself now; browsers and client libraries answer without asking the user again")
+			d.say(Gone, s, "<session>: one login for several services, kept in a cookie", "each service now authenticates separately; browsers and client libraries resend the credentials without prompting the user")
 		}
 	})
 	if retired {
@@ -59,7 +59,7 @@ func (d *draft) modernize() {
 func (d *draft) closeOpened(doc *element, e *edits) {
 	for _, s := range doc.all("service") {
 		if s.one("auth-constraint") != nil && s.one("realm-name") == nil {
-			d.switchOff(Look, e, s, "it requires roles, and no <session> says of which realm", "add the <realm-name>")
+			d.switchOff(Look, e, s, "it requires roles, but no <session> names their realm", "add the <realm-name>")
 		}
 	}
 }
@@ -97,7 +97,7 @@ func (d *draft) wrapModules(e *edits, realm *element, sessions []*element) {
 	e.before(first, "<authentication>", "\t<http-challenge-scheme>"+escape(scheme)+"</http-challenge-scheme>", "\t<login-modules>")
 	e.deepen(first, final, strings.Repeat(e.unit(first), 2))
 	e.after(final, "\t</login-modules>", "</authentication>")
-	d.say(Same, realm, "login modules stand in <authentication>, with the scheme of <session>", "")
+	d.say(Same, realm, "login modules moved into <authentication>, with the scheme of <session>", "")
 }
 
 // giveRealm names the realm of a service that requires roles: that of the session for its host.
@@ -111,7 +111,7 @@ func (d *draft) giveRealm(e *edits, s *element, sessions []*element, value func(
 		here := func(a *element) bool { return strings.HasSuffix(hostOf(value(a.text)), domain) }
 		if name := session.value("realm-name"); name != "" && (len(sessions) == 1 || slices.ContainsFunc(s.all("accept"), here)) {
 			e.before(constraint, "<realm-name>"+escape(name)+"</realm-name>")
-			d.say(Same, s, "<realm-name> of <session> written in the service", "")
+			d.say(Same, s, "<realm-name> of <session> moved into the service", "")
 			return
 		}
 	}

@@ -94,7 +94,7 @@ func (p *Report) deserted(files []*File) {
 				return running || !named && len(files) == 1 // another member may have the service
 			}
 			if s.Type == "balancer" && !slices.ContainsFunc(s.Accepts, serves) {
-				p.add(Finding{Gone, []conf.Pos{s.Pos}, "balancer " + s.Name + " leads nowhere: no service behind it is started", "the service that takes their place, with the same <balance>"})
+				p.add(Finding{Gone, []conf.Pos{s.Pos}, "balancer " + s.Name + " has no targets: no service behind it is started", "the service that replaces them, with the same <balance>"})
 				f.Running = slices.DeleteFunc(f.Running, func(name string) bool { return name == s.Name })
 			}
 		}

@@ -21,12 +21,12 @@ type Section struct {
 func (p *Report) Sections() (first, then []Section) {
 	section := func(k Kind, title, remedy string) Section { return Section{k, title, remedy, p.of(k)} }
 	return []Section{
-			section(Broken, "Mend first: the gateway does not start", "remedy: "),
-			section(Gone, "Gone", "instead: "),
-			section(Look, "Needs a hand", "remedy: "),
+			section(Broken, "Fix first: the gateway does not start", "remedy: "),
+			section(Gone, "Not supported", "instead: "),
+			section(Look, "Needs manual changes", "remedy: "),
 		}, []Section{
-			section(Advice, "As before, and could be better", "better: "),
-			section(Same, "Written in another way, means the same", ""),
+			section(Advice, "Unchanged, but could be improved", "better: "),
+			section(Same, "Rewritten with the same meaning", ""),
 		}
 }
 
@@ -81,7 +81,7 @@ func (f *File) Outlook() string {
 	case f.New == "":
 		return "cannot be read"
 	case f.cfg == nil:
-		return fmt.Sprintf("as before: none of %d services until the faults below are mended", f.Services)
+		return fmt.Sprintf("as before: none of %d services until the errors below are fixed", f.Services)
 	}
 	const most = 12
 	text := fmt.Sprintf("as before: %d of %d services", len(f.Running), f.Services)

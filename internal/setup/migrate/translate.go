@@ -105,7 +105,7 @@ func (d *draft) translateDirectory(e *edits, s *element, old conf.Namespace) {
 	} else {
 		e.after(p.children[len(p.children)-1], lines...)
 	}
-	d.say(Same, p, "<location> with max-age=0 written out: older files had it without saying", "")
+	d.say(Same, p, "<location> with max-age=0 added: it was implicit in older files", "")
 }
 
 // keepOpen keeps a service open to everybody whose realm had no force.
@@ -116,6 +116,6 @@ func (d *draft) keepOpen(e *edits, s *element, kind string) {
 	}
 	e.disable(realm, "had no effect without an authorization-constraint:")
 	if _, _, gone := counterpart(kind); !gone {
-		d.say(Advice, realm, "open to everybody: the <realm-name> of the service has no effect without an <authorization-constraint>", "take it out of its comment, and everybody has to log in")
+		d.say(Advice, realm, "open to everybody: the <realm-name> of the service has no effect without an <authorization-constraint>", "uncomment it to require a login")
 	}
 }

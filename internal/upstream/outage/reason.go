@@ -21,7 +21,7 @@ type Unavailable string
 func (u Unavailable) Error() string { return string(u) }
 
 // ErrNoneFree is for a client that has waited in vain for a back end to take one more.
-const ErrNoneFree = Unavailable("it has as many clients as it may")
+const ErrNoneFree = Unavailable("it is at its connection or rate limit")
 
 // Exhausted reports whether err is for want of something that this machine or
 // process has run out of, so that the back end may be well.
@@ -65,14 +65,14 @@ var reasons = []struct {
 	{syscall.ECONNRESET, "it reset the connection", "read its log"},
 	{syscall.EPIPE, "it reset the connection", "read its log"},
 	{syscall.ETIMEDOUT, "its host does not answer", hostRemedy},
-	{os.ErrDeadlineExceeded, "it does not answer in time", "see whether it hangs, or a firewall drops connections to it"},
+	{os.ErrDeadlineExceeded, "it does not answer in time", "check whether it hangs, or a firewall drops connections to it"},
 	{io.ErrUnexpectedEOF, "it closed the connection without a word", "read its log"},
 	{io.EOF, "it closed the connection", "read its log"},
-	{ErrNoneFree, ErrNoneFree.Error(), "add a back end, or raise kz:connect.maximum or kz:connect.rate"},
-	{ErrUnknownName, ErrUnknownName.Error(), "add the name to the DNS, or to the hosts file of this member"},
+	{ErrNoneFree, ErrNoneFree.Error(), "add a backend, or raise kz:connect.maximum or kz:connect.rate"},
+	{ErrUnknownName, ErrUnknownName.Error(), "add the name to DNS, or to this member's hosts file"},
 }
 
-const hostRemedy = "see that its host runs, and that this member may reach it"
+const hostRemedy = "check that its host is up and reachable from this member"
 
 // Remedy says what an operator does about a reason, "" when that has its remedy in it or nothing is known.
 func Remedy(words string) string {
@@ -102,7 +102,7 @@ func shows(err error) bool {
 // Reason says why a back end failed, in the words of an operator.
 func Reason(err error) string {
 	if call := (*os.SyscallError)(nil); errors.As(err, &call) && call.Syscall == "bind" {
-		return "a source address cannot be used (" + call.Err.Error() + "): see that this machine has every address in kz:connect.source"
+		return "a source address cannot be used (" + call.Err.Error() + "): check that this machine has every address in kz:connect.source"
 	}
 	for _, r := range reasons {
 		if errors.Is(err, r.err) {

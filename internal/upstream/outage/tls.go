@@ -40,14 +40,14 @@ func tlsReason(err error) string {
 	)
 	switch {
 	case errors.As(err, &record):
-		return "it speaks no TLS there"
+		return "it does not speak TLS on that port"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		if now := time.Now(); now.Before(invalid.Cert.NotBefore) {
 			return "its certificate is not valid before " + invalid.Cert.NotBefore.Format(time.DateTime)
 		}
-		return "its certificate has expired on " + invalid.Cert.NotAfter.Format(time.DateTime)
+		return "its certificate expired on " + invalid.Cert.NotAfter.Format(time.DateTime)
 	case errors.As(err, &authority):
-		return "its certificate is from an unknown authority: add that to the truststore"
+		return "its certificate is from an unknown authority: add the authority to the truststore"
 	case errors.As(err, &name):
 		return fmt.Sprintf("its certificate is not for %s but for %s", name.Host, hosts(name.Certificate))
 	case errors.As(err, &remote) && remote.Op == "remote error":

@@ -1,17 +1,17 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Member {{.Number}} of a cluster of two. Start both, each in a terminal of its own:
+<!-- Member {{.Number}} of a cluster of two. Start both, each in its own terminal:
 
        bin/gateway.start -config conf/cluster-member-1-config.xml
        bin/gateway.start -config conf/cluster-member-2-config.xml
 
-     Then open http://{{.Public}}:8001/ . Kill one, and its clients go on at the other.
+     Then open http://{{.Public}}:8001/ . Kill one, and its clients reconnect to the other.
 {{if .Shared}}
-     Both are reached at localhost, whose port they share. That stands for a name with one address for
+     Both members share a port on localhost. This simulates a DNS name with one address for
      each member: web/extras/samples/cluster has the files for such a name. macOS has no {{.Address}}
      until you add it: sudo ifconfig lo0 alias {{.Address}}
 {{else}}
-     {{.Public}} has two addresses, one for each member. They can belong to one machine or to two. Of those in
-     a hosts file Chrome knows the first only, so for Chrome that member must live.
+     {{.Public}} has two addresses, one for each member. They can belong to one machine or to two. Chrome uses only
+     the first address in a hosts file, so for Chrome that member must be running.
 {{end}}
      The members' files differ in the properties node.hostname, gateway.ip.address and cluster.port, and in
      the name of the member. -->
@@ -19,12 +19,12 @@
 
   <properties>
     <property>
-      <!-- by which clients know the cluster -->
+      <!-- the public host name of the cluster -->
       <name>gateway.hostname</name>
       <value>{{.Public}}</value>
     </property>
     <property>
-      <!-- by which they know this member, once they were sent here -->
+      <!-- this member's host name, to which clients are redirected -->
       <name>node.hostname</name>
       <value>{{.Host}}</value>
     </property>
@@ -33,12 +33,12 @@
       <value>{{.Address}}</value>
     </property>
     <property>
-      <!-- where the members talk to one another, by TCP and UDP -->
+      <!-- for cluster traffic, over TCP and UDP -->
       <name>cluster.port</name>
       <value>{{.ClusterPort}}</value>
     </property>
     <property>
-      <!-- where they find each other, by multicast -->
+      <!-- for multicast discovery -->
       <name>discovery.port</name>
       <value>44444</value>
     </property>
@@ -48,7 +48,7 @@
       <value>{{.BasePort}}</value>
     </property>
     <property>
-      <!-- for everybody -->
+      <!-- for clients -->
       <name>gateway.extras.port</name>
       <value>8001</value>
     </property>
@@ -59,7 +59,7 @@
     <accept>tcp://${gateway.ip.address}:${cluster.port}</accept>
     <connect>udp://224.2.2.44:${discovery.port}</connect>
     <kz:name>member-{{.Number}}</kz:name>
-    <!-- The same file on all members. It keeps strangers out, and a login at one member is good at the others. -->
+    <!-- The same file on all members. It authenticates them, and makes a login at one member valid at the others. -->
     <kz:key-file>cluster.key</kz:key-file>
   </cluster>
 
@@ -79,8 +79,8 @@
     </accept-options>
   </service>
 
-  <!-- The public address of the cluster. Every member has it, and sends each client to one of them:
-       to the one it had before, if that lives. -->
+  <!-- The public address of the cluster. Every member accepts it, and sends each client to a member:
+       to the client's previous member, if that is alive. -->
   <service>
     <name>echo balancer</name>
 {{- range .Names}}
@@ -95,7 +95,7 @@
     </cross-site-constraint>
   </service>
 
-  <!-- What this member offers behind it. A service of any type can stand behind a balancer. -->
+  <!-- This member's target for the balancer. A service of any type can be balanced. -->
   <service>
     <name>echo</name>
     <description>Sends every message back</description>
@@ -130,8 +130,8 @@
     </accept-options>
   </service>
 
-  <!-- Its realm and role decide who gets into the Command Center. Programs that spoke to KAAZING Gateway's
-       management service find it here. -->
+  <!-- Its realm and role decide who can log in to the Command Center. Clients of KAAZING Gateway's
+       management service connect here. -->
   <service>
     <name>SNMP Management</name>
     <accept>ws://${node.hostname}:${gateway.base.port}/snmp</accept>
@@ -167,9 +167,9 @@
   </security>
 
   <kz:gateway>
-    <!-- A line for each request and each conversation. The gateway's own log goes to the terminal. -->
+    <!-- One line for each request and each session. The gateway's own log goes to the terminal. -->
     <kz:access.log>../log/access-{{.Number}}.log</kz:access.log>
-    <!-- What the JavaScript client of KAAZING Gateway needs where WebSockets are blocked. -->
+    <!-- Files that KAAZING's JavaScript client needs where WebSockets are blocked. -->
     <kz:bridge.directory>../web/bridge</kz:bridge.directory>
   </kz:gateway>
 

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Users of the realm "demo". The passwords were made for this home and are nowhere else. A gateway
-     that runs reads this file again after `kzfast reload`. -->
+<!-- Users of the realm "demo". The passwords were generated for this directory. A running
+     gateway reads this file again after `kzfast reload`. -->
 <jaas-config xmlns="http://xmlns.kaazing.com/jaas-config/centurion">
 
   <user>
@@ -17,7 +17,7 @@
 
   <role>
     <name>ADMINISTRATOR</name>
-    <description>May see and steer the gateway</description>
+    <description>May view and manage the gateway</description>
   </role>
 
   <role>

@@ -1,14 +1,14 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- One gateway on this machine. bin/gateway.start runs this file when it is given no other.
+<!-- One gateway on this machine. bin/gateway.start runs this file by default.
 
-     After a change, `kzfast check FILE` says whether the file is right, and `kzfast reload` has the
-     running gateway go on with it. No client loses its connection. -->
+     After a change, `kzfast check FILE` validates the file, and `kzfast reload` applies it to the
+     running gateway. WebSockets stay open (exceptions: docs/zero-downtime.md). -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
 
   <!-- Values that are used below, as ${name}. -->
   <properties>
     <property>
-      <!-- localhost is for this machine only. For others, write the name by which they know it. -->
+      <!-- localhost is reachable from this machine only. For remote clients, use its public name. -->
       <name>gateway.hostname</name>
       <value>localhost</value>
     </property>
@@ -41,7 +41,7 @@
     <accept>ws://${gateway.hostname}:${gateway.port}/echo</accept>
     <accept>wss://${gateway.hostname}:${gateway.secure.port}/echo</accept>
     <type>echo</type>
-    <!-- Whose pages may connect. Those of any other site are refused. -->
+    <!-- The allowed origins. Pages from any other origin are refused. -->
     <cross-site-constraint>
       <allow-origin>http://${gateway.hostname}:${gateway.port}</allow-origin>
     </cross-site-constraint>
@@ -50,8 +50,8 @@
     </cross-site-constraint>
   </service>
 
-  <!-- What a gateway is for: browsers reach a server that speaks TCP. Take this service out of its
-       comment, and write where your server is.
+  <!-- Lets browsers reach a TCP backend. Uncomment this service,
+       and set the address of your backend.
 
   <service>
     <name>broker</name>
@@ -68,8 +68,8 @@
   <service>
     <name>commandcenter-directory</name>
     <description>The Command Center: what goes on in the gateway, for operators</description>
-    <!-- Scripts of pages at the same port can do what an operator can who is logged in. Give it a port
-         of its own where others write pages. -->
+    <!-- Scripts on pages from the same port can act as a logged-in operator. Give the Command Center
+         its own port if other people write those pages. -->
     <accept>http://${gateway.hostname}:${gateway.port}/commandcenter</accept>
     <type>directory</type>
     <properties>
@@ -79,7 +79,7 @@
 
   <security>
     <keystore>
-      <!-- Made for this home, with the name localhost. Browsers trust it once they trust authority.pem. -->
+      <!-- Generated for this directory, for the name localhost. Browsers trust it once they trust authority.pem. -->
       <file>keystore.pem</file>
     </keystore>
     <realm>
@@ -101,11 +101,11 @@
   </security>
 
   <kz:gateway>
-    <!-- Users of this realm with the role ADMINISTRATOR get into the Command Center. -->
+    <!-- Users of this realm with the role ADMINISTRATOR can log in to the Command Center. -->
     <kz:admin.realm>demo</kz:admin.realm>
-    <!-- A line for each request and each conversation. The gateway's own log goes to the terminal. -->
+    <!-- One line for each request and each session. The gateway's own log goes to the terminal. -->
     <kz:access.log>../log/access.log</kz:access.log>
-    <!-- What the JavaScript client of KAAZING Gateway needs where WebSockets are blocked. -->
+    <!-- Files that KAAZING's JavaScript client needs where WebSockets are blocked. -->
     <kz:bridge.directory>../web/bridge</kz:bridge.directory>
   </kz:gateway>
 
