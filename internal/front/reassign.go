@@ -50,7 +50,7 @@ func UserOf(w *session.Worker, c session.Conversation) string {
 // Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts
 // requests with its backends, or nil. Reassign reports false, and changes nothing, if the conversation cannot move yet.
 func Reassign(c session.Conversation, r *Route, site session.ClaimAdopter) bool {
-	if session.IsWaiting(session.Served(c)) {
+	if !session.CanMove(c) {
 		return false
 	}
 	user := ""

@@ -136,3 +136,17 @@ func TestBackEndIsNamedAsItIsWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestClientsWhoseLoginExpiresLeaveABackEnd(t *testing.T) {
+	t.Parallel()
+	uri, one, two := "ws://"+localAddr(t)+"/chat", "ws://"+localAddr(t)+"/one", "ws://"+localAddr(t)+"/two"
+	g := start(t, newStage(t).realm("Basic", "<session-timeout>1 hour</session-timeout>")+echoAt("one", one, "")+echoAt("two", two, "")+
+		fmt.Sprintf("<service><name>chat</name><accept>%s</accept><connect>%s</connect><connect>%s</connect><type>proxy</type>%s</service>", uri, one, two, protected))
+	c := mustEcho(t, "127.0.0.1", uri, func(o *client.Options) { o.Header = map[string][]string{"Authorization": {"Basic " + token("joe")}} })
+	if err := g.steering().DrainBackEnd(one, "chat", time.Millisecond, false); err != nil {
+		t.Fatal(err)
+	}
+	if code := closed(t, c); code != 1012 {
+		t.Errorf("closed with %d, want 1012", code)
+	}
+}

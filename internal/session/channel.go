@@ -88,9 +88,24 @@ type Open struct {
 	Vendor bool
 }
 
+// A Wrapper is a [Receiver] that stands between a conversation and the receiver of its service.
+type Wrapper interface{ Unwrap() Receiver }
+
 // Served is what a service has made for a conversation: its [Receiver], or its [Visitor]; nil for one that no service
 // has, as those that go on at another member.
 func Served(c Conversation) any {
+	served := outermost(c)
+	for {
+		w, ok := served.(Wrapper)
+		if !ok {
+			return served
+		}
+		served = w.Unwrap()
+	}
+}
+
+// outermost is [Served] with any [Wrapper] around it.
+func outermost(c Conversation) any {
 	if s, ok := c.(interface{ Served() any }); ok {
 		return s.Served()
 	}

@@ -12,11 +12,14 @@ type Adopter interface {
 // A Waiter is a [Receiver] or [Visitor] that at times cannot change its service, as while it connects to a backend.
 type Waiter interface{ IsWaiting() bool }
 
-// IsWaiting reports whether served, a result of [Served], has to stay with its service for the moment.
+// IsWaiting reports whether served, a [Receiver] or [Visitor], has to stay with its service for the moment.
 func IsWaiting(served any) bool {
 	w, ok := served.(Waiter)
 	return ok && w.IsWaiting()
 }
+
+// CanMove reports whether c can change its service now. A [Wrapper] may hold it back too.
+func CanMove(c Conversation) bool { return !IsWaiting(outermost(c)) }
 
 // Transfer gives the conversation of ch to s, and returns its new receiver. A service of another kind begins as it does
 // after an upgrade, and the old one sees the client leave.

@@ -134,6 +134,9 @@ type timedReceiver struct {
 	rechecking bool // the login server is being asked about the ticket
 }
 
+// Unwrap implements [session.Wrapper].
+func (r *timedReceiver) Unwrap() session.Receiver { return r.Receiver }
+
 func init() { columns.Register("life", new(keptLife)) }
 
 // A keptLife is a timedReceiver on its way into the new process.
