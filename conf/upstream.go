@@ -12,7 +12,7 @@ import (
 // An Upstream configures how a service chooses a back end for a client.
 type Upstream struct {
 	Policy  string `conf:"kz:connect.policy"` // in-order, least-connections, round-robin, hash
-	Hash    string // with policy hash: address, cookie:NAME or header:NAME; else ""
+	Hash    string // with policy hash: one of hashKeys; else ""
 	Weights []int  // one for each of Service.Connects; nil: 1 each
 	Maximum int    `conf:"kz:connect.maximum"` // this member's connections to each back end; 0 is unlimited
 	Rate    int    `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
@@ -21,7 +21,7 @@ type Upstream struct {
 
 var upstreamRows = []Entry{
 	word("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend", "in-order", "least-connections", "round-robin", "hash"),
-	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME` or `header:NAME`"),
+	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, or for [rooms](../load-balancing.md#same-room-same-backend) `path`, `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").within(0, 1<<31-1),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").within(0, 1<<31-1),
@@ -29,6 +29,8 @@ var upstreamRows = []Entry{
 }
 
 const maxWeight = 65535
+
+const hashKeys = "address, path, user, query:NAME, cookie:NAME or header:NAME"
 
 func weightsFault(items []string, e *Entry) string {
 	sum := 0
@@ -50,8 +52,9 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 	switch by, ok := parseHashKey(p.text("kz:connect.hash")); {
 	case u.Policy == "hash" && ok:
 		u.Hash = by
+		l.checkHashKey(n, s, p, by)
 	case u.Policy == "hash":
-		l.errorf(p.pos("kz:connect.hash"), "E-4", "%s: <kz:connect.hash> %q knows no client; write address, cookie:NAME or header:NAME", l.service(n), shown(p.text("kz:connect.hash")))
+		l.errorf(p.pos("kz:connect.hash"), "E-4", "%s: <kz:connect.hash> %q is not a hash key; write %s", l.service(n), shown(p.text("kz:connect.hash")), hashKeys)
 	case p.has("kz:connect.hash") && !n.one("properties").spoilt("kz:connect.policy"):
 		l.errorf(p.pos("kz:connect.hash"), "KZ-16", "%s: <kz:connect.hash> needs <kz:connect.policy> hash, found %s; correct it, or remove <kz:connect.hash>", l.service(n), u.Policy)
 	}
@@ -71,15 +74,26 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 // parseHashKey parses kz:connect.hash, and reports whether it names a part of a request.
 func parseHashKey(text string) (by string, ok bool) {
 	kind, name, named := strings.Cut(text, ":")
-	kind = strings.ToLower(strings.TrimSpace(kind))
+	kind, name = strings.ToLower(strings.TrimSpace(kind)), strings.TrimSpace(name)
 	switch kind {
-	case "address":
+	case "address", "path", "user":
 		return kind, !named
+	case "query":
+		return kind + ":" + name, name != "" && !strings.ContainsAny(name, "?&=# ")
 	case "cookie", "header":
-		name = strings.TrimSpace(name)
 		return kind + ":" + name, httpguts.ValidHeaderFieldName(name)
 	}
 	return "", false
+}
+
+// checkHashKey finds a key that the clients of the service do not have.
+func (l *loader) checkHashKey(n *node, s *Service, p settings, by string) {
+	switch at := p.pos("kz:connect.hash"); {
+	case by == "user" && !s.Protected:
+		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> user falls back to the address, because nobody logs in to the service; add a <realm-name>", l.service(n))
+	case by == "path" && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
+		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> path needs a WebSocket backend that gets the client's path; add <kz:connect.request>client</kz:connect.request>, or write query:NAME", l.service(n))
+	}
 }
 
 func (l *loader) checkProbe(n *node, s *Service, p settings, path string) {

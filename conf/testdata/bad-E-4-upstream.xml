@@ -49,7 +49,7 @@
     <type>proxy</type>
     <properties>
       <kz:connect.policy>hash</kz:connect.policy>
-      <kz:connect.hash>user</kz:connect.hash>
+      <kz:connect.hash>room</kz:connect.hash>
     </properties>
   </service>
   <service>

@@ -72,7 +72,7 @@ func (x *exchange) events(c *call) outcome {
 		w.text = sse.AppendLocation(w.text, w.url)
 	}
 	x.follow(s, c, w.text)
-	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Since: since})
+	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery, Since: since})
 	return ended
 }
 

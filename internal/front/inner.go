@@ -94,7 +94,7 @@ func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a 
 	}
 	i := &inner{t: x.t, w: w, route: route, outer: outerOf(r, cors, &params)}
 	i.outer.authorization = bytes.Clone(route.credentials(r))
-	if route.Forwards {
+	if route.Forwards || route.Hashes {
 		i.outer.request = x.requestFor(route, r, r.Headers()).Clone()
 	}
 	if member {
@@ -380,7 +380,7 @@ type outerRequest struct {
 	accept        []byte // Sec-WebSocket-Accept, inside and outside alike
 	upgrade       []byte
 	page          []byte           // its origin
-	request       *session.Request // for a back end that is told of it; nil for others
+	request       *session.Request // for a back end that is told of it, or chosen by it; nil for others
 	cors          []http1.Field
 	directives    bool // the client knows them (.kl=Y)
 	marker        bool // it waits for a marker behind each answer

@@ -91,6 +91,7 @@ type Route struct {
 	Events   bool           // Service gets event streams
 	Asks     session.Asker  // Service, where its back end may answer the requests of clients; nil for others
 	Forwards bool           // Asks is asked for every client, whose path may lie below that of the route
+	Hashes   bool           // Service chooses a back end by a part of the request
 	Sibling  string         // the same service over TLS as an https URL; empty for none
 	Guard    Guard          // nil admits everybody
 	Origins  *origin.Policy // which pages may use it; never nil

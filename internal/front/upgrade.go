@@ -150,7 +150,7 @@ func (x *exchange) accept(route *Route, r *http1.Request, came session.Arrival, 
 	x.t.Write(w.Out) // leaves when the service knows the client, who would miss messages that come meanwhile
 
 	w.upgrade = session.Upgrade{
-		Open:    session.Open{Protocol: protocol, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: page, Client: x.t, Begun: agreed.Begun, Fields: r.Headers(), Since: session.Position(r)},
+		Open:    session.Open{Protocol: protocol, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: page, Client: x.t, Begun: agreed.Begun, Fields: r.Headers(), Query: r.RawQuery, Since: session.Position(r)},
 		Deflate: deflate, Heartbeat: beat, Mover: session.Mover(r), Extensions: granted, Arrival: came,
 	}
 	s := w.Accept(x.t, &route.Route, &w.upgrade)

@@ -84,7 +84,7 @@ func (x *exchange) create(c *call) outcome {
 	x.w.res.Cookies = cookiesOf(agreed, x.w.res.Cookies)
 	s.set(modePromised, granted.Idle > 0)
 	s.arm()
-	s.recv = c.route.Open(s, &session.Open{Protocol: protocol, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields()})
+	s.recv = c.route.Open(s, &session.Open{Protocol: protocol, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery})
 	return answered
 }
 

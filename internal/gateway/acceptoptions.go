@@ -53,6 +53,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: sibling(c, a),
 		Asks:         s.asks,
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
+		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Hash != "",
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols},
 		Compression:  o.Compression,

@@ -91,6 +91,12 @@ func upstreamOptions(u *conf.Upstream) upstream.Options {
 		o.Sticky.Cookie = name
 	case "header":
 		o.Sticky.Header = name
+	case "query":
+		o.Sticky.Query = name
+	case "path":
+		o.Sticky.Path = true
+	case "user":
+		o.Sticky.User = true
 	}
 	return o
 }

@@ -76,10 +76,12 @@ type Open struct {
 	Deflate bool
 	// Fields are the header lines of the client's request, lent; nil for a client that sends none.
 	Fields []http1.Field
+	// Query is that of the client's request as it was sent, lent.
+	Query []byte
 	// Since is what a client that comes back says of its place in a feed; nil for one that does not follow places.
 	// See [Places].
 	Since []byte
-	// Request is the client's where the service is an [Asker] that was not asked; nil otherwise.
+	// Request takes the place of Fields and Query behind an extended handshake, if the service needs it; nil otherwise.
 	Request *Request
 	// Begun is what an [Asker] has given with the answer that begins the conversation.
 	Begun any

@@ -1,6 +1,8 @@
 package upstream
 
 import (
+	"hash/fnv"
+	"strings"
 	"context"
 	"errors"
 	"log/slog"
@@ -137,11 +139,43 @@ func TestHashStays(t *testing.T) {
 func TestKey(t *testing.T) {
 	client, other := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("::ffff:192.0.2.2")
 	fields := []http1.Field{{Name: []byte("cookie"), Value: []byte("a=1; id=7")}, {Name: []byte("X-User"), Value: []byte("7")}}
-	if (Sticky{Cookie: "id"}).RequestOf(client, fields).Key != (Sticky{Header: "x-user"}).RequestOf(other, fields).Key {
+	key := func(s Sticky, addr netip.Addr, fields []http1.Field) uint64 {
+		return s.RequestOf(Client{Addr: addr, Fields: fields}).Key
+	}
+	if key(Sticky{Cookie: "id"}, client, fields) != key(Sticky{Header: "x-user"}, other, fields) {
 		t.Error("who shows the same is not the same")
 	}
-	if (Sticky{Cookie: "none"}).RequestOf(client, fields).Key != (Sticky{}).RequestOf(client, nil).Key || (Sticky{}).RequestOf(client, nil).Key == (Sticky{}).RequestOf(other, nil).Key {
+	if key(Sticky{Cookie: "none"}, client, fields) != key(Sticky{}, client, nil) || key(Sticky{}, client, nil) == key(Sticky{}, other, nil) {
 		t.Error("who shows nothing is not known by its address")
+	}
+}
+
+// The keys are FNV-1a of the value. Members of different releases must go on agreeing on them.
+func TestKeyOfPathQueryAndUser(t *testing.T) {
+	addr := netip.MustParseAddr("192.0.2.1")
+	for _, c := range []struct {
+		sticky    Sticky
+		spellings string
+		value     string // "" for the address
+	}{
+		{Sticky{Path: true}, "a b|/a%20b|a%20b/|//%61%20b", "/a b"},
+		{Sticky{Path: true}, "|/", "/"},
+		{Sticky{Path: true}, "100%", "/100%"},
+		{Sticky{Query: "room"}, "room=a+b|x=1&room=a%20b&room=c|r%6Fom=%61+b", "a b"},
+		{Sticky{Query: "room"}, "|room|room=|Room=a|showroom=a", ""},
+		{Sticky{User: true}, "joe", "joe"},
+		{Sticky{User: true}, "", ""},
+	} {
+		want := Sticky{}.RequestOf(Client{Addr: addr})
+		if h := fnv.New64a(); c.value != "" {
+			h.Write([]byte(c.value))
+			want.Key = h.Sum64()
+		}
+		for text := range strings.SplitSeq(c.spellings, "|") {
+			if got := c.sticky.RequestOf(Client{Addr: addr, Path: []byte(text), Query: []byte(text), User: text}); got != want {
+				t.Errorf("%+v, %q: got %+v, want %+v", c.sticky, text, got, want)
+			}
+		}
 	}
 }
 
@@ -333,7 +367,7 @@ func TestLeaseDoesNotAllocate(t *testing.T) {
 	for policy := range Hash + 1 {
 		r := newRig(t, 3, Options{Policy: policy, Maximum: 9})
 		if n := testing.AllocsPerRun(100, func() {
-			l := r.NewLease(Sticky{Cookie: "id"}.RequestOf(netip.IPv6Loopback(), fields))
+			l := r.NewLease(Sticky{Cookie: "id"}.RequestOf(Client{Addr: netip.IPv6Loopback(), Fields: fields}))
 			if l.Acquire() == nil {
 				l.Connected(0)
 			}

@@ -127,7 +127,7 @@ func (w *world) arrive(u *user) {
 		for name, value := range u.cookies {
 			pairs = append(pairs, name+"="+value)
 		}
-		request = w.o.Sticky.RequestOf(netip.IPv6Loopback(), []http1.Field{{Name: []byte("Cookie"), Value: []byte(strings.Join(pairs, "; "))}})
+		request = w.o.Sticky.RequestOf(Client{Addr: netip.IPv6Loopback(), Fields: []http1.Field{{Name: []byte("Cookie"), Value: []byte(strings.Join(pairs, "; "))}}})
 		c.user, u.busy = u, true
 	}
 	request.HealthyOnly = w.rand.IntN(4) == 0

@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net/netip"
+	"net/url"
+	"path"
 	"strconv"
+	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Sticky names the cookie or the header by which the policy Hash recognizes a client. The zero value uses the client's
-// IP address, as do requests that lack the cookie or header.
+// Sticky names the one part of a request by which the policy Hash recognizes a client. The zero value uses the client's
+// IP address, as do requests that lack that part.
 //
 // The value of a session cookie cannot tell which endpoint has created the session, so two more cookies pin the client:
 //
@@ -19,7 +22,20 @@ import (
 //	NAME-to=TAG.ENDPOINT  is set when the client has had to move, and overrides the first for the session with that tag
 //
 // The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain.
-type Sticky struct{ Cookie, Header string }
+type Sticky struct {
+	Cookie, Header string // names
+	Query          string // the name of a parameter
+	Path, User     bool
+}
+
+// A Client is what [Sticky] may look at. Its slices are only borrowed.
+type Client struct {
+	Addr   netip.Addr
+	Fields []http1.Field
+	Path   []byte // below the service's own, as sent
+	Query  []byte // as sent
+	User   string // "" without a login
+}
 
 const (
 	affinitySuffix = "-at"
@@ -35,19 +51,14 @@ type Request struct {
 	HealthyOnly bool
 }
 
-// RequestOf describes a client by its address and its request headers.
-func (s Sticky) RequestOf(client netip.Addr, fields []http1.Field) (r Request) {
-	var value []byte
-	if s.Cookie != "" {
-		value = cookie(fields, s.Cookie, "")
-	} else {
-		value, _ = http1.Find(fields, s.Header)
-	}
+// RequestOf describes a client to the pool.
+func (s Sticky) RequestOf(c Client) (r Request) {
+	value, fields := s.valueOf(c), c.Fields
 	h := fnv.New64a()
 	if len(value) > 0 {
 		_, _ = h.Write(value)
 	} else {
-		ip := client.Unmap().As16()
+		ip := c.Addr.Unmap().As16()
 		_, _ = h.Write(ip[:])
 	}
 	r.Key = h.Sum64()
@@ -61,6 +72,22 @@ func (s Sticky) RequestOf(client netip.Addr, fields []http1.Field) (r Request) {
 	}
 	r.Pin = parseHex(pin)
 	return r
+}
+
+// valueOf returns what identifies c, or nil. Paths and parameters are decoded, because clients differ in what they escape.
+func (s Sticky) valueOf(c Client) []byte {
+	switch {
+	case s.Cookie != "":
+		return cookie(c.Fields, s.Cookie, "")
+	case s.Query != "":
+		return parameter(string(c.Query), s.Query)
+	case s.Path: // never empty: the service's own path is a room like any other
+		return []byte(path.Clean("/" + decoded(string(c.Path), url.PathUnescape)))
+	case s.User:
+		return []byte(c.User)
+	}
+	value, _ := http1.Find(c.Fields, s.Header)
+	return value
 }
 
 // AffinityCookie returns the name=value that pins a new session to the leased endpoint.
@@ -94,6 +121,24 @@ func parseHex(digits []byte) uint64 {
 		return 0
 	}
 	return n
+}
+
+// parameter returns the decoded value of the first query parameter with that name, or nil.
+func parameter(query, name string) []byte {
+	for pair := range strings.SplitSeq(query, "&") {
+		if n, v, _ := strings.Cut(pair, "="); decoded(n, url.QueryUnescape) == name {
+			return []byte(decoded(v, url.QueryUnescape))
+		}
+	}
+	return nil
+}
+
+// decoded returns text as it is if it has a malformed escape.
+func decoded(text string, unescape func(string) (string, error)) string {
+	if plain, err := unescape(text); err == nil {
+		return plain
+	}
+	return text
 }
 
 // cookie returns the value of the cookie name+suffix, or nil.

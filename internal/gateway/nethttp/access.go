@@ -56,7 +56,7 @@ func (a *Handler) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		rw = newPacedWriter(r.Context(), rw, a.Rate)
 	}
 	if next, ok := a.Next.(duplexHandler); ok {
-		next.ServeDuplex(rw, r, lent.HalfClosed)
+		next.ServeDuplex(rw, r, lent.User.Principal, lent.HalfClosed)
 		return
 	}
 	a.Next.ServeHTTP(rw, r)
@@ -64,7 +64,7 @@ func (a *Handler) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 
 // A duplexHandler goes on with a request whose client has ended its direction; see [front.LentConn].HalfClosed.
 type duplexHandler interface {
-	ServeDuplex(rw http.ResponseWriter, r *http.Request, halfClosed <-chan struct{})
+	ServeDuplex(rw http.ResponseWriter, r *http.Request, user string, halfClosed <-chan struct{})
 }
 
 // A webClient is the client of a request that net/http serves.

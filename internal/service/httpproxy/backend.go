@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"net/url"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
@@ -44,10 +45,13 @@ func (h *Handler) addBackends(o *Options) {
 func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 
 // newLease returns the lease for the request of v, which holds nothing yet.
-func (h *Handler) newLease(v session.Visit) upstream.Lease {
+func (s *site) newLease(v session.Visit) upstream.Lease {
 	var r upstream.Request
-	if h.o.Upstream.Policy == upstream.Hash {
-		r = h.o.Upstream.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request().Headers())
+	if o := &s.h.o.Upstream; o.Policy == upstream.Hash {
+		user, _ := v.User()
+		r = o.Sticky.RequestOf(upstream.Client{
+			Addr: v.RemoteAddr().Addr(), Fields: v.Request().Headers(), Path: http1.Below(v.Path(), s.accept.plain), Query: v.Request().RawQuery, User: user,
+		})
 	}
-	return h.upstreams.NewLease(r)
+	return s.h.upstreams.NewLease(r)
 }

@@ -41,8 +41,8 @@ const freshTime = time.Second
 
 // take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
 // one, or has yet to be dialed.
-func (h *Handler) take(v session.Visit) (c *connection, err error) {
-	w, lease := v.Worker(), h.newLease(v)
+func (s *site) take(v session.Visit) (c *connection, err error) {
+	h, w, lease := s.h, v.Worker(), s.newLease(v)
 	p := &h.pools[w.Index]
 	own, attached := v.Attached().(*connection)
 	attached = attached && own.h == h

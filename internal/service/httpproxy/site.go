@@ -29,7 +29,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 		v.Reply().Fail(status, "")
 		return nil
 	}
-	c, err := h.take(v)
+	c, err := s.take(v)
 	if err != nil && !errors.Is(err, upstream.ErrBusy) {
 		c.lease.CountUnserved(err)
 		h.fail(v.Reply(), err)

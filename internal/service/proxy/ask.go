@@ -35,7 +35,7 @@ func (s *Service) Ask(w *session.Worker, r *session.Request, o *session.Open, th
 	} else {
 		w.Loop.After(choiceTime, p.letIn)
 	}
-	p.init(q.client, r.Fields)
+	p.init(q.client, r, o)
 	if s.o.Head == nil {
 		p.dial()
 		return p.leave

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/netip"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -26,17 +25,21 @@ const (
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
 // requestOf describes a client to the pool. A proxy sets no cookies, so a client without a session is known by its address.
-func (s *Service) requestOf(client netip.AddrPort, fields []http1.Field) (r upstream.Request) {
+func (s *Service) requestOf(c upstream.Client) (r upstream.Request) {
 	if s.o.Upstream.Policy == upstream.Hash {
-		r = s.o.Upstream.Sticky.RequestOf(client.Addr(), fields)
+		r = s.o.Upstream.Sticky.RequestOf(c)
 		r.NewSession = false
 	}
 	return r
 }
 
-// init prepares the lease and the failover for a new client.
-func (p *pair) init(client netip.AddrPort, fields []http1.Field) {
-	r := p.s.requestOf(client, fields)
+// init prepares the lease and the failover for a new client. request is nil unless the front has described it.
+func (p *pair) init(client netip.AddrPort, request *session.Request, o *session.Open) {
+	c := upstream.Client{Addr: client.Addr(), Fields: o.Fields, Query: o.Query, User: o.Principal}
+	if request != nil {
+		c.Fields, c.Path, c.Query = request.Fields, request.Below, request.Query
+	}
+	r := p.s.requestOf(c)
 	r.HealthyOnly = p.s.o.Handover != NoHandover
 	p.lease = p.s.upstreams.NewLease(r)
 	if p.s.o.Handover == NoHandover {

@@ -152,7 +152,7 @@ func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
 	if o.Request != nil && s.o.Forwarding.Client {
 		p.question = &question{clientRequest: s.o.Forwarding.requestOf(o.Request, o)}
 	}
-	p.init(ch.RemoteAddr(), o.Fields)
+	p.init(ch.RemoteAddr(), o.Request, o)
 	ch.SetHighWater(s.o.MaxPending)
 	if s.o.Head != nil {
 		head := s.o.Head(ch.RemoteAddr(), o)

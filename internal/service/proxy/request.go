@@ -19,10 +19,11 @@ import (
 // ServeHTTP is a conversation that a plain HTTP request carries: its body goes to the back end, and
 // what that says is the body of the answer, until the back end ends it. A back end that speaks HTTP
 // is sent a request of its own with that body, and nothing else of the client's.
-func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.ServeDuplex(w, r, nil) }
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.ServeDuplex(w, r, "", nil) }
 
 // ServeDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
-func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, halfClosed <-chan struct{}) {
+// user is who has logged in, or "".
+func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user string, halfClosed <-chan struct{}) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	body := newUpload(r.Body)
@@ -31,7 +32,7 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, halfClosed
 	if slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.HTTP != nil }) {
 		go body.cancelIfGone(ctx, cancel, halfClosed)
 	}
-	lease, c, err := s.reach(r)
+	lease, c, err := s.reach(r, user)
 	if err != nil {
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return
@@ -62,10 +63,10 @@ func abortIf(err error) {
 const restTime = 5 * time.Second
 
 // reach connects the back end that a client gets. Without an error, the caller must release the lease.
-func (s *Service) reach(r *http.Request) (upstream.Lease, net.Conn, error) {
+func (s *Service) reach(r *http.Request, user string) (upstream.Lease, net.Conn, error) {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
-	lease := s.upstreams.NewLease(s.requestOf(client, fieldsOf(r.Header)))
+	lease := s.upstreams.NewLease(s.requestOf(upstream.Client{Addr: client.Addr(), Fields: fieldsOf(r.Header), Query: []byte(r.URL.RawQuery), User: user}))
 	for {
 		if err := lease.AcquireContext(ctx, deadline); err != nil {
 			return lease, nil, err
