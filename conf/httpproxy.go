@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/net/http/httpguts"
 )
 
 // HTTPProxyProperties of type http.proxy.
@@ -17,11 +15,10 @@ type HTTPProxyProperties struct {
 	CookiePaths         []Mapping
 	Locations           []Mapping
 	UseForwarded        string        `conf:"use-forwarded"`
-	UserHeader          string        `conf:"kz:user.header"` // "" the back end is not told
-	RolesHeader         string        `conf:"kz:roles.header"`
 	CompatErrors        bool          `conf:"kz:errors=compat"` // 504 for every connect failure
 	ConnectTimeout      time.Duration `conf:"kz:connect.timeout"`
 	ResponseTimeout     time.Duration `conf:"kz:response.timeout"` // until the response head; 0 none
+	Headers             HeaderOptions
 	Upstream            Upstream
 }
 
@@ -40,11 +37,9 @@ var httpProxyType = &serviceType{
 		holder("location-mapping", mappingBlock, "A [mapping](#mapping) for a prefix of `Location`").times(0, Many),
 		word("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them unchanged, `exclude` removes them", "inject", "ignore", "exclude").breaking("S-9", "S-9"),
 		word("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", "standard", "compat"),
-		row("kz:user.header", Name, "", "Header that passes the authenticated user to the backend, such as `Remote-User`. Clients cannot spoof it, even with other case or punctuation").unset("none"),
-		row("kz:roles.header", Name, "", "The same for the roles, separated by commas. Roles that contain a comma are omitted").unset("none"),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend"),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),
-	).with(upstreamRows...).with(handoverRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
+	).with(headerRows...).with(upstreamRows...).with(handoverRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }
 
@@ -58,11 +53,7 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	x.CookieDomains = mappings(properties.all("cookie-domain-mapping"))
 	x.CookiePaths = mappings(properties.all("cookie-path-mapping"))
 	x.Locations = mappings(properties.all("location-mapping"))
-	l.checkIdentityHeader(n, s, p, "kz:user.header")
-	l.checkIdentityHeader(n, s, p, "kz:roles.header")
-	if x.UserHeader != "" && strings.EqualFold(x.UserHeader, x.RolesHeader) {
-		l.errorf(p.pos("kz:roles.header"), "S-9", "%s: <kz:roles.header> %s is the header of the user's name; write another, such as Remote-Groups", l.service(n), x.RolesHeader)
-	}
+	l.checkHeaders(n, s, p, &x.Headers)
 	for _, a := range s.Accepts {
 		l.slashed(a.Pos, n, "accept", a.URI)
 	}
@@ -72,20 +63,6 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 		}
 	}
 	l.checkUpstream(n, s, p, &x.Upstream)
-}
-
-// framing are headers that say what a request is, and can say nothing else.
-var framing = []string{"connection", "content-length", "host", "te", "trailer", "transfer-encoding", "upgrade", "via"}
-
-// checkIdentityHeader looks at a header that tells a back end something of the user.
-func (l *loader) checkIdentityHeader(n *node, s *Service, p settings, tag string) {
-	switch name := p.text(tag); {
-	case name == "":
-	case !httpguts.ValidHeaderFieldName(name) || slices.Contains(framing, strings.ToLower(name)):
-		l.errorf(p.pos(tag), "S-9", "%s: <%s> %q is no header for names; write one such as Remote-User", l.service(n), tag, shown(name))
-	case !s.Protected:
-		l.warnf(p.pos(tag), "KZ-10", "%s: <%s> %s is never sent, nobody logs in; add a <realm-name>", l.service(n), tag, name)
-	}
 }
 
 func (l *loader) slashed(at Pos, n *node, kind string, u URI) {

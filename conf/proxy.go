@@ -15,6 +15,7 @@ type ProxyProperties struct {
 	Handover                string        `conf:"kz:handover"`        // never, resume, restart, any-end
 	HandoverWait            time.Duration `conf:"kz:handover.wait"`   // of a client without a back end
 	HandoverMemory          int64         `conf:"kz:handover.memory"` // bytes of a client's latest messages
+	Headers                 HeaderOptions
 	Upstream                Upstream
 }
 
@@ -42,7 +43,7 @@ var proxyRows = slices.Concat([]Entry{
 	word("connect.strategy", "", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", "immediate", "prepared", "deferred").unset("`prepared` if a count is set, else `immediate`").breaking("S-12", ""),
 	word("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000", "any-end", "failure", "never"),
 	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
-}, handoverRows, upstreamRows)
+}, headerRows, handoverRows, upstreamRows)
 
 // checkProxySchemes finds accepts and connects of a proxy that have nothing to say to each other.
 // A plain HTTP request carries its body to a stream, or to another HTTP server, and back.
@@ -121,6 +122,8 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 		l.errorf(p.pos("connect.strategy"), "S-12", "%s: <connect.strategy> %s contradicts <prepared.connection.count> %d; use prepared, or remove the count", l.service(n), x.ConnectStrategy, x.PreparedConnections)
 	}
 	l.checkClientRequest(n, s)
+	l.checkHeaders(n, s, p, &x.Headers)
+	l.checkHandshakeHeaders(n, s, p)
 	l.checkUpstream(n, s, p, &x.Upstream)
 	l.checkPrepared(n, s, p)
 	l.checkHandover(n, s, p)

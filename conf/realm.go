@@ -3,6 +3,8 @@ package conf
 import (
 	"slices"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // A Realm is one security/realm element.
@@ -13,6 +15,7 @@ type Realm struct {
 	Headers        []string
 	QueryParams    []string
 	Cookies        []string
+	Subprotocol    string        `conf:"kz:subprotocol"` // the marker before a token; "" for none
 	Mode           string        // challenge
 	SessionTimeout time.Duration `conf:"session-timeout"`  // 0: no limit
 	UserFailures   int           `conf:"kz:failures.user"` // in a minute; 0: no limit
@@ -38,6 +41,7 @@ var authenticationBlock = blockOf("authentication",
 	row("authorization-timeout", Interval, "", "A setting of the Enterprise Edition").as(Ignored, "it belongs to the Enterprise Edition; use session-timeout"),
 	row("session-timeout", Interval, "0", "Maximum lifetime of a WebSocket (closed with 1000) or streaming response after login. 0 is unlimited"),
 	holder("login-modules", modulesBlock, "Chain of login modules, in order"),
+	row("kz:subprotocol", Name, "", "WebSocket subprotocol, such as `access_token`, that marks the next one as [the token](../authentication.md#send-a-token-from-a-page)").unset("none"),
 	row("kz:failures.user", Integer, "10", "Failed logins per user and minute, after which the response is 429. Clients that have already logged in as that user are counted separately. 0 is unlimited").within(0, 1<<20),
 	row("kz:failures.client", Integer, "100", "Failed logins per IP address and minute. Raise it if many users share an address. 0 is unlimited").within(0, 1<<20),
 ).fills(Realm{})
@@ -55,6 +59,7 @@ func (l *loader) resolveRealm(n *node) *Realm {
 	if mode := s.text("authorization-mode"); mode != "challenge" {
 		l.warnf(s.pos("authorization-mode"), "KZ-5", "<authorization-mode> %s is treated as challenge; remove it", mode)
 	}
+	l.checkSubprotocol(r, s)
 	for _, m := range a.one("login-modules").all("login-module") {
 		if lm := l.resolveModule(m); lm != nil {
 			r.Modules = append(r.Modules, lm)
@@ -62,6 +67,17 @@ func (l *loader) resolveRealm(n *node) *Realm {
 	}
 	r.Unsupported = unsupported(r)
 	return r
+}
+
+// checkSubprotocol finds a marker or a scheme that pages cannot use: browsers only offer tokens of RFC 9110 §5.6.2.
+func (l *loader) checkSubprotocol(r *Realm, s settings) {
+	switch at := s.pos("kz:subprotocol"); {
+	case r.Subprotocol == "":
+	case !httpguts.ValidHeaderFieldName(r.Subprotocol):
+		l.errorf(at, "E-4", "realm %q: <kz:subprotocol> %q is not the name of a subprotocol; write one word such as access_token", shown(r.Name), shown(r.Subprotocol))
+	case r.Scheme != "Bearer" && r.Scheme != "Application Token":
+		l.errorf(at, "KZ-16", "realm %q: <kz:subprotocol> carries tokens only; set <http-challenge-scheme> to Bearer, or remove it", shown(r.Name))
+	}
 }
 
 func texts(nodes []*node) []string {

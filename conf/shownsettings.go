@@ -97,7 +97,7 @@ func (v leaf) secret(parameters map[string]bool) bool {
 	if property, ok := v.parent.value("name"); ok && v.tag() == "value" && (parameters[property] || secretName.MatchString(property)) {
 		return true
 	}
-	return secretName.MatchString(v.tag()) || slices.ContainsFunc(references(rawText(v.node)), func(name string) bool { return parameters[name] })
+	return secretName.MatchString(v.tag()) || setsSecretHeader(v.node) || slices.ContainsFunc(references(rawText(v.node)), func(name string) bool { return parameters[name] })
 }
 
 // secretParameters are those that are called like secrets, and those that something secret is

@@ -39,7 +39,7 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 	}
 	s.Properties = Properties{Proxy: new(ProxyProperties)}
 	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
-	s.Proxy.ConnectStrategy, s.Proxy.Upstream = "immediate", site.HTTPProxy.Upstream
+	s.Proxy.ConnectStrategy, s.Proxy.Upstream, s.Proxy.Headers = "immediate", site.HTTPProxy.Upstream, site.HTTPProxy.Headers
 	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
 	if !l.acceptSettings(n).has("ws.maximum.message.size") {
 		s.AcceptOptions.MaximumMessageSize = webSocketsMessageSize
@@ -60,8 +60,6 @@ func (l *loader) handoverObstacle(site *Service) string {
 	switch {
 	case slices.ContainsFunc(site.Connects, site.reverses), slices.ContainsFunc(site.Accepts, func(a *Accept) bool { return a.Reversed }):
 		return "is not supported for an http.proxy with a reverse tunnel; give its WebSockets a service of type proxy on both gateways, and write the option in the inner one"
-	case site.HTTPProxy.UserHeader != "" || site.HTTPProxy.RolesHeader != "":
-		return "does not go with <kz:user.header> or <kz:roles.header>, which WebSocket handshakes would lack; remove one of the two"
 	case slices.ContainsFunc(l.root.all("service"), isNamed):
 		return "needs the service name " + shown(name) + " for the WebSockets; rename the service that has it"
 	}

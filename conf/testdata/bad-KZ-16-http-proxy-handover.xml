@@ -14,13 +14,6 @@
     <properties><kz:handover.wait>5 s</kz:handover.wait></properties>
   </service>
   <service>
-    <name>b</name>
-    <accept>http://localhost:8000/b/</accept>
-    <connect>http://localhost:9000/</connect>
-    <type>http.proxy</type>
-    <properties><kz:handover>resume</kz:handover><kz:user.header>Remote-User</kz:user.header></properties>
-  </service>
-  <service>
     <name>c</name>
     <accept>http://localhost:8000/c/</accept>
     <connect>http://localhost:9000/</connect>

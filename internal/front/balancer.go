@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -176,12 +177,13 @@ func (x *exchange) ask(route *Route, r *http1.Request, kind ClientKind, suffix [
 // WebSocket (protocol.md §3.2); without a member the URI is empty.
 func (x *exchange) directive(route *Route, a *Answer, r *http1.Request, cors []http1.Field) outcome {
 	w := x.w
-	protocol, _ := route.Subprotocols.choose(offeredBy(r))
+	offered := headers.Offered(r)
+	protocol, _ := route.Subprotocols.choose(offered)
 	if a.Action != ActionRedirect {
 		a.Location, a.SetCookie = a.Location[:0], a.SetCookie[:0]
 	}
 	answer := wsproto.Answer{
-		Protocol: protocol, Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
+		Protocol: route.Subprotocols.selected(protocol, offered), Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
 		Headers: cors, SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(),
 	}
 	w.Out = answer.Append(w.Out[:0], r)

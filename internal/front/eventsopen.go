@@ -3,6 +3,7 @@ package front
 import (
 	"bytes"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -72,7 +73,7 @@ func (x *exchange) events(c *call) outcome {
 		w.text = sse.AppendLocation(w.text, w.url)
 	}
 	x.follow(s, c, w.text)
-	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery, Since: since})
+	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery, Since: since})
 	return ended
 }
 
@@ -85,6 +86,7 @@ func (x *exchange) follow(s *eventStream, c *call, first []byte) outcome {
 		p.CacheControl = notToBeKept
 	}
 	sse.Head(&w.res.Reply, p)
+	w.res.Fields = c.route.Response.Apply(w.res.Fields, headers.Login{})
 	w.res.Cookies = append(w.res.Cookies, c.cookie)
 	w.Out = w.Out[:0]
 	w.render()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/bytebufferpool"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -74,7 +75,7 @@ func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a 
 	directive := wsx.AfterOuter(true, params.Directives, balancer, member)
 
 	granted := wsx.Negotiate(r, route.extensions())
-	answer := wsproto.Answer{Protocol: wsx.Subprotocol, Extensions: granted.Lines(), Headers: cors, Server: w.server(route), Date: w.Date()}
+	answer := wsproto.Answer{Protocol: wsx.Subprotocol, Extensions: granted.Lines(), Headers: route.handshakeFields(nil, cors), Server: w.server(route), Date: w.Date()}
 	if a != nil {
 		answer.SetCookie = a.SetCookie
 	}
@@ -238,7 +239,8 @@ func (i *inner) serve(r *wsx.Request) {
 		i.refuse(&http1.StatusError{Status: 503})
 		return
 	}
-	protocol, ok := i.protocol(r)
+	offered := i.offered(r)
+	protocol, ok := i.route.Subprotocols.choose(offered)
 	if !ok {
 		i.w.refused(NoSubprotocol, i.route, i.t, nil, nil)
 		i.refuse(errSubprotocol)
@@ -250,7 +252,7 @@ func (i *inner) serve(r *wsx.Request) {
 	}
 	granted := r.Extensions(i.route.extensions())
 	var resp http1.Reply
-	wsx.Upgrade(&resp, i.outer.accept, []byte(protocol), i.outer.upgrade, granted)
+	wsx.Upgrade(&resp, i.outer.accept, []byte(i.route.Subprotocols.selected(protocol, offered)), i.outer.upgrade, granted)
 	resp.Fields = append(resp.Fields, i.outer.cors...)
 	i.stamp(&resp)
 	i.respond(&resp)
@@ -263,15 +265,14 @@ func (i *inner) serve(r *wsx.Request) {
 	i.t.SetTimeout(0)
 	i.ws.SetHandler(i.ws)
 	i.ws.Continue(&i.route.Route, &session.Upgrade{
-		Open:       session.Open{Protocol: protocol, Principal: i.login.Principal, Expires: i.login.Expires, Ticket: i.login.Ticket, Origin: i.outer.page, Client: i.t, Vendor: true, Request: i.outer.request},
+		Open:       session.Open{Protocol: protocol, Principal: i.login.Principal, Roles: i.login.Roles, Expires: i.login.Expires, Ticket: i.login.Ticket, Origin: i.outer.page, Client: i.t, Vendor: true, Request: i.outer.request},
 		Extensions: granted,
 	})
 	i.ws.Hold(&claim)
 }
 
-// protocol negotiates the application's subprotocol.
-func (i *inner) protocol(r *wsx.Request) (chosen string, ok bool) {
-	var offered []byte
+// offered returns the list of the application's subprotocols.
+func (i *inner) offered(r *wsx.Request) (offered []byte) {
 	r.Protocols(i.outer.protocols, func(name []byte) bool {
 		if len(offered) > 0 {
 			offered = append(offered, ',')
@@ -279,7 +280,7 @@ func (i *inner) protocol(r *wsx.Request) (chosen string, ok bool) {
 		offered = append(offered, name...)
 		return true
 	})
-	return i.route.Subprotocols.choose(offered)
+	return offered
 }
 
 // stamp adds what answers of a bound service carry.
@@ -391,7 +392,7 @@ func outerOf(r *http1.Request, cors []http1.Field, p *wse.Params) outerRequest {
 	key, _ := r.Header("Sec-WebSocket-Key")
 	page, _ := r.Header("Origin")
 	return outerRequest{
-		path: bytes.Clone(r.Path), protocols: bytes.Clone(offeredBy(r)),
+		path: bytes.Clone(r.Path), protocols: bytes.Clone(headers.Offered(r)),
 		accept: wsproto.AppendAccept(nil, key), upgrade: []byte(wsproto.UpgradeValue(r)),
 		page: bytes.Clone(page), cors: ownFields(cors), directives: p.Directives, marker: p.EndMarker,
 	}

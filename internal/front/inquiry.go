@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
@@ -28,6 +29,7 @@ func (x *exchange) inquire(route *Route, l *Login, q *session.Request, page []by
 	}
 	x.inquiry = nil
 	if a = i.answer; a.Status == 101 {
+		a.Fields = route.Response.Filter(a.Fields)
 		return a, answered
 	}
 	res := &x.w.res
@@ -35,7 +37,7 @@ func (x *exchange) inquire(route *Route, l *Login, q *session.Request, page []by
 		return nil, x.fail(a.Status, a.Reason)
 	}
 	res.Status, res.Reason, res.Body = a.Status, a.Reason, a.Body
-	res.Fields = signed(append(res.Fields, a.Fields...), res.cors)
+	res.Fields = signed(route.Response.Apply(append(res.Fields, a.Fields...), headers.Login{}), res.cors)
 	res.cors = nil
 	return nil, answered
 }
@@ -50,7 +52,7 @@ func (x *exchange) consult(route *Route, l *Login, q *session.Request, page []by
 	x.t.SetTimeout(0)
 	i := &inquiry{route: route}
 	x.inquiry = i
-	i.leave = route.Asks.Ask(x.w.Worker, q, &session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: page, Client: x.t}, func(a *session.Answer) {
+	i.leave = route.Asks.Ask(x.w.Worker, q, &session.Open{Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket, Origin: page, Client: x.t}, func(a *session.Answer) {
 		if x.inquiry != i {
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -30,7 +31,7 @@ func (x *exchange) meet(route *Route, r *http1.Request, early []byte) outcome {
 		return x.reject(OriginRefused, route, r, errCrossOrigin)
 	}
 	w, protocol := x.w, route.Meeting.Subprotocol()
-	a := wsproto.Answer{Protocol: first(offeredBy(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
+	a := wsproto.Answer{Protocol: first(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
 	w.Out = a.Append(w.Out[:0], r)
 	x.served(&w.res.delivery, 101, 0, true)
 	x.t.Write(w.Out)

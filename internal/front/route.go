@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -98,18 +99,28 @@ type Route struct {
 
 	KeepAlive    time.Duration // http.keepalive.timeout
 	Subprotocols Subprotocols
-	Compression  bool // permessage-deflate is negotiated
-	Strict       bool // emulated WebSockets to the letter of their specification
-	NoPlain      bool // clients may not speak RFC 6455 alone,
-	NoExtended   bool // nor with the vendor's handshake inside,
-	NoEmulated   bool // nor by HTTP requests
-	NoCookieAPI  bool // there is no cookie helper
-	NoServer     bool // answers carry no Server header
+	Response     *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
+	Compression  bool          // permessage-deflate is negotiated
+	Strict       bool          // emulated WebSockets to the letter of their specification
+	NoPlain      bool          // clients may not speak RFC 6455 alone,
+	NoExtended   bool          // nor with the vendor's handshake inside,
+	NoEmulated   bool          // nor by HTTP requests
+	NoCookieAPI  bool          // there is no cookie helper
+	NoServer     bool          // answers carry no Server header
 }
 
 // extensions are the vendor's that r can grant.
 func (r *Route) extensions() wsx.Extensions {
 	return wsx.Extensions{PingPong: true, Idle: r.Options.Inactivity}
+}
+
+// handshakeFields returns the header lines of a 101, from those of a back end, which it may overwrite, and our own.
+func (r *Route) handshakeFields(fromBackend, own []http1.Field) []http1.Field {
+	fields := r.Response.Apply(fromBackend, headers.Login{})
+	if len(fields) == 0 {
+		return own
+	}
+	return signed(fields, own)
 }
 
 // webSocket reports whether the accept URI is one for WebSockets.

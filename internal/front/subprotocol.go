@@ -1,10 +1,9 @@
 package front
 
 import (
-	"bytes"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -14,12 +13,15 @@ type Subprotocols struct {
 	Own    []string // of the service itself; an empty one admits other clients
 	Pass   bool     // other clients get the first subprotocol they offer
 	Passed []string // only these, for Pass; nil is any
+	// TokenMarker is the subprotocol behind which a client may offer its login token; "" for none. A service sees neither.
+	TokenMarker string
 }
 
 // choose picks the subprotocol of a conversation from the list a client
 // offers; ok is false when the client has to be refused. A service's own
 // subprotocols come first, in the service's order (protocol.md §1.7).
 func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
+	offered, _, _ = headers.CutToken(offered, s.TokenMarker)
 	for _, own := range s.Own {
 		if own == "" {
 			return s.pass(offered), true
@@ -33,6 +35,7 @@ func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
 
 // offer gives the subprotocols that a back end may choose from, in the order of preference.
 func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
+	offered, _, _ = headers.CutToken(offered, s.TokenMarker)
 	chosen, ok := s.choose(offered)
 	if chosen == "" || slices.Contains(s.Own, chosen) {
 		return listOf(chosen), ok
@@ -44,6 +47,15 @@ func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
 		return true
 	})
 	return protocols, ok
+}
+
+// selected returns the subprotocol that a client is told of. Browsers fail a handshake that selects none of theirs, so the
+// token's marker stands in for none.
+func (s *Subprotocols) selected(chosen string, offered []byte) string {
+	if _, _, hasToken := headers.CutToken(offered, s.TokenMarker); hasToken && chosen == "" {
+		return s.TokenMarker
+	}
+	return chosen
 }
 
 func listOf(protocol string) []string {
@@ -72,17 +84,4 @@ func first(offered []byte, fits func(name string) bool) (found string) {
 		return found == ""
 	})
 	return found
-}
-
-// offeredBy is the list of subprotocols that a request offers, over all its
-// lines (RFC 6455 §11.3.4).
-func offeredBy(r *http1.Request) []byte {
-	const header = "Sec-WebSocket-Protocol"
-	if r.Count(header) < 2 {
-		line, _ := r.Header(header)
-		return line
-	}
-	var lines [][]byte
-	r.Each(header, func(line []byte) bool { lines = append(lines, line); return true })
-	return bytes.Join(lines, []byte{','})
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -122,7 +123,8 @@ func (x *exchange) accept(route *Route, r *http1.Request, came session.Arrival, 
 	if route.Compression && !granted.PingPong { // whose text messages travel as they are
 		extension, deflate = wsproto.AcceptDeflate(r)
 	}
-	agreed, then, known := x.agree(route, l, r, &wanted{fields: r.Headers(), protocols: offeredBy(r), page: page, deflate: deflate})
+	offered := headers.Offered(r)
+	agreed, then, known := x.agree(route, l, r, &wanted{fields: r.Headers(), protocols: offered, page: page, deflate: deflate})
 	switch {
 	case !known:
 		return x.reject(NoSubprotocol, route, r, errSubprotocol)
@@ -131,9 +133,9 @@ func (x *exchange) accept(route *Route, r *http1.Request, came session.Arrival, 
 	}
 	protocol := agreed.Protocol
 	w := x.w
-	a := wsproto.Answer{Protocol: protocol, Extensions: granted.Lines(), Headers: cors, SetCookie: cookie, Server: w.server(route), Date: w.Date()}
-	if len(agreed.Fields) > 0 {
-		a.Headers = signed(agreed.Fields, cors)
+	a := wsproto.Answer{
+		Protocol: route.Subprotocols.selected(protocol, offered), Extensions: granted.Lines(),
+		Headers: route.handshakeFields(agreed.Fields, cors), SetCookie: cookie, Server: w.server(route), Date: w.Date(),
 	}
 	if deflate {
 		a.Extensions = append(a.Extensions, extension)
@@ -150,7 +152,7 @@ func (x *exchange) accept(route *Route, r *http1.Request, came session.Arrival, 
 	x.t.Write(w.Out) // leaves when the service knows the client, who would miss messages that come meanwhile
 
 	w.upgrade = session.Upgrade{
-		Open:    session.Open{Protocol: protocol, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: page, Client: x.t, Begun: agreed.Begun, Fields: r.Headers(), Query: r.RawQuery, Since: session.Position(r)},
+		Open:    session.Open{Protocol: protocol, Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket, Origin: page, Client: x.t, Begun: agreed.Begun, Fields: r.Headers(), Query: r.RawQuery, Since: session.Position(r)},
 		Deflate: deflate, Heartbeat: beat, Mover: session.Mover(r), Extensions: granted, Arrival: came,
 	}
 	s := w.Accept(x.t, &route.Route, &w.upgrade)

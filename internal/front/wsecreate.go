@@ -3,6 +3,7 @@ package front
 import (
 	"errors"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -80,11 +81,12 @@ func (x *exchange) create(c *call) outcome {
 
 	s := x.w.newEmulated(x.t, c, &wish)
 	s.Hold(&x.admission.claim)
-	x.created(s, c, protocol, granted)
+	x.created(s, c, c.route.Subprotocols.selected(protocol, c.header("X-WebSocket-Protocol")), granted)
+	x.w.res.Fields = c.route.Response.Apply(x.w.res.Fields, headers.Login{})
 	x.w.res.Cookies = cookiesOf(agreed, x.w.res.Cookies)
 	s.set(modePromised, granted.Idle > 0)
 	s.arm()
-	s.recv = c.route.Open(s, &session.Open{Protocol: protocol, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery})
+	s.recv = c.route.Open(s, &session.Open{Protocol: protocol, Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery})
 	return answered
 }
 

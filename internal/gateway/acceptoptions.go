@@ -55,7 +55,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Hash != "",
 		KeepAlive:    o.KeepaliveTimeout,
-		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols},
+		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
 		Compression:  o.Compression,
 		Strict:       o.WSEStrict,
 		NoPlain:      a.Without&conf.Native != 0,
@@ -63,6 +63,10 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoEmulated:   a.Without&conf.Emulated != 0,
 		NoCookieAPI:  !o.CookieAPI,
 		NoServer:     !o.ServerHeader,
+	}
+	if c.Proxy != nil {
+		r.Response = responseEdit(&c.Proxy.Headers)
+		r.NoServer = r.NoServer || r.Response.Drops([]byte("Server"))
 	}
 	if r.Options.Clients = g.clientLimits.Limits(limits.RulesOf(c)); r.Options.Clients != nil {
 		r.Options.Limited = g.refusals.Limited(r)

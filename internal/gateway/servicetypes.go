@@ -20,6 +20,8 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/service/httpredirect"
@@ -101,6 +103,31 @@ func upstreamOptions(u *conf.Upstream) upstream.Options {
 	return o
 }
 
+// requestEdit returns what a service changes in requests to its backends, or nil.
+func requestEdit(o *conf.HeaderOptions) *headers.Edit { return newEdit(o.Request, o.User, o.Roles) }
+
+// responseEdit returns what a service changes in responses to its clients, or nil.
+func responseEdit(o *conf.HeaderOptions) *headers.Edit { return newEdit(o.Response, "", "") }
+
+func newEdit(c conf.HeaderChanges, user, roles string) *headers.Edit {
+	e := &headers.Edit{Remove: c.Remove, User: user, Roles: roles}
+	for _, h := range c.Set {
+		e.Set = append(e.Set, http1.Field{Name: []byte(h.Name), Value: []byte(h.Value)})
+	}
+	if e.Set == nil && e.Remove == nil && !e.NeedsLogin() {
+		return nil
+	}
+	return e
+}
+
+// tokenMarker returns the subprotocol behind which the clients of c may offer a login token, or "".
+func tokenMarker(c *conf.Service) string {
+	if !c.Protected {
+		return ""
+	}
+	return c.Realm.Subprotocol
+}
+
 // makeProbe returns the health check for a back end of c. A panic in it counts as a failure.
 func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
 	probe := g.dial.Probe(c, u, config)
@@ -121,6 +148,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Handover: handovers[c.Proxy.Handover], Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
 		Upstream: upstreamOptions(&c.Proxy.Upstream),
+		Request:  requestEdit(&c.Proxy.Headers),
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {
 		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.services.available(s, up) }

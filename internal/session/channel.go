@@ -64,6 +64,8 @@ type Service interface {
 type Open struct {
 	Protocol  string // subprotocol agreed on; empty for none
 	Principal string // authenticated user; empty for none
+	// Roles are those of the user.
+	Roles []string
 	// Expires is when what the user has logged in with ends; zero for never.
 	Expires time.Time
 	// Ticket is what the route's guard knows of the login; nil for nothing.

@@ -1,13 +1,13 @@
 package upstream
 
 import (
-	"hash/fnv"
-	"strings"
 	"context"
 	"errors"
+	"hash/fnv"
 	"log/slog"
 	"net/netip"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"

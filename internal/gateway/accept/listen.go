@@ -113,7 +113,7 @@ func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 				k.counts.barred.Add(1)
 				return nil
 			}
-			w, o := ls.Workers[c.Loop().Index()], session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket}
+			w, o := ls.Workers[c.Loop().Index()], session.Open{Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket}
 			if k.accept.URI.Scheme == "udp" { // through a tunnel
 				return w.AcceptDatagramStream(c, &k.raw.Route, o)
 			}

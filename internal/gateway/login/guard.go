@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -31,6 +32,7 @@ type guard struct {
 	lacking []atomic.Uint64 // by role: users who did not have it
 	// Where credentials are looked for when there is no Authorization header.
 	headers, params, cookies []string
+	tokenMarker              string // the subprotocol before the token
 }
 
 // NewGuard makes the guard of a service, nil when anybody may use it.
@@ -45,6 +47,7 @@ func (l *Logins) NewGuard(c *conf.Service) (*guard, error) {
 	made := &guard{
 		realm: realm, clients: l.Clients, service: c.Name, chain: l.chain, Timeout: c.Realm.SessionTimeout, roles: c.RequireRoles, manages: c.Type == "management.snmp",
 		lacking: make([]atomic.Uint64, len(c.RequireRoles)), headers: c.Realm.Headers, params: c.Realm.QueryParams, cookies: c.Realm.Cookies,
+		tokenMarker: c.Realm.Subprotocol,
 	}
 	l.guards = append(l.guards, made)
 	return made, nil
@@ -103,6 +106,11 @@ func (g *guard) Native() bool { return !g.realm.Scheme.Application() }
 
 // Find implements [front.Finder].
 func (g *guard) Find(r *http1.Request) []byte {
+	if g.tokenMarker != "" && r.Count("Authorization") == 0 {
+		if _, token, found := headers.CutToken(headers.Offered(r), g.tokenMarker); found {
+			return g.value(token)
+		}
+	}
 	return g.find(ValuesOf(r), string(r.RawQuery))
 }
 

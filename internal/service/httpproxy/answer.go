@@ -74,8 +74,8 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 	if failover := c.failoverCookie(); failover != nil && (r.Status >= 200 || r.Status == 101) {
 		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
 	}
-	c.pool.fields = fields
-	return fields
+	c.pool.fields = c.editResponse(r, fields)
+	return c.pool.fields
 }
 
 // patienceOf is how long the connection of r may wait for its next request: a server that says for how

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -21,7 +22,7 @@ func (s *site) forwards(name []byte) bool {
 	switch s.h.o.Forwarded {
 	case Exclude, Inject:
 		const prefix = "X-Forwarded-"
-		return !alike(name, "Forwarded") && (len(name) < len(prefix) || !alike(name[:len(prefix)], prefix)) || s.h.o.Forwarded == Inject && passesInjected(name)
+		return !headers.Alike(name, "Forwarded") && (len(name) < len(prefix) || !headers.Alike(name[:len(prefix)], prefix)) || s.h.o.Forwarded == Inject && passesInjected(name)
 	}
 	return true
 }

@@ -26,6 +26,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/throttle"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -64,9 +65,10 @@ type Options struct {
 	// NoVia leaves out the header by which a request is recognised that comes back to us.
 	// Some servers do not compress what they send to a proxy that names itself.
 	NoVia bool
-	// UserHeader and RolesHeader name headers that tell the back end who has logged in to send a
-	// request; "" = none. Under these names a client can say nothing.
-	UserHeader, RolesHeader string
+	// Request and Response change the headers that pass; nil changes none.
+	Request, Response *headers.Edit
+	// TokenMarker is the subprotocol behind which a client may offer its login token. Neither is passed on; "" = none.
+	TokenMarker string
 	// Relayed is the header by which another member tells who its client is: no back end gets it, nor the
 	// X-Forwarded-For beside it, which says the same; "" = none.
 	Relayed string

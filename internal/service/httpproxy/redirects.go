@@ -96,7 +96,7 @@ func (c *connection) redirected(to *url.URL) []byte {
 	_, _ = r.Parse(c.kept, http1.Limits{MaxBytes: maxHead})
 	away := leaves(c.back.Connect, to)
 	return appendHead(nil, &r, to.RequestURI(), to.Host, func(name []byte) bool {
-		return away && http1.IsOneOf(name, "Authorization", "Cookie", "Proxy-Authorization", c.h.o.UserHeader, c.h.o.RolesHeader)
+		return away && (http1.IsOneOf(name, "Authorization", "Cookie", "Proxy-Authorization") || c.h.o.Request.Drops(name))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -95,7 +96,7 @@ func TestRedirectsElsewhere(t *testing.T) {
 				w.Header().Set("Location", tt.location)
 				w.WriteHeader(http.StatusFound)
 			})
-			_, addr := serveAs(t, back, Options{Redirects: 1, UserHeader: "X-User"}, &user{name: "joe"})
+			_, addr := serveAs(t, back, Options{Redirects: 1, Request: &headers.Edit{User: "X-User"}}, &user{name: "joe"})
 			resp := send(t, addr, "GET", "/a/", "Authorization: Basic am9l", "Cookie: a=b", "Connection: close")
 			if got := bodyOf(t, resp); resp.StatusCode != tt.status || got != tt.want {
 				t.Errorf("got %d %s, want %d %s", resp.StatusCode, got, tt.status, tt.want)

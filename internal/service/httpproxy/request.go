@@ -5,22 +5,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
 // asked is what an answer has to know of its request.
 type asked struct {
-	at      time.Time // when a back end got it
-	queued  time.Time // when it first waited for a free one; zero if it has not
-	head    bool      // HEAD: the answer has no content
-	old     bool      // HTTP/1.0: it has no chunks
-	waits   bool      // the client sends its content once it is told to
-	told    bool      // it has been
-	once    bool      // it must not be sent twice
-	grpc    bool      // it is a gRPC call
-	upgrade string    // the protocol the back end may switch to, "" = none
-	key     string    // Sec-WebSocket-Key
+	at       time.Time // when a back end got it
+	queued   time.Time // when it first waited for a free one; zero if it has not
+	head     bool      // HEAD: the answer has no content
+	old      bool      // HTTP/1.0: it has no chunks
+	waits    bool      // the client sends its content once it is told to
+	told     bool      // it has been
+	once     bool      // it must not be sent twice
+	grpc     bool      // it is a gRPC call
+	hasToken bool      // its subprotocols had a login token
+	upgrade  string    // the protocol the back end may switch to, "" = none
+	key      string    // Sec-WebSocket-Key
 }
 
 // appendRequest appends the head of the request of v as the back end b gets it, and fills in a.
@@ -39,6 +41,8 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 	}
 	public, secure := v.Public()
 	named, trailers, relayed := false, false, s.relayed(r)
+	protocols, hasToken := s.protocolsWithoutToken(r)
+	a.hasToken = hasToken
 	for _, f := range r.Headers() {
 		switch len(f.Name) {
 		case len("TE"):
@@ -65,6 +69,12 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") {
 				a.key = string(f.Value)
 			}
+		case len(headers.Protocol):
+			if hasToken && http1.EqualFold(f.Name, headers.Protocol) {
+				if f.Value, protocols = protocols, nil; len(f.Value) == 0 { // the first line has the whole list
+					continue
+				}
+			}
 		}
 		if s.keeps(f.Name, listed) && (!relayed || !http1.EqualFold(f.Name, "X-Forwarded-For")) {
 			dst = appendField(dst, f.Name, f.Value)
@@ -77,8 +87,9 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 		a.grpc = isGRPC(r)
 		dst = append(dst, "TE: trailers\r\n"...)
 	}
+	own := len(dst)
 	dst = s.appendForwarded(dst, v, r, public, secure)
-	dst = s.appendUser(dst, v)
+	dst = s.appendEdited(dst, own, v)
 	if !h.o.NoVia {
 		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
 	}
@@ -113,12 +124,10 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 func (s *site) keeps(name, listed []byte) bool {
 	o := &s.h.o
 	switch {
-	case hopByHop(name), len(listed) > 0 && s.listed(name, listed), !s.forwards(name):
-		return false
-	case o.UserHeader != "" && alike(name, o.UserHeader), o.RolesHeader != "" && alike(name, o.RolesHeader):
+	case hopByHop(name), len(listed) > 0 && s.listed(name, listed), !s.forwards(name), o.Request.Drops(name):
 		return false
 	}
-	return o.Relayed == "" || !alike(name, o.Relayed)
+	return o.Relayed == "" || !headers.Alike(name, o.Relayed)
 }
 
 // relayed reports whether another member has passed the request on.

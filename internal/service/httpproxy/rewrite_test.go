@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 )
 
 func TestMapLocation(t *testing.T) {
@@ -137,7 +139,7 @@ func TestForwarded(t *testing.T) {
 			check(t, err)
 			head := next(t, seen)
 			for name := range head {
-				if tt.mode == Exclude && alike(name, "X-Forwarded-For") {
+				if tt.mode == Exclude && headers.Alike(name, "X-Forwarded-For") {
 					t.Errorf("%s: %q is left", name, head[name])
 				}
 			}

@@ -11,7 +11,7 @@ import (
 
 // guards reports whether there is anything that no client may say.
 func (h *Handler) guards() bool {
-	return h.o.UserHeader != "" || h.o.RolesHeader != "" || h.o.Forwarded == Exclude || h.o.Forwarded == Inject
+	return h.o.Request != nil || h.o.Forwarded == Exclude || h.o.Forwarded == Inject
 }
 
 // trailers are the end of a request whose content comes in chunks.

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 )
 
 // The back end is told who the client is by us alone, however the client tries.
@@ -21,7 +23,7 @@ func TestUserHeader(t *testing.T) {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
 	})
 	who := new(user)
-	h, addr := serveAs(t, back, Options{UserHeader: "Remote-User", RolesHeader: "Remote-Groups"}, who)
+	h, addr := serveAs(t, back, Options{Request: &headers.Edit{User: "Remote-User", Roles: "Remote-Groups"}}, who)
 	h.on(func() { h.via = "us" })
 	joe := "Remote-User: joe\r\nRemote-Groups: staff,traders\r\n"
 	for _, c := range []struct {

@@ -13,10 +13,11 @@ import (
 
 // A question is what the back end is asked for a client, until it has agreed.
 type question struct {
-	*clientRequest
-	client netip.AddrPort        // who waits for the answer
-	then   func(*session.Answer) // waits for the answer; nil when the client has one already
-	answer *session.Answer       // that has come
+	*clientRequest                       // nil if the handshake has nothing of the client's
+	protocols      []string              // offered to the back end; nil once the client has been told one
+	client         netip.AddrPort        // who waits for the answer
+	then           func(*session.Answer) // waits for the answer; nil when the client has one already
+	answer         *session.Answer       // that has come
 
 	forwards bool // the client's request, and the answer is the client's
 }
@@ -28,11 +29,9 @@ var _ session.Hearer = (*pair)(nil)
 // forwarded, that is only asked for the subprotocol. A refusal is then none for the client, who is
 // let in and told by a close code, as all others are.
 func (s *Service) Ask(w *session.Worker, r *session.Request, o *session.Open, then func(*session.Answer)) (leave func()) {
-	q := &question{clientRequest: &clientRequest{protocols: r.Protocols}, client: o.Client.RemoteAddr(), then: then}
+	q := &question{clientRequest: s.clientRequestOf(r, o), protocols: r.Protocols, client: o.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
 	p := &pair{s: s, w: w, deflate: r.Deflate, question: q}
-	if s.o.Forwarding.Client {
-		q.clientRequest, q.forwards = s.o.Forwarding.requestOf(r, o), true
-	} else {
+	if !q.forwards {
 		w.Loop.After(choiceTime, p.letIn)
 	}
 	p.init(q.client, r, o)
@@ -54,9 +53,13 @@ const choiceTime = time.Second
 
 // letIn lets a client in that waits for a subprotocol alone, with the first that it offers.
 func (p *pair) letIn() {
-	if p.asks() {
-		p.question.answer = &session.Answer{Status: http.StatusSwitchingProtocols, Protocol: p.question.protocols[0], Begun: p}
-		p.answered()
+	if !p.asks() {
+		return
+	}
+	request := p.question.clientRequest
+	p.question.answer = &session.Answer{Status: http.StatusSwitchingProtocols, Protocol: p.question.protocols[0], Begun: p}
+	if p.answered() && request != nil {
+		p.question = &question{clientRequest: request} // another back end may have to be asked
 	}
 }
 

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"net/netip"
+	"slices"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -24,13 +26,28 @@ type Forwarding struct {
 type clientRequest struct {
 	host         string // "" for the back end's own
 	below, query string
-	protocols    []string
-	fields       []http1.Field
+	fields       []http1.Field  // nil for a request of our own
+	login        *headers.Login // nil unless the back end is told of one
+}
+
+// clientRequestOf returns what handshakes with back ends need of a client, or nil. r may be nil.
+func (s *Service) clientRequestOf(r *session.Request, o *session.Open) (q *clientRequest) {
+	if r != nil && s.o.Forwarding.Client {
+		q = s.o.Forwarding.requestOf(r, o)
+	}
+	if o.Principal != "" && s.o.Request.NeedsLogin() {
+		if q == nil {
+			q = new(clientRequest)
+		}
+		login := headers.LoginOf(o.Principal, o.Roles)
+		q.login = &login
+	}
+	return q
 }
 
 // requestOf copies what is for the back end of the request r of a client.
 func (f *Forwarding) requestOf(r *session.Request, o *session.Open) *clientRequest {
-	q := &clientRequest{below: string(r.Below), query: withoutOurs(r.Query), protocols: r.Protocols}
+	q := &clientRequest{below: string(r.Below), query: withoutOurs(r.Query)}
 	if f.PublicHost {
 		q.host = string(r.Host)
 	}
@@ -116,12 +133,24 @@ func withoutOurs(query []byte) string {
 	return strings.Join(kept, "&")
 }
 
-// ask has h ask for q where d leads.
-func (q *clientRequest) ask(h *wsproto.Handshake, d *session.Dialing) {
-	h.Protocols, h.Headers = q.protocols, q.fields
-	if q.fields != nil {
-		h.Host, h.Target = cmp.Or(q.host, d.Host), q.target(d.Target)
+// ownFields are the header lines of a request of our own.
+var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
+
+// ask has h ask for q, which may be nil, where d leads. The edit is applied to each handshake, not to the stored request: after a
+// reload, a handover must not replay a header that clients are no longer allowed to send.
+func (q *clientRequest) ask(h *wsproto.Handshake, d *session.Dialing, edit *headers.Edit) {
+	h.Headers = ownFields
+	if q != nil && q.fields != nil {
+		h.Host, h.Target, h.Headers = cmp.Or(q.host, d.Host), q.target(d.Target), q.fields
 	}
+	if edit == nil {
+		return
+	}
+	var login headers.Login
+	if q != nil && q.login != nil {
+		login = *q.login
+	}
+	h.Headers = edit.Apply(slices.Clone(h.Headers), login)
 }
 
 // target is the path and query of a connect URI with those of the client behind them.

@@ -46,7 +46,7 @@ func (p *pair) init(client netip.AddrPort, request *session.Request, o *session.
 		return
 	}
 	p.failover = &failover{waitingSince: p.s.clock()}
-	if p.question != nil && p.question.fields != nil {
+	if p.question != nil {
 		p.failover.request = p.question.clientRequest
 	}
 }
@@ -117,14 +117,19 @@ func (p *pair) layers(t *Target, tls session.TLS) session.TLS {
 
 func (p *pair) dialWebSocket(t *Target, addr netip.AddrPort) session.Dialed {
 	d := p.dialing(t)
-	if d.Emulated || !p.deflate && p.question == nil && p.failover == nil {
+	if d.Emulated || !p.deflate && p.question == nil && p.failover == nil && p.s.o.Request == nil {
 		return d.Dial(p.w, addr, p.protocol, p)
 	}
 	h := &wsproto.Handshake{Deflate: p.deflate && p.failover == nil} // the next backend might not agree to compression
+	var request *clientRequest
 	if p.question != nil {
-		p.question.ask(h, d)
+		request, h.Protocols = p.question.clientRequest, p.question.protocols
 	} else if p.failover != nil {
-		p.failover.fillHandshake(h, d)
+		request = p.failover.request
+	}
+	request.ask(h, d, p.s.o.Request)
+	if p.failover != nil {
+		p.failover.addToken(h)
 	}
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}

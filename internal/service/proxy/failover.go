@@ -11,7 +11,6 @@ import (
 	"github.com/valyala/bytebufferpool"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -164,16 +163,9 @@ func (f *failover) onConnected(s *Service) {
 	}
 }
 
-// fillHandshake puts the client's request and the resume token into h. The subprotocol is already agreed.
-func (f *failover) fillHandshake(h *wsproto.Handshake, d *session.Dialing) {
-	if f.request != nil {
-		f.request.ask(h, d)
-		h.Protocols = nil
-	}
+// addToken puts the resume token into the handshake with the next backend.
+func (f *failover) addToken(h *wsproto.Handshake) {
 	if f.moved && f.token != nil {
-		if h.Headers == nil {
-			h.Headers = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
-		}
 		h.Headers = append(slices.Clip(h.Headers), http1.Field{Name: []byte(resumeHeader), Value: f.token})
 	}
 }

@@ -42,6 +42,7 @@ type KeptPair struct {
 type KeptRequest struct {
 	Host, Below, Query string
 	Fields             []http1.Field
+	User, Roles        string // a headers.Login, if the back end is told
 }
 
 // A KeptLeaver is a client that is gone while the back end has yet to get what it said.
@@ -71,7 +72,7 @@ func (p *pair) keepOn(pass session.Passage) (k KeptPair, ok bool) {
 	if p.head != nil {
 		k.Head, k.HasHead = *p.head, true
 	}
-	if q := p.question; q != nil {
+	if q := p.question; q != nil && q.clientRequest != nil {
 		k.Request = q.keep()
 	}
 	if p.failover != nil {

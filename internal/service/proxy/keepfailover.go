@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/bytebufferpool"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -65,10 +66,20 @@ func (k *FailoverSnapshot) restore(s *Service) *failover {
 	return f
 }
 
-func (q *clientRequest) keep() *KeptRequest { return &KeptRequest{q.host, q.below, q.query, q.fields} }
+func (q *clientRequest) keep() *KeptRequest {
+	k := &KeptRequest{Host: q.host, Below: q.below, Query: q.query, Fields: q.fields}
+	if q.login != nil {
+		k.User, k.Roles = q.login.User, q.login.Roles
+	}
+	return k
+}
 
 func (q *KeptRequest) clientRequest() *clientRequest {
-	return &clientRequest{host: q.Host, below: q.Below, query: q.Query, fields: q.Fields}
+	r := &clientRequest{host: q.Host, below: q.Below, query: q.Query, fields: q.Fields}
+	if q.User != "" || q.Roles != "" {
+		r.login = &headers.Login{User: q.User, Roles: q.Roles}
+	}
+	return r
 }
 
 // A FailoverStatsSnapshot is [FailoverStats] across a reload. Its field names are part of the saved state.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -66,13 +67,15 @@ type Options struct {
 	Head func(client netip.AddrPort, o *session.Open) []byte
 	// Forwarding is for back ends that speak WebSocket.
 	Forwarding Forwarding
-	Strategy   Strategy
-	Prepared   int // connections held ready, of all loops together; for Prepared
-	Outage     Outage
-	Handover   Handover      // for back ends that speak WebSocket
-	Memory     int           // bytes of its latest messages that are kept for each client, for a handover
-	Wait       time.Duration // how long a client waits for a back end that takes nobody now
-	Logger     *slog.Logger  // nil discards
+	// Request changes the headers of each handshake with such a back end; nil changes none.
+	Request  *headers.Edit
+	Strategy Strategy
+	Prepared int // connections held ready, of all loops together; for Prepared
+	Outage   Outage
+	Handover Handover      // for back ends that speak WebSocket
+	Memory   int           // bytes of its latest messages that are kept for each client, for a handover
+	Wait     time.Duration // how long a client waits for a back end that takes nobody now
+	Logger   *slog.Logger  // nil discards
 	// Upstream says how a client's back end is chosen.
 	Upstream upstream.Options
 }
@@ -149,8 +152,8 @@ func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
 		return p
 	}
 	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
-	if o.Request != nil && s.o.Forwarding.Client {
-		p.question = &question{clientRequest: s.o.Forwarding.requestOf(o.Request, o)}
+	if q := s.clientRequestOf(o.Request, o); q != nil {
+		p.question = &question{clientRequest: q}
 	}
 	p.init(ch.RemoteAddr(), o.Request, o)
 	ch.SetHighWater(s.o.MaxPending)

@@ -82,7 +82,7 @@ func TestRequestBesideSilentBackEnd(t *testing.T) {
 		r := newRig(t, Options{Targets: []Target{silent, works}})
 		for _, want := range []time.Duration{2 * session.DialTimeout, 0} {
 			began := time.Now()
-			if at, c, err := r.s.reach(httptest.NewRequestWithContext(t.Context(), "GET", "/", nil)); c != near || err != nil || at.Backend().Index != 1 || time.Since(began) != want {
+			if at, c, err := r.s.reach(httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), ""); c != near || err != nil || at.Backend().Index != 1 || time.Since(began) != want {
 				t.Errorf("%v: %v after %v, want %v", at.Endpoint(), err, time.Since(began), want)
 			}
 		}

@@ -1,0 +1,111 @@
+// Package headers changes the header fields of requests and responses that a proxy passes on: it sets and removes fixed
+// fields, names the user who has logged in, and takes a login token out of a list of subprotocols.
+package headers
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// An Edit is what a service changes in the fields of each request, or of each response. It is immutable, and a nil *Edit
+// changes nothing.
+type Edit struct {
+	Set    []http1.Field // replace all fields with their names
+	Remove []string
+	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always removed.
+	User, Roles string
+}
+
+// A Login is an authenticated user, as the values of two fields. The zero value is nobody.
+type Login struct{ User, Roles string }
+
+// LoginOf omits a name or role that the receiver would read as another one.
+func LoginOf(user string, roles []string) (l Login) {
+	if isVerbatim(user) {
+		l.User = user
+	}
+	l.Roles = strings.Join(slices.DeleteFunc(slices.Clone(roles), func(role string) bool {
+		return !isVerbatim(role) || strings.ContainsAny(role, ",\t")
+	}), ",")
+	return l
+}
+
+// NeedsLogin reports whether e adds fields that depend on the user.
+func (e *Edit) NeedsLogin() bool { return e != nil && (e.User != "" || e.Roles != "") }
+
+// Drops reports whether the sender's field with that name must not be passed on.
+func (e *Edit) Drops(name []byte) bool {
+	if e == nil {
+		return false
+	}
+	for _, f := range e.Set {
+		if Alike(name, f.Name) {
+			return true
+		}
+	}
+	for _, removed := range e.Remove {
+		if Alike(name, removed) {
+			return true
+		}
+	}
+	return Alike(name, e.User) || Alike(name, e.Roles)
+}
+
+// Filter removes from fields, in place, those that e drops.
+func (e *Edit) Filter(fields []http1.Field) []http1.Field {
+	if e == nil {
+		return fields
+	}
+	return slices.DeleteFunc(fields, func(f http1.Field) bool { return e.Drops(f.Name) })
+}
+
+// Added returns the fields that e adds for l. The caller must not modify them.
+func (e *Edit) Added(l Login) []http1.Field {
+	if e == nil {
+		return nil
+	}
+	fields := slices.Clip(e.Set)
+	if e.User != "" && l.User != "" {
+		fields = append(fields, http1.Field{Name: []byte(e.User), Value: []byte(l.User)})
+	}
+	if e.Roles != "" && l.Roles != "" {
+		fields = append(fields, http1.Field{Name: []byte(e.Roles), Value: []byte(l.Roles)})
+	}
+	return fields
+}
+
+// Apply returns fields with all the changes of e. It may overwrite fields.
+func (e *Edit) Apply(fields []http1.Field, l Login) []http1.Field {
+	return append(e.Filter(fields), e.Added(l)...)
+}
+
+// isVerbatim reports whether a field can carry value unchanged. Receivers trim white space.
+func isVerbatim(value string) bool {
+	return value != "" && value == strings.TrimSpace(value) && http1.IsValue(value)
+}
+
+// Alike reports whether two field names may become one variable, as with CGI and its successors: they ignore case, and
+// take an underscore for each character that is neither letter nor digit.
+func Alike[A, B string | []byte](a A, b B) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range len(a) {
+		if variable(a[i]) != variable(b[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+func variable(c byte) byte {
+	switch {
+	case 'a' <= c && c <= 'z':
+		return c - 'a' + 'A'
+	case 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
+		return c
+	}
+	return '_'
+}
