@@ -2,7 +2,7 @@ hosts: [gw.example.com, "alt.example.com:8443"]
 tls: {secretName: gw-tls}
 services:
   - {name: chat, connect: "tcp://chat:7000", realm: users, origins: ["https://a.example.com", "https://b.example.com"], properties: {maximum.pending.bytes: 2000000, "kz:outage": failure}}
-  - {name: site, path: /, type: http.proxy, connect: "http://site/"}
+  - {name: site, path: /, type: http.proxy, connect: "http://site/", properties: {"kz:response.header.set": ["X-Frame-Options: DENY", "Link: </a.css>; rel=preload"]}}
   - {name: news, type: broadcast, path: "/news&weather", connect: "tcp://news:7001"}
 xml: |
   <security>
@@ -27,7 +27,7 @@ files:
     </jaas-config>
   notes.txt: "  a text may begin\nwith spaces\n"
 monitoring: {serviceMonitor: true, alerts: true, dashboard: true, labels: {release: prometheus}}
-autoscaling: {enabled: true}
+autoscaling: {enabled: true, targetSessions: 1000000}
 podDisruptionBudget: {maxUnavailable: 25%}
 priorityClassName: high
 nodeSelector: {a: b}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,9 +18,11 @@ import (
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	gatewayapi "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/metrics"
 )
 
 const chart = "../deploy/helm/kzfast"
@@ -45,6 +49,7 @@ func TestWithHelmChart(t *testing.T) {
 		"nothing set": nil,
 		"all set":     {"--values", "kubernetes/all.yaml"},
 		"TLS ahead":   {"--set", "tls.terminated=true,hosts={gw.example.com},service.type=ClusterIP"},
+		"route":       {"--values", "kubernetes/route.yaml"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -69,7 +74,7 @@ func TestWithHelmChart(t *testing.T) {
 					"ConfigMap": new(core.ConfigMap), "Secret": new(core.Secret), "Service": new(core.Service), "Pod": new(core.Pod),
 					"StatefulSet": new(apps.StatefulSet), "PodDisruptionBudget": new(policy.PodDisruptionBudget),
 					"HorizontalPodAutoscaler": new(autoscaling.HorizontalPodAutoscaler), "NetworkPolicy": new(networking.NetworkPolicy),
-					"ServiceMonitor": new(monitoring.ServiceMonitor), "PrometheusRule": new(monitoring.PrometheusRule),
+					"ServiceMonitor": new(monitoring.ServiceMonitor), "PrometheusRule": new(monitoring.PrometheusRule), "HTTPRoute": new(gatewayapi.HTTPRoute),
 				}[kind.Kind]
 				if into == nil {
 					t.Fatalf("an object of an unknown kind:\n%s", object)
@@ -82,11 +87,81 @@ func TestWithHelmChart(t *testing.T) {
 				}
 				found[kind.Kind] = true
 			}
-			if want := map[string]int{"nothing set": 7, "all set": 10, "TLS ahead": 7}[name]; len(found) != want {
+			if want := map[string]int{"nothing set": 7, "all set": 10, "TLS ahead": 7, "route": 9}[name]; len(found) != want {
 				t.Errorf("%d kinds of objects, want %d: %v", len(found), want, found)
 			}
 			checkMounted(t, config.Data)
 		})
+	}
+}
+
+// rendered returns the last object of a template, for the values of kubernetes/route.yaml.
+func rendered[T any](t *testing.T, template string) (object T) {
+	t.Helper()
+	text, err := helm(t, "template", "kzfast", chart, "--values", "kubernetes/route.yaml", "--show-only", "templates/"+template)
+	if err != nil {
+		t.Fatal(text)
+	}
+	if err := yaml.UnmarshalStrict([]byte(text[strings.LastIndex(text, "---\n"):]), &object); err != nil {
+		t.Fatalf("%v in:\n%s", err, text)
+	}
+	return object
+}
+
+func TestWithHelmChartRoutesToItsService(t *testing.T) {
+	t.Parallel()
+	route, service := rendered[gatewayapi.HTTPRoute](t, "httproute.yaml").Spec, rendered[core.Service](t, "services.yaml")
+	if !slices.Equal(route.Hostnames, []gatewayapi.Hostname{"gw.example.com"}) || route.ParentRefs[0].Name != "public" || *route.Rules[0].Matches[0].Path.Value != "/" {
+		t.Errorf("the route is %+v", route)
+	}
+	if to, port := route.Rules[0].BackendRefs[0], service.Spec.Ports[0]; string(to.Name) != service.Name || *to.Port != port.Port || *port.AppProtocol != "kubernetes.io/ws" {
+		t.Errorf("the route leads to %+v, and the service %s has %+v", to, service.Name, port)
+	}
+}
+
+// A Gateway that has terminated TLS sends plain HTTP with the public host to the pod's port for clients.
+func TestWithHelmChartServesClientsOfAGateway(t *testing.T) {
+	t.Parallel()
+	config := rendered[core.ConfigMap](t, "configmap.yaml").Data["member.xml"]
+	port := rendered[apps.StatefulSet](t, "statefulset.yaml").Spec.Template.Spec.Containers[0].Ports[0]
+	lab, dir := harness.NewLab(t, 1), harness.TestFolder(t)
+	run(t, dir, harness.Kzfast(t), "keys", "--make", "cluster.key")
+	file := filepath.Join(dir, "member.xml")
+	if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "/etc/kzfast-key", dir)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	argv := lab.Command(0, harness.HostsFile(t, dir, "10.77.0.1 kzfast-members"), "env", "POD_IP=10.77.0.1", harness.Kzfast(t), "-config", file)
+	harness.Start(t, dir, "pod", nil, argv...).WaitFor(harness.Started, 0, harness.Patience)
+	c, err := harness.Open(lab.Inside(0), "10.77.0.1:"+harness.Itoa(int(port.ContainerPort)), "ws://gw.example.com/echo")
+	if err != nil {
+		t.Fatalf("port %d (%s): %v", port.ContainerPort, port.Name, err)
+	}
+	_ = c.Close()
+}
+
+func TestWithHelmChartScalesBySessions(t *testing.T) {
+	t.Parallel()
+	targets := rendered[autoscaling.HorizontalPodAutoscaler](t, "availability.yaml").Spec.Metrics
+	if len(targets) != 1 || targets[0].Pods.Metric.Name != metrics.ClientSessions.Name || targets[0].Pods.Target.AverageValue.Value() != 1_000_000 {
+		t.Errorf("the autoscaler follows %+v", targets)
+	}
+}
+
+// These values need a Gateway or a metrics adapter, which the cluster of TestWithKubernetes lacks.
+func TestWithHelmChartTakesTheValuesOfTheManual(t *testing.T) {
+	t.Parallel()
+	blocks := regexp.MustCompile("(?s)"+t.Name()+" -->\\s*```yaml\n(.*?)```").FindAllSubmatch(harness.ReadFile(t, "../docs/kubernetes.md"), -1)
+	if len(blocks) == 0 {
+		t.Fatal("the page has no values for this test")
+	}
+	for _, block := range blocks {
+		file := filepath.Join(t.TempDir(), "values.yaml")
+		if err := os.WriteFile(file, block[1], 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := helm(t, "template", "kzfast", chart, "--values", file); err != nil {
+			t.Errorf("%s\n%s", block[1], out)
+		}
 	}
 }
 
@@ -120,6 +195,11 @@ func TestWithHelmChartRefuses(t *testing.T) {
 		"services[0].type=smtp": "/services/0/type",
 
 		`gateway.probe\.listen=9002`: "leave probe.listen out",
+
+		"autoscaling.enabled=true,autoscaling.targetCPUUtilizationPercentage=0":             "set targetSessions or",
+		"httpRoute.enabled=true,hosts={gw}":                                                 "name your Gateway",
+		"httpRoute.enabled=true,httpRoute.parentRefs[0].name=a":                             "list your public names",
+		"httpRoute.enabled=true,httpRoute.parentRefs[0].name=a,hosts={gw},tls.secretName=a": "set tls.terminated",
 	} {
 		if out, err := helm(t, "template", "kzfast", chart, "--set", set); err == nil || !strings.Contains(out, want) {
 			t.Errorf("--set %s: %v, want %q in:\n%s", set, err, want, out)

@@ -298,3 +298,16 @@ func TestMembersAreSeen(t *testing.T) {
 		t.Errorf("%v: %d others after they were forgotten", err, len(g.members.Others()))
 	}
 }
+
+// An autoscaler does not remove pods while one of them lacks the metric.
+func TestClientSessionsAreCountedFromTheStart(t *testing.T) {
+	t.Parallel()
+	uri, backend := "ws://"+localAddr(t)+"/", localAddr(t)
+	serve(t, backend, new(judge))
+	g := start(t, serviceXML("chat", "proxy", uri, "<connect>ws://"+backend+"/</connect>"))
+	if n, present := g.scrape()["client_sessions"]; !present || n != 0 {
+		t.Errorf("before the first client: %v, present: %v", n, present)
+	}
+	mustEcho(t, "127.0.0.1", uri)
+	g.wants(t, scraped{"client_sessions": 1})
+}

@@ -13,7 +13,7 @@ services:
   #   type: proxy                      # proxy, or what docs/reference/configuration.md lists
   #   origins: [https://example.com]   # pages of other sites that may connect
   #   realm: users                     # who may log in; realms stand in "xml"
-  #   properties: {maximum.pending.bytes: 1M}
+  #   properties: {maximum.pending.bytes: 1M}   # a list repeats the element
 
 # More of the configuration, in XML: a <security> with realms, or a <service> that the list above cannot express.
 xml: ""
@@ -53,6 +53,14 @@ service:
   externalTrafficPolicy: Cluster # Local shows the gateway its clients' addresses
   annotations: {}
 
+# A route of the Gateway API from "hosts" to the service, whose type can then be ClusterIP.
+httpRoute:
+  enabled: false
+  parentRefs: [] # your Gateway: [{name: public, namespace: gateways}]
+  paths: [/] # prefixes
+  timeouts: {} # {request: 0s} if the Gateway ends event streams or long polls
+  annotations: {}
+
 # Seconds in which the clients of a pod that ends go to the others.
 drainSeconds: 120
 
@@ -74,7 +82,9 @@ autoscaling:
   enabled: false
   minReplicas: 3
   maxReplicas: 10
-  targetCPUUtilizationPercentage: 70
+  targetCPUUtilizationPercentage: 70 # 0 to scale by sessions alone
+  # Average sessions per pod, or 0. It needs an adapter that serves gateway_client_sessions in the custom metrics API, such as prometheus-adapter.
+  targetSessions: 0
 
 # Pods that may be away at once when nodes are drained.
 podDisruptionBudget:

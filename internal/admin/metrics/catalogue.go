@@ -47,6 +47,7 @@ var (
 // Sessions: conversations, whatever carries them.
 var (
 	Sessions          = gauge("sessions", "Open sessions.", "service", "type", "transport", "side")
+	ClientSessions    = gauge("client_sessions", "Open sessions of clients, in all services. It is present before the first client, as an autoscaler needs.")
 	SessionsOpened    = counter("sessions_opened_total", "Sessions opened.", "service", "transport", "side")
 	SessionsClosed    = counter("sessions_closed_total", "Sessions closed. reason: client, server, idle, error, drain, killed, limit, auth.", "service", "transport", "side", "reason")
 	SessionDuration   = histogram(Lifetimes, "session_duration_seconds", "Duration of closed sessions.", "service", "transport")

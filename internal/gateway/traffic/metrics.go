@@ -12,6 +12,7 @@ import (
 // Measure is the [metrics.Source] of requests, sessions and messages.
 func (t *Traffic) Measure(e metrics.Emitter) {
 	list, _ := t.counts()
+	var clients float64
 	for _, c := range list {
 		m := series{e, c, "", c.carrier.String()}
 		if c.service != nil {
@@ -25,6 +26,7 @@ func (t *Traffic) Measure(e metrics.Emitter) {
 		if c.dialed {
 			continue
 		}
+		clients += float64(c.Open())
 		m.messages()
 		switch c.carrier {
 		case session.WebSockets:
@@ -36,6 +38,7 @@ func (t *Traffic) Measure(e metrics.Emitter) {
 			e.Value(metrics.HTTPInFlight, float64(c.Open()), m.service)
 		}
 	}
+	e.Value(metrics.ClientSessions, clients)
 }
 
 // A series is a count with its labels, on its way to an emitter.

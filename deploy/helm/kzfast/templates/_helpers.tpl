@@ -22,15 +22,27 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.clusterKey.existingSecret | default (printf "%s-key" (include "kzfast.name" .)) }}
 {{- end }}
 
+{{- /* The port of the service for clients. */ -}}
+{{- define "kzfast.port" -}}
+{{ .Values.service.port | default (ternary 443 80 (not (not .Values.tls.secretName))) }}
+{{- end }}
+
+{{- /* The pod's port for clients. wss is bound to 8443 even if TLS has ended in front, unless a configuration of the user's never names that port. */ -}}
+{{- define "kzfast.clientPort" -}}
+{{- if or .Values.tls.secretName (and .Values.tls.terminated (contains "8443" (.Values.config | default "8443"))) }}8443{{ else }}8080{{ end }}
+{{- end }}
+
 {{- /* The host and port at which pods reach one another, and the test of the release. */ -}}
 {{- define "kzfast.inside" -}}
 {{ include "kzfast.name" . }}-members.{{ .Release.Namespace }}.svc:8080
 {{- end }}
 
-{{- /* Elements of a map: NAME: VALUE becomes <NAME>VALUE</NAME>. */ -}}
+{{- /* Elements of a map: NAME: VALUE becomes <NAME>VALUE</NAME>, and a list becomes one for each item. */ -}}
 {{- define "kzfast.elements" -}}
 {{- range $name, $value := . }}
-<{{ $name }}>{{ include "kzfast.text" $value }}</{{ $name }}>
+{{- range ternary $value (list $value) (kindIs "slice" $value) }}
+<{{ $name }}>{{ include "kzfast.text" . }}</{{ $name }}>
+{{- end }}
 {{- end }}
 {{- end }}
 

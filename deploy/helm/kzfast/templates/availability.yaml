@@ -19,11 +19,22 @@ spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ include "kzfast.name" $ }}}
   minReplicas: {{ .minReplicas }}
   maxReplicas: {{ .maxReplicas }}
+  {{- if not (or .targetCPUUtilizationPercentage .targetSessions) }}
+  {{- fail "autoscaling: there is no target; set targetSessions or targetCPUUtilizationPercentage" }}
+  {{- end }}
   metrics:
+    {{- with .targetCPUUtilizationPercentage }}
     - type: Resource
       resource:
         name: cpu
-        target: {type: Utilization, averageUtilization: {{ .targetCPUUtilizationPercentage }}}
+        target: {type: Utilization, averageUtilization: {{ . }}}
+    {{- end }}
+    {{- with .targetSessions }}
+    - type: Pods
+      pods:
+        metric: {name: gateway_client_sessions}
+        target: {type: AverageValue, averageValue: {{ int64 . | quote }}}
+    {{- end }}
   behavior:
     scaleDown: # a pod that goes moves its clients
       policies: [{type: Pods, value: 1, periodSeconds: {{ max 60 .drainSeconds }}}]

@@ -32,5 +32,8 @@ spec:
   selector: {{- include "kzfast.selector" . | nindent 4 }}
   ports:
     - name: clients
-      port: {{ .Values.service.port | default (ternary 443 80 (not (not .Values.tls.secretName))) }}
+      port: {{ include "kzfast.port" . }}
       targetPort: clients
+      {{- if (.Values.httpRoute).enabled }}
+      appProtocol: kubernetes.io/ws # some Gateways pass upgrades on only with this
+      {{- end }}

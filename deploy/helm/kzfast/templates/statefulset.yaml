@@ -51,7 +51,7 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
-            - {name: clients, containerPort: {{ ternary 8443 8080 (not (not .Values.tls.secretName)) }}}
+            - {name: clients, containerPort: {{ include "kzfast.clientPort" . }}}
             - {name: cluster, containerPort: 5942}
             - {name: cluster-udp, containerPort: 5942, protocol: UDP}
             - {name: metrics, containerPort: 9001}
