@@ -33,7 +33,7 @@ type limitedWay struct {
 	proxyProtocol, tunnel, http2 bool
 }
 
-// Each limit lets a first client in, stops a second one, leaves a third one alone, and shows in the metric.
+// Each limit lets a first client in, stops a second one after a reload, leaves a third one alone, and shows in the metric.
 func TestClientLimitsApplyToEveryKindOfClient(t *testing.T) {
 	t.Parallel()
 	const first, denied, other = "192.0.2.1", "198.51.100.1", "192.0.2.3"
@@ -42,6 +42,7 @@ func TestClientLimitsApplyToEveryKindOfClient(t *testing.T) {
 		{name: "PROXY protocol", scheme: "ws", service: "echo", proxyProtocol: true},
 		{name: "reverse tunnel", scheme: "ws", service: "echo", proxyProtocol: true, tunnel: true},
 		{name: "upgrade through http.proxy", scheme: "http", service: "http.proxy"},
+		{name: "request", scheme: "http", service: "http.proxy", kind: requestClient},
 		{name: "emulated", scheme: "ws", service: "echo", kind: emulatedClient},
 		{name: "event stream", scheme: "sse", service: "broadcast", kind: eventSourceClient},
 		{name: "emulated over HTTP2", scheme: "wss", service: "echo", kind: emulatedClient, http2: true},
@@ -65,9 +66,10 @@ func TestClientLimitsApplyToEveryKindOfClient(t *testing.T) {
 			}
 			t.Run(way.name+"/"+c.option, func(t *testing.T) {
 				t.Parallel()
-				r := way.start(t, c.option, c.value)
+				r := way.start(t, fmt.Sprintf("<%s>%s</%[1]s>", c.option, c.value))
 				metric := "client_limited_total limited " + c.option
 				opened := r.wantAdmitted(first, "joe")
+				r.reload()
 				r.wants(t, scraped{metric: 0})
 				if c.status == 0 {
 					r.wantThrottled(opened, first)
@@ -79,18 +81,29 @@ func TestClientLimitsApplyToEveryKindOfClient(t *testing.T) {
 				r.wants(t, scraped{metric: 1})
 			})
 		}
+		t.Run(way.name+"/kz:client.handshake.burst and ipv6.prefix", func(t *testing.T) {
+			t.Parallel()
+			r := way.start(t, "<kz:client.handshake.rate>1/hour</kz:client.handshake.rate><kz:client.handshake.burst>2</kz:client.handshake.burst>"+
+				"<kz:client.ipv6.prefix>48</kz:client.ipv6.prefix>")
+			r.wantAdmitted("2001:db8:0:1::1", "joe")
+			r.reload()
+			r.wantAdmitted("2001:db8:0:2::1", "joe")
+			r.wantRefused("2001:db8:0:3::1", "joe", 429)
+			r.wantAdmitted("2001:db8:1::1", "joe")
+		})
 	}
 }
 
-// A limitedRig is a gateway whose service "limited" has one limit.
+// A limitedRig is a gateway whose service "limited" has limits.
 type limitedRig struct {
 	*Gateway
 	limitedWay
-	t  *testing.T
-	at string
+	t      *testing.T
+	at     string
+	reload func() // with the same configuration
 }
 
-func (w limitedWay) start(t *testing.T, option, value string) *limitedRig {
+func (w limitedWay) start(t *testing.T, limits string) *limitedRig {
 	r := &limitedRig{limitedWay: w, t: t, at: localAddr(t)}
 	inner := r.at // the authority of the limited service
 	options, connect := "<kz:trusted.proxies>127.0.0.1</kz:trusted.proxies>", ""
@@ -123,10 +136,15 @@ func (w limitedWay) start(t *testing.T, option, value string) *limitedRig {
 	if w.service == "http.proxy" {
 		path = "/"
 	}
-	r.Gateway = startWith(t, new(testkit.Log), common+fmt.Sprintf(
-		"<service><name>limited</name><accept>%s://%s%s</accept>%s<type>%s</type><accept-options>%s<%s>%s</%[7]s></accept-options>"+
+	config := common + fmt.Sprintf(
+		"<service><name>limited</name><accept>%s://%s%s</accept>%s<type>%s</type><accept-options>%s</accept-options>"+
 			"<realm-name>demo</realm-name><authorization-constraint><require-valid-user/></authorization-constraint></service>",
-		w.scheme, inner, path, connect, w.service, options, option, value))
+		w.scheme, inner, path, connect, w.service, options+limits)
+	g := startReloading(t, config)
+	r.Gateway, r.reload = g.Gateway, func() {
+		g.reload(config)
+		r.Gateway = g.Gateway
+	}
 	if w.tunnel {
 		eventually(t, "the tunnel is up", func() bool {
 			res, err := r.send("192.0.2.99", "", "GET", "http://"+r.at+"/slow", nil, upgrade...)
@@ -159,7 +177,7 @@ func (r *limitedRig) send(address, user, method, url string, content []byte, lin
 		}
 		context.AfterFunc(ctx, func() { _ = c.Close() })
 		if r.proxyProtocol {
-			_, err = io.WriteString(c, headOfBalancer(address+":4444", r.at))
+			_, err = io.WriteString(c, headOfBalancer(hostPort(address, 4444), r.at))
 		}
 		return c, err
 	}
