@@ -1,6 +1,7 @@
 package wsproto
 
 import (
+	"crypto/fips140"
 	"crypto/sha1"
 	"encoding/base64"
 
@@ -14,7 +15,9 @@ const acceptGUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 // (RFC 6455 §4.2.2).
 func AppendAccept(dst, key []byte) []byte {
 	var buf [64 + len(acceptGUID)]byte
-	sum := sha1.Sum(append(append(buf[:0], key...), acceptGUID...))
+	var sum [sha1.Size]byte
+	// The hash only shows that the server speaks WebSocket, so FIPS 140 does not apply to it (§10.8).
+	fips140.WithoutEnforcement(func() { sum = sha1.Sum(append(append(buf[:0], key...), acceptGUID...)) })
 	return base64.StdEncoding.AppendEncode(dst, sum[:])
 }
 

@@ -3,6 +3,7 @@ package certs
 import (
 	"bytes"
 	"crypto"
+	"crypto/fips140"
 	"crypto/x509"
 	"encoding/asn1"
 	"errors"
@@ -61,6 +62,9 @@ type contents struct {
 // its certificates.
 func read(data, keys []byte, password string) (c contents, err error) {
 	c.kind = format(data)
+	if fips140.Enforced() && (c.kind == "JKS" || c.kind == "JCEKS" || c.kind == "PKCS12") {
+		return c, errors.New("GODEBUG=fips140=only forbids the algorithms of " + c.kind + " stores; export it as PEM")
+	}
 	switch c.kind {
 	case "JKS", "JCEKS":
 		return c, c.readJava(data, password)

@@ -1,0 +1,20 @@
+package gateway
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+func TestWebSocketsInStrictFIPSMode(t *testing.T) {
+	t.Parallel()
+	testkit.WithStrictFIPS(t, func() {
+		const ip = "127.0.0.1"
+		id := testkit.NewIdentity(ip)
+		backend, public := "ws://"+freeport.At(t, ip)+"/", "wss://"+freeport.At(t, ip)+"/"
+		start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", backend, "")+
+			"<service><name>proxy</name><accept>"+public+"</accept><connect>"+backend+"</connect><type>proxy</type></service>")
+		mustEcho(t, ip, public, overTLS(trusting(id)))
+	})
+}
