@@ -88,6 +88,9 @@ func (a *acceptor) admit(fd int) {
 		return
 	}
 	l.ports[a.listener.port].accepted++
+	if !inheritsKeepAlive {
+		_ = setKeepAlive(fd, &l.engine.opts) // a pipe has no probes
+	}
 	c := l.newConn(fd, a.listener.port)
 	l.admit(c, a.listener.opts.Open)
 	a.fresh = append(a.fresh, c)

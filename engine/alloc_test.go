@@ -27,6 +27,9 @@ func TestEchoAllocatesNothing(t *testing.T) {
 		"pause": {data: func(c *Conn, p []byte) { c.Pause(); c.Send(p); c.Resume() }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "pause" && resumeAllocates {
+				t.Skip("with kqueue, Resume posts a read")
+			}
 			e := start(t, Options{Loops: 1})
 			nc := dial(t, listen(t, e, h.on).Addr())
 			_ = nc.SetDeadline(time.Time{})

@@ -5,3 +5,6 @@ package engine
 const benchEnv = "KZ_ENGINE_BENCH"
 
 func runBenchServer(string) {}
+
+// resumeAllocates is true: see setInterest.
+const resumeAllocates = true

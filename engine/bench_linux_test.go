@@ -220,3 +220,6 @@ func benchFloor() {
 		}
 	}
 }
+
+// resumeAllocates is false: epoll reports again what came during a pause.
+const resumeAllocates = false

@@ -343,3 +343,26 @@ func TestDetachTLS(t *testing.T) {
 		})
 	}
 }
+
+// An entry left in the table would take the events of the next socket with that descriptor, unless that is a conn too.
+func TestDetachLeavesNoEntryInTheTable(t *testing.T) {
+	e := start(t, Options{Loops: 1})
+	left := make(chan bool, 1)
+	ln := listen(t, e, func(c *Conn) Handler {
+		c.Loop().Post(func() {
+			fd := int(c.fd)
+			nc, err := c.Detach()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			_ = nc.Close()
+			left <- e.table.get(fd) != nil
+		})
+		return echoSend.on(c)
+	})
+	dial(t, ln.Addr())
+	if receive(t, "detach", left) {
+		t.Error("the table still has the conn")
+	}
+}

@@ -77,7 +77,7 @@ func (e *Engine) inherit(addr netip.AddrPort, ipv6Only bool, o *Options) ([]int,
 		delete(e.inherited, ipv4)
 	}
 	for _, fd := range fds {
-		_ = setConnOptions(fd, o)
+		_ = setListenerOptions(fd, o)
 		_ = unix.Listen(fd, e.opts.Backlog)
 	}
 	for len(fds) > 0 && len(fds) < len(e.loop) {

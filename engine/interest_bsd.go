@@ -38,12 +38,13 @@ func (l *Loop) setInterest(c *Conn, want flags) error {
 }
 
 // forget takes c out of the poller. Filters vanish only with their fd, so c goes on
-// under a new one.
+// under a new one, which is not in the table.
 func (l *Loop) forget(c *Conn) error {
 	fd, err := socket.Dup(int(c.fd))
 	if err != nil {
 		return err
 	}
+	l.engine.table.clear(int(c.fd)) // before the number can be given to another socket
 	sysClose(int(c.fd))
 	c.fd = int32(fd)
 	c.flags &^= flagReadOn | flagWriteOn

@@ -17,7 +17,7 @@ const staggerFrom = 4096
 func (l *Loop) staggerProbes() {
 	e := l.engine
 	now, idle := e.now(), int(e.opts.KeepAlive/time.Second)
-	if now == l.staggered || idle <= 0 || e.live.Load() < staggerFrom {
+	if !inheritsKeepAlive || now == l.staggered || idle <= 0 || e.live.Load() < staggerFrom {
 		return
 	}
 	l.staggered = now

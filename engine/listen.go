@@ -186,7 +186,7 @@ func listenSocket(addr netip.AddrPort, with sharing, o *Options) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	err = errors.Join(socket.SetReuseAddr(fd, 1), setConnOptions(fd, o))
+	err = errors.Join(socket.SetReuseAddr(fd, 1), setListenerOptions(fd, o))
 	if err == nil && with.reusePort {
 		err = socket.SetReuseport(fd, 1)
 	}
@@ -204,6 +204,15 @@ func listenSocket(addr netip.AddrPort, with sharing, o *Options) (int, error) {
 	return fd, nil
 }
 
+// setListenerOptions sets those of setConnOptions that accepted sockets inherit.
+func setListenerOptions(fd int, o *Options) error {
+	inherited := *o
+	if !inheritsKeepAlive {
+		inherited.KeepAlive = 0
+	}
+	return setConnOptions(fd, &inherited)
+}
+
 // setConnOptions turns on nodelay, probes and the stall timeout, and bounds what
 // the kernel holds.
 func setConnOptions(fd int, o *Options) error {
@@ -211,11 +220,15 @@ func setConnOptions(fd int, o *Options) error {
 	if o.StallTimeout > 0 {
 		errs = append(errs, setStallTimeout(fd, int(o.StallTimeout/time.Millisecond)))
 	}
-	if o.KeepAlive > 0 {
-		idle := max(int(o.KeepAlive/time.Second), 1)
-		errs = append(errs, socket.SetKeepAlive(fd, true, idle, max(idle/(2*keepAliveProbes), 1), keepAliveProbes))
+	return errors.Join(append(errs, setKeepAlive(fd, o))...)
+}
+
+func setKeepAlive(fd int, o *Options) error {
+	if o.KeepAlive <= 0 {
+		return nil
 	}
-	return errors.Join(errs...)
+	idle := max(int(o.KeepAlive/time.Second), 1)
+	return socket.SetKeepAlive(fd, true, idle, max(idle/(2*keepAliveProbes), 1), keepAliveProbes)
 }
 
 func closeAll(fds []int) {

@@ -11,6 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// inheritsKeepAlive is false, so keepalive is set after accept. macOS 12 and 13 drop a listening socket whose
+// keepalive timer fires, and later versions do not pass the idle time on.
+const inheritsKeepAlive = false
+
 func streamSocket(family int) (int, error) {
 	syscall.ForkLock.RLock()
 	fd, err := unix.Socket(family, unix.SOCK_STREAM, 0)

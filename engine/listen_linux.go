@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// inheritsKeepAlive is true: an accepted socket has the keepalive settings of its listener.
+const inheritsKeepAlive = true
+
 func streamSocket(family int) (int, error) {
 	return unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 }

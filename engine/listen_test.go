@@ -163,7 +163,7 @@ func TestAcceptedSocketOptions(t *testing.T) {
 	})
 	dial(t, ln.Addr())
 	v := receive(t, "options", got)
-	if v[0] == 0 || v[1] == 0 || v[2] != 100_000 {
+	if v[0] == 0 || v[1] == 0 || v[2] != wantStallTimeout {
 		t.Errorf("nodelay %d, keepalive %d, stall timeout %d ms", v[0], v[1], v[2])
 	}
 }

@@ -2,4 +2,7 @@
 
 package engine
 
-func stallTimeoutOf(int) (int, error) { return 30_000, nil }
+// wantStallTimeout is 0, since these systems have no such option.
+const wantStallTimeout = 0
+
+func stallTimeoutOf(int) (int, error) { return 0, nil }
