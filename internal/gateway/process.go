@@ -97,7 +97,7 @@ func listFiles() int {
 	return len(list)
 }
 
-// A cpuMeter tells the share of the processors that the process has used lately.
+// A cpuMeter tells the share of its usable cores that the process has used lately.
 type cpuMeter struct {
 	mu    sync.Mutex // a leaf; no loop takes it
 	at    time.Time
@@ -108,12 +108,12 @@ type cpuMeter struct {
 // cpuPeriod is the least time that a share is measured over, however often it is asked for.
 const cpuPeriod = time.Second
 
-func (m *cpuMeter) read(now time.Time, used time.Duration) float64 {
+func (m *cpuMeter) read(now time.Time, used time.Duration, cores func() float64) float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if passed := now.Sub(m.at); passed >= cpuPeriod {
 		if !m.at.IsZero() {
-			m.share = min((used-m.used).Seconds()/passed.Seconds()/float64(runtime.NumCPU()), 1)
+			m.share = min((used-m.used).Seconds()/passed.Seconds()/cores(), 1)
 		}
 		m.at, m.used = now, used
 	}
@@ -137,7 +137,7 @@ func (p *process) vitals(f *api.Figures) {
 	f.QueuedBytes, f.LoopLag = s.Pending, s.Lag.Seconds()
 	f.Goroutines = runtime.NumGoroutine()
 	u := readUsage()
-	f.CPU = p.cpu.read(time.Now(), u.cpu)
+	f.CPU = p.cpu.read(time.Now(), u.cpu, usableCores)
 	f.Memory, f.Files, f.FilesLimit = u.memory, p.files.count(p.engine.Sockets()), u.filesLimit
 	if limit := p.engine.RuntimeLimit(); limit != math.MaxInt64 {
 		f.MemoryLimit = uint64(limit)

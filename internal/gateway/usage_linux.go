@@ -2,8 +2,12 @@ package gateway
 
 import (
 	"os"
+	"runtime"
+	"sync"
 
 	"github.com/prometheus/procfs"
+
+	"github.com/kzfast/kzfast/internal/cgroup"
 )
 
 const filesDirectory = "/proc/self/fd"
@@ -28,4 +32,11 @@ func residentMemory() uint64 {
 		return 0
 	}
 	return uint64(s.ResidentMemory())
+}
+
+var cpuController = sync.OnceValue(func() cgroup.CPU { return cgroup.FindCPU("/proc") })
+
+// usableCores is the number of cores that the process may keep busy. GOMAXPROCS follows a quota too, but rounds it up to 2 or more.
+func usableCores() float64 {
+	return min(float64(min(runtime.NumCPU(), runtime.GOMAXPROCS(0))), cpuController().Quota())
 }

@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"path/filepath"
-	"slices"
-	"strings"
 
-	"github.com/prometheus/procfs"
+	"github.com/kzfast/kzfast/internal/cgroup"
 )
 
 // A group is a control group with the memory controller.
@@ -21,64 +18,16 @@ type group interface {
 
 // findGroups returns the group of this process, followed by those of its ancestors that are visible.
 func findGroups(proc string) ([]group, error) {
-	fs, err := procfs.NewFS(proc)
-	if err != nil {
-		return nil, err
-	}
-	self, err := fs.Self()
-	if err != nil {
-		return nil, err
-	}
-	memberships, err := self.Cgroups()
-	if err != nil {
-		return nil, err
-	}
-	mounts, err := self.MountInfo()
-	if err != nil {
-		return nil, err
-	}
+	dirs, v2, err := cgroup.Directories(proc, "memory")
 	var groups []group
-	if i := slices.IndexFunc(memberships, func(c procfs.Cgroup) bool { return slices.Contains(c.Controllers, "memory") }); i >= 0 {
-		for _, dir := range directories(memberships[i].Path, mounts, isMemoryV1) {
+	for _, dir := range dirs {
+		if v2 {
+			groups = append(groups, groupV2(dir))
+		} else {
 			groups = append(groups, groupV1(dir))
 		}
-	} else if i := slices.IndexFunc(memberships, func(c procfs.Cgroup) bool { return c.HierarchyID == 0 }); i >= 0 {
-		for _, dir := range directories(memberships[i].Path, mounts, isV2) {
-			groups = append(groups, groupV2(dir))
-		}
 	}
-	return groups, nil
-}
-
-func isV2(m *procfs.MountInfo) bool { return m.FSType == "cgroup2" }
-
-func isMemoryV1(m *procfs.MountInfo) bool {
-	_, memory := m.SuperOptions["memory"]
-	return m.FSType == "cgroup" && memory
-}
-
-// unescape undoes the escapes of /proc/self/mountinfo.
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
-
-// directories returns the directory of the group at path and those above it, in the mount that shows
-// the most of them. A container's mount begins at the container's own group.
-func directories(path string, mounts []*procfs.MountInfo, matches func(*procfs.MountInfo) bool) (most []string) {
-	for _, m := range mounts {
-		below, err := filepath.Rel(unescape(m.Root), path)
-		foreign := strings.HasPrefix(m.Root, "/..") // mounted outside the process's cgroup namespace
-		if !matches(m) || foreign || err != nil || !filepath.IsLocal(below) {
-			continue
-		}
-		top := unescape(m.MountPoint)
-		var dirs []string
-		for ; below != "."; below = filepath.Dir(below) {
-			dirs = append(dirs, filepath.Join(top, below))
-		}
-		if len(dirs) >= len(most) {
-			most = append(dirs, top)
-		}
-	}
-	return most
+	return groups, err
 }
 
 // reclaimableCache is the page cache without the pages that are mapped: a program whose code is

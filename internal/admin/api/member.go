@@ -80,7 +80,7 @@ type Figures struct {
 	HandshakeP99   float64 `json:"handshakeP99"` // seconds, of the last minute
 	Connections    int     `json:"connections"`
 	QueuedBytes    int64   `json:"queuedBytes"` // for clients that read slowly
-	CPU            float64 `json:"cpu"`         // of all processors, 0 to 1
+	CPU            float64 `json:"cpu"`         // of the cores that the member may use, 0 to 1
 	Memory         uint64  `json:"memory"`      // resident
 	MemoryLimit    uint64  `json:"memoryLimit"` // 0: none
 	Files          int     `json:"files"`

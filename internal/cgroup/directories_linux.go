@@ -1,0 +1,64 @@
+package cgroup
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/procfs"
+)
+
+// Directories returns the directory of this process's group for a controller such as "memory", followed by those of
+// its ancestors that are visible. v2 reports whether they are of version 2. proc is the mount point of procfs.
+func Directories(proc, controller string) (dirs []string, v2 bool, err error) {
+	fs, err := procfs.NewFS(proc)
+	if err != nil {
+		return nil, false, err
+	}
+	self, err := fs.Self()
+	if err != nil {
+		return nil, false, err
+	}
+	memberships, err := self.Cgroups()
+	if err != nil {
+		return nil, false, err
+	}
+	mounts, err := self.MountInfo()
+	if err != nil {
+		return nil, false, err
+	}
+	if i := slices.IndexFunc(memberships, func(c procfs.Cgroup) bool { return slices.Contains(c.Controllers, controller) }); i >= 0 {
+		return directories(memberships[i].Path, mounts, func(m *procfs.MountInfo) bool {
+			_, has := m.SuperOptions[controller]
+			return m.FSType == "cgroup" && has
+		}), false, nil
+	}
+	if i := slices.IndexFunc(memberships, func(c procfs.Cgroup) bool { return c.HierarchyID == 0 }); i >= 0 {
+		return directories(memberships[i].Path, mounts, func(m *procfs.MountInfo) bool { return m.FSType == "cgroup2" }), true, nil
+	}
+	return nil, false, nil
+}
+
+// unescape undoes the escapes of /proc/self/mountinfo.
+var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
+
+// directories returns the directory of the group at path and those above it, in the mount that shows
+// the most of them. A container's mount begins at the container's own group.
+func directories(path string, mounts []*procfs.MountInfo, matches func(*procfs.MountInfo) bool) (most []string) {
+	for _, m := range mounts {
+		below, err := filepath.Rel(unescape(m.Root), path)
+		foreign := strings.HasPrefix(m.Root, "/..") // mounted outside the process's cgroup namespace
+		if !matches(m) || foreign || err != nil || !filepath.IsLocal(below) {
+			continue
+		}
+		top := unescape(m.MountPoint)
+		var dirs []string
+		for ; below != "."; below = filepath.Dir(below) {
+			dirs = append(dirs, filepath.Join(top, below))
+		}
+		if len(dirs) >= len(most) {
+			most = append(dirs, top)
+		}
+	}
+	return most
+}
