@@ -11,7 +11,7 @@ import (
 // Two members on one host: the second one knows the first.
 func Example() {
 	ctx := context.Background()
-	first, err := cluster.Start(ctx, cluster.Options{Name: "example", Bind: netip.MustParseAddrPort("127.0.0.4:0")})
+	first, err := cluster.Start(ctx, cluster.Options{Name: "example", Bind: netip.MustParseAddrPort("127.0.0.1:0")})
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -21,7 +21,7 @@ func Example() {
 
 	heard := make(chan cluster.Event, 100)
 	second, err := cluster.Start(ctx, cluster.Options{
-		Name: "example", Bind: netip.MustParseAddrPort("127.0.0.5:0"),
+		Name: "example", Bind: netip.MustParseAddrPort("127.0.0.1:0"),
 		Seeds:  []string{first.Self().Addr.String()},
 		Events: func(e cluster.Event) { heard <- e },
 	})

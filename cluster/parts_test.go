@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/throttle"
 )
 
@@ -391,6 +392,7 @@ func TestProfiles(t *testing.T) {
 }
 
 func TestMemberIDBeforeStart(t *testing.T) {
+	freeport.NeedLoopback(t, "127.0.0.4")
 	for name, o := range map[string]Options{
 		"as bound":      {Bind: netip.MustParseAddrPort("127.0.0.4:5000")},
 		"as advertised": {Bind: netip.MustParseAddrPort("127.0.0.4:5001"), Advertise: netip.MustParseAddrPort("127.0.0.9:5002")},

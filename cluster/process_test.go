@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -66,7 +67,7 @@ func spawn(t *testing.T, bind string, seed *realNode) (*exec.Cmd, netip.AddrPort
 func TestKilledProcess(t *testing.T) {
 	t.Parallel()
 	a := begin(t, "127.0.0.4:0", keyed("0123456789abcdef"), func(o *Options) { o.Name = "processes" })
-	cmd, addr := spawn(t, "127.0.0.5:0", a)
+	cmd, addr := spawn(t, freeport.Loopback("127.0.0.5")+":0", a)
 	m := Member{ID: idOf(addr.String())}
 	a.await(t, "link up", of(LinkUp, m))
 	begun := time.Now()
@@ -92,7 +93,7 @@ func TestStoppedProcess(t *testing.T) {
 	}
 	t.Parallel()
 	a := begin(t, "127.0.0.4:0", keyed("0123456789abcdef"), func(o *Options) { o.Name = "processes" })
-	cmd, addr := spawn(t, "127.0.0.5:0", a)
+	cmd, addr := spawn(t, freeport.Loopback("127.0.0.5")+":0", a)
 	m := Member{ID: idOf(addr.String())}
 	first := a.await(t, "online", of(Online, m))
 	a.await(t, "link up", of(LinkUp, m))

@@ -27,7 +27,7 @@ type realNode struct {
 	events chan Event
 }
 
-// begin starts a member at addr (port 0 takes a free one).
+// begin starts a member at addr (port 0 takes a free one), or at 127.0.0.1 if this machine lacks that address.
 func begin(t *testing.T, addr string, change ...func(*Options)) *realNode {
 	t.Helper()
 	n, err := tryBegin(t, addr, change...)
@@ -39,6 +39,8 @@ func begin(t *testing.T, addr string, change ...func(*Options)) *realNode {
 
 func tryBegin(t *testing.T, addr string, change ...func(*Options)) (*realNode, error) {
 	t.Helper()
+	host, port, _ := strings.Cut(addr, ":")
+	addr = freeport.Loopback(host) + ":" + port
 	n := &realNode{log: &logBuffer{}, events: make(chan Event, 4096)}
 	o := Options{
 		Name: "real " + t.Name(), Bind: netip.MustParseAddrPort(addr), Product: "test",
@@ -192,7 +194,7 @@ func TestStartReturnsWithTheRealMembership(t *testing.T) {
 
 func TestSeedByName(t *testing.T) {
 	a := begin(t, "127.0.0.4:0")
-	dns := fakeDNS{"gateways.test": {netip.MustParseAddr("127.0.0.4")}}
+	dns := fakeDNS{"gateways.test": {a.Self().Addr.Addr()}}
 	b := begin(t, "127.0.0.5:0", func(o *Options) {
 		o.lookup = dns.lookup
 		o.Seeds = []string{fmt.Sprintf("gateways.test:%d", a.Self().Addr.Port())}
@@ -298,7 +300,7 @@ func TestAcceptErrors(t *testing.T) {
 	if _, err := tryBegin(t, taken); err == nil || !strings.Contains(err.Error(), "tcp://"+taken) || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("taken address: %v", err)
 	}
-	udp, err := net.ListenPacket("udp4", "127.0.0.4:0")
+	udp, err := net.ListenPacket("udp4", freeport.Loopback("127.0.0.4")+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -417,6 +419,7 @@ func TestHostileStrangers(t *testing.T) {
 
 // One address cannot take all places of the port.
 func TestIdleStrangersAreBounded(t *testing.T) {
+	freeport.NeedLoopback(t, "127.0.0.99")
 	a := begin(t, "127.0.0.4:0")
 	var idle []net.Conn
 	defer func() {
@@ -443,6 +446,7 @@ func TestIdleStrangersAreBounded(t *testing.T) {
 // Gossip believes which address a member says it has; its link shows whether it
 // is there.
 func TestFound(t *testing.T) {
+	freeport.NeedLoopback(t, "127.0.0.3")
 	here := begin(t, "127.0.0.5:0")
 	as := func(addr string) func(*Options) {
 		return func(o *Options) { o.Advertise = netip.MustParseAddrPort(addr) }

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -63,7 +64,8 @@ func await(t *testing.T, found <-chan netip.AddrPort, addr string) (all []netip.
 func options(group netip.AddrPort, self string, instance uint64) Options {
 	addr := netip.MustParseAddrPort(self)
 	return Options{
-		Group: group, Cluster: "alpha", Keys: [][]byte{[]byte("0123456789abcdef")}, Self: addr, Local: addr.Addr(),
+		Group: group, Cluster: "alpha", Keys: [][]byte{[]byte("0123456789abcdef")}, Self: addr,
+		Local:    netip.MustParseAddr(freeport.Loopback(addr.Addr().String())),
 		Instance: instance, Logger: slog.New(slog.DiscardHandler),
 	}
 }
@@ -187,6 +189,7 @@ func TestUnknownInterfaceIsRetried(t *testing.T) {
 }
 
 func TestInterfaceOfAddress(t *testing.T) {
+	freeport.NeedLoopback(t, "127.0.0.77")
 	ifis, err := interfaces("", netip.MustParseAddr("127.0.0.77"))
 	if err != nil || len(ifis) != 1 || ifis[0].Flags&net.FlagLoopback == 0 {
 		t.Errorf("interfaces of 127.0.0.77 = %v, %v, want the loopback one", ifis, err)

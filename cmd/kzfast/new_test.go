@@ -110,6 +110,7 @@ func TestNewConfigurationsRun(t *testing.T) {
 	// The port of the cluster is always the same, so that each run of the tests has addresses of its own.
 	network := fmt.Sprintf("127.%d.%d.", 44+os.Getpid()/250%16, os.Getpid()%250)
 	one, other := network+"1", network+"2"
+	freeport.NeedLoopback(t, one, other)
 	dir := t.TempDir()
 	both, chain, key := filepath.Join(dir, "gw.pem"), filepath.Join(dir, "fullchain.pem"), filepath.Join(dir, "privkey.pem")
 	store, authority, err := certs.Make(time.Now().AddDate(1, 0, 0), "gw.example.com", one, other)

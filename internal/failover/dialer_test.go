@@ -8,11 +8,14 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // A name with several addresses is reached by one that answers, also when another one takes connections and
 // says nothing.
 func TestAddressesOfName(t *testing.T) {
+	freeport.NeedLoopback(t, "127.0.0.2")
 	works, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -44,7 +44,7 @@ func TestAbortedResponseNeverLooksComplete(t *testing.T) {
 						servers <- c
 						<-t.Context().Done()
 					})
-					at := freeport.At(t, "127.0.0.172")
+					at := freeport.At(t, freeport.Loopback("127.0.0.172"))
 					g, _ := started(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
 					if cause != "gateway stops at once" {
 						defer stopGateway(t, g)
@@ -98,7 +98,7 @@ func TestStreamingResponseEndsWithItsLogin(t *testing.T) {
 			io.WriteString(c, "cd")
 		}
 	})
-	s, at := newStage(t), freeport.At(t, "127.0.0.172")
+	s, at := newStage(t), freeport.At(t, freeport.Loopback("127.0.0.172"))
 	start(t, s.realm("Basic", "<session-timeout>1 second</session-timeout>")+httpProxyAt("proxy", "http://"+at+"/", back, protected))
 	login := "Authorization: Basic " + token("joe")
 	download, events := get(t, at, "/download", at, login), get(t, at, "/events", at, login)

@@ -89,7 +89,7 @@ func overBoth(t *testing.T, config string, test func(t *testing.T, running func(
 // ws and wss of one service stand side by side, with TLS 1.2 and 1.3.
 func TestAcceptsOverTLS(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.81"
+	ip := freeport.Loopback("127.0.0.81")
 	id := testkit.NewIdentity("gateway.example.com", ip)
 	plain, sealed, raw := freeport.At(t, ip), freeport.New(t), freeport.At(t, ip)
 	uri := fmt.Sprintf("wss://gateway.example.com:%d/echo", sealed)
@@ -117,7 +117,7 @@ func TestAcceptsOverTLS(t *testing.T) {
 
 // What asks in plain text is told so; what says nothing, or nonsense, is closed.
 func TestPlainRequestOverTLS(t *testing.T) {
-	const ip = "127.0.0.82"
+	ip := freeport.Loopback("127.0.0.82")
 	at := freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", testkit.NewIdentity(ip))+"</security>"+echoAt("echo", "wss://"+at+"/echo", ""))
 	r := get(t, at, "/echo", at, upgrade...)
@@ -140,6 +140,7 @@ func TestPlainRequestOverTLS(t *testing.T) {
 // address: it gets the certificate for that, or else that of the accept.
 func TestCertificateOfHost(t *testing.T) {
 	const ip, known = "127.0.0.83", "127.0.0.84"
+	freeport.NeedLoopback(t, ip, known)
 	a, b, address := testkit.NewIdentity("a.example.com"), testkit.NewIdentity("*.example.org"), testkit.NewIdentity(known)
 	port := freeport.New(t)
 	bind := fmt.Sprintf("<wss.bind>%d</wss.bind>", port)
@@ -161,7 +162,7 @@ func TestCertificateOfHost(t *testing.T) {
 
 // A certificate and its key may have files of their own, without a key store.
 func TestCertificateFiles(t *testing.T) {
-	const ip = "127.0.0.88"
+	ip := freeport.Loopback("127.0.0.88")
 	id := testkit.NewIdentity(ip)
 	file := filepath.Join(t.TempDir(), "both.pem")
 	if err := os.WriteFile(file, id.PEM, 0o600); err != nil {
@@ -191,7 +192,7 @@ func TestNoCertificateForHost(t *testing.T) {
 
 func TestVerifyClient(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.84"
+	ip := freeport.Loopback("127.0.0.84")
 	own, friend, stranger := testkit.NewIdentity(ip), testkit.NewIdentity("friend"), testkit.NewIdentity("stranger")
 	for _, c := range []struct {
 		option string
@@ -278,7 +279,7 @@ func TestVerifyClientBehindRelay(t *testing.T) {
 // A client that a changed trust store knows gets in without a restart.
 func TestTrustStoreChanges(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.89"
+	ip := freeport.Loopback("127.0.0.89")
 	own, friend := testkit.NewIdentity(ip), testkit.NewIdentity("friend")
 	trust := store(t, "truststore", own)
 	at := freeport.At(t, ip)
@@ -303,7 +304,7 @@ func TestTrustStoreChanges(t *testing.T) {
 
 // ssl.protocols and ssl.ciphers decide what is agreed on.
 func TestVersionsAndCiphers(t *testing.T) {
-	const ip = "127.0.0.85"
+	ip := freeport.Loopback("127.0.0.85")
 	id := testkit.NewIdentity(ip)
 	at := freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", id)+"</security>"+
@@ -321,7 +322,7 @@ func TestVersionsAndCiphers(t *testing.T) {
 
 // A list of suites that nobody should speak any more keeps no client out.
 func TestCiphersOfAnotherAge(t *testing.T) {
-	const ip = "127.0.0.87"
+	ip := freeport.Loopback("127.0.0.87")
 	id := testkit.NewIdentity(ip)
 	at := freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+at+"/echo", "<ssl.ciphers>LOW,SSL_RSA_WITH_RC4_128_MD5,!ADH</ssl.ciphers>"))
@@ -332,7 +333,7 @@ func TestCiphersOfAnotherAge(t *testing.T) {
 
 // Without options neither an old suite nor the most expensive curve can be chosen.
 func TestDefaultCiphers(t *testing.T) {
-	const ip = "127.0.0.86"
+	ip := freeport.Loopback("127.0.0.86")
 	id := testkit.NewIdentity(ip)
 	at := freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+at+"/echo", ""))
@@ -351,7 +352,7 @@ func TestDefaultCiphers(t *testing.T) {
 // a kept-alive connection.
 func TestOneConnectionOverTLS(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.86"
+	ip := freeport.Loopback("127.0.0.86")
 	s := newStage(t)
 	if err := os.WriteFile(filepath.Join(s.web, "a.txt"), []byte("a page"), 0o600); err != nil {
 		t.Fatal(err)
@@ -464,7 +465,7 @@ func TestHTTP2(t *testing.T) {
 // A client that has chosen HTTP/2 and says nothing does not use up the time of a stop.
 func TestStopWithSilentHTTP2Client(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.119"
+	ip := freeport.Loopback("127.0.0.119")
 	own := testkit.NewIdentity(ip)
 	at := freeport.At(t, ip)
 	g, err := New(load(t, "<security>"+store(t, "keystore", own)+"</security><service><name>pages</name><accept>https://"+at+"/</accept>"+
@@ -492,7 +493,7 @@ func TestStopWithSilentHTTP2Client(t *testing.T) {
 // certificate; one whose process is stopped does not.
 func TestDoorOverTLS(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.88"
+	ip := freeport.Loopback("127.0.0.88")
 	id := testkit.NewIdentity(ip)
 	for _, verify := range []string{"none", "required"} {
 		port := freeport.New(t)
@@ -522,7 +523,7 @@ func TestDoorOverTLS(t *testing.T) {
 // The log says why a client does not agree on TLS.
 func TestFailedHandshakeIsLogged(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.90"
+	ip := freeport.Loopback("127.0.0.90")
 	at := freeport.At(t, ip)
 	var book testkit.Log
 	startWith(t, &book, "<security>"+store(t, "keystore", testkit.NewIdentity(ip))+"</security>"+echoAt("echo", "wss://"+at+"/echo", ""))

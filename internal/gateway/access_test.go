@@ -62,7 +62,7 @@ func token(user string) string { return base64.StdEncoding.EncodeToString([]byte
 // whatever kind of service it is.
 func TestRealms(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.41"
+	ip := freeport.Loopback("127.0.0.41")
 	s := newStage(t)
 	for _, scheme := range []string{"Basic", "Application Basic"} {
 		t.Run(scheme, func(t *testing.T) {
@@ -113,7 +113,7 @@ func TestRealms(t *testing.T) {
 // A realm may name further places for the token; in a place where it stands
 // twice it does not count.
 func TestTokenSources(t *testing.T) {
-	const ip = "127.0.0.42"
+	ip := freeport.Loopback("127.0.0.42")
 	s := newStage(t)
 	port := freeport.New(t)
 	at := hostPort(ip, port)
@@ -155,7 +155,7 @@ func TestTokenSources(t *testing.T) {
 // A login ends with the realm's session-timeout, however busy it is.
 func TestSessionTimeout(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.43"
+	ip := freeport.Loopback("127.0.0.43")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	g := start(t, s.realm("Basic", "<session-timeout>1 h</session-timeout>")+
@@ -172,7 +172,7 @@ func TestSessionTimeout(t *testing.T) {
 // So does that of a WebSocket through an http.proxy, which cannot say why.
 func TestSessionTimeoutOfTunnel(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.43"
+	ip := freeport.Loopback("127.0.0.43")
 	s := newStage(t)
 	at, back := freeport.At(t, ip), freeport.At(t, ip)
 	g := start(t, s.realm("Basic", "<session-timeout>1 h</session-timeout>")+echoAt("echo", "ws://"+back+"/echo", "")+
@@ -191,7 +191,7 @@ func TestSessionTimeoutOfTunnel(t *testing.T) {
 // The cross-site constraints of a service hold for its pages too
 // (config.md §11.1).
 func TestOriginsOfPages(t *testing.T) {
-	const ip = "127.0.0.44"
+	ip := freeport.Loopback("127.0.0.44")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	closed := freeport.At(t, ip)
@@ -227,7 +227,7 @@ func TestOriginsOfPages(t *testing.T) {
 
 // http.server.header is a service's own: another on the socket keeps it.
 func TestServerHeader(t *testing.T) {
-	const ip = "127.0.0.45"
+	ip := freeport.Loopback("127.0.0.45")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	const off = "<http.server.header>disabled</http.server.header>"
@@ -249,7 +249,8 @@ func TestServerHeader(t *testing.T) {
 // ends, also after one of our elements was added to it. Others do not claim to be another product.
 func TestProductName(t *testing.T) {
 	t.Parallel()
-	const ip, own = "127.0.0.47", ` xmlns:kz="urn:kzfast:config:1"`
+	ip := freeport.Loopback("127.0.0.47")
+	const own = ` xmlns:kz="urn:kzfast:config:1"`
 	via := make(chan string, 1)
 	back := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { via <- r.Header.Get("Via") }))
 	defer back.Close()
@@ -296,7 +297,7 @@ func TestProductName(t *testing.T) {
 // and for net/http alike.
 func TestHeadLimits(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.46"
+	ip := freeport.Loopback("127.0.0.46")
 	s := newStage(t)
 	for _, c := range []struct {
 		options, line string

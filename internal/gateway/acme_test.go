@@ -87,7 +87,7 @@ func TestObtaining(t *testing.T) {
 // front of all routes and on every kind of accept; clients notice nothing of it.
 func TestAuthorityAsks(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.67"
+	ip := freeport.Loopback("127.0.0.67")
 	plain, secure, raw := freeport.New(t), freeport.New(t), freeport.New(t)
 	pages, log := t.TempDir(), new(testkit.Log)
 	g := startWith(t, log, fmt.Sprintf(`<service><name>pages</name><accept>http://gw.example.com/</accept><type>directory</type>
@@ -176,7 +176,7 @@ func TestAuthorityAsks(t *testing.T) {
 // cluster that strangers can join are not believed.
 func TestChallengesOfStrangers(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.68"
+	ip := freeport.Loopback("127.0.0.68")
 	for settings, believed := range map[string]bool{"": true, "<kz:advertise>10.0.0.9</kz:advertise>": false, "<kz:advertise>10.0.0.9</kz:advertise><kz:insecure>enabled</kz:insecure>": false} {
 		log := new(testkit.Log)
 		g := startWith(t, log, fmt.Sprintf(`<cluster><name>c</name><accept>tcp://%s</accept><connect>tcp://%s</connect>%s</cluster>
@@ -200,7 +200,7 @@ func TestStopWithSilentFolder(t *testing.T) {
 	if testing.Short() {
 		t.Skip("certmagic holds its lock for seconds")
 	}
-	const ip = "127.0.0.69"
+	ip := freeport.Loopback("127.0.0.69")
 	cfg := load(t, fmt.Sprintf(`<service><name>echo</name><accept>wss://gw.example.com/</accept><type>echo</type><accept-options><wss.bind>%s</wss.bind></accept-options></service>
 <security><kz:acme><kz:directory>%s</kz:directory></kz:acme></security>`, freeport.At(t, ip), nowhere))
 	g, err := New(cfg, Options{Logger: testLogger(t)})

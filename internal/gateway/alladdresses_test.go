@@ -42,7 +42,7 @@ func TestAcceptOnAllAddresses(t *testing.T) {
 // Balancers send clients to the address that the member has in its cluster, not to 0.0.0.0, which
 // is each client's own host.
 func TestOfferOnAllAddresses(t *testing.T) {
-	const ip = "127.0.0.82"
+	ip := freeport.Loopback("127.0.0.82")
 	port := freeport.New(t)
 	service := fmt.Sprintf("<service><name>balancer</name><accept>ws://balancer.example.com:%[1]d/echo</accept><type>balancer</type><accept-options><ws.bind>%[1]d</ws.bind></accept-options></service>"+
 		"<service><name>echo</name><accept>ws://0.0.0.0:%[1]d/echo</accept><balance>ws://balancer.example.com:%[1]d/echo</balance><type>echo</type></service>", port)

@@ -44,7 +44,7 @@ func headOf(t *testing.T, at, request string) string {
 
 // Services behind net/http write header names as the standards do.
 func TestHeaderNames(t *testing.T) {
-	const ip = "127.0.0.66"
+	ip := freeport.Loopback("127.0.0.66")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.realm("Basic", "")+s.directory("http://"+at+"/", "", "<realm-name>demo</realm-name><authorization-constraint><require-valid-user/></authorization-constraint>"))
@@ -56,7 +56,7 @@ func TestHeaderNames(t *testing.T) {
 
 // A ws back end may send a proxy on, by its name too, as often as http.maximum.redirects says.
 func TestWebSocketBackEndRedirects(t *testing.T) {
-	const ip = "127.0.0.67"
+	ip := freeport.Loopback("127.0.0.67")
 	echo := freeport.At(t, ip)
 	start(t, "<service><name>echo</name><accept>ws://"+echo+"/echo</accept><type>echo</type></service>")
 	var back *httptest.Server
@@ -88,7 +88,7 @@ func TestWebSocketBackEndRedirects(t *testing.T) {
 // The first redirects that lead to TLS, all at once, find what its servers are trusted by.
 func TestBackEndRedirectsToTLS(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.71"
+	ip := freeport.Loopback("127.0.0.71")
 	id := testkit.NewIdentity(ip)
 	sealed, at := freeport.At(t, ip), freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+sealed+"/echo", ""))
@@ -117,7 +117,7 @@ func TestBackEndRedirectsToTLS(t *testing.T) {
 // A back end without TLS may redirect us to one that the truststore knows.
 func TestHTTPBackEndRedirectsToTLS(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.74"
+	ip := freeport.Loopback("127.0.0.74")
 	id := testkit.NewIdentity("127.0.0.1")
 	sealed := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "sealed") }))
 	sealed.TLS = &tls.Config{Certificates: []tls.Certificate{id.Cert}}

@@ -17,7 +17,7 @@ import (
 // TestProxyOverHTTP: the body of a request goes to the back end, and what that says comes back while
 // it says it. The bytes are those of KAAZING Gateway, whose connections stay open as well.
 func TestProxyOverHTTP(t *testing.T) {
-	const ip = "127.0.0.65"
+	ip := freeport.Loopback("127.0.0.65")
 	public, stream := freeport.At(t, ip), freeport.At(t, ip)
 	l, err := net.Listen("tcp", stream)
 	if err != nil {
@@ -117,7 +117,7 @@ func TestProxyOverHTTP(t *testing.T) {
 // TestProxyToHTTPAnswers: a back end may answer before it has heard the whole request, and nobody is
 // told that a connection has changed its protocol who has not asked for it.
 func TestProxyToHTTPAnswers(t *testing.T) {
-	const ip = "127.0.0.69"
+	ip := freeport.Loopback("127.0.0.69")
 	public := freeport.At(t, ip)
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
@@ -147,7 +147,7 @@ func TestProxyToHTTPAnswers(t *testing.T) {
 
 // TestClientOfRequest: a back end is told by the PROXY protocol whose request it gets.
 func TestClientOfRequest(t *testing.T) {
-	const ip = "127.0.0.68"
+	ip := freeport.Loopback("127.0.0.68")
 	public := freeport.At(t, ip)
 	port, heads := toldServer(t, ip, nil)
 	start(t, `<service><name>told</name><accept>http://`+public+`/</accept><connect>tcp://`+hostPort(ip, port)+`</connect><type>proxy</type>

@@ -176,7 +176,7 @@ func TestRelayOverTLS(t *testing.T) {
 // server.
 func TestTrustStoreReachesBackEnds(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.125"
+	ip := freeport.Loopback("127.0.0.125")
 	back, other := testkit.NewIdentity("localhost"), testkit.NewIdentity("other")
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Remote-User", "joe") }))
 	server.Config.ErrorLog = log.New(io.Discard, "", 0) // it is not trusted throughout
@@ -227,7 +227,7 @@ func TestTrustStoreReachesBackEnds(t *testing.T) {
 // A proxy whose back end can be connected, but not over TLS, is withdrawn until it can.
 func TestRecoveryOverTLS(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.126"
+	ip := freeport.Loopback("127.0.0.126")
 	back := testkit.NewIdentity("localhost")
 	port, heads := toldServer(t, "127.0.0.1", &tls.Config{Certificates: []tls.Certificate{back.Cert}})
 	trust := store(t, "truststore", testkit.NewIdentity("other"))

@@ -114,7 +114,7 @@ func TestPlainClientsStayAtThePublicAddress(t *testing.T) {
 // An upgrade at a balancer for HTTP is redirected, as all that it is asked: neither it nor another
 // member can serve it here.
 func TestUpgradeAtHTTPBalancer(t *testing.T) {
-	const ip = "127.0.0.130"
+	ip := freeport.Loopback("127.0.0.130")
 	port := freeport.New(t)
 	at, public := hostPort(ip, port), fmt.Sprintf("balancer.example.com:%d", port)
 	start(t, "<service><name>balancer</name><accept>http://"+public+"/</accept><type>balancer</type><accept-options><http.bind>"+at+"</http.bind></accept-options></service>"+
@@ -128,7 +128,7 @@ func TestUpgradeAtHTTPBalancer(t *testing.T) {
 // A balancer for HTTP redirects to services for WebSockets when there are no others, and an
 // emulated client to the path it asked for.
 func TestHTTPBalancerOfWebSockets(t *testing.T) {
-	const ip = "127.0.0.131"
+	ip := freeport.Loopback("127.0.0.131")
 	port := freeport.New(t)
 	at, public := hostPort(ip, port), fmt.Sprintf("balancer.example.com:%d", port)
 	start(t, "<kz:gateway><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>"+
@@ -204,7 +204,7 @@ func (c clientAt) RemoteAddr() netip.AddrPort { return netip.AddrPort(c) }
 
 // Neither sending a client on nor serving it here costs an allocation.
 func TestBalanceAllocations(t *testing.T) {
-	const ip = "127.0.0.56"
+	ip := freeport.Loopback("127.0.0.56")
 	g := start(t, balanced(ip, freeport.New(t), "echo"))
 	var route *front.Route
 	for r := range g.refusals.ByRoute {
@@ -316,7 +316,7 @@ func TestClientWithAClosedWayGoesElsewhere(t *testing.T) {
 
 // Whoever is refused at a service's own address has arrived there all the same.
 func TestWhoArrives(t *testing.T) {
-	const ip = "127.0.53.7"
+	ip := freeport.Loopback("127.0.53.7")
 	port := freeport.New(t)
 	at := hostPort(ip, port)
 	g := start(t, balanced(ip, port, "echo")+
@@ -407,7 +407,7 @@ func TestRelayBehindTLS(t *testing.T) {
 // A balancer's login holds for KAAZING Gateway's clients as well, who log in inside the WebSocket: the
 // services behind it may rely on it where members cannot be reached directly.
 func TestRelayAsksForLogin(t *testing.T) {
-	const ip = "127.0.0.139"
+	ip := freeport.Loopback("127.0.0.139")
 	port := freeport.New(t)
 	public := fmt.Sprintf("balancer.example.com:%d", port)
 	s := newStage(t)
@@ -434,7 +434,7 @@ func TestRelayAsksForLogin(t *testing.T) {
 // A service that does without a kind of client does so behind a balancer as well.
 func TestBalancerObeysCarriers(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.141"
+	ip := freeport.Loopback("127.0.0.141")
 	for _, c := range []struct {
 		scheme          string
 		plain, extended int // status

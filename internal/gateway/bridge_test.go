@@ -18,7 +18,7 @@ func TestBridgePages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const ip = "127.0.0.27"
+	ip := freeport.Loopback("127.0.0.27")
 	port := freeport.New(t)
 	addr := hostPort(ip, port)
 	echo := echoAt("a", fmt.Sprintf("ws://%s/echo", addr), "")

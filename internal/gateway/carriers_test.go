@@ -16,7 +16,7 @@ import (
 // KAAZING Gateway's schemes wsn, wsx and wse each leave one way to speak WebSocket; what is
 // left out is not found.
 func TestCarriers(t *testing.T) {
-	const ip = "127.0.0.61"
+	ip := freeport.Loopback("127.0.0.61")
 	port := freeport.New(t)
 	at := hostPort(ip, port)
 	start(t, fmt.Sprintf(`<service><name>e</name>
@@ -39,7 +39,7 @@ func TestCarriers(t *testing.T) {
 // An echo of HTTP sends a request's content back as it comes, beside the WebSocket of the
 // same URI, and is in the policy file of old plug-ins.
 func TestEchoOverHTTP(t *testing.T) {
-	const ip = "127.0.0.62"
+	ip := freeport.Loopback("127.0.0.62")
 	at := freeport.At(t, ip)
 	start(t, fmt.Sprintf(`<service><name>e</name><accept>http://%[1]s/echo</accept><accept>ws://%[1]s/echo</accept><type>echo</type>
 <cross-site-constraint><allow-origin>*</allow-origin></cross-site-constraint></service>`, at))
@@ -77,7 +77,7 @@ func TestEchoOverHTTP(t *testing.T) {
 // Behind the balancer of a service that is not built here there is nobody: it is as if it
 // were not there, and no operator is alarmed.
 func TestUnservedBalancer(t *testing.T) {
-	const ip = "127.0.0.63"
+	ip := freeport.Loopback("127.0.0.63")
 	at := freeport.At(t, ip)
 	g := start(t, fmt.Sprintf(`<service><name>b</name><accept>ws://%[1]s/jms</accept><type>balancer</type></service>
 <service><name>jms</name><accept>ws://member:80/jms</accept><balance>ws://%[1]s/jms</balance><type>jms</type></service>`, at))

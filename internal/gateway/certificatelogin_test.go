@@ -37,7 +37,7 @@ func showing(own, id *testkit.Identity) *tls.Config {
 // Whatever a client speaks, its certificate lets it in, and nothing else does.
 func TestCertificateLogin(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.120"
+	ip := freeport.Loopback("127.0.0.120")
 	own, friend := testkit.NewIdentity(ip), testkit.NewIdentity("friend")
 	s := newStage(t)
 	at, raw := freeport.At(t, ip), freeport.At(t, ip)
@@ -89,7 +89,7 @@ func TestCertificateLogin(t *testing.T) {
 // is asked for.
 func TestCertificateOrPassword(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.121"
+	ip := freeport.Loopback("127.0.0.121")
 	own, friend := testkit.NewIdentity(ip), testkit.NewIdentity("friend")
 	s := newStage(t)
 	at := freeport.At(t, ip)
@@ -121,7 +121,7 @@ func TestCertificateOrPassword(t *testing.T) {
 // have it say.
 func TestCertificateOfProxy(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.122"
+	ip := freeport.Loopback("127.0.0.122")
 	own, proxy := testkit.NewIdentity(ip), testkit.NewIdentity("proxy")
 	s := newStage(t)
 	at := freeport.At(t, ip)
@@ -156,7 +156,7 @@ func TestCertificateOfProxy(t *testing.T) {
 // Nor is the certificate of a member that relays a request that of its client.
 func TestCertificateOfRelay(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.129"
+	ip := freeport.Loopback("127.0.0.129")
 	own, member := testkit.NewIdentity(ip), testkit.NewIdentity("member")
 	s := newStage(t)
 	at := freeport.At(t, ip)
@@ -244,7 +244,7 @@ func TestVoucherIsForOneService(t *testing.T) {
 
 // A back end is told by the gateway alone who its client is.
 func TestBackEndLearnsUser(t *testing.T) {
-	const ip = "127.0.0.123"
+	ip := freeport.Loopback("127.0.0.123")
 	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%q %q %q", r.Header["X-User"], r.Header["X_user"], r.Header["X-Roles"])
 	}))

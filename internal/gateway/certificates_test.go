@@ -22,7 +22,7 @@ import (
 // New clients see certificate files that were replaced; open connections stay.
 func TestReplacedCertificateFiles(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.66"
+	ip := freeport.Loopback("127.0.0.66")
 	file := filepath.Join(t.TempDir(), "site.pem")
 	renew := func() *tls.Config {
 		t.Helper()
@@ -83,7 +83,7 @@ func badStores(host string) map[string][]byte {
 // an expired certificate a gateway starts.
 func TestBadStores(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.67"
+	ip := freeport.Loopback("127.0.0.67")
 	file := filepath.Join(t.TempDir(), "store.pem")
 	config := writeConfig(t, "\n<security><keystore><type>PEM</type><file>"+file+"</file></keystore></security>\n"+echoAt("echo", "wss://"+hostPort(ip, 8443)+"/echo", ""))
 	for want, content := range badStores(ip) {
@@ -112,7 +112,7 @@ func TestBadStores(t *testing.T) {
 // clients get the certificate that they got before.
 func TestBadStoreAtRunTime(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.67"
+	ip := freeport.Loopback("127.0.0.67")
 	id := testkit.NewIdentity(ip)
 	keys := store(t, "keystore", id)
 	_, file, _ := strings.Cut(keys, "<file>")
@@ -161,7 +161,7 @@ func TestListCertificates(t *testing.T) {
 
 // A store that is not what its <type> says is read as what it is, and that is said.
 func TestStoreOfAnotherType(t *testing.T) {
-	const ip = "127.0.0.127"
+	ip := freeport.Loopback("127.0.0.127")
 	at := freeport.At(t, ip)
 	file := writeConfig(t, "\n<security>"+strings.Replace(store(t, "keystore", testkit.NewIdentity(ip)), "PEM", "JKS", 1)+"</security>"+echoAt("echo", "wss://"+at+"/echo", ""))
 	const want = "is declared as JKS but is read as PEM"
@@ -183,7 +183,7 @@ func TestStoreOfAnotherType(t *testing.T) {
 
 // An expired certificate keeps no gateway from starting, but is found by a check.
 func TestCheckFindsExpiredCertificate(t *testing.T) {
-	const ip = "127.0.0.128"
+	ip := freeport.Loopback("127.0.0.128")
 	id := testkit.IdentityUntil(time.Now().AddDate(0, 0, -1), ip)
 	file := writeConfig(t, "\n<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+hostPort(ip, 8443)+"/echo", ""))
 	faults := check.Files([]string{file}, conf.Options{}, false)
@@ -196,7 +196,7 @@ func TestCheckFindsExpiredCertificate(t *testing.T) {
 // doctor.
 func TestPartsThatAreNotUsed(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.129"
+	ip := freeport.Loopback("127.0.0.129")
 	id := testkit.NewIdentity(ip)
 	id.PEM = append(id.PEM, "-----BEGIN X509 CRL-----\nMAA=\n-----END X509 CRL-----\n"...)
 	at := freeport.At(t, ip)
@@ -215,7 +215,7 @@ func TestPartsThatAreNotUsed(t *testing.T) {
 // A certificate file that cannot be read any more, and a certificate that is not valid yet, raise alarms.
 func TestAlarmsForCertificates(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.130"
+	ip := freeport.Loopback("127.0.0.130")
 	id := testkit.NewIdentity(ip)
 	keys := store(t, "keystore", id)
 	_, file, _ := strings.Cut(keys, "<file>")
@@ -243,7 +243,7 @@ func TestAlarmsForCertificates(t *testing.T) {
 // A reload is refused that would cut clients off, since the new process would not have the certificate that is still good.
 func TestReloadWithCertificateOfTomorrow(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.131"
+	ip := freeport.Loopback("127.0.0.131")
 	good, early := testkit.NewIdentity(ip), testkit.IdentityUntil(time.Now().AddDate(2, 0, 1), ip)
 	with := func(id *testkit.Identity) *Gateway {
 		return start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+freeport.At(t, ip)+"/echo", ""))

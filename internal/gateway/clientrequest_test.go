@@ -107,7 +107,7 @@ func judged(t *testing.T, ip, options, host string) (at, back string, j *judge) 
 
 // The back end is asked what the client has asked, as through nginx.
 func TestBackEndIsAskedWhatTheClientAsks(t *testing.T) {
-	at, back, j := judged(t, "127.0.0.151", "", "")
+	at, back, j := judged(t, freeport.Loopback("127.0.0.151"), "", "")
 	r := get(t, at, "/app/hub%20a/negotiate?id=7&.kl=N&x=%20", at, with(upgrade,
 		"Cookie: session=1; theme=dark", "Authorization: Bearer t", "Origin: http://"+at, "User-Agent: browser/1", "Accept-Language: de",
 		"X-Forwarded-For: 192.0.2.1", "X-Forwarded-Proto: gopher", "X-Forwarded-Host: elsewhere", "Forwarded: for=192.0.2.1", "X_Forwarded_Host: elsewhere",
@@ -132,7 +132,7 @@ func TestBackEndIsAskedWhatTheClientAsks(t *testing.T) {
 
 // A proxy in front of us that is trusted knows the client, and what that has asked.
 func TestBackEndBehindTwoProxies(t *testing.T) {
-	at, _, j := judged(t, "127.0.0.157", "<accept-options><kz:trusted.proxies>127.0.0.0/8</kz:trusted.proxies></accept-options>", "")
+	at, _, j := judged(t, freeport.Loopback("127.0.0.157"), "<accept-options><kz:trusted.proxies>127.0.0.0/8</kz:trusted.proxies></accept-options>", "")
 	get(t, at, "/app/", at, with(upgrade, "X-Forwarded-For: 198.51.100.7, 192.0.2.1", "X-Forwarded-Proto: https", "X-Forwarded-Host: app.example")...)
 	h := j.last().Header
 	if got := []string{h.Get("X-Forwarded-For"), h.Get("X-Forwarded-Proto"), h.Get("X-Forwarded-Host")}; !slices.Equal(got, []string{"198.51.100.7, 192.0.2.1", "https", "app.example"}) {
@@ -143,7 +143,7 @@ func TestBackEndBehindTwoProxies(t *testing.T) {
 // A server that compares Origin with Host, as gorilla/websocket does, wants the host that the client has
 // asked. The cookies of operators are none of its business.
 func TestBackEndIsToldThePublicHost(t *testing.T) {
-	at, _, j := judged(t, "127.0.0.160", "", "<kz:connect.host>public</kz:connect.host>")
+	at, _, j := judged(t, freeport.Loopback("127.0.0.160"), "", "<kz:connect.host>public</kz:connect.host>")
 	r := get(t, at, "/app/", at, with(upgrade, "Origin: http://"+at, "Cookie: a=1; kzfast-0123abcd=secret; b=2")...)
 	if q := j.last(); r.StatusCode != 101 || q.Host != at || strings.Contains(q.Header.Get("Cookie"), "secret") || !strings.Contains(q.Header.Get("Cookie"), "a=1") {
 		t.Errorf("%s: asked %s with %v", r.Status, q.Host, q.Header)
@@ -152,7 +152,7 @@ func TestBackEndIsToldThePublicHost(t *testing.T) {
 
 // What the back end agrees to is what the client is told, and the conversation goes on from there.
 func TestBackEndsChoiceReachesTheClient(t *testing.T) {
-	const ip = "127.0.0.152"
+	ip := freeport.Loopback("127.0.0.152")
 	at, _, j := judged(t, ip, "", "")
 	j.answer = func(_ *http.Request, h http.Header) (int, string) {
 		h.Set("Sec-WebSocket-Protocol", "b")
@@ -169,7 +169,7 @@ func TestBackEndsChoiceReachesTheClient(t *testing.T) {
 
 // A refusal is the client's as it is: it may have to log in, to wait, or to stay away.
 func TestBackEndsRefusalReachesTheClient(t *testing.T) {
-	at, _, j := judged(t, "127.0.0.153", "", "")
+	at, _, j := judged(t, freeport.Loopback("127.0.0.153"), "", "")
 	for _, tt := range []struct {
 		status       int
 		name, value  string
@@ -197,7 +197,7 @@ func TestBackEndsRefusalReachesTheClient(t *testing.T) {
 
 // What a client sends before it has its answer arrives, and one that has gone is forgotten.
 func TestClientWhileTheBackEndThinks(t *testing.T) {
-	at, _, j := judged(t, "127.0.0.155", "", "")
+	at, _, j := judged(t, freeport.Loopback("127.0.0.155"), "", "")
 	goOn, left := make(chan bool), make(chan bool, 1)
 	j.answer = func(r *http.Request, _ http.Header) (int, string) {
 		select {
@@ -242,7 +242,7 @@ func TestClientWhileTheBackEndThinks(t *testing.T) {
 // KAAZING Gateway's clients, and pages that can open no WebSocket, get to the same back end. It is
 // told of them too.
 func TestOtherClientsOfABackEndThatIsAsked(t *testing.T) {
-	const ip = "127.0.0.156"
+	ip := freeport.Loopback("127.0.0.156")
 	at, _, j := judged(t, ip, "", "")
 	j.answer = func(_ *http.Request, h http.Header) (int, string) {
 		h.Set("Sec-WebSocket-Protocol", "b")
@@ -284,7 +284,7 @@ func TestOtherClientsOfABackEndThatIsAsked(t *testing.T) {
 // Whoever has to log in below one accept cannot get there by a path of another that the back end takes
 // for the same.
 func TestNoWayAroundALogin(t *testing.T) {
-	const ip = "127.0.0.158"
+	ip := freeport.Loopback("127.0.0.158")
 	s := newStage(t)
 	at, back := freeport.At(t, ip), freeport.At(t, ip)
 	j := new(judge)
@@ -323,7 +323,7 @@ func TestNoWayAroundALogin(t *testing.T) {
 // A client that offers several subprotocols is told the one that the back end speaks, also where that is
 // asked nothing else of it. If the back end speaks none, or does not answer, all is as for other clients.
 func TestBackEndChoosesTheSubprotocol(t *testing.T) {
-	const ip = "127.0.0.161"
+	ip := freeport.Loopback("127.0.0.161")
 	at, back := freeport.At(t, ip), freeport.At(t, ip)
 	j := new(judge)
 	serve(t, back, j)

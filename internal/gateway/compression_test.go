@@ -77,7 +77,7 @@ func (p *packer) hears() (op wsproto.Opcode, deflated bool, payload []byte) {
 
 func TestGoClientCompresses(t *testing.T) {
 	t.Parallel()
-	at := freeport.At(t, "127.0.0.159")
+	at := freeport.At(t, freeport.Loopback("127.0.0.159"))
 	start(t, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type>"+
 		"<accept-options><kz:ws.compression>enabled</kz:ws.compression></accept-options></service>")
 	c, err := client.Dial(t.Context(), "ws://"+at+"/echo", client.Options{Compress: true})
@@ -113,7 +113,7 @@ func TestCompressedMessagesPass(t *testing.T) {
 			asked        int
 		}{{"agrees", agrees, true, 1}, {"agrees with a small window", agrees + "; server_max_window_bits=10", true, 1}, {"declines", "", false, 1}, {"keeps its window", "permessage-deflate", false, 2}} {
 			t.Run(request+" "+tt.name, func(t *testing.T) {
-				const ip = "127.0.0.159"
+				ip := freeport.Loopback("127.0.0.159")
 				at, back := freeport.At(t, ip), freeport.At(t, ip)
 				j := &judge{answer: func(r *http.Request, h http.Header) (int, string) {
 					if offer := r.Header.Get("Sec-WebSocket-Extensions"); offer != "" && tt.answer != "" {

@@ -69,7 +69,7 @@ func (r limitRig) sendTooMuch() {
 
 func TestEveryLimitThatClosesAClientIsLoggedAndListed(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.58"
+	ip := freeport.Loopback("127.0.0.58")
 	echo := func(options string) string { return echoAt("s", "ws://{at}/s", options) }
 	global := func(option, value string) string {
 		return fmt.Sprintf("<kz:gateway><%s>%s</%[1]s></kz:gateway>", option, value)
@@ -189,7 +189,8 @@ func pourFrom(t *testing.T, at string, size int) {
 // counted as refused, and does not flood the log.
 func TestRepeatedOversizedMessagesRaiseAnAlarm(t *testing.T) {
 	t.Parallel()
-	const ip, times = "127.0.0.58", 17
+	ip := freeport.Loopback("127.0.0.58")
+	const times = 17
 	r := limitRig{t, ip, freeport.At(t, ip)}
 	var book testkit.Log
 	g := startWith(t, &book, echoAt("s", "ws://"+r.at+"/s", "<ws.maximum.message.size>1k</ws.maximum.message.size>"))
@@ -210,7 +211,8 @@ func TestRepeatedOversizedMessagesRaiseAnAlarm(t *testing.T) {
 // what is held while the backend is being connected.
 func TestCompressedMessageOfMaximumSizeReachesBackend(t *testing.T) {
 	t.Parallel()
-	const ip, size = "127.0.0.58", 24 << 20
+	ip := freeport.Loopback("127.0.0.58")
+	const size = 24 << 20
 	var text strings.Builder
 	for text.Len() < size { // compressible, but less so than a bomb
 		fmt.Fprintf(&text, "%-1024s", rand.Text())

@@ -15,7 +15,7 @@ import (
 
 // A check that panics ends neither the member nor the other checks, and operators learn of it.
 func TestExaminationPanics(t *testing.T) {
-	const ip = "127.0.0.56"
+	ip := freeport.Loopback("127.0.0.56")
 	uri := fmt.Sprintf("ws://%s:%d/", ip, freeport.New(t))
 	g := start(t, echoAt("echo", uri, ""))
 	list := g.doctor().examine(t.Context(), []examination{

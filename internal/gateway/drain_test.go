@@ -40,7 +40,7 @@ func unstamped(groups []string, a slog.Attr) slog.Attr {
 // A drain without time still tells every session why it ends.
 func TestDrainAtOnce(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.34"
+	ip := freeport.Loopback("127.0.0.34")
 	for name, c := range map[string]struct {
 		settings string
 		code     int
@@ -76,7 +76,7 @@ func TestDrainAtOnce(t *testing.T) {
 // A client that does not answer its Close is left, and has got it.
 func TestDrainOfASilentClient(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.35"
+	ip := freeport.Loopback("127.0.0.35")
 	at := freeport.At(t, ip)
 	g, log := started(t, "<kz:gateway><kz:drain.timeout>100ms</kz:drain.timeout></kz:gateway>"+echoAt("echo", "ws://"+at+"/echo", ""))
 	c, err := net.Dial("tcp", at)
@@ -108,7 +108,7 @@ func TestDrainOfASilentClient(t *testing.T) {
 // The lines of a stop come in the order that programs read,
 // and their time counts from its beginning.
 func TestStopLines(t *testing.T) {
-	const ip = "127.0.0.36"
+	ip := freeport.Loopback("127.0.0.36")
 	port := freeport.New(t)
 	echo := fmt.Sprintf("ws://%s:%d/echo", ip, port)
 	balancer := fmt.Sprintf("ws://balancer.example.com:%d/echo", port)
@@ -149,7 +149,7 @@ func TestStopLines(t *testing.T) {
 }
 
 func TestStopTimeCountsFromTheDrain(t *testing.T) {
-	const ip = "127.0.0.37"
+	ip := freeport.Loopback("127.0.0.37")
 	at := freeport.At(t, ip)
 	g, log := started(t, echoAt("echo", "ws://"+at+"/echo", ""))
 	g.Drain(t.Context())

@@ -26,7 +26,7 @@ func (g *Gateway) backEndsOf() []api.Target {
 }
 
 func TestBackEndTakenOutAndBack(t *testing.T) {
-	const ip = "127.0.0.37"
+	ip := freeport.Loopback("127.0.0.37")
 	g, uri, one, two := twoBackEnds(t, ip)
 	stays := mustEcho(t, ip, uri)
 	v := g.steering()
@@ -68,7 +68,7 @@ func TestBackEndTakenOutAndBack(t *testing.T) {
 
 // All leave by the deadline and are told to come back: then they have the other one.
 func TestClientsLeaveABackEnd(t *testing.T) {
-	const ip = "127.0.0.38"
+	ip := freeport.Loopback("127.0.0.38")
 	g, uri, one, _ := twoBackEnds(t, ip)
 	var clients []*client.Conn
 	for range 20 {
@@ -89,7 +89,7 @@ func TestClientsLeaveABackEnd(t *testing.T) {
 
 // A back end that is taken back keeps those who have not left yet.
 func TestClientsStayAtABackEndTakenBack(t *testing.T) {
-	const ip = "127.0.0.39"
+	ip := freeport.Loopback("127.0.0.39")
 	g, uri, one, _ := twoBackEnds(t, ip)
 	for range 2 {
 		mustEcho(t, ip, uri)
@@ -108,7 +108,7 @@ func TestClientsStayAtABackEndTakenBack(t *testing.T) {
 
 // WebSockets that a web server is reached by leave it one by one as well.
 func TestTunnelsLeaveABackEnd(t *testing.T) {
-	const ip = "127.0.0.38"
+	ip := freeport.Loopback("127.0.0.38")
 	at, one, two := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	g := start(t, echoAt("one", "ws://"+one+"/echo", "")+echoAt("two", "ws://"+two+"/echo", "")+
 		fmt.Sprintf("<service><name>shop</name><accept>http://%s/</accept><connect>http://%s/</connect><connect>http://%s/</connect><type>http.proxy</type></service>", at, one, two))

@@ -62,7 +62,7 @@ func visit(t *testing.T, at string) {
 
 func TestBackEndGone(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.49"
+	ip := freeport.Loopback("127.0.0.49")
 	at, one, two := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	closeTwo := echoServer(t, two)
 	g := start(t, fmt.Sprintf("<service><name>wire</name><accept>tcp://%s</accept>\n<connect>tcp://%s</connect>\n<connect>tcp://%s</connect><type>proxy</type></service>", at, one, two))
@@ -115,7 +115,7 @@ func (w *watch) second() upstream.Health {
 // Every second connection is dropped, in either way that there is.
 func TestBackEndDropsConnections(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.40"
+	ip := freeport.Loopback("127.0.0.40")
 	for _, how := range []string{"closed", "reset"} {
 		t.Run(how, func(t *testing.T) {
 			l, err := net.Listen("tcp", ip+":0")
@@ -193,7 +193,7 @@ func listen(t *testing.T, at string) {
 // The doctor tries back ends that nobody uses, and says so before there is an alarm.
 func TestDoctorTriesBackEnds(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.48"
+	ip := freeport.Loopback("127.0.0.48")
 	back := freeport.At(t, ip)
 	end := echoServer(t, back)
 	g := start(t, fmt.Sprintf("<service><name>wire</name><accept>tcp://%s</accept>\n<connect>tcp://%s</connect><type>proxy</type></service>", freeport.At(t, ip), back))
@@ -208,7 +208,7 @@ func TestDoctorTriesBackEnds(t *testing.T) {
 
 // The code in a back end's URI is a secret, and no reason to send anybody to another one.
 func TestDoctorHidesCodes(t *testing.T) {
-	const ip = "127.0.0.48"
+	ip := freeport.Loopback("127.0.0.48")
 	g := start(t, fmt.Sprintf("<service><name>wire</name><accept>ws://%s/</accept>\n<connect>ws://%s/?code=geheim1</connect>\n<connect>ws://%s/?code=geheim2</connect><type>proxy</type></service>",
 		freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)))
 	list := g.backEnds.Check(t.Context())

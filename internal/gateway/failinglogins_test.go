@@ -13,7 +13,7 @@ import (
 // go on to fail there is one.
 func TestLoginServerGone(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.46"
+	ip := freeport.Loopback("127.0.0.46")
 	server, at := freeport.At(t, ip), freeport.At(t, ip)
 	g := start(t, "<security>"+realmOfServer("staff", "Basic", "kz:http", "<url>http://"+server+"</url>")+"</security>"+guarded(at, "staff"))
 	login := func() int {
@@ -34,7 +34,7 @@ func TestLoginServerGone(t *testing.T) {
 
 // Those who need no server to log in do not show that it works.
 func TestLoginServerGoneForSome(t *testing.T) {
-	const ip = "127.0.0.46"
+	ip := freeport.Loopback("127.0.0.46")
 	server, at := freeport.At(t, ip), freeport.At(t, ip)
 	s := newStage(t)
 	realm := strings.Replace(s.realm("Basic", ""), "<success>required</success>", "<success>sufficient</success>", 1)

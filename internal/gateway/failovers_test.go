@@ -16,7 +16,7 @@ import (
 // A client whose back end leaves it is counted, and what it says again.
 func TestMovesAreCounted(t *testing.T) {
 	t.Parallel()
-	at, back := freeport.At(t, "127.0.0.157"), freeport.At(t, "127.0.0.157")
+	at, back := freeport.At(t, freeport.Loopback("127.0.0.157")), freeport.At(t, freeport.Loopback("127.0.0.157"))
 	var came atomic.Int32
 	serve(t, back, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		conn, _, _, err := ws.UpgradeHTTP(r, rw)

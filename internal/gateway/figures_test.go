@@ -74,7 +74,7 @@ func (g *Gateway) wants(t *testing.T, want scraped) {
 
 // A member says of its clients, back ends and itself what is so.
 func TestFigures(t *testing.T) {
-	const ip = "127.0.0.61"
+	ip := freeport.Loopback("127.0.0.61")
 	back, err := net.Listen("tcp", ip+":0")
 	if err != nil {
 		t.Fatal(err)

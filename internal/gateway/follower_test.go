@@ -43,7 +43,7 @@ func TestFollowerIsNotRedirectedToTheMemberItHasReached(t *testing.T) {
 
 func TestKeptFollowerLearnsItsMember(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.151.3"
+	ip := freeport.Loopback("127.0.151.3")
 	port := freeport.New(t)
 	start(t, balanced(ip, port, "echo"))
 	c := mustEcho(t, ip, "ws://"+hostPort("balancer.example.com", port)+"/echo")

@@ -30,7 +30,7 @@ func httpProxy(name, accept, connect, rest string) string {
 
 // TestLoginHoldsHoweverThePathIsWritten: the back end may read all of these as a path below /admin/.
 func TestLoginHoldsHoweverThePathIsWritten(t *testing.T) {
-	const ip = "127.0.0.80"
+	ip := freeport.Loopback("127.0.0.80")
 	s := newStage(t)
 	url, seen := recorder(t, nil)
 	at := freeport.At(t, ip)
@@ -78,7 +78,7 @@ func TestLoginHoldsHoweverThePathIsWritten(t *testing.T) {
 
 // TestBackEndDecidesAboutPages where http.proxy has no constraint, as behind other proxies.
 func TestBackEndDecidesAboutPages(t *testing.T) {
-	const ip = "127.0.0.81"
+	ip := freeport.Loopback("127.0.0.81")
 	url, seen := recorder(t, func(h http.Header, r *http.Request) {
 		if r.Method == "OPTIONS" {
 			h.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
@@ -106,7 +106,7 @@ func TestBackEndDecidesAboutPages(t *testing.T) {
 
 // TestMethodOfForeignPage: the back end has been asked about GET, and must not get a DELETE for it.
 func TestMethodOfForeignPage(t *testing.T) {
-	const ip = "127.0.0.84"
+	ip := freeport.Loopback("127.0.0.84")
 	url, seen := recorder(t, nil)
 	at := freeport.At(t, ip)
 	start(t, httpProxy("site", "http://"+at+"/", url+"/", ""))
@@ -120,7 +120,7 @@ func TestMethodOfForeignPage(t *testing.T) {
 
 // TestConstraintAndBackEnd: with a constraint a page may do what both allow.
 func TestConstraintAndBackEnd(t *testing.T) {
-	const ip = "127.0.0.82"
+	ip := freeport.Loopback("127.0.0.82")
 	url, _ := recorder(t, func(h http.Header, r *http.Request) {
 		h.Set("Vary", "Accept-Encoding")
 		if strings.HasPrefix(r.URL.Path, "/strict") {
@@ -163,7 +163,7 @@ func TestConstraintAndBackEnd(t *testing.T) {
 
 // TestWhatOnlyPassesThrough reaches the back end as it came, and no service that would have to understand it.
 func TestWhatOnlyPassesThrough(t *testing.T) {
-	const ip = "127.0.0.83"
+	ip := freeport.Loopback("127.0.0.83")
 	s := newStage(t)
 	url, seen := recorder(t, nil)
 	at := freeport.At(t, ip)
@@ -187,7 +187,7 @@ func TestWhatOnlyPassesThrough(t *testing.T) {
 
 // TestVaryByOrigin: a cache must not give one page the answer to another, nor that to nobody's page.
 func TestVaryByOrigin(t *testing.T) {
-	const ip = "127.0.0.85"
+	ip := freeport.Loopback("127.0.0.85")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.directory("http://"+at+"/", "", `<cross-site-constraint><allow-origin>https://app.example</allow-origin></cross-site-constraint>`))

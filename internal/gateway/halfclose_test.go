@@ -16,7 +16,7 @@ import (
 // do. The back end sees that, and its answer arrives.
 func TestAnswerAfterTheClientHasSaidAll(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.150"
+	ip := freeport.Loopback("127.0.0.150")
 	at, secure, back := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	l, err := net.Listen("tcp", back)
 	if err != nil {

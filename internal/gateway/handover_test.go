@@ -18,7 +18,7 @@ import (
 // When the process cannot be replaced at the last moment, everything behind conversations goes on
 // as it did.
 func TestHandOverFails(t *testing.T) {
-	const ip = "127.0.0.53"
+	ip := freeport.Loopback("127.0.0.53")
 	datagrams, source, back := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	port := freeport.New(t)
 	echoServer(t, back)
@@ -72,7 +72,7 @@ func inherited(all, closeOnExec []int) bool {
 
 // KAAZING Gateway's page is told to connect again: it reads the configuration only then.
 func TestReloadOldCommandCenter(t *testing.T) {
-	const ip = "127.0.0.54"
+	ip := freeport.Loopback("127.0.0.54")
 	s := newStage(t)
 	if err := os.WriteFile(s.users, []byte(`<jaas-config xmlns="http://xmlns.kaazing.com/jaas-config/centurion">
 <user><name>admin</name><password>welcome</password><role-name>ADMINISTRATOR</role-name></user><role><name>ADMINISTRATOR</name></role></jaas-config>`), 0o600); err != nil {

@@ -21,7 +21,7 @@ func echoAt(name, accept, options string) string {
 
 // A request finds its service by Host and path (config.md §6.3).
 func TestVirtualHosts(t *testing.T) {
-	const ip = "127.0.0.21"
+	ip := freeport.Loopback("127.0.0.21")
 	port := freeport.New(t)
 	addr := hostPort(ip, port)
 	bind := fmt.Sprintf("<tcp.bind>%s</tcp.bind>", addr)
@@ -90,7 +90,7 @@ func TestWildcardAndSpecificBind(t *testing.T) {
 
 // Two services on one socket are told apart by path, and both echo.
 func TestServicesShareASocket(t *testing.T) {
-	const ip = "127.0.0.24"
+	ip := freeport.Loopback("127.0.0.24")
 	port := freeport.New(t)
 	uri := func(path string) string { return fmt.Sprintf("ws://%s:%d%s", ip, port, path) }
 	g := start(t, echoAt("a", uri("/a"), "")+echoAt("b", uri("/a/b"), "<ws.maximum.message.size>16</ws.maximum.message.size>"))
@@ -127,7 +127,7 @@ func TestRawSocketIsNotShared(t *testing.T) {
 // A second gateway on a taken address is refused with a clear error, and
 // nothing of it stays.
 func TestAddressTaken(t *testing.T) {
-	const ip = "127.0.0.25"
+	ip := freeport.Loopback("127.0.0.25")
 	taken, free := freeport.New(t), freeport.New(t)
 	start(t, echoAt("first", fmt.Sprintf("ws://%s:%d/", ip, taken), ""))
 	g, err := New(load(t, echoAt("free", fmt.Sprintf("ws://%s:%d/", ip, free), "")+echoAt("late", fmt.Sprintf("ws://%s:%d/", ip, taken), "")), Options{})

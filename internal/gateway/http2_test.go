@@ -34,7 +34,7 @@ func http2Client(t *testing.T, ip string, backend http.HandlerFunc) (*http.Clien
 // Large content goes both ways at once in many requests of one connection, while one client reads nothing.
 func TestLargeContentOverHTTP2(t *testing.T) {
 	t.Parallel()
-	client, url := http2Client(t, "127.0.0.130", func(rw http.ResponseWriter, r *http.Request) {
+	client, url := http2Client(t, freeport.Loopback("127.0.0.130"), func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/sum" {
 			sum := sha256.New()
 			n, err := io.Copy(sum, r.Body)
@@ -86,7 +86,7 @@ func TestLargeContentOverHTTP2(t *testing.T) {
 // A request that its client takes back ends at the back end, and the connection goes on.
 func TestCanceledOverHTTP2(t *testing.T) {
 	begun, ended := make(chan bool, 1), make(chan error, 1)
-	client, url := http2Client(t, "127.0.0.131", func(rw http.ResponseWriter, r *http.Request) {
+	client, url := http2Client(t, freeport.Loopback("127.0.0.131"), func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/wait" {
 			return
 		}
@@ -113,7 +113,7 @@ func TestCanceledOverHTTP2(t *testing.T) {
 
 // What HTTP/1.1 says besides the page reaches a client over HTTP/2 as well.
 func TestAnswersOverHTTP2(t *testing.T) {
-	client, url := http2Client(t, "127.0.0.132", func(rw http.ResponseWriter, r *http.Request) {
+	client, url := http2Client(t, freeport.Loopback("127.0.0.132"), func(rw http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/empty":
 			rw.WriteHeader(http.StatusNoContent)

@@ -35,7 +35,7 @@ func proxied(t *testing.T, ip string, h http.HandlerFunc) (c net.Conn, at string
 func TestClientLeaves(t *testing.T) {
 	t.Parallel()
 	arrived, left := make(chan struct{}), make(chan struct{})
-	c, at := proxied(t, "127.0.0.53", func(_ http.ResponseWriter, r *http.Request) {
+	c, at := proxied(t, freeport.Loopback("127.0.0.53"), func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/wait" {
 			close(arrived)
 			<-r.Context().Done()
@@ -66,7 +66,7 @@ func TestBrokenContent(t *testing.T) {
 	for content, status := range map[string]string{
 		"zz\r\nabc\r\n": "400", "3\r\nabcd\r\n": "400", "3\nabc\n0\n\n": "400", "0\r\nX: y\n\r\n": "400",
 	} {
-		c, at := proxied(t, "127.0.0.54", func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+		c, at := proxied(t, freeport.Loopback("127.0.0.54"), func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
 		fmt.Fprintf(c, "POST / HTTP/1.1\r\nHost: %s\r\nTransfer-Encoding: chunked\r\n\r\n%sGET /behind HTTP/1.1\r\nHost: %[1]s\r\n\r\n", at, content)
 		all, _ := io.ReadAll(c)
 		if n := strings.Count(string(all), "HTTP/1.1 "); n != 1 || !strings.HasPrefix(string(all), "HTTP/1.1 "+status) {
@@ -77,7 +77,7 @@ func TestBrokenContent(t *testing.T) {
 
 // A client that asks for a 100 gets one before its content is read, unless it has sent that at once.
 func TestExpectations(t *testing.T) {
-	c, at := proxied(t, "127.0.0.69", func(w http.ResponseWriter, r *http.Request) {
+	c, at := proxied(t, freeport.Loopback("127.0.0.69"), func(w http.ResponseWriter, r *http.Request) {
 		content, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %s", r.Header.Get("Expect"), content)
 	})
@@ -104,7 +104,7 @@ func TestExpectations(t *testing.T) {
 
 // An upgrade may name its authority in the target alone.
 func TestUpgradeWithoutHost(t *testing.T) {
-	c, at := proxied(t, "127.0.0.55", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusTeapot) })
+	c, at := proxied(t, freeport.Loopback("127.0.0.55"), func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	fmt.Fprintf(c, "GET http://%s/ HTTP/1.1\r\n%s\r\n\r\n", at, strings.Join(upgrade, "\r\n"))
 	if a, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil || a.StatusCode != http.StatusTeapot {
 		t.Errorf("got %v, %v, want the answer of the back end", a, err)

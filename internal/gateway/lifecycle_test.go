@@ -20,7 +20,7 @@ import (
 // A gateway with everything in it, started, used and stopped, leaves neither
 // goroutine nor listener.
 func TestStopLeavesNothing(t *testing.T) {
-	const ip = "127.0.0.31"
+	ip := freeport.Loopback("127.0.0.31")
 	before := goleak.IgnoreCurrent()
 	port, raw := freeport.New(t), freeport.New(t)
 	at := hostPort(ip, port)
@@ -71,7 +71,7 @@ func TestStopLeavesNothing(t *testing.T) {
 // Drain says 1001 to WebSockets, ends raw streams in order, and tells HTTP
 // clients to go; no new client gets in.
 func TestDrain(t *testing.T) {
-	const ip = "127.0.0.32"
+	ip := freeport.Loopback("127.0.0.32")
 	port, raw := freeport.New(t), freeport.New(t)
 	at := hostPort(ip, port)
 	g := start(t, echoAt("echo", "ws://"+at+"/echo", "")+echoAt("tcp", fmt.Sprintf("tcp://%s:%d", ip, raw), ""))
@@ -123,7 +123,7 @@ func TestDrain(t *testing.T) {
 // accept out of use; when it is back, so are they (maximum.recovery.interval).
 func TestRecovery(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.33"
+	ip := freeport.Loopback("127.0.0.33")
 	port, behind := freeport.New(t), freeport.New(t)
 	at, back := hostPort(ip, port), hostPort(ip, behind)
 	public := fmt.Sprintf("ws://public.example.com:%d/p", port)

@@ -16,7 +16,7 @@ import (
 // The requests of one connection from a proxy are those of several clients. Each has its
 // own share of failed logins, on loops and in net/http, and over HTTP/1.1 as over HTTP/2.
 func TestLimitsOfForwardedClients(t *testing.T) {
-	const ip = "127.0.0.94"
+	ip := freeport.Loopback("127.0.0.94")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	realm := strings.Replace(s.realm("Basic", ""), "</authentication>", "<kz:failures.client>1</kz:failures.client></authentication>", 1)

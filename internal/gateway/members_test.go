@@ -65,7 +65,7 @@ func TestJoinerKnowsWhoWasThere(t *testing.T) {
 
 // What a member withdraws is told to support staff.
 func TestWithdrawnTargetsAreToldOf(t *testing.T) {
-	const ip = "127.0.0.44"
+	ip := freeport.Loopback("127.0.0.44")
 	port := freeport.New(t)
 	var book testkit.Log
 	g := startWith(t, &book, balanced(ip, port, "echo"))

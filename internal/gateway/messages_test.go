@@ -13,8 +13,8 @@ import (
 // Subscribers get the lines of a back end one by one, wherever its writes end.
 func TestBroadcastOfLines(t *testing.T) {
 	t.Parallel()
-	at := freeport.At(t, "127.0.0.158")
-	l, err := net.Listen("tcp", "127.0.0.158:0")
+	at := freeport.At(t, freeport.Loopback("127.0.0.158"))
+	l, err := net.Listen("tcp", freeport.Loopback("127.0.0.158")+":0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func TestConversationsArePaced(t *testing.T) {
 // The answers that http.proxy passes on have the pace of their accept, too.
 func TestPassedPagesArePaced(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.63"
+	ip := freeport.Loopback("127.0.0.63")
 	text := strings.Repeat("0123456789", 60_000)
 	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) }))
 	defer back.Close()

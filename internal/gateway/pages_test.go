@@ -31,7 +31,7 @@ import (
 // A directory with several accepts serves the same files below each path.
 func TestDirectoryPaths(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.61"
+	ip := freeport.Loopback("127.0.0.61")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, strings.Replace(s.directory("http://"+at+"/one", "", ""), "</accept>", "</accept><accept>http://"+at+"/two/deep/</accept>", 1))
@@ -54,7 +54,7 @@ func TestDirectoryPaths(t *testing.T) {
 
 // kz:location.query says what becomes of the query on a directory's redirect.
 func TestLocationQuery(t *testing.T) {
-	const ip = "127.0.0.62"
+	ip := freeport.Loopback("127.0.0.62")
 	s := newStage(t)
 	for options, want := range map[string]string{
 		"": "/sub/?a=b", "<kz:location.query>drop</kz:location.query>": "/sub/",
@@ -71,7 +71,7 @@ func TestLocationQuery(t *testing.T) {
 // tcp.maximum.outbound.rate holds for pages: they cannot come sooner.
 func TestRateOfPages(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.63"
+	ip := freeport.Loopback("127.0.0.63")
 	s := newStage(t)
 	text := strings.Repeat("0123456789", 6000)
 	if err := os.WriteFile(filepath.Join(s.web, "long.txt"), []byte(text), 0o600); err != nil {
@@ -91,7 +91,7 @@ func TestRateOfPages(t *testing.T) {
 // http.proxy trusts an https back end by the truststore and no other.
 func TestSecureBackEnd(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.64"
+	ip := freeport.Loopback("127.0.0.64")
 	cert, der := certificate(t, "127.0.0.1")
 	back := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Write([]byte("secret of " + r.URL.Path))
@@ -169,7 +169,7 @@ func javaStoreOf(magic uint32, trusted []byte) []byte {
 // An idle HTTP connection is closed by its service's http.keepalive.timeout.
 func TestKeepAlive(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.66"
+	ip := freeport.Loopback("127.0.0.66")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	g := start(t, s.directory("http://"+at+"/", "<http.keepalive.timeout>1 h</http.keepalive.timeout>", ""))
@@ -193,7 +193,7 @@ func TestKeepAlive(t *testing.T) {
 
 // Directories may be made later than the gateway is started.
 func TestDirectoryMadeLater(t *testing.T) {
-	const ip = "127.0.0.51"
+	ip := freeport.Loopback("127.0.0.51")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	later := filepath.Join(s.web, "later")
@@ -217,7 +217,7 @@ func TestDirectoryMadeLater(t *testing.T) {
 // HTTP/1.0 connections end with their answer, and stay what they are when a
 // loop takes them back.
 func TestOldHTTP(t *testing.T) {
-	const ip = "127.0.0.52"
+	ip := freeport.Loopback("127.0.0.52")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.directory("http://"+at+"/", "", ""))
@@ -237,7 +237,7 @@ func TestOldHTTP(t *testing.T) {
 // after the other on one connection.
 func TestFilesOfAllSizes(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.64"
+	ip := freeport.Loopback("127.0.0.64")
 	s, id := newStage(t), testkit.NewIdentity(ip)
 	files := make(map[string][]byte)
 	sizes := []int{0, 1, 10_000, 64 << 10, 64<<10 + 1, 300_000, 1 << 20, 1<<20 + 1}
@@ -283,7 +283,7 @@ func TestFilesOfAllSizes(t *testing.T) {
 
 // TestMissingSlash: who asks for /app gets to the page /app/, with his query.
 func TestMissingSlash(t *testing.T) {
-	const ip = "127.0.0.58"
+	ip := freeport.Loopback("127.0.0.58")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.directory("http://"+at+"/my/app/", "", "")+
@@ -311,7 +311,7 @@ func TestMissingSlash(t *testing.T) {
 
 // TestPlainHealthCheck: HAProxy asks without a Host whether a server is up.
 func TestPlainHealthCheck(t *testing.T) {
-	const ip = "127.0.0.59"
+	ip := freeport.Loopback("127.0.0.59")
 	s := newStage(t)
 	sockets, pages, proxy := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	url, seen := recorder(t, nil)

@@ -23,7 +23,7 @@ import (
 // how.
 func TestPipes(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.62"
+	ip := freeport.Loopback("127.0.0.62")
 	broker, port := freeport.At(t, ip), freeport.New(t)
 	public := hostPort(ip, port)
 	end := echoServer(t, broker)
@@ -81,7 +81,7 @@ func TestPipes(t *testing.T) {
 
 // TestTransports: a service is reached where its transport is, whatever its URI says.
 func TestTransports(t *testing.T) {
-	const ip = "127.0.0.63"
+	ip := freeport.Loopback("127.0.0.63")
 	public, moved, raw := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	log := new(testkit.Log)
 	cfg := load(t, `
@@ -148,7 +148,7 @@ func TestTransports(t *testing.T) {
 // TestVirtualHostsPage runs the configurations that docs/reverse-proxy.md shows for services
 // that reach each other by pipes.
 func TestVirtualHostsPage(t *testing.T) {
-	const ip = "127.0.0.66"
+	ip := freeport.Loopback("127.0.0.66")
 	page, err := os.ReadFile("../../docs/reverse-proxy.md")
 	if err != nil {
 		t.Fatal(err)
@@ -183,7 +183,7 @@ func TestVirtualHostsPage(t *testing.T) {
 
 // TestClientBehindPipe: by the PROXY protocol a service knows who stands behind a pipe.
 func TestClientBehindPipe(t *testing.T) {
-	const ip = "127.0.0.67"
+	ip := freeport.Loopback("127.0.0.67")
 	public := freeport.At(t, ip)
 	g := start(t, `
 		<service><name>front</name><accept>ws://`+public+`/</accept><connect>pipe://inside</connect><type>proxy</type>
@@ -204,7 +204,7 @@ func TestClientBehindPipe(t *testing.T) {
 
 // A back end behind a pipe that sends us to another path of its own is found there again.
 func TestRedirectedBehindPipe(t *testing.T) {
-	const ip = "127.0.0.72"
+	ip := freeport.Loopback("127.0.0.72")
 	public := freeport.At(t, ip)
 	const (
 		inside  = "<accept-options><http.transport>pipe://inside</http.transport></accept-options>"

@@ -20,7 +20,7 @@ import (
 // until it does. What net/http is to answer waits for the answers before it.
 func TestPipelinedAnswersWait(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.47"
+	ip := freeport.Loopback("127.0.0.47")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	g := start(t, s.directory("http://"+at+"/pages/", "", "")+echoAt("echo", "ws://"+at+"/echo", ""))
@@ -74,7 +74,7 @@ func TestPipelinedAnswersWait(t *testing.T) {
 // What stands behind a request that goes back from net/http to a loop goes
 // with it, however much it is.
 func TestGiveBackLosesNothing(t *testing.T) {
-	const ip = "127.0.0.48"
+	ip := freeport.Loopback("127.0.0.48")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.directory("http://"+at+"/pages/", "", "")+echoAt("echo", "ws://"+at+"/echo", ""))
@@ -119,7 +119,7 @@ func TestGiveBackLosesNothing(t *testing.T) {
 // A request that is not understood is answered alike, first or later on a
 // connection, by a loop or behind net/http.
 func TestRefusalsAreAlike(t *testing.T) {
-	const ip = "127.0.0.49"
+	ip := freeport.Loopback("127.0.0.49")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.directory("http://"+at+"/", "", ""))

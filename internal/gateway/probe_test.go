@@ -11,7 +11,7 @@ import (
 
 // A back end that can be connected gets no clients while it does not answer its probe by 2xx.
 func TestProbeKeepsClientsFromABackEnd(t *testing.T) {
-	const ip = "127.0.0.162"
+	ip := freeport.Loopback("127.0.0.162")
 	for _, tt := range []struct {
 		kind, scheme string
 		answer       int

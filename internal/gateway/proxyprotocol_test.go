@@ -33,6 +33,7 @@ func headOfBalancer(client, local string) string {
 // dialFrom connects from a local address, so that a test plays several peers.
 func dialFrom(t *testing.T, from, to string) net.Conn {
 	t.Helper()
+	freeport.NeedLoopback(t, from)
 	d := net.Dialer{Timeout: patience, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(from), 0))}
 	c, err := d.Dial("tcp", to)
 	if err != nil {
@@ -60,7 +61,7 @@ type hall struct {
 }
 
 func newHall(t *testing.T) *hall {
-	const ip = "127.0.0.91"
+	ip := freeport.Loopback("127.0.0.91")
 	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, r.Header.Get("X-Forwarded-For"))
 	}))
@@ -137,6 +138,7 @@ func TestClientsOfLoadBalancers(t *testing.T) {
 
 // HTTP/2 behind a load balancer: pages and emulated WebSockets have the same client.
 func TestHTTP2BehindLoadBalancer(t *testing.T) {
+	freeport.NeedLoopback(t, balancerIP) // dialFrom cannot skip the test from the transport's goroutine
 	h := newHall(t)
 	b := &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: trusting(h.id), DialContext: func(context.Context, string, string) (net.Conn, error) {
 		c := dialFrom(t, balancerIP, h.sealed)
@@ -166,7 +168,7 @@ func TestHTTP2BehindLoadBalancer(t *testing.T) {
 
 // A head from elsewhere is no head, and a broken one ends the connection.
 func TestProxyHeadFromStranger(t *testing.T) {
-	const ip = "127.0.0.92"
+	ip := freeport.Loopback("127.0.0.92")
 	at := freeport.At(t, ip)
 	var book testkit.Log
 	startWith(t, &book, echoAt("echo", "ws://"+at+"/echo", behindBalancer))
@@ -185,7 +187,7 @@ func TestProxyHeadFromStranger(t *testing.T) {
 
 // A raw accept behind a load balancer gets the bytes behind the head.
 func TestRawBehindLoadBalancer(t *testing.T) {
-	const ip = "127.0.0.93"
+	ip := freeport.Loopback("127.0.0.93")
 	at := freeport.At(t, ip)
 	start(t, echoAt("raw", "tcp://"+at, behindBalancer))
 	for _, head := range []string{"PROXY TCP4 198.51.100.7 10.0.0.1 4444 80\r\n", headOfBalancer("198.51.100.7:4444", "10.0.0.1:80"), headOfBalancer("", "")} {
@@ -231,7 +233,7 @@ func toldServer(t *testing.T, ip string, config *tls.Config) (port int, heads <-
 // A back end learns who connects, before TLS, from a proxy that is told to say so.
 func TestProxyNamesClient(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.124"
+	ip := freeport.Loopback("127.0.0.124")
 	own, friend := testkit.NewIdentity(ip, "localhost"), testkit.NewIdentity("friend")
 	for scheme, config := range map[string]*tls.Config{"tcp": nil, "ssl": {Certificates: []tls.Certificate{own.Cert}}} {
 		port, heads := toldServer(t, "127.0.0.1", config)

@@ -40,7 +40,7 @@ func datagram(t *testing.T, c net.Conn, text string) string {
 
 // echo on udp answers each client with its own datagrams, one for one.
 func TestUDPEcho(t *testing.T) {
-	const ip = "127.0.0.51"
+	ip := freeport.Loopback("127.0.0.51")
 	at := freeport.At(t, ip)
 	g := start(t, echoAt("echo", "udp://"+at, "<ws.inactivity.timeout>300 ms</ws.inactivity.timeout>"))
 	a, b := udpDial(t, at), udpDial(t, at)
@@ -63,7 +63,7 @@ func TestUDPEcho(t *testing.T) {
 
 // A proxy gives each udp client a back-end connection of its own.
 func TestUDPProxy(t *testing.T) {
-	const ip = "127.0.0.52"
+	ip := freeport.Loopback("127.0.0.52")
 	at, back := freeport.At(t, ip), freeport.At(t, ip)
 	echoServer(t, back)
 	g := start(t, "<service><name>proxy</name><accept>udp://"+at+"</accept><connect>tcp://"+back+"</connect><type>proxy</type></service>")
@@ -83,7 +83,7 @@ func TestUDPProxy(t *testing.T) {
 
 // echo and proxy on tcp, and a TLS accept whose TLS ends in front of us.
 func TestTCP(t *testing.T) {
-	const ip = "127.0.0.53"
+	ip := freeport.Loopback("127.0.0.53")
 	plain, offloaded, proxied := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	g := start(t, echoAt("plain", "tcp://"+plain, "")+
 		echoAt("offloaded", "ssl://"+offloaded, "<ssl.encryption>disabled</ssl.encryption>")+
@@ -107,7 +107,7 @@ func TestTCP(t *testing.T) {
 
 // A back end is found by any of its connects, in order.
 func TestSeveralConnects(t *testing.T) {
-	const ip = "127.0.0.54"
+	ip := freeport.Loopback("127.0.0.54")
 	at, back, dead := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	echoServer(t, back)
 	start(t, "<service><name>proxy</name><accept>ws://"+at+"/p</accept><connect>tcp://"+dead+"</connect><connect>tcp://"+back+"</connect><type>proxy</type></service>"+
@@ -154,7 +154,7 @@ func feed(t *testing.T, ip string) int {
 
 // Datagrams are a broadcast's back end as well as a stream is.
 func TestBroadcastHearsDatagrams(t *testing.T) {
-	const ip = "127.0.0.55"
+	ip := freeport.Loopback("127.0.0.55")
 	at, source := freeport.At(t, ip), freeport.At(t, ip)
 	start(t, "<service><name>feed</name><accept>ws://"+at+"/feed</accept><connect>udp://"+source+"</connect><type>broadcast</type></service>")
 	c, err := dialAs(t, ip, "ws://"+at+"/feed")
@@ -181,7 +181,7 @@ func TestBroadcastHearsDatagrams(t *testing.T) {
 // A proxy agrees to the first subprotocol the client offers, one for AMQP to its
 // own before that; kz:ws.protocols says which ones count, for any service.
 func TestSubprotocols(t *testing.T) {
-	const ip = "127.0.0.56"
+	ip := freeport.Loopback("127.0.0.56")
 	at, back := freeport.At(t, ip), freeport.At(t, ip)
 	echoServer(t, back)
 	const only = "<kz:ws.protocols>v11.stomp,mqtt</kz:ws.protocols>"
@@ -218,7 +218,7 @@ func TestSubprotocols(t *testing.T) {
 
 // repeat sends whole messages again, also those that came in fragments.
 func TestEchoRepeats(t *testing.T) {
-	const ip = "127.0.0.57"
+	ip := freeport.Loopback("127.0.0.57")
 	at := freeport.At(t, ip)
 	start(t, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type><properties><repeat>3</repeat></properties></service>")
 	c, err := dialAs(t, ip, "ws://"+at+"/echo")
@@ -268,7 +268,7 @@ func rawEcho(t *testing.T, addr, target, frames string, n int) string {
 
 // Prepared connections are there before the first client, as many as asked.
 func TestPreparedConnections(t *testing.T) {
-	const ip = "127.0.0.58"
+	ip := freeport.Loopback("127.0.0.58")
 	at := freeport.At(t, ip)
 	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
 	if err != nil {

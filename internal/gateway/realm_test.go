@@ -37,7 +37,8 @@ func guarded(at, name string) string {
 // While a login server says nothing and another is dead, clients of other realms enter
 // on the same loops. The slow one's clients enter once it has answered.
 func TestSlowAndDeadLoginServers(t *testing.T) {
-	const ip, asked = "127.0.0.47", 64 // at the same time
+	ip := freeport.Loopback("127.0.0.47")
+	const asked = 64 // at the same time
 	const clients = 3 * asked
 	var asking, most atomic.Int32
 	release := make(chan struct{})
@@ -95,7 +96,7 @@ func TestSlowAndDeadLoginServers(t *testing.T) {
 // A conversation ends when the token does that opened it.
 func TestTokenEnds(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.48"
+	ip := freeport.Loopback("127.0.0.48")
 	secret, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	key, err := jwk.Import(secret)
 	if err != nil {
@@ -134,7 +135,7 @@ func TestTokenEnds(t *testing.T) {
 
 // Guessing ends with 429 for pages and WebSockets alike; other users are not concerned.
 func TestGuessingIsLimited(t *testing.T) {
-	const ip = "127.0.0.49"
+	ip := freeport.Loopback("127.0.0.49")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.realm("Basic", "<kz:failures.user>2</kz:failures.user>")+guarded(at, "demo")+s.directory("http://"+at+"/", "", protected))
@@ -155,7 +156,7 @@ func TestGuessingIsLimited(t *testing.T) {
 
 // Whoever is in front of us may have looked at the other one (config.md §13.2).
 func TestTwoAuthorizations(t *testing.T) {
-	const ip = "127.0.0.47"
+	ip := freeport.Loopback("127.0.0.47")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	start(t, s.realm("Basic", "")+guarded(at, "demo"))

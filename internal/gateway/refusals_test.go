@@ -16,7 +16,7 @@ import (
 // Whoever is turned away is in the log with the line of the configuration that
 // decided it.
 func TestRefusalsAreLogged(t *testing.T) {
-	const ip = "127.0.0.54"
+	ip := freeport.Loopback("127.0.0.54")
 	s := newStage(t)
 	port := freeport.New(t)
 	at := hostPort(ip, port)
@@ -58,7 +58,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 }
 
 func TestRefusalsAreShort(t *testing.T) {
-	const ip = "127.0.0.57"
+	ip := freeport.Loopback("127.0.0.57")
 	at := freeport.At(t, ip)
 	var book testkit.Log
 	startWith(t, &book, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type></service>")
@@ -73,7 +73,8 @@ func TestRefusalsAreShort(t *testing.T) {
 // A flood of refusals is counted, not logged one by one.
 func TestRefusalsAreCounted(t *testing.T) {
 	t.Parallel()
-	const ip, clients = "127.0.0.55", 100
+	ip := freeport.Loopback("127.0.0.55")
+	const clients = 100
 	at := freeport.At(t, ip)
 	var book testkit.Log
 	startWith(t, &book, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type></service>")
@@ -108,7 +109,7 @@ func TestRefusalsAreCounted(t *testing.T) {
 // A page has moved to another address. Operators learn from which, and at once of all places that keep it out:
 // the balancer, and the service behind it.
 func TestPageHasMoved(t *testing.T) {
-	const ip = "127.0.0.47"
+	ip := freeport.Loopback("127.0.0.47")
 	front, back := freeport.At(t, ip), freeport.At(t, ip)
 	allowed := "<cross-site-constraint><allow-origin>http://app.example.com</allow-origin></cross-site-constraint>"
 	g := start(t, fmt.Sprintf(`

@@ -53,7 +53,7 @@ func rawBackEnd(t *testing.T, serve func(c *net.TCPConn, in *bufio.Reader, r *ht
 // two right responses or one and a closed connection.
 func TestRequestBodyIsNeverARequest(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.170"
+	ip := freeport.Loopback("127.0.0.170")
 	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/smuggled":
@@ -165,7 +165,7 @@ func TestRequestBodyIsNeverARequest(t *testing.T) {
 // A proxy in front must learn that it cannot reuse the connection.
 func TestResponseBeforeTheBodySaysClose(t *testing.T) {
 	t.Parallel()
-	s, at := newStage(t), freeport.At(t, "127.0.0.170")
+	s, at := newStage(t), freeport.At(t, freeport.Loopback("127.0.0.170"))
 	start(t, s.realm("Basic", "")+s.directory("http://"+at+"/", "", protected))
 	if r := ask(t, at, "POST", "/", at, "Content-Length: 10"); r.StatusCode != 401 || !r.Close {
 		t.Errorf("with a body: %s, close %v", r.Status, r.Close)
@@ -203,7 +203,7 @@ func TestFullDuplex(t *testing.T) {
 				io.WriteString(conn, c.after)
 				received <- n
 			})
-			at := freeport.At(t, "127.0.0.171")
+			at := freeport.At(t, freeport.Loopback("127.0.0.171"))
 			start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
 			conn, in := dialRaw(t, at)
 			fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\nx", at, size)
@@ -239,7 +239,7 @@ func TestHalfCloseBehindARequest(t *testing.T) {
 		w.Write(text)
 	}))
 	t.Cleanup(back.Close)
-	at := freeport.At(t, "127.0.0.171")
+	at := freeport.At(t, freeport.Loopback("127.0.0.171"))
 	start(t, "<security>"+realmOfServer("slow", "Basic", "kz:http", "<url>"+back.URL+"</url>")+"</security>"+
 		httpProxyAt("open", "http://"+at+"/open/", back.URL+"/", "")+
 		httpProxyAt("guarded", "http://"+at+"/guarded/", back.URL+"/", "<realm-name>slow</realm-name><authorization-constraint><require-valid-user/></authorization-constraint>"))
@@ -268,7 +268,7 @@ func TestHalfCloseBehindAnUpgrade(t *testing.T) {
 		io.WriteString(c, "last")
 		heard <- string(text)
 	})
-	at := freeport.At(t, "127.0.0.171")
+	at := freeport.At(t, freeport.Loopback("127.0.0.171"))
 	g := start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
 	for side, want := range map[string]string{"server": "first ", "client": "first last"} {
 		conn, in := dialRaw(t, at)
@@ -298,7 +298,7 @@ func TestEarlyResponseOfAClosingBackEnd(t *testing.T) {
 		in.Peek(1)
 		io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
 	})
-	at := freeport.At(t, "127.0.0.171")
+	at := freeport.At(t, freeport.Loopback("127.0.0.171"))
 	start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
 	for i := range 20 {
 		conn, in := dialRaw(t, at)

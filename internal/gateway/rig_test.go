@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ import (
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -51,8 +53,15 @@ func load(t testing.TB, body string) *conf.Config {
 	return cfg
 }
 
+// loopbackHosts finds the loopback addresses with a port in a configuration.
+var loopbackHosts = regexp.MustCompile(`(127\.[\d.]+):`)
+
+// writeConfig skips the test if the configuration needs a loopback address that this machine lacks.
 func writeConfig(t testing.TB, body string) string {
 	t.Helper()
+	for _, m := range loopbackHosts.FindAllStringSubmatch(body, -1) {
+		freeport.NeedLoopback(t, m[1])
+	}
 	file := filepath.Join(t.TempDir(), "member.xml")
 	if err := os.WriteFile(file, []byte(document(body)), 0o600); err != nil {
 		t.Fatal(err)

@@ -81,7 +81,7 @@ const secureSample = `<?xml version="1.0" encoding="UTF-8"?>
 // Each of them serves a client.
 func TestSecureSample(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.68"
+	ip := freeport.Loopback("127.0.0.68")
 	var ports [5]int
 	text := strings.ReplaceAll(secureSample, "IP", ip)
 	for i := range ports {

@@ -45,7 +45,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 		}
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok")
 	})
-	at := freeport.At(t, "127.0.0.173")
+	at := freeport.At(t, freeport.Loopback("127.0.0.173"))
 	g, log := started(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
 	idle, idleIn := dialRaw(t, at)
 	type request struct {
@@ -97,7 +97,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 // The last bytes of a response are still in the gateway when its request has ended. A shutdown waits for them.
 func TestShutdownWaitsForSlowReaders(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.173"
+	ip := freeport.Loopback("127.0.0.173")
 	content := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
 	s, id := newStage(t), testkit.NewIdentity(ip)
 	os.WriteFile(filepath.Join(s.web, "large"), content, 0o600)
@@ -141,7 +141,7 @@ func TestShutdownAbortsRequestsAtTheDeadline(t *testing.T) {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\n\r\nendless")
 		io.Copy(io.Discard, in)
 	})
-	at := freeport.At(t, "127.0.0.173")
+	at := freeport.At(t, freeport.Loopback("127.0.0.173"))
 	g, log := started(t, "<kz:gateway><kz:drain.timeout>700ms</kz:drain.timeout></kz:gateway>"+httpProxyAt("proxy", "http://"+at+"/", back, ""))
 	r, began := get(t, at, "/", at), time.Now()
 	stopped := shutDown(t, g)
@@ -158,7 +158,7 @@ func TestShutdownAbortsRequestsAtTheDeadline(t *testing.T) {
 // new WebSockets, and lets requests finish.
 func TestDrainThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.174"
+	ip := freeport.Loopback("127.0.0.174")
 	message := bytes.Repeat([]byte{0x88}, 1000)
 	frame := wsproto.AppendFrame(nil, wsproto.OpBinary, message)
 	goOn, codes := make(chan struct{}), make(chan wsproto.Code, 1)
@@ -233,7 +233,7 @@ func TestCancelledReloadCutsNothing(t *testing.T) {
 		<-finish
 		io.WriteString(c, "cd")
 	})
-	at := freeport.At(t, "127.0.0.173")
+	at := freeport.At(t, freeport.Loopback("127.0.0.173"))
 	g := start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
 	download := get(t, at, "/", at)
 	ctx, cancel := context.WithCancel(t.Context())

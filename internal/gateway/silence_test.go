@@ -15,7 +15,7 @@ import (
 // unless the gateway has a time of its own for it.
 func TestSilentConnection(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.50"
+	ip := freeport.Loopback("127.0.0.50")
 	at := freeport.At(t, ip)
 	g := start(t, echoAt("short", "ws://"+at+"/short", "<http.keepalive.timeout>1h</http.keepalive.timeout>"))
 	c, err := net.Dial("tcp", at)
@@ -34,7 +34,7 @@ func TestSilentConnection(t *testing.T) {
 // of its connection or a later one, which comes to an HTTP service.
 func TestSlowHead(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.53"
+	ip := freeport.Loopback("127.0.0.53")
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	g := start(t, s.directory("http://"+at+"/", "<http.keepalive.timeout>600s</http.keepalive.timeout>", "")+

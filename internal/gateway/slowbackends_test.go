@@ -45,7 +45,7 @@ func TestSlowBackEnd(t *testing.T) {
 	if testing.Short() {
 		t.Skip("clients wait until they would call it slow")
 	}
-	const ip = "127.0.0.41"
+	ip := freeport.Loopback("127.0.0.41")
 	for _, tt := range []struct {
 		name       string
 		throughout bool
@@ -99,7 +99,7 @@ func TestSlowBackEnd(t *testing.T) {
 
 // A back end may answer, and say that it cannot do its work: as a web server does whose application is gone.
 func TestFaultyBackEnd(t *testing.T) {
-	const ip = "127.0.0.45"
+	ip := freeport.Loopback("127.0.0.45")
 	s := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusBadGateway) }))
 	defer s.Close()
 	at := freeport.At(t, ip)
@@ -116,7 +116,7 @@ func TestFaultyBackEnd(t *testing.T) {
 // A name that leads nowhere is told of before any client has come, and no more once it leads somewhere.
 func TestBackEndWithoutAddress(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.42"
+	ip := freeport.Loopback("127.0.0.42")
 	g := start(t, fmt.Sprintf("<service><name>shop</name><accept>ws://%s/</accept>\n<connect>ws://nowhere.invalid:8001/</connect><type>proxy</type></service>", freeport.At(t, ip)))
 	g.wantTrouble(t, "back_end_down", "ws://nowhere.invalid:8001/", "its host name has no address", "add the name to DNS", "member.xml:2")
 	g.dial.Names.Resume([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr(ip)}}})

@@ -38,6 +38,7 @@ func (p *peerLog) of(what string) []string {
 func TestEveryBackendConnectionComesFromTheSourceAddress(t *testing.T) {
 	t.Parallel()
 	const ip, source = "127.0.0.1", "127.0.9.9"
+	freeport.NeedLoopback(t, source)
 	seen := &peerLog{peers: make(map[string][]string)}
 	web, raw, udp, public := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	serve(t, web, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -15,7 +15,7 @@ import (
 // A start that fails names the rule, as the check of a configuration does.
 func TestStartFaultsNameTheirRule(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.38"
+	ip := freeport.Loopback("127.0.0.38")
 	port := freeport.New(t)
 	l, err := net.Listen("tcp", hostPort(ip, port))
 	if err != nil {

@@ -15,7 +15,7 @@ func dials(t *testing.T, ip, uri string) bool {
 }
 
 func TestDrainTakenBack(t *testing.T) {
-	const ip = "127.0.0.37"
+	ip := freeport.Loopback("127.0.0.37")
 	uri := "ws://" + freeport.At(t, ip) + "/echo"
 	g, _ := started(t, "<kz:gateway><kz:drain.linger>10ms</kz:drain.linger></kz:gateway>"+echoAt("echo", uri, ""))
 	defer stopGateway(t, g)
@@ -41,7 +41,7 @@ func TestDrainTakenBack(t *testing.T) {
 }
 
 func TestDrainWithDeadline(t *testing.T) {
-	const ip = "127.0.0.38"
+	ip := freeport.Loopback("127.0.0.38")
 	uri := "ws://" + freeport.At(t, ip) + "/echo"
 	g, _ := started(t, "<kz:gateway><kz:drain.linger>10ms</kz:drain.linger></kz:gateway>"+echoAt("echo", uri, ""))
 	defer stopGateway(t, g)
@@ -55,7 +55,7 @@ func TestDrainWithDeadline(t *testing.T) {
 }
 
 func TestStopService(t *testing.T) {
-	const ip = "127.0.0.39"
+	ip := freeport.Loopback("127.0.0.39")
 	one, two := "ws://"+freeport.At(t, ip)+"/one", "ws://"+freeport.At(t, ip)+"/two"
 	g, _ := started(t, echoAt("one", one, "")+echoAt("two", two, ""))
 	defer stopGateway(t, g)

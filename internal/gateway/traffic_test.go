@@ -35,7 +35,7 @@ func sessionsOf(t *testing.T, g *Gateway) (list []api.Session) {
 // Whatever a client does shows in the metrics that are for it, and in no other's.
 func TestTrafficIsMeasured(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.131"
+	ip := freeport.Loopback("127.0.0.131")
 	s := newStage(t)
 	at, raw, back := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	_, port, _ := net.SplitHostPort(at)
@@ -156,7 +156,8 @@ func TestTrafficIsMeasured(t *testing.T) {
 // An operator sees who is there, and can close each.
 func TestSessionsAreListedAndClosed(t *testing.T) {
 	t.Parallel()
-	const ip, many = "127.0.0.132", 16*64 + 10
+	ip := freeport.Loopback("127.0.0.132")
+	const many = 16*64 + 10
 	s := newStage(t)
 	at := freeport.At(t, ip)
 	g := start(t, s.realm("Basic", "")+echoAt("echo", "ws://"+at+"/echo", "")+
@@ -223,7 +224,7 @@ func silentServer(t *testing.T) string {
 
 // The access log has what was served, and no secrets.
 func TestAccessLog(t *testing.T) {
-	const ip = "127.0.0.133"
+	ip := freeport.Loopback("127.0.0.133")
 	s := newStage(t)
 	at, pages := freeport.At(t, ip), freeport.At(t, ip)
 	var book testkit.Log

@@ -120,7 +120,7 @@ func TestClientsStayWhereTheyArrive(t *testing.T) {
 // end is on its own host, where it may know him.
 func TestCookiesThatAreWorthATunnel(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.64.9"
+	ip := freeport.Loopback("127.0.64.9")
 	back := freeport.At(t, ip)
 	echoServer(t, back)
 	for n, edit := range []func(string) string{

@@ -34,7 +34,7 @@ func udpEcho(t *testing.T, addr string) (end func()) {
 // TestUDPBackEnd: each client has a socket of its own to the back end, and each of its messages is
 // a datagram.
 func TestUDPBackEnd(t *testing.T) {
-	const ip = "127.0.0.64"
+	ip := freeport.Loopback("127.0.0.64")
 	back := freeport.At(t, ip)
 	public, raw, datagrams := freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)
 	end := udpEcho(t, back)

@@ -63,7 +63,7 @@ func answering(t *testing.T, at string) (who string) {
 
 // A web server that is taken out gets no requests, also after a reload, until it is taken back.
 func TestWebServerTakenOut(t *testing.T) {
-	const ip = "127.0.0.37"
+	ip := freeport.Loopback("127.0.0.37")
 	one, two := newShopServer(t, "1"), newShopServer(t, "2")
 	g, at := behind(t, ip, one, two, "")
 	if got := answering(t, at); got != "1212" {
@@ -93,7 +93,7 @@ func TestWebServerSaysThatItIsIll(t *testing.T) {
 	t.Parallel()
 	one, two := newShopServer(t, "1"), newShopServer(t, "2")
 	one.ill.Store(true)
-	g, at := behind(t, "127.0.0.38", one, two, "<kz:connect.probe>/health</kz:connect.probe>")
+	g, at := behind(t, freeport.Loopback("127.0.0.38"), one, two, "<kz:connect.probe>/health</kz:connect.probe>")
 	eventually(t, "the ill one gets nothing", func() bool { return answering(t, at) == "2222" })
 	eventually(t, "the operator reads why", func() bool {
 		b := g.backEndsOf()[0]
@@ -115,7 +115,7 @@ func TestOneOfSeveralWebServersIsFaulty(t *testing.T) {
 	t.Parallel()
 	one, two := newShopServer(t, "1"), newShopServer(t, "2")
 	two.broken.Store(true)
-	g, at := behind(t, "127.0.0.39", one, two, "")
+	g, at := behind(t, freeport.Loopback("127.0.0.39"), one, two, "")
 	g.doctor().Troubles(time.Now())
 	for range 8 {
 		get(t, at, "/", at).Body.Close()
@@ -127,7 +127,7 @@ func TestOneOfSeveralWebServersIsFaulty(t *testing.T) {
 func TestWebServersTakeOneRequestAtATime(t *testing.T) {
 	t.Parallel()
 	one, two := newShopServer(t, "1"), newShopServer(t, "2")
-	_, at := behind(t, "127.0.0.40", one, two, "<kz:connect.maximum>1</kz:connect.maximum>")
+	_, at := behind(t, freeport.Loopback("127.0.0.40"), one, two, "<kz:connect.maximum>1</kz:connect.maximum>")
 	var users sync.WaitGroup
 	for range 40 {
 		users.Go(func() {
@@ -153,7 +153,7 @@ func TestWebServersTakeOneRequestAtATime(t *testing.T) {
 // A WebSocket of a proxy in front of the same servers comes to the one that has its user's session.
 func TestWebSocketFollowsTheSession(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.47"
+	ip := freeport.Loopback("127.0.0.47")
 	var connects string
 	reached := make(chan string, 1)
 	for _, name := range []string{"1", "2", "3"} {

@@ -81,7 +81,7 @@ func servedAgain(t *testing.T, at string) {
 // it is back; what was connected goes on. So it does the second time.
 func TestWithdrawnTCP(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.59"
+	ip := freeport.Loopback("127.0.0.59")
 	at := freeport.At(t, ip)
 	back := &backServer{t: t, addr: freeport.At(t, ip)}
 	back.start()
@@ -122,7 +122,7 @@ func TestWithdrawnTCP(t *testing.T) {
 // when it is free.
 func TestWithdrawnTaken(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.60"
+	ip := freeport.Loopback("127.0.0.60")
 	at := freeport.At(t, ip)
 	back := &backServer{t: t, addr: freeport.At(t, ip)}
 	g := start(t, recovering("tcp://"+at, back.addr))
@@ -144,7 +144,7 @@ func TestWithdrawnTaken(t *testing.T) {
 
 // A withdrawn service does not come back to a gateway that stops.
 func TestWithdrawnStop(t *testing.T) {
-	const ip = "127.0.0.61"
+	ip := freeport.Loopback("127.0.0.61")
 	at := freeport.At(t, ip)
 	g := start(t, recovering("tcp://"+at, freeport.At(t, ip)))
 	s := g.services.list[0]
@@ -160,7 +160,7 @@ func TestWithdrawnStop(t *testing.T) {
 // last conversation has ended, and opened again.
 func TestWithdrawnUDP(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.62"
+	ip := freeport.Loopback("127.0.0.62")
 	at := freeport.At(t, ip)
 	back := &backServer{t: t, addr: freeport.At(t, ip)}
 	back.start()

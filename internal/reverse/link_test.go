@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -298,6 +299,7 @@ func TestDedicatedTunnelsServeABurst(t *testing.T) {
 // A name with two addresses, of which one has nothing, is no reason for a warning until the other fails too.
 func TestOneAddressIsEnough(t *testing.T) {
 	t.Parallel()
+	freeport.NeedLoopback(t, "127.0.0.2") // macOS does not refuse a connection to an address that it lacks
 	o := newTestOuter(t, "outer", 1)
 	nothing := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.2"), o.addr.Port())
 	in := newTestInner(t, "inner", o.addr, func(opts *InnerOptions) {

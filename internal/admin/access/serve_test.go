@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // Clients that open connections and say nothing keep nobody else out.
@@ -40,6 +42,7 @@ func TestSilentClients(t *testing.T) {
 		}()
 	}
 	<-refused // as soon as there are too many
+	freeport.NeedLoopback(t, "127.0.0.2")
 	other := &http.Client{Transport: &http.Transport{DialContext: from("127.0.0.2").DialContext, DisableKeepAlives: true}}
 	res, err := other.Get("http://" + l.Addr().String() + "/commandcenter/")
 	if err != nil || res.StatusCode != http.StatusOK {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // heard collects what a back end says.
@@ -22,7 +23,7 @@ func (h *heard) Closed(error)  {}
 
 // A back end whose client has not caught up is not read from after a reload either.
 func TestUDPBackEndHeldUp(t *testing.T) {
-	const ip = "127.0.0.70"
+	ip := freeport.Loopback("127.0.0.70")
 	back, err := net.ListenPacket("udp", ip+":0")
 	if err != nil {
 		t.Fatal(err)

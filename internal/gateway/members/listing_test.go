@@ -64,7 +64,7 @@ func banner(ids ...string) string {
 // printed about an event shows the members of that event, not of a later one.
 func TestBannersFollowTheEvents(t *testing.T) {
 	t.Parallel()
-	const ip = "127.0.0.42"
+	ip := freeport.Loopback("127.0.0.42")
 	var book testkit.Log
 	m := alone(t, ip, &book)
 	self := m.Joined.Self()
@@ -117,7 +117,7 @@ func TestBannersFollowTheEvents(t *testing.T) {
 // A member that came, went and came again before the first banner is told of
 // in it only.
 func TestFirstBannerAbsorbsRestarts(t *testing.T) {
-	const ip = "127.0.0.46"
+	ip := freeport.Loopback("127.0.0.46")
 	var book testkit.Log
 	m := alone(t, ip, &book)
 	self := m.Joined.Self()
@@ -147,7 +147,7 @@ func TestOwnOfferIsListed(t *testing.T) {
 		"a target is enabled":     func(a *Advert) { a.off[[2]string{uri, target}] = true; a.Enable(uri, target, true) },
 	} {
 		var book testkit.Log
-		m := alone(t, "127.0.0.44", &book)
+		m := alone(t, freeport.Loopback("127.0.0.44"), &book)
 		at := len(book.String())
 		m.Own.Offer = func(state balance.State, _ map[[2]string]bool) *balance.Advert {
 			return &balance.Advert{State: state, Name: m.ID, Entries: []balance.Entry{{Balance: uri, Service: "late", Targets: []string{target}}}}

@@ -31,9 +31,10 @@ func New(t testing.TB) int {
 	return 0
 }
 
-// At returns ip with a port of [New].
+// At returns ip with a port of [New]. It skips the test as [NeedLoopback] does.
 func At(t testing.TB, ip string) string {
 	t.Helper()
+	NeedLoopback(t, ip)
 	return net.JoinHostPort(ip, strconv.Itoa(New(t)))
 }
 

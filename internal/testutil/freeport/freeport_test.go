@@ -11,7 +11,7 @@ func TestTakenPortsAreNotFree(t *testing.T) {
 	if !free(port) {
 		t.Fatal("a free port is taken")
 	}
-	l, err := net.Listen("tcp", "127.0.0.2:"+strconv.Itoa(port))
+	l, err := net.Listen("tcp", Loopback("127.0.0.2")+":"+strconv.Itoa(port))
 	if err != nil {
 		t.Fatal(err)
 	}
