@@ -44,7 +44,7 @@ func TestFilm(t *testing.T) {
 	}
 	c.press(strings.TrimPrefix(name, "member-"), "kill -9 "+name)
 	c.film(5 * time.Second)
-	c.press("r", "start it again")
+	c.press("r", "restart it")
 	c.film(4 * time.Second)
 	c.develop(encoder, *film)
 }
