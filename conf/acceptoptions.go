@@ -100,7 +100,7 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 	o.Without = withoutCarriers(carriers)
 	o.KeepaliveTimeout = l.keepalive(n, s, o.KeepaliveTimeout, o.InactivityTimeout)
 	if o.ProxyProtocol && !s.has("kz:trusted.proxies") {
-		l.errorf(s.pos("kz:proxy.protocol"), "KZ-16", "%s: <kz:proxy.protocol> is enabled, but nobody may use it; name the networks of the load balancers in <kz:trusted.proxies>", l.service(n))
+		l.errorf(s.pos("kz:proxy.protocol"), "KZ-16", "%s: <kz:proxy.protocol> is enabled, but no proxy is trusted; list the networks of the load balancers in <kz:trusted.proxies>", l.service(n))
 	}
 	if r := s.nodes["http.realm"]; r != nil && n.one("realm-name") != nil {
 		l.errorf(r.pos, "O-5", "%s: <http.realm> %q and <realm-name> %q exclude each other; keep realm-name", l.service(n), shown(r.text), shown(n.one("realm-name").text))

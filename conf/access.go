@@ -82,7 +82,7 @@ func (l *loader) roles(n *node) (roles []string, constrained bool) {
 		if a := n.one("accept"); a != nil {
 			at = a.pos
 		}
-		l.errorf(at, "S-7", "%s: role * (or require-valid-user) stands beside the roles %s; remove the wildcard", l.service(n), list(roles))
+		l.errorf(at, "S-7", "%s: role * (or require-valid-user) is combined with the roles %s; remove the wildcard", l.service(n), list(roles))
 	}
 	return roles, constrained
 }

@@ -55,7 +55,7 @@ func (l *loader) checkDomain(n *node, s *Service, p settings, domain string) {
 	}
 	for _, a := range s.Accepts {
 		if a.URI.Host != domain && !strings.HasSuffix(a.URI.Host, "."+domain) {
-			l.errorf(at, "KZ-16", "%s: browsers refuse a cookie of domain %s from %s; use a domain that ends the host of %s", l.service(n), domain, a.URI.Host, a.URI)
+			l.errorf(at, "KZ-16", "%s: browsers refuse a cookie for domain %s from %s; use a parent domain of the host of %s", l.service(n), domain, a.URI.Host, a.URI)
 		}
 	}
 }

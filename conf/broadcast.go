@@ -40,7 +40,7 @@ func (l *loader) checkBroadcast(n *node, s *Service, p settings) {
 	if c := p.nodes["accept"]; c != nil {
 		switch u, ok := l.serviceURI(n, c, l.typeOf(n)); {
 		case ok && u.Scheme != "udp":
-			l.errorf(c.pos, "KZ-3", "%s: a back end cannot connect to %s; name its own address in <connect>", l.service(n), u)
+			l.errorf(c.pos, "KZ-3", "%s: a backend cannot connect to %s; put the backend's own address in <connect>", l.service(n), u)
 		case ok:
 			s.Connects = append(s.Connects, u)
 		}
@@ -49,7 +49,7 @@ func (l *loader) checkBroadcast(n *node, s *Service, p settings) {
 		l.needConnect(n, s, p.has("accept"))
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return s.Carrier(u).Datagrams }); i >= 0 {
-		l.errorf(n.pos, "KZ-23", "%s: a broadcast listens for the datagrams of %s, and no inner gateway can send them by a tunnel; let a broadcast inside hear them and accept a ws name, and connect to that", l.service(n), s.Connects[i])
+		l.errorf(n.pos, "KZ-23", "%s: a broadcast listens for the datagrams of %s, which cannot come through a tunnel; receive them with a broadcast on the inner gateway that accepts a ws name, and connect to that name", l.service(n), s.Connects[i])
 	}
 	l.checkMessages(n, s, p)
 	l.checkResume(n, s, p)

@@ -33,7 +33,7 @@ func matchPath(path string) (string, error) {
 			b := text[0]
 			switch {
 			case b == '/' || b == '\\' || b == 0:
-				return "", fmt.Errorf("servers do not agree about the escape %q in a path; use one without it", escape)
+				return "", fmt.Errorf("servers interpret the escape %q in a path differently; use a path without it", escape)
 			case b < utf8.RuneSelf && !bare(b):
 				return "", fmt.Errorf("%q stands for a character that cannot be part of this path; use letters, digits and -._~!$&'()*+,;=:@ only", escape)
 			}

@@ -22,7 +22,7 @@ var carrierNames = map[string]Carriers{"native": Native | Extended, "emulated": 
 func carrierFault(items []string, e *Entry) string {
 	for _, c := range items {
 		if carrierNames[c] == 0 {
-			return fmt.Sprintf("%q is no carrier <%s> knows; it takes native, emulated", shown(c), e.Name)
+			return fmt.Sprintf("%q is not a valid carrier for <%s>; use native or emulated", shown(c), e.Name)
 		}
 	}
 	return ""

@@ -33,17 +33,17 @@ func (l *loader) checkAdvert() {
 			continue
 		}
 		if fault := nameFault(s.Name); fault != "" {
-			l.errorf(s.Pos, "KZ-17", "service %q has balance URIs and is told to other members, but its name %s; choose another <name>", shown(s.Name), fault)
+			l.errorf(s.Pos, "KZ-17", "service %q has balance URIs and is advertised to other members, but its name %s; choose another <name>", shown(s.Name), fault)
 		}
 		targets := 0
 		for i, a := range s.Accepts {
 			l.checkAdvertURI(s, "accept", a.URI, a.Pos)
 			if a.URI.Anywhere() && a.TLS {
-				l.warnf(a.Pos, "KZ-17", "service %q: accept %s: balancers send clients to an address of this member, for which its certificate is hardly valid; accept on the member's own host name", shown(s.Name), a.URI)
+				l.warnf(a.Pos, "KZ-17", "service %q: accept %s: balancers redirect clients to this member's IP address, which its certificate is unlikely to cover; accept on the member's own host name", shown(s.Name), a.URI)
 			}
 			targets += len(a.URI.String()) + textFrame
 			if i == maxAdvertTargets {
-				l.errorf(a.Pos, "KZ-17", "service %q has %d accepts behind its balance URIs, other members take at most %d; make two services of it", shown(s.Name), len(s.Accepts), maxAdvertTargets)
+				l.errorf(a.Pos, "KZ-17", "service %q has %d accepts behind its balance URIs, and the limit is %d; split it into two services", shown(s.Name), len(s.Accepts), maxAdvertTargets)
 			}
 		}
 		for _, b := range s.Balances {
@@ -53,10 +53,10 @@ func (l *loader) checkAdvert() {
 			entries++
 			bytes += entryFrame + len(b.String()) + len(s.Name) + len(s.Type) + targets
 			if before == maxAdvertEntries {
-				l.errorf(at, "KZ-17", "service %q: balance %s is one too many: other members take at most %d balance URIs of one member, counted per service; remove some", shown(s.Name), b, maxAdvertEntries)
+				l.errorf(at, "KZ-17", "service %q: balance %s exceeds the limit of %d balance URIs per member, counted per service; remove some", shown(s.Name), b, maxAdvertEntries)
 			}
 			if had <= maxAdvertBytes && bytes > maxAdvertBytes {
-				l.errorf(at, "KZ-17", "service %q: balance %s is too much: what this member tells others of its balanced services, all accepts under every balance, must stay below %d bytes; remove some", shown(s.Name), shown(b.String()), maxAdvertBytes)
+				l.errorf(at, "KZ-17", "service %q: balance %s exceeds the limit: a member's advertised accepts and balance URIs must stay below %d bytes in total; remove some", shown(s.Name), shown(b.String()), maxAdvertBytes)
 			}
 		}
 	}
@@ -65,12 +65,12 @@ func (l *loader) checkAdvert() {
 func (l *loader) checkAdvertURI(s *Service, kind string, u URI, at Pos) {
 	text := u.String()
 	if len(text) > maxAdvertURI {
-		l.errorf(at, "KZ-17", "service %q: %s %s has %d bytes, other members take at most %d; shorten it", shown(s.Name), kind, shown(text), len(text), maxAdvertURI)
+		l.errorf(at, "KZ-17", "service %q: %s %s has %d bytes, and the limit is %d; shorten it", shown(s.Name), kind, shown(text), len(text), maxAdvertURI)
 		return
 	}
 	for _, r := range text {
 		if r <= ' ' || r >= 0x7f {
-			l.errorf(at, "KZ-17", "service %q: %s %s cannot stand in a redirect: %q is not ASCII; use ASCII", shown(s.Name), kind, shown(text), r)
+			l.errorf(at, "KZ-17", "service %q: %s %s is not valid in a redirect: %q is not ASCII; use ASCII", shown(s.Name), kind, shown(text), r)
 			return
 		}
 	}
@@ -80,7 +80,7 @@ func (l *loader) checkAdvertURI(s *Service, kind string, u URI, at Pos) {
 func nameFault(name string) string {
 	switch {
 	case len(name) > maxAdvertName:
-		return fmt.Sprintf("has %d bytes, they take at most %d", len(name), maxAdvertName)
+		return fmt.Sprintf("has %d bytes, and the limit is %d", len(name), maxAdvertName)
 	case strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }):
 		return "holds a line break or another control character"
 	}

@@ -58,9 +58,9 @@ func TestAdvertBounds(t *testing.T) {
 		refused                           string
 	}{
 		{"entries", 32, balance.MaxEntries / 32, 1, 0, ""},
-		{"an entry more", balance.MaxEntries + 1, 1, 1, 0, "at most 1024 balance URIs"},
+		{"an entry more", balance.MaxEntries + 1, 1, 1, 0, "limit of 1024 balance URIs"},
 		{"targets", 1, 1, balance.MaxTargets, 0, ""},
-		{"a target more", 1, 1, balance.MaxTargets + 1, 0, "at most 64"},
+		{"a target more", 1, 1, balance.MaxTargets + 1, 0, "the limit is 64"},
 		{"uri", 1, 1, 1, balance.MaxURIBytes - authority, ""},
 		{"a byte more", 1, 1, 1, balance.MaxURIBytes - authority + 1, "has 2049 bytes"},
 		{"bytes", 2, 1, 60, 2000, ""},

@@ -44,7 +44,7 @@ func (l *loader) checkBalance() {
 			switch {
 			case s.Type != "balancer" || balanced[a.URI] != nil || l.unsure:
 			case l.ns.balancesApart():
-				l.warnf(a.Pos, "H-2", "balancer %q: no service of this file stands behind %s; make sure that one of another member has <balance>%s</balance>", shown(s.Name), a.URI, a.URI)
+				l.warnf(a.Pos, "H-2", "balancer %q: no service in this file is balanced by %s; make sure that a service on another member has <balance>%s</balance>", shown(s.Name), a.URI, a.URI)
 			default:
 				l.errorf(a.Pos, "H-2", "balancer %q: Detected orphaned balancer accept URI: %s, no balance URIs in the configuration file point to this balancer service.  Unable to launch the Gateway.; it leads nowhere, add <balance>%s</balance> to a service, or use namespace %s if one of another member has it", shown(s.Name), a.URI, a.URI, NS201606.URI())
 			}
@@ -98,12 +98,12 @@ func (l *loader) checkPairs(s *Service) {
 			}
 			switch diff := difference(a.URI, b); {
 			case a.URI == b && l.ns.balancesApart():
-				l.warnf(at, "H-5", "service %q: balance %s is also its own accept, and no client is sent back to where it comes from; accept on the member's own host name", shown(s.Name), b)
+				l.warnf(at, "H-5", "service %q: balance %s is also its own accept, and clients are never redirected to the same address; accept on the member's own host name", shown(s.Name), b)
 			case a.URI == b:
 				l.errorf(at, "H-5", "service %q: balance %s is also its own accept and would redirect to itself; clients would be redirected in a circle: accept on the member's own host name", shown(s.Name), b)
 			case a.URI.Scheme != b.Scheme || diff == "" || l.cfg.Gateway.PortMapping:
 			case l.ns.balancesApart():
-				l.warnf(at, "H-3", "service %q: accept %s and balance %s differ in %s; make sure that clients reach the former, and say so by %s", shown(s.Name), a.URI, b, diff, portMapping)
+				l.warnf(at, "H-3", "service %q: accept %s and balance %s differ in %s; make sure that clients can reach the accept, and confirm it with %s", shown(s.Name), a.URI, b, diff, portMapping)
 			default:
 				l.errorf(at, "H-3", "service %q: Accept URI: %s does not match balance URI: %s in all but hostname. Unable to launch Gateway.; they differ in %s, only the host name may differ, unless ports are mapped, as on Kubernetes: then add %s", shown(s.Name), a.URI, b, diff, portMapping)
 			}
@@ -154,7 +154,7 @@ func (l *loader) checkSame(s, before *Service, u URI, at Pos) {
 		return
 	}
 	if what := unlike(before, s); what != "" {
-		l.warnf(at, "H-10", "services %q and %q both balance %s but differ in %s; clients will meet either: make them alike", shown(before.Name), shown(s.Name), u, what)
+		l.warnf(at, "H-10", "services %q and %q both balance %s but differ in %s; clients may get either service: make them equal", shown(before.Name), shown(s.Name), u, what)
 	}
 }
 

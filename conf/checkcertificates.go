@@ -44,7 +44,7 @@ func (l *loader) checkCertificates(s *Service) {
 		case a.URI.Raw() && !used:
 			l.errorf(a.Pos, "KZ-11", "service %q: accept %s: realm %q cannot protect it, a %s client cannot be asked for credentials; use ws, or a service without realm", shown(s.Name), a.URI, shown(s.RealmName), a.URI.Scheme)
 		case a.URI.Raw() || needed:
-			l.errorf(a.Pos, "KZ-11", "service %q: accept %s: nobody can log in, realm %q wants a certificate and this accept asks for none; use a wss, https or ssl URI with <ssl.verify-client>", shown(s.Name), a.URI, shown(s.RealmName))
+			l.errorf(a.Pos, "KZ-11", "service %q: accept %s: nobody can log in, realm %q requires a client certificate and this accept does not request one; use a wss, https or ssl URI with <ssl.verify-client>", shown(s.Name), a.URI, shown(s.RealmName))
 		}
 	}
 	if used && !needed && !slices.ContainsFunc(s.Accepts, s.asks) {
@@ -64,7 +64,7 @@ func (l *loader) checkCertifiedBalancers(s *Service) {
 		}
 		for _, a := range b.Accepts {
 			if slices.Contains(s.Balances, a.URI) && !b.asks(a) {
-				l.warnf(a.Pos, "KZ-10", "balancer %q: accept %s asks for no certificate, by which clients log in at service %q; those that follow no redirect stay without; set <ssl.verify-client>", shown(b.Name), a.URI, shown(s.Name))
+				l.warnf(a.Pos, "KZ-10", "balancer %q: accept %s does not request the client certificate that service %q requires, so clients that do not follow redirects cannot log in; set <ssl.verify-client>", shown(b.Name), a.URI, shown(s.Name))
 			}
 		}
 	}
@@ -82,7 +82,7 @@ func (l *loader) checkRelayedCertificates(s *Service) {
 	})
 	for _, a := range s.Accepts {
 		if relayed && s.asks(a) {
-			l.warnf(a.Pos, "KZ-10", "service %q: accept %s asks for certificates, and members of a cluster without a key have none but their own to show: one of a public authority is refused, and its clients with it; add a <kz:key-file> to <cluster>", shown(s.Name), a.URI)
+			l.warnf(a.Pos, "KZ-10", "service %q: accept %s requests client certificates, and without a cluster key a relaying member can only present its server certificate: one from a public CA is refused, and so are the relayed clients; add a <kz:key-file> to <cluster>", shown(s.Name), a.URI)
 		}
 	}
 }

@@ -10,7 +10,7 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 	a := g.Service.Accepts[0]
 	remedy := "write it with wss or ssl"
 	if g.Place.Secure() {
-		remedy = "let its TLS end at this gateway"
+		remedy = "terminate its TLS at this gateway"
 	}
 	var open []*Reversed
 	var before *node
@@ -28,18 +28,18 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 		before = w.n
 		switch {
 		case named && !a.TLS:
-			l.errorf(w.options.pos("kz:reverse.from"), "KZ-23", "%s: <kz:reverse.from> names certificates, and nobody can show one at the meeting place %s, which has no TLS; %s, or name keys as key:ID", l.service(w.n), g.Place, remedy)
+			l.errorf(w.options.pos("kz:reverse.from"), "KZ-23", "%s: <kz:reverse.from> lists certificates, but none can be presented at the tunnel endpoint %s, which has no TLS; %s, or list keys as key:ID", l.service(w.n), g.Place, remedy)
 		case named && l.cfg.TrustStore == nil:
 			l.errorf(w.options.pos("kz:reverse.from"), "T-8", "%s: <kz:reverse.from> names certificates but there is no <truststore>; add one with your own authority, or anybody could get a certificate", l.service(w.n))
 		case a.TLS || w.verify == "none":
 		case w.verify == "required" && w.options.has("kz:reverse"):
-			l.errorf(w.options.pos(w.verifyBy), "KZ-23", "%s: <%s> requires a certificate, and nobody can show one at the meeting place %s, which has no TLS; %s, or use <kz:reverse.key>", l.service(w.n), w.verifyBy, g.Place, remedy)
+			l.errorf(w.options.pos(w.verifyBy), "KZ-23", "%s: <%s> requires a certificate, but none can be presented at the tunnel endpoint %s, which has no TLS; %s, or use <kz:reverse.key>", l.service(w.n), w.verifyBy, g.Place, remedy)
 		default:
-			l.warnf(w.options.pos(w.verifyBy), "KZ-24", "%s: <%s> has no effect, the meeting place %s has no TLS and asks nobody for a certificate; %s", l.service(w.n), w.verifyBy, g.Place, remedy)
+			l.warnf(w.options.pos(w.verifyBy), "KZ-24", "%s: <%s> has no effect, the tunnel endpoint %s has no TLS and requests no certificates; %s", l.service(w.n), w.verifyBy, g.Place, remedy)
 		}
 	}
 	if len(open) > 0 && !g.local() && (!a.TLS || g.Service.AcceptOptions.TLS.VerifyClient != "required") {
-		l.warnf(open[0].Pos, "KZ-24", "anybody who reaches the meeting place %s may bind %s and get its clients; run 'kzfast keys --make FILE' and name FILE in <kz:reverse.key> on both sides, or require certificates by <ssl.verify-client> at a meeting place over TLS", g.Place, reversedNames(open))
+		l.warnf(open[0].Pos, "KZ-24", "anybody who reaches the tunnel endpoint %s can bind %s and receive its clients; run 'kzfast keys --make FILE' and set FILE as <kz:reverse.key> on both sides, or require certificates with <ssl.verify-client> at a TLS endpoint", g.Place, reversedNames(open))
 	}
 }
 
@@ -56,7 +56,7 @@ func (g *endpointBuilder) local() bool {
 func (l *loader) checkPlaintext(g *endpointBuilder) {
 	i := slices.IndexFunc(g.Names, func(r *Reversed) bool { return r.Keys != nil })
 	if i >= 0 && !g.Place.Secure() && !g.local() {
-		l.warnf(g.Pos, "KZ-24", "the meeting place %s has no TLS: the key proves who connects, but whoever is on the way can read and change the traffic; write it with wss or ssl on both sides", g.Place)
+		l.warnf(g.Pos, "KZ-24", "the tunnel endpoint %s has no TLS: the key authenticates the gateways, but traffic can be read and changed in transit; use wss or ssl on both sides", g.Place)
 	}
 }
 
@@ -65,7 +65,7 @@ func (l *loader) checkBothSides(g *endpointBuilder) {
 	outer := l.endpoints[side{g.Place, true}]
 	for _, r := range g.Names {
 		if outer != nil && outer.names[r.Name] != nil {
-			l.errorf(r.Pos, "KZ-23", "service %q accepts %s by the meeting place %s, and service %q of the same file connects to it there; put them into the files of two gateways, or join them by a pipe that is not reversed", shown(r.Services[0].Name), shown(r.Label()), g.Place, shown(outer.names[r.Name].Services[0].Name))
+			l.errorf(r.Pos, "KZ-23", "service %q accepts %s through the tunnel endpoint %s, and service %q in the same file connects to it there; put them on two gateways, or join them with a pipe that is not reversed", shown(r.Services[0].Name), shown(r.Label()), g.Place, shown(outer.names[r.Name].Services[0].Name))
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (h *host) checkAccept(rep *report, s *Service, a *Accept) {
 		case s.Type == "balancer" && a.Bind.Option == "":
 			rep.warnf(a.Pos, "H-9", "balancer %q: %s resolves to %s, of which %s is not on this host; bind the accept to a local address with %s.bind", shown(s.Name), a.URI.Host, addrPorts(addrs), at.Addr(), nearestBind(a.URI))
 		case h.r.OpensMissing(at.Addr()):
-			rep.warnf(a.Pos, "B-4", "service %q: %s for %s is not an address of this host now; clients come there once it is", shown(s.Name), at, a.URI)
+			rep.warnf(a.Pos, "B-4", "service %q: %s for %s is not an address of this host now; clients can connect there once it is", shown(s.Name), at, a.URI)
 		case at.Addr().Is4() || a.Bind.Option != "":
 			rep.errorf(a.Pos, "B-4", "service %q: cannot open %s for %s: %s is not an address of this host; set %s to one of: %s; if it comes later, allow that by 'sysctl net.%s.ip_nonlocal_bind=1'", shown(s.Name), at, a.URI, at.Addr(), bindOption(s, a), addrList(h.addrs), familyOf(at.Addr()))
 		default:
@@ -187,7 +187,7 @@ func (h *host) checkCluster(rep *report, c *Cluster) {
 	for _, u := range c.Connects {
 		addrs, err := resolve(h.r, u.Host, u.Iface)
 		if err != nil && u.Scheme == "tcp" { // on Kubernetes the first members come before their name
-			rep.warnf(c.Pos, "C-11", "cluster connect %s: %v; no member is found there until it can be; correct the host if that lasts", u, err)
+			rep.warnf(c.Pos, "C-11", "cluster connect %s: %v; no member is discovered there until it resolves; correct the host if this persists", u, err)
 			continue
 		}
 		if err != nil {
@@ -201,7 +201,7 @@ func (h *host) checkCluster(rep *report, c *Cluster) {
 			}
 		}
 		if _, literal := u.Addr(); u.Scheme == "udp" && addrs[0].IsMulticast() && !addrs[0].Is4() && !literal {
-			rep.errorf(c.Pos, "C-12", "cluster connect %s: %s resolves to %s, and members do not meet in IPv6 groups; use a group of 224.0.0.0/4", u, u.Host, addrs[0])
+			rep.errorf(c.Pos, "C-12", "cluster connect %s: %s resolves to %s, and IPv6 multicast is not supported; use a group of 224.0.0.0/4", u, u.Host, addrs[0])
 		}
 		if u.Scheme == "udp" && group > 0 && group < len(addrs) {
 			rep.errorf(c.Pos, "C-12", "cluster connect %s: %s resolves to multicast and unicast addresses (%s); use a name for one kind", u, u.Host, addrList(addrs))

@@ -88,7 +88,7 @@ func TestCheckHost(t *testing.T) {
 		"public name, bound": {echoAt("ws://nowhere.example.com:80/", "<ws.bind>10.0.0.1:80</ws.bind>"), "", ""},
 		"unknown name":       {echoAt("ws://nowhere.example.com:80/", ""), "B-6 error", "bind the accept to a local address with ws.bind"},
 		"not local":          {echoAt("ws://192.0.2.1:80/", ""), "B-4 error", "set ws.bind to one of"},
-		"not local yet":      {echoAt("ws://10.0.0.99:80/", ""), "B-4 warning", "clients come there once it is"},
+		"not local yet":      {echoAt("ws://10.0.0.99:80/", ""), "B-4 warning", "clients can connect there once it is"},
 		"bind not local":     {echoAt("ws://n1.example.com:80/", "<tcp.bind>192.0.2.1:80</tcp.bind>"), "B-4 error", "set tcp.bind"},
 		"one v6 not local":   {echoAt("ws://v6:80/", ""), "B-4 warning", "is skipped"},
 		"bind unknown name":  {echoAt("ws://h:80/", "<ws.bind>nowhere:80</ws.bind>"), "O-2 error", "cannot resolve nowhere"},

@@ -19,7 +19,7 @@ func (l *loader) checkLoops() {
 	for _, s := range l.cfg.Services {
 		for _, u := range s.Connects {
 			if s.Tolerated == "" && !s.reverses(u) && served.reaches(u, s, nil) {
-				l.warnf(s.Pos, "KZ-22", "service %q connects to itself by way of %s: each client takes connections until there are no more; connect to the back end's own address", shown(s.Name), u)
+				l.warnf(s.Pos, "KZ-22", "service %q connects to itself through %s: each client loops until connections run out; connect to the backend's own address", shown(s.Name), u)
 			}
 		}
 	}

@@ -128,7 +128,7 @@ func (m *members) discovery() {
 	case udp != nil:
 		for _, c := range cs {
 			if kind(c) == "udp" && c.Cluster.Connects[0] != udp.Cluster.Connects[0] {
-				m.errorf(at(c), "M-4", "multicast connect %s differs from %s in %s; members on different groups never meet: make them equal", c.Cluster.Connects[0], udp.Cluster.Connects[0], udp.File)
+				m.errorf(at(c), "M-4", "multicast connect %s differs from %s in %s; members in different groups never find each other: make them equal", c.Cluster.Connects[0], udp.Cluster.Connects[0], udp.File)
 			}
 			if kind(c) == "none" {
 				m.errorf(at(c), "M-3", "this member has no connect while others use %s; add it", udp.Cluster.Connects[0])
@@ -152,7 +152,7 @@ func (m *members) named(cs []*Config) {
 	for _, a := range cs {
 		for _, b := range cs {
 			if a != b && a.Cluster.keyless() && a.Cluster.mostExposed(written).reach == fromAll && !linked(a, b) {
-				m.warnf(at(a), "M-4", "this member takes only members that it names, as there is no cluster key; list one of %s (%s), unless a name already does", uris(b.Cluster.Accepts), b.File)
+				m.warnf(at(a), "M-4", "without a cluster key, this member admits only the members that it lists; list one of %s (%s), unless a host name already covers it", uris(b.Cluster.Accepts), b.File)
 			}
 		}
 	}
@@ -170,7 +170,7 @@ func (m *members) connected(cs []*Config) {
 	}
 	for _, c := range cs {
 		if !slices.Contains(seen, c) {
-			m.warnf(at(c), "M-4", "no connect leads from this member to those around %s or back; list one of %s, unless a name already does", cs[0].File, uris(cs[0].Cluster.Accepts))
+			m.warnf(at(c), "M-4", "no connect links this member with the members around %s, in either direction; list one of %s, unless a host name already covers it", cs[0].File, uris(cs[0].Cluster.Accepts))
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (m *members) balancers() {
 			switch {
 			case c == first:
 			case c.Namespace.balancesApart() && (other == nil || other.Type != "balancer"):
-				m.add(Pos{File: c.File}, "M-9", Info, "balancer %q of %s is missing here; clients cannot come by this member", shown(name), first.File)
+				m.add(Pos{File: c.File}, "M-9", Info, "balancer %q of %s is missing here; clients cannot connect through this member", shown(name), first.File)
 			case other == nil || other.Type != "balancer":
 				m.errorf(Pos{File: c.File}, "M-9", "balancer %q of %s is missing here; every member needs it, with the same accepts", shown(name), first.File)
 			default:
@@ -259,7 +259,7 @@ func (m *members) nodes() {
 					continue
 				}
 				if other := first[a.URI]; other != nil && other != c {
-					m.warnf(a.Pos, "M-11", "service %q: accept %s is also that of a member in %s; a redirect cannot tell them apart: use this member's own host name", shown(s.Name), a.URI, other.File)
+					m.warnf(a.Pos, "M-11", "service %q: accept %s is also used by a member in %s; a redirect cannot tell them apart: use this member's own host name", shown(s.Name), a.URI, other.File)
 				}
 				first[a.URI] = c
 			}
@@ -282,10 +282,10 @@ func (m *members) clusterAccepts() {
 			switch other := accepts[u]; {
 			case other == nil || other == c || floating(u):
 			case u.Host == "localhost":
-				m.warnf(at(c), "M-12", "cluster accept %s is also that of %s; on one host give each member its own port, on several accept on a network address", u, other.File)
+				m.warnf(at(c), "M-12", "cluster accept %s is also used in %s; on one host give each member its own port, on several accept on a network address", u, other.File)
 				clash = true
 			default:
-				m.errorf(at(c), "M-12", "cluster accept %s is also that of %s; give each member its own address or port", u, other.File)
+				m.errorf(at(c), "M-12", "cluster accept %s is also used in %s; give each member its own address or port", u, other.File)
 				clash = true
 			}
 			accepts[u] = c
@@ -294,7 +294,7 @@ func (m *members) clusterAccepts() {
 			continue // made of the address it finds at start
 		}
 		if other := names[c.Cluster.MemberName]; other != nil && !clash {
-			m.errorf(at(c), "KZ-16", "member name %q is also that of %s; names are unique: change <kz:name>", shown(c.Cluster.MemberName), other.File)
+			m.errorf(at(c), "KZ-16", "member name %q is also used in %s; names are unique: change <kz:name>", shown(c.Cluster.MemberName), other.File)
 		}
 		names[c.Cluster.MemberName] = c
 	}
@@ -311,7 +311,7 @@ func (m *members) keys() {
 			m.errorf(at(c), "KZ-15", "the key file does not hold the primary gossip key of %s; give all members the same keys", cs[0].File)
 		}
 		if a.AffinityKeyFile+b.AffinityKeyFile != "" && !slices.EqualFunc(a.AffinityKeys, b.AffinityKeys, sameKey) {
-			m.warnf(at(c), "KZ-15", "the affinity keys differ from those of %s; a cookie of one member counts for nothing at the other: use the same <kz:affinity.key-file>", cs[0].File)
+			m.warnf(at(c), "KZ-15", "the affinity keys differ from those of %s; one member's cookies are invalid at the other: use the same <kz:affinity.key-file>", cs[0].File)
 		}
 	}
 }
@@ -332,7 +332,7 @@ func (m *members) balancerHosts(r Resolver) {
 func (m *members) leadsHere(r Resolver, s *Service, a *Accept) {
 	host, err := resolve(r, a.URI.Host, a.URI.Iface)
 	if err != nil {
-		m.warnf(a.Pos, "M-10", "balancer %q: accept %s: %v; clients need a name that leads to every member", shown(s.Name), a.URI, err)
+		m.warnf(a.Pos, "M-10", "balancer %q: accept %s: %v; clients need a name that resolves to every member", shown(s.Name), a.URI, err)
 		return
 	}
 	bound, err := a.Bind.Resolve(r)

@@ -19,11 +19,11 @@ func (l *loader) checkPipes() {
 	for _, s := range l.cfg.Services {
 		for _, pipe := range s.pipes() {
 			if behind[pipe] == nil && !l.unsure {
-				l.warnf(s.Pos, "KZ-22", "service %q connects to pipe://%s, at which no service accepts: its clients will be turned away; add <accept>pipe://%s</accept> to the service that it is for", shown(s.Name), pipe, pipe)
+				l.warnf(s.Pos, "KZ-22", "service %q connects to pipe://%s, which no service accepts: its clients will be rejected; add <accept>pipe://%s</accept> to the intended service", shown(s.Name), pipe, pipe)
 			}
 		}
 		if way := s.wayBack(behind, s, nil); way != nil {
-			l.errorf(s.Pos, "KZ-22", "service %q connects to itself through pipe://%s: a client would never arrive; connect to a back end", shown(s.Name), strings.Join(way, ", pipe://"))
+			l.errorf(s.Pos, "KZ-22", "service %q connects to itself through pipe://%s: clients would loop forever; connect to a backend", shown(s.Name), strings.Join(way, ", pipe://"))
 		}
 	}
 }

@@ -33,10 +33,10 @@ func (l *loader) checkRole(at Pos, who string, r *Realm, role string) {
 		return // another module may grant the role, or the file has an error
 	}
 	if like := r.roleLike(role); like != "" {
-		l.warnf(at, "KZ-12", "%s requires the role %q, and users have %q: upper and lower case count, so nobody gets in by it; write both alike", who, shown(role), shown(like))
+		l.warnf(at, "KZ-12", "%s requires the role %q, and users have %q: roles are case-sensitive, so no user matches; use the same spelling", who, shown(role), shown(like))
 		return
 	}
-	l.warnf(at, "KZ-12", "%s requires the role %q, which no user file of realm %q defines, so nobody gets in; define it, and give it to users", who, shown(role), shown(r.Name))
+	l.warnf(at, "KZ-12", "%s requires the role %q, which no user file of realm %q defines, so no user is admitted; define it, and give it to users", who, shown(role), shown(r.Name))
 }
 
 // has reports whether a role of that name exists, or a user, since a user name also satisfies a required role.

@@ -60,15 +60,15 @@ func (s *sides) checkInner(in *end) {
 	if len(targets) == 0 {
 		out := s.nearest(in)
 		if out == nil {
-			s.warnf(in.Pos, "KZ-25", "none of the outer gateways listens at the meeting place %s (they do at %s); correct it, or give the file of its gateway too", in.Place, endpointsOf(s.outer))
+			s.warnf(in.Pos, "KZ-25", "none of the outer gateways listens at the tunnel endpoint %s (they listen at %s); correct it, or also pass the file of its gateway", in.Place, endpointsOf(s.outer))
 			return
 		}
 		what := endpointDiff(in.Place, out.Place)
 		targets, reached = []*end{out}, false
 		if what == "" { // a proxy in between may rewrite the host
-			s.warnf(in.Pos, "KZ-25", "the meeting place %s has another host than %s (%s), which answers to its own name alone; write the same on both sides, or give the file of its gateway too", in.Place, out.Place, out.Pos.from(in.Pos))
+			s.warnf(in.Pos, "KZ-25", "the tunnel endpoint %s has a different host than %s (%s), which only accepts its own host name; use the same host on both sides, or also pass the file of its gateway", in.Place, out.Place, out.Pos.from(in.Pos))
 		} else {
-			s.errorf(in.Pos, "KZ-25", "the meeting place %s differs from %s (%s) in %s, so the two never meet; write the same on both sides, and in <tcp.bind> outside a port that is mapped", in.Place, out.Place, out.Pos.from(in.Pos), what)
+			s.errorf(in.Pos, "KZ-25", "the tunnel endpoint %s differs from %s (%s) in %s, so no tunnel can be opened; use the same URI on both sides, and put a mapped port in the outer gateway's <tcp.bind>", in.Place, out.Place, out.Pos.from(in.Pos), what)
 		}
 	}
 	for _, out := range targets {
@@ -80,7 +80,7 @@ func (s *sides) checkInner(in *end) {
 			}
 		}
 		if len(fit) > 0 && reached {
-			s.add(in.Pos, "KZ-25", Info, "fits: this gateway binds %s at %s of %s%s", reversedNames(fit), out.Place, out.cfg.File, credentials(out, fit))
+			s.add(in.Pos, "KZ-25", Info, "matches: this gateway binds %s at %s of %s%s", reversedNames(fit), out.Place, out.cfg.File, credentials(out, fit))
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (s *sides) checkName(in, out *end, r *Reversed) bool {
 			return out.names[name] != nil && in.names[name] != nil && r.nestsIn(in.names[name])
 		})
 		if !nested && !s.full() {
-			s.errorf(r.Pos, "KZ-25", "%s will be refused: no service of %s connects to it by %s%s; write the same URI in <accept> inside and in <connect> outside", shown(r.Label()), out.cfg.File, out.Place, hint(r, in, []*end{out}, s.outer))
+			s.errorf(r.Pos, "KZ-25", "%s will be refused: no service of %s connects to it through %s%s; use the same URI in the inner <accept> and the outer <connect>", shown(r.Label()), out.cfg.File, out.Place, hint(r, in, []*end{out}, s.outer))
 		}
 		return false
 	}
@@ -171,9 +171,9 @@ func refusal(in, out *end, r, o *Reversed) string {
 	either := named && slices.ContainsFunc(o.From, func(who string) bool { return !isCertName(who) }) // a certificate suffices without a key
 	switch {
 	case r.Keys != nil && o.Keys == nil:
-		return "this gateway wants proof of a key, and the outer one has none; add <kz:reverse.key> with a copy of the file there"
+		return "this gateway requires a key, and the outer gateway has none; add <kz:reverse.key> there, with a copy of the file"
 	case r.Keys == nil && o.Keys != nil && !either:
-		return "the outer gateway wants a key, and this one has none; add <kz:reverse.key> with a copy of its file"
+		return "the outer gateway requires a key, and this gateway has none; add <kz:reverse.key> with a copy of its file"
 	case r.Keys != nil && common == nil:
 		return fmt.Sprintf("the two files of <kz:reverse.key> have no key in common (%s here, %s there); copy a key from one to the other", keyNames(r.Keys), keyNames(o.Keys))
 	case r.Keys != nil && !allowed && !named:
@@ -213,9 +213,9 @@ func credentials(out *end, names []*Reversed) string {
 	})
 	switch {
 	case key && certificate:
-		return ", by a key that both have, if its certificate is accepted there"
+		return ", with a shared key, if its certificate is accepted there"
 	case key:
-		return ", by a key that both have"
+		return ", with a shared key"
 	case certificate:
 		return ", if its certificate is accepted there"
 	}
@@ -226,12 +226,12 @@ func credentials(out *end, names []*Reversed) string {
 func (s *sides) checkOuter(out *end) {
 	partners := s.partners[out]
 	if len(partners) == 0 {
-		s.warnf(out.Pos, "KZ-25", "none of the inner gateways connects to the meeting place %s (they do to %s), so clients of %s wait in vain; correct it, or give the file of its inner gateway too", out.Place, endpointsOf(s.inner), reversedNames(out.Names))
+		s.warnf(out.Pos, "KZ-25", "none of the inner gateways connects to the tunnel endpoint %s (they connect to %s), so clients of %s are never served; correct it, or also pass the file of its inner gateway", out.Place, endpointsOf(s.inner), reversedNames(out.Names))
 		return
 	}
 	for _, r := range out.Names {
 		if !s.full() && !slices.ContainsFunc(partners, func(in *end) bool { return in.names[r.Name] != nil }) {
-			s.warnf(r.Pos, "KZ-25", "clients of %s wait in vain: none of the inner gateways accepts it by %s%s; write the same URI in <accept> inside, or give the file of the gateway that has it too", shown(r.Label()), out.Place, hint(r, out, partners, s.inner))
+			s.warnf(r.Pos, "KZ-25", "clients of %s are never served: none of the inner gateways accepts it through %s%s; use the same URI in the inner <accept>, or also pass the file of the gateway that has it", shown(r.Label()), out.Place, hint(r, out, partners, s.inner))
 		}
 	}
 }
@@ -243,7 +243,7 @@ func hint(r *Reversed, own *end, partners, all []*end) string {
 	minDistance := len(r.Name)
 	for _, e := range all {
 		if e.names[r.Name] != nil && e.Place != own.Place && slices.ContainsFunc(partners, func(p *end) bool { return p.cfg == e.cfg }) {
-			return fmt.Sprintf(", but by %s", e.Place)
+			return fmt.Sprintf(", but through %s", e.Place)
 		}
 	}
 	const maxCompared = 50 // edit distance takes quadratic time
@@ -262,7 +262,7 @@ func hint(r *Reversed, own *end, partners, all []*end) string {
 	if best == nil || compared > 1 && minDistance > len(r.Name)/3 {
 		return ""
 	}
-	return ", it could be " + shown(best.Label())
+	return ", perhaps you meant " + shown(best.Label())
 }
 
 // distance returns the edit distance between the first hundred bytes of a and b.

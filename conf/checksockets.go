@@ -95,7 +95,7 @@ func socketUse(c claim) string {
 	case c.a.TLS:
 		return "TLS"
 	case c.a.URI.Secure():
-		return "TLS ended in front"
+		return "TLS terminated in front"
 	}
 	return "plain traffic"
 }
@@ -105,17 +105,17 @@ func (l *loader) clash(first, c claim) bool {
 	a, b := first.a, c.a
 	switch {
 	case b.Reversed && (a.URI.Raw() || b.URI.Raw()):
-		l.errorf(b.Pos, "B-1", "services %q and %q both accept %s, which leads to one service; give one of them another name", shown(first.s.Name), shown(c.s.Name), b.Bind)
+		l.errorf(b.Pos, "B-1", "services %q and %q both accept %s, which can belong to only one service; give one of them another name", shown(first.s.Name), shown(c.s.Name), b.Bind)
 	case b.Bind.Pipe != "" && (a.URI.Raw() || b.URI.Raw()):
-		l.errorf(b.Pos, "B-1", "services %q and %q both accept at %s, which leads to one service; give one of them a pipe of another name", shown(first.s.Name), shown(c.s.Name), b.Bind)
+		l.errorf(b.Pos, "B-1", "services %q and %q both accept at %s, which can belong to only one service; give one of them another pipe", shown(first.s.Name), shown(c.s.Name), b.Bind)
 	case a.URI.Raw() || b.URI.Raw():
-		l.errorf(b.Pos, "B-1", "services %q and %q meet on %s: %s and %s cannot share a socket, a raw %s takes all its bytes; use different ports", shown(first.s.Name), shown(c.s.Name), b.Bind, a.URI, b.URI, rawOf(a.URI, b.URI))
+		l.errorf(b.Pos, "B-1", "services %q and %q conflict on %s: %s and %s cannot share a socket, because raw %s needs the whole port; use different ports", shown(first.s.Name), shown(c.s.Name), b.Bind, a.URI, b.URI, rawOf(a.URI, b.URI))
 	case socketUse(first) != socketUse(c):
 		l.errorf(b.Pos, "B-2", "%s carries %s for service %q and %s for service %q; use different ports", b.Bind, socketUse(first), shown(first.s.Name), socketUse(c), shown(c.s.Name))
 	case a.URI == b.URI:
 		l.errorf(b.Pos, "B-1", "services %q and %q both accept %s on %s; give one of them another host, port or path", shown(first.s.Name), shown(c.s.Name), b.URI, b.Bind)
 	case requestsOf(a.URI) == requestsOf(b.URI):
-		l.errorf(b.Pos, "B-1", "services %q and %q accept %s and %s on %s, which take the same requests; give one of them another path", shown(first.s.Name), shown(c.s.Name), a.URI, b.URI, b.Bind)
+		l.errorf(b.Pos, "B-1", "services %q and %q accept %s and %s on %s, which match the same requests; give one of them another path", shown(first.s.Name), shown(c.s.Name), a.URI, b.URI, b.Bind)
 	case !sameProxies(first.s, c.s):
 		l.errorf(b.Pos, "KZ-16", "services %q and %q share %s but differ in kz:trusted.proxies or kz:proxy.protocol; make them equal, as in service-defaults, or use different ports", shown(first.s.Name), shown(c.s.Name), b.Bind)
 	case a.TLS:

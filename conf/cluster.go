@@ -80,7 +80,7 @@ func (l *loader) resolveCluster() {
 		l.errorf(n.pos, "C-6", "No network interfaces specified in the gateway configuration: the cluster element needs an accept with a local address, e.g. tcp://192.168.2.10:5942")
 	}
 	if len(n.all("connect")) == 0 && len(accepts) > 0 {
-		l.warnf(n.pos, "KZ-13", "the cluster element has no connect, so this member finds nobody and waits to be found; add udp://group:port or tcp://member:port")
+		l.warnf(n.pos, "KZ-13", "the cluster element has no connect, so this member discovers no others and waits for them to join; add udp://group:port or tcp://member:port")
 	}
 	l.checkClusterPorts(c, n)
 	l.checkDiscovery(c, n)
@@ -88,7 +88,7 @@ func (l *loader) resolveCluster() {
 		c.MemberName = c.Accepts[0].String()
 	}
 	if fault := nameFault(c.MemberName); fault != "" && s.has("kz:name") {
-		l.errorf(s.pos("kz:name"), "KZ-17", "<kz:name> %q is told to other members, but it %s; choose another", shown(c.MemberName), fault)
+		l.errorf(s.pos("kz:name"), "KZ-17", "<kz:name> %q is advertised to other members, but it %s; choose another", shown(c.MemberName), fault)
 	} else if fault != "" {
 		l.errorf(n.pos, "KZ-17", "cluster accept %q is the name of this member, but it %s; give it a <kz:name>", shown(c.MemberName), fault)
 	}
@@ -161,7 +161,7 @@ func (l *loader) checkDiscovery(c *Cluster, n *node) {
 	for _, u := range udp {
 		switch a, ok := u.Addr(); {
 		case ok && a.IsMulticast() && !a.Is4():
-			l.errorf(n.pos, "C-12", "cluster connect %s: members do not meet in IPv6 groups; use a group of 224.0.0.0/4, such as udp://224.2.2.44:%d", u, u.Port)
+			l.errorf(n.pos, "C-12", "cluster connect %s: IPv6 multicast is not supported; use a group of 224.0.0.0/4, such as udp://224.2.2.44:%d", u, u.Port)
 		case ok && !a.IsMulticast():
 			l.errorf(n.pos, "C-12", "cluster connect %s: %s is not a multicast address; use one of 224.0.0.0/4, or tcp://%s for a unicast member", u, a, u.Authority())
 		}

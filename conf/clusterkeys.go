@@ -78,7 +78,7 @@ func (f Files) readKeys(path string, sizes ...int) ([]ByteKey, error) {
 		return nil, fmt.Errorf("%w; create it or correct the path", err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; correct the path or its rights", err)
+		return nil, fmt.Errorf("%w; correct the path or its permissions", err)
 	}
 	if data, err = textfile.Text(data); err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ const keyBytes = 32
 func NewKeyFile() []byte {
 	key := make([]byte, keyBytes)
 	rand.Read(key) // never fails
-	return fmt.Appendf(nil, "# Key of a kzfast cluster. Whoever has it can join.\n%s\n", base64.StdEncoding.EncodeToString(key))
+	return fmt.Appendf(nil, "# Key of a kzfast cluster. Anyone who has it can join.\n%s\n", base64.StdEncoding.EncodeToString(key))
 }
 
 // MakeKeyFile writes a file with one new key that nobody but its owner can
@@ -141,7 +141,7 @@ func NewKeyFile() []byte {
 func MakeKeyFile(path string) (element string, err error) {
 	err = outfile.Write(path, NewKeyFile(), 0o600, false)
 	if errors.Is(err, fs.ErrExist) {
-		return "", fmt.Errorf("%w: members that use it would lose one another; choose another name", err)
+		return "", fmt.Errorf("%w: replacing it would disconnect the members that use it; choose another name", err)
 	}
 	if err != nil {
 		return "", err

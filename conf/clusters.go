@@ -10,7 +10,7 @@ func clustersOf(rep *report, cfgs []*Config) (groups [][]*Config) {
 	}
 	for _, c := range cfgs {
 		if c.Meetings == nil && c.Cluster == nil {
-			rep.warnf(at(c), "KZ-25", "this file has neither a cluster nor a meeting place, so nothing joins it to the others; %s", meantFor(c, cfgs))
+			rep.warnf(at(c), "KZ-25", "this file has neither a cluster nor a tunnel endpoint, so nothing joins it to the others; %s", meantFor(c, cfgs))
 		}
 		joined, apart := []*Config(nil), [][]*Config(nil)
 		for _, g := range groups {

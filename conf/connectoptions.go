@@ -34,7 +34,7 @@ var connectBlock = blockOf("connect-options",
 	row("ssl.protocols", CSV, "", "TLS versions for TLS backends").unset("Go's defaults").or("tls.protocols"),
 	row("ssl.encryption", Switch, "enabled", "Disable it to connect to a secure URI in plain text").or("tls.encryption"),
 	row("http.maximum.redirects", Integer, "0", "Backend redirects to follow per request or connection. Further redirects are passed to the client of `http.proxy`, and fail a WebSocket connect"),
-	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a back end's 401 is passed on to the client"),
+	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a backend's 401 is passed on to the client"),
 	row("udp.interface", Name, "", "Interface for a UDP backend"),
 ).with(transportRows...).with(outerRows...).with(
 	word("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested. Applies to `http.proxy`, and to `proxy` with `kz:connect.request` `client`", "back-end", "public"),

@@ -65,7 +65,7 @@ func (l *loader) resolveOrigins(n *node, s *Service) {
 				l.errorf(at, "O-13", "%s: allow-origin %s is used twice%s; merge the constraints", l.service(n), origin, acceptNote(s))
 				continue
 			case origin == anyApp:
-				l.warnf(at, "O-10", "%s: allow-origin %s lets in every site, as * does: any page can open a frame that has this origin; write the scheme and host of your app if it has them", l.service(n), shown(text))
+				l.warnf(at, "O-10", "%s: allow-origin %s admits every site, as * does: any page can open a frame that has this origin; write the scheme and host of your app if it has them", l.service(n), shown(text))
 			}
 			cs.Origin = origin
 			s.CrossSite = append(s.CrossSite, cs)
@@ -75,7 +75,7 @@ func (l *loader) resolveOrigins(n *node, s *Service) {
 		s.CrossSite = append(s.CrossSite, *nobody)
 	}
 	if i := slices.IndexFunc(s.CrossSite, func(x CrossSite) bool { return x.Origin == "*" }); i >= 0 && len(s.CrossSite) > 1 {
-		l.errorf(s.CrossSite[i].Pos, "O-14", "%s: allow-origin * stands beside other constraints%s; remove the wildcard", l.service(n), acceptNote(s))
+		l.errorf(s.CrossSite[i].Pos, "O-14", "%s: allow-origin * is combined with other constraints%s; remove the wildcard", l.service(n), acceptNote(s))
 	}
 }
 
@@ -109,7 +109,7 @@ func parseOrigin(text string) (origin, rule, fault string) {
 	}
 	if app { // such as capacitor://localhost: these schemes have no port of their own
 		if _, err := ParseURI("http://" + rest); err != nil {
-			return "", "O-10", fmt.Sprintf("allow-origin %q is no origin; write scheme://host", shown(text))
+			return "", "O-10", fmt.Sprintf("allow-origin %q is not an origin; write scheme://host", shown(text))
 		}
 		return sch + "://" + rest, "", ""
 	}

@@ -71,7 +71,7 @@ func (l *loader) resolveReversed(n *node, s *Service) {
 	l.addReversed(n, s, l.connectSettings(n), s.ConnectOptions.Transports, s.Connects)
 	for _, a := range s.Accepts {
 		if a.Reversed && (s.Type == "balancer" || len(s.Balances) > 0) {
-			l.errorf(a.Pos, "KZ-23", "%s: accept %s is reversed and has no address that a balancer could be asked at or send clients to; balance on the outer gateways, which give clients in turn to all inner ones that accept a name", l.service(n), a.URI)
+			l.errorf(a.Pos, "KZ-23", "%s: accept %s is reversed, so it has no address for a balancer to listen on or redirect to; balance on the outer gateways, which spread clients over all inner gateways that accept a name", l.service(n), a.URI)
 			break
 		}
 	}
@@ -125,7 +125,7 @@ func (l *loader) checkSocks(n *node, o settings, c Carrier, r *reversal) {
 		l.errorf(at, "KZ-3", "%s: <%s> is on SOCKS without <socks.mode>, which means forward and is not supported; add <socks.mode>reverse</socks.mode> on both sides, or remove it and connect directly", l.service(n), c.Option)
 	}
 	if r.socks.Scheme == "socks+ssl" && !r.endpoint.Secure() {
-		l.warnf(o.pos("socks.transport"), "KZ-24", "%s: <socks.transport> %s takes the place of the TLS of socks+ssl, so tunnels have none; write it with wss or ssl", l.service(n), r.endpoint)
+		l.warnf(o.pos("socks.transport"), "KZ-24", "%s: <socks.transport> %s replaces the TLS of socks+ssl, so the tunnels are not encrypted; use wss or ssl", l.service(n), r.endpoint)
 	}
 }
 
@@ -139,7 +139,7 @@ func (l *loader) endpointFor(n *node, o settings, c Carrier, r *reversal) *endpo
 		pos = o.pos("socks.transport")
 	}
 	if !at.outer && floating(r.endpoint) {
-		l.errorf(pos, "KZ-23", "%s: the meeting place %s names no host to connect to; write the name or address of the outer gateway", l.service(n), r.endpoint)
+		l.errorf(pos, "KZ-23", "%s: the tunnel endpoint %s names no host to connect to; write the name or address of the outer gateway", l.service(n), r.endpoint)
 	}
 	g := &endpointBuilder{Meeting: &Meeting{Place: r.endpoint, Pos: pos}, outer: at.outer, names: make(map[string]*nameDecl)}
 	l.endpoints[at] = g
@@ -162,12 +162,12 @@ func (l *loader) mergeInner(g *endpointBuilder, n *node, s *Service, o settings,
 		g.Spare = max(g.Spare, s.Proxy.PreparedConnections)
 	}
 	if s.AcceptOptions.MaximumOutboundRate > 0 && !slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return !a.Reversed }) {
-		l.warnOnce("paced "+s.Name, o.pos("tcp.maximum.outbound.rate"), "KZ-23", "%s: <tcp.maximum.outbound.rate> has no effect on clients in a tunnel, who have no socket here; set it at the accept of the outer gateway", l.service(n))
+		l.warnOnce("paced "+s.Name, o.pos("tcp.maximum.outbound.rate"), "KZ-23", "%s: <tcp.maximum.outbound.rate> has no effect on tunneled clients, which have no socket here; set it on the accept of the outer gateway", l.service(n))
 	}
 	g.TLS = g.tls
 	l.mergeProxy(g, n, o)
 	if c, _, _ := r.below.descend(r.endpoint); c.Option != "" {
-		l.warnf(o.pos(c.Option), "KZ-23", "%s: <%s> has no effect on the way to the meeting place %s, whose own host and port are connected; write those of the outer gateway there", l.service(n), c.Option, r.endpoint)
+		l.warnf(o.pos(c.Option), "KZ-23", "%s: <%s> has no effect on connections to the tunnel endpoint %s, which use the endpoint's own host and port; put the outer gateway's host and port there", l.service(n), c.Option, r.endpoint)
 	}
 }
 
@@ -178,7 +178,7 @@ func (l *loader) mergeTLS(g *endpointBuilder, n *node, o settings, c Carrier) {
 	case g.tlsFrom == nil:
 		g.tls, g.tlsFrom = tls, from
 	case from != nil && option != "":
-		l.errorf(from.pos, "T-7", "%s: %s of the meeting place %s is %q here and %q at %s; make them equal", l.service(n), option, g.Place, y, x, g.tlsFrom.pos.from(from.pos))
+		l.errorf(from.pos, "T-7", "%s: %s of the tunnel endpoint %s is %q here and %q at %s; make them equal", l.service(n), option, g.Place, y, x, g.tlsFrom.pos.from(from.pos))
 	}
 }
 
@@ -218,10 +218,10 @@ func (l *loader) addName(g *endpointBuilder, s *Service, w *nameDecl) {
 		first, w.Keys, w.From = w, w.keys, w.from
 		g.names[w.Name], g.Names = w, append(g.Names, w.Reversed)
 		if len(g.Names) == maxReversedNames+1 {
-			l.errorf(w.Pos, "KZ-23", "%s: %s is one name too many, the meeting place %s takes at most %d; use a second meeting place, with another path", l.service(w.n), shown(w.Written), g.Place, maxReversedNames)
+			l.errorf(w.Pos, "KZ-23", "%s: %s is one name too many, the tunnel endpoint %s allows at most %d; use a second tunnel endpoint, with another path", l.service(w.n), shown(w.Written), g.Place, maxReversedNames)
 		}
 		if size := max(len(w.Written), len(w.Name)); size > maxReversedName {
-			l.errorf(w.Pos, "KZ-23", "%s: the name %s has %d bytes, a meeting place takes at most %d; shorten it", l.service(w.n), shown(w.Written), size, maxReversedName)
+			l.errorf(w.Pos, "KZ-23", "%s: the name %s has %d bytes, and the limit is %d; shorten it", l.service(w.n), shown(w.Written), size, maxReversedName)
 		}
 	} else if option := first.differ(w.bindPolicy); option != "" {
 		l.errorf(w.Pos, "KZ-23", "%s and %s (%s) share the name %s at %s but differ in %s; make them equal, as in service-defaults, or use different names", l.service(w.n), l.service(first.n), first.Pos.from(w.Pos), shown(w.Name), g.Place, option)

@@ -16,7 +16,7 @@ func (l *loader) mergeOuter(g *endpointBuilder, n *node, o settings, r *reversal
 	}
 	c, _, err := r.below.descend(r.endpoint)
 	if err != nil {
-		l.errorf(o.pos(c.Option), "O-3", "%s: meeting place %s: %v", l.service(n), r.endpoint, err)
+		l.errorf(o.pos(c.Option), "O-3", "%s: tunnel endpoint %s: %v", l.service(n), r.endpoint, err)
 		return
 	}
 	a := &Accept{URI: r.endpoint}
@@ -27,7 +27,7 @@ func (l *loader) mergeOuter(g *endpointBuilder, n *node, o settings, r *reversal
 	case g.socket == nil:
 		g.socket = a
 	case a.Bind.Socket() != g.socket.Bind.Socket():
-		l.errorf(a.Pos, "KZ-23", "%s: the meeting place %s is bound to %s here and to %s at %s; make them equal, or remove one", l.service(n), r.endpoint, a.Bind, g.socket.Bind, g.socket.Pos.from(a.Pos))
+		l.errorf(a.Pos, "KZ-23", "%s: the tunnel endpoint %s is bound to %s here and to %s at %s; make them equal, or remove one", l.service(n), r.endpoint, a.Bind, g.socket.Bind, g.socket.Pos.from(a.Pos))
 	}
 }
 
@@ -40,7 +40,7 @@ func (l *loader) listenAt(g *endpointBuilder) {
 	a.Pos, a.Without = g.Pos, Extended|Emulated
 	s := &Service{Name: "meeting place " + g.Place.String(), Type: ReverseType, Pos: g.Pos, Weight: 1, Accepts: []*Accept{a}}
 	if other := l.cfg.Service(s.Name); other != nil {
-		l.errorf(other.Pos, "S-2", "service name %q is that of a meeting place (%s); rename the service", shown(s.Name), g.Pos.from(other.Pos))
+		l.errorf(other.Pos, "S-2", "service name %q is used by a tunnel endpoint (%s); rename the service", shown(s.Name), g.Pos.from(other.Pos))
 	}
 	settingsOf(connectBlock).fill(&s.ConnectOptions)
 	o, shared := &s.AcceptOptions, new(AcceptOptions)
@@ -50,7 +50,7 @@ func (l *loader) listenAt(g *endpointBuilder) {
 	if first := l.firstOn(a); first != nil {
 		shared = &first.AcceptOptions
 		if option, _, _ := g.tls.Differs(TLSOptions{Ciphers: shared.TLS.Ciphers, Protocols: shared.TLS.Protocols, VerifyClient: "none"}); option != "" && g.tlsFrom != nil {
-			l.warnf(g.tlsFrom.pos, "T-7", "<%s> has no effect, the meeting place %s shares %s with service %q and has its TLS options; set ssl.ciphers and ssl.protocols there, or use another port", g.tlsFrom.tag(), g.Place, a.Bind, shown(first.Name))
+			l.warnf(g.tlsFrom.pos, "T-7", "<%s> has no effect, the tunnel endpoint %s shares %s with service %q and has its TLS options; set ssl.ciphers and ssl.protocols there, or use another port", g.tlsFrom.tag(), g.Place, a.Bind, shown(first.Name))
 		}
 	} else {
 		settingsOf(acceptBlock, l.defaults.one("accept-options")).fill(shared)

@@ -74,11 +74,11 @@ func (c *Cluster) checkStrangers(rep *report, at Pos, x exposure, alone bool) {
 	remedy := "run 'kzfast keys --make FILE', copy FILE to every member and add " + keyFileElement("FILE") + " to <cluster>"
 	switch {
 	case x.reach == fromNetwork:
-		rep.warnf(at, "KZ-18", "%s can be reached from other machines and the cluster has no key: whoever reaches it can join and is sent clients; %s", x.text, remedy)
+		rep.warnf(at, "KZ-18", "%s can be reached from other machines and the cluster has no key: any host that reaches it can join and receive clients; %s", x.text, remedy)
 	case alone:
 		rep.warnf(at, "KZ-18", "%s is a public address, the cluster has no key, and no <connect> names another member by tcp://host:port: this member stays alone; %s", x.text, remedy)
 	default:
-		rep.warnf(at, "KZ-18", "%s is a public address and the cluster has no key: only members whose address a <connect> of this one names can join, so each has to name all others; better %s", x.text, remedy)
+		rep.warnf(at, "KZ-18", "%s is a public address and the cluster has no key: only members listed in this member's <connect> can join, so each must list all others; preferably %s", x.text, remedy)
 	}
 }
 

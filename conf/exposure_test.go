@@ -69,7 +69,7 @@ func TestStrangers(t *testing.T) {
 // What a member without a key on a public address says of those who can join it.
 func TestAlone(t *testing.T) {
 	r := fakeHost{map[string]string{"outside": "203.0.113.9", "other": "203.0.113.10"}}
-	const alone, named = "this member stays alone", "only members whose address"
+	const alone, named = "this member stays alone", "only members listed in"
 	for _, c := range []struct{ accept, connect, want string }{
 		{"tcp://203.0.113.9:1", "tcp://203.0.113.10:1", named},
 		{"tcp://203.0.113.9:1", "tcp://203.0.113.9:2", named},

@@ -37,7 +37,7 @@ func unescaped(s string) string {
 func (l *loader) checkProxyURL(n *node, o settings) {
 	if c := o.nodes["kz:reverse.proxy"]; c != nil && parseProxy(c.text) == nil {
 		c.bad = true
-		l.errorf(c.pos, "KZ-23", "%s: <kz:reverse.proxy> is not the URL of an HTTP proxy; write http://host:port, with a login before the host if the proxy wants one", l.service(n))
+		l.errorf(c.pos, "KZ-23", "%s: <kz:reverse.proxy> is not the URL of an HTTP proxy; write http://host:port, with user:password@ before the host if the proxy requires it", l.service(n))
 	}
 }
 
@@ -49,7 +49,7 @@ func (l *loader) mergeProxy(g *endpointBuilder, n *node, o settings) {
 	case g.proxy == nil:
 		g.proxy, g.Proxy = c, parseProxy(c.text)
 	case parseProxy(c.text).String() != g.Proxy.String():
-		l.errorf(c.pos, "KZ-23", "%s: <kz:reverse.proxy> differs from that at %s, and both lead to the meeting place %s; make them equal, or remove one", l.service(n), g.proxy.pos.from(c.pos), g.Place)
+		l.errorf(c.pos, "KZ-23", "%s: <kz:reverse.proxy> differs from the value at %s, and both apply to the tunnel endpoint %s; make them equal, or remove one", l.service(n), g.proxy.pos.from(c.pos), g.Place)
 	}
 }
 
@@ -73,7 +73,7 @@ func (l *loader) chooseProxy(g *endpointBuilder) {
 	port := cmp.Or(l.proxyProperty(kind+".proxyPort"), defaultPort)
 	g.Proxy = parseProxy("http://" + net.JoinHostPort(strings.Trim(host, "[]"), port))
 	if g.Proxy == nil || g.Proxy.User != nil {
-		l.errorf(g.Pos, "KZ-21", "system properties %s.proxyHost and %[1]s.proxyPort name no proxy on the way to the meeting place %s; write a host alone, without scheme, port or login, and a number from 1 to 65535", kind, g.Place)
+		l.errorf(g.Pos, "KZ-21", "system properties %s.proxyHost and %[1]s.proxyPort are not a valid proxy for the tunnel endpoint %s; write a host alone, without scheme, port or login, and a number from 1 to 65535", kind, g.Place)
 		return
 	}
 	if l.proxyProperty(kind+".proxyUser") == "" {

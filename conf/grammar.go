@@ -137,7 +137,7 @@ func (l *loader) unknown(parent, c *node, b *block) {
 	case b.row("kz:"+c.name) != nil:
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; it is a kzfast option: write <kz:%s> with xmlns:kz=%q", l.inService(parent), c.tag(), parent.tag(), c.name, KZNamespace)
 	case b == configBlock && slices.Contains(retiredBlocks, c.name):
-		l.errorf(c.pos, "M-16", "element <%s> was removed in 4.x; 'kzfast migrate' writes what it said where it stands today", c.tag())
+		l.errorf(c.pos, "M-16", "element <%s> was removed in 4.x; 'kzfast migrate' converts it to today's form", c.tag())
 	case known == "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes no elements; remove it", l.inService(parent), c.tag(), parent.tag())
 	default:
@@ -172,7 +172,7 @@ func (l *loader) tooMany(parent, c *node, e *Entry, before *node) {
 	case c.tag() != before.tag():
 		l.errorf(c.pos, "E-3", "%s<%s> and <%s> inside <%s> are the same option (first one at %s); keep one", l.inService(parent), before.tag(), c.tag(), parent.tag(), before.pos.from(c.pos))
 	default:
-		l.errorf(c.pos, "E-3", "%s<%s> may stand only once inside <%s> (first one at %s); remove one", l.inService(parent), c.tag(), parent.tag(), before.pos.from(c.pos))
+		l.errorf(c.pos, "E-3", "%s<%s> may appear only once inside <%s> (first one at %s); remove one", l.inService(parent), c.tag(), parent.tag(), before.pos.from(c.pos))
 	}
 }
 

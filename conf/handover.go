@@ -16,7 +16,7 @@ func (l *loader) checkHandover(n *node, s *Service, p settings) {
 		return
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() }); i >= 0 {
-		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s does not go with %s: only back ends of ws and wss can say which messages they have taken, and be told whom they take over; remove one of the two", l.service(n), s.Proxy.Handover, s.Connects[i])
+		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s cannot be used with %s: only ws and wss backends can report the messages they have processed and resume a client; remove one of the two", l.service(n), s.Proxy.Handover, s.Connects[i])
 	}
 }
 

@@ -50,7 +50,7 @@ func (l *loader) checkHeaders(n *node, s *Service, p settings, o *HeaderOptions)
 	l.checkIdentityHeader(n, s, p, userHeader)
 	l.checkIdentityHeader(n, s, p, rolesHeader)
 	if o.User != "" && strings.EqualFold(o.User, o.Roles) {
-		l.errorf(p.pos(rolesHeader), "S-9", "%s: <kz:roles.header> %s is the header of the user's name; write another, such as Remote-Groups", l.service(n), o.Roles)
+		l.errorf(p.pos(rolesHeader), "S-9", "%s: <kz:roles.header> %s is already the header for the user's name; write another, such as Remote-Groups", l.service(n), o.Roles)
 	}
 	o.Request = l.headerChanges(n, requestSet, requestRemove, o.User, o.Roles)
 	o.Response = l.headerChanges(n, responseSet, responseRemove)
@@ -61,7 +61,7 @@ func (l *loader) checkIdentityHeader(n *node, s *Service, p settings, tag string
 	switch name := p.text(tag); {
 	case name == "":
 	case !httpguts.ValidHeaderFieldName(name) || slices.Contains(framing, strings.ToLower(name)) || isHandshakeHeader(name):
-		l.errorf(p.pos(tag), "S-9", "%s: <%s> %q is no header for names; write one such as Remote-User", l.service(n), tag, shown(name))
+		l.errorf(p.pos(tag), "S-9", "%s: <%s> %q is not a usable header name; write one such as Remote-User", l.service(n), tag, shown(name))
 	case !s.Protected:
 		l.warnf(p.pos(tag), "KZ-10", "%s: <%s> %s is never sent, nobody logs in; add a <realm-name>", l.service(n), tag, name)
 	}
@@ -137,7 +137,7 @@ func (l *loader) checkHandshakeHeaders(n *node, s *Service, p settings) {
 		case other >= 0:
 			l.errorf(p.pos(tag), "KZ-16", "%s: <%s> needs ws or wss backends, found %s; use the type http.proxy for HTTP, or <kz:proxy.protocol> to name the user over TCP", l.service(n), tag, s.Connects[other])
 		case s.ConnectOptions.MaximumRedirects > 0 && !s.ConnectOptions.ClientRequest:
-			l.errorf(p.pos(tag), "KZ-16", "%s: <%s> does not go with <http.maximum.redirects>, which could send the headers to another host; set that to 0", l.service(n), tag)
+			l.errorf(p.pos(tag), "KZ-16", "%s: <%s> cannot be used with <http.maximum.redirects>, which could send the headers to another host; set that to 0", l.service(n), tag)
 		}
 	}
 	if i := slices.IndexFunc(s.Accepts, func(a *Accept) bool { return slices.Contains(httpSchemes, a.URI.Scheme) }); i >= 0 {

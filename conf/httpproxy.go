@@ -67,7 +67,7 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 
 func (l *loader) slashed(at Pos, n *node, kind string, u URI) {
 	if u.Query != "" {
-		l.errorf(at, "S-9", "%s: %s %s has a query, and requests bring their own; remove it", l.service(n), kind, u)
+		l.errorf(at, "S-9", "%s: %s %s has a query, but each request has its own; remove it", l.service(n), kind, u)
 	}
 	if !strings.HasSuffix(u.Path, "/") {
 		l.errorf(at, "S-9", "%s: path %s of %s %s does not end in a slash; write %s/", l.service(n), u.Path, kind, u, u.Path)

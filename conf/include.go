@@ -71,7 +71,7 @@ func (i *includer) content(c *node) []*node {
 	}
 	text, err := i.l.cfg.files.read(path)
 	if err != nil {
-		return i.fail(c, "<xi:include>: cannot read %s: %v; correct href, which is relative to the file it stands in", shown(path), err)
+		return i.fail(c, "<xi:include>: cannot read %s: %v; correct href, which is relative to the including file", shown(path), err)
 	}
 	if i.bytes += len(text); i.bytes > fileSize.max {
 		return i.fail(c, "<xi:include> of %s: with all included files, %s", shown(path), fileSize.exceeded())

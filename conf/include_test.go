@@ -38,7 +38,7 @@ func TestIncludesAreBounded(t *testing.T) {
 	files["wide9.xml"] = includingHead + `</gateway-config>`
 	dir := writeFiles(t, files)
 	for name, want := range map[string]string{
-		"wide.xml": `the limit "file size" is 8 MB`, "large.xml": `the limit "file size" is 8 MB`, "deep.xml": `the limit "includes" is 16`,
+		"wide.xml": `the limit "file size" of 8 MB`, "large.xml": `the limit "file size" of 8 MB`, "deep.xml": `the limit "includes" of 16`,
 	} {
 		c, ds := Load(filepath.Join(dir, name), Options{})
 		if c != nil || !strings.Contains(ds.String(), want) {

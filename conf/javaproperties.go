@@ -31,15 +31,15 @@ var javaProperties = []javaProperty{
 	{name: tcp + "PROCESSOR_COUNT", block: gatewayBlock, tag: "kz:loops"},
 	{name: server + "service.broadcast.MAXIMUM_PENDING_BYTES", block: broadcastType.properties, tag: "kz:maximum.pending.bytes"},
 
-	{name: server + "service.broadcast.DISCONNECT_CLIENTS_ON_RECONNECT", note: "subscribers stay when the back end comes back"},
-	{name: "com.kaazing.gateway.server.transport.httpxe.SPECIFICATION", note: "envelopes are taken and written in one form"},
-	{name: "org.kaazing.gateway.transport.http.CONNECT_FOLLOW_REDIRECT_WITH_QUERY", note: "a back end's redirect is taken as it is"},
+	{name: server + "service.broadcast.DISCONNECT_CLIENTS_ON_RECONNECT", note: "subscribers stay connected when the backend reconnects"},
+	{name: "com.kaazing.gateway.server.transport.httpxe.SPECIFICATION", note: "envelopes are read and written in one format"},
+	{name: "org.kaazing.gateway.transport.http.CONNECT_FOLLOW_REDIRECT_WITH_QUERY", note: "a backend's redirect is followed unchanged"},
 	{name: tcp + "IDLE_TIMEOUT", note: "use ws.inactivity.timeout"},
 	{name: tcp + "WRITE_TIMEOUT", note: "use kz:send.timeout"},
 	{name: tcp + "RECEIVE_BUFFER_SIZE", note: "use kz:kernel.buffer"},
 	{name: tcp + "SEND_BUFFER_SIZE", note: "use kz:kernel.buffer"},
 	{name: tcp + "SO_LINGER", note: "what is queued is sent before a connection ends"},
-	{name: tcp + "IP_TOS", note: "mark packets by the firewall"},
+	{name: tcp + "IP_TOS", note: "mark packets in the firewall"},
 	{name: tcp + "BACKLOG", note: "the kernel's net.core.somaxconn decides"},
 
 	{name: tcp + "TCP_NO_DELAY"},
@@ -92,7 +92,7 @@ func (l *loader) setByJava(p *javaProperty, value string) {
 		items := strings.Split(value, ",")
 		for i, it := range items {
 			if items[i] = p.words[strings.ToLower(strings.TrimSpace(it))]; items[i] == "" {
-				l.errorf(Pos{}, "KZ-21", "system property %s: %q is none of its words; write %s", p.name, shown(it), list(slices.Sorted(maps.Keys(p.words))))
+				l.errorf(Pos{}, "KZ-21", "system property %s: %q is not a valid value; write %s", p.name, shown(it), list(slices.Sorted(maps.Keys(p.words))))
 				return
 			}
 		}

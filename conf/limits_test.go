@@ -35,8 +35,8 @@ func TestLimits(t *testing.T) {
 		fault           string
 	}{
 		{3000, 10000, ""},
-		{serviceCount.max + 1, 1, `the limit "services" is 10000`},
-		{1, userCount.max + 1, `the limit "users" is 50000`},
+		{serviceCount.max + 1, 1, `the limit "services" of 10000`},
+		{1, userCount.max + 1, `the limit "users" of 50000`},
 	} {
 		cfg, ds := Load(crowd(t, c.services, c.users), Options{})
 		switch {

@@ -130,7 +130,7 @@ func (l *loader) resolveServer(n *node, m *LoginModule, server string, schemes .
 	for _, text := range strings.Fields(s.text(server)) {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
-			l.errorf(s.pos(server), "E-4", "<%s> %q is no URL of a server; example: %s://login.example.com/path", server, shown(text), schemes[0])
+			l.errorf(s.pos(server), "E-4", "<%s> %q is not a server URL; example: %s://login.example.com/path", server, shown(text), schemes[0])
 			continue
 		}
 		m.TLS = m.TLS || u.Scheme == "https" || u.Scheme == "ldaps"

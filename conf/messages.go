@@ -30,7 +30,7 @@ func (l *loader) checkMessages(n *node, s *Service, p settings) {
 	raw := func(u URI) bool { return u.Raw() && s.Carrier(u).URI.Scheme != "udp" }
 	for _, tag := range []string{end, length} {
 		if p.has(tag) && !slices.ContainsFunc(s.Connects, raw) {
-			l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect: only the messages of tcp back ends have no ends of their own; remove it", l.service(n), tag)
+			l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect: only tcp backends need message boundaries to be configured; remove it", l.service(n), tag)
 		}
 	}
 }
@@ -57,14 +57,14 @@ func (l *loader) checkResume(n *node, s *Service, p settings) {
 	}
 	at := p.pos("kz:resume")
 	if b.EchoClients {
-		l.errorf(at, "KZ-16", "%s: <kz:resume> does not go with <on.client.message> broadcast, whose messages other members do not hear; remove one of the two", l.service(n))
+		l.errorf(at, "KZ-16", "%s: <kz:resume> cannot be used with <on.client.message> broadcast, whose messages other members do not receive; remove one of the two", l.service(n))
 	}
 	for _, u := range s.Connects {
 		if u.Raw() && s.Carrier(u).URI.Scheme != "udp" && b.MessageEnd == "" && b.MessageLength == 0 {
-			l.errorf(at, "KZ-16", "%s: <kz:resume> needs to know where the messages of %s end; say it by <kz:message.end> or <kz:message.length>", l.service(n), u)
+			l.errorf(at, "KZ-16", "%s: <kz:resume> needs to know where the messages of %s end; set <kz:message.end> or <kz:message.length>", l.service(n), u)
 		}
 	}
 	if _, err := regexp.Compile(b.ResumeIgnore); err != nil {
-		l.errorf(p.pos("kz:resume.ignore"), "E-4", "%s: <kz:resume.ignore> %s is no regular expression: %v; correct it", l.service(n), b.ResumeIgnore, err)
+		l.errorf(p.pos("kz:resume.ignore"), "E-4", "%s: <kz:resume.ignore> %s is not a valid regular expression: %v; correct it", l.service(n), b.ResumeIgnore, err)
 	}
 }

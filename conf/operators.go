@@ -114,7 +114,7 @@ func (r *Realm) withoutPasswords() string {
 	case !slices.Contains(modulesOf[r.Scheme], "file"):
 		return "its users have no passwords; use one with http-challenge-scheme Basic or Application Basic"
 	case certificate:
-		return "it wants certificates; use one with passwords alone"
+		return "it requires certificates; use one with passwords only"
 	}
 	return ""
 }
@@ -127,7 +127,7 @@ func (l *loader) checkOperatorAddress(s settings, o *Operators) {
 		l.errorf(at, "KZ-19", "<kz:admin.listen> %s: nobody could log in there; name a realm in <kz:admin.realm>, or a file of tokens in <kz:admin.token-file>", o.Listen.Socket())
 	}
 	if o.TLS && l.cfg.KeyStore == nil && !l.servesTLS() {
-		l.errorf(at, "KZ-19", "<kz:admin.listen> %s is reached from other machines and needs TLS, for which there is no certificate; add <security> with a <keystore>, or listen on 127.0.0.1:%d", o.Listen.Socket(), o.Listen.Port)
+		l.errorf(at, "KZ-19", "<kz:admin.listen> %s is reachable from other machines and needs TLS, but there is no certificate; add <security> with a <keystore>, or listen on 127.0.0.1:%d", o.Listen.Socket(), o.Listen.Port)
 	}
 	if o.TokenFile != "" {
 		if _, err := readFile(o.TokenFile); err != nil {
@@ -168,12 +168,12 @@ func (l *loader) checkOperators() {
 				called = u
 			}
 			if u.Password == u.Name && o.manages(u) {
-				l.warnf(o.RealmAt, "KZ-12", "the password of administrator %q is his name, which strangers try first; change it in %s", shown(u.Name), m.File)
+				l.warnf(o.RealmAt, "KZ-12", "the password of administrator %q is the user name, which attackers try first; change it in %s", shown(u.Name), m.File)
 			}
 		}
 	}
 	if !managed && called != nil {
-		l.warnf(o.RealmAt, "KZ-12", "nobody can log in as an administrator: user %q has the name of the role, not the role; give it to him in the user file", shown(called.Name))
+		l.warnf(o.RealmAt, "KZ-12", "nobody can log in as an administrator: user %q is named like the role but does not have it; assign the role in the user file", shown(called.Name))
 	}
 }
 

@@ -27,7 +27,7 @@ func TestAdministratorByName(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, found := Parse(filepath.Join(dir, "member.xml"), []byte(file), Options{})
-		if found.Failed() || strings.Contains(found.String(), `user "joe" has the name of the role`) != warned {
+		if found.Failed() || strings.Contains(found.String(), `user "joe" is named like the role`) != warned {
 			t.Errorf("%s: found %q", users, found)
 		}
 	}

@@ -53,7 +53,7 @@ func (l *loader) checkProxySchemes(n *node, s *Service) {
 		for _, a := range s.Accepts {
 			switch {
 			case http(c) && !http(a.URI):
-				l.errorf(a.Pos, "U-3", "%s: what comes to %s cannot be a request to %s; accept http, or connect to the back end by ws, tcp or udp", l.service(n), a.URI, c)
+				l.errorf(a.Pos, "U-3", "%s: traffic to %s cannot become a request to %s; accept http, or connect to the backend with ws, tcp or udp", l.service(n), a.URI, c)
 			case http(a.URI) && (c.Scheme == "ws" || c.Scheme == "wss"):
 				l.errorf(a.Pos, "U-3", "%s: a request to %s cannot become a WebSocket to %s; accept ws, or use the type http.proxy", l.service(n), a.URI, c)
 			case http(a.URI) && s.Carrier(c).Datagrams:
@@ -64,7 +64,7 @@ func (l *loader) checkProxySchemes(n *node, s *Service) {
 			return
 		}
 		if by := s.Carrier(c); s.ConnectOptions.ProxyProtocol && (by.URI.Scheme == "udp" || by.Datagrams) {
-			l.errorf(n.pos, "KZ-16", "%s: <kz:proxy.protocol> does not go with %s, whose datagrams have no beginning; remove it", l.service(n), c)
+			l.errorf(n.pos, "KZ-16", "%s: <kz:proxy.protocol> cannot be used with %s, because datagrams have no connection to put the header on; remove it", l.service(n), c)
 		}
 	}
 }
@@ -87,9 +87,9 @@ func (l *loader) checkClientRequest(n *node, s *Service) {
 	case !slices.ContainsFunc(s.Connects, URI.plainWebSocket):
 		o.ClientRequest = false // it may stand in service-defaults for others
 	case i >= 0:
-		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client does not go with %s, which no request of a WebSocket client can reach; remove one of the two", l.service(n), s.Connects[i])
+		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client cannot be used with %s, which cannot receive a WebSocket client's request; remove one of the two", l.service(n), s.Connects[i])
 	case s.Proxy.ConnectStrategy != "immediate":
-		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client does not go with <connect.strategy> %s: the back end answers the client's request, so it is connected when that comes; remove one of the two", l.service(n), s.Proxy.ConnectStrategy)
+		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client cannot be used with <connect.strategy> %s: the backend responds to the client's request, so it is only connected when that arrives; remove one of the two", l.service(n), s.Proxy.ConnectStrategy)
 	}
 }
 
@@ -111,7 +111,7 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 	}
 	x.MaximumRecoveryInterval = time.Duration(p.integer("maximum.recovery.interval")) * time.Second
 	if s.ConnectOptions.ProxyProtocol && (x.ConnectStrategy == "prepared" || x.PreparedConnections > 0) {
-		l.errorf(n.pos, "S-12", "%s: connections are prepared before the client is known whom <kz:proxy.protocol> names; remove one of the two", l.service(n))
+		l.errorf(n.pos, "S-12", "%s: prepared connections are opened before the client is known, so <kz:proxy.protocol> cannot send its address; remove one of the two", l.service(n))
 	}
 	switch {
 	case x.ConnectStrategy == "" && x.PreparedConnections > 0:
@@ -136,13 +136,13 @@ func (l *loader) checkPrepared(n *node, s *Service, p settings) {
 	}
 	for _, tag := range []string{"kz:connect.policy", "kz:connect.weights", "kz:connect.maximum", "kz:connect.rate"} {
 		if p.has(tag) && p.text(tag) != p.block.row(tag).Default {
-			l.errorf(p.pos(tag), "S-12", "%s: <%s> does not go with prepared connections, which are made before a client comes, to the first back end; remove one of the two", l.service(n), tag)
+			l.errorf(p.pos(tag), "S-12", "%s: <%s> cannot be used with prepared connections, which are opened to the first backend before a client arrives; remove one of the two", l.service(n), tag)
 		}
 	}
 }
 
 func (l *loader) needConnect(n *node, s *Service, inProperties bool) {
 	if len(n.all("connect")) == 0 && !inProperties {
-		l.errorf(n.pos, "S-8", "%s: missing connect: a %s needs a back end; add <connect>", l.service(n), s.Type)
+		l.errorf(n.pos, "S-8", "%s: missing connect: a %s needs a backend; add <connect>", l.service(n), s.Type)
 	}
 }

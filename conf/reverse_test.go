@@ -160,7 +160,7 @@ func TestReverseFindings(t *testing.T) {
 		"open on loopback":       {outerService("ws://a/", local), "", ""},
 		"loopback by name alone": {outerService("ws://a/", local, "tcp.bind=80"), "KZ-24 warning", "anybody who reaches"},
 		"closed by the socket":   {outerService("ws://a/", secure) + echoNamed("wss://edge.test/e", "ssl.verify-client=required") + bothStores, "", ""},
-		"readable":               {echoNamed("ws://a/", plain, "kz:reverse.key=a"), "KZ-24 warning", "can read"},
+		"readable":               {echoNamed("ws://a/", plain, "kz:reverse.key=a"), "KZ-24 warning", "can be read"},
 		"key on loopback":        {echoNamed("ws://a/", local, "kz:reverse.key=a"), "", ""},
 		"TLS ends in front":      {outerService("ws://a/", secure, "kz:reverse.key=a", "ssl.encryption=disabled"), "", ""},
 		"no key store":           {outerService("ws://a/", secure, "kz:reverse.key=a"), "T-6 error", "no key store"},
@@ -171,10 +171,10 @@ func TestReverseFindings(t *testing.T) {
 		"many keys inside":       {echoNamed("ws://a/", local, "kz:reverse.key=abcdefghi"), "KZ-15 error", "at most 8"},
 		"many keys outside":      {outerService("ws://a/", local, "kz:reverse.key=abcdefghi"), "", ""},
 		"many names":             {crowd, "KZ-23 error", "at most 1000"},
-		"long name":              {echoNamed("ws://a/"+strings.Repeat("x", maxReversedName), local), "KZ-23 error", "at most 2048"},
+		"long name":              {echoNamed("ws://a/"+strings.Repeat("x", maxReversedName), local), "KZ-23 error", "the limit is 2048"},
 		"its own accept":         {outerService("ws://localhost:8000/", local) + echoNamed("ws://localhost:8000/"), "", ""},
 		"requests to udp":        {strings.Replace(outerService("udp://a:9", local), "<accept>ws:", "<accept>http:", 1), "KZ-23 error", "cannot become datagrams"},
-		"mode":                   {outerService("ws://a/", local, "socks.mode=reverse"), "KZ-23 error", "does not go with <kz:reverse>"},
+		"mode":                   {outerService("ws://a/", local, "socks.mode=reverse"), "KZ-23 error", "cannot be used with <kz:reverse>"},
 		"its type":               {`<service><name>r</name><accept>ws://h/</accept><type>reverse</type></service>`, "S-5 error", "Unrecognized"},
 	} {
 		if _, ds := parseIn(dir, "m.xml", c.body, ""); ruleList(ds) != c.want || !strings.Contains(ds.String(), c.text) {

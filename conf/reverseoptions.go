@@ -54,7 +54,7 @@ func (l *loader) checkReverseAlone(n *node, s settings) {
 	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
 		socks := tag == "socks.mode" || tag == "socks.transport" // in service-defaults they may be meant for other services
 		if socks && s.own(n, tag) || !socks && strings.HasSuffix(tag, ".transport") {
-			l.errorf(s.pos(tag), "KZ-23", "%s: <%s> does not go with <kz:reverse> (%s), which alone says how the two gateways are joined; remove one of the two", l.service(n), s.nodes[tag].tag(), s.pos("kz:reverse").from(s.pos(tag)))
+			l.errorf(s.pos(tag), "KZ-23", "%s: <%s> cannot be used with <kz:reverse> (%s), which already defines how the two gateways connect; remove one of the two", l.service(n), s.nodes[tag].tag(), s.pos("kz:reverse").from(s.pos(tag)))
 		}
 	}
 }
@@ -84,9 +84,9 @@ func (l *loader) checkUnusedReverse(n *node, s settings, t Transports, all []URI
 		case strings.HasPrefix(tag, "socks."):
 			l.warnf(c.pos, "KZ-23", "%s: <%s> has no effect, %s %s is not reversed; add <%s.transport>socks://HOST:PORT</%[5]s.transport>, or remove the socks options", l.service(n), c.tag(), what, u, u.layer())
 		case strings.HasPrefix(tag, "kz:"):
-			l.warnf(c.pos, "KZ-23", "%s: <%s> has no effect, %s %s is not reversed; add <kz:reverse> with the meeting place, or remove it", l.service(n), c.tag(), what, u)
+			l.warnf(c.pos, "KZ-23", "%s: <%s> has no effect, %s %s is not reversed; add <kz:reverse> with the tunnel endpoint, or remove it", l.service(n), c.tag(), what, u)
 		default:
-			l.warnf(c.pos, "KZ-5", "%s: <%s> is ignored: in <connect-options> it is about a meeting place, and %s %s is not reversed; remove it, or move it to <accept-options>", l.service(n), c.tag(), what, u)
+			l.warnf(c.pos, "KZ-5", "%s: <%s> is ignored: in <connect-options> it applies to a tunnel endpoint, and %s %s is not reversed; remove it, or move it to <accept-options>", l.service(n), c.tag(), what, u)
 		}
 		return
 	}
@@ -139,7 +139,7 @@ func (l *loader) reverseKeys(n *node, s settings) []ByteKey {
 		l.keyFiles[path] = keys
 	}
 	if s.block == acceptBlock && len(keys) > maxInnerKeys {
-		l.errorf(at, "KZ-15", "%s: <kz:reverse.key> %s has %d keys, an inner gateway shows at most %d; remove the oldest", l.service(n), path, len(keys), maxInnerKeys)
+		l.errorf(at, "KZ-15", "%s: <kz:reverse.key> %s has %d keys, an inner gateway presents at most %d; remove the oldest", l.service(n), path, len(keys), maxInnerKeys)
 	}
 	return keys
 }
@@ -167,7 +167,7 @@ func (l *loader) reverseFrom(n *node, s settings, keys []ByteKey) (from []string
 		}
 	}
 	if s.has("kz:reverse.from") && from == nil {
-		l.errorf(at, "KZ-23", "%s: <kz:reverse.from> names nobody; write names of certificates or key:ID, with commas between them", l.service(n))
+		l.errorf(at, "KZ-23", "%s: <kz:reverse.from> is empty; write certificate names or key:ID, separated by commas", l.service(n))
 	}
 	return from
 }

@@ -70,7 +70,7 @@ func parseSocks(text string) (URI, error) {
 
 // parseEndpoint parses the URI of a tunnel endpoint, which is an accept of the outer gateway.
 func parseEndpoint(text string) (URI, error) {
-	invalid := uriFault("KZ-23", "%s is no meeting place; write a URI with the scheme wss, ws, ssl or tcp, such as wss://edge.example.com/tunnel", shown(text))
+	invalid := uriFault("KZ-23", "%s is not a tunnel endpoint; write a URI with the scheme wss, ws, ssl or tcp, such as wss://edge.example.com/tunnel", shown(text))
 	switch canonicalScheme(schemeOf(text)) {
 	case "ws", "wss", "tcp", "ssl":
 	default:
@@ -79,13 +79,13 @@ func parseEndpoint(text string) (URI, error) {
 	u, err := ParseURI(text)
 	switch {
 	case several.MatchString(text):
-		return URI{}, uriFault("KZ-23", "%s are several meeting places; write one, whose host has the addresses of all outer gateways, or a service for each", shown(text))
+		return URI{}, uriFault("KZ-23", "%s are several tunnel endpoints; write one whose host resolves to all outer gateways, or a service for each", shown(text))
 	case err != nil:
 		return URI{}, err
 	case emulates(text):
 		return URI{}, uriFault("KZ-23", "%s: tunnels do not run over emulated WebSockets; write ws or wss", shown(text))
 	case u.Query != "":
-		return URI{}, uriFault("U-6", "the meeting place %s has a query; remove it", u)
+		return URI{}, uriFault("U-6", "the tunnel endpoint %s has a query; remove it", u)
 	}
 	u.Host = strings.TrimSuffix(u.Host, ".")
 	u.Path, err = matchPath(u.Path)

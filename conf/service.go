@@ -137,7 +137,7 @@ func (l *loader) resolveService(n *node) *Service {
 	}
 	if t.name == "balancer" && len(n.all("balance")) > 0 {
 		// E-8 would say the same with less reason.
-		l.errorf(n.one("balance").pos, "H-6", "%s: a balancer cannot stand behind another balancer; remove <balance>", l.service(n))
+		l.errorf(n.one("balance").pos, "H-6", "%s: a balancer cannot be behind another balancer; remove <balance>", l.service(n))
 	} else {
 		s.Balances = l.serviceURIs(n, "balance", t, func(u URI, c *node) { l.balances[use{s, u}] = c.pos })
 	}

@@ -25,7 +25,7 @@ var serviceTypes = []*serviceType{
 	{name: managementSNMP, needs: "accept", takes: usual, accepts: []string{"ws", "wss"}, properties: anyProperties},
 	{name: managementJMX, state: Ignored, note: "it needs Java; the same figures are in the Command Center, at /metrics and in /api/v1", takes: "properties realm-name", properties: anyProperties},
 	{name: "update.check", state: Ignored, note: "kzfast does not phone home"},
-	{name: "turn.rest", state: Ignored, note: "credentials for TURN servers are not served", needs: "accept", takes: "balance notify" + usual, properties: anyProperties},
+	{name: "turn.rest", state: Ignored, note: "TURN credentials are not supported", needs: "accept", takes: "balance notify" + usual, properties: anyProperties},
 	tolerated("turn.proxy", "it belongs to the Enterprise Edition", "let clients reach the TURN server itself"),
 	tolerated("jms", "it belongs to the Enterprise Edition", broker),
 	tolerated("jms.proxy", "it belongs to the Enterprise Edition", broker),

@@ -103,7 +103,7 @@ func TestPasswordsOfUserFile(t *testing.T) {
 		"${KZFAST_TEST_PASSWORD}": {"of the environment", ""},
 		"$${own}":                 {"${own}", ""},
 		"a$b{c}":                  {"a$b{c}", ""},
-		"${KZFAST_TEST_NOTHING}":  {"", "warning: user file: a user cannot log in, because of his password: parameter ${KZFAST_TEST_NOTHING}"},
+		"${KZFAST_TEST_NOTHING}":  {"", "warning: user file: a user cannot log in, because the password is invalid: parameter ${KZFAST_TEST_NOTHING}"},
 		"":                        {"", `warning: user file: user "joe" has an empty password and cannot log in`},
 		"\n  ":                    {"", `warning: user file: user "joe" has an empty password and cannot log in`},
 	} {

@@ -144,7 +144,7 @@ func (l *loader) resolveACME(n *node) *ACME {
 	}
 	a.Pos = n.pos
 	if u, err := url.Parse(a.Directory); err != nil || u.Host == "" || u.Scheme != "https" {
-		l.errorf(s.pos("kz:directory"), "E-4", "<kz:directory> %q is no https URL; example: https://acme.example.com/directory", shown(a.Directory))
+		l.errorf(s.pos("kz:directory"), "E-4", "<kz:directory> %q is not an https URL; example: https://acme.example.com/directory", shown(a.Directory))
 	}
 	return a
 }

@@ -153,7 +153,7 @@ func (p *parameters) lookup(name string) (string, error) {
 func (p *parameters) expandValue(name, raw string) (string, error) {
 	if i := slices.Index(p.stack, name); i >= 0 {
 		cycle := append(slices.Clone(p.stack[i:]), name)
-		return "", &paramError{"D-2", "the values of these parameters need each other: " + shown(strings.Join(cycle, " -> ")) + "; give one of them a plain value"}
+		return "", &paramError{"D-2", "the values of these parameters refer to each other: " + shown(strings.Join(cycle, " -> ")) + "; give one of them a plain value"}
 	}
 	if len(p.stack) >= maxNesting {
 		return "", &paramError{"D-2", fmt.Sprintf("parameter ${%s} nests deeper than %d levels; write its value out", shown(p.stack[0]), maxNesting)}

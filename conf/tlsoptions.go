@@ -28,7 +28,7 @@ func (l *loader) checkTLSVersions(n *node, s settings, tag string, o *TLSOptions
 			l.errorf(at, "E-4", "%s: %q is not a TLS version <%s> takes; it takes %s", l.service(n), shown(p), tag, list(tlsVersions))
 			return
 		case strings.HasPrefix(p, "SSL"):
-			l.warnf(at, "KZ-5", "%s: <%s> %s is broken and not spoken here; remove it", l.service(n), tag, p)
+			l.warnf(at, "KZ-5", "%s: <%s> %s is insecure and not supported; remove it", l.service(n), tag, p)
 		default:
 			o.Protocols = append(o.Protocols, p)
 		}
@@ -36,7 +36,7 @@ func (l *loader) checkTLSVersions(n *node, s settings, tag string, o *TLSOptions
 	modern := slices.Contains(o.Protocols, "TLSv1.2") || slices.Contains(o.Protocols, "TLSv1.3")
 	if len(o.Protocols) == 0 || !modern && (s.block == acceptBlock || tag != "ssl.protocols") {
 		o.Protocols = nil
-		l.warnf(at, "KZ-5", "%s: <%s> names no version that is spoken here, so TLSv1.2 and TLSv1.3 are; write those that clients need", l.service(n), tag)
+		l.warnf(at, "KZ-5", "%s: <%s> lists no supported version, so TLSv1.2 and TLSv1.3 are used; list the versions that clients need", l.service(n), tag)
 	}
 }
 
@@ -62,7 +62,7 @@ func cipherFault(items []string, e *Entry) string {
 	}
 	for i, it := range items {
 		if i > 0 && (it == "DEFAULT" || it == "DEFAULTS") {
-			return fmt.Sprintf("<%s> has %s after other items; it can only stand first", e.Name, it)
+			return fmt.Sprintf("<%s> has %s after other items; it must come first", e.Name, it)
 		}
 	}
 	left := slices.DeleteFunc(slices.Clone(items), func(it string) bool {

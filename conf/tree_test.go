@@ -57,8 +57,8 @@ func TestEncodings(t *testing.T) {
 		"doctype":            {[]byte("<!DOCTYPE x>" + tiny), "DOCTYPE"},
 		"entity":             {[]byte(strings.Replace(tiny, "né", "&nope;", 1)), "not well-formed"},
 		"nul":                {[]byte(strings.Replace(tiny, "né", "\x00", 1)), "not well-formed"},
-		"large":              {[]byte(tiny + strings.Repeat(" ", fileSize.max)), `the limit "file size" is 8 MB`},
-		"many":               {[]byte(`<g>` + strings.Repeat("<a/>", elementCount.max) + `</g>`), `the limit "elements" is 300000`},
+		"large":              {[]byte(tiny + strings.Repeat(" ", fileSize.max)), `the limit "file size" of 8 MB`},
+		"many":               {[]byte(`<g>` + strings.Repeat("<a/>", elementCount.max) + `</g>`), `the limit "elements" of 300000`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, ds := Parse("x.xml", c.data, Options{})

@@ -42,7 +42,7 @@ func weightsFault(items []string, e *Entry) string {
 		sum += int(w)
 	}
 	if sum == 0 {
-		return fmt.Sprintf("<%s> gives no back end a share; write a number above 0 for at least one", e.Name)
+		return fmt.Sprintf("<%s> gives every backend a weight of 0; write a number above 0 for at least one", e.Name)
 	}
 	return ""
 }
@@ -105,7 +105,7 @@ func (l *loader) checkProbe(n *node, s *Service, p settings, path string) {
 		l.errorf(at, "E-4", "%s: <kz:connect.probe> %q is not the path of a request; write one such as /health", l.service(n), shown(path))
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !slices.Contains(probeSchemes, u.Scheme) }); i >= 0 {
-		l.errorf(at, "KZ-16", "%s: <kz:connect.probe> does not go with %s, which answers no GET; remove one of the two", l.service(n), s.Connects[i])
+		l.errorf(at, "KZ-16", "%s: <kz:connect.probe> cannot be used with %s, which does not respond to GET; remove one of the two", l.service(n), s.Connects[i])
 	}
 }
 

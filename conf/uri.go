@@ -192,7 +192,7 @@ func ParseURI(text string) (URI, error) {
 		u.Port = kind.port
 	}
 	if u.Iface != "" && sch != "tcp" && sch != "udp" {
-		return URI{}, uriFault("U-7", "%s: an interface name cannot stand in a %s URI; write the public host name here and bind it with %s.bind @%s:%d", name, sch, sch, u.Iface, u.Port)
+		return URI{}, uriFault("U-7", "%s: an interface name is not allowed in a %s URI; write the public host name here and bind it with %s.bind @%s:%d", name, sch, sch, u.Iface, u.Port)
 	}
 	return u, nil
 }

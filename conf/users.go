@@ -106,7 +106,7 @@ func (r *userReader) fill(c *node) {
 		r.l.passwords = append(r.l.passwords, references(raw)...)
 		for _, err := range errs {
 			k.text, k.bad = "", true
-			r.l.warnf(textPos(raw, k.pos), "KZ-12", "user file: a user cannot log in, because of his password: %v; or write $${...} if the text itself is meant", err)
+			r.l.warnf(textPos(raw, k.pos), "KZ-12", "user file: a user cannot log in, because the password is invalid: %v; or write $${...} for the literal text", err)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (r *userReader) parts(c *node, single ...string) bool {
 			r.faultf(k.pos, "<%s> holds a text, not elements; remove them", k.name)
 			return false
 		case k.name != "role-name" && seen[k.name]:
-			r.faultf(k.pos, "<%s> stands twice inside <%s>; remove one", k.name, c.name)
+			r.faultf(k.pos, "<%s> appears twice inside <%s>; remove one", k.name, c.name)
 			return false
 		}
 		seen[k.name] = true
@@ -157,7 +157,7 @@ func (r *userReader) user(c *node) {
 		return
 	}
 	if strings.Contains(u.Name, ":") {
-		r.l.warnf(c.one("name").pos, "KZ-12", "user file: user %q cannot log in: clients send a name and a password with a colon between them, so that his name would end there; give him another one", shown(u.Name))
+		r.l.warnf(c.one("name").pos, "KZ-12", "user file: user %q cannot log in: a colon separates the name from the password, so a name cannot contain one; rename the user", shown(u.Name))
 	}
 	u.Password = pw.text
 	switch strings.TrimSpace(u.Password) {
@@ -166,13 +166,13 @@ func (r *userReader) user(c *node) {
 		if pw.bad {
 			break // it has been said
 		}
-		r.l.warnf(pw.pos, "KZ-12", "user file: user %q has an empty password and cannot log in; give him one, or remove him", shown(u.Name))
+		r.l.warnf(pw.pos, "KZ-12", "user file: user %q has an empty password and cannot log in; set a password, or remove the user", shown(u.Name))
 	case u.Password:
 	default:
 		r.l.warnf(pw.pos, "KZ-12", "user file: the password of user %q starts or ends with white space, which counts; remove it if it is not meant", shown(u.Name))
 	}
 	if strings.Contains(strings.TrimSpace(u.Password), noBreak) {
-		r.l.warnf(pw.pos, "KZ-12", "user file: the password of user %q has a no-break space, which looks like a blank and is none; write a blank if he types one", shown(u.Name))
+		r.l.warnf(pw.pos, "KZ-12", "user file: the password of user %q has a no-break space, which looks like an ordinary space; replace it if the user types an ordinary space", shown(u.Name))
 	}
 	if _, dup := r.users[u.Name]; dup {
 		r.l.warnf(c.pos, "KZ-12", "user file: user %q is defined twice, the last one wins; remove one", shown(u.Name))

@@ -59,11 +59,11 @@ func TestCheckComparesOuterAndInner(t *testing.T) {
 	const backEnd = `<connect>ws://127.0.0.1:29002/</connect>`
 	outer := write("outer.xml", `<accept>ws://127.0.0.1:29001/</accept><connect>ws://office/</connect>`, "connect-options")
 	out, err := runCheck(outer, write("inner.xml", `<accept>ws://office/</accept>`+backEnd, "accept-options"))
-	if err != nil || !strings.Contains(out, "info: fits: ") || !strings.Contains(out, "0 error(s), 0 warning(s)") {
+	if err != nil || !strings.Contains(out, "info: matches: ") || !strings.Contains(out, "0 error(s), 0 warning(s)") {
 		t.Errorf("check of a pair: %v, %s; want that it fits", err, out)
 	}
 	out, err = runCheck(outer, write("typo.xml", `<accept>ws://ofice/</accept>`+backEnd, "accept-options"))
-	if !errors.Is(err, errReported) || !strings.Contains(out, "it could be ws://office:80/") {
+	if !errors.Is(err, errReported) || !strings.Contains(out, "perhaps you meant ws://office:80/") {
 		t.Errorf("check of a name with a typo: %v, %s; want an error that names the right one", err, out)
 	}
 }

@@ -108,7 +108,7 @@ func TestConfigurationWithErrors(t *testing.T) {
 			elsewhere.Accept = "tcp://203.0.113.7:5942"
 			c.Cluster = &elsewhere
 		}, []string{"203.0.113.7"}},
-		{"balancer behind a balancer", func(c *harness.Config) { c.Services[0].Balances = []string{f.URI()} }, []string{"cannot stand behind another balancer"}},
+		{"balancer behind a balancer", func(c *harness.Config) { c.Services[0].Balances = []string{f.URI()} }, []string{"cannot be behind another balancer"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m.Conf = good

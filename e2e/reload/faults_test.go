@@ -105,7 +105,7 @@ func TestReloadFaults(t *testing.T) {
 	}{
 		{"file with a fault", func() error { return os.WriteFile(config, []byte("<gateway-config"), 0o600) }, "member-1.xml:1:"},
 		{"no file", func() error { return os.Remove(config) }, "cannot read the configuration file"},
-		{"file that is too large", func() error { return os.Truncate(config, 9<<20) }, "is 8 MB, and there is more"},
+		{"file that is too large", func() error { return os.Truncate(config, 9<<20) }, "of 8 MB is exceeded"},
 		{"folder in place of the file", func() error { _ = os.Remove(config); return os.Mkdir(config, 0o700) }, "not a regular file"},
 		{"address that is taken", func() error {
 			return os.WriteFile(config, []byte(strings.Replace(string(good), "</gateway-config>", another, 1)), 0o600)
