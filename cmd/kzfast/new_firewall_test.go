@@ -49,7 +49,7 @@ func TestNewWithFirewall(t *testing.T) {
 				}
 			}
 			found := check.Files([]string{"outer.xml", "inner.xml"}, conf.Options{Strict: true}, false)
-			if len(found) != 1 || !strings.Contains(found[0].String(), "info: fits") {
+			if len(found) != 1 || !strings.Contains(found[0].String(), "info: matches") {
 				t.Error(found)
 			}
 			if info, err := os.Stat("reverse.key"); err != nil || info.Mode().Perm()&0o007 != 0 {

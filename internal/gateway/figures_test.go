@@ -183,7 +183,7 @@ func TestBalancerIsSeen(t *testing.T) {
 		t.Errorf("a new client: %+v", c)
 	}
 	for i, cookie := range cookies {
-		if c := explain(api.Question{Kind: "http", Cookie: cookie}); c.Target != targets[i] && !strings.Contains(c.Reasons[i].Reason, "come back") {
+		if c := explain(api.Question{Kind: "http", Cookie: cookie}); c.Target != targets[i] && !strings.Contains(c.Reasons[i].Reason, "has just left") {
 			t.Errorf("a client of member %d: %+v", i, c)
 		}
 	}
