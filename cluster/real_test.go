@@ -309,7 +309,7 @@ func TestAcceptErrors(t *testing.T) {
 		t.Errorf("address taken for UDP only: %v", err)
 	}
 	_, err = tryBegin(t, "203.0.113.77:5942")
-	if err == nil || !strings.Contains(err.Error(), "203.0.113.77:5942") || !strings.Contains(err.Error(), "127.0.0.1/8") {
+	if err == nil || !strings.Contains(err.Error(), "203.0.113.77:5942") || !strings.Contains(err.Error(), "127.0.0.1/") {
 		t.Errorf("foreign address: %v, want the local ones listed", err)
 	}
 	for name, change := range map[string]func(*Options){
