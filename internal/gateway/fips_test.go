@@ -16,5 +16,9 @@ func TestWebSocketsInStrictFIPSMode(t *testing.T) {
 		start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", backend, "")+
 			"<service><name>proxy</name><accept>"+public+"</accept><connect>"+backend+"</connect><type>proxy</type></service>")
 		mustEcho(t, ip, public, overTLS(trusting(id)))
+
+		port := freeport.New(t)
+		start(t, clusterOf(ip, freeport.New(t), "")+balanced(ip, port, "echo"))
+		mustEcho(t, ip, "ws://"+hostPort("balancer.example.com", port)+"/echo")
 	})
 }
