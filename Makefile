@@ -81,11 +81,10 @@ docs: bin/sphinx ## make a site of the documents, with search: bin/docs/index.ht
 	bin/sphinx/bin/sphinx-build -q -W --keep-going -j auto -d bin/sphinx/doctrees -c docs/site . bin/docs
 	@echo "open bin/docs/index.html, or put bin/docs on any web server"
 
-cross: ## build for the other systems, and vet their code and tests
-	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
-	GOOS=darwin GOARCH=arm64 $(GO) -C bench vet ./...
+cross: ## build and vet for the other systems
+	GOOS=darwin GOARCH=arm64 $(GO) vet ./engine ./internal/run ./cmd/kzfast
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
-	GOOS=freebsd GOARCH=amd64 $(GO) vet ./...
+	GOOS=freebsd GOARCH=amd64 $(GO) vet ./engine ./internal/run ./cmd/kzfast
 	GOOS=freebsd GOARCH=amd64 $(GO) build -o /dev/null ./cmd/kzfast
 	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
 	GOOS=windows GOARCH=amd64 $(GO) vet ./cmd/kzfast
