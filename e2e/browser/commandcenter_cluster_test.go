@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
+	"github.com/kzfast/kzfast/internal/build"
 )
 
 // A madeUp is a member whose gateway is made up and whose administration is real: the
@@ -160,7 +161,7 @@ func (m *madeUp) Self() api.Member {
 	f := m.at(time.Now()).figures(len(m.sessions))
 	return api.Member{
 		ID: m.id(), Name: fmt.Sprintf("member-%d", m.index+1), Instance: fmt.Sprintf("%016x", m.began.UnixNano()), Self: true, State: m.state, Since: m.since,
-		Linked: true, Version: "1.0.0", Started: m.began, Sessions: f.Sessions, RTT: .00042,
+		Linked: true, Version: build.This().Release, Started: m.began, Sessions: f.Sessions, RTT: .00042,
 		Process: &api.Process{Host: fmt.Sprintf("gw-%d.example.com", m.index+1), PID: 2140 + m.index, Go: "go1.26.8", System: "linux/amd64", Config: "/etc/kzfast/member.xml", ConfigHash: "9f2c41d07a", Time: time.Now()},
 		Figures: f,
 	}
