@@ -15,13 +15,15 @@
 //		return serve(conn)
 //	}
 //
-// An endpoint goes down when a connection attempt or a probe fails, and comes up when either succeeds. Clients avoid
-// endpoints that are down, and try them only when no other is left. An endpoint that returns gets a slow start.
+// An endpoint goes down when a connection attempt or a probe fails, and comes up when either succeeds; with active
+// checks, only a probe brings it up. Clients avoid endpoints that are down, and try them only when no other is left. An
+// endpoint that returns gets a slow start.
 //
 //	policy.go     which endpoint a client gets
 //	sticky.go     how a client is recognized, for sticky sessions
 //	queue.go      clients that wait for a free endpoint
 //	health.go     which endpoints are probed, and when
+//	lastresort.go what follows when a client reaches an endpoint that is down
 //	condition.go  the summary of a backend's recent past that alarms report; it does not affect routing
 //	snapshot.go   what a new process inherits
 //

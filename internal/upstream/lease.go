@@ -95,7 +95,7 @@ func (l *Lease) Acquire() error {
 		case policy == RoundRobin || policy == LeastConnections:
 			c.endpoint.advanceTurn(&p.round, c.weight)
 		}
-		l.endpoint, l.hasSlot, l.lastResort = c.endpoint, true, c.tier >= pinnedDown
+		l.endpoint, l.hasSlot, l.lastResort = c.endpoint, true, c.endpoint.down.Load()
 		return nil
 	}
 }
@@ -137,7 +137,7 @@ func (l *Lease) AcquireAt(e *Endpoint) {
 func (l *Lease) Connected(elapsed time.Duration) {
 	l.Backend().Connected(elapsed)
 	if l.lastResort {
-		l.pool.health.markUp(l.endpoint)
+		l.pool.onLastResort(l.endpoint)
 	}
 	l.holdConn()
 }

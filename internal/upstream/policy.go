@@ -22,6 +22,7 @@ const (
 	backup                 // has the weight 0
 	pinnedDown             // has the client's session, but is down
 	down
+	backupDown
 )
 
 // A candidate is an endpoint with its rank for one client. The lowest rank wins.
@@ -45,18 +46,19 @@ func (c *candidate) isBetter(than *candidate) bool {
 // pick returns the best endpoint that l may try, if there is one. Otherwise shouldWait reports whether one may become
 // available. A client waits for a primary endpoint that is full rather than use a backup or one that is down.
 func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
-	var someFull, someDown bool
+	var someFull, mayBeFreed bool
 	for _, e := range p.Endpoints() {
 		isDown := e.down.Load()
 		switch {
 		case e.Backend.Drained() || l.retry.hasSkipped(e):
 		case isDown && l.healthyOnly:
-			someDown = true
+			mayBeFreed = true
 		case !l.healthyOnly && l.retry.hasFailed(e):
 		case policy != Hash && e.isFull(&p.o):
 			someFull = someFull || !isDown
+			mayBeFreed = mayBeFreed || l.waitsForLastResort()
 		default:
-			c := rank(e, isDown, l, policy)
+			c := rank(e, isDown && (policy != Hash || !p.isRetesting()), l, policy)
 			if best.endpoint == nil || c.isBetter(&best) {
 				best = c
 			}
@@ -64,9 +66,9 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	}
 	switch {
 	case best.endpoint == nil:
-		return best, someFull || someDown
+		return best, someFull || mayBeFreed
 	case policy == Hash && best.endpoint.isFull(&p.o): // a sticky client waits for its own endpoint
-		return candidate{}, best.tier < pinnedDown
+		return candidate{}, best.tier < pinnedDown || l.waitsForLastResort()
 	case someFull && best.tier > primary:
 		return candidate{}, true
 	}
@@ -83,6 +85,8 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 		c.tier = pinnedDown
 	case isPinned:
 		c.tier = pinned
+	case isDown && c.tier == backup:
+		c.tier = backupDown
 	case isDown:
 		c.tier = down
 	}

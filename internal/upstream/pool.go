@@ -37,6 +37,8 @@ type Pool struct {
 	resolving sync.Mutex    // held while resolved is replaced; nobody waits for it
 	round     atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 
+	retestUntil atomic.Int64 // in Unix nanoseconds; see onLastResort
+
 	family *family
 	queue  waitQueue
 	health healthChecker

@@ -238,8 +238,13 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 // mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := q.pool
-	return (p.o.Policy == Hash || len(blocked.lease.retry.skipped) > 0) &&
-		slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool { return !e.down.Load() && !e.Backend.Drained() && !e.isFull(&p.o) })
+	if p.o.Policy != Hash && len(blocked.lease.retry.skipped) == 0 {
+		return false
+	}
+	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()
+	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
+		return (lastResort || !e.down.Load()) && !e.Backend.Drained() && !e.isFull(&p.o)
+	})
 }
 
 // armTimer schedules the next dispatch that no event would cause.
