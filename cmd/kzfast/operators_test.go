@@ -140,11 +140,11 @@ func (p *played) DrainBackEnd(string, string, time.Duration, bool) error {
 	p.drained = true
 	return nil
 }
-func (p *played) UndrainBackEnd(string, string) error {
+func (p *played) UndrainBackEnd(string, string) (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.drained = false
-	return nil
+	return "", nil
 }
 func (p *played) Examine(context.Context) []api.Finding {
 	return []api.Finding{{Member: "tcp://10.0.0.1:5942", Check: "clock", Text: "right"}, {Member: "tcp://10.0.0.1:5942", Check: "udp", Severity: api.Warning, Text: "blocked", Remedy: "open the port"}}

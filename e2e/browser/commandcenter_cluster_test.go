@@ -370,7 +370,7 @@ func (m *madeUp) BackEnd(typed string) string { return typed }
 func (m *madeUp) DrainBackEnd(uri, _ string, _ time.Duration, _ bool) error {
 	return m.drain(uri, true)
 }
-func (m *madeUp) UndrainBackEnd(uri, _ string) error { return m.drain(uri, false) }
+func (m *madeUp) UndrainBackEnd(uri, _ string) (string, error) { return "", m.drain(uri, false) }
 func (m *madeUp) drain(uri string, drained bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -75,8 +75,14 @@ func testBackEndIsTakenOutForItsRestart(t *testing.T) {
 		}
 	}
 	one.Stop()
+	if said := first.Command("undrain", "--backend", "tcp://"+one.Addr); !strings.Contains(said, "is undrained, but down") {
+		t.Errorf("while the backend is stopped, undrain says %q", said)
+	}
 	one.Start()
-	first.Command("undrain", "--backend", "tcp://"+one.Addr)
+	if said := first.Command("undrain", "--backend", "tcp://"+one.Addr); !strings.Contains(said, "gets clients again") {
+		t.Errorf("undrain says %q", said)
+	}
+	first.Command("drain", "--backend", "tcp://"+two.Addr) // refused by a member that waits out its backoff
 	for _, m := range r.Members {
 		enter(m, "one")
 	}

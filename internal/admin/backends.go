@@ -57,7 +57,12 @@ func (s steering) undrainBackEnd(r *http.Request) (any, error) {
 		return nil, err
 	}
 	return s.changeOn(r, self, others, req, "undrain back end "+req.BackEnd, func() (api.Done, error) {
-		return api.Done{Text: req.BackEnd + " gets clients again", BackEnd: req.BackEnd}, s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
+		down, err := s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
+		done := api.Done{Text: req.BackEnd + " gets clients again", BackEnd: req.BackEnd, Down: down != ""}
+		if done.Down {
+			done.Text = req.BackEnd + " is undrained, but down: " + down
+		}
+		return done, err
 	})
 }
 

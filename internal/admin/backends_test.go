@@ -92,3 +92,20 @@ func TestBackEndOfAnEarlierRelease(t *testing.T) {
 		}
 	})
 }
+
+// An undrain reports a backend that is down, even if only another member finds it so.
+func TestUndrainedBackEndIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 2, func(g *rig) {
+			for _, f := range g.members {
+				f.services = []api.Service{{Name: "chat", Type: "proxy", BackEnds: []api.Target{{URI: "ws://b:80/"}}}}
+			}
+			g.members[1].backEndDown = "connection refused"
+		})
+		var d api.Done
+		g.ask(`POST backends/undrain {"backEnd":"ws://b:80/"}`, &d)
+		if !d.Down || d.Text != "ws://b:80/ is undrained, but down: connection refused" {
+			t.Errorf("%+v", d)
+		}
+	})
+}

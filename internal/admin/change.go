@@ -47,8 +47,8 @@ func sum(replies []reply[api.Done]) (any, error) {
 	for _, a := range replies {
 		all.Missing = a.missing(all.Missing)
 		all.Count += a.value.Count
-		if all.Text == "" {
-			all.Text, all.BackEnd = a.value.Text, a.value.BackEnd
+		if all.Text == "" || a.value.Down && !all.Down {
+			all.Text, all.BackEnd, all.Down = a.value.Text, a.value.BackEnd, a.value.Down
 		}
 	}
 	if len(replies) > 0 && len(all.Missing) == len(replies) {

@@ -116,8 +116,8 @@ type Steering interface {
 	// a name, from all. Its conversations go on; with a deadline, their clients connect again until
 	// then. The last back end of a service that works needs force.
 	DrainBackEnd(uri, service string, deadline time.Duration, force bool) error
-	// UndrainBackEnd brings it back.
-	UndrainBackEnd(uri, service string) error
+	// UndrainBackEnd brings it back and probes it. down is why it does not work, "" if it does.
+	UndrainBackEnd(uri, service string) (down string, err error)
 	// Forget drops a failed member from the list.
 	Forget(id string) error
 }

@@ -84,6 +84,6 @@ func (c *current) DrainBackEnd(uri, service string, deadline time.Duration, forc
 	return c.Load().Steering.DrainBackEnd(uri, service, deadline, force)
 }
 
-func (c *current) UndrainBackEnd(uri, service string) error {
+func (c *current) UndrainBackEnd(uri, service string) (string, error) {
 	return c.Load().Steering.UndrainBackEnd(uri, service)
 }

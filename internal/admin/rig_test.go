@@ -92,6 +92,8 @@ func (g *rig) request(request string, header http.Header) *httptest.ResponseReco
 
 // A fake is the gateway of one member.
 type fake struct {
+	backEndDown string // what an undrain finds
+
 	rig     *rig
 	server  *Server
 	calls   *pipes
@@ -240,8 +242,10 @@ func (f *fake) BackEnd(typed string) string { return typed }
 func (f *fake) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
 	return f.steer(fmt.Sprint("drain ", uri, service, deadline, force))
 }
-func (f *fake) UndrainBackEnd(uri, service string) error { return f.steer("undrain " + uri + service) }
-func (f *fake) Forget(id string) error                   { return f.steer("forget " + id) }
+func (f *fake) UndrainBackEnd(uri, service string) (string, error) {
+	return f.backEndDown, f.steer("undrain " + uri + service)
+}
+func (f *fake) Forget(id string) error { return f.steer("forget " + id) }
 
 func (f *fake) Reload(dryRun bool) (api.Reload, error) {
 	return api.Reload{Number: 1798027200000, State: api.Reloading}, f.steer(fmt.Sprint("reload ", dryRun))

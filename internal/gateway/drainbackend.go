@@ -1,8 +1,11 @@
 package gateway
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
@@ -11,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // A drainable is a service whose backends an operator can take out of rotation.
@@ -110,16 +114,29 @@ func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, for
 	return nil
 }
 
+// recheckTime is how long an undrain waits for its probes. Members wait 2 s for each other's responses.
+const recheckTime = time.Second
+
 // UndrainBackEnd implements [admin.Steering].
-func (s *steering) UndrainBackEnd(uri, service string) error {
+func (s *steering) UndrainBackEnd(uri, service string) (down string, err error) {
 	list := s.services.backEnds(uri, service)
 	if len(list) == 0 {
-		return fmt.Errorf("no service on this member balances clients to %s", uri)
+		return "", fmt.Errorf("no service on this member balances clients to %s", uri)
 	}
-	for _, b := range list {
+	ctx, cancel := context.WithTimeout(context.Background(), recheckTime)
+	defer cancel()
+	reasons := make([]string, len(list))
+	var probes sync.WaitGroup
+	for i, b := range list {
 		s.evictBy(b, time.Time{})
 		b.SetDrained(false)
 		s.log.Info("back end takes clients again", "service", b.service.conf.Name, "backend", uri)
+		probes.Go(func() {
+			if err := b.Recheck(ctx); err != nil {
+				reasons[i] = outage.Reason(err)
+			}
+		})
 	}
-	return nil
+	probes.Wait()
+	return cmp.Or(reasons...), nil
 }

@@ -53,8 +53,8 @@ func TestBackEndTakenOutAndBack(t *testing.T) {
 		}
 	}
 	for _, b := range []string{one, two} {
-		if err := v.UndrainBackEnd(b, ""); err != nil {
-			t.Fatal(err)
+		if down, err := v.UndrainBackEnd(b, ""); down != "" || err != nil {
+			t.Fatal(down, err)
 		}
 	}
 	mustEcho(t, ip, uri)
@@ -98,7 +98,7 @@ func TestClientsStayAtABackEndTakenBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the first client has left", func() bool { return g.backEndsOf()[0].Sessions == 1 })
-	if err := g.steering().UndrainBackEnd(one, ""); err != nil {
+	if _, err := g.steering().UndrainBackEnd(one, ""); err != nil {
 		t.Fatal(err)
 	}
 	if left := g.drain.keepBackEnds(); len(left) > 0 || g.backEndsOf()[0].Sessions != 1 {

@@ -82,7 +82,7 @@ func TestWebServerTakenOut(t *testing.T) {
 	if got := answering(t, at); got != "2222" || next.backEndsOf()[0].State != "drained" {
 		t.Errorf("after a reload: answered by %s, %+v", got, next.backEndsOf())
 	}
-	if err := next.steering().UndrainBackEnd(v.BackEnd(one.URL), "shop"); err != nil {
+	if _, err := next.steering().UndrainBackEnd(v.BackEnd(one.URL), "shop"); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "it answers again", func() bool { return answering(t, at) != "2222" })

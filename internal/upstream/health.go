@@ -42,7 +42,8 @@ type probeState struct {
 	last, next time.Time
 	failures   int // of probes in a row
 	upSince    time.Time
-	generation int // raised by markDown, so that a probe which began earlier cannot mark it up
+	passed     time.Time // when a probe last succeeded
+	generation int       // raised by markDown, so that a probe which began earlier cannot mark it up
 	requested  probeRequest
 	inFlight   bool
 	confirmed  bool // a probe has failed since it was marked down
@@ -216,7 +217,7 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 		if left <= 0 && !s.inFlight {
 			s.inFlight = true
 			before := *s
-			h.tasks.Go(func() { h.probe(e, before.generation, before.requested) })
+			h.tasks.Go(func() { _ = h.probe(e, before.generation, before.requested) })
 		}
 		if s.inFlight {
 			left = probeTimeout // its end wakes the goroutine
@@ -236,17 +237,23 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	return sleep
 }
 
-// probe probes e and records the result. generation and why are those of its probeState at the start.
-func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) {
+// probe probes e and records and returns the result. generation and why are those of its probeState at the start.
+func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(h.ctx, probeTimeout)
 	err := e.Backend.Probe(ctx, e.Addr)
 	cancel()
 	if h.ctx.Err() != nil {
-		return
+		return err
 	}
-	ourFault := outage.Exhausted(err)
-	if !ourFault {
+	h.mu.Lock()
+	overtaken := err != nil && began.Before(e.probe.passed) // see Backend.Recheck
+	if err == nil {
+		e.probe.passed = time.Now()
+	}
+	h.mu.Unlock()
+	inconclusive := overtaken || outage.Exhausted(err)
+	if !inconclusive {
 		e.Backend.recordProbe(e, err, why, time.Since(began))
 	}
 	// Only a health endpoint is bound to respond. Any other resource may be a long poll.
@@ -263,7 +270,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) {
 	case isCurrent:
 		s.failures, s.next = 0, s.last.Add(healthyInterval)
 	}
-	if !reachable && !ourFault {
+	if !reachable && !inconclusive {
 		s.confirmed = true
 		e.down.Store(true)
 	}
@@ -273,6 +280,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) {
 		h.markUp(e)
 	}
 	h.changed()
+	return err
 }
 
 func (h *healthChecker) maxBackoff() time.Duration {

@@ -31,6 +31,7 @@ type Done struct {
 	Count int    `json:"count,omitempty"` // of sessions closed, or that would be
 	// BackEnd is the URI of the one that was changed, as the services list it.
 	BackEnd string `json:"backEnd,omitempty"`
+	Down    bool   `json:"down,omitempty"` // it was undrained, but failed the probe of a member
 
 	Missing []Missing `json:"missing,omitempty"` // members on which it was not done
 }
