@@ -277,6 +277,29 @@ func TestNewFromPipe(t *testing.T) {
 	}
 }
 
+// A key that follows --certificate after a space is not taken for the file to write.
+func TestNewOverwritesOnlyConfigurations(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const key = "-----BEGIN PRIVATE KEY-----\n"
+	if err := errors.Join(os.WriteFile("privkey.pem", []byte(key), 0o600), os.WriteFile("gateway.conf", []byte("\ufeff\n<gateway-config>"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]string{
+		"--certificate fullchain.pem privkey.pem":                    "--certificate fullchain.pem,privkey.pem",
+		"--certificate fullchain.pem privkey.pem --force":            "--certificate fullchain.pem,privkey.pem",
+		"--certificate fullchain.pem privkey.pem --force --firewall": "--certificate fullchain.pem,privkey.pem",
+		"--behind echo privkey.pem --force":                          "name another file",
+	} {
+		out, err := output(newNew(), strings.Fields(args)...)
+		if err == nil || !strings.Contains(out, want) || strings.Contains(out, "--force") || contentOf(t, "privkey.pem") != key {
+			t.Errorf("%s: %v, %s", args, err, out)
+		}
+	}
+	if out, err := output(newNew(), "--behind", "echo", "gateway.conf", "--force"); err != nil {
+		t.Errorf("a damaged configuration: %v, %s", err, out)
+	}
+}
+
 // A certificate for development that was made for fewer hosts is made anew.
 func TestNewWithMoreHosts(t *testing.T) {
 	t.Chdir(t.TempDir())
