@@ -66,7 +66,7 @@ func (m *management) serveSocket() {
 	path := cmp.Or(m.cfg.Gateway.Operators.Socket, access.SocketPath(m.cfg.File))
 	wait, err := m.server.ServeSocket(m.tasks.Ctx, path)
 	if errors.Is(err, access.ErrBusy) {
-		m.log.Warn("admin socket taken", "path", path, "remedy", "end the other gateway of this configuration, or name another path in <kz:admin.socket>")
+		m.logSocketTaken(path)
 		m.tasks.Go(func() {
 			for errors.Is(err, access.ErrBusy) && m.tasks.Ctx.Err() == nil {
 				m.tasks.Pause(time.Second)
@@ -86,6 +86,16 @@ func (m *management) serveSocket() {
 	}
 	m.tasks.Go(wait)
 	m.log.Info("admin socket", "path", path)
+}
+
+// logSocketTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
+// that run one file on one machine share it. That is no fault if they have a key, with which they pass commands on.
+func (m *management) logSocketTaken(path string) {
+	if c := m.cfg.Cluster; c != nil && len(c.Keys) > 0 && m.cfg.Gateway.Operators.Socket == "" {
+		m.log.Info("admin socket taken", "path", path, "remedy", "none if another member runs this file: commands go to that one, and reach this one with --member")
+		return
+	}
+	m.log.Warn("admin socket taken", "path", path, "remedy", "if both gateways are meant to run, give each its own path in <kz:admin.socket>; otherwise stop the other one")
 }
 
 // serveWithoutFiles answers 'kzfast healthcheck' where there can be no socket at path.

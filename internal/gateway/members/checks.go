@@ -69,7 +69,7 @@ func (m *Members) stranger(u conf.URI) api.Finding {
 // CheckMulticast reads what the beacon has heard since the start.
 func (m *Members) CheckMulticast(context.Context) (list []api.Finding) {
 	if m.Joined == nil || !m.joining.Multicast.IsValid() {
-		return nil
+		return []api.Finding{{Text: "multicast is not in use"}}
 	}
 	heard := m.Joined.Stats().Beacons
 	in := func(result string) bool { return heard[[2]string{"in", result}] > 0 }

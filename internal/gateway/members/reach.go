@@ -212,7 +212,7 @@ func (k *doorWatch) judge(a answer, now time.Time) {
 	if e.failures++; e.failures == doorFailures {
 		k.table.SetSuspect(id, true)
 		k.log.Warn("member takes no clients", "member", id, "err", a.err,
-			"reason", "it is alive, but its client port is unreachable, so clients are sent to other members; check its firewall and its log")
+			"reason", "its client port is unreachable, so clients are sent to other members; if it is still running, check its firewall and its log")
 	}
 }
 

@@ -1,0 +1,32 @@
+package gateway
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/conf"
+)
+
+// Members that run one file on one machine share its admin socket, which is a fault only if they cannot pass commands on.
+func TestTakenAdminSocketIsLogged(t *testing.T) {
+	keyed := &conf.Cluster{Keys: [][]byte{make([]byte, 32)}}
+	for name, c := range map[string]struct {
+		cluster       *conf.Cluster
+		socket        string
+		level, remedy string
+	}{
+		"cluster":         {keyed, "", "INFO", "--member"},
+		"configured path": {keyed, "admin.sock", "WARN", "its own path"},
+		"no key":          {new(conf.Cluster), "", "WARN", "its own path"},
+		"no cluster":      {nil, "", "WARN", "its own path"},
+	} {
+		var log strings.Builder
+		m := &management{cfg: &conf.Config{Cluster: c.cluster}, log: slog.New(slog.NewTextHandler(&log, nil))}
+		m.cfg.Gateway.Operators.Socket = c.socket
+		m.logSocketTaken("admin.sock")
+		if line := log.String(); !strings.Contains(line, "level="+c.level) || !strings.Contains(line, c.remedy) {
+			t.Errorf("%s: %s", name, line)
+		}
+	}
+}
