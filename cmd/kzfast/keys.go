@@ -28,6 +28,15 @@ Then move it to the first line, restart again, and remove the old key.
 Reverse tunnels use the same file format, set by kz:reverse.key on both sides. Generate a
 separate key for them, since anyone who has the cluster key can join the cluster.`
 
+const madeKey = `Made %s. Use it for either a tunnel or a cluster.
+
+For a tunnel, copy it to the outer and the inner gateway, and name it in <kz:reverse.key> on both.
+
+For a cluster, copy it to every member, add this line to <cluster>, and restart the members:
+
+    %s
+`
+
 func newKeys() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
@@ -46,8 +55,7 @@ func newKeys() *cobra.Command {
 				fmt.Fprintf(cmd.ErrOrStderr(), "kzfast: %v\n", err)
 				return errReported
 			}
-			fmt.Fprintf(out, "Made %s. Copy it to every member and add this line to <cluster> in every configuration:\n\n    %s\n\nThen restart the members.\n", file, element)
-			fmt.Fprintln(out, "\nIf it is for an outer and an inner gateway instead, copy it to both and name it in <kz:reverse.key>.")
+			fmt.Fprintf(out, madeKey, file, element)
 			return nil
 		},
 	}

@@ -194,7 +194,7 @@ func (t *talk) printReload(v api.Reload, named bool) {
 }
 
 func (t *talk) printForecast(f *api.Forecast) {
-	l := &table{titles: []string{"SERVICE", "TYPE", "CHANGE", ">GO ON", ">CLOSED", "CODE", "REASON"}}
+	l := &table{titles: []string{"SERVICE", "TYPE", "CHANGE", ">KEPT", ">CLOSED", "CODE", "REASON"}}
 	for _, s := range f.Services {
 		if len(s.Closed) == 0 {
 			l.add(s.Name, s.Type, or(s.Change), fmt.Sprint(s.Kept), "0", "-", "-")
