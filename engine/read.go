@@ -85,4 +85,7 @@ func (l *Loop) peerEnded(c *Conn) {
 		c.handler.EOF()
 		l.current = nil
 	}
+	if c.flags&flagUnheard != 0 { // nothing can pass in either direction
+		c.Close()
+	}
 }

@@ -291,6 +291,44 @@ func TestHalfCloseBehindAnUpgrade(t *testing.T) {
 	eventually(t, "the sessions to end", func() bool { return g.Sessions() == 0 })
 }
 
+// The client's bytes make the closed socket of the backend respond with a reset, while the gateway has yet to read from it.
+func TestLastBytesBehindAnUpgradeReachAClientThatKeepsSending(t *testing.T) {
+	t.Parallel()
+	const size = 400_000 // more than the gateway queues, and less than its kernel takes
+	closed := make(chan struct{})
+	back := rawBackEnd(t, func(c *net.TCPConn, _ *bufio.Reader, _ *http.Request) {
+		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")
+		c.Write(make([]byte, size))
+		c.SetLinger(int(patience / time.Second)) // Close returns when all is acknowledged
+		c.Close()
+		close(closed)
+	})
+	at := freeport.At(t, freeport.Loopback("127.0.0.171"))
+	g := start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
+	conn, in := dialRaw(t, at)
+	conn.SetReadBuffer(16 << 10)
+	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n", at)
+	if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != 101 {
+		t.Fatalf("got %+v, %v", r, err)
+	}
+	select {
+	case <-closed:
+	case <-time.After(patience / 2):
+		t.Skip("the socket buffers of this system do not hold the stream: raise net.core.rmem_max to 1 MiB")
+	}
+	got, piece := 0, make([]byte, 8<<10)
+	for err := error(nil); err == nil; time.Sleep(time.Millisecond) {
+		var n int
+		io.WriteString(conn, "a")
+		n, err = in.Read(piece)
+		got += n
+	}
+	if got != size {
+		t.Errorf("the client got %d of %d bytes", got, size)
+	}
+	eventually(t, "the session to end", func() bool { return g.Sessions() == 0 })
+}
+
 // A back end that refuses an upload and closes without reading it resets its connection. The client still gets its status.
 func TestEarlyResponseOfAClosingBackEnd(t *testing.T) {
 	t.Parallel()

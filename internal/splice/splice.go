@@ -86,12 +86,16 @@ func (e *End) Timeout() {
 	e.Close()
 }
 
-// Closed ends the other side too. An error is passed on as a reset, so that a truncated stream never looks complete.
+// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+func (e *End) ReadsToEnd() {}
+
+// Closed ends the other side too. An error before the end of the stream is passed on as a reset, so that a truncated stream
+// never looks complete.
 func (e *End) Closed(err error) {
 	e.Conn = nil
 	switch to := e.peer; {
 	case to.Conn == nil:
-	case err != nil && !to.Framed:
+	case err != nil && !to.Framed && !e.SawEOF:
 		to.Conn.Abort()
 	default:
 		to.Conn.Close()
