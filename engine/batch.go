@@ -33,7 +33,8 @@ type SendMode string
 
 // The send modes. The forced ones are for tests, whose load would seldom fill a batch.
 const (
-	SendAuto        SendMode = "auto"         // in batches under load, through io_uring where it is available
+	SendAuto        SendMode = "auto"         // in batches under load, through io_uring where it is available and no seccomp filter is set
+	SendRing        SendMode = "ring"         // the same under a filter that allows io_uring, or refuses it with an error
 	SendNoRing      SendMode = "no-ring"      // the same without io_uring
 	SendForcedBatch SendMode = "forced-batch" // always in batches, without io_uring
 	SendForcedRing  SendMode = "forced-ring"  // always in batches, all of them through io_uring where it is available
@@ -42,14 +43,19 @@ const (
 // sendModeVariable is the environment variable that holds the default of Options.Sends.
 const sendModeVariable = "KZFAST_SENDS"
 
-// orDefault returns the mode that m stands for.
-func (m SendMode) orDefault() (SendMode, error) {
+// resolve returns the mode that m stands for in this process, which is never SendAuto.
+func (m SendMode) resolve() (SendMode, error) {
 	m = cmp.Or(m, SendMode(strings.ToLower(strings.TrimSpace(os.Getenv(sendModeVariable)))), SendAuto)
 	switch m {
-	case SendAuto, SendNoRing, SendForcedBatch, SendForcedRing:
+	case SendAuto:
+		if hasSeccompFilter() { // which may kill the process at the first attempt
+			return SendNoRing, nil
+		}
+		return SendRing, nil
+	case SendRing, SendNoRing, SendForcedBatch, SendForcedRing:
 		return m, nil
 	}
-	return "", fmt.Errorf("%s is %q: unset it, or set it to %q to send without io_uring", sendModeVariable, m, SendNoRing)
+	return "", fmt.Errorf("%s is %q: unset it, or set it to %q or %q to send with or without io_uring", sendModeVariable, m, SendRing, SendNoRing)
 }
 
 // A batch is the output that a loop holds back until the end of the poll, and its estimate of the load.
@@ -68,7 +74,7 @@ const meanScale = 4
 
 func newBatch(mode SendMode) batch {
 	b := batch{forced: mode == SendForcedBatch || mode == SendForcedRing}
-	if mode == SendAuto || mode == SendForcedRing {
+	if mode == SendRing || mode == SendForcedRing {
 		b.ring = openRing(maxBatch)
 	}
 	return b

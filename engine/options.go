@@ -130,7 +130,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.Limit = min(o.Limit, math.MaxInt32)
 	o.boundReceive(grantedReceive)
 	var err error
-	o.Sends, err = o.Sends.orDefault()
+	o.Sends, err = o.Sends.resolve()
 	return o, err
 }
 

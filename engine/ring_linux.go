@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"bytes"
 	"fmt"
+	"os"
 	"sync/atomic"
 	"syscall"
 	"unsafe"
@@ -59,6 +61,12 @@ type ringResult struct {
 	userData uint64
 	res      int32
 	_        uint32
+}
+
+// hasSeccompFilter reports whether the system calls of the process are filtered, or may be.
+func hasSeccompFilter() bool {
+	status, err := os.ReadFile("/proc/self/status")
+	return err != nil || bytes.Contains(status, []byte("\nSeccomp:\t2"))
 }
 
 // openRing returns a ring for size sends at once, or nil if the kernel is too old or a container or sysctl forbids io_uring.
