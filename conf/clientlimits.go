@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"fmt"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -69,6 +70,17 @@ func parseNetworkList(text string) ([]netip.Prefix, bool) {
 		text = "0.0.0.0/0,::/0"
 	}
 	return parseNetworks(text)
+}
+
+// withHostBits returns the first network of a list that has bits set beyond its prefix, which is often a mistyped length.
+func withHostBits(text string) (network netip.Prefix, found bool) {
+	items, _ := parseCSV(text)
+	for _, item := range items {
+		if p, err := netip.ParsePrefix(item); err == nil && p != p.Masked() {
+			return p, true
+		}
+	}
+	return network, false
 }
 
 func parseCountLimit(text string) (int, bool) {
@@ -144,6 +156,13 @@ func (l *loader) clientLimits(n *node, s settings, o *ClientLimits) {
 	warn := func(tag, why string) {
 		if c := s.nodes[tag]; c != nil && c.parent.parent == n && !isUnlimited(c.text) {
 			l.warnf(c.pos, "KZ-16", "%s: <%s> %s", l.service(n), tag, why)
+		}
+	}
+	for _, tag := range []string{"kz:client.allow", "kz:client.deny"} {
+		if c := s.nodes[tag]; c != nil {
+			if p, found := withHostBits(c.text); found {
+				warn(tag, fmt.Sprintf("has %s, which covers all of %s; write that, or %s for the one address", p, p.Masked(), p.Addr()))
+			}
 		}
 	}
 	if o.HandshakeRate.Count == 0 {

@@ -130,6 +130,8 @@ func (l *loader) unknown(parent, c *node, b *block) {
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; move it to %s", l.inService(parent), c.tag(), parent.tag(), homesOf(c.tag()))
 	case c.kz() && known == "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes no kz: elements; remove it", l.inService(parent), c.tag(), parent.tag())
+	case c.kz() && b.misspelled(c.tag()) != "":
+		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; did you mean <%s>?", l.inService(parent), c.tag(), parent.tag(), b.misspelled(c.tag()))
 	case c.kz():
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; expected one of: %s", l.inService(parent), c.tag(), parent.tag(), known)
 	case !strings.EqualFold(c.space, l.root.space):
@@ -144,6 +146,17 @@ func (l *loader) unknown(parent, c *node, b *block) {
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; expected one of: %s", l.inService(parent), c.tag(), parent.tag(), known)
 	}
 	c.bad = true
+}
+
+// misspelled returns the element of b that is closest to tag, if it takes at most two corrections; otherwise "".
+func (b *block) misspelled(tag string) (meant string) {
+	least := 3
+	for _, e := range b.rows {
+		if d := distance(tag, e.Name); d < least {
+			meant, least = e.Name, d
+		}
+	}
+	return meant
 }
 
 // homesOf names the blocks that take an element; "" when there is none.
@@ -171,6 +184,8 @@ func (l *loader) tooMany(parent, c *node, e *Entry, before *node) {
 		l.errorf(c.pos, e.many, "only one %s element is allowed (first one at %s); merge them", e.Name, before.pos.from(c.pos))
 	case c.tag() != before.tag():
 		l.errorf(c.pos, "E-3", "%s<%s> and <%s> inside <%s> are the same option (first one at %s); keep one", l.inService(parent), before.tag(), c.tag(), parent.tag(), before.pos.from(c.pos))
+	case e.Type == Networks:
+		l.errorf(c.pos, "E-3", "%s<%s> may stand only once inside <%s> (first one at %s); join the networks with commas", l.inService(parent), c.tag(), parent.tag(), before.pos.from(c.pos))
 	default:
 		l.errorf(c.pos, "E-3", "%s<%s> may appear only once inside <%s> (first one at %s); remove one", l.inService(parent), c.tag(), parent.tag(), before.pos.from(c.pos))
 	}

@@ -176,6 +176,17 @@ func parseNetworks(s string) (list []netip.Prefix, ok bool) {
 	return list, ok
 }
 
+// firstBadNetwork returns the entry that makes a list of networks invalid, or the whole list if it is not one entry.
+func firstBadNetwork(list string) string {
+	items, _ := parseCSV(list)
+	for _, item := range items {
+		if _, ok := parseNetworks(item); !ok {
+			return item
+		}
+	}
+	return list
+}
+
 // unwrap trims text, and undoes what a formatter did to long lines: a run of white space with the end of
 // a line in it is one blank, and so is one that text programs do not break lines at.
 func unwrap(s string) string {

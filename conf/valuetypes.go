@@ -140,6 +140,9 @@ func (e *Entry) fault(text string) (fault, rule string) {
 	if text == "" {
 		return fmt.Sprintf("<%s> is empty; %s", e.Name, e.forms()), rule
 	}
+	if e.Type == Networks {
+		text = firstBadNetwork(text)
+	}
 	if meant := e.interpretations(text); len(meant) > 0 {
 		return fmt.Sprintf("%q is not a valid %s for <%s>; write %s", shown(text), e.Type, e.Name, strings.Join(meant, " or ")), rule
 	}
