@@ -1,6 +1,7 @@
 package clientlimit
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 )
@@ -12,6 +13,9 @@ type Networks struct {
 	v4, v6   []int                   // lengths, longest first
 	unlisted Option
 }
+
+// UnknownAddr stands for a client whose proxy has not named it beyond doubt. Any list keeps it out. No peer has this address.
+var UnknownAddr = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
 // NewNetworks indexes the two lists.
 func NewNetworks(allow, deny []netip.Prefix) Networks {
@@ -47,6 +51,9 @@ func (n *Networks) Denies(addr netip.Addr) Option {
 	addr, isIP := canonical(addr)
 	if !isIP {
 		return n.unlisted
+	}
+	if addr == UnknownAddr && len(n.verdicts) > 0 {
+		return cmp.Or(n.unlisted, Deny)
 	}
 	lengths := n.v6
 	if addr.Is4() {

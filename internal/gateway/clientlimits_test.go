@@ -49,6 +49,25 @@ func TestClientLimitsBehindAProxyHoldAcrossAReload(t *testing.T) {
 	}
 }
 
+// The proxy appends to X-Forwarded-For, and passes on a Forwarded header as its client wrote it.
+func TestClientCannotHideFromNetworkListsBehindItsProxy(t *testing.T) {
+	t.Parallel()
+	for option, networks := range map[string]string{"kz:client.deny": "192.0.2.0/24", "kz:client.allow": "127.0.0.0/8,198.51.100.0/24"} {
+		at := localAddr(t)
+		start(t, limitedEcho("ws://"+at+"/", option, networks))
+		for client, want := range map[string]int{
+			"192.0.2.1\r\nForwarded: for=198.51.100.7":    403,
+			"192.0.2.1\r\nForwarded: proto=https":         403,
+			"192.0.2.1,":                                  403,
+			"198.51.100.7\r\nForwarded: for=198.51.100.7": 101,
+		} {
+			if got := handshakeFor(t, at, client).StatusCode; got != want {
+				t.Errorf("%s, X-Forwarded-For: %q: got %d, want %d", option, client, got, want)
+			}
+		}
+	}
+}
+
 func TestClientLimitsOfAReloadApplyToConnectedClients(t *testing.T) {
 	t.Parallel()
 	at := localAddr(t)

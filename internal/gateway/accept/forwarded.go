@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -43,7 +45,11 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	if !relayed && !p.proxies.trust(peer.Addr()) {
 		return t
 	}
-	return forwarded{t.(accepted), p.proxies.client(peer, login.ValuesOf(r)), nil}
+	client, certain := p.proxies.client(peer, login.ValuesOf(r))
+	if !certain && p.filtersAddresses { // as the proxy, a client could hide from the lists
+		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
+	}
+	return forwarded{t.(accepted), client, nil}
 }
 
 // believes is [front.Port.Believes].
@@ -56,39 +62,48 @@ func (p *port) believes(t session.Transport, r *http1.Request) bool {
 	return vouched || p.proxies.trust(f.accepted.RemoteAddr().Addr())
 }
 
+// filtersAddresses reports whether any service allows or denies networks. A client may be relayed to it from any port.
+func filtersAddresses(cfg *conf.Config) bool {
+	return slices.ContainsFunc(cfg.Services, func(s *conf.Service) bool {
+		return len(s.AcceptOptions.Clients.Allow)+len(s.AcceptOptions.Clients.Deny) > 0
+	})
+}
+
 // client is whom a request from peer is for. A proxy may add to one of the two headers
 // and pass on the other as its client wrote it: when they disagree, neither counts.
-func (n proxies) client(peer netip.AddrPort, header func(name string) []string) netip.AddrPort {
+// Then, or if an entry cannot be read, the result is a proxy's address and not certain.
+func (n proxies) client(peer netip.AddrPort, header func(name string) []string) (client netip.AddrPort, certain bool) {
 	if !n.trust(peer.Addr()) {
-		return peer
+		return peer, true
 	}
 	common, standard := header("X-Forwarded-For"), header("Forwarded")
-	a, b := n.follow(peer, common, parseNode), n.follow(peer, standard, parseForwarded)
+	a, readA := n.follow(peer, common, parseNode)
+	b, readB := n.follow(peer, standard, parseForwarded)
 	switch {
 	case standard == nil:
-		return a
+		return a, readA
 	case common == nil:
-		return b
+		return b, readB
 	case a.Addr() != b.Addr():
-		return peer
+		return peer, false
 	}
-	return a
+	return a, readA && readB
 }
 
 // follow goes back from proxy to proxy as long as they are ours. Each has added at the
-// end of the list where its request came from.
-func (n proxies) follow(from netip.AddrPort, lines []string, parse func(string) (netip.AddrPort, bool)) netip.AddrPort {
+// end of the list where its request came from. It stops at an entry that it cannot read.
+func (n proxies) follow(from netip.AddrPort, lines []string, parse func(string) (netip.AddrPort, bool)) (to netip.AddrPort, read bool) {
 	list := strings.Join(lines, ",")
 	for list != "" && n.trust(from.Addr()) {
 		var last string
 		list, last = cutLast(list)
 		before, ok := parse(last)
 		if !ok {
-			break
+			return from, false
 		}
 		from = before
 	}
-	return from
+	return from, true
 }
 
 // cutLast cuts the last element off a list, at a comma outside quotes.

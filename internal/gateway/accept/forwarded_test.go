@@ -38,7 +38,7 @@ func TestForwardedClient(t *testing.T) {
 		{"one of them invented", peer, []string{"198.51.100.7"}, []string{"for=1.1.1.1"}, peer},
 	} {
 		header := http.Header{"X-Forwarded-For": c.common, "Forwarded": c.standard}
-		if got := ours.client(netip.MustParseAddrPort(c.peer), header.Values); got.String() != c.want {
+		if got, _ := ours.client(netip.MustParseAddrPort(c.peer), header.Values); got.String() != c.want {
 			t.Errorf("%s: %v, want %s", c.name, got, c.want)
 		}
 	}
@@ -50,7 +50,7 @@ func FuzzForwarded(f *testing.F) {
 		ours := proxies{netip.MustParsePrefix("10.0.0.0/8")}
 		peer := netip.MustParseAddrPort("10.0.0.1:1")
 		written := http.Header{"X-Forwarded-For": {common, "198.51.100.7"}, "Forwarded": {standard, "for=198.51.100.7"}}
-		if got := ours.client(peer, written.Values); got.Addr().String() != "198.51.100.7" {
+		if got, certain := ours.client(peer, written.Values); !certain || got.Addr().String() != "198.51.100.7" {
 			t.Errorf("%q, %q in front of what the proxy wrote: %v", common, standard, got)
 		}
 		ours.client(peer, http.Header{"X-Forwarded-For": {common}, "Forwarded": {standard}}.Values)

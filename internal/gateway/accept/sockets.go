@@ -59,16 +59,18 @@ func (k *socket) kind() string {
 // generation.
 type port struct {
 	front.Port
-	tls      bool // ends here
-	proxies  proxies
-	vouchers login.Vouchers
-	pages    bool // some services are HTTP services
-	routes   *routes
-	policies policyFiles
-	web      *nethttp.Server
-	http2    *h2server.Options
-	placed   []placed
-	keep     time.Duration // the longest http.keepalive.timeout of its HTTP services
+	tls     bool // ends here
+	proxies proxies
+
+	filtersAddresses bool // see the function
+	vouchers         login.Vouchers
+	pages            bool // some services are HTTP services
+	routes           *routes
+	policies         policyFiles
+	web              *nethttp.Server
+	http2            *h2server.Options
+	placed           []placed
+	keep             time.Duration // the longest http.keepalive.timeout of its HTTP services
 }
 
 // widen makes room for the requests of one more service. Whose request it is
@@ -196,7 +198,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	p := sock.ports[local]
 	if p == nil {
 		p = ls.newPort(a.URI.Secure())
-		p.tls = a.TLS
+		p.tls, p.filtersAddresses = a.TLS, len(s.AcceptOptions.TrustedProxies) > 0 && filtersAddresses(ls.Config)
 		if p.proxies = s.AcceptOptions.TrustedProxies; p.proxies != nil || ls.Config.Cluster != nil || a.TLS && s.Protected {
 			p.Forwarded, p.Believes = p.clientOf, p.believes
 		}

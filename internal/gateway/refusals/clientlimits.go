@@ -13,11 +13,14 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-const behindProxy = "; if this is a proxy's address, list it in kz:trusted.proxies"
+const (
+	behindProxy = "; if this is a proxy's address, list it in kz:trusted.proxies"
+	unknownAddr = "; if it is 255.255.255.255, have the proxy send only one of X-Forwarded-For and Forwarded"
+)
 
 var clientLimitTexts = [clientlimit.NumOptions]struct{ reason, remedy string }{
-	clientlimit.Allow:           {"the client's address is not in an allowed network", "add its network to kz:client.allow" + behindProxy},
-	clientlimit.Deny:            {"the client's address is in a denied network", "remove its network from kz:client.deny" + behindProxy},
+	clientlimit.Allow:           {"the client's address is not in an allowed network", "add its network to kz:client.allow" + behindProxy + unknownAddr},
+	clientlimit.Deny:            {"the client's address is in a denied network", "remove its network from kz:client.deny" + behindProxy + unknownAddr},
 	clientlimit.HandshakeRate:   {"the client's address connects too often", "raise kz:client.handshake.rate or kz:client.handshake.burst" + behindProxy},
 	clientlimit.Connections:     {"the client's address has too many connections", "raise kz:client.connections" + behindProxy},
 	clientlimit.UserConnections: {"the user has too many connections", "raise kz:user.connections"},
