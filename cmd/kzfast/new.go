@@ -237,6 +237,7 @@ func (f *newFlags) complete(p *draft.Plan) error {
 	if f.front == "" {
 		f.front = p.Usual()
 	}
+	p.Wildcard = p.Wildcard || strings.HasPrefix(f.front, ":")
 	for _, a := range []struct {
 		flag, answer string
 		take         func(string) error

@@ -66,6 +66,9 @@ func newRun() *cobra.Command {
 				if err != nil {
 					return &cli.Failure{Status: exitFailed, Text: err.Error()}
 				}
+				if !cmd.Flags().Changed("behind") && f.log != "json" {
+					_, _ = fmt.Fprintf(notes, "kzfast: neither --behind nor %s names a backend, so the gateway only echoes WebSocket messages\n", variableOf("behind"))
+				}
 			case cmp.Or(f.config, o.DefaultFile()) == "":
 				return errors.New("run needs a backend or a file, as in 'kzfast run --behind http://localhost:3000' or 'kzfast run --config member.xml'")
 			}
@@ -103,11 +106,27 @@ func readEnvironment(cmd *cobra.Command) error {
 		if value == "" || flags.Changed(name) {
 			continue
 		}
-		if err := flags.Set(name, value); err != nil {
+		if err := setFromText(cmd, name, value); err != nil {
 			return fmt.Errorf("%s: %w", variableOf(name), err)
 		}
 	}
 	return nil
+}
+
+// setFromText sets a flag, and takes words in the forms that are usual in environment variables.
+func setFromText(cmd *cobra.Command, flag, value string) error {
+	switch word := strings.ToLower(value); {
+	case flag == "log":
+		value = word
+	case cmd.Flags().Lookup(flag).Value.Type() != "bool":
+	case slices.Contains([]string{"1", "true", "yes", "on"}, word):
+		value = "true"
+	case slices.Contains([]string{"0", "false", "no", "off"}, word):
+		value = "false"
+	default:
+		return fmt.Errorf("%q is neither true nor false", value)
+	}
+	return cmd.Flags().Set(flag, value)
 }
 
 // variableOf is the environment variable that stands for a flag of 'kzfast run'.

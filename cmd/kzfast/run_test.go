@@ -202,6 +202,8 @@ func TestRunExplainsWhatItCannotDo(t *testing.T) {
 		{"run http://localhost:3000", exitUsage, "did you mean 'kzfast run --behind http://localhost:3000'?"},
 		{"run --config member.xml --behind echo", exitUsage, "--config and --behind exclude each other"},
 		{"run --behind localhost:3000", exitFailed, "write http://localhost:3000"},
+		{"run --front 8080", exitFailed, "8080 is only a port; write localhost:8080"},
+		{"new - --front :8080 --behind http://app:3000", 0, "<accept>http://0.0.0.0:8080/</accept>"},
 		{"run --firewall", exitFailed, "'kzfast new --firewall'"},
 		{"run --front wss://localhost:8443/", exitFailed, "name a writable one with --data-dir"},
 		{cluster, exitFailed, "--hosts needs --member"},
@@ -211,6 +213,7 @@ func TestRunExplainsWhatItCannotDo(t *testing.T) {
 		s.expect(c.status, c.want, strings.Fields(c.line)...)
 	}
 	newShell(t, "KZFAST_VERBOSE=perhaps").expect(exitUsage, "KZFAST_VERBOSE: ", "run")
+	newShell(t, "KZFAST_VERBOSE=Yes").expect(exitUsage, "run needs a backend", "run")
 }
 
 func TestVersionFlagPrintsWhatTheCommandPrints(t *testing.T) {

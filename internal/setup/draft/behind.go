@@ -71,7 +71,7 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 		return b, fmt.Errorf("%q is none of these: echo, mqtt, stomp, amqp, redis, or an address such as tcp://127.0.0.1:7000", answer)
 	}
 	if u.RawQuery != "" && u.Scheme != "ws" && u.Scheme != "wss" {
-		return b, correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "%s: omit ?%s: only a WebSocket backend can have a fixed query", answer, u.RawQuery)
+		return b, correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "omit the query: only a WebSocket backend can have a fixed one")
 	}
 	broker := brokers[u.Scheme]
 	switch scheme := u.Scheme; {

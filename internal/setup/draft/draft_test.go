@@ -58,7 +58,7 @@ func TestWrongAnswers(t *testing.T) {
 		{behind: "tcp://10.0.0.9:1/x", want: "a TCP backend has no path"},
 		{behind: "tcp://10.0.0.9:99999", want: "from 1 to 65535"},
 		{behind: "http://10.0.0.9/x", want: "end it with a /"},
-		{behind: "http://10.0.0.9/?a=1", want: "omit ?a=1"},
+		{behind: "http://10.0.0.9/?a=1", want: "omit the query: only a WebSocket backend can have a fixed one; write http://10.0.0.9/"},
 		{behind: "ftp://10.0.0.9/", want: "ftp is not supported"},
 		{front: "ws://", want: "is not an address"},
 		{front: "ftp://gw.example.com", want: "use ws or wss for WebSockets"},

@@ -40,6 +40,9 @@ func (p *Plan) Front(answer string) error {
 	if bare := strings.Trim(answer, `"'`); bare != answer && bare != "" {
 		return correct(bare, "%s has quotes", answer)
 	}
+	if _, err := strconv.ParseUint(answer, 10, 16); err == nil {
+		return correct("localhost:"+answer, "%s is only a port", answer)
+	}
 	full := answer
 	if !strings.Contains(full, "://") {
 		full = "//" + full
