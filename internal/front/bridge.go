@@ -17,7 +17,7 @@ type bridge struct {
 	entry          *session.Entry
 }
 
-// halfCloseLinger is how long a bridge may be silent after one side has half-closed.
+// halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.
 const halfCloseLinger = 5 * time.Second
 
 // join starts the splice; either transport may be nil if it has ended. framed says that the protocol shows truncation.

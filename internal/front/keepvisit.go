@@ -111,6 +111,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 	v.body, v.status, v.kept = k.Body.Body(), k.Status, k.Head
 	v.whole, v.old, v.paused, v.duplex, v.unframed = v.body.Done(), k.HTTP10, k.Paused, k.Duplex, k.Unframed
 	x.at, x.again, x.half, x.unread = v, k.Retries, k.HalfClosed, !v.whole
+	v.limitSilence()
 	if port == nil { // there are no routes for a retry or another request
 		x.port, x.again, v.close = new(Port), mostAgain, true
 	}

@@ -154,6 +154,7 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 	}
 	v.w.Out = appendHead(v.w.Out[:0], status, reason, fields)
 	v.x.t.Send(append(v.w.Out, '\r', '\n'))
+	v.limitSilence()
 }
 
 func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframed bool) {
@@ -171,6 +172,7 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframe
 	}
 	v.w.Out = append(out, '\r', '\n')
 	v.x.t.Write(v.w.Out)
+	v.limitSilence()
 }
 
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
@@ -226,6 +228,7 @@ func (v *visit) answers(status int) {
 func (v *visit) Write(p []byte) {
 	v.Tunnelled(0, len(p))
 	v.x.t.Send(p)
+	v.limitSilence()
 	if !v.paused {
 		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
 	}

@@ -53,6 +53,7 @@ func (v *visit) content(p []byte) (rest []byte) {
 		timeout = 0
 	}
 	x.t.SetTimeout(timeout)
+	v.limitSilence()
 	v.visitor.Content(p[:n], v.whole)
 	return p[n:]
 }
@@ -85,10 +86,22 @@ func (v *visit) eof() {
 		v.client.EOF()
 	case v.whole && min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime:
 		x.half = true
+		v.limitSilence()
 	case !v.whole:
 		v.breaks(io.ErrUnexpectedEOF)
 	default:
 		v.cancel(session.ByClient)
+	}
+}
+
+// isHalfClosed reports whether the client has ended its direction behind a complete request.
+func (v *visit) isHalfClosed() bool { return v.x.half && v.whole }
+
+// limitSilence restarts the time in which the response to a half-closed client must make progress. The client may have
+// closed its socket altogether, which only a write would show.
+func (v *visit) limitSilence() {
+	if v.isHalfClosed() {
+		v.x.t.SetTimeout(halfCloseLinger)
 	}
 }
 
@@ -98,6 +111,7 @@ func (v *visit) drained() {
 		v.client.Drained()
 		return
 	}
+	v.limitSilence()
 	v.visitor.Drained()
 }
 

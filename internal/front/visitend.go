@@ -41,14 +41,20 @@ func (v *visit) Close(code wsproto.Code, reason string) {
 	x.abort(reset)
 }
 
-// timeout handles the connection's timer. Before an upgrade it means that the request body has stalled.
+// timeout handles the connection's timer. Before an upgrade it means that the request body has stalled, or the response
+// to a half-closed client.
 func (v *visit) timeout() {
-	if v.tunnels {
+	switch {
+	case v.tunnels:
 		v.clientTimeout()
-		return
+	case !v.isHalfClosed():
+		v.x.refused(Late, nil, nil, nil)
+		v.cancel(session.ByIdling)
+	case v.Over(): // the site waits for the client, which the send timeout bounds
+		v.limitSilence()
+	default:
+		v.cancel(session.ByClient)
 	}
-	v.x.refused(Late, nil, nil, nil)
-	v.cancel(session.ByIdling)
 }
 
 // abort ends a connection whose response is incomplete, by a reset or behind what is queued.
