@@ -260,8 +260,8 @@ func (c *Conn) LocalAddr() netip.AddrPort {
 	return c.orPipe(addrPort(sa))
 }
 
-// RemoteAddr asks the kernel for the peer's address, zero when it has none or
-// the connection is gone. That of a conn that came through a pipe is the pipe's.
+// RemoteAddr asks the kernel for the peer's address, zero when it has none or c has ended. Only
+// Linux still knows it after a reset. That of a conn that came through a pipe is the pipe's.
 func (c *Conn) RemoteAddr() netip.AddrPort {
 	if c.flags&flagDead != 0 {
 		return netip.AddrPort{}
@@ -269,7 +269,11 @@ func (c *Conn) RemoteAddr() netip.AddrPort {
 	if c.isCarried() {
 		return c.Loop().carriedOf(c).by.Addr()
 	}
-	return c.orPipe(sysPeer(int(c.fd)))
+	addr := c.orPipe(sysPeer(int(c.fd)))
+	if !addr.IsValid() && c.flags&flagConnecting == 0 {
+		return sysFormerPeer(int(c.fd))
+	}
+	return addr
 }
 
 func peerName(fd int) netip.AddrPort {

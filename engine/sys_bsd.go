@@ -23,6 +23,9 @@ func errnoOf(err error) syscall.Errno {
 
 func sysPeer(fd int) netip.AddrPort { return peerName(fd) }
 
+// sysFormerPeer is zero: a reset takes the address from the socket.
+func sysFormerPeer(int) netip.AddrPort { return netip.AddrPort{} }
+
 // sysRecv reads from a socket; 0 and no error is the peer's FIN.
 func sysRecv(fd int, p []byte) (int, syscall.Errno) {
 	for {

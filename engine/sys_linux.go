@@ -56,14 +56,35 @@ func sysPeer(fd int) netip.AddrPort {
 	if _, _, e := syscall.RawSyscall(unix.SYS_GETPEERNAME, uintptr(fd), uintptr(unsafe.Pointer(&six)), uintptr(unsafe.Pointer(&size))); e != 0 {
 		return netip.AddrPort{}
 	}
-	port := binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(&six.Port))[:])
-	switch {
-	case six.Family == unix.AF_INET:
-		return netip.AddrPortFrom(netip.AddrFrom4((*unix.RawSockaddrInet4)(unsafe.Pointer(&six)).Addr), port)
-	case six.Family == unix.AF_INET6 && six.Scope_id == 0:
-		return netip.AddrPortFrom(netip.AddrFrom16(six.Addr).Unmap(), port)
+	if six.Family == unix.AF_INET || six.Family == unix.AF_INET6 && six.Scope_id == 0 {
+		return rawAddrPort(&six)
 	}
 	return peerName(fd)
+}
+
+// sysFormerPeer is the address, without a zone, of a peer that has reset the connection. getpeername fails
+// from then on, although what the peer has sent can still be read.
+func sysFormerPeer(fd int) netip.AddrPort {
+	var six unix.RawSockaddrInet6
+	for _, size := range [...]uint32{unix.SizeofSockaddrInet6, unix.SizeofSockaddrInet4} { // SO_PEERNAME refuses a longer buffer
+		if _, _, e := syscall.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_PEERNAME,
+			uintptr(unsafe.Pointer(&six)), uintptr(unsafe.Pointer(&size)), 0); e == 0 {
+			return rawAddrPort(&six)
+		}
+	}
+	return netip.AddrPort{}
+}
+
+// rawAddrPort converts a socket address of either IP version, and is zero for other families.
+func rawAddrPort(six *unix.RawSockaddrInet6) netip.AddrPort {
+	port := binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(&six.Port))[:])
+	switch six.Family {
+	case unix.AF_INET:
+		return netip.AddrPortFrom(netip.AddrFrom4((*unix.RawSockaddrInet4)(unsafe.Pointer(six)).Addr), port)
+	case unix.AF_INET6:
+		return netip.AddrPortFrom(netip.AddrFrom16(six.Addr).Unmap(), port)
+	}
+	return netip.AddrPort{}
 }
 
 func sysClose(fd int) {

@@ -24,8 +24,11 @@ func Excerpt(b []byte) string { return string(b[:min(len(b), 256)]) }
 // Place is where something stands in the configuration, as editors take it.
 func Place(at conf.Pos) string { return fmt.Sprintf("%s:%d", at.File, at.Line) }
 
-// Address is an address for people: a pipe has a URI instead.
+// Address is an address for people: a pipe has a URI instead. That of a connection that has ended may be unknown.
 func Address(addr netip.AddrPort) string {
+	if !addr.IsValid() {
+		return "unknown"
+	}
 	if name := engine.PipeName(addr); name != "" {
 		return conf.Bind{Pipe: name}.Socket()
 	}
