@@ -50,6 +50,25 @@ func (c *Conn) CloseWrite() {
 // comes at the end of the turn.
 func (c *Conn) Abort() { c.fail(nil) }
 
+// CheckReset ends c, with what it has not read, if the peer has reset the connection, and reports whether c
+// has ended. A paused conn does not notice a reset otherwise. One that answers a write behind the peer's FIN
+// does not count on Linux: that peer has closed in order, and its bytes can still be read.
+func (c *Conn) CheckReset() bool {
+	switch {
+	case c.fd < 0:
+	case c.flags&flagUnheard != 0:
+		if err := c.Loop().causes[c]; err != nil { // see sendFailed
+			c.fail(err)
+		}
+	default:
+		n, _ := unix.GetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_ERROR)
+		if errno := unix.Errno(n); errno != 0 && errno != unix.EPIPE {
+			c.fail(errno)
+		}
+	}
+	return c.flags&flagDead != 0
+}
+
 // finish is called when c has nothing left to send and was told to end.
 func (c *Conn) finish(l *Loop) {
 	if c.flags&flagClosing != 0 && !c.lingers() && (c.fd < 0 || sysUnsent(int(c.fd)) == 0) {

@@ -136,6 +136,9 @@ func (t *TLS) SetHandler(h Handler) { t.up = h }
 // Verify is [Conn.Verify].
 func (t *TLS) Verify() { t.c.Verify() }
 
+// CheckReset is [Conn.CheckReset].
+func (t *TLS) CheckReset() bool { return t.c.CheckReset() }
+
 // Loop is [Conn.Loop].
 func (t *TLS) Loop() *Loop { return t.c.Loop() }
 

@@ -223,10 +223,16 @@ func (c *Conn) sendFailed(l *Loop, errno syscall.Errno) {
 // a peer is dropped, and does not end the conn while there is something to read. It must not stay paused for ever.
 type Finisher interface{ ReadsToEnd() }
 
+// A Backlogger is a [Finisher] that reads ahead: while it has a backlog, that counts as something to read.
+type Backlogger interface{ HasBacklog() bool }
+
 // readsToEnd reports whether the handler is a [Finisher] that has not read everything.
 func (c *Conn) readsToEnd() bool {
 	if _, ok := c.topHandler().(Finisher); !ok || c.fd < 0 || c.flags&flagClosing != 0 {
 		return false
+	}
+	if h, ok := c.topHandler().(Backlogger); ok && c.flags&flagEOF == 0 && h.HasBacklog() {
+		return true
 	}
 	var b [1]byte
 	n, _, _ := unix.Recvfrom(int(c.fd), b[:], unix.MSG_PEEK)

@@ -123,7 +123,7 @@ const (
 	// minUploadSlice keeps a large message from being decoded a few bytes at a time when few tokens are left. The empty
 	// messages that fit into it are paid for afterwards.
 	minUploadSlice = 16
-	// throttlePoll bounds the wait of an upstream request, so that it notices a reload that raises its limit.
+	// throttlePoll bounds the wait of an upstream request, so that it notices a reset, or a reload that raises its limit.
 	throttlePoll = time.Second
 )
 
@@ -173,6 +173,9 @@ func (x *exchange) throttleUpload(m *clientlimit.Meter, rest []byte) outcome {
 
 // wakeUpload continues a throttled upstream request. The connection is read again only when all held bytes have passed.
 func (x *exchange) wakeUpload() {
+	if session.CheckReset(x.t) {
+		return
+	}
 	if s := x.up.s; s != nil && s.is(modePaused) {
 		x.t.SetTimeout(session.Tick)
 		return

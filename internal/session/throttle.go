@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -15,7 +16,8 @@ import (
 //	           ◀─Pause──          ◀─Pause──
 //
 // It passes on as much of a read as the meter allows, holds the rest, and pauses the connection until that has passed too.
-// The connection is read only while neither the throttle nor the handler wants a pause.
+// The connection is read only while neither the throttle nor the handler wants a pause. A FIN takes effect behind
+// the backlog; a reset drops it.
 type Throttle struct {
 	Transport
 	Handler
@@ -78,6 +80,9 @@ type finishingThrottle struct{ *Throttle }
 
 func (finishingThrottle) ReadsToEnd() {}
 
+// HasBacklog keeps a failed write from ending the connection while bytes are held.
+func (t finishingThrottle) HasBacklog() bool { return len(t.held) > 0 }
+
 func (t *Throttle) handler() Handler {
 	if _, ok := t.Handler.(interface{ ReadsToEnd() }); ok {
 		return finishingThrottle{t}
@@ -108,7 +113,7 @@ func (t *Throttle) Data(p []byte) {
 	if len(rest) == 0 && option == clientlimit.None {
 		return
 	}
-	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.w.Loop.After(wait, t.wake)
+	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.wakeIn(wait)
 	t.Transport.Pause()
 	if option != clientlimit.None {
 		t.route.Options.Limited(t.RemoteAddr(), option, Paused)
@@ -143,7 +148,7 @@ func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.State != StateOp
 // wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
 func (t *Throttle) wake() {
 	t.disarm()
-	if !t.waiting || t.paused {
+	if !t.waiting || t.paused || CheckReset(t.Transport) {
 		return
 	}
 	rest := t.pass(t.held)
@@ -153,7 +158,7 @@ func (t *Throttle) wake() {
 	t.held = rest
 	wait, option := t.meter.Wait()
 	if len(t.held) > 0 || t.framing == reads && option != clientlimit.None {
-		t.stop = t.w.Loop.After(wait, t.wake)
+		t.stop = t.wakeIn(wait)
 		return
 	}
 	t.held, t.waiting = nil, false
@@ -164,6 +169,20 @@ func (t *Throttle) wake() {
 		t.eof = false
 		t.Handler.EOF()
 	}
+}
+
+// resetPoll is how long a throttled client's reset may go unnoticed.
+const resetPoll = time.Second
+
+func (t *Throttle) wakeIn(wait time.Duration) (stop func()) {
+	return t.w.Loop.After(min(wait, resetPoll), t.wake)
+}
+
+// CheckReset ends t if its peer has reset the connection, which a paused transport does not notice. If it reports true,
+// Handler.Closed follows.
+func CheckReset(t Transport) bool {
+	c, ok := t.(interface{ CheckReset() bool })
+	return ok && c.CheckReset()
 }
 
 func (t *Throttle) disarm() {

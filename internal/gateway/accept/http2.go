@@ -92,6 +92,9 @@ func (s stream) Loop() *engine.Loop { return s.under().Loop() }
 // LocalAddr implements [accepted].
 func (s stream) LocalAddr() netip.AddrPort { return s.under().LocalAddr() }
 
+// CheckReset implements [accepted]. The connection of a paused stream is still read, and so notices a reset by itself.
+func (stream) CheckReset() bool { return false }
+
 // Control implements [accepted]: the socket is not for this request alone.
 func (stream) Control(func(fd int) error) error { return errShared }
 

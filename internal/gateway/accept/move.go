@@ -14,6 +14,7 @@ type accepted interface {
 	session.Transport
 	CloseWrite()
 	Sending() bool
+	CheckReset() bool
 	Loop() *engine.Loop
 	LocalAddr() netip.AddrPort
 	Move(to *engine.Loop, prefix []byte)
