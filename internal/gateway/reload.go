@@ -174,6 +174,7 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 				heir.Succeed(old.ws)
 			}
 		})
+		r.handOverQueues(routes)
 		o := g.frontOptions()
 		for _, w := range g.listeners.Workers {
 			w.Reconfigure(o)

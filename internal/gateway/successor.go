@@ -176,3 +176,34 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 func (p parting) Farewell() (wsproto.Code, string) { return p.code, p.reason }
 
 var nobody = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}
+
+// A queueHeir is a service that takes over the clients that wait for the backends of its predecessor.
+type queueHeir interface{ InheritQueue(predecessor any) }
+
+// handOverQueues has the waiting clients of each old service wait for the service that inherits its routes. The loops
+// are parked, so no newcomer overtakes them.
+func (r *Reload) handOverQueues(routes *kept.Routes) {
+	for _, old := range r.old.services.list {
+		if next := r.next.services.soleHeirOf(old, routes); next != nil {
+			if heir, ok := next.run.(queueHeir); ok {
+				heir.InheritQueue(old.run)
+			}
+		}
+	}
+}
+
+// soleHeirOf returns the service that inherits the routes of old, or nil if none does or several do.
+func (l *services) soleHeirOf(old *service, routes *kept.Routes) (heir *service) {
+	for _, r := range old.routes {
+		next := routes.Route(routes.Numbers[&r.Route])
+		if next == nil {
+			continue
+		}
+		s := l.byConf[l.traffic.ServiceOf[&next.Route]]
+		if heir != nil && s != heir {
+			return nil
+		}
+		heir = s
+	}
+	return heir
+}

@@ -22,6 +22,7 @@
 //	policy.go     which endpoint a client gets
 //	sticky.go     how a client is recognized, for sticky sessions
 //	queue.go      clients that wait for a free endpoint
+//	handover.go   how they move to the next pool in a reload
 //	health.go     which endpoints are probed, and when
 //	lastresort.go what follows when a client reaches an endpoint that is down
 //	condition.go  the summary of a backend's recent past that alarms report; it does not affect routing

@@ -25,6 +25,8 @@ type Options struct {
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
+
+	Owner any // the service that dials the backends; see Lease.Owner
 }
 
 // A Pool holds the backends of one service. Its methods are safe for any goroutine, and only Stop blocks.

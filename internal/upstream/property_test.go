@@ -117,6 +117,47 @@ func (w *world) disturb() {
 	}
 }
 
+// reload replaces the pool. Connected clients are adopted as a proxy does it, and waiters are handed over.
+func (w *world) reload(users []*user) {
+	old := w.Pool
+	if slices.ContainsFunc(w.clients, func(c *client) bool {
+		return c.state != waiting && !slices.Contains(old.Endpoints(), c.lease.Endpoint())
+	}) {
+		return // the new pool would not count the leases on an address that has left the DNS
+	}
+	var backends []*Backend
+	for _, b := range old.Backends() {
+		backends = append(backends, &Backend{URI: b.URI, Addrs: b.Addrs, Probe: b.Probe})
+	}
+	w.Pool = New(backends, old.o, discard)
+	w.t.Cleanup(w.Stop)
+	w.Succeed(old)
+	for i, b := range old.Backends() {
+		backends[i].SetDrained(b.Drained())
+	}
+	for _, u := range users {
+		if u.backend != nil {
+			u.backend = backends[u.backend.Index]
+		}
+	}
+	old.HandOver(w.Pool)
+	clear(w.seen)
+	for _, c := range w.clients {
+		switch before := c.lease; c.state {
+		case connecting:
+			w.leave(c)
+		case connected:
+			c.lease = w.NewLease(before.Request())
+			c.lease.AcquireAt(w.Lookup(before.Backend().URI, before.Endpoint().Addr))
+			c.lease.Restored()
+			before.Release()
+			w.seen[c.lease.Endpoint()] = true
+		}
+	}
+	old.Stop()
+	w.Start()
+}
+
 func (w *world) arrive(u *user) {
 	c, request := &client{}, Request{}
 	if w.o.Policy == Hash {
@@ -288,8 +329,8 @@ func (w *world) checkShares() {
 	}
 }
 
-// Whatever happens to servers, DNS records and clients: no lease leaks, no limit is exceeded, a sticky user never leaves
-// a healthy server, and afterwards the shares follow the weights.
+// Whatever happens to servers, DNS records, clients and in reloads: no lease leaks, no limit is exceeded, a sticky user
+// never leaves a healthy server, and afterwards the shares follow the weights.
 func TestRandomEvents(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -301,6 +342,8 @@ func TestRandomEvents(t *testing.T) {
 				}
 				for range 1500 {
 					switch n := w.rand.IntN(100); {
+					case n < 1:
+						w.reload(users)
 					case n < 5:
 						w.disturb()
 					case n < 10:

@@ -32,7 +32,8 @@ type waitQueue struct {
 	growth     int        // of the window beyond initialWindow
 	gaveUp     time.Time  // when a client last left after a long wait, or while it was connecting
 	timer      *time.Timer
-	due        time.Time // of timer
+	due        time.Time  // of timer
+	successor  *waitQueue // has the waiters since a reload; see Pool.HandOver
 }
 
 const (
@@ -124,8 +125,9 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 // Waiting returns the number of clients in the wait queue.
 func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
 
-func (q *waitQueue) enqueue(w *waiter) {
-	q.mu.Lock()
+// insert adds w at the place for its deadline. Held lock: mu.
+func (q *waitQueue) insert(w *waiter) {
+	w.moveTo(q.pool)
 	prev := q.waiters.Back()
 	for prev != nil && prev.Value.(*waiter).deadline().After(w.deadline()) { // w has waited before
 		prev = prev.Prev()
@@ -136,11 +138,16 @@ func (q *waitQueue) enqueue(w *waiter) {
 		w.element = q.waiters.InsertAfter(w, prev)
 	}
 	q.length.Add(1)
+}
+
+func (q *waitQueue) enqueue(w *waiter) {
+	q = q.lockCurrent()
+	q.insert(w)
 	if q.waiters.Len() == 1 {
 		defer q.pool.health.wake() // probes are more frequent while clients wait
 	}
 	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients can overtake others.
-	if prev == nil || q.pool.o.Policy == Hash {
+	if w.element.Prev() == nil || q.pool.o.Policy == Hash {
 		q.serveAndUnlock(w.element)
 		return
 	}
@@ -149,7 +156,7 @@ func (q *waitQueue) enqueue(w *waiter) {
 
 // cancel removes w and reports whether it was still waiting. If not, its notify is called.
 func (q *waitQueue) cancel(w *waiter) bool {
-	q.mu.Lock()
+	q = q.lockCurrent()
 	defer q.mu.Unlock()
 	waiting := w.element != nil
 	if waiting {

@@ -38,6 +38,7 @@ func (h *Handler) addBackends(o *Options) {
 		list = append(list, b)
 		h.backEnds = append(h.backEnds, backEnd{t, newRewriter(o, t.Connect), b})
 	}
+	o.Upstream.Owner = h
 	h.upstreams = upstream.New(list, o.Upstream, o.Logger)
 }
 

@@ -20,6 +20,7 @@ func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
 
 // onAcquired continues with the result of acquiring the lease. Nothing of the request has been sent yet.
 func (c *connection) onAcquired(err error) {
+	c.followLease()
 	switch {
 	case errors.Is(err, upstream.ErrBusy):
 		if c.asked.queued.IsZero() {

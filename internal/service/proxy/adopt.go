@@ -1,9 +1,11 @@
 package proxy
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // Succeed implements [session.Successor]. Pairs whose clients have left finish with the old service.
@@ -22,6 +24,32 @@ func (s *Service) Succeed(predecessor session.Service) {
 		}
 	}
 }
+
+// InheritQueue has the clients that wait for a backend of the predecessor wait for one of s, unless s would have
+// prepared their connections in another way.
+func (s *Service) InheritQueue(predecessor any) {
+	old, ok := predecessor.(*Service)
+	if !ok {
+		return
+	}
+	a, b := &old.o, &s.o
+	isNewKind := func(t Target) bool { return !slices.ContainsFunc(a.Targets, t.speaksLike) }
+	if a.Handover == b.Handover && a.Forwarding.Client == b.Forwarding.Client && (a.Head == nil) == (b.Head == nil) &&
+		reflect.DeepEqual(a.Request, b.Request) && !slices.ContainsFunc(b.Targets, isNewKind) {
+		old.upstreams.HandOver(s.upstreams)
+	}
+}
+
+// speaksLike reports whether both targets use the same protocol, with or without TLS.
+func (t Target) speaksLike(other Target) bool {
+	if t.WebSocket != nil && other.WebSocket != nil {
+		return t.WebSocket.Emulated == other.WebSocket.Emulated
+	}
+	return t.WebSocket == other.WebSocket && (t.Datagrams == nil) == (other.Datagrams == nil) && (t.HTTP == nil) == (other.HTTP == nil)
+}
+
+// serviceOf returns the service whose backends l is for. After a wait, that may be one of a later generation.
+func serviceOf(l *upstream.Lease) *Service { return l.Owner().(*Service) }
 
 // takeSpares removes the prepared connections of a loop from s, which prepares no more.
 func (s *Service) takeSpares(loop int) []*spare {
@@ -42,14 +70,7 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 		return nil
 	}
 	before := p.lease
-	p.s = s
-	switch f := p.failover; {
-	case f != nil && s.o.Handover == NoHandover:
-		f.free()
-		p.failover = nil
-	case f != nil && f.listed:
-		p.listForSweep()
-	}
+	p.moveTo(s)
 	request := before.Request()
 	request.HealthyOnly = p.failover != nil
 	p.lease = s.upstreams.NewLease(request)
@@ -62,6 +83,21 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	before.Release() // only now, or a waiting client would take the slot
 	p.resume(ch)
 	return p
+}
+
+// moveTo makes p a pair of s, which it may be already.
+func (p *pair) moveTo(s *Service) {
+	if p.s == s {
+		return
+	}
+	p.s = s
+	switch f := p.failover; {
+	case f != nil && s.o.Handover == NoHandover:
+		f.free()
+		p.failover = nil
+	case f != nil && f.listed:
+		p.listForSweep()
+	}
 }
 
 // dialingTo returns how WebSockets are opened to a backend, or nil if it is not configured.

@@ -56,6 +56,7 @@ func (p *pair) dial() { p.onAcquired(p.lease.Acquire()) }
 
 // onAcquired continues with the result of acquiring the lease.
 func (p *pair) onAcquired(err error) {
+	p.moveTo(serviceOf(&p.lease))
 	p.state = stateIdle
 	switch {
 	case err == nil:

@@ -104,6 +104,7 @@ func New(o Options) *Service {
 	for _, t := range o.Targets {
 		backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: t.Datagrams != nil})
 	}
+	o.Upstream.Owner = s
 	s.upstreams, s.failovers.log = upstream.New(backends, o.Upstream, o.Logger), o.Logger
 	return s
 }

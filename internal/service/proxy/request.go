@@ -37,6 +37,7 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user strin
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return
 	}
+	s = serviceOf(&lease)
 	defer lease.Release()
 	defer c.Close()
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
@@ -71,7 +72,7 @@ func (s *Service) reach(r *http.Request, user string) (upstream.Lease, net.Conn,
 		if err := lease.AcquireContext(ctx, deadline); err != nil {
 			return lease, nil, err
 		}
-		c, err := s.connect(ctx, &lease)
+		c, err := serviceOf(&lease).connect(ctx, &lease)
 		if err == nil || ctx.Err() != nil {
 			return lease, c, err
 		}

@@ -1,0 +1,85 @@
+//go:build linux
+
+package reload
+
+import (
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/gobwas/ws"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+func reloadInProcess(m *harness.Member) {
+	m.F.T.Helper()
+	at := m.Mark()
+	m.Signal(syscall.SIGHUP)
+	m.WaitFor("reloaded", at, harness.Patience)
+}
+
+func TestQueuedRequestsGoToTheBackendOfAReload(t *testing.T) {
+	t.Parallel()
+	s := newScriptedSite(t, harness.Props("kz:connect.maximum", "1"), "")
+	first, firstServer := s.begin(0, "GET first HTTP/1.1", "")
+	var queued []*wire
+	for i := range 3 {
+		c := s.dial(0)
+		c.ask("GET "+harness.Itoa(i)+" HTTP/1.1", "")
+		queued = append(queued, c)
+		s.WantSum(float64(i+2), float64(i+2), "gateway_http_requests_in_flight")
+	}
+	before := s.backEnd.Addr().String()
+	s.backEnd = listenTCP(t, s.F.Network+".241")
+	editFile(s.Member, s.Name+".xml", before+"/", s.backEnd.Addr().String()+"/v2/")
+	reloadInProcess(s.Member)
+
+	for i, c := range queued {
+		server := s.accept("GET v2/" + harness.Itoa(i) + " HTTP/1.1")
+		server.send(strings.Replace(shortAnswer, "\r\n", "\r\nConnection: close\r\n", 1))
+		c.expect(shortAnswer)
+	}
+	pass(firstServer, first, shortAnswer)
+	s.AwaitGauges("gateway_http_requests_in_flight", "gateway_upstream_connections")
+}
+
+func TestQueuedWebSocketsGoToTheBackendOfAReload(t *testing.T) {
+	t.Parallel()
+	for _, request := range []string{"own", "client"} { // the client waits after its handshake, or in it
+		t.Run(request, func(t *testing.T) {
+			t.Parallel()
+			r := harness.NewRig(t, 1)
+			s := &scriptedSite{t: t, backEnd: listenTCP(t, r.Network+".240")}
+			uri := func(l net.Listener) string { return "ws://" + l.Addr().String() + "/chat" }
+			s.Member = r.Run(0, harness.Svc("app", "proxy", "ws", "/app/chat", harness.Elements("connect", uri(s.backEnd)),
+				harness.Props("kz:connect.maximum", "1")+harness.Elements("connect-options", harness.Elements("kz:connect.request", request))))
+			const handshake = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+			s.begin(0, "GET chat HTTP/1.1", handshake)
+			queued := s.dial(0)
+			queued.ask("GET chat HTTP/1.1", handshake)
+			s.WantSum(1, 1, "gateway_upstream_waiting")
+
+			before := uri(s.backEnd)
+			s.backEnd = listenTCP(t, r.Network+".241")
+			editFile(s.Member, s.Name+".xml", before, uri(s.backEnd))
+			reloadInProcess(s.Member)
+
+			_ = s.backEnd.SetDeadline(harness.Deadline())
+			c, err := s.backEnd.Accept()
+			if err != nil {
+				t.Fatalf("the queued client does not arrive: %v", err)
+			}
+			server := newWire(t, c)
+			_ = server.SetDeadline(harness.Deadline())
+			var host string
+			upgrader := ws.Upgrader{OnHost: func(h []byte) error { host = string(h); return nil }}
+			if _, err := upgrader.Upgrade(server); err != nil || host != s.backEnd.Addr().String() {
+				t.Fatalf("handshake for host %q: %v", host, err)
+			}
+			queued.expectHead("HTTP/1.1 101")
+			pass(server, queued, "\x81\x02hi")
+		})
+	}
+}
