@@ -71,3 +71,15 @@ func TestWaiterAvoidsTheSameEndpointAfterAReload(t *testing.T) {
 		t.Errorf("the client got backend %d, want the new one", got)
 	}
 }
+
+func TestRotationContinuesInReloads(t *testing.T) {
+	o := Options{Policy: RoundRobin, Weights: []int{99, 1}}
+	r, light := newRig(t, 2, o), 0
+	for range 20 {
+		r = r.reload(t, 2, o)
+		light += r.shares(10)[1]
+	}
+	if light != 2 {
+		t.Errorf("the backend of weight 1 got %d of 200 clients", light)
+	}
+}

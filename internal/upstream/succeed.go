@@ -46,7 +46,8 @@ func (f *family) dispatch(p *Pool) {
 }
 
 // Succeed takes over from the pool of the previous generation, for the backends that both have: their health and
-// statistics, and the leases that count against their limits. It must be called before p is used.
+// statistics, their place in the rotation, and the leases that count against their limits. It must be called before p
+// is used.
 func (p *Pool) Succeed(old *Pool) {
 	for _, e := range p.Endpoints() {
 		before := old.Lookup(e.Backend.URI, e.Addr)
@@ -54,7 +55,9 @@ func (p *Pool) Succeed(old *Pool) {
 		e.down.Store(before.down.Load())
 		e.slowStart.Store(before.slowStart.Load())
 		e.nextLease.Store(before.nextLease.Load())
+		e.turn.Store(before.turn.Load())
 	}
+	p.round.Store(old.round.Load())
 	outage.Continue(StatsOf(p.backends), outage.Keep(StatsOf(old.backends)))
 	isNew := func(b *Backend) bool {
 		return !slices.ContainsFunc(old.backends, func(o *Backend) bool { return o.URI == b.URI })
