@@ -1,42 +1,42 @@
-# docs/kubernetes.md says what to set first, and how to change it while clients are connected.
+# docs/kubernetes.md explains what to set first, and how to change values without dropping clients.
 
-# Public names of the gateway, with the port if clients use another one than 80 or 443. Without any it answers to localhost:8080, for kubectl port-forward.
+# Public host names, with the port unless it is 80 or 443. If empty, the gateway serves localhost:8080, for kubectl port-forward.
 hosts: []
 
-# What clients find there.
+# The services at those hosts.
 services:
   - name: echo
     type: echo
   # - name: chat                       # at ws://HOST/chat
-  #   connect: ws://chat:7000/         # the back end; tcp://chat:7000 for one without WebSocket
+  #   connect: ws://chat:7000/         # the backend; tcp://chat:7000 for plain TCP
   #   path: /chat                      # /NAME
-  #   type: proxy                      # proxy, or what docs/reference/configuration.md lists
-  #   origins: [https://example.com]   # pages of other sites that may connect
-  #   realm: users                     # who may log in; realms stand in "xml"
+  #   type: proxy                      # proxy, or another type from docs/reference/configuration.md
+  #   origins: [https://example.com]   # allowed cross-site origins
+  #   realm: users                     # requires a login; define the realm in "xml"
   #   properties: {maximum.pending.bytes: 1M}   # a list repeats the element
 
-# More of the configuration, in XML: a <security> with realms, or a <service> that the list above cannot express.
+# Additional XML configuration: a <security> with realms, or a <service> that the list above cannot express.
 xml: ""
 
-# More files beside the configuration, by name, such as users.xml. They are no secret: what is belongs into "volumes".
+# Additional files next to the configuration, such as users.xml. They are not stored as secrets: mount secrets with "volumes".
 files: {}
 
-# All of the configuration, in place of what is made of these values: --set-file config=member.xml. docs/kubernetes.md says how to begin one.
+# A complete configuration that replaces the generated one: --set-file config=member.xml. See docs/kubernetes.md.
 config: ""
 
-# Options of all accepts, such as ws.inactivity.timeout or kz:trusted.proxies.
+# Accept options for all services, such as ws.inactivity.timeout or kz:trusted.proxies.
 acceptOptions:
   ws.inactivity.timeout: 60s
 
-# Settings of the gateway: those that docs/reference/configuration.md calls kz:NAME below kz:gateway.
+# The kz:gateway settings of docs/reference/configuration.md, without the prefix kz:.
 gateway:
-  drain.linger: 5s # until load balancers know that a pod ends
-  rebalance.rate: 50 # clients a second that move to new pods
+  drain.linger: 5s # time for load balancers to notice a terminating pod
+  rebalance.rate: 50 # clients per second that move to new pods
 
 tls:
   # A secret with tls.crt and tls.key, as cert-manager writes them: clients use wss.
   secretName: ""
-  # TLS ends in front of the gateway, at an Ingress or a load balancer: clients use wss, the gateway gets plain text.
+  # An Ingress or a load balancer terminates TLS: clients use wss, and the gateway receives plaintext.
   terminated: false
 
 replicas: 3
@@ -50,7 +50,7 @@ image:
 service:
   type: LoadBalancer
   port: null # 443 with tls.secretName, else 80
-  externalTrafficPolicy: Cluster # Local shows the gateway its clients' addresses
+  externalTrafficPolicy: Cluster # Local preserves client IP addresses
   annotations: {}
 
 # A route of the Gateway API from "hosts" to the service, whose type can then be ClusterIP.
@@ -61,15 +61,15 @@ httpRoute:
   timeouts: {} # {request: 0s} if the Gateway ends event streams or long polls
   annotations: {}
 
-# Seconds in which the clients of a pod that ends go to the others.
+# Seconds that a terminating pod has to move its clients to other pods.
 drainSeconds: 120
 
-# The key that the members share. Without a name it is made once, and kept by upgrades. Tools that only render the chart, as Argo CD does, need a secret of yours with "cluster.key".
+# The cluster key. Without a secret name, it is generated once and kept across upgrades. Tools that only render the chart, such as Argo CD, need your own secret with "cluster.key".
 clusterKey:
   existingSecret: ""
 
-# At 80 % of the memory limit a member is full, and sends new clients to the others: 1Gi holds about 170,000 idle ones, or 85,000 that are proxied.
-# 'kzfast doctor --clients N' in a pod checks the limits of its node. There is no limit of CPU: it would hold up all clients at once.
+# At 80 % of the memory limit a member is full, and sends new clients to the others: 1Gi holds about 170,000 idle clients, or 85,000 proxied clients.
+# 'kzfast doctor --clients N' in a pod checks the limits of its node. There is no CPU limit, because throttling stalls all clients at once.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 1Gi}
@@ -86,7 +86,7 @@ autoscaling:
   # Average sessions per pod, or 0. It needs an adapter that serves gateway_client_sessions in the custom metrics API, such as prometheus-adapter.
   targetSessions: 0
 
-# Pods that may be away at once when nodes are drained.
+# Pods that may be unavailable at once while nodes are drained.
 podDisruptionBudget:
   maxUnavailable: 1
 
@@ -99,7 +99,7 @@ monitoring:
   serviceMonitor: false
   alerts: false
   dashboard: false
-  labels: {} # that yours select by, such as release: kube-prometheus-stack
+  labels: {} # that your Prometheus selects, such as release: kube-prometheus-stack
 
 env: []
 volumes: []
