@@ -94,11 +94,11 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 	if file == standardOutput {
 		file = "-"
 	}
-	if f.named && isOtherFile(file) {
+	if f.named && isPEM(file) {
 		if f.certificate != "" && !strings.Contains(f.certificate, ",") {
-			return fmt.Errorf("%s is not a configuration and is not overwritten; if it is the key, write --certificate %s", file, quoted(f.certificate+","+file))
+			return fmt.Errorf("%s holds a key or certificate and is not overwritten; if it is the key, write --certificate %s", file, quoted(f.certificate+","+file))
 		}
-		return fmt.Errorf("%s is not a configuration and is not overwritten; name another file", file)
+		return fmt.Errorf("%s holds a key or certificate and is not overwritten; name another file", file)
 	}
 	choose := func(firewall bool) error { // before somebody has answered for nothing
 		if !f.named {
@@ -207,15 +207,14 @@ func usualFile(firewall bool) string {
 // isStream reports whether no other file can stand beside that one.
 func isStream(file string) bool { return file == "-" || outfile.Stream(file) }
 
-// isOtherFile reports whether file exists and is evidently no configuration, such as a private key that was meant for a flag.
-func isOtherFile(file string) bool {
+// isPEM reports whether file holds a key or a certificate, and so was meant for a flag.
+func isPEM(file string) bool {
 	info, err := os.Stat(file)
-	if err != nil || isStream(file) || !info.Mode().IsRegular() || strings.EqualFold(filepath.Ext(file), ".xml") {
+	if err != nil || isStream(file) || !info.Mode().IsRegular() {
 		return false
 	}
-	text, err := os.ReadFile(file)
-	text = bytes.ReplaceAll(text, []byte{0}, nil) // of UTF-16
-	return err != nil || len(bytes.TrimSpace(text)) > 0 && !bytes.Contains(text, []byte("gateway-config"))
+	text, _ := os.ReadFile(file) // what cannot be read is left to mayWrite
+	return bytes.Contains(text, []byte("-----BEGIN ")) && !bytes.Contains(text, []byte("gateway-config"))
 }
 
 func mayWrite(file string, force bool) error {

@@ -278,10 +278,10 @@ func TestNewFromPipe(t *testing.T) {
 }
 
 // A key that follows --certificate after a space is not taken for the file to write.
-func TestNewOverwritesOnlyConfigurations(t *testing.T) {
+func TestNewOverwritesNoKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const key = "-----BEGIN PRIVATE KEY-----\n"
-	if err := errors.Join(os.WriteFile("privkey.pem", []byte(key), 0o600), os.WriteFile("gateway.conf", []byte("\ufeff\n<gateway-config>"), 0o600)); err != nil {
+	if err := errors.Join(os.WriteFile("privkey.pem", []byte(key), 0o600), os.WriteFile("gateway.conf", []byte("anything else"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{
@@ -296,7 +296,7 @@ func TestNewOverwritesOnlyConfigurations(t *testing.T) {
 		}
 	}
 	if out, err := output(newNew(), "--behind", "echo", "gateway.conf", "--force"); err != nil {
-		t.Errorf("a damaged configuration: %v, %s", err, out)
+		t.Errorf("another file: %v, %s", err, out)
 	}
 }
 
