@@ -110,7 +110,7 @@ record: ## write what this release writes, for the tests of later ones: make rec
 	@test -n "$(RELEASE)" || { echo "record: say RELEASE=1.0.0"; exit 1; }
 	RECORD=$(RELEASE) $(GO) test ./... -run '^TestRecorded' -count=1
 
-bench: ## beside the gateways people know, into BENCHMARKS.md: ratios and goals, then rates and memory (12 minutes; BENCHFLAGS=-headline: the ratios, in 6)
+bench: ## beside the gateways people know, into BENCHMARKS.md: ratios and goals, then rates and memory (13 minutes; BENCHFLAGS=-headline: the ratios, in 7)
 	$(GO) -C bench run ./cmd/bench -summary -out ../BENCHMARKS.md $(BENCHFLAGS)
 
 benchall: ## every workload against floors and all peers, into bench/out/benchall.md (an hour; the machine must be quiet)

@@ -15,7 +15,7 @@ import (
 )
 
 // A contest is a workload of the headline table. All its servers run at once, each on its own port and with its
-// own load generator, and take turns in short rounds. Processes and connections last through all rounds.
+// own load generator, and take turns in short rounds. Processes and connections last through several rounds.
 type contest struct {
 	name    string
 	role    Role
@@ -26,6 +26,8 @@ type contest struct {
 const (
 	headlinePort   = 21040 // and those after it
 	headlineWarmup = time.Second
+	// roundsPerProcess is less than all because a process keeps its luck: with one for 20 rounds, runs differed by 15%.
+	roundsPerProcess = 5
 
 	overloadFactor   = 2.5 // arrivals over capacity
 	overloadPatience = time.Second
@@ -52,7 +54,7 @@ func contests() []contest {
 		{"overload", EchoTLS, load.Options{Mode: load.Overload, Conns: 16}, proxies},
 		{"calm", Proxy, calm, proxies},
 		{"control", Proxy, busy, []string{"kzfast-ws", twin}},
-		{"public", PublicEcho, busy, []string{besidePublic, besideDirect}},
+		{"public", PublicEcho, busy, []string{"kzfast-cluster", "kzfast-direct"}},
 	}
 }
 
@@ -115,7 +117,11 @@ func (b *Bench) runContest(ctx context.Context, c contest) ([]Sample, error) {
 	if c.load.Mode == load.Overload {
 		return b.overloadRounds(ctx, c, entrants), nil
 	}
-	return b.keptRounds(ctx, c, entrants), nil
+	var all []Sample
+	for first := 0; first < b.Rounds && ctx.Err() == nil; first += roundsPerProcess {
+		all = append(all, b.keptRounds(ctx, c, entrants, first)...)
+	}
+	return all, nil
 }
 
 // An entrant is a server in a contest.
@@ -169,6 +175,7 @@ func (b *Bench) movedTo(port int, args []string) (moved []string) {
 }
 
 func (b *Bench) enter(ctx context.Context, c contest, e entrant) (*process, error) {
+	awaitFree(atPort(e.port, conf.Front))
 	p, err := b.start(ctx, e.Name+"."+c.name, b.ServerCPU, atPort(e.port, conf.Front), e.args, false)
 	if err != nil {
 		return nil, err
@@ -181,6 +188,18 @@ func (b *Bench) enter(ctx context.Context, c contest, e entrant) (*process, erro
 		}
 	}
 	return p, nil
+}
+
+// awaitFree waits up to two seconds for the workers of a killed server to release addr.
+func awaitFree(addr string) {
+	for range 100 {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			return
+		}
+		_ = conn.Close()
+		time.Sleep(20 * time.Millisecond)
+	}
 }
 
 // kill ends a server without the seconds of a graceful shutdown.
@@ -238,7 +257,8 @@ func turnOrder(round, n int) []int {
 	return order
 }
 
-func (b *Bench) keptRounds(ctx context.Context, c contest, entrants []entrant) (all []Sample) {
+// keptRounds starts the servers and plays roundsPerProcess rounds, from the one numbered first.
+func (b *Bench) keptRounds(ctx context.Context, c contest, entrants []entrant, first int) (all []Sample) {
 	players := make([]*player, len(entrants))
 	var p *process
 	for i, e := range entrants {
@@ -253,7 +273,7 @@ func (b *Bench) keptRounds(ctx context.Context, c contest, entrants []entrant) (
 		players[i] = b.startPlayer(ctx, b.contestOptions(c, e, p))
 		defer players[i].stop()
 	}
-	for round := 0; round < b.Rounds && ctx.Err() == nil; round++ {
+	for round := first; round < min(first+roundsPerProcess, b.Rounds) && ctx.Err() == nil; round++ {
 		for _, i := range turnOrder(round, len(entrants)) {
 			r, err := players[i].play()
 			all = append(all, b.sample(c.name, entrants[i].Name, round, r, err))

@@ -45,21 +45,11 @@ var contenders = []struct{ server, title, column string }{
 	{"nbio", "nbio (Go)", "nbio"},
 }
 
-// What an echo costs at a public address is compared with one at the members themselves, and with that once more: two
-// copies of one program show by how much figures differ without a reason.
-const (
-	besideWorkload = "public-echo"
-	besidePublic   = "kzfast-cluster"
-	besideDirect   = "kzfast-direct"
-	besideCopy     = "kzfast-copy"
-)
-
 // Summarize makes b the run that [Report.WriteSummary] needs.
 func (b *Bench) Summarize() {
 	for _, c := range contenders {
 		b.Servers = append(b.Servers, c.server)
 	}
-	b.Servers, b.Workloads = append(b.Servers, besideDirect, besideCopy), append(b.Workloads, besideWorkload)
 	for _, q := range questions {
 		b.Workloads = append(b.Workloads, q.workload)
 		if !slices.Contains(b.Servers, q.own) {
@@ -71,7 +61,7 @@ func (b *Bench) Summarize() {
 
 // answers reports whether a server is asked a question by w: kzfast once, in the part that the others play.
 func answers(w Workload, server string) bool {
-	return w.Name == besideWorkload || slices.ContainsFunc(questions, func(q question) bool {
+	return slices.ContainsFunc(questions, func(q question) bool {
 		return q.workload == w.Name && (server == q.own || !strings.HasPrefix(server, "kzfast"))
 	})
 }
@@ -108,18 +98,6 @@ func (r *Report) samples(workload string) (w Workload, of map[string][]Sample) {
 		}
 	}
 	return work[slices.IndexFunc(work, func(w Workload) bool { return w.Name == workload })], of
-}
-
-// beside is the sentence about the public address, empty without figures.
-func (r *Report) beside() string {
-	w, of := r.samples(besideWorkload)
-	public, same := ratios(w, of[besidePublic], of[besideDirect]), ratios(w, of[besideCopy], of[besideDirect])
-	if len(public) == 0 || len(same) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("\nAn echo at a cluster's public address costs %.2f times as much as one at a member's own (%.2f to %.2f in %d rounds).\n"+
-		"For comparison, two identical setups measured %.2f (%.2f to %.2f).\n",
-		median(public), slices.Min(public), slices.Max(public), len(public), median(same), slices.Min(same), slices.Max(same))
 }
 
 // WriteSummary writes three sentences, one table that fits a terminal, and its legend.
@@ -162,7 +140,6 @@ func (r *Report) WriteSummary(w io.Writer) {
 	for _, q := range questions {
 		fmt.Fprintf(w, "- **%s**: %s\n", q.row, q.means)
 	}
-	fmt.Fprint(w, r.beside())
 	if r.warming() {
 		fmt.Fprint(w, "\nKAAZING Gateway's JVM was still warming up, so its rates are lower bounds. `make bench BENCHFLAGS='-limit 15m'` gives it time.\n")
 	}

@@ -17,8 +17,6 @@ func TestSummary(t *testing.T) {
 		of("proxy", "kzfast-ws", 2, 40), of("proxy", "nginx", 2, 20),
 		of("proxy", "kzfast-ws", 3, 25), {Workload: "proxy", Server: "nginx", Round: 3, Error: "wrong echo"},
 		of("redirect", "kzfast", 1, 50), of("redirect", "original", 1, 600),
-		of("public-echo", besideDirect, 1, 10), of("public-echo", besidePublic, 1, 20), of("public-echo", besideCopy, 1, 11),
-		of("public-echo", besideDirect, 2, 20), of("public-echo", besidePublic, 2, 60), of("public-echo", besideCopy, 2, 18),
 	}}
 	var s strings.Builder
 	r.WriteSummary(&s)
@@ -27,8 +25,6 @@ func TestSummary(t *testing.T) {
 		"**40,000 messages per second**: 4.5 times as many as KAAZING Gateway 5.6.2 and 0.50 times as many as nginx.\n",
 		"**20,000 clients per second**, 12 times as many as KAAZING Gateway 5.6.2.\n",
 		"| messages proxied    | 40,000     | 8,900   | 80,000 |",
-		"costs 2.50 times as much as one at a member's own (2.00 to 3.00 in 2 rounds).\n",
-		"two identical setups measured 1.00 (0.90 to 1.10).\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)

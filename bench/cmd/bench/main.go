@@ -41,7 +41,7 @@ func command() error {
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the headline table, then five minutes for a table of rates and memory")
-	flag.BoolVar(&headline, "headline", false, "only the headline table of ratios and goals, from 20 short rounds: six minutes")
+	flag.BoolVar(&headline, "headline", false, "only the headline table of ratios and goals, from 20 short rounds: seven minutes")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: conda-forge's, by micromamba")
 	flag.BoolVar(&tunnels, "tunnels", false, "reverse connectivity beside frp and chisel, instead of all else: three minutes")
 	flag.BoolVar(&quick, "quick", false, "one round, short cells, a tenth of the idle connections: does it work?")
