@@ -29,7 +29,7 @@ func TestQueuedRequestsGoToTheBackendOfAReload(t *testing.T) {
 		c := s.dial(0)
 		c.ask("GET "+harness.Itoa(i)+" HTTP/1.1", "")
 		queued = append(queued, c)
-		s.WantSum(float64(i+2), float64(i+2), "gateway_http_requests_in_flight")
+		s.WantSum(float64(i+1), float64(i+1), "gateway_upstream_waiting")
 	}
 	before := s.backEnd.Addr().String()
 	s.backEnd = listenTCP(t, s.F.Network+".241")

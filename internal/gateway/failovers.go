@@ -23,7 +23,10 @@ func (s *service) failovers() *proxy.FailoverStats {
 }
 
 func (s *service) measureFailovers(e metrics.Emitter) {
-	m := s.failovers()
+	m, site := s.failovers(), s.conf.HTTPProxy
+	if pool := s.pool(); pool != nil && (m != nil || site != nil && (site.Upstream.Maximum > 0 || site.Upstream.Rate > 0)) {
+		e.Value(metrics.UpstreamWaiting, float64(pool.Waiting()), s.conf.Name)
+	}
 	if m == nil {
 		return
 	}
@@ -31,7 +34,6 @@ func (s *service) measureFailovers(e metrics.Emitter) {
 	for i, n := range f.Results {
 		e.Value(metrics.UpstreamMoves, float64(n), name, proxy.FailoverResult(i).String())
 	}
-	e.Value(metrics.UpstreamWaiting, float64(s.pool().Waiting()), name)
 	e.Value(metrics.UpstreamResent, float64(f.Replayed), name)
 	counts, sum := m.Gaps()
 	e.Histogram(metrics.UpstreamGap, counts, sum, name)
