@@ -47,8 +47,9 @@ func drillFlood(t *testing.T, r *report) {
 	r.fact(fmt.Sprintf("round trips of %d clients, no limits", n), without.times.Ms())
 	r.fact("with all limits", calm.times.Ms())
 	r.fact("with all limits, during the flood", flooded.times.Ms())
-	slower := float64(flooded.times.At(0.99)) / float64(calm.times.At(0.99))
-	r.goal("p99 during the flood against that without", slower <= 1.5, fmt.Sprintf("%.2f x", slower), "1.5 x")
+	slower := flooded.p99Over(&calm)
+	r.goal("p99 during the flood against that without, median of the rounds", slower <= 1.5, fmt.Sprintf("%.2f x", slower), "1.5 x")
+	r.fact("the same for two members without a flood, which shows the noise", fmt.Sprintf("%.2f x", calm.p99Over(&without)))
 	r.fact("CPU time without limits, and with all, in ticks of 10 ms", fmt.Sprintf("%v, %v", without.cpu, calm.cpu))
 	more := 100 * (float64(calm.cpu)/float64(without.cpu) - 1)
 	r.goal("more CPU time with all limits, for as many messages", more <= 5, fmt.Sprintf("%+.1f %%", more), "5 %")
@@ -57,7 +58,19 @@ func drillFlood(t *testing.T, r *report) {
 // An echoLoad adds up the measurements of one setting.
 type echoLoad struct {
 	times harness.Spread
+	p99   []time.Duration // of each round
 	cpu   time.Duration
+}
+
+// p99Over returns the median ratio of the p99 to that of base in the same round. The p99 of all rounds together is that
+// of the one or two in which the machine hesitated.
+func (l *echoLoad) p99Over(base *echoLoad) float64 {
+	ratios := make([]float64, len(l.p99))
+	for i := range ratios {
+		ratios[i] = float64(l.p99[i]) / float64(base.p99[i])
+	}
+	slices.Sort(ratios)
+	return ratios[len(ratios)/2]
 }
 
 // measure has each client send a fixed number of messages to m, one at a time.
@@ -83,7 +96,8 @@ func (l *echoLoad) measure(t *testing.T, m *harness.Member, clients []*harness.W
 	}
 	all.Wait()
 	l.cpu += m.CPU() - before
-	l.times = append(l.times, slices.Concat(times...)...)
+	round := slices.Concat(times...)
+	l.times, l.p99 = append(l.times, round...), append(l.p99, round.At(0.99))
 }
 
 // flood offers floodFactor times the limit on c until stop is called, which closes c.
