@@ -226,6 +226,28 @@ func TestNotifications(t *testing.T) {
 	})
 }
 
+// The page asks for the row of a session as soon as it is told of it.
+func TestAnnouncedSessionIsInTheTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := member(2)
+		a := newAgent(f.options())
+		a.switched[3] = true
+		a.begin()
+		heard(t, a)
+		time.Sleep(fresh / 2)
+		ask(t, a, vendorclient.SNMPGet, 0, "4.1.2.1.3.1")
+		f.open(9, "")
+		time.Sleep(fresh / 2)
+		if got := kinds(heard(t, a)); !slices.Contains(got, "3.5") {
+			t.Fatalf("the session is not announced: %v", got)
+		}
+		const name = "4.1.13.1.3.9"
+		if got := ask(t, a, vendorclient.SNMPGet, 0, name).Values[root+name]; got != "ACCEPT" {
+			t.Errorf("its direction is %v", got)
+		}
+	})
+}
+
 // TestStorm has the events of a second bounded, with the number of those that are missing.
 func TestStorm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -205,6 +205,7 @@ func (a *agent) sessionEvents(n *notices) {
 	})
 	a.sessions.known = known
 	for _, r := range opened {
+		a.parts[4] = part{} // the cached session table lacks it
 		n.add([]int{3, 5}, bind(r.opening(), 3, 5))
 	}
 	if err != nil { // those that were not seen may be open
