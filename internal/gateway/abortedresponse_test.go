@@ -24,9 +24,13 @@ func TestAbortedResponseNeverLooksComplete(t *testing.T) {
 		client, server *net.TCPConn
 	}
 	for cause, interrupt := range map[string]func(scene){
-		"back end resets":       func(s scene) { s.server.SetLinger(0); s.server.Close() },
-		"client ends its body":  func(s scene) { s.client.CloseWrite() },
-		"request body stalls":   func(s scene) { s.g.listeners.Engine.Advance(time.Minute) },
+		"back end resets":      func(s scene) { s.server.SetLinger(0); s.server.Close() },
+		"client ends its body": func(s scene) { s.client.CloseWrite() },
+		"request body stalls": func(s scene) {
+			thaw, _ := s.g.listeners.Engine.Freeze() // the turn that has sent the response may have yet to restart the timer
+			thaw()
+			s.g.listeners.Engine.Advance(time.Minute)
+		},
 		"deadline of a drain":   func(s scene) { s.g.drain.Drain(time.Millisecond, true) },
 		"gateway stops at once": func(s scene) { stopGateway(t, s.g) },
 	} {
