@@ -78,7 +78,7 @@ func (g *group) surplus() int {
 	if g.standing != Active || 8*n*own <= 9*sum {
 		return 0
 	}
-	return own - sum/n
+	return own - (sum+n-1)/n // rounded up, or a remainder of clients would be passed around forever
 }
 
 // drawOther is draw with the policy LeastConnections among the members other

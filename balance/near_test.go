@@ -189,6 +189,8 @@ func TestSurplus(t *testing.T) {
 	}{
 		{"more than its share", 1000, 500, false, false, 250},
 		{"within an eighth", 1000, 900, false, false, 0},
+		{"one client, which no move can spread", 1, 0, false, false, 0},
+		{"two", 2, 0, false, false, 1},
 		{"less", 500, 1000, false, false, 0},
 		{"the other has another service", 1000, 0, true, false, 0},
 		{"the other takes no clients", 1000, 0, false, true, 0},
