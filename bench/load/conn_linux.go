@@ -4,7 +4,9 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -39,8 +41,17 @@ type conn struct {
 // source gives connection i an address of its own in 127.0.0.0/8, so that
 // ports do not run out: 64 addresses.
 func source(i int) [4]byte {
+	if !hasLoopbackRange() {
+		return [4]byte{127, 0, 0, 1}
+	}
 	return [4]byte{127, 0, 0, byte(2 + i%64)}
 }
+
+// hasLoopbackRange reports whether loopback has addresses besides 127.0.0.1.
+var hasLoopbackRange = sync.OnceValue(func() bool {
+	c, err := net.ListenPacket("udp4", "127.0.0.2:0")
+	return err == nil && c.Close() == nil
+})
 
 // dial starts a connection and sends first as soon as it stands.
 func (g *generator) dial(c *conn, to netip.AddrPort, first []byte) error {
