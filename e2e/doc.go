@@ -30,7 +30,7 @@
 // program: make test leaves it out, and make foreign runs it.
 //
 // KZFAST_BIN names the binary to test; without it the one of this tree is
-// built once, into bin/e2e. Figures are printed with -v and decide nothing; what decides are
+// built once, into bin/built. Figures are printed with -v and decide nothing; what decides are
 // the bounds of correctness. The drills of "make soak" (package soak) are no tests: there the
 // figures decide, and docs/dev/drills.md says how to read them.
 package e2e

@@ -9,7 +9,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strconv"
@@ -105,46 +104,10 @@ var builtBinary = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("KZFAST_BIN"); path != "" {
 		return filepath.Abs(path)
 	}
-	// All packages build into one file, so that only the first of them links. Each runs a copy, which no later build replaces.
-	shared, err := filepath.Abs("../bin/e2e/kzfast")
-	if err != nil {
-		return "", err
-	}
-	lock, err := lockBuild(shared)
-	if err != nil {
-		return "", err
-	}
-	defer lock.Close()
-	build := exec.Command("go", "build", "-o", shared, "./cmd/kzfast")
-	build.Dir = ".."
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in a release; it runs in a container too
-	out, err := build.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build: %w\n%s", err, out)
-	}
-	// A file that this process wrote could still be open in a forked child, and could not be executed then.
 	path := filepath.Join(Scratch, "kzfast")
-	if out, err := exec.Command("cp", shared, path).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("cp: %w\n%s", err, out)
-	}
-	return path, nil
+	// Without cgo, as in a release: the program runs in a container too.
+	return path, Build{Name: "kzfast", Dir: "..", Args: []string{"./cmd/kzfast"}, Env: []string{"CGO_ENABLED=0"}}.To(path)
 })
-
-// lockBuild creates the directory of program and waits until no other process builds there. Closing the result unlocks it.
-func lockBuild(program string) (*os.File, error) {
-	if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
-		return nil, err
-	}
-	dir, err := os.Open(filepath.Dir(program))
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
-		dir.Close()
-		return nil, fmt.Errorf("lock %s: %w", dir.Name(), err)
-	}
-	return dir, nil
-}
 
 // sweepFolders removes what runs that were cut short have left.
 func sweepFolders() {

@@ -171,9 +171,11 @@ func LaterRelease(t *testing.T, version string, changes ...Change) string {
 		t.Fatal(err)
 	}
 	program := filepath.Join(dir, "kzfast")
-	build := exec.Command("go", "build", "-buildvcs=false", "-overlay", filepath.Join(dir, "overlay.json"), "-ldflags", "-s -w -X github.com/kzfast/kzfast/internal/build.release="+version, "-o", program, "./cmd/kzfast")
-	build.Dir, build.Env = "..", append(os.Environ(), "CGO_ENABLED=0")
-	Output(t, build)
+	ldflags := "-s -w -X github.com/kzfast/kzfast/internal/build.release=" + version
+	args := []string{"-buildvcs=false", "-overlay", filepath.Join(dir, "overlay.json"), "-ldflags", ldflags, "./cmd/kzfast"}
+	if err := (Build{Name: "kzfast-" + version, Dir: "..", Args: args, Env: []string{"CGO_ENABLED=0"}}).To(program); err != nil {
+		t.Fatal(err)
+	}
 	return program
 }
 

@@ -20,14 +20,16 @@ func Eventually(t *testing.T, within time.Duration, cond func() bool, format str
 	}
 }
 
-// Holds reports whether cond becomes true within the given time.
+// Holds reports whether cond becomes true within the given time. Many conditions start a process,
+// so the interval grows with the wait, from 10 ms to 200 ms.
 func Holds(within time.Duration, cond func() bool) bool {
-	deadline := time.Now().Add(within)
+	start := time.Now()
 	for !cond() {
-		if time.Now().After(deadline) {
+		waited := time.Since(start)
+		if waited > within {
 			return cond()
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(min(max(waited/10, 10*time.Millisecond), 200*time.Millisecond))
 	}
 	return true
 }

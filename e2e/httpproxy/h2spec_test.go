@@ -16,15 +16,7 @@ import (
 )
 
 // h2spec builds a client that plays the cases of the specifications of HTTP/2 and HPACK.
-var h2spec = sync.OnceValue(func() error {
-	cmd := exec.Command("go", "build", "-modfile=.ci/tools.mod", "-o", harness.Scratch+"/", "github.com/summerwind/h2spec/cmd/h2spec")
-	cmd.Dir = ".."
-	cmd.Env = append(os.Environ(), "GOPROXY=off")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("the client for the specification of HTTP/2 is not installed: make deps\n%s", out)
-	}
-	return nil
-})
+var h2spec = sync.OnceValue(func() error { return harness.BuildTool("github.com/summerwind/h2spec/cmd/h2spec") })
 
 // lenient are the cases in which we do otherwise, and why.
 var lenient = map[string]string{

@@ -3,6 +3,7 @@
 package security
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -22,14 +23,8 @@ import (
 
 // pebble builds Let's Encrypt's ACME server for tests, and the name server that it asks.
 var pebble = sync.OnceValue(func() error {
-	cmd := exec.Command("go", "build", "-modfile=.ci/tools.mod", "-o", harness.Scratch+"/",
-		"github.com/letsencrypt/pebble/v2/cmd/pebble", "github.com/letsencrypt/pebble/v2/cmd/pebble-challtestsrv")
-	cmd.Dir = ".."
-	cmd.Env = append(os.Environ(), "GOPROXY=off")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("the ACME server for tests is not installed: make deps\n%s", out)
-	}
-	return nil
+	const commands = "github.com/letsencrypt/pebble/v2/cmd/"
+	return cmp.Or(harness.BuildTool(commands+"pebble"), harness.BuildTool(commands+"pebble-challtestsrv"))
 })
 
 // An authority is an ACME server with a name server of its own.

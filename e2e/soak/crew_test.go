@@ -4,7 +4,6 @@ package soak
 
 import (
 	"encoding/json"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -28,8 +27,8 @@ type clients struct{ *harness.Process }
 func newCrew(t *testing.T, dir string) *crew {
 	t.Helper()
 	c := &crew{t: t, dir: dir, program: filepath.Join(dir, "load")}
-	if out, err := exec.Command("go", "build", "-o", c.program, "github.com/kzfast/kzfast/bench/cmd/load").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if err := (harness.Build{Name: "load", Args: []string{"github.com/kzfast/kzfast/bench/cmd/load"}}).To(c.program); err != nil {
+		t.Fatal(err)
 	}
 	return c
 }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -38,8 +37,8 @@ type section struct {
 func newAudience(t *testing.T, f *harness.Fleet) *audience {
 	t.Helper()
 	a := &audience{t: t, f: f, program: filepath.Join(f.Dir, "crowd")}
-	if out, err := exec.Command("go", "build", "-o", a.program, "github.com/kzfast/kzfast/bench/cmd/crowd").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if err := (harness.Build{Name: "crowd", Args: []string{"github.com/kzfast/kzfast/bench/cmd/crowd"}}).To(a.program); err != nil {
+		t.Fatal(err)
 	}
 	return a
 }

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -26,10 +25,7 @@ type Counters struct {
 
 var counterProgram = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(harness.Scratch, "counter")
-	if out, err := exec.Command("go", "build", "-o", path, "./counter").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
-	}
-	return path, nil
+	return path, harness.Build{Name: "counter", Args: []string{"./counter"}}.To(path)
 })
 
 func NewCounters(r *harness.Rig, n int) *Counters {
