@@ -113,11 +113,17 @@ func TestStats(t *testing.T) {
 		s.within(5*time.Second, "whole", func() bool { return s.whole() && s.stats(2).Queue == 0 })
 
 		// A member that was away for a moment has to prove that it lives.
-		s.net.split(memName(4))
-		time.Sleep(1200 * time.Millisecond)
-		s.net.heal()
-		s.within(10*time.Second, "refuted", func() bool { return s.stats(4).Refuted > 0 })
-		s.within(10*time.Second, "whole", s.whole)
+		// memberlist probes in a random order that the seed does not fix, so one short absence can go unnoticed.
+		for absences := 0; s.stats(4).Refuted == 0; absences++ {
+			if absences == 5 {
+				t.Fatalf("nothing was refuted after %d absences\n%s", absences, s.dump())
+			}
+			s.net.split(memName(4))
+			time.Sleep(1200 * time.Millisecond)
+			s.net.heal()
+			time.Sleep(3 * time.Second)
+			s.within(10*time.Second, "whole", s.whole)
+		}
 
 		old := s.stats(1).Events
 		s.kill(memName(3))
