@@ -115,6 +115,7 @@ func (x *exchange) answer() bool {
 	x.t.Send(w.Out)
 	x.served(&r.delivery, r.Status, len(r.Body), r.carrier == session.Emulations && r.Status == 201)
 	x.settled(r.route)
+	x.forWSE = r.carrier == session.Emulations
 	switch {
 	case unneeded:
 		x.done = true

@@ -48,6 +48,7 @@ type exchange struct {
 	done    bool          // no further request is read
 	half    bool          // the client sends no more, and may wait for the answer of its site
 	full    bool          // no further request is served until the answers have drained
+	forWSE  bool          // the last response belonged to an emulated WebSocket
 	behind  bool          // the request at the front of held waits to be served anew
 	again   uint8         // how often the request at hand was served anew
 }

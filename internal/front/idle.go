@@ -15,6 +15,9 @@ const (
 
 // CloseIfIdle closes the connection whose handler is h if it is between two requests. It returns the state that the
 // connection was in.
+//
+// A connection of an emulated WebSocket stays open while there are such sessions. Its client is about to send a request
+// that acknowledges our CLOSE, and that request would cross the end of the connection.
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
@@ -24,6 +27,8 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnActive
 	case x.silent:
 		return ConnNew
+	case x.forWSE && len(x.w.emulated) > 0:
+		return ConnIdle
 	}
 	x.end()
 	return ConnIdle
