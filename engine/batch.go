@@ -2,13 +2,6 @@
 
 package engine
 
-import (
-	"cmp"
-	"fmt"
-	"os"
-	"strings"
-)
-
 // A busy loop sends in batches: the output of all sockets of one poll leaves together at its end. The peers are then woken
 // less often, the kernel's send path stays in the cache, and a large batch takes one system call where there is a [ring].
 //
@@ -28,36 +21,6 @@ const (
 	maxBatchedCopy = 2 << 10
 )
 
-// A SendMode says how loops send their output.
-type SendMode string
-
-// The send modes. The forced ones are for tests, whose load would seldom fill a batch.
-const (
-	SendAuto        SendMode = "auto"         // in batches under load, through io_uring where it is available and no seccomp filter is set
-	SendRing        SendMode = "ring"         // the same under a filter that allows io_uring, or refuses it with an error
-	SendNoRing      SendMode = "no-ring"      // the same without io_uring
-	SendForcedBatch SendMode = "forced-batch" // always in batches, without io_uring
-	SendForcedRing  SendMode = "forced-ring"  // always in batches, all of them through io_uring where it is available
-)
-
-// sendModeVariable is the environment variable that holds the default of Options.Sends.
-const sendModeVariable = "KZFAST_SENDS"
-
-// resolve returns the mode that m stands for in this process, which is never SendAuto.
-func (m SendMode) resolve() (SendMode, error) {
-	m = cmp.Or(m, SendMode(strings.ToLower(strings.TrimSpace(os.Getenv(sendModeVariable)))), SendAuto)
-	switch m {
-	case SendAuto:
-		if hasSeccompFilter() { // which may kill the process at the first attempt
-			return SendNoRing, nil
-		}
-		return SendRing, nil
-	case SendRing, SendNoRing, SendForcedBatch, SendForcedRing:
-		return m, nil
-	}
-	return "", fmt.Errorf("%s is %q: unset it, or set it to %q or %q to send with or without io_uring", sendModeVariable, m, SendRing, SendNoRing)
-}
-
 // A batch is the output that a loop holds back until the end of the poll, and its estimate of the load.
 type batch struct {
 	conns []*Conn // those with flagBatched; each has one chunk of output, unless it was sent or dropped since
@@ -70,6 +33,7 @@ type batch struct {
 	direct int  // sends of this turn that left at once
 }
 
+// meanScale keeps the moving average of batch.mean in an integer. Each measured poll has a weight of 1/meanScale.
 const meanScale = 4
 
 func newBatch(mode SendMode) batch {
