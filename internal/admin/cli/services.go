@@ -18,7 +18,7 @@ func newServices(o Options) *cobra.Command {
 		Short: "List services with their state and traffic",
 		Long: `List the services of all members, with their traffic since the start. A service is up
 while it accepts clients, impaired while a backend is unhealthy, and failing when all
-backends are.
+backends are. ERRORS counts sessions that ended abnormally, such as without a close frame.
 
 If no gateway is running, print the configuration options, like 'kzfast types'.`,
 	}, func(t *talk, names []string) error {
