@@ -61,16 +61,17 @@ type port struct {
 	front.Port
 	tls     bool // ends here
 	proxies proxies
+	// filtersAddresses is set behind trusted proxies when any service has kz:client.allow or kz:client.deny.
+	filtersAddresses bool
 
-	filtersAddresses bool // see the function
-	vouchers         login.Vouchers
-	pages            bool // some services are HTTP services
-	routes           *routes
-	policies         policyFiles
-	web              *nethttp.Server
-	http2            *h2server.Options
-	placed           []placed
-	keep             time.Duration // the longest http.keepalive.timeout of its HTTP services
+	vouchers login.Vouchers
+	pages    bool // some services are HTTP services
+	routes   *routes
+	policies policyFiles
+	web      *nethttp.Server
+	http2    *h2server.Options
+	placed   []placed
+	keep     time.Duration // the longest http.keepalive.timeout of its HTTP services
 }
 
 // widen makes room for the requests of one more service. Whose request it is
