@@ -18,14 +18,20 @@ import (
 // Whatever configuration of a release passes its check passes that of this tree.
 func TestReleasesConfigurations(t *testing.T) {
 	t.Parallel()
+	passes := make(map[string]bool) // by path and content: most files are the same in every release
 	for _, r := range harness.Releases {
 		passed := 0
 		err := filepath.WalkDir(r.Source(t), func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(file) != ".xml" || strings.HasPrefix(filepath.Base(file), "bad-") {
 				return err
 			}
+			key := strings.TrimPrefix(file, r.Source(t)) + string(harness.ReadFile(t, file))
+			if passes[key] {
+				passed++
+				return nil
+			}
 			out, err := exec.Command(harness.Kzfast(t), "check", file).CombinedOutput()
-			if err == nil {
+			if passes[key] = err == nil; err == nil {
 				passed++
 			} else if exec.Command(r.Program(t), "check", file).Run() == nil {
 				t.Errorf("%v\n%s", err, out)

@@ -11,37 +11,44 @@ import (
 )
 
 // TestFeedWithoutGaps: members are killed, drained and reloaded, and their clients miss nothing and hear nothing twice.
-func TestFeedWithoutGaps(t *testing.T) { harness.BothWays(t, testFeedWithoutGaps) }
-
-func testFeedWithoutGaps(t *testing.T) {
-	for what, happens := range map[string]func(r *backend.FeedRig, m *harness.Member){
-		"killed": (*backend.FeedRig).Kills,
-		"drained": func(r *backend.FeedRig, m *harness.Member) {
+func TestFeedWithoutGaps(t *testing.T) {
+	t.Parallel()
+	t.Run("killed", func(t *testing.T) {
+		t.Parallel()
+		wantNoGaps(t, (*backend.FeedRig).Kills)
+	})
+	t.Run("drained", func(t *testing.T) {
+		t.Parallel()
+		wantNoGaps(t, func(r *backend.FeedRig, m *harness.Member) {
 			m.Terminate()
 			r.StartsAgain(m)
-		},
-		"killed when all have been reloaded": func(r *backend.FeedRig, m *harness.Member) {
-			for _, m := range r.Members {
-				m.Reload()
-			}
-			r.Kills(m)
-		},
-	} {
-		t.Run(what, func(t *testing.T) {
-			t.Parallel()
-			r := backend.NewFeedRig(t, 5*time.Millisecond, 300*time.Millisecond)
-			all := r.Follow(30, func() {
-				for _, m := range r.Members {
-					happens(r, m)
-				}
-			})
-			t.Log(all)
-			if all.Lost+all.Doubled+all.Strange > 0 {
-				t.Errorf("%v, %d strange; want none lost or doubled", all, all.Strange)
-			}
-			if all.Returns < 10 || all.Gaps > all.Returns/2 { // a busy machine may have had the members too far apart
-				t.Errorf("%v: too little to show anything", all)
-			}
 		})
+	})
+	t.Run("killed when all have been reloaded", func(t *testing.T) {
+		harness.BothWays(t, func(t *testing.T) {
+			wantNoGaps(t, func(r *backend.FeedRig, m *harness.Member) {
+				for _, m := range r.Members {
+					m.Reload()
+				}
+				r.Kills(m)
+			})
+		})
+	})
+}
+
+// wantNoGaps applies disrupt to each member in turn, while clients follow a feed.
+func wantNoGaps(t *testing.T, disrupt func(r *backend.FeedRig, m *harness.Member)) {
+	r := backend.NewFeedRig(t, 5*time.Millisecond, 300*time.Millisecond)
+	all := r.Follow(30, func() {
+		for _, m := range r.Members {
+			disrupt(r, m)
+		}
+	})
+	t.Log(all)
+	if all.Lost+all.Doubled+all.Strange > 0 {
+		t.Errorf("%v, %d strange; want none lost or doubled", all, all.Strange)
+	}
+	if all.Returns < 10 || all.Gaps > all.Returns/2 { // a busy machine may have had the members too far apart
+		t.Errorf("%v: too little to show anything", all)
 	}
 }
