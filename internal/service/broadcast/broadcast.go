@@ -56,6 +56,7 @@ type Service struct {
 	sources  []source
 	backends []*upstream.Backend // of all sources
 	pool     *upstream.Pool      // of those that are dialed; nil without any
+	listens  bool                // for datagrams; unlike sources, a reload does not change it
 	index    *feedIndex          // nil when nobody comes back to its place
 }
 
@@ -95,7 +96,7 @@ func New(o Options) *Service {
 	var dialled []BackEnd
 	for _, b := range o.BackEnds {
 		if b.UDP {
-			s.sources = append(s.sources, newListener(s, b))
+			s.sources, s.listens = append(s.sources, newListener(s, b)), true
 		} else {
 			dialled = append(dialled, b)
 		}
@@ -162,8 +163,9 @@ func (s *Service) follow(b BackEnd) *upstream.Backend {
 func (s *Service) BackEnds() []*upstream.Backend { return s.backends }
 
 // Pool returns the pool of the back ends; nil if any of them sends datagrams, and so needs no connection.
+// Safe for any goroutine.
 func (s *Service) Pool() *upstream.Pool {
-	if len(s.sources) > 1 {
+	if s.listens {
 		return nil
 	}
 	return s.pool
