@@ -55,14 +55,11 @@ func TestDrainAtOnce(t *testing.T) {
 			for range minSlice + 5 {
 				sockets = append(sockets, mustEcho(t, ip, "ws://"+at+"/echo"))
 			}
-			codes := make(chan int, len(sockets))
-			for _, s := range sockets {
-				go func() { codes <- int(closed(t, s)) }()
-			}
+			codes := closeCodes(t, sockets)
 			g.Drain(t.Context())
 			stopGateway(t, g)
 			for range sockets {
-				if code := <-codes; code != c.code {
+				if code := int(<-codes); code != c.code {
 					t.Errorf("close code %d, want %d", code, c.code)
 				}
 			}

@@ -19,11 +19,11 @@ func TestDrainReachesEachOfManyLoops(t *testing.T) {
 		at := freeport.At(t, ip)
 		settings := fmt.Sprintf("<kz:gateway><kz:loops>%d</kz:loops><kz:drain.timeout>20s</kz:drain.timeout></kz:gateway>", loops)
 		g, log := started(t, settings+echoAt("echo", "ws://"+at+"/echo", ""))
-		codes := make(chan int, clients)
+		var open []*client.Conn
 		for range clients {
-			c := mustEcho(t, ip, "ws://"+at+"/echo")
-			go func() { codes <- int(closed(t, c)) }()
+			open = append(open, mustEcho(t, ip, "ws://"+at+"/echo"))
 		}
+		codes := closeCodes(t, open)
 		g.Drain(t.Context())
 		stopGateway(t, g)
 		for range clients {

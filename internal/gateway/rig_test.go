@@ -214,6 +214,19 @@ func closed(t *testing.T, c *client.Conn) wsproto.Code {
 	}
 }
 
+// closeCodes reads from all clients until they are closed. A client that fails or times out yields 0.
+func closeCodes(t *testing.T, clients []*client.Conn) <-chan wsproto.Code {
+	codes := make(chan wsproto.Code, len(clients))
+	for _, c := range clients {
+		go func() {
+			var code wsproto.Code
+			defer func() { codes <- code }() // also after t.Fatal
+			code = closed(t, c)
+		}()
+	}
+	return codes
+}
+
 func echoes(t *testing.T, c *client.Conn, text string) {
 	t.Helper()
 	write(t, c, text)

@@ -211,10 +211,7 @@ func TestShutdownClosesRelayedWebSockets(t *testing.T) {
 	if p.gs[1].Sessions() == 0 {
 		t.Fatal("no client is relayed")
 	}
-	codes := make(chan wsproto.Code, len(sockets))
-	for _, s := range sockets {
-		go func() { codes <- closed(t, s) }()
-	}
+	codes := closeCodes(t, sockets)
 	p.gs[0].Drain(t.Context())
 	for range sockets {
 		if code := <-codes; code != wsproto.CodeGoingAway {
