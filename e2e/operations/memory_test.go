@@ -87,8 +87,7 @@ func wantRoom(t *testing.T, m *harness.Member, dial harness.Dialer) {
 }
 
 // A member in a control group gets three times the clients that fit.
-func TestMemberLivesAtItsMemoryLimit(t *testing.T) {
-	t.Parallel()
+func TestMemberLivesAtItsMemoryLimit(t *testing.T) { // not parallel: its clients would starve the other tests' servers
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(name, func(t *testing.T) {
 			limit := *memoryLimit << 20

@@ -34,8 +34,7 @@ type limitedWay struct {
 }
 
 // Each limit lets a first client in, stops a second one after a reload, leaves a third one alone, and shows in the metric.
-func TestClientLimitsApplyToEveryKindOfClient(t *testing.T) {
-	t.Parallel()
+func TestClientLimitsApplyToEveryKindOfClient(t *testing.T) { // not parallel: it needs the CPUs
 	const first, denied, other = "192.0.2.1", "198.51.100.1", "192.0.2.3"
 	for _, way := range []limitedWay{
 		{name: "trusted proxy", scheme: "ws", service: "echo"},

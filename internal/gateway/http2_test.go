@@ -32,8 +32,7 @@ func http2Client(t *testing.T, ip string, backend http.HandlerFunc) (*http.Clien
 }
 
 // Large content goes both ways at once in many requests of one connection, while one client reads nothing.
-func TestLargeContentOverHTTP2(t *testing.T) {
-	t.Parallel()
+func TestLargeContentOverHTTP2(t *testing.T) { // not parallel: it needs the CPUs
 	client, url := http2Client(t, freeport.Loopback("127.0.0.130"), func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/sum" {
 			sum := sha256.New()

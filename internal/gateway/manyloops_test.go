@@ -12,8 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
-func TestDrainReachesEachOfManyLoops(t *testing.T) {
-	t.Parallel()
+func TestDrainReachesEachOfManyLoops(t *testing.T) { // not parallel: it needs the CPUs
 	const ip, clients = "127.0.0.1", 2 * minSlice
 	for _, loops := range []int{64, 128} {
 		at := freeport.At(t, ip)
@@ -37,8 +36,7 @@ func TestDrainReachesEachOfManyLoops(t *testing.T) {
 	}
 }
 
-func TestScanFindsEachSessionWhileOthersEnd(t *testing.T) {
-	t.Parallel()
+func TestScanFindsEachSessionWhileOthersEnd(t *testing.T) { // not parallel: it needs the CPUs
 	const ip, clients = "127.0.0.1", 90
 	for _, loops := range []int{1, 64} {
 		at := freeport.At(t, ip)

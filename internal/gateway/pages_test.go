@@ -235,8 +235,7 @@ func TestOldHTTP(t *testing.T) {
 
 // A file of any size arrives as it is, over every protocol, out of memory and from disk, by one client
 // after the other on one connection.
-func TestFilesOfAllSizes(t *testing.T) {
-	t.Parallel()
+func TestFilesOfAllSizes(t *testing.T) { // not parallel: it needs the CPUs
 	ip := freeport.Loopback("127.0.0.64")
 	s, id := newStage(t), testkit.NewIdentity(ip)
 	files := make(map[string][]byte)

@@ -18,8 +18,7 @@ import (
 
 // A client that sends requests without reading the answers is not read from
 // until it does. What net/http is to answer waits for the answers before it.
-func TestPipelinedAnswersWait(t *testing.T) {
-	t.Parallel()
+func TestPipelinedAnswersWait(t *testing.T) { // not parallel: it needs the CPUs
 	ip := freeport.Loopback("127.0.0.47")
 	s := newStage(t)
 	at := freeport.At(t, ip)

@@ -161,8 +161,7 @@ func (r *proxyRig) nextArrival() arrival {
 func bearer(user string) string { return "Authorization: Bearer secret-" + user }
 
 // The second client of each room differs in all but the key, and meets a configuration with the backends in another order.
-func TestRoomsKeepTheirBackendForEveryKindOfClient(t *testing.T) {
-	t.Parallel()
+func TestRoomsKeepTheirBackendForEveryKindOfClient(t *testing.T) { // not parallel: it needs the CPUs
 	for _, way := range proxyWays {
 		for _, key := range []string{"path", "query:room", "user"} {
 			if key == "path" && way.ownRequest {
