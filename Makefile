@@ -11,7 +11,7 @@ KZFAST_BIN ?= $(BIN)
 MODULES   := . bench e2e release
 GOFILES    = $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')
 
-.PHONY: help build demo preview film run test foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchall benchquick benchcmp soak scale dist release clean FORCE
+.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchall benchquick benchcmp soak scale dist release clean FORCE
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-11s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
@@ -33,13 +33,16 @@ film: ## film the demo for README.md: a member is killed, and its clients come b
 run: build ## run one member: make run CONFIG=member.xml
 	$(BIN) -config $(CONFIG)
 
-test: ## all tests, offline; skips what this machine has no programs for, and says how to get them
+test: ## the tests, offline; skips what this machine has no programs for, and says how to get them
 	@.ci/test
+
+slow: ## the end-to-end tests that build other releases or take long, which make test leaves out
+	@.ci/test slow
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python
 	@.ci/test foreign
 
-deps: ## fetch all that make test and make foreign need, also for clients in other languages (Go modules, npm, pip, Maven)
+deps: ## fetch all that make test, slow and foreign need, also for clients in other languages (Go modules, npm, pip, Maven)
 	@set -e; for m in $(MODULES); do $(GO) -C $$m mod download; done; $(GO) mod download -modfile=.ci/tools.mod
 	@if command -v npm >/dev/null; then cd client/js && npm ci --silent --no-audit --no-fund; else echo "npm is not installed: apt install npm"; fi
 	@$(GO) -C e2e test -count=1 -install
@@ -50,7 +53,7 @@ short: ## what to run after each change: all packages, without the tests that ne
 e2e: ## real processes and real clients only
 	@.ci/test e2e
 
-check: lint test cross ## what a change must pass
+check: lint test slow cross ## what a change must pass
 
 lint: ## vet, staticcheck and formatting, and for new files more rules in every language (pinned)
 	@set -e; for m in $(MODULES); do echo "vet, staticcheck: $$m"; $(GO) -C $$m vet ./...; $(GO) -C $$m $(TOOL) staticcheck ./...; done
