@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,10 +65,11 @@ func (w *wire) expectHead(text string) {
 }
 
 // expectEnd reads the end of the connection, which is io.EOF if it is orderly.
-func (w *wire) expectEnd(want error) {
+func (w *wire) expectEnd(want ...error) {
 	w.t.Helper()
 	_ = w.SetDeadline(harness.Deadline())
-	if b, err := w.in.ReadByte(); !errors.Is(err, want) {
+	b, err := w.in.ReadByte()
+	if !slices.ContainsFunc(want, func(end error) bool { return errors.Is(err, end) }) {
 		w.t.Fatalf("got %q, %v; want %v", b, err, want)
 	}
 }
@@ -440,6 +442,23 @@ func TestEitherSideMayLeaveAfterAnUpgrade(t *testing.T) {
 	s.AwaitGauges("gateway_http_requests_in_flight", "gateway_upstream_connections")
 }
 
+// A reload gives the request of a removed user a second to finish. An upgrade within that second must not spare it.
+func TestRevokedRequestEndsDespiteAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s := newScriptedSite(t, harness.Protected, "")
+	stream, streamServer := s.begin(0, "GET stream HTTP/1.1", joe)
+	pass(streamServer, stream, chunkedHead)
+	poll, pollServer := s.begin(0, "GET poll HTTP/1.1", joe)
+
+	editFile(s.Member, "jaas-config.xml", "<name>joe<", "<name>bob<")
+	s.Reload()
+	upgrade(s.Member)
+	stream.expectEnd(syscall.ECONNRESET)
+	streamServer.expectEnd(syscall.ECONNRESET)
+	poll.expectEnd(syscall.ECONNRESET)
+	pollServer.expectEnd(syscall.ECONNRESET)
+}
+
 func TestUpgradeEndsOnlyTheRequestsThatTheNewFilesWithdraw(t *testing.T) {
 	t.Parallel()
 	s := newScriptedSite(t, harness.Protected, "")
@@ -452,7 +471,7 @@ func TestUpgradeEndsOnlyTheRequestsThatTheNewFilesWithdraw(t *testing.T) {
 	editFile(s.Member, "jaas-config.xml", "<name>ann<", "<name>bob<")
 	upgrade(s.Member)
 	goes.expectEnd(syscall.ECONNRESET)
-	goesServer.expectEnd(io.EOF)
+	goesServer.expectEnd(io.EOF, syscall.ECONNRESET) // a reset if the file watcher was ahead of the upgrade
 	pass(staysServer, stays, chunkedHead)
 
 	for range 2 { // both accepts

@@ -45,12 +45,13 @@ func (k *KeptVisit) Files() []int {
 // Keep implements [session.Keeper]. A tunnel goes on as a relay does. A request whose visitor has no snapshot begins
 // anew if it can; see [Unanswered].
 func (v *visit) Keep(p session.Passage) (any, bool) {
+	end, endsResponse := v.accessEnd()
 	if v.tunnels {
 		k := &KeptRelay{Client: v.RemoteAddr()}
 		if c, ok := v.visitor.(session.Claim); ok {
 			k.BackEnd = c.BackEnd()
 		}
-		return v.keep(k, &v.expiry, p)
+		return v.keep(k, end, p)
 	}
 	visitor, ok := v.visitor.(session.Keeper)
 	if !ok || isDowngrade(p) {
@@ -61,8 +62,8 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		HTTP10: v.old, HalfClosed: v.x.half, Paused: v.paused, Duplex: v.duplex, Unframed: v.unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}
-	if e := &v.expiry; !e.at.IsZero() {
-		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(e.at), 1), e.code, e.reason, e.stop != nil
+	if !end.at.IsZero() {
+		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, endsResponse
 	}
 	if k.Request, ok = v.x.describe(&v.delivery, p); ok {
 		k.Visitor, ok = visitor.Keep(p)

@@ -41,6 +41,7 @@ type visit struct {
 	unframed bool      // see setUnframed
 	bridge             // behind a 101
 	expiry   loginEnd
+	revoked  *loginEnd // see NoteRevoked; nil for most
 }
 
 var _ session.Visit = (*visit)(nil)

@@ -125,11 +125,15 @@ func (m *migration) end(w *session.Worker, c session.Conversation, why *farewell
 		}
 		c.Close(why.code, why.reason)
 	}
-	if session.IsRequest(c) {
-		w.Loop.After(m.graceOf(why), ifOpen(w, c, closeIt))
-	} else {
+	if !session.IsRequest(c) {
 		closeIt()
+		return
 	}
+	grace := m.graceOf(why)
+	if why.isAboutAccess() { // a new process sees for itself that a service is gone, but not that the rules have changed
+		front.NoteRevoked(c, grace, why.code, why.reason)
+	}
+	w.Loop.After(grace, ifOpen(w, c, closeIt))
 }
 
 // graceOf returns how long a request has to finish.
