@@ -20,8 +20,7 @@ func TestReleasesShareLogins(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			// A few clients may be back before the others have noticed the loss.
-			if w, asked := scenario.LoginStorm(t, 90, "enabled", programs...); w.Orphans < 10 || w.Out > 0 || asked > int64(w.Orphans/4) {
+			if w, asked := scenario.LoginFailover(t, 90, "enabled", programs...); w.Orphans < 10 || w.Out > 0 || asked > 0 {
 				t.Errorf("the login server got %d requests: %v", asked, w)
 			}
 		})

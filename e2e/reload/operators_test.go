@@ -101,7 +101,10 @@ func testReloadUnderOperators(t *testing.T) {
 	}
 
 	browser.Request("GET me", nil)
-	browser.Request("GET events", &events)
+	harness.Holds(harness.Patience, func() bool { // a reload is logged before it becomes an event
+		browser.Request("GET events", &events)
+		return len(events.Items) >= known+2
+	})
 	if len(events.Items) != known+2 || events.Items[0].Seq != 1 || events.Items[known].Kind != "config.reloaded" {
 		t.Errorf("%d events are %+v", known, events.Items)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -53,6 +54,31 @@ func credentials(client int) string {
 // LoginStorm kills a member whose clients all have a login of their own, and answers how often the server was asked
 // until they were back. programs are those of the members, of which the second is killed; "" is that of this tree.
 func LoginStorm(t *testing.T, clients int, shared string, programs ...string) (w harness.Storm, asked int64) {
+	return loginStorm(t, clients, shared, programs, func(m *harness.Member) { m.Signal(syscall.SIGKILL) })
+}
+
+// LoginFailover is [LoginStorm] with clients that return only when the other members have seen their links break.
+// Shared logins count from that moment, and on a busy machine any number of clients can get ahead of it.
+func LoginFailover(t *testing.T, clients int, shared string, programs ...string) (w harness.Storm, asked int64) {
+	return loginStorm(t, clients, shared, programs, func(victim *harness.Member) {
+		victim.Signal(syscall.SIGKILL)
+		for _, m := range victim.F.But(victim) {
+			harness.Eventually(t, harness.Patience, func() bool { return !isLinked(m, victim) }, "%s does not lose its link", m.Name)
+		}
+		time.Sleep(200 * time.Millisecond) // the cluster's event follows the gauge
+	})
+}
+
+func isLinked(m, peer *harness.Member) bool {
+	for series, up := range m.Samples() {
+		if strings.HasPrefix(series, "gateway_cluster_mesh_link_up") && strings.Contains(series, peer.IP+":") {
+			return up > 0
+		}
+	}
+	return false
+}
+
+func loginStorm(t *testing.T, clients int, shared string, programs []string, kill func(*harness.Member)) (w harness.Storm, asked int64) {
 	server := newLoginServer(t)
 	f := harness.NewFleet(t, harness.FleetSpec{Realm: server.realm(), Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}, {Name: "kz:shared.logins", Text: shared}}})
 	for i, program := range programs {
@@ -62,7 +88,7 @@ func LoginStorm(t *testing.T, clients int, shared string, programs ...string) (w
 	s := f.NewSwarm(load.SwarmOptions{Clients: clients, Ordinary: true, Cookies: true, Authorization: credentials, DoorTime: harness.Patience, MemberTime: harness.Patience})
 	s.Serve(2*time.Second, harness.Never) // members tell one another twice a second
 	victim, before := f.Members[1], server.asked.Load()
-	w = s.Lose(victim, func() { victim.Signal(syscall.SIGKILL) })
+	w = s.Lose(victim, func() { kill(victim) })
 	asked = server.asked.Load() - before
 	s.End()
 	return w, asked
