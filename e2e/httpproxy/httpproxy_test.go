@@ -295,7 +295,8 @@ func (s *recorder) serve(c net.Conn) {
 		if err != nil {
 			return
 		}
-		if strings.Contains(m.first, " /again ") {
+		isProbe := m.value("User-Agent") == "kzfast" // follows a case in which the server failed
+		if isProbe || strings.Contains(m.first, " /again ") {
 			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 			continue
 		}
