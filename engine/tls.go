@@ -108,8 +108,15 @@ func (t *TLS) fail(err error) {
 		t.lib = new(memConn)
 	}
 	t.lib.err = err
-	t.flags |= endTold
+	t.endDelivery()
 	t.c.Close()
+}
+
+// endDelivery delivers nothing more. An EOF that is still owed is dropped, so that HasEOF does not report it.
+func (t *TLS) endDelivery() {
+	if t.flags&endTold == 0 {
+		t.flags = t.flags&^endOwed | endTold
+	}
 }
 
 // goOn delivers what has been held back.
@@ -283,7 +290,7 @@ func (t *TLS) forget() {
 	l.dropPart(t.part)
 	t.part = nil
 	t.rx, t.tx, t.tails = direction{}, direction{}, nil
-	t.flags |= endTold
+	t.endDelivery()
 }
 
 // leave gives back what belongs to the loop that t is moved from.

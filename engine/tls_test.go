@@ -525,6 +525,32 @@ func TestTLSPausedEnd(t *testing.T) {
 	}
 }
 
+// HasEOF tells a half-close from a failure, so an EOF that the handler never got does not count.
+func TestTLSUndeliveredEOFIsNotReported(t *testing.T) {
+	cert, pool := selfSigned(t)
+	e := start(t, Options{Loops: 1})
+	paused, hasEOF := make(chan *TLS, 1), make(chan bool, 1)
+	h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}}, HandshakeOptions{})
+	ln := listen(t, e, h.Open(func(c *TLS) Handler {
+		return &tlsFuncs{c: c, data: func(c *TLS, _ []byte) { c.Pause(); paused <- c }, closed: func(error) { hasEOF <- c.HasEOF() }}
+	}))
+	wire := &tape{Conn: dial(t, ln.Addr())}
+	client := tls.Client(wire, &tls.Config{RootCAs: pool, ServerName: "localhost"})
+	if err := client.Handshake(); err != nil {
+		t.Fatal(err)
+	}
+	wire.done = true
+	_, _ = client.Write([]byte("data"))
+	_ = client.CloseWrite()
+	_ = wire.SetWriteDeadline(time.Time{})
+	_, _ = wire.Conn.Write(wire.written())
+	c := receive(t, "pause", paused)
+	onLoop(t, e.Loop(0), c.Abort)
+	if receive(t, "Closed", hasEOF) {
+		t.Error("HasEOF, but the handler has not got EOF")
+	}
+}
+
 // Clients resume at a member that has the same secret, with both versions.
 func TestTicketKeys(t *testing.T) {
 	cert, pool := selfSigned(t)
