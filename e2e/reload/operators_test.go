@@ -62,7 +62,7 @@ func testReloadUnderOperators(t *testing.T) {
 	var levels map[string]string
 	var events struct {
 		Items []struct {
-			Seq        int
+			Seq, Count int
 			Kind, Text string
 		}
 	}
@@ -101,11 +101,16 @@ func testReloadUnderOperators(t *testing.T) {
 	}
 
 	browser.Request("GET me", nil)
-	harness.Holds(harness.Patience, func() bool { // a reload is logged before it becomes an event
+	reloads := 0
+	harness.Holds(harness.Patience, func() bool {
 		browser.Request("GET events", &events)
-		return len(events.Items) >= known+2
+		reloads = 0
+		for _, e := range events.Items[min(known, len(events.Items)):] {
+			reloads += max(e.Count, 1) // equal events within a second are merged
+		}
+		return reloads >= 2
 	})
-	if len(events.Items) != known+2 || events.Items[0].Seq != 1 || events.Items[known].Kind != "config.reloaded" {
+	if reloads != 2 || events.Items[0].Seq != 1 || events.Items[known].Kind != "config.reloaded" {
 		t.Errorf("%d events are %+v", known, events.Items)
 	}
 	socket.Request("GET cluster", &after)
