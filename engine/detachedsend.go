@@ -7,9 +7,11 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"time"
 )
 
-// writePiece is the most bytes that a detached conn writes in one call, so that a long write shows its progress.
+// writePiece is the most bytes that a detached conn writes in one call, so that a long write shows its progress on
+// systems without [sysAcked].
 const writePiece = 256 << 10
 
 // Write implements [net.Conn].
@@ -37,25 +39,37 @@ func (d *detached) ReadFrom(r io.Reader) (n int64, err error) {
 	return n, err
 }
 
-// watch applies the send timeout to d, as the sweeps do to a conn, until d is closed. l lends it its timers.
-func (d *detached) watch(l *Loop, p progress) {
+// A sendQueue is a sample of a socket's send queue. Its length alone can hide progress, because a blocked write refills
+// the queue to the same length.
+type sendQueue struct {
+	unacked int
+	acked   uint64
+}
+
+// watch applies the send timeout to d, as the sweeps do to a conn, until d is closed. l lends it its timers. The peer
+// last made progress at the time advanced, which left the queue as last.
+func (d *detached) watch(l *Loop, last sendQueue, advanced time.Duration) {
 	socket, ok := d.stdSocket.(*net.TCPConn)
 	if !ok { // a pipe
 		return
 	}
 	l.After(l.engine.opts.sweepInterval(), func() {
-		var unacked int
+		var queue sendQueue
 		var peer netip.AddrPort
-		raw, err := socket.SyscallConn()
-		if err != nil || raw.Control(func(fd uintptr) { unacked, peer = sysUnacked(int(fd)), sysPeer(int(fd)) }) != nil || !peer.IsValid() {
+		sample := func(fd uintptr) {
+			if queue.unacked, peer = sysUnacked(int(fd)), sysPeer(int(fd)); queue.unacked > 0 {
+				queue.acked = sysAcked(int(fd))
+			}
+		}
+		if raw, err := socket.SyscallConn(); err != nil || raw.Control(sample) != nil || !peer.IsValid() {
 			return
 		}
 		now := l.engine.elapsed()
-		if d.advanced.Swap(false) || unacked == 0 || unacked != p.unacked {
-			p.unacked, p.advanced = unacked, now
+		if d.advanced.Swap(false) || queue.unacked == 0 || queue != last {
+			advanced = now
 		}
-		if now-p.advanced < l.engine.opts.SendTimeout {
-			d.watch(l, p)
+		if now-advanced < l.engine.opts.SendTimeout {
+			d.watch(l, queue, advanced)
 			return
 		}
 		l.ReportSendTimeout(peer)

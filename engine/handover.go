@@ -107,7 +107,7 @@ func (c *Conn) Detach() (net.Conn, error) {
 		return nil, fmt.Errorf("engine: detach: %w", err)
 	}
 	d := l.engine.newDetached(s, c.port())
-	d.watch(l, progress{advanced: l.engine.elapsed()})
+	d.watch(l, sendQueue{}, l.engine.elapsed())
 	c.unlink(l)
 	sysClose(int(c.fd))
 	c.fd = noFile
