@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"io"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -230,6 +232,11 @@ func TestReloadPrepared(t *testing.T) {
 func TestReloadWatch(t *testing.T) {
 	said := make(chan bool, 9)
 	o := Options{Upstream: upstream.Options{MaxBackoff: time.Hour, OnAvailability: func(up bool) { said <- up }}}
+	// A backend that is down is probed at once, and the result would race with Stop.
+	o.Targets = []Target{{Addrs: addrs(backEnd), Probe: func(ctx context.Context, _ netip.AddrPort) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}}}
 	for _, gone := range []bool{false, true} {
 		r := newRig(t, o)
 		r.s.upstreams.RestoreAvailability(gone)
