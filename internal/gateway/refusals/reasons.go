@@ -19,7 +19,7 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 	case front.PathBeyond:
 		return "the request path is longer than the service's path", "connect to " + f.Route.Accept, at
 	case front.Withdrawn:
-		return "the service is withdrawn while its backend is down", "", at
+		return "the service is withdrawn: its backend is down, or an operator has stopped it", "", at
 	case front.OriginRefused:
 		if c := r.Service.CrossSite; len(c) > 0 {
 			at = c[0].Pos
