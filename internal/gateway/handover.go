@@ -59,7 +59,7 @@ func (g handover) run(ctx context.Context, number int64, next *Outlook, replace 
 		Format: int(next.stateFormat()), Release: g.given.Version, Config: next.Config, Previous: g.cfg.Files(), Number: number,
 		Closed: make(map[string]int), Realms: realmsOf(g.cfg),
 	}
-	defer g.listeners.Engine.HoldAccept()()
+	defer g.sockets.HoldClients()()
 	g.findUnkeepable(ctx, unkeepable, isLater)
 	g.closeUnkeepable(ctx, unkeepable, s.Closed)
 	handshakes, cancel := context.WithTimeout(ctx, accept.HandoverGrace)

@@ -34,7 +34,18 @@ func (ls *Listeners) Answering() (n int) {
 	return n
 }
 
-// AwaitHandshakes returns when no TLS handshake is under way, or with ctx. No client may be accepted meanwhile. More
+// HoldClients leaves new connections in the listen queue until release is called. Reverse tunnels have no such queue and
+// keep delivering clients, so TLS handshakes are deferred too: the new process can begin one, but not continue it.
+func (ls Handover) HoldClients() (release func()) {
+	ls.deferring.Store(true)
+	resume := ls.Engine.HoldAccept()
+	return func() {
+		ls.deferring.Store(false)
+		resume()
+	}
+}
+
+// AwaitHandshakes returns when no TLS handshake is under way, or with ctx. It must follow [Handover.HoldClients]. More
 // connections than late are being answered if some have agreed on HTTP/2 just before the hold.
 func (ls Handover) AwaitHandshakes(ctx context.Context, late int) {
 	for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.Answering() > late) {

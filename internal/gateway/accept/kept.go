@@ -230,7 +230,7 @@ func (p *Passage) keepArrival(c *engine.Conn, h engine.Handler, list *[]KeptRequ
 	var s KeptStream
 	switch h := h.(type) {
 	case *beforeTLS:
-		s.Client, s.Proxied = h.client, h.client.IsValid()
+		q.Read, s.Client, s.Proxied = slices.Clone(h.hello), h.client, h.client.IsValid()
 	case *beforeProxied:
 		q.Read = slices.Clone(h.held)
 	default:

@@ -20,6 +20,8 @@ type lineage struct {
 	current atomic.Pointer[Listeners]
 	streams []*h2server.Worker // by loop index
 	readers sync.WaitGroup     // of datagrams
+
+	deferring atomic.Bool // no TLS handshake begins; see Handover.HoldClients
 }
 
 // A Succession gives the sockets of one generation to the next, within the process. Its methods are called in the order

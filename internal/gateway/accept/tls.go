@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
@@ -161,39 +160,6 @@ func (ls *Listeners) overTLS(k *socket, client netip.AddrPort, open func(accepte
 	})
 	return func(c *engine.Conn) engine.Handler {
 		c.SetTimeout(handshakeTimeout)
-		return &beforeTLS{c, client, shake}
+		return &beforeTLS{c: c, client: client, shake: shake, deferring: &ls.deferring}
 	}
 }
-
-// A beforeTLS is a new connection to a TLS socket. The handshake begins with the first
-// byte, so that a client that sends none costs no goroutine, and one that asks in plain
-// text gets an answer that it understands.
-type beforeTLS struct {
-	c      *engine.Conn
-	client netip.AddrPort // as a load balancer has told; zero: the peer itself
-	shake  func(*engine.Conn) engine.Handler
-}
-
-// Data implements [engine.Handler]. The methods of HTTP begin with a capital letter, a
-// handshake with the number 22.
-func (b *beforeTLS) Data(p []byte) {
-	if 'A' <= p[0] && p[0] <= 'Z' {
-		b.c.Write([]byte(plainRefusal))
-		b.c.Close()
-		return
-	}
-	h := b.shake(b.c)
-	b.c.SetHandler(h)
-	h.Data(p)
-}
-
-const plainText = "This port speaks TLS: use https or wss instead of http or ws.\n"
-
-var plainRefusal = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: " +
-	strconv.Itoa(len(plainText)) + "\r\n\r\n" + plainText
-
-// EOF, Timeout, Drained and Closed implement [engine.Handler].
-func (b *beforeTLS) EOF()         { b.c.Close() }
-func (b *beforeTLS) Timeout()     { b.c.Close() }
-func (b *beforeTLS) Drained()     {}
-func (b *beforeTLS) Closed(error) {}

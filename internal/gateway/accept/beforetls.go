@@ -1,0 +1,76 @@
+package accept
+
+import (
+	"net/netip"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+)
+
+const (
+	// deferPoll is how often a deferred handshake checks whether the upgrade has been called off.
+	deferPoll = 100 * time.Millisecond
+	// maxDeferred bounds the bytes that wait for a deferred handshake. A ClientHello is far smaller.
+	maxDeferred = 16 << 10
+)
+
+// A beforeTLS is a new connection to a TLS socket. The handshake begins with the first
+// byte, so that a client that sends none costs no goroutine, and one that asks in plain
+// text gets an answer that it understands.
+type beforeTLS struct {
+	c         *engine.Conn
+	client    netip.AddrPort // as a load balancer has told; zero: the peer itself
+	shake     func(*engine.Conn) engine.Handler
+	deferring *atomic.Bool // see [Handover.HoldClients]
+	hello     []byte       // received while the handshake is deferred
+}
+
+// Data implements [engine.Handler]. The methods of HTTP begin with a capital letter, a
+// handshake with the number 22.
+func (b *beforeTLS) Data(p []byte) {
+	switch {
+	case b.hello != nil:
+		if b.hello = append(b.hello, p...); len(b.hello) > maxDeferred {
+			b.begin(b.hello)
+		}
+	case 'A' <= p[0] && p[0] <= 'Z':
+		b.c.Write([]byte(plainRefusal))
+		b.c.Close()
+	case b.deferring.Load():
+		b.hello = append(b.hello, p...)
+		b.c.Loop().After(deferPoll, b.retry)
+	default:
+		b.begin(p)
+	}
+}
+
+// retry begins a deferred handshake if this process is going to stay.
+func (b *beforeTLS) retry() {
+	switch {
+	case b.hello == nil || b.c.Closing():
+	case b.deferring.Load():
+		b.c.Loop().After(deferPoll, b.retry)
+	default:
+		b.begin(b.hello)
+	}
+}
+
+func (b *beforeTLS) begin(hello []byte) {
+	b.hello = nil
+	h := b.shake(b.c)
+	b.c.SetHandler(h)
+	h.Data(hello)
+}
+
+const plainText = "This port speaks TLS: use https or wss instead of http or ws.\n"
+
+var plainRefusal = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: " +
+	strconv.Itoa(len(plainText)) + "\r\n\r\n" + plainText
+
+// EOF, Timeout, Drained and Closed implement [engine.Handler].
+func (b *beforeTLS) EOF()         { b.c.Close() }
+func (b *beforeTLS) Timeout()     { b.c.Close() }
+func (b *beforeTLS) Drained()     {}
+func (b *beforeTLS) Closed(error) { b.hello = nil }
