@@ -1,7 +1,7 @@
 package upstream
 
-// HandOver moves the clients that wait for p to the queue of next, its pool in the new generation, and so all that begin
-// to wait for p later. They keep their order and their deadlines. Their leases then belong to next: see [Lease.Owner].
+// HandOver moves the clients that wait for p to the queue of next, its pool in the new generation. Later waiters
+// are forwarded too. All keep their order and their deadlines. Their leases then belong to next: see [Lease.Owner].
 func (p *Pool) HandOver(next *Pool) {
 	from, to := &p.queue, &next.queue
 	from.mu.Lock()

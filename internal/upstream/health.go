@@ -247,7 +247,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 		return err
 	}
 	h.mu.Lock()
-	overtaken := err != nil && began.Before(e.probe.passed) // see Backend.Recheck
+	overtaken := err != nil && began.Before(e.probe.passed) // a later probe has succeeded; see Backend.Recheck
 	if err == nil {
 		e.probe.passed = time.Now()
 	}

@@ -7,8 +7,8 @@ const retestTime = time.Second
 
 // onLastResort records that a client has connected to e although e is down.
 //
-// That proves as much as a default probe, but does not overrule an active check: the endpoint would count as the only
-// healthy one and get every client. If the whole pool is down, the others may well be back too, so all are retested.
+// Without active checks, that marks e up. With them only a probe may, or e would count as the only healthy endpoint
+// and get every client. If the whole pool is down, the others may well be back too, so all are retested.
 func (p *Pool) onLastResort(e *Endpoint) {
 	now, until := time.Now(), p.retestUntil.Load()
 	if now.UnixNano() >= until && !p.Healthy() && p.retestUntil.CompareAndSwap(until, now.Add(retestTime).UnixNano()) {
@@ -37,7 +37,8 @@ func (h *healthChecker) retest(now time.Time) {
 }
 
 // waitsForLastResort reports whether l waits for an endpoint that is down and full. One that fails an active check may
-// be full of clients that it serves. Any other is full of connection attempts that hang.
+// be full of clients that it serves. Any other is full of connection attempts that hang. The client must accept
+// endpoints that are down, and does not wait once an attempt of its own has failed.
 func (l *Lease) waitsForLastResort() bool {
 	return l.pool.o.ActiveChecks && !l.healthyOnly && l.Err() == nil
 }

@@ -78,6 +78,14 @@ func (l *Lease) Err() error {
 // [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
+	if l.pool.o.Rate > 0 { // no event tells the queue that the rate limit allows another lease, and waiters come first
+		l.pool.queue.dispatch()
+	}
+	return l.takeSlot()
+}
+
+// takeSlot is Acquire for a lease that holds nothing, without regard to the wait queue.
+func (l *Lease) takeSlot() error {
 	p, policy := l.pool, l.pool.o.Policy
 	if policy == Hash && l.newSession {
 		policy = LeastConnections

@@ -44,9 +44,10 @@ func (c *candidate) isBetter(than *candidate) bool {
 }
 
 // pick returns the best endpoint that l may try, if there is one. Otherwise shouldWait reports whether one may become
-// available. A client waits for a primary endpoint that is full rather than use a backup or one that is down.
+// available. A client waits for a healthy endpoint that is full rather than use one of a lower tier.
 func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	var someFull, mayBeFreed bool
+	fullTier := backup // the best among the healthy endpoints that are full
 	for _, e := range p.Endpoints() {
 		isDown := e.down.Load()
 		switch {
@@ -56,6 +57,9 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 		case !l.healthyOnly && l.retry.hasFailed(e):
 		case policy != Hash && e.isFull(&p.o):
 			someFull = someFull || !isDown
+			if !isDown && e.Backend.weight > 0 {
+				fullTier = primary
+			}
 			mayBeFreed = mayBeFreed || l.waitsForLastResort()
 		default:
 			c := rank(e, isDown && (policy != Hash || !p.isRetesting()), l, policy)
@@ -69,7 +73,7 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 		return best, someFull || mayBeFreed
 	case policy == Hash && best.endpoint.isFull(&p.o): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || l.waitsForLastResort()
-	case someFull && best.tier > primary:
+	case someFull && best.tier > fullTier:
 		return candidate{}, true
 	}
 	return best, false

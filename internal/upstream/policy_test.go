@@ -121,6 +121,14 @@ func TestReserve(t *testing.T) {
 	wants(t, "the others are down", r.shares(10), 10, 0, 0)
 }
 
+func TestFullBackupDoesNotBlockAFreeBackup(t *testing.T) {
+	r := newRig(t, 3, Options{Weights: []int{1, 0, 0}, Maximum: 1})
+	r.off[0].Store(true)
+	if got := r.shares(3); got[1] != 1 || got[2] != 1 {
+		t.Errorf("the backends got %d clients, want one for each backup", got)
+	}
+}
+
 // A back end that is gone moves its own clients alone, who come back to it.
 func TestHashStays(t *testing.T) {
 	r := newRig(t, 3, Options{Policy: Hash})

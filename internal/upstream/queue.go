@@ -215,7 +215,7 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 	for e := first; e != nil && q.connecting < initialWindow+q.growth; {
 		w := e.Value.(*waiter)
 		e = next(e)
-		w.err = w.lease.Acquire()
+		w.err = w.lease.takeSlot()
 		if errors.Is(w.err, ErrBusy) {
 			if q.mayServeOthers(w) {
 				continue

@@ -73,6 +73,31 @@ func TestWaitersFollowTheRateLimit(t *testing.T) {
 	})
 }
 
+func TestNewClientsDoNotOvertakeWaitersAtTheRateLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, Options{Rate: 7})
+		var mu sync.Mutex
+		var served []int
+		var clients sync.WaitGroup
+		for i := range 300 {
+			clients.Go(func() {
+				l := r.NewLease(Request{})
+				if l.AcquireContext(t.Context(), time.Time{}) == nil {
+					l.Connected(0)
+					mu.Lock()
+					defer mu.Unlock()
+					served = append(served, i)
+				}
+			})
+			time.Sleep(3 * time.Millisecond)
+		}
+		clients.Wait()
+		if len(served) != 300 || !slices.IsSorted(served) {
+			t.Errorf("clients were served in the order %v", served)
+		}
+	})
+}
+
 func TestRecoveredServerIsNotOverrun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, lp := newRig(t, 1, Options{}), new(loop)
