@@ -78,6 +78,7 @@ func (e *endpointState) recordFailure() { e.failures, e.lastDial = e.failures+1,
 // dialsDue returns how many connections to open now.
 func (e *endpointState) dialsDue(d demand, maxBackoff time.Duration) int {
 	n, delay := d.resume+d.open, time.Duration(0)
+	unlucky := 4*n + 8 // misses in a row that a load balancer's random choices can still explain
 	switch {
 	case n == 0 && !d.discover:
 		return 0
@@ -85,8 +86,8 @@ func (e *endpointState) dialsDue(d demand, maxBackoff time.Duration) int {
 		n, delay = 1, minBackoff
 	case e.failures > 0:
 		n, delay = 1, retryDelay(e.failures, maxBackoff)
-	case n > 0 && e.misses > 4*n+8: // more than bad luck at a load balancer explains
-		n, delay = 1, retryDelay(e.misses-4*n-8, maxUrgentBackoff)
+	case n > 0 && e.misses > unlucky:
+		n, delay = 1, retryDelay(e.misses-unlucky, maxUrgentBackoff)
 	case n > 0:
 	case e.misses == 0:
 		n = 1

@@ -49,7 +49,7 @@ type linkSnapshot struct {
 	Next    uint32 // the last stream ID
 
 	// Of an innerLink.
-	Door        Endpoint
+	Door        Endpoint // that was dialed
 	Loop, Loops int
 	Begun       bool // resumable
 }

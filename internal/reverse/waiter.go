@@ -74,6 +74,7 @@ func (w *waiter) dequeue() {
 func (w *waiter) startOffer(o offer) []byte {
 	w.dequeue()
 	early := w.conn.Queued()
+	early = early[:min(len(early), minWindow)] // a new stream may send no more
 	w.offer, w.sentEarly = o, len(early)
 	if w.offers > 0 {
 		w.name.retries.Add(1)
