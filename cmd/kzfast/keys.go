@@ -13,8 +13,8 @@ can reach a member's cluster port can join the cluster and receive clients.
   1. kzfast keys --make cluster.key
   2. Copy the file to every member, readable only by the gateway's user.
   3. Add the printed line to <cluster> in every member's configuration.
-  4. Restart the members. Members with and without the key do not join each other,
-     but both keep serving their clients.
+  4. Reload or restart the members. Members with and without the key do not join
+     each other, but both keep serving their clients.
 
 A cluster on loopback addresses needs no key. On private addresses, members start without
 a key but log a warning, and each may only offer targets on its own address. On public
@@ -32,7 +32,7 @@ const madeKey = `Made %s. Use it for either a tunnel or a cluster.
 
 For a tunnel, copy it to the outer and the inner gateway, and name it in <kz:reverse.key> on both.
 
-For a cluster, copy it to every member, add this line to <cluster>, and restart the members:
+For a cluster, copy it to every member, add this line to <cluster>, and reload or restart the members:
 
     %s
 `
