@@ -185,7 +185,8 @@ func TestMoveToAMemberWithoutPlaces(t *testing.T) {
 		f.say(Text("late"), true)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if got := r.heard(); !slices.Equal(got, []string{"old", "also old", "new", "late"}) {
+		// The second and the third arrive at the same moment on different connections.
+		if got := r.heard(); !slices.Equal(got, []string{"old", "also old", "new", "late"}) && !slices.Equal(got, []string{"old", "new", "also old", "late"}) {
 			t.Errorf("got %q", got)
 		}
 		r.end()
