@@ -166,8 +166,12 @@ func (n *snapshot) fault(host string, now time.Time) error {
 	return errors.New(n.judge(list[0], now).For(host))
 }
 
+// judge evaluates c with its chain, or alone if c is from an earlier snapshot.
 func (n *snapshot) judge(c *tls.Certificate, now time.Time) Verdict {
-	return Evaluate(n.chains[c], now)
+	if chain := n.chains[c]; chain != nil {
+		return Evaluate(chain, now)
+	}
+	return Evaluate([]*x509.Certificate{c.Leaf}, now)
 }
 
 // replaced reports whether clients of all hosts of c can get a better certificate, as they do where the old one lies beside
@@ -285,10 +289,7 @@ func (s *Store) Replaced(c *tls.Certificate, now time.Time) bool {
 
 // Evaluate says how good one of [Store.Certificates] is, with its chain.
 func (s *Store) Evaluate(c *tls.Certificate, now time.Time) Verdict {
-	if n := s.now.Load(); n.chains[c] != nil {
-		return n.judge(c, now)
-	}
-	return Evaluate([]*x509.Certificate{c.Leaf}, now) // it is not served any more
+	return s.now.Load().judge(c, now)
 }
 
 // Trusted lists the certificates of Pool.

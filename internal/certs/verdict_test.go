@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"log/slog"
 	"math/big"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -212,5 +213,16 @@ func TestGoodFileAmongBadOnes(t *testing.T) {
 		if !bytes.Equal(served(t, s, host)[0], want) {
 			t.Errorf("another certificate for %s", host)
 		}
+	}
+}
+
+// A renewal may come between Certificates and the questions about one of them.
+func TestCertificateThatIsNoLongerServedCanBeEvaluated(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "server.pem")
+	put(t, file, bundle(t, issue(t, "example.com", -day, 300*day, nil, nil)))
+	s := open(t, Options{File: file, Serving: true})
+	old := &tls.Certificate{Leaf: issue(t, "example.com", -300*day, day, nil, nil).Certificate}
+	if v := s.Evaluate(old, time.Now()); v.State != Week || !s.Replaced(old, time.Now()) {
+		t.Errorf("state %v, replaced %v; want it to expire within a week, and to be replaced", v.State, s.Replaced(old, time.Now()))
 	}
 }
