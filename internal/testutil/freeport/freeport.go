@@ -23,7 +23,7 @@ func New(t testing.TB) int {
 	t.Helper()
 	for range 1000 {
 		port := lowest + rand.IntN(highest-lowest)
-		if _, known := given.LoadOrStore(port, true); !known && free(port) {
+		if _, known := given.LoadOrStore(port, true); !known && reserve(port) && free(port) {
 			return port
 		}
 	}
