@@ -53,6 +53,7 @@ type connection struct {
 	dechunk    bool // the client is to get the content without chunks
 	duplex     bool // the back end gets the rest of the request body although it has responded
 	trails     bool // the response is complete, and the request body is not
+	throttled  bool // the client has read more slowly than the backend wrote
 }
 
 const (
@@ -70,6 +71,7 @@ func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 	c.site, c.v = s, v
 	c.host, c.kept = append(c.host[:0], r.Authority...), c.kept[:0]
 	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.trails, c.ends = false, false, false, false, false, false, false, nil
+	c.throttled = false
 	if r.Chunked && c.h.guards() {
 		c.ends = &trailers{s: s, body: http1.BodyOf(r)}
 	}
@@ -222,6 +224,7 @@ func (c *connection) endResponse() {
 // hold stops reading while the client is slow.
 func (c *connection) hold() {
 	if c.v.Over() {
+		c.throttled = true
 		c.t.Pause()
 	}
 }
@@ -303,7 +306,7 @@ func (c *connection) lose(err error) {
 	case !c.responding && c.retry():
 		c.v = nil
 		c.leave()
-	case !c.requestSent && !c.stalled && !c.asked.waits: // servers give up on clients that are slow to send
+	case c.throttled, !c.requestSent && !c.stalled && !c.asked.waits: // servers give up on clients that are slow to read or send
 		c.abort(err)
 	case errors.Is(err, io.EOF):
 		c.fail(io.ErrUnexpectedEOF)

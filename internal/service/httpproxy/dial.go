@@ -3,6 +3,7 @@ package httpproxy
 import (
 	"cmp"
 	"errors"
+	"io"
 	"net/netip"
 	"strings"
 	"time"
@@ -15,23 +16,35 @@ import (
 // noTimeout stands for a wait without a limit. The queue is ordered by deadline, so a request keeps its place in an upgrade.
 const noTimeout = 100 * 365 * 24 * time.Hour
 
+// noLimits is for parsing a request that the proxy has written. The client's limits have been applied already, and the
+// proxy's own headers and path may exceed them.
+var noLimits = http1.Limits{MaxBytes: 1 << 30, MaxHeaders: 1 << 30, MaxTarget: 1 << 30}
+
 // acquire sends the request to the next endpoint, waits for one, or fails.
 func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
 
 // onAcquired continues with the result of acquiring the lease. Nothing of the request has been sent yet.
 func (c *connection) onAcquired(err error) {
 	c.followLease()
+	if err == nil {
+		if err := c.retarget(&c.h.backEnds[c.lease.Backend().Index]); err != nil {
+			c.abort(err)
+			return
+		}
+	}
 	switch {
 	case errors.Is(err, upstream.ErrBusy):
 		if c.asked.queued.IsZero() {
 			c.asked.queued = time.Now()
+		}
+		if c.asked.waits { // stops the timeout for a body that the client may not send yet
+			c.v.Pause()
 		}
 		c.lease.Wait(c.asked.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), c.w.Loop.Post, c.onAcquired)
 	case err != nil:
 		c.lease.CountUnserved(err)
 		c.abort(err)
 	default:
-		c.retarget(&c.h.backEnds[c.lease.Backend().Index])
 		c.asked.at = c.w.Loop.Now()
 		c.reuseOrDial()
 	}
@@ -102,12 +115,15 @@ func (c *connection) onDialError(err error) {
 }
 
 // retarget rewrites the path and the host of the unsent request for b.
-func (c *connection) retarget(b *backEnd) {
+func (c *connection) retarget(b *backEnd) error {
 	if b == c.back {
-		return
+		return nil
 	}
 	var r http1.Request
-	n, _ := r.Parse(c.early.B, http1.Limits{MaxBytes: maxHead})
+	n, err := r.Parse(c.early.B, noLimits)
+	if n == 0 {
+		return cmp.Or(err, io.ErrUnexpectedEOF)
+	}
 	target, host := b.base+strings.TrimPrefix(string(r.Target), c.back.base), b.Connect.Host
 	if c.h.o.PublicHost {
 		host = ""
@@ -118,6 +134,7 @@ func (c *connection) retarget(b *backEnd) {
 	}
 	c.early.B = append(head[:len(head):len(head)], c.early.B[n:]...)
 	c.back = b
+	return nil
 }
 
 // appendHead writes the head of r with another target and host, "" for the same, and without the hidden headers.

@@ -101,3 +101,82 @@ func TestGRPCGetsAClearMessage(t *testing.T) {
 		t.Errorf("gRPC-Web: %s", r.Status)
 	}
 }
+
+func TestServerThatDropsASlowDownloadIsNotBlamed(t *testing.T) {
+	t.Parallel()
+	gaveUp := make(chan bool)
+	h, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		defer close(gaveUp)
+		readHead(r)
+		_, err := io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 1000000000\r\n\r\n")
+		for piece := make([]byte, 64<<10); err == nil; _, err = c.Write(piece) {
+			c.SetWriteDeadline(time.Now().Add(time.Second))
+		}
+	}), Options{})
+	c, r := dial(t, addr)
+	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
+	next(t, gaveUp)
+	io.Copy(io.Discard, r)
+	if f := h.Pool().Backends()[0].Figures(); !f.Up {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestRepeatedWebSocketKeyBlamesNoServer(t *testing.T) {
+	h, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		readHead(r)
+		io.WriteString(c, switched)
+	}), Options{})
+	c, r := dial(t, addr)
+	io.WriteString(c, strings.Replace(upgrade, testKey, testKey+"\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==", 1))
+	if head, f := readHead(r), h.Pool().Backends()[0].Figures(); !strings.HasPrefix(head, "HTTP/1.1 502") || !f.Up {
+		t.Errorf("%.12q, %+v", head, f)
+	}
+}
+
+// The time in the queue does not count against a client that waits for 100 Continue.
+func TestQueuedClientMayWaitForContinue(t *testing.T) {
+	arrived, leave := make(chan bool), make(chan bool)
+	h, addr := serve(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			hold(r, arrived, true, leave)
+		}
+		io.Copy(w, r.Body)
+	}), Options{Upstream: upstream.Options{Maximum: 1}, ResponseTimeout: time.Hour})
+	first, _ := dial(t, addr)
+	io.WriteString(first, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
+	next(t, arrived)
+	c, r := dial(t, addr)
+	io.WriteString(c, "POST /a/ HTTP/1.1\r\nHost: g\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
+	wait(t, func() bool { return h.Pool().Waiting() == 1 })
+	h.on(func() {})
+	h.engine().Advance(40 * time.Second)
+	h.on(func() {})
+	close(leave)
+	if head := readHead(r); !strings.HasPrefix(head, "HTTP/1.1 100") {
+		t.Fatalf("got %q, want 100", head)
+	}
+	io.WriteString(c, "hi")
+	resp, err := http.ReadResponse(r, nil)
+	check(t, err)
+	if got := bodyOf(t, resp); got != "hi" {
+		t.Errorf("%s %q", resp.Status, got)
+	}
+}
+
+// With the headers that the proxy adds, the request has more than a client may send.
+func TestRequestWithManyHeadersReachesTheNextBackendOnce(t *testing.T) {
+	received := make(chan string, 1)
+	back := rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		head := readHead(r)
+		io.WriteString(c, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+		rest, _ := io.ReadAll(r)
+		received <- head + string(rest)
+	})
+	_, addr := serve(t, "", Options{Targets: []Target{target(t, "http://"+gone(t).String()+"/"), target(t, back)}})
+	c, _ := dial(t, addr)
+	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n"+strings.Repeat("X: y\r\n", 255)+"\r\n")
+	if got := next(t, received); strings.Count(got, "GET /") != 1 || strings.Count(got, "X: y") != 255 {
+		t.Errorf("the backend got %d requests with %d of the headers", strings.Count(got, "GET /"), strings.Count(got, "X: y"))
+	}
+}

@@ -121,6 +121,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken,
 		},
 		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, trails: k.Trails,
+		throttled: k.Responding && v.Over(),
 	}
 	if k.Queued > 0 {
 		c.asked.queued = time.Now().Add(-k.Queued)

@@ -82,7 +82,7 @@ func (c *connection) from() *url.URL {
 		return c.redirect.to
 	}
 	var r http1.Request
-	_, _ = r.Parse(c.kept, http1.Limits{MaxBytes: maxHead})
+	_, _ = r.Parse(c.kept, noLimits)
 	u, err := c.back.Connect.Parse(string(r.Target))
 	if err != nil {
 		return c.back.Connect
@@ -93,7 +93,7 @@ func (c *connection) from() *url.URL {
 // redirected is the head of the request for another address. The back end's own is nobody's business.
 func (c *connection) redirected(to *url.URL) []byte {
 	var r http1.Request
-	_, _ = r.Parse(c.kept, http1.Limits{MaxBytes: maxHead})
+	_, _ = r.Parse(c.kept, noLimits)
 	away := leaves(c.back.Connect, to)
 	return appendHead(nil, &r, to.RequestURI(), to.Host, func(name []byte) bool {
 		return away && (http1.IsOneOf(name, "Authorization", "Cookie", "Proxy-Authorization") || c.h.o.Request.Drops(name))

@@ -22,7 +22,7 @@ type asked struct {
 	grpc     bool      // it is a gRPC call
 	hasToken bool      // its subprotocols had a login token
 	upgrade  string    // the protocol the back end may switch to, "" = none
-	key      string    // Sec-WebSocket-Key
+	key      string    // Sec-WebSocket-Key, "" unless there is exactly one
 }
 
 // appendRequest appends the head of the request of v as the back end b gets it, and fills in a.
@@ -66,7 +66,7 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 		case len("Upgrade"), len("Connection"):
 			dst = appendUpgrade(dst, f.Name, a.upgrade)
 		case len("Sec-WebSocket-Key"):
-			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") {
+			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") && r.Count("Sec-WebSocket-Key") == 1 {
 				a.key = string(f.Value)
 			}
 		case len(headers.Protocol):
