@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // An endedConn is a backend's connection whose FIN has arrived when anybody asks.
@@ -35,5 +36,25 @@ func TestSilentClientOfHalfClosedBackendIsClosed(t *testing.T) {
 	}
 	if far.Handler.Timeout(); !near.Closed {
 		t.Error("the silent client is not closed")
+	}
+}
+
+// A half-close during the dial ends both directions if the backend that is reached in the end cannot be half-closed.
+func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
+	r := newRig(t, Options{Targets: []Target{
+		{Addrs: addrs("127.0.0.1:1")},
+		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}},
+	}})
+	c := r.open("")
+	if !c.recv.(session.Replier).SaidAll(c.recorder) {
+		t.Fatal("the half-close is not held for the TCP backend")
+	}
+	r.last(1).Refuse()
+	far := r.last(2)
+	shaken(t, far)
+	c.closedWith(t, wsproto.CodeNormal)
+	c.ends(wsproto.CodeNormal)
+	if op, _ := unframe(t, far); op != wsproto.OpClose {
+		t.Errorf("the backend got %v, want a Close frame", op)
 	}
 }

@@ -73,7 +73,10 @@ func (p *pair) Connected(session.Channel) {
 		return
 	}
 	if p.sawEOF {
-		p.far.(*session.Stream).CloseWrite()
+		if far, ok := p.far.(*session.Stream); !ok || !far.CloseWrite() {
+			p.end(wsproto.CodeNormal, "") // without a half-close, EOF ends both directions
+			return
+		}
 	}
 	if !p.far.Over() {
 		p.near.Resume()
