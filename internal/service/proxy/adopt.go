@@ -1,11 +1,13 @@
 package proxy
 
 import (
+	"net/netip"
 	"reflect"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // Succeed implements [session.Successor]. Pairs whose clients have left finish with the old service.
@@ -71,6 +73,7 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	}
 	before := p.lease
 	p.moveTo(s)
+	admitted := p.updateHead(ch)
 	request := before.Request()
 	request.HealthyOnly = p.failover != nil
 	p.lease = s.upstreams.NewLease(request)
@@ -82,7 +85,31 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	}
 	before.Release() // only now, or a waiting client would take the slot
 	p.resume(ch)
+	if !admitted {
+		p.end(wsproto.CodePolicyViolation, "")
+	}
 	return p
+}
+
+// updateHead adds or drops the head after a reload that has toggled [Options.Head], and reports false if that refuses
+// the client. ch is nil for a client that has left, whose address is no longer known.
+func (p *pair) updateHead(ch session.Channel) bool {
+	switch {
+	case p.s.o.Head == nil:
+		p.head = nil
+	case p.head == nil:
+		client := netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
+		if ch != nil {
+			client = ch.RemoteAddr()
+		}
+		user, _ := session.LoginOf(ch)
+		head := p.s.o.Head(client, &session.Open{Principal: user})
+		if head == nil {
+			return false
+		}
+		p.head = &head
+	}
+	return true
 }
 
 // moveTo makes p a pair of s, which it may be already.

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -36,4 +38,73 @@ func TestHead(t *testing.T) {
 			r.last(4)
 		}
 	}
+}
+
+func addressHead(client netip.AddrPort, _ *session.Open) []byte {
+	return []byte("<" + client.String() + ">")
+}
+
+// A client that dials after a reload sends a head only if the new configuration has one.
+func TestReloadTogglesHead(t *testing.T) {
+	adopts := func(r *crew, c *client) {
+		old := r.s
+		r.s = New(r.o)
+		r.s.Succeed(old)
+		r.s.Start()
+		c.recv = r.s.Adopt(c.recorder, c.recv)
+		old.Stop()
+	}
+	for name, reload := range map[string]func(*crew, *client){"Adopt": adopts, "Continue": (*crew).reloads} {
+		for _, strategy := range []Strategy{Immediate, Deferred} {
+			for _, enable := range []bool{true, false} {
+				synctest.Test(t, func(t *testing.T) {
+					o, want := Options{Handover: OnRestart, Strategy: strategy}, "<127.0.0.9:5000>GET "
+					if !enable {
+						o.Head, want = addressHead, "GET "
+					}
+					r := newCrew(t, 2, o)
+					c := r.open("")
+					r.pass(20 * time.Millisecond)
+					if r.o.Head = nil; enable {
+						r.o.Head = addressHead
+					}
+					reload(r, c)
+					if strategy == Deferred {
+						c.text("hello")
+					} else {
+						leaves(r.now(), wsproto.CodeServiceRestart, "")
+					}
+					synctest.Wait()
+					r.l.Settle()
+					far := r.now()
+					if far.Connect(); !strings.HasPrefix(far.Text(), want) {
+						t.Errorf("%s, strategy %d: the connection begins with %.24q, want %q", name, strategy, far.Text(), want)
+					}
+				})
+			}
+		}
+	}
+}
+
+// The address of a client that has left is not saved, but its backend expects a head all the same.
+func TestReloadEnablesHeadForDepartedClient(t *testing.T) {
+	r := newRig(t, Options{})
+	c := r.open("")
+	c.text("bye")
+	c.ends(wsproto.CodeNormal)
+	r, _ = r.reload(Options{Head: addressHead})
+	far := r.last(1)
+	if far.Connect(); far.Text() != "<0.0.0.0:0>bye" {
+		t.Errorf("the backend got %q", far.Text())
+	}
+}
+
+func TestReloadClosesClientWithoutHead(t *testing.T) {
+	o := Options{Strategy: Deferred, Head: func(netip.AddrPort, *session.Open) []byte { return nil }}
+	r := newRig(t, Options{Strategy: Deferred})
+	adopted, continued := r.open(""), r.open("")
+	New(o).Adopt(adopted.recorder, adopted.recv)
+	adopted.closedWith(t, wsproto.CodePolicyViolation)
+	r.reload(o, continued)
+	continued.closedWith(t, wsproto.CodePolicyViolation)
 }

@@ -101,6 +101,10 @@ func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) s
 	}
 	p := s.pairOf(ch.Worker(), k)
 	p.near = ch
+	if !p.updateHead(ch) {
+		ch.Close(wsproto.CodePolicyViolation, "")
+		return nil
+	}
 	if !p.goOn(k, pass) {
 		ch.Close(wsproto.CodeServiceRestart, "")
 		return nil

@@ -94,6 +94,9 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 // leaves delivers what a client has said that is gone.
 func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
 	p := s.pairOf(w, k)
+	if !p.updateHead(nil) {
+		return
+	}
 	if k.Left.HasBye {
 		p.bye = &ending{k.Left.Code, k.Left.Reason}
 	}
