@@ -172,6 +172,11 @@ func (p *pair) onDialError(err error) {
 		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
 		return
 	}
+	// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
+	if p.failover != nil && p.s.clock()-p.failover.waitingSince >= p.s.o.Wait {
+		p.onAcquired(err)
+		return
+	}
 	p.dial()
 }
 

@@ -339,3 +339,28 @@ func TestMessagesAreForgotten(t *testing.T) {
 		}
 	})
 }
+
+// The wait ends even if the client never queues, because each backend passes its probe while the other is being tried.
+func TestWaitLimitsRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newCrew(t, 2, Options{Handover: OnRestart, Wait: 5 * time.Second})
+		c := r.open("")
+		r.pass(2 * time.Second)
+		leaves(r.now(), wsproto.CodeServiceRestart, "")
+		synctest.Wait()
+		r.l.Settle()
+		for attempt := range 3 {
+			far := r.last(2 + attempt)
+			far.Connect()
+			time.Sleep(2 * time.Second)
+			synctest.Wait()
+			far.Says("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n")
+			far.Handler.Closed(nil)
+		}
+		c.closedWith(t, wsproto.CodeTryAgainLater)
+		r.last(4)
+		if got := r.s.Failovers().Totals().Results; got[timedOut] != 1 {
+			t.Errorf("counted %v, want one timeout", got)
+		}
+	})
+}
