@@ -18,7 +18,10 @@ func TestChoiceAfterTheClientWasTold(t *testing.T) {
 	c := a.begins()
 	c.text("hello")
 	far.Out.Reset()
-	far.Says(answer)
+	far.Says(answer + "\x81\x05hi, b")
+	if len(c.out) > 0 {
+		t.Errorf("the client got %q from a backend that speaks b", c.out)
+	}
 	if len(far.Text()) > 0 || !far.Aborted {
 		t.Errorf("a back end that speaks b hears %q", far.Text())
 	}

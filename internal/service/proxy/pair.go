@@ -106,7 +106,7 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 		p.fromClient(f)
 		return
 	}
-	if p.near == nil {
+	if p.near == nil || !p.isConnected() { // an aborted backend still delivers the rest of its read
 		return
 	}
 	if p.failover != nil {
