@@ -364,3 +364,23 @@ func TestWaitLimitsRetries(t *testing.T) {
 		}
 	})
 }
+
+// The wait of a deferred client begins with its first message.
+func TestQuietDeferredClientWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newCrew(t, 1, Options{Handover: OnRestart, Strategy: Deferred})
+		c := r.open("")
+		time.Sleep(2 * r.o.Wait)
+		r.down[0].Store(true)
+		c.text("hello")
+		r.pass(time.Second)
+		r.down[0].Store(false)
+		r.pass(2 * time.Second)
+		if len(c.closes) > 0 {
+			t.Fatalf("closed with %v", c.closes)
+		}
+		if r.takes(r.now(), 1); !slices.Equal(r.taken, []string{"hello"}) {
+			t.Errorf("the backend got %q", r.taken)
+		}
+	})
+}

@@ -163,6 +163,9 @@ func (p *pair) keep(f *wsproto.Frame) {
 		p.near.Pause()
 	}
 	if p.far == nil && p.state != stateQueued {
+		if p.failover != nil { // a deferred client has not been waiting until now
+			p.failover.waitingSince = p.s.clock()
+		}
 		p.dial()
 	}
 }
