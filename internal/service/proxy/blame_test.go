@@ -1,13 +1,18 @@
 package proxy
 
 import (
+	"bufio"
 	"context"
+	"errors"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -122,4 +127,28 @@ func TestRedirectToTheSameHostLeaksNoConnection(t *testing.T) {
 	testkit.Eventually(t, "no connection is counted", func() bool {
 		return r.s.Pool().Backends()[0].Figures().Connections == 0 && r.s.Pool().Endpoints()[0].Leases() == 0
 	})
+}
+
+func TestMalformedBodyDoesNotCountAgainstTheBackend(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		body     io.Reader
+		failures int
+	}{
+		{"malformed body", iotest.ErrReader(errors.New("invalid chunk length")), 0},
+		{"no response", strings.NewReader("hello"), 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newHTTPRig(t, func(far net.Conn) {
+				if q, err := http.ReadRequest(bufio.NewReader(far)); err == nil {
+					_, _ = io.Copy(io.Discard, q.Body)
+				}
+			})
+			w := httptest.NewRecorder()
+			r.s.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "POST", "/", c.body))
+			if got := failures(r.s); got != c.failures || w.Code != http.StatusBadGateway {
+				t.Errorf("%s: status %d, %d failures; want 502 and %d", c.name, w.Code, got, c.failures)
+			}
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"net/url"
 	"testing"
 	"time"
 
@@ -84,6 +85,21 @@ func newRig(t *testing.T, o Options) *rig {
 		}
 	}
 	return &rig{t, New(o), w, l}
+}
+
+// newHTTPRig makes a service with one HTTP backend, whose connections are pipes that serve handles.
+func newHTTPRig(t *testing.T, serve func(net.Conn)) *rig {
+	return newRig(t, Options{Targets: []Target{{
+		Addrs: addrs(backEnd), HTTP: &url.URL{Scheme: "http", Host: backEnd, Path: "/"},
+		Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() {
+				defer far.Close()
+				serve(far)
+			}()
+			return near, nil
+		},
+	}}})
 }
 
 // A client is one conversation with the service.

@@ -28,7 +28,6 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user strin
 	defer cancel()
 	body := newUpload(r.Body)
 	r = r.WithContext(ctx)
-	r.Body = body
 	if slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.HTTP != nil }) {
 		go body.cancelIfGone(ctx, cancel, halfClosed)
 	}
@@ -46,7 +45,7 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user strin
 	// The answer ends when we return, and the client may wait for that before it ends its request.
 	defer func() { _ = control.SetReadDeadline(time.Now().Add(restTime)) }()
 	if s.o.Targets[lease.Backend().Index].HTTP != nil {
-		s.ask(flushing{w, control}, r, c, lease.Endpoint())
+		s.ask(flushing{w, control}, r, body, c, lease.Endpoint())
 		return
 	}
 	w.Header()["Content-Type"] = nil // nobody knows it
@@ -129,11 +128,11 @@ func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn
 }
 
 // ask has a back end that speaks HTTP answer: by c, and then wherever it redirects us.
-func (s *Service) ask(w flushing, r *http.Request, c net.Conn, e *upstream.Endpoint) {
+func (s *Service) ask(w flushing, r *http.Request, body *upload, c net.Conn, e *upstream.Endpoint) {
 	t := &s.o.Targets[e.Backend.Index]
 	q := (&http.Request{Method: http.MethodGet, URL: t.HTTP, Header: http.Header{"User-Agent": {http1.Agent}}}).WithContext(r.Context())
 	if r.ContentLength != 0 {
-		q.Method, q.Body, q.ContentLength = http.MethodPost, r.Body, r.ContentLength
+		q.Method, q.Body, q.ContentLength = http.MethodPost, body, r.ContentLength
 	}
 	a, err := s.client(c, e).Do(q)
 	if err == nil && a.StatusCode == http.StatusSwitchingProtocols {
@@ -141,7 +140,7 @@ func (s *Service) ask(w flushing, r *http.Request, c net.Conn, e *upstream.Endpo
 		err = errSwitched
 	}
 	if err != nil {
-		if r.Context().Err() == nil { // else the client has gone
+		if r.Context().Err() == nil && !body.failed.Load() { // else the client has gone, or is at fault
 			e.Backend.Refused(err)
 		}
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)

@@ -2,8 +2,10 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
+	"net/http"
 	"sync/atomic"
 	"time"
 )
@@ -25,6 +27,7 @@ type upload struct {
 	io.ReadCloser
 	last    atomic.Pointer[time.Time] // when a Read began or returned
 	reading atomic.Bool               // a Read waits for the client
+	failed  atomic.Bool               // the body was malformed or cut short
 }
 
 func newUpload(body io.ReadCloser) *upload {
@@ -43,7 +46,11 @@ func (u *upload) mark(reading bool) {
 func (u *upload) Read(p []byte) (int, error) {
 	u.mark(true)
 	defer u.mark(false)
-	return u.ReadCloser.Read(p)
+	n, err := u.ReadCloser.Read(p)
+	if err != nil && err != io.EOF && !errors.Is(err, http.ErrBodyReadAfterClose) {
+		u.failed.Store(true)
+	}
+	return n, err
 }
 
 func (u *upload) idle() time.Duration { return time.Since(*u.last.Load()) }
