@@ -1,8 +1,14 @@
 package proxy
 
 import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -56,5 +62,50 @@ func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 	c.ends(wsproto.CodeNormal)
 	if op, _ := unframe(t, far); op != wsproto.OpClose {
 		t.Errorf("the backend got %v, want a Close frame", op)
+	}
+}
+
+// A client that half-closes right after its request may be gone, so the silence of an HTTP backend is limited.
+func TestSilentHTTPBackendOfHalfClosedClient(t *testing.T) {
+	const pause, patience = responseIdle - time.Second, time.Hour
+	const header = "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n"
+	for _, c := range []struct {
+		name       string
+		halfCloses bool
+		pieces     []string // of the response, each after a pause
+		want       time.Duration
+	}{
+		{"no response", true, nil, responseIdle},
+		{"stalled body", true, []string{header, "a", "b"}, 3*pause + responseIdle},
+		{"no half-close", false, nil, patience},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newHTTPRig(t, func(far net.Conn) {
+				_ = far.SetDeadline(time.Now().Add(patience))
+				_, _ = http.ReadRequest(bufio.NewReader(far))
+				for _, piece := range c.pieces {
+					time.Sleep(pause)
+					_, _ = io.WriteString(far, piece)
+				}
+				_, _ = io.Copy(io.Discard, far)
+			})
+			halfClosed := make(chan struct{})
+			if c.halfCloses {
+				close(halfClosed)
+			}
+			w, began := httptest.NewRecorder(), time.Now()
+			defer func() {
+				if got := recover(); (got == http.ErrAbortHandler) != (c.pieces != nil) {
+					t.Errorf("%s: panic %v; only a partial response is aborted", c.name, got)
+				}
+				if got := time.Since(began); got != c.want {
+					t.Errorf("%s: ended after %v with %d %q, want %v", c.name, got, w.Code, w.Body, c.want)
+				}
+				if n := r.s.Pool().Endpoints()[0].Leases(); n != 0 || c.halfCloses && failures(r.s) != 0 {
+					t.Errorf("%s: %d leases, %d failures", c.name, n, failures(r.s))
+				}
+			}()
+			r.s.ServeDuplex(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), "", halfClosed)
+		})
 	}
 }

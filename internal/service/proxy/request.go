@@ -45,7 +45,10 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user strin
 	// The answer ends when we return, and the client may wait for that before it ends its request.
 	defer func() { _ = control.SetReadDeadline(time.Now().Add(restTime)) }()
 	if s.o.Targets[lease.Backend().Index].HTTP != nil {
-		s.ask(flushing{w, control}, r, body, c, lease.Endpoint())
+		response := new(download)
+		response.startWaiting()
+		go response.cancelIfIdle(ctx, cancel, halfClosed)
+		s.ask(flushing{w, control}, r, body, response, c, lease.Endpoint())
 		return
 	}
 	w.Header()["Content-Type"] = nil // nobody knows it
@@ -128,7 +131,7 @@ func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn
 }
 
 // ask has a back end that speaks HTTP answer: by c, and then wherever it redirects us.
-func (s *Service) ask(w flushing, r *http.Request, body *upload, c net.Conn, e *upstream.Endpoint) {
+func (s *Service) ask(w flushing, r *http.Request, body *upload, response *download, c net.Conn, e *upstream.Endpoint) {
 	t := &s.o.Targets[e.Backend.Index]
 	q := (&http.Request{Method: http.MethodGet, URL: t.HTTP, Header: http.Header{"User-Agent": {http1.Agent}}}).WithContext(r.Context())
 	if r.ContentLength != 0 {
@@ -149,7 +152,8 @@ func (s *Service) ask(w flushing, r *http.Request, body *upload, c net.Conn, e *
 	defer a.Body.Close()
 	w.Header()["Content-Type"] = a.Header["Content-Type"]
 	w.WriteHeader(a.StatusCode)
-	_, err = io.Copy(w, a.Body)
+	response.body = a.Body
+	_, err = io.Copy(w, response)
 	abortIf(err)
 }
 

@@ -14,7 +14,7 @@ const (
 	// promptTime is how soon after its request a client of an HTTP backend may end its direction and still wait for the
 	// response. One that does so later has gone: the two look alike.
 	promptTime = 250 * time.Millisecond
-	// responseIdle is how long a TCP backend may stay silent after its client has ended its direction, or take for
+	// responseIdle is how long a backend may stay silent after its client has ended its direction, or take for
 	// one piece of the request body after it has ended its own.
 	responseIdle = 90 * time.Second
 	// uploadPause is how long a request body may pause once the backend has ended its direction. The client may be
@@ -78,6 +78,49 @@ func (u *upload) await(done <-chan struct{}) {
 			return
 		}
 	}
+}
+
+// A download is the response of an HTTP backend, and notes how long that has been silent.
+type download struct {
+	body         io.Reader                 // nil until the header has arrived
+	waitingSince atomic.Pointer[time.Time] // nil while the client is written to
+}
+
+func (d *download) startWaiting() {
+	now := time.Now()
+	d.waitingSince.Store(&now)
+}
+
+// Read implements [io.Reader].
+func (d *download) Read(p []byte) (int, error) {
+	d.startWaiting()
+	defer d.waitingSince.Store(nil)
+	return d.body.Read(p)
+}
+
+func (d *download) idle() time.Duration {
+	if since := d.waitingSince.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
+}
+
+// cancelIfIdle cancels a request whose backend stays silent after the client has ended its direction, as the client may
+// be gone.
+func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <-chan struct{}) {
+	select {
+	case <-halfClosed:
+	case <-ctx.Done():
+		return
+	}
+	for left := responseIdle; left > 0; left = responseIdle - d.idle() {
+		select {
+		case <-time.After(left):
+		case <-ctx.Done():
+			return
+		}
+	}
+	cancel()
 }
 
 // A tcpExchange carries a request body to a TCP backend, and what that sends back as the response body. Either side may
