@@ -65,7 +65,7 @@ func (h *hub) beginPass() {
 	case h.behind > 0:
 		h.store(h.window)
 	case h.keeps > 0:
-		h.store(h.keeps)
+		h.store(max(h.keeps, h.pass.burst.Len())) // a subscriber that falls behind in this pass needs all of it
 	}
 }
 

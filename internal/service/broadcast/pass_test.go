@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -154,4 +155,27 @@ func TestFrozenLoopFinishesDeliveriesInOneTurn(t *testing.T) {
 	for _, c := range clients {
 		c.receivedAll(t, 1, 3)
 	}
+}
+
+func TestSmallReplayBufferDoesNotCutASubscriberThatLagsInAJoinedPass(t *testing.T) {
+	const messages = 4
+	r := newRig(t, 1, Options{Resume: Resume{Bytes: 100, Skew: time.Millisecond}})
+	back := r.start()
+	clients := r.openMany(4 * session.PerTurn)
+	first, slow := clients[0], clients[len(clients)-1]
+	first.onSend = func() { slow.over = slow.over || len(first.bursts[len(first.bursts)-1].Messages) > 1 }
+	for n := 1; n <= messages; n++ {
+		back.Says(fmt.Sprintf("%080d", n))
+		r.loops[0].Turn()
+	}
+	r.settle()
+	if !slow.over {
+		t.Fatal("no bursts were joined")
+	}
+	slow.over = false
+	slow.recv.Drained(slow.recorder)
+	if slow.aborts > 0 {
+		t.Fatal("the subscriber was disconnected far below its limit")
+	}
+	slow.receivedAll(t, 1, messages)
 }
