@@ -185,10 +185,21 @@ func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) sess
 			sub.h.rejoin(sub, k.Next)
 		}
 		if k.Since != "" && s.index != nil {
-			sub.resumeAt([]byte(k.Since))
+			sub.continueSeek(k.Since)
 		}
 	}
 	return sub
+}
+
+// continueSeek looks for the client's position once all loops are restored: the first may still be restoring the index.
+func (s *subscriber) continueSeek(since string) {
+	s.pace = seeking
+	s.h.from.w.Loop.Post(func() {
+		if s.pace == seeking {
+			s.endSeek()
+			s.resumeAt([]byte(since))
+		}
+	})
 }
 
 func (a *assembly) keep() KeptAssembly { return KeptAssembly{a.Assembler.Keep(), a.unheard} }

@@ -281,3 +281,50 @@ func TestGapOverReload(t *testing.T) {
 		}
 	})
 }
+
+// Loops are restored concurrently, so a subscriber may continue before the first loop has restored the index.
+func TestSeekContinuesAfterTheIndexIsRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Options{Bounds: Bounds{End: "\n"}, Resume: Resume{Bytes: 1 << 20, Skew: time.Second}}
+		ahead, old := newRig(t, 1, o), newRig(t, 2, o)
+		early, late := ahead.start(), old.start()
+		for n := range 600 {
+			early.Says(fmt.Sprintf("%d\n", n))
+			late.Says(fmt.Sprintf("%d\n", n))
+			ahead.settle()
+			old.settle()
+			time.Sleep(10 * time.Millisecond)
+		}
+		c := new(traveller)
+		c.comes(ahead, 0)
+		early.Says("600\n")
+		ahead.settle()
+		c.hears(t, 9, false)
+		c.comes(old, 1)
+		if c.recv.(*subscriber).pace != seeking {
+			t.Fatal("the subscriber is not seeking")
+		}
+
+		r, p := newRig(t, 2, o), new(passage)
+		kept, _ := c.recv.(session.Keeper).Keep(p)
+		r.s.ContinueLoop(r.workers[1], looptest.Carried(t, old.s.KeepLoop(old.workers[1], p)), p)
+		c.w = r.workers[1]
+		c.recv = r.s.Continue(c, looptest.Carried(t, kept), p)
+		r.s.ContinueLoop(r.workers[0], looptest.Carried(t, old.s.KeepLoop(old.workers[0], p)), p)
+		r.settle()
+		r.s.Start()
+
+		p.Conns[0].Says("600\n601\n")
+		r.settle()
+		r.loops[1].Advance(seekInterval)
+		c.hears(t, 9, false)
+		if got := strings.Join(c.heard, ""); got != "600\n601\n" {
+			t.Errorf("heard %q", got)
+		}
+		for _, m := range c.bursts {
+			if m.Positions.Token != old.s.index.token {
+				t.Errorf("a marker has the token %s, want %s", m.Positions.Token, old.s.index.token)
+			}
+		}
+	})
+}
