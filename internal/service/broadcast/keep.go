@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"slices"
+
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -118,6 +120,9 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) b
 	s.cut.Add(k.Service.Cut)
 	outage.Continue(upstream.StatsOf(s.backends), k.Service.BackEnds)
 	s.index.restore(k.Service, s.hub(w).late.bursts)
+	if s.index != nil && k.Service.Word != "" {
+		s.seedAddedLoops(slices.Clone(s.hub(w).late.bursts))
+	}
 	for _, src := range s.sources {
 		src.resume(k.Service, p)
 	}
@@ -125,6 +130,23 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) b
 		socket.close()
 	}
 	return true
+}
+
+// seedAddedLoops gives the replay buffer to the loops that the old process did not have. The posted tasks run after all
+// loops are restored, and before the first delivery.
+func (s *Service) seedAddedLoops(bursts []*session.Shared) {
+	for _, w := range s.o.Workers()[1:] {
+		w.Loop.Post(func() {
+			h := s.hub(w)
+			if len(h.late.bursts) > 0 {
+				return
+			}
+			for _, m := range bursts {
+				h.late.add(m, h.keeps)
+				h.advance(m)
+			}
+		})
+	}
 }
 
 // resume takes over a backlog. That of a second loop, of which this one has the subscribers as

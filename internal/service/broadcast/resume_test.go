@@ -328,3 +328,31 @@ func TestSeekContinuesAfterTheIndexIsRestored(t *testing.T) {
 		}
 	})
 }
+
+func TestAddedLoopsHaveTheReplayBuffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Options{Bounds: Bounds{End: "\n"}, Resume: Resume{Bytes: 1 << 20, Skew: time.Second}}
+		r := newRig(t, 2, o)
+		feed := r.start()
+		for n := range 600 {
+			feed.Says(fmt.Sprintf("%d\n", n))
+			r.settle()
+			time.Sleep(10 * time.Millisecond)
+		}
+		c := new(traveller)
+		c.comes(r, 0)
+		c.hears(t, 9, false)
+		feed.Says("600\n")
+		r, _ = r.reload(3, o)
+		c.comes(r, 2)
+		time.Sleep(3 * o.Resume.Skew)
+		r.loops[2].Advance(seekInterval)
+		c.hears(t, 9, false)
+		if got := strings.Join(c.heard, ""); got != "600\n" {
+			t.Errorf("heard %q", got)
+		}
+		if first, added := &r.s.hubs[0], &r.s.hubs[2]; added.pos != first.pos || !slices.Equal(added.late.bursts, first.late.bursts) {
+			t.Errorf("the added loop is at %q with %d bursts, the first at %q with %d", added.pos, len(added.late.bursts), first.pos, len(first.late.bursts))
+		}
+	})
+}
