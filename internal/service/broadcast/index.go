@@ -26,8 +26,9 @@ type Resume struct {
 
 // A feedIndex assigns and resolves the position ids of a feed. It is safe for any goroutine.
 type feedIndex struct {
-	o     Resume
-	token string // see session.Positions
+	o        Resume
+	token    string // see session.Positions
+	restored bool   // token is that of the old process
 
 	// mu guards the fields below. It is held while a burst is posted to the loops, so that all see the same order.
 	mu        sync.Mutex
@@ -187,6 +188,7 @@ func (r *feedIndex) restore(k *KeptService, bursts []*session.Shared) {
 		return
 	}
 	r.token, r.next, r.began = k.Word, k.Next, k.Began
+	r.restored = true
 	if len(bursts) == 0 || bursts[0].Positions == nil { // no bursts yet, or saved by a release without ids
 		r.startTrack(r.next, cmp.Or(k.Began, time.Now().UnixMilli()))
 		return

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 func init() {
@@ -120,7 +121,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) b
 	s.cut.Add(k.Service.Cut)
 	outage.Continue(upstream.StatsOf(s.backends), k.Service.BackEnds)
 	s.index.restore(k.Service, s.hub(w).late.bursts)
-	if s.index != nil && k.Service.Word != "" {
+	if s.index != nil && s.index.restored {
 		s.seedAddedLoops(slices.Clone(s.hub(w).late.bursts))
 	}
 	for _, src := range s.sources {
@@ -199,7 +200,7 @@ func (s *subscriber) Keep(session.Passage) (any, bool) {
 }
 
 // Continue implements [session.Continuer].
-func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) session.Receiver {
+func (s *Service) Continue(ch session.Channel, kept any, p session.Passage) session.Receiver {
 	sub := s.subscribe(ch)
 	if k, ok := kept.(*KeptSubscriber); ok {
 		sub.said.resume(k.Said)
@@ -210,7 +211,24 @@ func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) sess
 			sub.continueSeek(k.Since)
 		}
 	}
+	switch {
+	case s.index == nil || !sub.needsToken():
+	case p == nil: // from another service of this process
+		sub.closeForNewToken()
+	default:
+		sub.h.from.w.Loop.Post(func() { // the first loop may still be restoring the index
+			if !s.index.restored {
+				sub.closeForNewToken()
+			}
+		})
+	}
 	return sub
+}
+
+// closeForNewToken asks a client to reconnect, because it would take the markers of its new service for feed data.
+func (s *subscriber) closeForNewToken() {
+	s.suspend()
+	s.ch.Close(wsproto.CodeServiceRestart, "")
 }
 
 // continueSeek looks for the client's position once all loops are restored: the first may still be restoring the index.

@@ -17,6 +17,19 @@ func (s *subscriber) follows() bool {
 	return ok && f.Follows()
 }
 
+// needsToken reports whether the client recognizes markers only by a token that it got in its first message. A seeking
+// client has had no message yet, and event streams have no markers.
+func (s *subscriber) needsToken() bool {
+	ws, ok := s.ch.(*session.WebSocket)
+	return ok && ws.Follows() && s.pace != seeking
+}
+
+// suspend stops the deliveries to a client that is about to be disconnected.
+func (s *subscriber) suspend() {
+	s.leaveBacklog(cut)
+	s.pace = cut
+}
+
 // resumeAt resumes the feed at the client's position, or sends the current position if the client has none.
 func (s *subscriber) resumeAt(since []byte) {
 	if len(since) == 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/udp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // Succeed makes s, which has not started, the successor of old in a reload, if that is a broadcast service. s takes over
@@ -32,6 +33,9 @@ func (s *Service) Succeed(old session.Service) {
 		}
 	}
 	s.inheritIndex(before.index)
+	if s.index != nil && before.index == nil {
+		s.suspendFollowers()
+	}
 	outage.Continue(upstream.StatsOf(s.backends), outage.Keep(upstream.StatsOf(before.backends)))
 	for i, src := range s.sources {
 		s.sources[i] = src.succeed(before)
@@ -39,14 +43,30 @@ func (s *Service) Succeed(old session.Service) {
 }
 
 // Adopt applies the limits of s to a subscriber that it has from [Service.Succeed], and returns it. It returns nil for
-// any other receiver.
+// any other receiver. A client that does not know the token of s is asked to reconnect.
 func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
 	sub, ok := old.(*subscriber)
 	if !ok || sub.h != &s.hubs[ch.Worker().Index] {
 		return nil
 	}
 	ch.SetHighWater(s.mark())
+	if sub.pace == cut && sub.needsToken() {
+		ch.Close(wsproto.CodeServiceRestart, "")
+	}
 	return sub
+}
+
+// suspendFollowers keeps the markers of a new index from the clients that would take them for feed data. The feed goes on
+// before [Service.Adopt] closes their connections.
+func (s *Service) suspendFollowers() {
+	for i := range s.hubs {
+		subs := &s.hubs[i].subs
+		for j := range subs.Len() {
+			if sub := *subs.At(j); sub.needsToken() {
+				sub.suspend()
+			}
+		}
+	}
 }
 
 // inheritIndex continues the numbering of the feed, and its positions unless they are derived in another way. r may be nil.
