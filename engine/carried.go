@@ -207,8 +207,8 @@ func (x *Carried) Unread() int {
 // Finished reports whether the handler has been told of the peer's end.
 func (x *Carried) Finished() bool { return x.c.flags&flagEOF != 0 }
 
-// HoldsEnd reports whether all that the peer will send has arrived, and the handler has yet to read some of it.
-func (x *Carried) HoldsEnd() bool { return x.ended && x.unread != nil && x.c != nil }
+// HoldsEnd reports whether all that the peer will send has arrived, and the handler has yet to read some of it or its EOF.
+func (x *Carried) HoldsEnd() bool { return x.ended && x.c != nil && (x.unread != nil || !x.Finished()) }
 
 // ReceiveEnd gives the conn EOF, after the bytes that are held.
 func (x *Carried) ReceiveEnd() {

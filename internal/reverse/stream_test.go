@@ -51,3 +51,24 @@ func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
 		}
 	}
 }
+
+// The reader has all bytes, and only the end is still to be delivered.
+func TestEndThatHasArrivedOutlastsItsLink(t *testing.T) {
+	t.Parallel()
+	e, _ := newEngine(t, 1)
+	l, r := e.Loop(0), &lateReader{result: make(chan string, 2)}
+	l.Post(func() {
+		var k link
+		k.init("link", l, nopSide{})
+		s := k.newStream(1, new(Name))
+		s.conn = l.Carry(s)
+		s.conn.Accept(engine.PipeAddr("office"), func(*engine.Conn) engine.Handler { return r })
+		_ = s.handleFrame(frame{typ: typeData, payload: []byte("response")})
+		_ = s.handleFrame(frame{typ: typeCloseWrite})
+		k.close(errBye)
+	})
+	testkit.Eventually(t, "the end of the conn", func() bool { return len(r.result) > 0 })
+	if got := <-r.result; got != "response" {
+		t.Errorf("got %q, want the response and EOF", got)
+	}
+}
