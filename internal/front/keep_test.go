@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -386,5 +387,32 @@ func TestEvictedRelayIsResetUnlessItIsAWebSocket(t *testing.T) {
 		if got := c.text(); c.aborted == webSocket || webSocket && got != "\x88\x02\x03\xf4" {
 			t.Errorf("WebSocket %t: reset %t after %q", webSocket, c.aborted, got)
 		}
+	}
+}
+
+func TestRelayWhoseClientHasLeftIsNotKept(t *testing.T) {
+	w, l := newTestWorker()
+	route, _ := balancerRoute(Answer{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
+	c := connect(w, route)
+	c.data([]byte(upgradeHead))
+	c.handler.Closed(nil) // the member has not responded, and its connection is still closing
+	if w = renew(t, w, l, route); w.Count() != 0 {
+		t.Error("the new process has a relay without connections")
+	}
+}
+
+// Only a reset tells the peers of another protocol than WebSocket that their stream is incomplete.
+func TestKeptUpgradeWithoutFramesIsClosedByAReset(t *testing.T) {
+	w, l := newTestWorker()
+	site, server := new(slowReader), new(tape)
+	route := pageRoute(site, nil)
+	c := connect(w, route)
+	c.data(fmt.Appendf(nil, pageHead, "", ""))
+	site.visit.Switch(nil, []http1.Field{{Name: []byte("Upgrade"), Value: []byte("tcp")}}, server, nil)
+	for kept := range renew(t, w, l, route).All() {
+		kept.Close(wsproto.CodeGoingAway, "")
+	}
+	if !c.aborted || !server.aborted {
+		t.Errorf("reset: client %v, server %v", c.aborted, server.aborted)
 	}
 }

@@ -47,6 +47,9 @@ func (y *relay) Keep(p session.Passage) (any, bool) {
 	if y.asks() {
 		return keepUnanswered(&y.near, p)
 	}
+	if !y.open { // it has ended without a response, and its connections are closing
+		return nil, true
+	}
 	return y.keep(&KeptRelay{Client: y.remote, Member: y.member, Refused: y.deaf}, &y.expiry, p)
 }
 

@@ -106,7 +106,7 @@ func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
 func (v *visit) reassign(r *Route, site session.ClaimAdopter) {
 	session.Reassign(v, &r.Route)
 	if v.tunnels {
-		v.throttle(v.x, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
+		v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
 	}
 	v.dropClaim()
 	old, ok := v.visitor.(session.Claim)

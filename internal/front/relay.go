@@ -331,7 +331,7 @@ func (e *relayEnd) Timeout() {
 }
 
 // Close implements [session.Conversation]. A WebSocket gets the code, and a client that still waits for the member's
-// response gets 503. Any other client sees its connection end.
+// response gets 503. An upgrade to another protocol is reset, as in [visit.Close]. Any other client sees its connection end.
 func (y *relay) Close(code wsproto.Code, reason string) {
 	y.Ends(session.ByServer)
 	if y.asks() {
@@ -342,7 +342,11 @@ func (y *relay) Close(code wsproto.Code, reason string) {
 	}
 	y.State = session.StateEnded
 	for _, e := range []*relayEnd{&y.near, &y.far} {
-		if e.t != nil {
+		switch {
+		case e.t == nil:
+		case y.open && !y.client.Framed:
+			e.t.Abort()
+		default:
 			e.t.Close()
 		}
 	}

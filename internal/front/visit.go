@@ -190,7 +190,8 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	x.t.Write(append(v.w.Out, '\r', '\n'))
 	x.t.SetTimeout(0)
 	v.join(&v.Entry, x.t, server, v.frames.state == passOpen)
-	client := v.throttle(x, framing, nil)
+	x.t.SetHandler(upgradedClient{x})
+	client := v.throttle(upgradedClient{x}, framing, nil)
 	server.SetHandler(bridgedServer{&v.server, &v.bridge})
 	if len(first) > 0 {
 		v.fromServer(first)
@@ -207,6 +208,15 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		client.EOF()
 	}
 }
+
+// An upgradedClient handles the client's connection after a [visit.Switch].
+type upgradedClient struct{ *exchange }
+
+// ReadsToEnd has the transport deliver all that the client has sent, even if writing to it fails.
+func (upgradedClient) ReadsToEnd() {}
+
+// IsClosing is for the function [IsClosing].
+func (c upgradedClient) IsClosing() bool { return IsClosing(c.exchange) }
 
 // appendHead appends a head without its last line.
 func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []byte {

@@ -347,3 +347,48 @@ func TestEarlyResponseOfAClosingBackEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestLastBytesBehindAnUpgradeReachABackendThatKeepsSending(t *testing.T) {
+	t.Parallel()
+	closed, received := make(chan struct{}), make(chan int, 1)
+	back := rawBackEnd(t, func(c *net.TCPConn, in *bufio.Reader, _ *http.Request) {
+		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")
+		c.SetReadBuffer(16 << 10)
+		select {
+		case <-closed:
+		case <-t.Context().Done():
+		}
+		got, piece := 0, make([]byte, 8<<10)
+		for err := error(nil); err == nil; time.Sleep(time.Millisecond) {
+			var n int
+			if got < 80_000 { // the gateway's writes fail while it still has bytes to read
+				io.WriteString(c, "a")
+			}
+			n, err = in.Read(piece)
+			got += n
+		}
+		received <- got
+	})
+	at := freeport.At(t, freeport.Loopback("127.0.0.171"))
+	start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
+	conn, in := dialRaw(t, at)
+	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n", at)
+	if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != 101 {
+		t.Fatalf("got %+v, %v", r, err)
+	}
+	const size = 400_000 // more than the gateway queues, and less than its kernel takes
+	go func() {
+		conn.Write(make([]byte, size))
+		conn.SetLinger(int(patience / time.Second)) // Close returns when all is acknowledged
+		conn.Close()
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(patience / 2):
+		t.Skip("the socket buffers of this system do not hold the stream: raise net.core.rmem_max to 1 MiB")
+	}
+	if got := <-received; got != size {
+		t.Errorf("the backend got %d of %d bytes", got, size)
+	}
+}
