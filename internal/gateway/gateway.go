@@ -209,12 +209,14 @@ func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	var before *members.Members
 	if previous != nil {
 		g.logins.Clients, before = previous.logins.Clients, previous.members
+		g.dial.Names.Inherit(previous.dial.Names.Keep())
 	} else if c := g.cfg.Cluster; c != nil && c.SharedLogins {
 		g.logins.Clients = logincache.New(g.log, c.Keys)
 	}
 	var past *cluster.Past
 	if g.before != nil {
 		past = g.before.Member
+		g.dial.Names.Inherit(g.before.Members.Names)
 	}
 	if g.members, err = members.New(members.Options{
 		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.duties, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"runtime"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -351,5 +353,18 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 	})
 	for _, stillEchoes := range check {
 		stillEchoes()
+	}
+}
+
+func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
+	t.Parallel()
+	at := freeport.At(t, "127.0.0.1")
+	connect := strings.Replace(namedSite(t, "shop", nil), "127.0.0.1", "nowhere.invalid", 1)
+	body := "<service><name>shop</name><accept>http://" + at + "/</accept>" + connect + "<type>http.proxy</type></service>"
+	r := startReloading(t, body)
+	r.dial.Names.Resume([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}})
+	r.reload(body)
+	if got, err := fetcher(t, at)("/"); got != "shop" {
+		t.Errorf("got %q, %v", got, err)
 	}
 }

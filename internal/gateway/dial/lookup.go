@@ -188,9 +188,27 @@ func (c *Names) Resume(list []KeptName) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, k := range list {
-		if n := c.entry(k.Host); n != nil && len(n.addrs) == 0 {
-			n.addrs = k.Addrs
+		if n := c.inherit(k); n != nil {
 			n.known()
 		}
 	}
+}
+
+// Inherit keeps the addresses of list in case the next lookup fails. Unlike after Resume, Prime waits for that lookup,
+// so a reload picks up a change in DNS at once.
+func (c *Names) Inherit(list []KeptName) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range list {
+		c.inherit(k)
+	}
+}
+
+// inherit returns the entry of k, or nil if there is no room. Held lock: mu.
+func (c *Names) inherit(k KeptName) *name {
+	n := c.entry(k.Host)
+	if n != nil && len(n.addrs) == 0 {
+		n.addrs = k.Addrs
+	}
+	return n
 }
