@@ -4,7 +4,7 @@ import "slices"
 
 var handoverRows = []Entry{
 	word("kz:handover", "never", "Which disconnects of a WebSocket backend trigger a [handover](../zero-downtime.md#backend-handover). `resume`: close code 1012 with a count or token. `restart`: any 1012. `any-end`: also 1001 and lost connections", "never", "resume", "restart", "any-end"),
-	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`. It is then closed with 1013"),
+	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`, failed attempts included. It is then closed with 1013"),
 	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again"),
 }
 
