@@ -34,6 +34,14 @@ func (e *Engine) Full(passing int) bool { return e.vacancies(passing) < 0 }
 // Away is the number of detached conns that their new owners have not closed.
 func (e *Engine) Away() int { return int(e.away.Load()) }
 
+// AwayClients is [Engine.Away] without the conns that were dialed.
+func (e *Engine) AwayClients() (n int) {
+	for port := 1; port < len(e.ports.away); port++ {
+		n += int(e.ports.away[port].conns.Load())
+	}
+	return n
+}
+
 // Shaking is the number of TLS handshakes under way.
 func (e *Engine) Shaking() int { return int(e.shaking.Load()) }
 

@@ -55,12 +55,17 @@ func withoutProxy(c net.Conn) (net.Conn, netip.AddrPort) {
 
 // IsLending reports whether net/http has a request, or a socket, other than those of the requests with these ids.
 func (ls Handover) IsLending(except map[uint32]bool) bool {
-	others, sockets := false, 0
+	others := false
+	ls.Pages.Requests.Each(func(q *nethttp.Request) { others = others || !except[q.ID] })
+	return others || ls.Engine.Away() > ls.lentSockets()
+}
+
+// lentSockets returns the number of sockets on which net/http is serving a request.
+func (ls *Listeners) lentSockets() (n int) {
 	ls.Pages.Requests.Each(func(q *nethttp.Request) {
-		others = others || !except[q.ID]
 		if _, isStream := q.Conn().(*lentStream); !isStream {
-			sockets++
+			n++
 		}
 	})
-	return others || int(ls.Engine.Away()) > sockets
+	return n
 }
