@@ -384,3 +384,20 @@ func TestQuietDeferredClientWaits(t *testing.T) {
 		}
 	})
 }
+
+// A waiting client is paused rather than closed, even if MaxPending exceeds maxEarly.
+func TestWaitingClientIsPausedAtMaxPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		message := strings.Repeat("x", 64<<10)
+		r := newCrew(t, 1, Options{Handover: OnResume, MaxPending: 2 * maxEarly, MaxMessage: len(message)})
+		c := r.open("")
+		r.pass(2 * time.Second)
+		leaves(r.now(), wsproto.CodeServiceRestart, "#0")
+		for range r.o.MaxPending / len(message) {
+			c.text(message)
+		}
+		if len(c.closes) > 0 || !c.paused {
+			t.Errorf("closed with %v, paused %v; want it open and paused", c.closes, c.paused)
+		}
+	})
+}

@@ -150,7 +150,7 @@ func (p *pair) keep(f *wsproto.Frame) {
 	}
 	most := maxEarly + p.s.o.MaxMessage
 	if p.failover != nil {
-		most += 2 * p.s.o.Memory // which may stand there already
+		most += max(2*p.s.o.Memory, p.s.o.MaxPending) // the replay, or what is read before the pause
 	}
 	if len(p.early.B)+len(f.Data) > most {
 		session.Exceeds(p.near, session.ErrTooMuchEarly)
