@@ -121,7 +121,7 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 		return false
 	case f.hops >= maxHops:
 		s.failovers.countClosed(tooManyHops)
-	case f.midMessage, !complete, !isHeaderValue(f.token):
+	case f.midMessage && p.near != nil, !complete, !isHeaderValue(f.token):
 		s.failovers.countClosed(notReplayable)
 	default:
 		s.failovers.countBegun(p.lease.Backend(), replayed)

@@ -401,3 +401,22 @@ func TestWaitingClientIsPausedAtMaxPending(t *testing.T) {
 		}
 	})
 }
+
+// A half-delivered message from the backend does not prevent the replay for a client that has left.
+func TestClientLeavesDuringBackendMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newCrew(t, 2, Options{Handover: OnResume})
+		c := r.open("")
+		r.pass(2 * time.Second)
+		far := r.now()
+		far.Says("\x01\x02he")
+		c.text("last words")
+		c.ends(wsproto.CodeNormal)
+		far.Says("\x80\x03llo")
+		leaves(far, wsproto.CodeServiceRestart, "#0")
+		r.pass(20 * time.Millisecond)
+		if r.takes(r.last(2), 2); !slices.Equal(r.taken, []string{"last words"}) {
+			t.Errorf("the next backend got %q", r.taken)
+		}
+	})
+}
