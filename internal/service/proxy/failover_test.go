@@ -420,3 +420,21 @@ func TestClientLeavesDuringBackendMessage(t *testing.T) {
 		}
 	})
 }
+
+// A handover that has timed out stays over when a reload interrupts the client's closing handshake.
+func TestFailedHandoverIsNotRetriedAfterReload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newCrew(t, 1, Options{Handover: OnResume, Wait: time.Second})
+		c := r.open("")
+		r.pass(2 * time.Second)
+		r.down[0].Store(true)
+		leaves(r.now(), wsproto.CodeServiceRestart, "#0 token")
+		r.pass(2 * time.Second)
+		r.reloads(c)
+		r.pass(20 * time.Millisecond)
+		c.closedWith(t, wsproto.CodeTryAgainLater)
+		if got := r.s.Failovers().Totals().Results; got[timedOut] != 1 {
+			t.Errorf("counted %v, want one timeout", got)
+		}
+	})
+}

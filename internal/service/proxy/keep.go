@@ -147,7 +147,7 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 
 // goOn takes over the connection to the back end, or dials again.
 func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
-	switch travels := k.Trip != nil && k.Trip.Travels; {
+	switch travels := k.Trip != nil && k.Trip.Travels && !k.Closing; {
 	case travels && p.failover == nil: // the configuration does not want it any more
 		return false
 	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
