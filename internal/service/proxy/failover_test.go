@@ -438,3 +438,22 @@ func TestFailedHandoverIsNotRetriedAfterReload(t *testing.T) {
 		}
 	})
 }
+
+// The replay buffer of a quiet client is freed after a reload too.
+func TestReplayBufferIsSweptAfterReload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newCrew(t, 1, Options{Handover: OnResume})
+		c := r.open("")
+		r.pass(time.Second)
+		c.text("hello")
+		r.reloads(c)
+		f := c.recv.(*pair).failover
+		if f.records == nil {
+			t.Fatal("the reload has lost the replay buffer")
+		}
+		r.pass(3 * sweepInterval)
+		if f.records != nil {
+			t.Errorf("%d bytes are still buffered", len(f.records.B))
+		}
+	})
+}

@@ -136,6 +136,9 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 	}
 	if s.o.Handover != NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
 		p.failover = k.Trip.restore(s)
+		if p.failover.records != nil {
+			p.listForSweep()
+		}
 	}
 	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.failover != nil})
 	if k.Early != nil {
