@@ -457,3 +457,25 @@ func TestReplayBufferIsSweptAfterReload(t *testing.T) {
 		}
 	})
 }
+
+// A frame that is too large to replay leaves no large allocation behind, and later messages are still replayed.
+func TestOversizedFrameDoesNotGrowReplayBuffer(t *testing.T) {
+	const limit = 1 << 10
+	var b replayBuffer
+	add := func(n int) {
+		b.add(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(n), Data: make([]byte, n)}, limit)
+	}
+	add(1)
+	before := cap(b.records.B) // a pooled buffer may have any capacity
+	add(before + 100*limit)
+	add(1)
+	if after := cap(b.records.B); after > before {
+		t.Errorf("the buffer has grown from %d to %d bytes", before, after)
+	}
+	if _, _, complete := b.after(1); complete {
+		t.Error("the oversized message is reported as replayable")
+	}
+	if _, n, complete := b.after(2); n != 1 || !complete {
+		t.Errorf("%d messages follow it, complete %v; want 1, true", n, complete)
+	}
+}

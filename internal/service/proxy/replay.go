@@ -26,6 +26,12 @@ const sweepInterval = 10 * time.Second
 
 // add records f. The buffer keeps at least the last limit bytes, and at most twice as many.
 func (b *replayBuffer) add(f *wsproto.Frame, limit int) {
+	if len(f.Data) > 2*limit { // copying it would leave the buffer with that capacity
+		b.truncated, b.stale = true, 0
+		if b.records != nil {
+			b.records.Reset()
+		}
+	}
 	if !b.truncated {
 		if b.records == nil {
 			b.records, b.dropped, b.stale = bytebufferpool.Get(), b.sent, 0
