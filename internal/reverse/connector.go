@@ -23,7 +23,7 @@ type connector struct {
 	outers    map[string]*outerGateway // by instance
 	members   []Member                 // of the outer cluster, from the last bind reply
 	cursor    int                      // of the round robin over shards
-	lastErr   error                    // of the last failed dial; nil once a name has been bound since
+	lastErr   error                    // of the last failed dial; nil once a name has been bound or a link resumed since
 
 	peak   int // of len(outers), within peakMemory
 	peakAt time.Time

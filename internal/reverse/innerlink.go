@@ -114,6 +114,8 @@ func (k *innerLink) handleHelloReply(f frame) error {
 	}
 	if in := k.shard.inner; k.resumable {
 		in.reconnects.Add(1)
+		endpoint := k.endpoint
+		in.notify(func(c *connector) { c.endpoint(endpoint).failures, c.lastErr = 0, nil }) // a resumed link may get no bind reply
 		if in.log.allow("again", k.outer.Instance) {
 			in.log.Info("tunnel connected again", "member", k.outer.Member, "addr", k.endpoint.At.String())
 		}

@@ -1,0 +1,77 @@
+package reverse
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// A steppedInner is an inner gateway with one loop that neither ticks nor dials. The test plays the outer gateway.
+type steppedInner struct {
+	*Inner
+	endpoint *endpointState
+}
+
+func newSteppedInner(t *testing.T) *steppedInner {
+	e, log := newEngine(t, 1)
+	n := &InnerName{Name: Name{URI: office}, RawURI: office, Ready: func() bool { return true }}
+	in := NewInner(e, InnerOptions{Names: []*InnerName{n}, MaxBackoff: time.Hour, IdleConns: 1, Log: log.Logger()})
+	return &steppedInner{in, in.connector.endpoint(Endpoint{Host: "outer"})}
+}
+
+// step runs fn on the loop, and waits for what it has posted.
+func (in *steppedInner) step(fn func()) {
+	testkit.Must(0, session.OnLoop(context.Background(), in.connector.loop, fn))
+	testkit.Must(0, session.OnLoop(context.Background(), in.connector.loop, func() {}))
+}
+
+// newConn returns a connection that has no socket.
+func (in *steppedInner) newConn() *tunnelConn {
+	conn := &tunnelConn{handler: session.Ignore{}, client: true}
+	in.connector.loop.Carry(new(script)).Accept(someClient, func(c *engine.Conn) engine.Handler {
+		conn.Socket = c
+		return conn
+	})
+	return conn
+}
+
+// connect gives the connector a connection that has been welcomed, and feeds it replies. It returns the link that has
+// taken the connection, or nil.
+func (in *steppedInner) connect(replies ...frame) (k *link) {
+	in.step(func() {
+		conn := in.newConn()
+		in.connector.assignLink(conn, in.endpoint.Endpoint, &welcome{Loops: 1})
+		k, _ = conn.handler.(*link)
+		conn.Data(frames(replies...))
+	})
+	return k
+}
+
+var (
+	helloAnswered = jsonFrame(typeHelloReply, helloReply{})
+	officeBound   = jsonFrame(typeBindReply, bindReply{Loops: 1, Names: []bindResult{{Name: office}}})
+)
+
+// After an outage, the other links do not resume one per backoff: the outer gateway waits only a second or two for them.
+func TestResumedLinkEndsTheBackoff(t *testing.T) {
+	t.Parallel()
+	in := newSteppedInner(t)
+	k := in.connect(helloAnswered, officeBound)
+	in.step(func() {
+		k.EOF()
+		in.connector.dialFailed(in.endpoint.Endpoint, errSilent)
+	})
+	in.connect(helloAnswered)
+	in.step(func() {
+		if n := in.endpoint.dialsDue(demand{resume: 31}, time.Hour); n != 31 {
+			t.Errorf("%d of 31 links are redialed", n)
+		}
+		if err := in.connector.lastErr; err != nil {
+			t.Errorf("the status still shows: %v", err)
+		}
+	})
+}
