@@ -75,3 +75,24 @@ func TestResumedLinkEndsTheBackoff(t *testing.T) {
 		}
 	})
 }
+
+// New connections on which the hello is never answered do not keep a silent link and its clients waiting forever.
+func TestUnansweredHellosEndTheLink(t *testing.T) {
+	t.Parallel()
+	in := newSteppedInner(t)
+	k := in.connect(helloAnswered, officeBound).side.(*innerLink)
+	in.step(func() {
+		for i := range 2 * toTicks(innerSilenceTimeout) {
+			if k.tick(); k.state == linkClosed {
+				if i < toTicks(innerSilenceTimeout) {
+					t.Errorf("the link is closed after only %d ticks", i)
+				}
+				return
+			}
+			if k.needsConn {
+				k.shard.resumeLink(k.ref, in.newConn(), k.endpoint)
+			}
+		}
+		t.Error("the link is still waiting")
+	})
+}

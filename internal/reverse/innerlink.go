@@ -25,6 +25,8 @@ type innerLink struct {
 	refusing  []bool              // by index of the name: the outer gateway has been told that it accepts no clients
 	lastReply []byte              // payload of the last bind reply
 	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
+
+	helloTicks int // spent waiting for a hello reply, however many connections that takes
 }
 
 const (
@@ -120,7 +122,7 @@ func (k *innerLink) handleHelloReply(f frame) error {
 			in.log.Info("tunnel connected again", "member", k.outer.Member, "addr", k.endpoint.At.String())
 		}
 	}
-	k.resumable = true
+	k.resumable, k.helloTicks = true, 0
 	return k.establish(reply.Received)
 }
 
@@ -180,9 +182,13 @@ func (k *innerLink) handleOpen(f frame) error {
 
 func (k *innerLink) tick() {
 	k.keepalive(innerDownTimeout, innerSilenceTimeout)
-	if k.state != linkEstablished {
-		k.stateChanged()
+	if k.state == linkEstablished {
+		return
 	}
+	if k.helloTicks++; k.helloTicks > toTicks(innerSilenceTimeout) { // each new connection resets silentTicks
+		k.close(errSilent)
+	}
+	k.stateChanged()
 }
 
 // stateChanged implements [linkSide]. It tells the connector whether the link needs a new connection.
