@@ -224,7 +224,7 @@ func (c *connector) assignLink(conn *tunnelConn, e Endpoint, w *welcome) bool {
 	}
 	ref := &linkRef{id: rand.Text(), shard: c.nextShard(), outer: g, outerLoop: loops[0]}
 	g.links, g.endpoint = append(g.links, ref), e
-	lost := func() { c.inner.notify(func(*connector) { c.removeLink(ref, errBye) }) }
+	lost := func() { c.inner.notify(func(*connector) { c.removeLink(ref, 0, errBye) }) }
 	conn.moveTo(ref.shard.loop, func() { ref.shard.openLink(ref, conn, e, w, loops[0]) }, lost)
 	return true
 }
@@ -261,14 +261,17 @@ type rejectedError string
 
 func (r rejectedError) Error() string { return "refused: " + string(r) }
 
-// removeLink forgets a closed link. If it had bound no name, that counts as a failure of its endpoint.
-func (c *connector) removeLink(ref *linkRef, err error) {
+// removeLink forgets a closed link. If it had bound no name or has closed early, that counts as a failure of its endpoint.
+func (c *connector) removeLink(ref *linkRef, age time.Duration, err error) {
 	g := ref.outer
 	g.links = slices.DeleteFunc(g.links, func(other *linkRef) bool { return other == ref })
 	e := c.endpoint(g.endpoint)
 	switch {
 	case slices.ContainsFunc(ref.results, bindResult.isBound):
 		e.misses = 0
+		if age < staleAge {
+			e.recordFailure()
+		}
 	case len(ref.results) > 0:
 		c.lastErr = rejectedError(ref.results[0].Refused) // recordBindReply has logged it
 		e.recordFailure()

@@ -96,3 +96,26 @@ func TestUnansweredHellosEndTheLink(t *testing.T) {
 		t.Error("the link is still waiting")
 	})
 }
+
+// An outer gateway that binds a name and then breaks the protocol is not redialed in a tight loop.
+func TestShortLivedLinkBacksOff(t *testing.T) {
+	t.Parallel()
+	in := newSteppedInner(t)
+	in.connect(helloAnswered, officeBound, frame{typeOpen, 1, []byte("not SOCKS")})
+	in.step(func() {
+		if links, failures := len(in.shards[0].links), in.endpoint.failures; links != 0 || failures != 1 {
+			t.Errorf("%d links and %d failures, want 0 and 1", links, failures)
+		}
+	})
+
+	k := in.connect(helloAnswered, officeBound).side.(*innerLink)
+	in.step(func() {
+		k.created = k.created.Add(-staleAge)
+		k.close(errBye)
+	})
+	in.step(func() {
+		if in.endpoint.failures != 0 {
+			t.Error("the end of a link that has worked counts as a failure")
+		}
+	})
+}

@@ -207,5 +207,6 @@ func (k *innerLink) stateChanged() {
 // linkClosed implements [linkSide].
 func (k *innerLink) linkClosed(err error) {
 	delete(k.shard.links, k.ref)
-	k.shard.inner.notify(func(c *connector) { c.removeLink(k.ref, err) })
+	age := time.Since(k.created)
+	k.shard.inner.notify(func(c *connector) { c.removeLink(k.ref, age, err) })
 }
