@@ -119,3 +119,19 @@ func TestShortLivedLinkBacksOff(t *testing.T) {
 		}
 	})
 }
+
+// The connector compares each result with each of the previous reply, so the peer must not choose their number.
+func TestBindResultsAreBounded(t *testing.T) {
+	t.Parallel()
+	in := newSteppedInner(t)
+	reply := bindReply{Loops: 1}
+	for range 100 {
+		reply.Names = append(reply.Names, bindResult{Name: office})
+	}
+	k := in.connect(helloAnswered, jsonFrame(typeBindReply, reply)).side.(*innerLink)
+	in.step(func() {
+		if n := len(k.ref.results); n != 1 {
+			t.Errorf("%d results for one name", n)
+		}
+	})
+}

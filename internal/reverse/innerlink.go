@@ -147,6 +147,7 @@ func (k *innerLink) verifyReply() (*bindReply, error) {
 	}
 	k.outerLoop, k.outerLoops, k.verified = reply.Loop, reply.Loops, make(map[*InnerName]bool)
 	reply.Names = slices.DeleteFunc(reply.Names, func(r bindResult) bool { return names[r.Name] == nil })
+	reply.Names = reply.Names[:min(len(reply.Names), len(k.shard.inner.opts.Names))] // bounds the work if the peer repeats names
 	for i := range reply.Names {
 		r, name := &reply.Names[i], names[reply.Names[i].Name]
 		r.Refused = truncate(r.Refused)
