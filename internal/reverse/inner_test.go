@@ -135,3 +135,31 @@ func TestBindResultsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// A timedSocket records its last timeout.
+type timedSocket struct {
+	Socket
+	timeout time.Duration
+}
+
+func (s *timedSocket) SetTimeout(d time.Duration) { s.timeout = d }
+
+// Only the reply to BIND ends the handshake timeout of an idle connection.
+func TestPongDoesNotExtendTheWaitForBind(t *testing.T) {
+	t.Parallel()
+	in := newSteppedInner(t)
+	in.step(func() {
+		conn := in.newConn()
+		socket := &timedSocket{Socket: conn.Socket}
+		conn.Socket, conn.webSocket, in.endpoint.dedicated = socket, true, true
+		in.connector.assignIdle(conn, in.endpoint)
+		pong := func() { socket.timeout = 0; conn.Data([]byte("\x8a\x00")) }
+		if pong(); socket.timeout != 0 {
+			t.Errorf("a Pong has extended the wait by %v", socket.timeout)
+		}
+		conn.handler.Data(socksMessage{uri: office}.append(nil))
+		if pong(); socket.timeout == 0 {
+			t.Error("a Pong after the reply has not restarted the timer")
+		}
+	})
+}

@@ -78,6 +78,13 @@ func (ic *innerIdleConn) Data(p []byte) {
 	ic.feed(ic.conn, p)
 }
 
+// handlePong leaves the handshake timeout running until the first reply.
+func (ic *innerIdleConn) handlePong() {
+	if !ic.boundAt.IsZero() {
+		ic.pinger.handlePong()
+	}
+}
+
 func (ic *innerIdleConn) readReply(p []byte) (int, error) {
 	m, n, err := parseSOCKS(p)
 	switch {
