@@ -261,7 +261,8 @@ func newSnapshotRig(t *testing.T) *snapshotRig {
 	const resumes = "<kz:resume>1M</kz:resume>"
 	service("echo", "echo", web("ws", "/echo"), "", "<balance>"+r.balancer+"</balance>")
 	service("balancer", "balancer", r.balancer, "", "")
-	service("ws", "proxy", web("ws", "/ws"), r.backEndAt("ws"), "<properties><kz:handover>any-end</kz:handover></properties>"+protected)
+	service("ws", "proxy", web("ws", "/ws"), r.backEndAt("ws"), "<properties><kz:handover>any-end</kz:handover></properties>"+
+		"<connect-options><kz:proxy.protocol>enabled</kz:proxy.protocol></connect-options>"+protected)
 	service("wse", "proxy", web("ws", "/wse"), r.backEndAt("wse"), "")
 	service("tcp", "proxy", "tcp://"+r.raw.String(), r.backEndAt("tcp"), "<properties><prepared.connection.count>1</prepared.connection.count></properties>")
 	service("udp", "proxy", "udp://"+r.datagrams.String(), r.backEndAt("udp"), "")

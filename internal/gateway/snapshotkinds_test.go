@@ -286,7 +286,7 @@ func (g *generator) pair(scheme string, far any) *proxy.KeptPair {
 
 func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 	k.Far, k.BackEnd, k.Dialing, k.Closing = far, g.backEndAt(scheme), true, false
-	if !k.HasHead {
+	if k.HasHead = scheme == "ws"; !k.HasHead { // only that service sends a PROXY header
 		k.Head = nil
 	}
 	if scheme != "ws" { // only that service hands clients over
