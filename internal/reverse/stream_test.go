@@ -28,7 +28,11 @@ func (r *lateReader) Closed(error)  { r.result <- "reset" }
 // A slow client gets a response that had arrived whole when the tunnel ended, and a reset for one that had not.
 func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
 	t.Parallel()
-	for want, last := range map[string]frameType{"response": typeCloseWrite, "reset": typeWindowUpdate} {
+	for _, tt := range []struct {
+		paused bool // otherwise only the EOF is still to be delivered
+		last   frameType
+		want   string
+	}{{true, typeCloseWrite, "response"}, {false, typeCloseWrite, "response"}, {true, typeWindowUpdate, "reset"}} {
 		e, _ := newEngine(t, 1)
 		l, r := e.Loop(0), &lateReader{result: make(chan string, 2)}
 		l.Post(func() {
@@ -37,38 +41,19 @@ func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
 			s := k.newStream(1, new(Name))
 			s.conn = l.Carry(s)
 			s.conn.Accept(engine.PipeAddr("office"), func(c *engine.Conn) engine.Handler {
-				c.Pause()
-				l.Post(c.Resume)
+				if tt.paused {
+					c.Pause()
+					l.Post(c.Resume)
+				}
 				return r
 			})
 			_ = s.handleFrame(frame{typ: typeData, payload: []byte("response")})
-			_ = s.handleFrame(frame{typ: last})
+			_ = s.handleFrame(frame{typ: tt.last})
 			k.close(errBye)
 		})
 		testkit.Eventually(t, "the end of the conn", func() bool { return len(r.result) > 0 })
-		if got := <-r.result; got != want {
-			t.Errorf("got %q, want %q", got, want)
+		if got := <-r.result; got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
 		}
-	}
-}
-
-// The reader has all bytes, and only the end is still to be delivered.
-func TestEndThatHasArrivedOutlastsItsLink(t *testing.T) {
-	t.Parallel()
-	e, _ := newEngine(t, 1)
-	l, r := e.Loop(0), &lateReader{result: make(chan string, 2)}
-	l.Post(func() {
-		var k link
-		k.init("link", l, nopSide{})
-		s := k.newStream(1, new(Name))
-		s.conn = l.Carry(s)
-		s.conn.Accept(engine.PipeAddr("office"), func(*engine.Conn) engine.Handler { return r })
-		_ = s.handleFrame(frame{typ: typeData, payload: []byte("response")})
-		_ = s.handleFrame(frame{typ: typeCloseWrite})
-		k.close(errBye)
-	})
-	testkit.Eventually(t, "the end of the conn", func() bool { return len(r.result) > 0 })
-	if got := <-r.result; got != "response" {
-		t.Errorf("got %q, want the response and EOF", got)
 	}
 }
