@@ -209,7 +209,7 @@ func greetWith(t *testing.T, first byte, b []byte) {
 		there.Close()
 	}()
 	expected := func(name string) (uint64, bool) { return 11, name == "1.1.1.1:1" }
-	if from, err := welcome(here, first, [][]byte{[]byte("k")}, life{"2.2.2.2:2", 22}, expected); err == nil {
+	if from, err := welcome(here, first, newNonce(), [][]byte{[]byte("k")}, life{"2.2.2.2:2", 22}, expected); err == nil {
 		t.Errorf("%x was taken for a greeting of %v", b, from)
 	}
 	here.Close()

@@ -91,9 +91,8 @@ func (t *talk) end(proved bool, other string) error {
 }
 
 // greet does the dialler's part on c, in a format of [formats.Greeting].
-func greet(c net.Conn, format byte, key []byte, self, to life) error {
+func greet(c net.Conn, format byte, nonce, key []byte, self, to life) error {
 	t := newTalk(c)
-	nonce := newNonce()
 	var said, heard []byte
 	if format == 1 {
 		said = nonce
@@ -113,9 +112,9 @@ func greet(c net.Conn, format byte, key []byte, self, to life) error {
 
 // welcome does the acceptor's part behind the first byte. known gives the
 // instance that counts here for a name.
-func welcome(c net.Conn, first byte, keys [][]byte, self life, known func(name string) (uint64, bool)) (from life, err error) {
+func welcome(c net.Conn, first byte, nonce []byte, keys [][]byte, self life, known func(name string) (uint64, bool)) (from life, err error) {
 	t := newTalk(c)
-	said := newNonce()
+	said := nonce
 	var heard []byte
 	if first == linkByte {
 		b := t.hear(nonceLen + maxName)

@@ -132,7 +132,7 @@ func (l *links) connect(k *link) error {
 		return err
 	}
 	defer s.Close()
-	if err := greet(s, formats.Greeting.Writes, l.keys[0], l.self, k.to); err != nil {
+	if err := greet(s, formats.Greeting.Writes, newNonce(), l.keys[0], l.self, k.to); err != nil {
 		l.log.Debug("link refused", "member", idOf(k.to.name), "err", err)
 		return err
 	}
@@ -144,7 +144,7 @@ func (l *links) connect(k *link) error {
 func (l *links) accept(first byte) func(*stream) {
 	return func(s *stream) {
 		defer s.Close()
-		from, err := welcome(s, first, l.keys, l.self, l.expected)
+		from, err := welcome(s, first, newNonce(), l.keys, l.self, l.expected)
 		if err != nil {
 			l.log.Debug("link refused", "from", host(s.RemoteAddr()), "err", err)
 			return

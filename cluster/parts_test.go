@@ -193,13 +193,13 @@ func shake(format byte, dialKey string, acceptKeys []string, to life, known map[
 	go func() {
 		first := make([]byte, 1)
 		io.ReadFull(b, first)
-		_, err := welcome(b, first[0], keys, life{"2.2.2.2:2", 22}, func(n string) (uint64, bool) { l, ok := known[n]; return l, ok })
+		_, err := welcome(b, first[0], newNonce(), keys, life{"2.2.2.2:2", 22}, func(n string) (uint64, bool) { l, ok := known[n]; return l, ok })
 		if err != nil {
 			b.Close()
 		}
 		done <- err
 	}()
-	dialErr = greet(a, format, []byte(dialKey), life{"1.1.1.1:1", 11}, to)
+	dialErr = greet(a, format, newNonce(), []byte(dialKey), life{"1.1.1.1:1", 11}, to)
 	if dialErr != nil {
 		a.Close()
 	}
@@ -245,7 +245,7 @@ func TestGreetingWithoutKey(t *testing.T) {
 		here, there := net.Pipe()
 		done := make(chan error, 1)
 		go func() {
-			_, err := welcome(here, linkByte, [][]byte{[]byte("k")}, acceptor, func(string) (uint64, bool) { return dialler.instance, true })
+			_, err := welcome(here, linkByte, newNonce(), [][]byte{[]byte("k")}, acceptor, func(string) (uint64, bool) { return dialler.instance, true })
 			done <- err
 		}()
 		hello := make([]byte, nonceLen+maxName)
@@ -263,7 +263,7 @@ func TestGreetingWithoutKey(t *testing.T) {
 	defer here.Close()
 	defer there.Close()
 	done := make(chan error, 1)
-	go func() { done <- greet(here, 1, []byte("k"), dialler, acceptor) }()
+	go func() { done <- greet(here, 1, newNonce(), []byte("k"), dialler, acceptor) }()
 	io.ReadFull(there, make([]byte, 1+nonceLen+maxName))
 	there.Write(make([]byte, nonceLen))
 	theirs := make([]byte, 32)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"io"
 	"net"
@@ -62,17 +61,15 @@ func valuesOf(r *record) map[string]any {
 
 // So are both sides of a greeting: what the one said has today's other side agree, and say the same as then.
 func TestRecordedGreeting(t *testing.T) {
-	random := rand.Reader
-	defer func() { rand.Reader = random }()
-	rand.Reader = constant('n')
+	nonce := bytes.Repeat([]byte{'n'}, nonceLen)
 	key, dialler, acceptor := []byte("0123456789abcdef"), life{"127.0.0.4:5942", 11}, life{"127.0.0.5:5942", 22}
-	dial := func(c net.Conn) error { return greet(c, 1, key, dialler, acceptor) }
+	dial := func(c net.Conn) error { return greet(c, 1, nonce, key, dialler, acceptor) }
 	accept := func(c net.Conn) error {
 		first := make([]byte, 1)
 		if _, err := io.ReadFull(c, first); err != nil || first[0] != linkByte {
 			return errors.Join(errGreeting, err)
 		}
-		from, err := welcome(c, first[0], [][]byte{key}, acceptor, func(name string) (uint64, bool) { return dialler.instance, name == dialler.name })
+		from, err := welcome(c, first[0], nonce, [][]byte{key}, acceptor, func(name string) (uint64, bool) { return dialler.instance, name == dialler.name })
 		if err == nil && from != dialler {
 			err = errGreeting
 		}
@@ -111,12 +108,4 @@ type heard struct {
 func (h *heard) Write(b []byte) (int, error) {
 	h.said.Write(b)
 	return h.Conn.Write(b)
-}
-
-// A constant is random bytes that are all the same.
-type constant byte
-
-func (c constant) Read(b []byte) (int, error) {
-	copy(b, bytes.Repeat([]byte{byte(c)}, len(b)))
-	return len(b), nil
 }
