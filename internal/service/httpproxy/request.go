@@ -43,6 +43,7 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 	named, trailers, relayed := false, false, s.relayed(r)
 	protocols, hasToken := s.protocolsWithoutToken(r)
 	a.hasToken = hasToken
+	key, keys := []byte(nil), 0
 	for _, f := range r.Headers() {
 		switch len(f.Name) {
 		case len("TE"):
@@ -66,8 +67,9 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 		case len("Upgrade"), len("Connection"):
 			dst = appendUpgrade(dst, f.Name, a.upgrade)
 		case len("Sec-WebSocket-Key"):
-			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") && r.Count("Sec-WebSocket-Key") == 1 {
-				a.key = string(f.Value)
+			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") {
+				key = f.Value
+				keys++
 			}
 		case len(headers.Protocol):
 			if hasToken && http1.EqualFold(f.Name, headers.Protocol) {
@@ -79,6 +81,9 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 		if s.keeps(f.Name, listed) && (!relayed || !http1.EqualFold(f.Name, "X-Forwarded-For")) {
 			dst = appendField(dst, f.Name, f.Value)
 		}
+	}
+	if keys == 1 {
+		a.key = string(key)
 	}
 	if !named {
 		dst = appendField(dst, "Host", b.Connect.Host)
