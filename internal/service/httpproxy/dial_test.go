@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -139,8 +140,5 @@ func TestAddressThatFailsIsPassedOver(t *testing.T) {
 // gone is where nothing listens.
 func gone(t testing.TB) netip.AddrPort {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	defer l.Close()
-	return netip.MustParseAddrPort(l.Addr().String())
+	return netip.MustParseAddrPort(freeport.At(t, "127.0.0.1"))
 }
