@@ -63,3 +63,18 @@ func (p *parcel) arrived() {
 		}
 	}
 }
+
+// withoutPositions returns a copy of p that takes its place in one hub. Other loops may still be reading p.
+func (p *parcel) withoutPositions() *parcel {
+	plain := &parcel{from: p.from}
+	var g session.Gathering
+	for _, m := range p.Messages {
+		g.Add(m.Op, m.Payload)
+	}
+	g.Move(&plain.Shared)
+	plain.Copied = p.Copied
+	plain.left.Store(1)
+	plain.from.add(plain.Footprint())
+	p.arrived()
+	return plain
+}

@@ -54,6 +54,10 @@ func (h *hub) deliverSlice() {
 
 // beginPass joins as many queued bursts as fit into one, so that each subscriber costs one write for all of them.
 func (h *hub) beginPass() {
+	// After a reload that turns resuming off, new clients have no token and would take markers for feed data.
+	if h.queue[0].Positions != nil && h.keeps == 0 {
+		h.queue[0] = h.queue[0].withoutPositions()
+	}
 	n, room := 1, min(burstSize, h.from.s.o.MaxPending/2)-h.queue[0].Footprint()
 	for n < len(h.queue) && h.queue[n].Footprint() <= room && h.queue[n].continues(h.queue[n-1]) {
 		room -= h.queue[n].Footprint()

@@ -17,6 +17,9 @@ func (s *subscriber) follows() bool {
 	return ok && f.Follows()
 }
 
+// wantsPositions reports whether m has positions and the client opted in to them.
+func (s *subscriber) wantsPositions(m *session.Shared) bool { return m.Positions != nil && s.follows() }
+
 // needsToken reports whether the client recognizes markers only by a token that it got in its first message. A seeking
 // client has had no message yet, and event streams have no markers.
 func (s *subscriber) needsToken() bool {

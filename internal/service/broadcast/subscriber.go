@@ -41,7 +41,7 @@ func (s *subscriber) deliver(m *session.Shared) {
 		// Drained.
 		s.catchUp()
 	case s.pace != steady:
-	case len(m.Messages) == 0 && !s.follows(): // it only says places
+	case len(m.Messages) == 0 && !s.wantsPositions(m):
 	case s.ch.Over():
 		s.pace, s.next = behind, s.h.keep()
 	default:
@@ -68,7 +68,7 @@ func (s *subscriber) catchUp() {
 			return
 		}
 		m := late.at(s.next)
-		if s.next++; len(m.Messages) > 0 || s.follows() {
+		if s.next++; len(m.Messages) > 0 || s.wantsPositions(m) {
 			s.ch.SendShared(m)
 		}
 	}

@@ -125,3 +125,32 @@ func TestEventStreamContinuesUnderANewToken(t *testing.T) {
 		t.Errorf("heard %q", got)
 	}
 }
+
+// A client that connects while resuming is off gets no token, but bursts from before the reload may still be on their way.
+func TestNoMarkersAfterResumeIsTurnedOff(t *testing.T) {
+	r := newRig(t, 2, Options{Resume: Resume{Bytes: 1 << 20, Skew: time.Second}})
+	feed, earlier := r.start(), new(traveller)
+	earlier.comes(r, 1)
+	earlier.bursts = nil
+	feed.Says("a")
+	r.loops[0].Settle() // the second loop lags
+	source := new(flow)
+	r.s.index.markDown()
+	r.s.markGap(source)
+	r.s.publish(burst("b"), source)
+
+	r.replace(Options{})
+	follower := new(looptest.Conn)
+	r.workers[1].Accept(follower, &session.Route{Service: r.s}, &session.Upgrade{Open: session.Open{Since: []byte{}}})
+	r.settle()
+
+	if got, want := follower.Text(), "\x82\x01a\x82\x01b"; got != want {
+		t.Errorf("the new client got %q, want %q", got, want)
+	}
+	if got := earlier.recorder.heard(); got != "a b" {
+		t.Errorf("the earlier client got %q, want %q", got, "a b")
+	}
+	if n := source.pending.Load(); n != 0 {
+		t.Errorf("%d bytes still count against the source", n)
+	}
+}
