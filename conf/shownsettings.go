@@ -23,7 +23,7 @@ type Setting struct {
 
 // hostTags are the elements that name a member's own host or place.
 var hostTags = func() map[string]bool {
-	tags := make(map[string]bool)
+	tags := map[string]bool{"connector.server.address": true} // of management.jmx, whose properties have no rows
 	for _, b := range blocks {
 		for _, e := range b.rows {
 			tags[e.Name] = tags[e.Name] || e.Type == BindValue || e.ofHost

@@ -18,6 +18,7 @@ func settingsFile(t *testing.T, host, timeout string) *Config {
 <accept-options><ws.inactivity.timeout>TIMEOUT</ws.inactivity.timeout></accept-options></service>
 <service><name>said</name><description>${db.pwd}</description><accept>ws://${host}:8003/</accept><type>echo</type></service>
 <service><name>web</name><accept>http://${host}:8002/</accept><connect>http://127.0.0.1:80/</connect><type>http.proxy</type></service>
+<service><name>jmx</name><type>management.jmx</type><properties><connector.server.address>jmx://${host}:2020/</connector.server.address></properties></service>
 </gateway-config>`
 	cfg, ds := Parse("member.xml", []byte(strings.NewReplacer("HOST", host, "TIMEOUT", timeout, "http://kzfast.io/xmlns/gateway", KZNamespace).Replace(file)), Options{})
 	if cfg == nil {
