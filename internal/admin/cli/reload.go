@@ -47,7 +47,7 @@ are reloaded one at a time, stopping at the first failure.
 
 --dry-run changes nothing. It lists the services and addresses that would be added or
 removed, how many connections would be closed and why, and whether the gateway would
-re-execute itself.`,
+re-execute itself. It does not list changes to a service's settings.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		members, err := t.members(member)

@@ -46,7 +46,7 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 		}
 		return "the request violates the protocol", "", at
 	case front.Late:
-		return "the request timed out", "for slow clients raise kz:handshake.timeout in <kz:gateway>; a request body may pause for 30 s", at
+		return "the request timed out", "for slow request headers raise kz:handshake.timeout in <kz:gateway>; the limit of 30 s for a stalled request body is fixed", at
 	case front.NoTarget:
 		return "no member is available for this balancer", "start a member with a service for this balancer, or undrain one", at
 	case front.NoTLS:
