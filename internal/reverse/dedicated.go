@@ -29,10 +29,11 @@ type shard struct {
 	loop       *engine.Loop
 	inactivity time.Duration
 	dedicated  map[*dedicatedTunnel]struct{}
+	orphans    streamSet // the streams that have outlived their link; see [stream.linkLost]
 }
 
 func newShard(l *engine.Loop, inactivity time.Duration) shard {
-	return shard{l, inactivity, make(map[*dedicatedTunnel]struct{})}
+	return shard{l, inactivity, make(map[*dedicatedTunnel]struct{}), make(streamSet)}
 }
 
 // idleTimeout returns how long the peer of an idle connection may be silent. The Ping after half of that time keeps

@@ -43,7 +43,7 @@ const unprovenKey = "the outer gateway has none of the keys in <kz:reverse.key>;
 
 func (sh *innerShard) newLink(ref *linkRef) *innerLink {
 	k := &innerLink{shard: sh, ref: ref, refusing: make([]bool, len(sh.inner.opts.Names))}
-	k.init(ref.id, sh.loop, k)
+	k.init(ref.id, &sh.shard, k)
 	sh.links[ref] = k
 	return k
 }

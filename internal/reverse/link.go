@@ -38,6 +38,7 @@ type link struct {
 	streams map[uint32]*stream
 	clients map[*Name]int // number of streams by name
 	blocked []*stream     // FIFO of the streams that wait until canSend
+	orphans streamSet     // the shard's
 
 	// Timeouts count ticks rather than time, so that a loop which was stalled itself does not blame the peer.
 	ticks       uint32
@@ -108,9 +109,9 @@ func (r *replayBuffer) ack(offset uint64) error {
 	return nil
 }
 
-func (k *link) init(id string, l *engine.Loop, side linkSide) {
-	k.id, k.loop, k.side, k.maxPayload, k.created = id, l, side, maxFrameSize, time.Now()
-	k.flushLater = k.flush
+func (k *link) init(id string, sh *shard, side linkSide) {
+	k.id, k.loop, k.side, k.maxPayload, k.created = id, sh.loop, side, maxFrameSize, time.Now()
+	k.flushLater, k.orphans = k.flush, sh.orphans
 	k.streams, k.clients = make(map[uint32]*stream), make(map[*Name]int)
 }
 

@@ -41,7 +41,7 @@ var errNoName = errors.New("no name is bound")
 
 func (sh *outerShard) newLink(id string) *outerLink {
 	k := &outerLink{shard: sh, serving: make(map[*OuterName]bool), offered: make(map[*stream]struct{})}
-	k.init(id, sh.loop, k)
+	k.init(id, &sh.shard, k)
 	k.maxPayload, sh.links[id] = sh.outer.maxPayload, k
 	sh.scheduleTick()
 	return k

@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"net/netip"
 	"slices"
@@ -144,9 +145,35 @@ func (k *link) snapshot(p session.Passage) linkSnapshot {
 		snap.Open, snap.Part = k.state == linkEstablished, slices.Clone(k.partial)
 	}
 	for _, s := range k.streams {
-		snap.Streams = append(snap.Streams, streamSnapshot{s.id, s.name.URI, s.conn.Keep(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed})
+		snap.Streams = append(snap.Streams, s.snapshot(s.id))
 	}
 	return snap
+}
+
+func (s *stream) snapshot(id uint32) streamSnapshot {
+	return streamSnapshot{id, s.name.URI, s.conn.Keep(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed}
+}
+
+// snapshotOrphans saves the streams of closed links under one disconnected link, which no peer knows and so none can resume.
+func (sh *shard) snapshotOrphans() []linkSnapshot {
+	if len(sh.orphans) == 0 {
+		return nil
+	}
+	snap := linkSnapshot{ID: rand.Text()}
+	for s := range sh.orphans {
+		snap.Streams = append(snap.Streams, s.snapshot(uint32(len(snap.Streams)+1))) // IDs are unique only within a link
+	}
+	return []linkSnapshot{snap}
+}
+
+// restoreOrphans restores the streams of a link that cannot be resumed.
+func (sh *shard) restoreOrphans(snap *linkSnapshot, p Passage, names nameTable) {
+	k := &link{state: linkClosed}
+	k.init(snap.ID, sh, nil)
+	k.restore(snap, p, names)
+	for _, s := range k.streams {
+		sh.orphans[s] = struct{}{}
+	}
 }
 
 func (k *link) restore(snap *linkSnapshot, p Passage, names nameTable) {
@@ -205,7 +232,7 @@ func (sh *shard) restoreDedicated(snap *dedicatedSnapshot, c *tunnelConn, p Pass
 // Snapshot returns the state of the tunnels of l without changing them. It must be called on l.
 func (o *Outer) Snapshot(l *engine.Loop, p session.Passage) *Snapshot {
 	sh := o.shards[l.Index()]
-	snap := &Snapshot{Singles: sh.snapshotDedicated(p)}
+	snap := &Snapshot{Links: sh.snapshotOrphans(), Singles: sh.snapshotDedicated(p)}
 	for _, k := range sh.links {
 		s := k.snapshot(p)
 		s.Peer, s.Gateway, s.Ours, s.Theirs = k.peer.snapshot(), k.inner, k.nonce, k.peerNonce
@@ -276,7 +303,7 @@ func (o *Outer) CountUnauthorized(l *engine.Loop, next []*OuterName) map[string]
 // Snapshot is like [Outer.Snapshot].
 func (in *Inner) Snapshot(l *engine.Loop, p session.Passage) *Snapshot {
 	sh := in.shards[l.Index()]
-	snap := &Snapshot{Singles: sh.snapshotDedicated(p)}
+	snap := &Snapshot{Links: sh.snapshotOrphans(), Singles: sh.snapshotDedicated(p)}
 	for _, k := range sh.links {
 		s := k.snapshot(p)
 		s.Gateway, s.Ours, s.Theirs, s.News = k.outer, k.nonce, k.peerNonce, k.lastReply
@@ -298,7 +325,11 @@ func (in *Inner) Restore(l *engine.Loop, snap *Snapshot, p Passage) {
 		names[uri] = &n.Name
 	}
 	for _, s := range snap.Links {
-		sh.restoreLink(&s, p, names)
+		if s.Wire == nil && !s.Begun && len(s.Streams) > 0 { // restoreLink would close it at once, and reset the streams before they have conns
+			sh.restoreOrphans(&s, p, names)
+		} else {
+			sh.restoreLink(&s, p, names)
+		}
 	}
 	for _, s := range snap.Singles {
 		s.Wire.restore(p, func(c *tunnelConn) {

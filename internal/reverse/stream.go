@@ -30,6 +30,8 @@ type stream struct {
 	peerClosed bool // the peer has forgotten the stream, so nothing more is sent
 }
 
+type streamSet map[*stream]struct{}
+
 const (
 	minWindow = 64 << 10 // also the initial window, which both gateways assume
 	maxWindow = 4 << 20
@@ -56,7 +58,7 @@ func (s *stream) send(typ frameType, payload []byte) {
 // linkLost ends a stream whose link has closed. If all of the peer's data has arrived, a slow client may still read it.
 func (s *stream) linkLost() {
 	if s.conn.HoldsEnd() {
-		s.peerClosed = true
+		s.peerClosed, s.link.orphans[s] = true, struct{}{}
 		s.conn.Writable()
 	} else {
 		s.conn.Fail(errTunnelLost)
@@ -169,6 +171,7 @@ func (e *rttEstimator) acked(offset uint64, now uint32) {
 // Release implements [engine.Carrier].
 func (s *stream) Release(reset bool) {
 	delete(s.link.streams, s.id)
+	delete(s.link.orphans, s)
 	s.link.clients[s.name]--
 	s.name.clients.Add(-1)
 	if reset {

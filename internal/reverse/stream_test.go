@@ -37,7 +37,8 @@ func TestStreamThatHasArrivedOutlastsItsLink(t *testing.T) {
 		l, r := e.Loop(0), &lateReader{result: make(chan string, 2)}
 		l.Post(func() {
 			var k link
-			k.init("link", l, nopSide{})
+			sh := newShard(l, 0)
+			k.init("link", &sh, nopSide{})
 			s := k.newStream(1, new(Name))
 			s.conn = l.Carry(s)
 			s.conn.Accept(engine.PipeAddr("office"), func(c *engine.Conn) engine.Handler {

@@ -71,7 +71,8 @@ func simulateDownload(t *testing.T, rtt time.Duration, lineRate, readRate int) (
 		for i := range links {
 			k := &links[i]
 			lines[i] = &simLine{to: &links[1-i], rate: lineRate / simStepsPer, inFlight: make([][]byte, rtt/2/simStep)}
-			k.init("link", loop, nopSide{})
+			sh := newShard(loop, 0)
+			k.init("link", &sh, nopSide{})
 			k.attach(&tunnelConn{Socket: lines[i]})
 			k.state = linkEstablished
 			k.send(frame{typ: typeBind}) // as on a real link, the first round trip is timed before any download
