@@ -182,6 +182,7 @@ func (k *link) restore(snap *linkSnapshot, p Passage, names nameTable) {
 	for _, old := range snap.Streams {
 		s := k.newStream(old.ID, names.get(old.Name))
 		s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed = old.Credit, old.Room, old.Window, old.Gone
+		s.sentUpTo = k.replay.end() // any unacknowledged frame may be this stream's
 		s.conn = restoreCarried(k.loop, s, &old.Conn, p)
 	}
 	if snap.Wire == nil {

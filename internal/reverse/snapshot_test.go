@@ -107,3 +107,33 @@ func TestStreamOfAClosedLinkSurvivesReloads(t *testing.T) {
 		})
 	}
 }
+
+// Timeouts wait for a conn that is still sending, so a reload must not make unacknowledged data look delivered.
+func TestRestoredStreamIsSendingUntilAcknowledged(t *testing.T) {
+	t.Parallel()
+	old, next := newSteppedInner(t), newSteppedInner(t)
+	k := old.connect(helloAnswered, officeBound)
+	var snap *Snapshot
+	var kept engine.Kept
+	old.step(func() {
+		s, conn := pausedStream(k, 1)
+		s.Take([]byte("request"))
+		snap = old.Snapshot(k.loop, streamPassage{})
+		kept, _ = conn.Keep()
+	})
+	var conn *engine.Conn
+	next.step(func() {
+		l := next.connector.loop
+		next.Restore(l, snap, streamPassage{kept.FD: &kept})
+		l.Continue(&kept, nil, func(c *engine.Conn) engine.Handler { conn = c; return session.Ignore{} })
+		if !conn.Sending() {
+			t.Error("the conn is not sending, although its data is unacknowledged")
+		}
+	})
+	next.connect(jsonFrame(typeHelloReply, helloReply{uint64(len(snap.Links[0].Log))}))
+	next.step(func() {
+		if conn.Sending() {
+			t.Error("the conn is still sending after the acknowledgment")
+		}
+	})
+}
