@@ -2,6 +2,7 @@ package reverse
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -162,4 +163,40 @@ func TestPongDoesNotExtendTheWaitForBind(t *testing.T) {
 			t.Error("a Pong after the reply has not restarted the timer")
 		}
 	})
+}
+
+// A link is redialed at once when it loses a connection that has worked, and with backoff when resume attempts are cut.
+func TestCutResumesBackOff(t *testing.T) {
+	t.Parallel()
+	for name, replies := range map[string][]frame{"before the hello reply": nil, "after the hello reply": {helloAnswered}} {
+		in := newSteppedInner(t)
+		k := in.connect(helloAnswered, officeBound).side.(*innerLink)
+		var waits []int // in ticks
+		cut := func() {
+			in.step(func() {
+				n := 0
+				for k.EOF(); !k.needsConn && k.state != linkClosed; n++ {
+					k.tick()
+				}
+				waits = append(waits, n)
+			})
+		}
+		for range 5 {
+			cut()
+			in.connect(replies...)
+		}
+		in.step(func() {
+			k.Data(frames(helloAnswered)) // an established link ignores it
+			for range toTicks(staleAge) {
+				k.tick()
+				k.Data(nil)
+			}
+		})
+		cut()
+		in.connect(replies...)
+		cut()
+		if want := []int{0, 1, 2, 4, 4, 0, 1}; !slices.Equal(waits, want) {
+			t.Errorf("%s: the link waits %v ticks, want %v", name, waits, want)
+		}
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // An innerLink is the inner gateway's side of a [link].
@@ -27,6 +28,9 @@ type innerLink struct {
 	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
 
 	helloTicks int // spent waiting for a hello reply, however many connections that takes
+
+	resumes int    // consecutive attempts to resume, each within staleAge of the previous one
+	helloAt uint32 // the tick of the last hello
 }
 
 const (
@@ -36,6 +40,8 @@ const (
 
 	helloTimeout = 2 * time.Second // after which another connection is tried
 	maxStreams   = 1 << 20
+
+	maxResumeBackoff = 400 * time.Millisecond // leaves room for two attempts within outerDownTimeout
 )
 
 // unprovenKey is the refusal of a name whose key the outer gateway has not proved.
@@ -58,6 +64,10 @@ func (sh *innerShard) openLink(ref *linkRef, c *tunnelConn, e Endpoint, w *welco
 // resumeLink gives a link its next connection, unless it has closed or its old connection has recovered.
 func (sh *innerShard) resumeLink(ref *linkRef, c *tunnelConn, e Endpoint) {
 	if k := sh.links[ref]; k != nil && k.needsConn {
+		if k.sinceHello() >= staleAge {
+			k.resumes = 0
+		}
+		k.resumes++
 		k.sendHello(c, e)
 	} else {
 		c.shutdown()
@@ -66,10 +76,21 @@ func (sh *innerShard) resumeLink(ref *linkRef, c *tunnelConn, e Endpoint) {
 
 func (k *innerLink) sendHello(c *tunnelConn, e Endpoint) {
 	k.attach(c)
-	k.endpoint, k.needsConn = e, false
+	k.endpoint, k.needsConn, k.helloAt = e, false, k.ticks
 	c.write(jsonFrame(typeHello, hello{
 		Gateway: k.shard.inner.opts.Self, Format: formats.Tunnel.Writes, Link: k.id, Loop: k.outerLoop, Again: k.resumable, Received: k.received, Nonce: k.nonce,
 	}).append(nil))
+}
+
+func (k *innerLink) sinceHello() time.Duration {
+	return time.Duration(k.ticks-k.helloAt) * session.Tick
+}
+
+// isBackingOff reports whether the connection of a resume attempt has closed, and it is too early for the next. The
+// endpoint's backoff does not cover this case, because the dial has succeeded.
+func (k *innerLink) isBackingOff() bool {
+	limit := min(maxResumeBackoff, k.shard.inner.opts.MaxBackoff)
+	return k.state == linkDisconnected && k.resumes > 0 && k.sinceHello() < retryDelay(k.resumes, limit)
 }
 
 // sendBind sends a bind request if a name has started or stopped accepting clients, or if forced.
@@ -199,6 +220,7 @@ func (k *innerLink) stateChanged() {
 	case k.state == linkClosed || needsConn == k.needsConn:
 	case needsConn && !k.resumable:
 		k.close(cmp.Or(k.downErr, errSilent))
+	case k.isBackingOff(): // tick checks again
 	default:
 		k.needsConn = needsConn
 		k.shard.inner.notify(func(*connector) { k.ref.needsConn = needsConn })
