@@ -52,6 +52,7 @@ type linkRef struct {
 	shard     *innerShard
 	outer     *outerGateway
 	outerLoop int
+	misplaced bool // the outer gateway has put the link on another loop, although it has the requested one
 	needsConn bool
 	results   []bindResult // from the last bind reply
 }
@@ -232,7 +233,12 @@ func (c *connector) assignLink(conn *tunnelConn, e Endpoint, w *welcome) bool {
 // recordBindReply takes a reply that the link has verified, and logs what has changed.
 func (c *connector) recordBindReply(ref *linkRef, reply *bindReply) {
 	g, log := ref.outer, &c.inner.log
-	ref.outerLoop, g.loops, g.clustered = reply.Loop, min(max(reply.Loops, 1), maxLoops), len(reply.Members) > 0
+	g.loops, g.clustered = min(max(reply.Loops, 1), maxLoops), len(reply.Members) > 0
+	if !ref.misplaced && reply.Loop != ref.outerLoop && ref.outerLoop < g.loops {
+		ref.misplaced = true
+		c.endpoint(g.endpoint).recordFailure() // the requested loop is still unlinked, and will be dialed again
+	}
+	ref.outerLoop = reply.Loop
 	for _, r := range reply.Names {
 		label := c.inner.names[r.Name].Label
 		switch {
@@ -252,7 +258,9 @@ func (c *connector) recordBindReply(ref *linkRef, reply *bindReply) {
 	ref.results = reply.Names
 	if slices.ContainsFunc(ref.results, bindResult.isBound) {
 		c.members = reply.Members[:min(len(reply.Members), maxOuters)]
-		c.endpoint(g.endpoint).failures, c.lastErr = 0, nil
+		if !ref.misplaced {
+			c.endpoint(g.endpoint).failures, c.lastErr = 0, nil
+		}
 	}
 }
 

@@ -200,3 +200,31 @@ func TestCutResumesBackOff(t *testing.T) {
 		}
 	}
 }
+
+// A link that ends up on another loop leaves the requested one without a link, which must not be redialed in a tight loop.
+func TestLinkOnTheWrongLoopBacksOff(t *testing.T) {
+	t.Parallel()
+	in := newSteppedInner(t)
+	boundOn := func(loop, loops int) frame {
+		return jsonFrame(typeBindReply, bindReply{Loop: loop, Loops: loops, Names: []bindResult{{Name: office}}})
+	}
+	wantFailures := func(when string, want int) {
+		in.step(func() {
+			if got := in.endpoint.failures; got != want {
+				t.Errorf("%s: %d failures, want %d", when, got, want)
+			}
+		})
+	}
+	for i := range 3 {
+		in.connect(helloAnswered, boundOn(1, 2), boundOn(1, 2))
+		wantFailures("wrong loop", i+1)
+	}
+	k := in.connect(helloAnswered, boundOn(0, 2))
+	wantFailures("requested loop", 0)
+
+	in.step(func() {
+		k.side.(*innerLink).ref.outerLoop = 2
+		k.Data(frames(boundOn(0, 2)))
+	})
+	wantFailures("a reload has removed the link's loop", 0)
+}
