@@ -1,17 +1,24 @@
 package accept
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A port waits as long for a request as its most patient service, unless the gateway has a time of its own for it.
@@ -61,4 +68,70 @@ func TestSocketsOfAPort(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.binds, got, c.want)
 		}
 	}
+}
+
+// A nopCarrier stands in for the tunnel of a client.
+type nopCarrier struct{}
+
+func (nopCarrier) Take(p []byte) (int, bool) { return len(p), true }
+func (nopCarrier) Delivered(int)             {}
+func (nopCarrier) End()                      {}
+func (nopCarrier) Release(bool)              {}
+func (nopCarrier) Addr() netip.AddrPort      { return engine.PipeAddr("office") }
+func (nopCarrier) Lasts() bool               { return true }
+
+// A helloRecorder stands in for a TLS handshake.
+type helloRecorder struct {
+	session.Ignore
+	read string
+}
+
+func (r *helloRecorder) Data(p []byte) { r.read += string(p) }
+
+// A deferred handshake begins with all that has arrived once the upgrade is called off, unless its client has left.
+func TestDeferredHandshakeBeginsWhenTheUpgradeIsCalledOff(t *testing.T) {
+	t.Parallel()
+	e := testkit.Must(engine.New(engine.Options{Loops: 1, Logger: slog.New(slog.DiscardHandler)}))
+	t.Cleanup(func() { _ = e.Stop(context.Background()) })
+	l := e.Loop(0)
+	onLoop := func(fn func()) { testkit.Must(0, session.OnLoop(t.Context(), l, fn)) }
+	awaitPolls := func() {
+		var done atomic.Bool
+		onLoop(func() { l.After(2*deferPoll, func() { done.Store(true) }) })
+		testkit.Eventually(t, "the polls", func() bool { e.Advance(deferPoll); return done.Load() })
+	}
+	var deferring atomic.Bool
+	var handshakes []*helloRecorder
+	shake := func(*engine.Conn) engine.Handler {
+		handshakes = append(handshakes, new(helloRecorder))
+		return handshakes[len(handshakes)-1]
+	}
+	connect := func(hello string) *engine.Carried {
+		x := l.Carry(nopCarrier{})
+		x.Accept(nopCarrier{}.Addr(), func(c *engine.Conn) engine.Handler { return &beforeTLS{c: c, shake: shake, deferring: &deferring} })
+		x.Receive([]byte(hello))
+		return x
+	}
+
+	deferring.Store(true)
+	var stays, leaves *engine.Carried
+	onLoop(func() { stays, leaves = connect("\x16one"), connect("\x16gone") })
+	awaitPolls()
+	onLoop(func() {
+		if stays.Receive([]byte(" two")); len(handshakes) > 0 {
+			t.Error("a handshake has begun during the upgrade")
+		}
+		leaves.Fail(io.ErrUnexpectedEOF)
+		deferring.Store(false)
+	})
+	awaitPolls()
+	onLoop(func() {
+		if len(handshakes) != 1 {
+			t.Errorf("%d handshakes have begun, want 1", len(handshakes))
+			return
+		}
+		if stays.Receive([]byte(" three")); handshakes[0].read != "\x16one two three" {
+			t.Errorf("the handshake has read %q", handshakes[0].read)
+		}
+	})
 }
