@@ -1,15 +1,10 @@
 package front
 
 import (
-	"bytes"
 	"net/netip"
-	"slices"
-	"strconv"
-	"time"
 
 	"github.com/valyala/bytebufferpool"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/splice"
 	"github.com/kzfast/kzfast/wsproto"
@@ -41,9 +36,6 @@ type relay struct {
 	expiry loginEnd                   // of an upgrade through a site that a reload has turned into a relay
 }
 
-// maxTries bounds the members that are asked for one client.
-const maxTries = 3
-
 // A relayEnd is one of the two streams; it receives that stream's events.
 type relayEnd struct {
 	r           *relay
@@ -51,89 +43,11 @@ type relayEnd struct {
 	*splice.End                   // of the bridge, which has no connections before the relay is open
 }
 
-// relay opens a tunnel to the member of a and sends it the client's request,
-// re-rendered for the member's authority and path. The request is p[:n].
-func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n int) outcome {
-	w := x.w
-	if w.closed(route) {
-		return x.later(route, r)
-	}
-	if admitted := x.reserve(route, r, ""); !admitted {
-		return answered
-	}
-	y := w.newRelay()
-	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, bytebufferpool.Get(), bytes.Clone(a.SetCookie)
-	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(p), n
-	if w.res.source {
-		d := w.res.delivery
-		d.own()
-		y.source = &d
-	}
-	w.Out = appendRelayed(w.Out[:0], r, a)
-	w.Out = append(append(w.Out, RelayedClient+": "...), a.Client...)
-	w.Out = x.t.RemoteAddr().Addr().AppendTo(append(w.Out, "\r\nX-Forwarded-For: "...))
-	host, secure := x.publicly(r)
-	w.Out = append(append(w.Out, "\r\nX-Forwarded-Host: "...), host...)
-	w.Out = append(append(w.Out, "\r\nX-Forwarded-Proto: "...), session.Proto(secure)...)
-	// If the member refuses, it says so to the client and closes.
-	w.Out = append(w.Out, "\r\nConnection: close\r\n\r\n"...)
-	request := bytes.Clone(w.Out)
-	y.near.t = x.t
-	x.t.SetTimeout(0)
-	x.t.SetHandler(&y.near)
-	w.Add(y, &route.Route, session.Relays)
-	y.Hold(&x.admission.claim)
-	page, _ := r.Header("Origin")
-	w.ComesFrom(y, page)
-	patience := 3 * memberTimeout
-	if a.Patient {
-		patience = 0
-	}
-	w.Loop.Dial(a.Dial, memberTimeout, a.TLS.Open(func(t session.Transport) session.Handler {
-		y.far.t = t
-		t.Write(request)
-		t.SetTimeout(patience)
-		return &y.far
-	}))
-	x.leave()
-	return ended
-}
-
 func (w *Worker) newRelay() *relay {
 	y := &relay{w: w}
 	y.near, y.far = relayEnd{r: y, End: &y.client}, relayEnd{r: y, End: &y.server}
 	splice.Join(&y.client, &y.server)
 	return y
-}
-
-// RelayedClient is the header by which a relay tells a member who its client is: the member
-// sees the address and the certificate of the relay.
-const RelayedClient = "Kz-Relayed-Client"
-
-// memberTimeout bounds connecting to another member, after which the next is
-// tried. For its answer it has three times as long, connecting included, unless a back end of
-// its own decides on that.
-const memberTimeout = time.Second
-
-// appendRelayed renders the client's request for the member, up to its last lines.
-// The member may trust us to name the client: what the client says of that is left out.
-func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
-	dst = append(dst, "GET "...)
-	dst = append(dst, a.Path...)
-	if len(r.RawQuery) > 0 {
-		dst = append(append(dst, '?'), r.RawQuery...)
-	}
-	dst = append(dst, " HTTP/1."...)
-	dst = append(strconv.AppendInt(dst, int64(r.Minor), 10), "\r\nHost: "...)
-	dst = append(append(dst, a.Authority...), "\r\n"...)
-	for _, f := range r.Headers() {
-		if http1.IsOneOf(f.Name, "Host", "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", RelayedClient) {
-			continue
-		}
-		dst = append(append(dst, f.Name...), ": "...)
-		dst = append(append(dst, f.Value...), "\r\n"...)
-	}
-	return dst
 }
 
 // Data implements [session.Handler]. What the client sends before the member has agreed is held, and the client is not
@@ -151,153 +65,6 @@ func (e *relayEnd) Data(p []byte) {
 		y.sent = append(y.sent, p...)
 		e.t.Pause()
 	}
-}
-
-// readResponse waits for the member's response head.
-func (y *relay) readResponse(p []byte) {
-	y.answer.B = append(y.answer.B, p...)
-	end := headEnd(y.answer.B)
-	for end >= 0 && interim(statusOf(y.answer.B[:end])) {
-		y.answer.B = append(y.answer.B[:0], y.answer.B[end+2:]...)
-		end = headEnd(y.answer.B)
-	}
-	switch {
-	case end < 0 && len(y.answer.B) > maxRelayedHead:
-		y.far.t.Abort()
-		return
-	case end < 0:
-		return
-	}
-	status, agrees := statusOf(y.answer.B[:end]), 101
-	if y.source != nil {
-		agrees = 200
-	}
-	switch {
-	case status == 503 && y.retries():
-		far := y.far.t
-		y.again()
-		far.Abort()
-	case status == agrees:
-		y.begin(end)
-	case y.source != nil && Temporary(status):
-		far := y.far.t
-		y.giveUp()
-		far.Abort()
-	default:
-		y.refused()
-	}
-}
-
-// begin gives the client the member's answer with our cookie in it, and the member
-// what the client has sent since its request. Behind one for events that would be another
-// request, which the member must not be asked past our rules.
-func (y *relay) begin(end int) {
-	y.splice(y.source != nil)
-	y.far.t.SetTimeout(0)
-	y.near.t.Write(y.answer.B[:end])
-	if len(y.cookie) > 0 {
-		y.near.t.Write([]byte("Set-Cookie: "))
-		y.near.t.Write(y.cookie)
-		y.near.t.Write([]byte("\r\n"))
-	}
-	y.near.t.Write(y.answer.B[end : end+2])
-	if y.source == nil {
-		y.frames.state = passOpen
-	}
-	if rest := y.answer.B[end+2:]; len(rest) > 0 {
-		y.frames.forward(y.near.t, rest)
-	}
-	if early := y.sent[y.early:]; len(early) > 0 && !y.deaf {
-		y.client.Data(early)
-	}
-	y.near.t.Resume()
-	y.drop()
-}
-
-// splice opens the relay. deaf says that the client's bytes are dropped.
-func (y *relay) splice(deaf bool) {
-	y.open, y.deaf = true, deaf
-	y.join(&y.Entry, y.near.t, y.far.t, true)
-}
-
-// refused passes the member's refusal on, for which it has its time. The client
-// must not ask the member for anything past our rules.
-func (y *relay) refused() {
-	y.splice(true)
-	y.far.t.SetTimeout(y.w.options.HeadTimeout)
-	y.near.t.Write(y.answer.B)
-	y.near.t.Resume()
-	y.drop()
-}
-
-// asks reports whether the client waits for a member's answer.
-func (y *relay) asks() bool { return !y.open && y.State == session.StateOpen && y.near.t != nil }
-
-// retries reports whether another member may be asked for the client.
-func (y *relay) retries() bool {
-	return y.asks() && len(y.tried) < maxTries
-}
-
-// again gives the client's connection back to an exchange, which serves the
-// request as if it had just come, with the members that were tried left out.
-func (y *relay) again() {
-	x := y.back()
-	x.tried = y.tried
-	x.t.Resume()
-	x.Data(y.sent)
-	y.drop()
-}
-
-// giveUp tells the client that no member takes it for now.
-func (y *relay) giveUp() {
-	d := delivery{upgrade: true, close: true}
-	if y.source != nil {
-		d = *y.source
-	}
-	x := y.back()
-	y.w.res.begin(d)
-	y.w.res.by = byNobody
-	x.unavailable()
-	x.answer()
-}
-
-// back is an exchange that has the client's connection again.
-func (y *relay) back() *exchange {
-	y.ReleaseLimits()
-	x := y.w.takeExchange()
-	x.t, x.w, x.port = y.near.t, y.w, y.port
-	y.near.t = nil
-	x.t.SetHandler(x)
-	return x
-}
-
-// statusOf is the status in a response head, 0 if there is none.
-func statusOf(head []byte) int {
-	_, status, _ := bytes.Cut(head, []byte(" "))
-	n, _ := strconv.Atoi(string(status[:min(len(status), 3)]))
-	return n
-}
-
-// interim reports whether another response follows one of that status (RFC 9110 §15.2).
-func interim(status int) bool { return status >= 100 && status < 200 && status != 101 }
-
-const maxRelayedHead = 16 << 10
-
-// headEnd is the offset of the blank line that ends a head, or -1.
-func headEnd(b []byte) int {
-	if i := bytes.Index(b, []byte("\r\n\r\n")); i >= 0 {
-		return i + 2
-	}
-	return -1
-}
-
-// drop releases what was kept until the member's answer.
-func (y *relay) drop() {
-	if y.answer != nil {
-		bytebufferpool.Put(y.answer)
-		y.answer = nil
-	}
-	y.sent, y.cookie, y.tried, y.source = nil, nil, nil, nil
 }
 
 // EOF implements [session.Handler]. Only a relay that carries both directions has a use for half a connection.
