@@ -195,7 +195,7 @@ func TestCutResumesBackOff(t *testing.T) {
 		cut()
 		in.connect(replies...)
 		cut()
-		if want := []int{0, 1, 2, 4, 4, 0, 1}; !slices.Equal(waits, want) {
+		if want := []int{0, 1, 2, 2, 2, 0, 1}; !slices.Equal(waits, want) {
 			t.Errorf("%s: the link waits %v ticks, want %v", name, waits, want)
 		}
 	}

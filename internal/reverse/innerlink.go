@@ -41,7 +41,7 @@ const (
 	helloTimeout = 2 * time.Second // after which another connection is tried
 	maxStreams   = 1 << 20
 
-	maxResumeBackoff = 400 * time.Millisecond // leaves room for two attempts within outerDownTimeout
+	maxResumeBackoff = 200 * time.Millisecond // so that attempts continue until just before outerDownTimeout
 )
 
 // unprovenKey is the refusal of a name whose key the outer gateway has not proved.

@@ -286,7 +286,10 @@ func (o *Outer) Restore(l *engine.Loop, snap *Snapshot, p Passage) {
 func (o *Outer) CountUnauthorized(l *engine.Loop, next []*OuterName) map[string]int {
 	sh, counts := o.shards[l.Index()], make(map[string]int)
 	for _, k := range sh.links {
-		req, _ := k.parseBind() // without a request, the link has no clients
+		if k.lastBind == nil { // its only streams are orphans, which a reload keeps
+			continue
+		}
+		req, _ := k.parseBind()
 		for _, n := range next {
 			if current := o.names[n.URI]; current != nil && n.authorize(&k.peer, k.provenKeys(n, req.Proofs)) != authorized {
 				counts[n.URI] += k.clients[&current.Name]

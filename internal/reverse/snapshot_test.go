@@ -26,7 +26,7 @@ func onLoop(t *testing.T, l *engine.Loop, fn func()) {
 // A process is an outer or an inner gateway with one loop, on one side of a reload.
 type process struct {
 	loop     *engine.Loop
-	newLink  func() *link
+	withLink func(fn func(*link)) // calls fn on the loop with a new link
 	snapshot func(*engine.Loop, session.Passage) *Snapshot
 	restore  func(*engine.Loop, *Snapshot, Passage)
 }
@@ -34,16 +34,17 @@ type process struct {
 func newOuterProcess(t *testing.T) process {
 	o := newTestOuter(t, "outer", 1)
 	l := o.engine.Loop(0)
-	newLink := func() (k *link) {
-		onLoop(t, l, func() { k = &o.shards[0].newLink("link").link })
-		return k
-	}
-	return process{l, newLink, o.Snapshot, o.Restore}
+	withLink := func(fn func(*link)) { onLoop(t, l, func() { fn(&o.shards[0].newLink("link").link) }) }
+	return process{l, withLink, o.Snapshot, o.Restore}
 }
 
 func newInnerProcess(t *testing.T) process {
 	in := newSteppedInner(t)
-	return process{in.connector.loop, func() *link { return in.connect(helloAnswered, officeBound) }, in.Snapshot, in.Restore}
+	withLink := func(fn func(*link)) {
+		k := in.connect(helloAnswered, officeBound)
+		onLoop(t, k.loop, func() { fn(k) })
+	}
+	return process{in.connector.loop, withLink, in.Snapshot, in.Restore}
 }
 
 // pausedStream opens a stream whose service does not read.
@@ -65,9 +66,9 @@ func TestStreamOfAClosedLinkSurvivesReloads(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := start(t)
-			k, r := p.newLink(), &lateReader{result: make(chan string, 2)}
+			r := &lateReader{result: make(chan string, 2)}
 			var conn *engine.Conn
-			onLoop(t, p.loop, func() {
+			p.withLink(func(k *link) {
 				var s *stream
 				s, conn = pausedStream(k, 1)
 				_ = s.handleFrame(frame{typ: typeData, payload: []byte("response")})
