@@ -36,8 +36,8 @@ run: build ## run one member: make run CONFIG=member.xml
 test: ## the tests, offline; skips what this machine has no programs for, and says how to get them
 	@.ci/test
 
-slow: ## what make test leaves out: end-to-end tests that build other releases or take long, and the tests of the benchmark tools
-	@.ci/test slow bench
+slow: ## what make test leaves out: the race detector, end-to-end tests that build other releases or take long, and the tests of the benchmark tools
+	@.ci/test race slow bench
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python
 	@.ci/test foreign
