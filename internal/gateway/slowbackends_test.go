@@ -26,7 +26,7 @@ func slowServer(t *testing.T, throughout bool) (at string, pages *atomic.Int32) 
 			defer pages.Add(1)
 		}
 		if throughout || strings.HasPrefix(r.URL.Path, "/slow") {
-			time.Sleep(outage.LateTime + 100*time.Millisecond)
+			time.Sleep(outage.LateTime + time.Second) // the loops' clock lags by a tick, and by more on a busy machine
 		}
 		if r.Header.Get("Upgrade") != "" {
 			rw.Header().Set("Upgrade", "websocket")
