@@ -59,9 +59,7 @@ func TestMemoryBoundsConns(t *testing.T) {
 	}
 	testkit.Eventually(t, "there is room again", func() bool { return e.HasRoom(0) && !e.Memory().Full })
 	for _, line := range []string{"memory is full", "memory limit reached", "memory is available again"} {
-		if !strings.Contains(log.String(), line) {
-			t.Errorf("no %q in\n%s", line, log)
-		}
+		testkit.Eventually(t, "the log says: "+line, func() bool { return strings.Contains(log.String(), line) })
 	}
 	for _, c := range first[stay/2:] {
 		_ = c.Close()
