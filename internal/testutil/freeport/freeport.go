@@ -7,8 +7,10 @@ package freeport
 import (
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -39,6 +41,12 @@ func At(t testing.TB, ip string) string {
 }
 
 func free(port int) bool {
+	// A child that is forked meanwhile would hold the port until its exec. On macOS, package net takes this lock itself,
+	// so taking it here could deadlock.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	at := ":" + strconv.Itoa(port)
 	l, err := net.Listen("tcp", at)
 	if err != nil {
