@@ -257,6 +257,7 @@ func TestFinisherReadsBehindFailedWrite(t *testing.T) {
 	if _, err := nc.Write(last); err != nil {
 		t.Fatal(err)
 	}
+	_ = nc.CloseWrite() // Close sends no FIN while a child that another test has just forked holds the socket
 	_ = nc.Close()
 	until(t, e.Loop(0), "a write fails", func() bool {
 		c.Send([]byte("ping"))
