@@ -39,11 +39,12 @@ func TestOperatorsNoticeNothing(t *testing.T) {
 	}
 	f.journal.Refused(api.Refusal{Reason: "full"})
 	g.members[1].journal.Add(api.Event{Kind: "test", Text: "of another", At: time.Now()})
-	f.server.alarms.Judge(time.Now().Add(-time.Hour), []api.Member{f.Self(), {ID: "tcp://10.0.0.9:5942", State: api.Failed}})
 	for range 2 { // the first answer may be one to the server itself, from before the event
 		f.server.askSome(math.MaxInt, 0)
 		f.server.asks.Wait()
 	}
+	g.stop() // or the old server would clear the alarms and extend its history during the comparison
+	f.server.alarms.Judge(time.Now().Add(-time.Hour), []api.Member{f.Self(), {ID: "tcp://10.0.0.9:5942", State: api.Failed}})
 	f.server.news.Unsubscribe(f.server.news.Subscribe("", nil)) // this has it read the journal
 
 	s := f.next(t, f.server.o.Keys)

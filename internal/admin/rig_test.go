@@ -25,6 +25,7 @@ import (
 
 // A rig is a cluster of servers whose gateways are made up. Members talk over pipes.
 type rig struct {
+	stop    func() // ends the servers' background work
 	t       testing.TB
 	members []*fake
 }
@@ -53,7 +54,7 @@ func newRig(t testing.TB, n int, prepare ...func(*rig)) *rig {
 		running.Go(func() { f.server.Run(ctx) })
 		running.Go(func() { _ = f.server.ServeMembers(f.calls) })
 	}
-	t.Cleanup(func() {
+	g.stop = sync.OnceFunc(func() {
 		cancel()
 		for _, f := range g.members {
 			f.calls.Close()
@@ -61,6 +62,7 @@ func newRig(t testing.TB, n int, prepare ...func(*rig)) *rig {
 		}
 		running.Wait()
 	})
+	t.Cleanup(g.stop)
 	return g
 }
 
