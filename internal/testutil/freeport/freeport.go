@@ -7,6 +7,7 @@ package freeport
 import (
 	"math/rand/v2"
 	"net"
+	"os"
 	"runtime"
 	"strconv"
 	"sync"
@@ -40,10 +41,18 @@ func At(t testing.TB, ip string) string {
 	return net.JoinHostPort(ip, strconv.Itoa(New(t)))
 }
 
+// probePidfd makes package os run its one-time check for pidfd support, which forks without holding [syscall.ForkLock].
+var probePidfd = sync.OnceFunc(func() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release()
+	}
+})
+
 func free(port int) bool {
 	// A child that is forked meanwhile would hold the port until its exec. On macOS, package net takes this lock itself,
 	// so taking it here could deadlock.
 	if runtime.GOOS == "linux" {
+		probePidfd()
 		syscall.ForkLock.RLock()
 		defer syscall.ForkLock.RUnlock()
 	}
