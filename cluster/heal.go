@@ -278,16 +278,20 @@ func (h *healer) round(now time.Time) {
 		h.begun = append(h.begun, now)
 		h.joins++
 		c.joining, c.tried = true, now
-		h.wg.Go(func() { h.attempt(c) })
+		source := c.source() // a successful join turns every candidate into a member
+		h.wg.Go(func() { h.attempt(c, source) })
 	}
 }
 
 // attempt joins one address.
-func (h *healer) attempt(c *candidate) {
+func (h *healer) attempt(c *candidate, source string) {
 	reason, end := "", joined
 	if err := h.join(c.addr); err != nil {
 		reason, end = explain(err)
 		h.looksPaused(c, end == noAnswer, strings.Contains(err.Error(), textDial))
+	}
+	if h.ctx.Err() == nil {
+		h.tried.add(source, string(end))
 	}
 	news := h.ended(c, end)
 	if end == joined || h.ctx.Err() != nil {
@@ -329,9 +333,6 @@ func (h *healer) ended(c *candidate, end result) (news bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.nudge()
-	if h.ctx.Err() == nil {
-		h.tried.add(c.source(), string(end))
-	}
 	h.joins--
 	c.joining = false
 	if end == joined {

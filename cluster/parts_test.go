@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"strings"
@@ -339,6 +340,27 @@ func TestHealerKnowsThePaused(t *testing.T) {
 		}
 		h.cancel()
 		h.wg.Wait()
+	})
+}
+
+// A join that succeeds makes its seed a member before it returns. It still counts as a join through a seed.
+func TestHealerCountsJoinsByTheirSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		addr := netip.MustParseAddrPort("10.0.0.9:1")
+		h := newHealer(nil)
+		h.own = func(netip.AddrPort) bool { return false }
+		h.join = func(a netip.AddrPort) error { h.up(a); return nil }
+		h.named(addr, false)
+		h.wg.Go(h.run)
+		time.Sleep(time.Minute)
+		h.down(addr, false)
+		time.Sleep(time.Minute)
+		h.cancel()
+		h.wg.Wait()
+		want := map[[2]string]uint64{{"seed", "ok"}: 1, {"rejoin", "ok"}: 1}
+		if got := h.tried.read(); !maps.Equal(got, want) {
+			t.Errorf("joins: %v, want %v", got, want)
+		}
 	})
 }
 
