@@ -18,6 +18,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -358,13 +359,33 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 
 func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 	t.Parallel()
-	at := freeport.At(t, "127.0.0.1")
-	connect := strings.Replace(namedSite(t, "shop", nil), "127.0.0.1", "nowhere.invalid", 1)
-	body := "<service><name>shop</name><accept>http://" + at + "/</accept>" + connect + "<type>http.proxy</type></service>"
-	r := startReloading(t, body)
-	r.dial.Names.Resume([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}})
-	r.reload(body)
-	if got, err := fetcher(t, at)("/"); got != "shop" {
-		t.Errorf("got %q, %v", got, err)
+	known := []dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}}
+	for name, succeed := range map[string]func(t *testing.T, body string){
+		"in the process": func(t *testing.T, body string) {
+			r := startReloading(t, body)
+			r.dial.Names.Resume(known)
+			r.reload(body)
+		},
+		"from a snapshot": func(t *testing.T, body string) {
+			old := state{Format: int(formats.State.Writes), Background: encoded(t, &background{})}
+			old.Members.Names = known
+			g, err := New(load(t, body), Options{Logger: testLogger(t), Before: encoded(t, &old), Commit: func() {}})
+			if err == nil {
+				err = g.Start(t.Context())
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { stopGateway(t, g) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			at := freeport.At(t, "127.0.0.1")
+			connect := strings.Replace(namedSite(t, "shop", nil), "127.0.0.1", "nowhere.invalid", 1)
+			succeed(t, "<service><name>shop</name><accept>http://"+at+"/</accept>"+connect+"<type>http.proxy</type></service>")
+			if got, err := fetcher(t, at)("/"); got != "shop" {
+				t.Errorf("got %q, %v", got, err)
+			}
+		})
 	}
 }
