@@ -26,6 +26,7 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	if c.beacon != nil {
 		c.beacon.Close()
 	}
+	c.mux.linger.Store(true)
 	c.reg.depart()
 	c.changed()
 	fctx, cancel := context.WithTimeout(ctx, flushBudget)
@@ -37,6 +38,17 @@ func (c *Cluster) Leave(ctx context.Context) error {
 		budget = max(time.Millisecond, min(budget, time.Until(d)))
 	}
 	return c.ml.Leave(budget)
+}
+
+// A lingeringStream waits in Close until the peer has closed its end, which memberlist does after it has handled the
+// message. Without this wait, memberlist's leave packet can overtake the last record, and the peer reports a failure.
+type lingeringStream struct{ *stream }
+
+// Close implements [net.Conn].
+func (s lingeringStream) Close() error {
+	_ = s.SetReadDeadline(time.Now().Add(flushBudget))
+	s.outlive()
+	return nil
 }
 
 // Shutdown closes every socket and ends every goroutine of the cluster; those

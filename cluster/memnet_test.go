@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,6 +25,8 @@ type memNet struct {
 	cut   func(from, to string) bool // nil = none
 	turn  chan struct{}              // closed and replaced when the topology changes
 	noUDP bool                       // packets are dropped, streams work
+
+	streamDelay atomic.Int64 // extra time.Duration that the data of a stream takes
 }
 
 func newMemNet(seed uint64) *memNet {
@@ -323,7 +326,7 @@ func (c *memConn) Write(b []byte) (int, error) {
 	if cut, _ := c.host.net.isCut(c.host.addr, c.peer); broken && !cut {
 		return 0, syscall.EPIPE
 	}
-	lag := c.host.net.lag()
+	lag := c.host.net.lag() + time.Duration(c.host.net.streamDelay.Load())
 	c.out.change(func() {
 		at := time.Now().Add(lag)
 		if at.Before(c.out.last) {

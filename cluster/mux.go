@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -34,6 +35,7 @@ type mux struct {
 	streams              chan net.Conn
 	packets              chan *memberlist.Packet
 	encrypted            bool
+	linger               atomic.Bool // new streams for memberlist are [lingeringStream]s
 
 	udpIn, udpOut, tcpIn, tcpOut traffic
 
@@ -175,6 +177,9 @@ func (m *mux) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) 
 	}
 	s.forGossip()
 	s.SetDeadline(time.Now().Add(timeout))
+	if m.linger.Load() {
+		return lingeringStream{s}, nil
+	}
 	return s, nil
 }
 
