@@ -30,8 +30,10 @@ func TestResetOfPausedConn(t *testing.T) {
 			})
 			nc, c, l := dial(t, ln.Addr()), receive(t, "conn", conns), e.Loop(0)
 			_, err := nc.Write([]byte("backlog"))
-			if !way.fin {
-				err = errors.Join(err, net.Conn(nc).(*net.TCPConn).SetLinger(0))
+			if tcp := net.Conn(nc).(*net.TCPConn); way.fin {
+				err = errors.Join(err, tcp.CloseWrite()) // Close sends no FIN while a child of another test holds the socket
+			} else {
+				err = errors.Join(err, tcp.SetLinger(0))
 			}
 			if err = errors.Join(err, nc.Close()); err != nil {
 				t.Fatal(err)
