@@ -219,7 +219,7 @@ func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 		g.dial.Names.Inherit(g.before.Members.Names)
 	}
 	if g.members, err = members.New(members.Options{
-		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.duties, Panics: &g.panics, Dialer: g.dial, LinkDown: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.duties, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
 		Moved: g.moved, Past: past, Previous: before,
 	}, g.given.Version); err != nil {
 		return err

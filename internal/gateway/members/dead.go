@@ -6,6 +6,9 @@ import "github.com/kzfast/kzfast/cluster"
 func (m *Members) gone(e cluster.Event) {
 	id := e.Member.ID
 	m.Table.Drop(id)
+	if !e.Left { // gossip may declare the failure before the link times out, and then no LinkDown follows
+		m.Verify(id)
+	}
 	if m.ACME != nil {
 		m.ACME.Forget(id)
 	}

@@ -25,7 +25,7 @@ func alone(t *testing.T, ip string, book *testkit.Log) *Members {
 	t.Helper()
 	o := Options{
 		Config: &conf.Config{Cluster: &conf.Cluster{Name: "c", Accepts: []conf.URI{{Scheme: "tcp", Host: ip, Port: freeport.New(t)}}}},
-		Log:    book.Logger(), Report: &report.Reporter{Log: book.Logger(), Journal: new(record.Journal)}, Tasks: tasks.New(), LinkDown: func(string) {},
+		Log:    book.Logger(), Report: &report.Reporter{Log: book.Logger(), Journal: new(record.Journal)}, Tasks: tasks.New(), Verify: func(string) {},
 	}
 	o.Dialer = &dial.Dialer{Log: o.Log, Tasks: o.Tasks}
 	m, err := New(o, "")

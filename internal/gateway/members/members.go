@@ -33,7 +33,7 @@ type Options struct {
 	Tasks    *tasks.Group
 	Panics   *panics.Catcher
 	Dialer   *dial.Dialer
-	LinkDown func(id string)
+	Verify   func(id string)                                             // checks the relayed connections to a member that may be dead
 	Heard    func(cluster.Event)                                         // every event, in order
 	Moved    func()                                                      // the others reach this member elsewhere than it says
 	Previous *Members                                                    // the running generation, for New only; nil: none
@@ -210,7 +210,7 @@ func (m *Members) onEvent(e cluster.Event) {
 		m.onLoad(id, e.Advert)
 	case cluster.LinkDown:
 		m.Table.SetLink(id, false)
-		m.LinkDown(id)
+		m.Verify(id)
 		m.Log.Debug("member link down", "member", id)
 	case cluster.LinkUp:
 		m.Table.SetLink(id, true)
