@@ -6,7 +6,9 @@ import "github.com/kzfast/kzfast/cluster"
 func (m *Members) gone(e cluster.Event) {
 	id := e.Member.ID
 	m.Table.Drop(id)
-	if !e.Left { // gossip may declare the failure before the link times out, and then no LinkDown follows
+	// Gossip may declare a failure before the link times out, and then no LinkDown follows.
+	// A member that leaves has already closed its connections.
+	if !e.Left {
 		m.Verify(id)
 	}
 	if m.ACME != nil {
