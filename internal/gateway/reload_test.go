@@ -32,8 +32,14 @@ type reloading struct {
 
 func startReloading(t *testing.T, body string) *reloading {
 	t.Helper()
+	return startReloadingWith(t, body, Options{})
+}
+
+func startReloadingWith(t *testing.T, body string, o Options) *reloading {
+	t.Helper()
 	r := &reloading{t: t}
-	g, err := New(load(t, body), Options{Logger: testLogger(t), Reloaded: func(v api.Reload) { r.last = v }})
+	o.Logger, o.Reloaded = testLogger(t), func(v api.Reload) { r.last = v }
+	g, err := New(load(t, body), o)
 	if err == nil {
 		err = g.Start(t.Context())
 	}
@@ -369,14 +375,7 @@ func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 		"from a snapshot": func(t *testing.T, body string) {
 			old := state{Format: int(formats.State.Writes), Background: encoded(t, &background{})}
 			old.Members.Names = known
-			g, err := New(load(t, body), Options{Logger: testLogger(t), Before: encoded(t, &old), Commit: func() {}})
-			if err == nil {
-				err = g.Start(t.Context())
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { stopGateway(t, g) })
+			startReloadingWith(t, body, Options{Before: encoded(t, &old), Commit: func() {}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
