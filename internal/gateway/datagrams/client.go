@@ -58,6 +58,7 @@ func (c *Client) expire() {
 }
 
 func (c *Client) receive(data []byte) {
+	c.deliver() // held datagrams go first: the task that Resume posts may be queued behind this one
 	if c.ended {
 		return
 	}

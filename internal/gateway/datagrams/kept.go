@@ -72,6 +72,9 @@ func (d *Socket) Resume(k *KeptClient, w *session.Worker, open func(session.Tran
 	}
 	d.add(c)
 	c.handler = open(c)
+	if !c.paused {
+		c.Resume() // the old process may not have delivered all held datagrams yet
+	}
 	w.Loop.After(max(d.Idle-k.Silent, 1), c.expire)
 }
 
