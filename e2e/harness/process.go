@@ -4,6 +4,7 @@ package harness
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -72,7 +73,7 @@ func (p *Process) reap() {
 
 func (p *Process) Signal(s syscall.Signal) {
 	p.T.Helper()
-	if err := p.Cmd.Process.Signal(s); err != nil && !p.Ended() {
+	if err := p.Cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		p.T.Errorf("%s: %v: %v", p.Name, s, err)
 	}
 }
