@@ -191,7 +191,7 @@ func TestMembersOutOfReach(t *testing.T) {
 }
 
 func TestFollowsIsSaid(t *testing.T) {
-	for redirects, want := range map[int]string{0: "follow", -1: ""} {
+	for redirects, want := range map[int]string{0: "follow, optional", -1: ""} {
 		w := newWorld(t)
 		var got []byte
 		w.host("b", func(p *peer) {

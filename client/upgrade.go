@@ -20,7 +20,8 @@ import (
 const maxAnswer = 64 << 10
 
 // followHeader tells a balancer that its redirects are followed, and that the
-// client comes back to the balancer when the member is lost. "followed" tells the
+// client comes back to the balancer when the member is lost. "optional" lets the
+// balancer serve the client itself, which saves a handshake. "followed" tells the
 // member that the client came by a redirect.
 const followHeader = "Kz-Redirect"
 
@@ -99,9 +100,9 @@ func (d *dialer) handshake(u *url.URL) (*wsproto.Handshake, error) {
 		}
 	}
 	if d.o.MaxRedirects > 0 && !d.stays && d.header.Get(followHeader) == "" {
-		says := "follow"
+		says := "follow, optional"
 		if u.Host != d.origin.Host || u.Path != d.origin.Path {
-			says = "follow, followed"
+			says += ", followed"
 		}
 		h.Headers = append(h.Headers, http1.Field{Name: []byte(followHeader), Value: []byte(says)})
 	}

@@ -138,7 +138,7 @@ func (g *generator) arm() (err error) {
 	g.key = base64.StdEncoding.EncodeToString(random[:16])
 	g.request = wire.AppendRequest(nil, g.to.host, g.to.path, g.key)
 	if g.o.Mode == Redirect {
-		g.request = append(follows(g.request), "Kz-Redirect: always\r\n\r\n"...) // even to the member that it has reached
+		g.request = append(follows(g.request, redirectAlways), "\r\n"...)
 	}
 	g.accept = wire.Accept(g.key)
 	g.pat = newPattern(g.o.Size, g.o.Letter, g.o.Text, [4]byte(random[16:]))
@@ -306,8 +306,14 @@ func lost(c *conn, err error) error {
 
 var errNotWhole = errors.New("not all messages came back")
 
-// follows is an upgrade request, without its last line, of a client that wants to be
-// redirected.
-func follows(request []byte) []byte {
-	return append(request[:len(request)-2:len(request)-2], "Kz-Redirect: follow\r\n"...)
+// Values of Kz-Redirect, each of which means the same to release 1.2.0 as to later ones.
+const (
+	redirectAlways   = "follow, always"   // even to the member that the client has reached
+	redirectOptional = "follow, optional" // as the Go client asks
+)
+
+// follows is an upgrade request, without its last line, of a client that follows
+// redirects.
+func follows(request []byte, redirect string) []byte {
+	return append(request[:len(request)-2:len(request)-2], "Kz-Redirect: "+redirect+"\r\n"...)
 }

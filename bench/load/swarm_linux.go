@@ -107,7 +107,7 @@ func NewSwarm(o SwarmOptions) (*Swarm, error) {
 	s := &Swarm{o: o, g: g, echo: echoer{g: g}, places: make(map[string]*place)}
 	s.request = g.request[:len(g.request)-len("\r\n")]
 	if !o.Ordinary {
-		s.request = follows(g.request)
+		s.request = follows(g.request, redirectOptional)
 	}
 	s.clients = make([]swarmClient, o.Clients)
 	for i := range s.clients {
@@ -316,7 +316,7 @@ func (s *Swarm) placeOf(location string) *place {
 	var p *place
 	if to, err := o.complete(); err == nil {
 		p = &place{name: to.door(0).String(), addr: to.door(0)}
-		p.request = append(follows(wire.AppendRequest(nil, to.host, to.path, s.g.key)), "\r\n"...)
+		p.request = append(follows(wire.AppendRequest(nil, to.host, to.path, s.g.key), redirectOptional), "\r\n"...)
 	}
 	s.places[location] = p
 	return p

@@ -31,7 +31,7 @@ func (b *pointer) serve(c net.Conn) {
 	if r.Header.Get("Cookie") == "home=1" {
 		b.cookies.Add(1)
 	}
-	if r.Header.Get("Kz-Redirect") != "follow" || r.Host != "public.example.com" || r.URL.Path != "/echo" {
+	if r.Header.Get("Kz-Redirect") != "follow, optional" || r.Host != "public.example.com" || r.URL.Path != "/echo" {
 		b.strange.Add(1)
 	}
 	fmt.Fprintf(c, "HTTP/1.1 302 Found\r\nLocation: http://%s/echo\r\nSet-Cookie: home=1; Path=/echo\r\nContent-Length: 0\r\n\r\n", *b.to.Load())

@@ -121,7 +121,7 @@ func ReadReply(in *bufio.Reader) (*reply, error) {
 	return r, err
 }
 
-// Follows is what a client says that wants to be redirected.
+// Follows is what a client says that wants to be redirected. A member of release 1.2.0 needs "always".
 const Follows = "Kz-Redirect: follow, always"
 
 // Ask asks the balancer at addr where to go and hangs up.

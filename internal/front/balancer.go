@@ -203,6 +203,8 @@ const redirectHeader = "Kz-Redirect"
 // Follows reports whether the client of r may be redirected.
 func Follows(r *http1.Request) bool { return r.HasToken(redirectHeader, "follow") }
 
-// RequiresRedirect reports whether a client that follows wants a redirect even to the member that it has reached, as a
-// script does that only looks for a member.
-func RequiresRedirect(r *http1.Request) bool { return r.HasToken(redirectHeader, "always") }
+// IsRedirectOptional reports whether a client that follows also accepts a 101 in place of its redirect. It has to say so,
+// because scripts send "follow" only to read the Location. Those written for release 1.2.0 add "always".
+func IsRedirectOptional(r *http1.Request) bool {
+	return r.HasToken(redirectHeader, "optional") && !r.HasToken(redirectHeader, "always")
+}

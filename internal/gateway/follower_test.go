@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
-const mayFollow = "Kz-Redirect: follow"
+const mayFollow = "Kz-Redirect: follow, optional"
 
 // placements asks the first member n times, and counts the clients that it serves and those that it redirects to each member.
 func (p *pair) placements(n int, lines ...string) (served int, redirected [2]int) {
@@ -36,8 +36,16 @@ func TestFollowerIsNotRedirectedToTheMemberItHasReached(t *testing.T) {
 	if served == 0 || redirected[0] > 0 || redirected[1] == 0 {
 		t.Errorf("%d served, %v redirected; want some served and the others sent to the second member", served, redirected)
 	}
-	if served, _ = p.placements(40, follows); served > 0 {
-		t.Errorf("%d clients that require a redirect were served", served)
+	p.wantOnlyRedirects()
+}
+
+// wantOnlyRedirects checks that no client is served whose redirect is not optional.
+func (p *pair) wantOnlyRedirects() {
+	p.t.Helper()
+	for _, tokens := range []string{"follow", "follow, followed", "follow, always", "follow, optional, always"} {
+		if served, redirected := p.placements(40, "Kz-Redirect: "+tokens); served > 0 || redirected[0] == 0 || redirected[1] == 0 {
+			p.t.Errorf("%s: %d served, %v redirected; want redirects to both members", tokens, served, redirected)
+		}
 	}
 }
 
@@ -76,6 +84,7 @@ func TestFollowerStaysInAStorm(t *testing.T) {
 			if tt.stays && served != 40 || !tt.stays && (served > 0 || redirected[0] == 0 || redirected[1] == 0) {
 				t.Errorf("%d served, %v redirected", served, redirected)
 			}
+			p.wantOnlyRedirects()
 		})
 	}
 }

@@ -292,7 +292,7 @@ var upgrade = []string{
 }
 
 // follows is what a client says that wants to be redirected.
-const follows = "Kz-Redirect: follow, always"
+const follows = "Kz-Redirect: follow"
 
 func with(lines []string, more ...string) []string {
 	return append(append([]string(nil), lines...), more...)

@@ -8,13 +8,13 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 )
 
-// mayKeep reports whether this member may serve a client that would follow a redirect, which saves the client a
+// mayKeep reports whether this member may serve a client whose redirect is optional, which saves the client a
 // second connection and TLS handshake. KAAZING's clients, and all clients under a configured mode or policy, are
 // redirected even to the member that they have reached.
 func (b *balancer) mayKeep(q *balance.Query, sq *front.Query) bool {
 	return b.mode == "auto" && b.policy == balance.Auto && b.class == balance.WS && sq.Client == front.ClientPlain &&
 		q.Secure == sq.Secure && // otherwise the redirect changes the scheme
-		front.Follows(sq.Request) && !front.RequiresRedirect(sq.Request) && !b.all.Full()
+		front.Follows(sq.Request) && front.IsRedirectOptional(sq.Request) && !b.all.Full()
 }
 
 // preferLocal makes q choose this member for a client that it may keep, in a storm or when the client's login or
