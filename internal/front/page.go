@@ -132,7 +132,7 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 	if x.at != v {
 		return ended
 	}
-	if v.body.Done() && !c.r.HasBody() && repeatable(c.method) {
+	if c.r.CanRetry(c.method) {
 		v.kept, rest = n, p
 	}
 	x.park(rest)
@@ -140,15 +140,6 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 		v.End()
 	}
 	return ended
-}
-
-// repeatable reports whether a request may reach a server twice (RFC 9110 §9.2.2).
-func repeatable(method []byte) bool {
-	switch string(method) {
-	case "GET", "HEAD", "OPTIONS", "PROPFIND", "REPORT", "SEARCH", "QUERY":
-		return true
-	}
-	return false
 }
 
 // signed puts the lines that let a foreign page read an answer in the place of those that it has.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/bytebufferpool"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -34,13 +35,11 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 		y.source = &d
 	}
 	w.Out = appendRelayed(w.Out[:0], r, a)
-	w.Out = append(append(w.Out, RelayedClient+": "...), a.Client...)
-	w.Out = x.t.RemoteAddr().Addr().AppendTo(append(w.Out, "\r\nX-Forwarded-For: "...))
+	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	host, secure := x.publicly(r)
-	w.Out = append(append(w.Out, "\r\nX-Forwarded-Host: "...), host...)
-	w.Out = append(append(w.Out, "\r\nX-Forwarded-Proto: "...), session.Proto(secure)...)
+	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})
 	// If the member refuses, it says so to the client and closes.
-	w.Out = append(w.Out, "\r\nConnection: close\r\n\r\n"...)
+	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)
 	request := bytes.Clone(w.Out)
 	y.near.t = x.t
 	x.t.SetTimeout(0)
@@ -84,7 +83,7 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 	dst = append(strconv.AppendInt(dst, int64(r.Minor), 10), "\r\nHost: "...)
 	dst = append(append(dst, a.Authority...), "\r\n"...)
 	for _, f := range r.Headers() {
-		if http1.IsOneOf(f.Name, "Host", "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", RelayedClient) {
+		if http1.IsOneOf(f.Name, "Host", RelayedClient) || headers.InRelay.Replaces(f.Name) {
 			continue
 		}
 		dst = append(append(dst, f.Name...), ": "...)

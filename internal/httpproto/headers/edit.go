@@ -1,5 +1,8 @@
-// Package headers changes the header fields of requests and responses that a proxy passes on: it sets and removes fixed
-// fields, names the user who has logged in, and takes a login token out of a list of subprotocols.
+// Package headers decides which header fields a proxy passes on, and writes those that it adds.
+//
+// A [Hop] knows the hop-by-hop fields, and a [Forwarding] writes Forwarded and X-Forwarded-*. Each has one value for each
+// kind of proxy, so their differences stand side by side. An [Edit] sets and removes the fields that a service has
+// configured, and names the user who has logged in. [CutToken] takes a login token out of a list of subprotocols.
 package headers
 
 import (

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
@@ -67,7 +68,7 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 				continue
 			}
 		}
-		if !hopByHop(f.Name) && (len(listed) == 0 || !http1.ListHas(listed, string(f.Name)) || http1.IsOneOf(f.Name, "Content-Length", "Transfer-Encoding")) {
+		if !headers.ResponseHop.Ends(f.Name, listed) {
 			fields = append(fields, f)
 		}
 	}

@@ -74,7 +74,7 @@ func TestRequestGoesToTheNextBackEnd(t *testing.T) {
 func TestBackEndThatHangsUp(t *testing.T) {
 	rude := target(t, rawBackend(t, func(_ net.Conn, r *bufio.Reader) { readHead(r) }))
 	h, addr := serve(t, "", Options{Targets: []Target{rude, named(t, "two")}})
-	for method, want := range map[string]int{"GET": 200, "POST": 502, "DELETE": 502} {
+	for method, want := range map[string]int{"GET": 200, "POST": 502, "DELETE": 200, "PATCH": 502} {
 		if r := send(t, addr, method, "/a/"); r.StatusCode != want {
 			t.Errorf("%s: %s, want %d", method, r.Status, want)
 		}

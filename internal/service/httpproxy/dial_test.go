@@ -1,13 +1,9 @@
 package httpproxy
 
 import (
-	"bufio"
-	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -81,29 +77,6 @@ func TestConnectionsAreUsedAgain(t *testing.T) {
 	}
 	if kept := New(Options{Targets: h.o.Targets}).o.KeepAliveTimeout; kept >= 5*time.Second {
 		t.Errorf("idle connections are kept for %v: Node ends them after 5 s, and a POST that it has not read fails", kept)
-	}
-}
-
-// A back end may end a connection just as a request leaves on it. The request is sent again, unless it
-// might be done twice: that one takes no connection that has waited for long.
-func TestConnectionEndsAsARequestLeaves(t *testing.T) {
-	var connections atomic.Int32
-	back := rawBackend(t, func(c net.Conn, r *bufio.Reader) {
-		connections.Add(1)
-		readHead(r)
-		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
-		readHead(r) // which gets no answer
-	})
-	h, addr := serve(t, back, Options{})
-	for i := range 3 {
-		if resp := get(t, addr, "/a/"); resp.StatusCode != 200 || int(connections.Load()) != i+1 {
-			t.Errorf("request %d: %d on connection %d", i, resp.StatusCode, connections.Load())
-		}
-	}
-	h.on(func() {}) // the last answer may be here before its connection waits again
-	h.engine().Advance(freshTime + time.Second/5)
-	if resp := send(t, addr, "POST", "/a/", "Content-Length: 0"); resp.StatusCode != 200 {
-		t.Errorf("POST: %d", resp.StatusCode)
 	}
 }
 

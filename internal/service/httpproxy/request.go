@@ -28,7 +28,7 @@ type asked struct {
 // appendRequest appends the head of the request of v as the back end b gets it, and fills in a.
 func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *backEnd, a *asked) []byte {
 	h := s.h
-	*a = asked{at: v.Worker().Loop.Now(), head: string(v.Method()) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: once(v, r)}
+	*a = asked{at: v.Worker().Loop.Now(), head: string(v.Method()) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !r.CanRetry(v.Method())}
 	dst = append(append(dst, v.Method()...), ' ')
 	dst = append(append(dst, b.base...), http1.Below(v.Path(), s.accept.plain)...)
 	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {
@@ -78,7 +78,7 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 				}
 			}
 		}
-		if s.keeps(f.Name, listed) && (!relayed || !http1.EqualFold(f.Name, "X-Forwarded-For")) {
+		if s.keeps(f.Name, listed) && (!relayed || !http1.EqualFold(f.Name, headers.ForwardedFor)) {
 			dst = appendField(dst, f.Name, f.Value)
 		}
 	}
@@ -104,9 +104,6 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 	return append(dst, '\r', '\n')
 }
 
-// once reports whether a request must not reach a back end twice.
-func once(v session.Visit, r *http1.Request) bool { return r.HasBody() || string(v.Method()) == "POST" }
-
 // appendUpgrade writes, where the client did, what asks for another protocol.
 func appendUpgrade(dst, name []byte, protocol string) []byte {
 	switch {
@@ -124,12 +121,11 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 	return append(append(dst, value...), '\r', '\n')
 }
 
-// keeps reports whether a header line of the client is for the back end. listed are the names in
-// Connection: a client may keep what it says from others in this way, but not what we say.
+// keeps reports whether a header line of the client is for the back end. listed are the names in Connection.
 func (s *site) keeps(name, listed []byte) bool {
 	o := &s.h.o
 	switch {
-	case hopByHop(name), len(listed) > 0 && s.listed(name, listed), !s.forwards(name), o.Request.Drops(name):
+	case headers.RequestHop.Ends(name, listed), !s.forwards(name), o.Request.Drops(name):
 		return false
 	}
 	return o.Relayed == "" || !headers.Alike(name, o.Relayed)
@@ -138,27 +134,6 @@ func (s *site) keeps(name, listed []byte) bool {
 // relayed reports whether another member has passed the request on.
 func (s *site) relayed(r *http1.Request) bool {
 	return s.h.o.Relayed != "" && r.Count(s.h.o.Relayed) > 0
-}
-
-// listed reports whether the client has named the line as one for the next hop.
-func (s *site) listed(name, listed []byte) bool {
-	switch len(name) {
-	case len("Via"), len("Host"), len("Content-Length"), len("Transfer-Encoding"):
-		if http1.IsOneOf(name, "Via", "Host", "Content-Length", "Transfer-Encoding") {
-			return false
-		}
-	}
-	return !speaksOfHops(name) && http1.ListHas(listed, string(name))
-}
-
-// hopByHop reports whether a line is for one hop only (RFC 9110 §7.6.1). How the content is framed is
-// none: it passes in its frame.
-func hopByHop(name []byte) bool {
-	switch len(name) {
-	case len("Upgrade"), len("Connection"), len("HTTP2-Settings"), len("Proxy-Connection"):
-		return http1.IsOneOf(name, "Upgrade", "Connection", "Keep-Alive", "HTTP2-Settings", "Proxy-Connection")
-	}
-	return false
 }
 
 // upgradeOf is the protocol a request asks for, "" when it asks for none that

@@ -2,7 +2,6 @@ package httpproxy
 
 import (
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -153,20 +152,6 @@ func TestForwarded(t *testing.T) {
 				t.Errorf("Via: got %q, want ours", via)
 			}
 		})
-	}
-}
-
-func TestForwardedNode(t *testing.T) {
-	for a, want := range map[string]string{"::1": `"[::1]"`, "203.0.113.9": "203.0.113.9"} {
-		if got := node(netip.MustParseAddr(a)); got != want {
-			t.Errorf("%s: got %s, want %s", a, got, want)
-		}
-	}
-	if got := node(netip.Addr{}); got != "unknown" {
-		t.Errorf("without an address: got %q", got)
-	}
-	if got, want := quoted(`a"b\`), `"a\"b\\"`; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -139,8 +140,8 @@ func forClient(r *http1.Response) (fields []http1.Field) {
 	listed := http1.ConnectionOptions(r.Headers())
 	for _, f := range r.Headers() {
 		switch {
-		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader), forOneHop(f.Name, listed):
-		case http1.IsOneOf(f.Name, "Connection", "Upgrade", "Keep-Alive", "Proxy-Connection", "Trailer", "Transfer-Encoding", "Content-Length", "Date", "Server"):
+		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader):
+		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
 		default:
 			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)})
 		}

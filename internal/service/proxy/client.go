@@ -3,7 +3,6 @@ package proxy
 import (
 	"bytes"
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -56,12 +55,8 @@ func (f *Forwarding) requestOf(r *session.Request, o *session.Open) *clientReque
 	}
 	listed := http1.ConnectionOptions(r.Fields)
 	hasOrigin := false
-	var via [][]byte
 	for _, field := range r.Fields {
 		switch {
-		case http1.EqualFold(field.Name, "X-Forwarded-For"):
-			via = append(via, field.Value)
-			continue
 		case http1.EqualFold(field.Name, "Cookie"):
 			if f.Hidden != nil {
 				field.Value = http1.WithoutCookies(field.Value, f.Hidden)
@@ -72,51 +67,29 @@ func (f *Forwarding) requestOf(r *session.Request, o *session.Open) *clientReque
 		case http1.EqualFold(field.Name, "Origin"):
 			hasOrigin = true
 		}
-		if !endsHere(field.Name) && !forOneHop(field.Name, listed) {
+		if !endsHere(field.Name) && !headers.HandshakeHop.Ends(field.Name, listed) && !headers.InHandshake.Replaces(field.Name) {
 			add(string(field.Name), bytes.Clone(field.Value))
 		}
 	}
 	if !hasOrigin && len(o.Origin) > 0 { // of a page that cannot say so in a header
 		add("Origin", bytes.Clone(o.Origin))
 	}
-	add("X-Forwarded-For", forwardedFor(via, o.Client.RemoteAddr().Addr()))
-	add("X-Forwarded-Proto", []byte(session.Proto(r.Secure)))
-	add("X-Forwarded-Host", bytes.Clone(r.Host))
+	q.fields = headers.InHandshake.AppendFields(q.fields, &headers.Client{
+		Addr: o.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields,
+	})
 	return q
 }
 
-// forwardedFor adds the client to those for whom proxies in front of us say that it speaks.
-func forwardedFor(via [][]byte, client netip.Addr) []byte {
-	list := bytes.Join(via, []byte(", "))
-	self := client.Unmap().WithZone("").String()
-	last := bytes.TrimSpace(list[bytes.LastIndexByte(list, ',')+1:])
-	switch {
-	case len(last) == 0:
-		return []byte(self)
-	case string(last) == self: // as another member says it, which has sent the client here
-		return list
-	}
-	return append(append(list, ", "...), self...)
-}
-
-// endsHere reports whether a header line says nothing to the back end: it is for one hop, belongs to the
-// handshake or to our own protocols, or is written anew. One with an underscore could pass for another
-// header behind CGI or WSGI.
+// endsHere reports whether a header line says nothing to the back end: it belongs to the handshake, to a body or to
+// our own protocols. One with an underscore could pass for another header behind CGI or WSGI.
 func endsHere(name []byte) bool {
 	for _, prefix := range [...]string{"Sec-WebSocket-", "X-WebSocket-", "X-Origin", "Kz-", "Proxy-Connection"} {
 		if http1.HasPrefix(name, prefix) {
 			return true
 		}
 	}
-	return bytes.IndexByte(name, '_') >= 0 || http1.IsOneOf(name, "Host", "Connection", "Upgrade", "Keep-Alive", "TE", "Trailer", "Transfer-Encoding",
-		"Content-Length", "Content-Type", "Expect", "HTTP2-Settings", "Forwarded", "X-Forwarded-Proto", "X-Forwarded-Host",
-		"X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
-}
-
-// forOneHop reports whether listed, the options of a connection, has a header. Those by which a back end
-// knows the client are for it in any case.
-func forOneHop(name, listed []byte) bool {
-	return len(listed) > 0 && http1.ListHas(listed, string(name)) && !http1.IsOneOf(name, "Cookie", "Authorization", "Origin")
+	return bytes.IndexByte(name, '_') >= 0 ||
+		http1.IsOneOf(name, "Host", "Content-Type", "Expect", "X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
 }
 
 // withoutOurs is a query without the parameters of our own protocols (protocol.md §0).

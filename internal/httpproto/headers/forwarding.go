@@ -1,0 +1,172 @@
+package headers
+
+import (
+	"bytes"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// The fields by which a proxy describes its client. Only the first has a standard, RFC 7239.
+const (
+	Forwarded       = "Forwarded"
+	ForwardedFor    = "X-Forwarded-For"
+	ForwardedHost   = "X-Forwarded-Host"
+	ForwardedProto  = "X-Forwarded-Proto"
+	ForwardedServer = "X-Forwarded-Server"
+
+	forwardedPrefix = "X-Forwarded-"
+)
+
+// IsForwarding reports whether name is Forwarded or X-Forwarded-*.
+func IsForwarding(name []byte) bool {
+	return http1.EqualFold(name, Forwarded) || http1.HasPrefix(name, forwardedPrefix)
+}
+
+// ResemblesForwarding reports whether a backend may take name for Forwarded or X-Forwarded-*; see [Alike].
+func ResemblesForwarding(name []byte) bool {
+	return Alike(name, Forwarded) || len(name) >= len(forwardedPrefix) && Alike(name[:len(forwardedPrefix)], forwardedPrefix)
+}
+
+// A Client is what the forwarding fields say about the client of one request. Its slices are borrowed.
+type Client struct {
+	Addr   netip.Addr
+	Local  netip.Addr // that the client has connected to; unspecified behind a pipe or a tunnel
+	Host   []byte     // that the client has asked for; empty if it has named none, as HTTP/1.0 allows
+	Secure bool       // the client speaks TLS, with this gateway or with a proxy in front
+	// Relayed says that another member has passed the request on, and has written Addr into its X-Forwarded-For.
+	Relayed bool
+	// Received are the fields of the request, with the lists that earlier proxies have begun.
+	Received []http1.Field
+}
+
+// A Forwarding is one way to describe a client to the next hop. It is immutable.
+type Forwarding struct {
+	names       []string // of the fields that it writes, in their order on the wire
+	chain       chain
+	omitsNoHost bool // X-Forwarded-Host is left out, not empty, for a client that has named no host
+}
+
+// A chain says what becomes of the addresses in a received X-Forwarded-For.
+type chain uint8
+
+const (
+	chainExtended  chain = iota // the client's address follows them
+	chainCompleted              // the same, unless it is the last of them already
+	chainReplaced               // the client's address stands alone
+)
+
+var (
+	// Injected is for http.proxy with use-forwarded inject. It has the five fields that KAAZING Gateway writes.
+	Injected = &Forwarding{
+		names: []string{ForwardedHost, ForwardedProto, ForwardedFor, ForwardedServer, Forwarded}, chain: chainExtended, omitsNoHost: true,
+	}
+	// InHandshake is for a proxy that forwards a WebSocket handshake.
+	InHandshake = &Forwarding{names: []string{ForwardedFor, ForwardedProto, ForwardedHost}, chain: chainCompleted}
+	// InRelay is for a request to another member. That member may trust this one, so nothing that the client claims goes on.
+	InRelay = &Forwarding{names: []string{ForwardedFor, ForwardedHost, ForwardedProto}, chain: chainReplaced}
+)
+
+// Replaces reports whether a received field with that name must not be passed on as it is. Forwarded never is: where f does
+// not extend it, it would contradict X-Forwarded-For.
+func (f *Forwarding) Replaces(name []byte) bool {
+	return http1.EqualFold(name, Forwarded) || http1.IsOneOf(name, f.names...)
+}
+
+// AppendLines appends the fields for c to a request head.
+func (f *Forwarding) AppendLines(dst []byte, c *Client) []byte {
+	for _, name := range f.names {
+		if f.writes(name, c) {
+			dst = append(append(dst, name...), ": "...)
+			dst = append(f.appendValue(dst, name, c), "\r\n"...)
+		}
+	}
+	return dst
+}
+
+// AppendFields appends the fields for c to a list. They share no memory with c.
+func (f *Forwarding) AppendFields(dst []http1.Field, c *Client) []http1.Field {
+	var scratch [128]byte
+	for _, name := range f.names {
+		if f.writes(name, c) {
+			field := bytes.Clone(f.appendValue(append(scratch[:0], name...), name, c))
+			dst = append(dst, http1.Field{Name: field[:len(name):len(name)], Value: field[len(name):]})
+		}
+	}
+	return dst
+}
+
+func (f *Forwarding) writes(name string, c *Client) bool {
+	return name != ForwardedHost || len(c.Host) > 0 || !f.omitsNoHost
+}
+
+// appendValue writes the value of one field. Host and protocol are no lists, since applications believe the first entry.
+func (f *Forwarding) appendValue(dst []byte, name string, c *Client) []byte {
+	switch name {
+	case ForwardedHost:
+		return append(dst, c.Host...)
+	case ForwardedProto:
+		return append(dst, c.proto()...)
+	case ForwardedFor:
+		return f.appendChain(dst, c)
+	case ForwardedServer:
+		dst = c.appendReceived(dst, name)
+		if local := c.local(); local.IsValid() {
+			return local.AppendTo(dst)
+		}
+		return append(dst, unknownNode...)
+	default:
+		return c.appendElement(c.appendReceived(dst, name))
+	}
+}
+
+// appendChain writes the value of X-Forwarded-For.
+func (f *Forwarding) appendChain(dst []byte, c *Client) []byte {
+	var scratch [len("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff")]byte
+	addr := bare(c.Addr).AppendTo(scratch[:0])
+	if f.chain == chainReplaced || c.Relayed {
+		return append(dst, addr...)
+	}
+	start := len(dst)
+	dst = c.appendReceived(dst, ForwardedFor)
+	if f.chain == chainCompleted {
+		list := bytes.TrimSuffix(dst[start:], []byte(separator))
+		switch last := bytes.TrimSpace(list[bytes.LastIndexByte(list, ',')+1:]); {
+		case len(last) == 0:
+			dst = dst[:start]
+		case bytes.Equal(last, addr):
+			return dst[:start+len(list)]
+		}
+	}
+	return append(dst, addr...)
+}
+
+const separator = ", "
+
+// appendReceived writes the received lines of a list, each followed by a separator.
+func (c *Client) appendReceived(dst []byte, name string) []byte {
+	for _, f := range c.Received {
+		if http1.EqualFold(f.Name, name) && len(bytes.TrimSpace(f.Value)) > 0 {
+			dst = append(append(dst, f.Value...), separator...)
+		}
+	}
+	return dst
+}
+
+func (c *Client) proto() string {
+	if c.Secure {
+		return "https"
+	}
+	return "http"
+}
+
+// local is the zero address if the client has connected to none.
+func (c *Client) local() netip.Addr {
+	if a := bare(c.Local); !a.IsUnspecified() {
+		return a
+	}
+	return netip.Addr{}
+}
+
+// bare returns a without what only this host understands.
+func bare(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }

@@ -1,0 +1,81 @@
+package httpproxy
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// idempotentMethods and otherMethods are the IANA registry without CONNECT and PRI, which reach no backend, and two that it lacks.
+var (
+	idempotentMethods = []string{"GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE", "PROPFIND", "QUERY", "REPORT", "SEARCH"}
+	otherMethods      = []string{
+		"POST", "PATCH", "ACL", "BASELINE-CONTROL", "BIND", "CHECKIN", "CHECKOUT", "COPY", "LABEL", "LINK", "LOCK", "MERGE",
+		"MKACTIVITY", "MKCALENDAR", "MKCOL", "MKREDIRECTREF", "MKWORKSPACE", "MOVE", "ORDERPATCH", "PROPPATCH", "REBIND", "UNBIND",
+		"UNCHECKOUT", "UNLINK", "UNLOCK", "UPDATE", "UPDATEREDIRECTREF", "VERSION-CONTROL", "PURGE", "get",
+	}
+)
+
+// An outcome is the client's status, and how often the backend has received the request.
+type outcome struct{ status, received int }
+
+// sendAsBackendCloses sends a request when the pool has one connection, idle for that long, which the backend closes as soon
+// as a request arrives on it.
+func sendAsBackendCloses(t *testing.T, method, body string, idle time.Duration) outcome {
+	t.Helper()
+	var requests atomic.Int32
+	h, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		for i := range 2 {
+			req, err := http.ReadRequest(r)
+			if err != nil {
+				return
+			}
+			io.Copy(io.Discard, req.Body)
+			if requests.Add(1); i == 0 {
+				io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+			}
+		}
+	}), Options{KeepAliveTimeout: time.Minute})
+	get(t, addr, "/a/")
+	h.on(func() { h.pools[0].idle[0].since = h.worker.Loop.Now().Add(-idle) })
+	c, r := dial(t, addr)
+	fmt.Fprintf(c, "%s /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: %d\r\n\r\n%s", method, len(body), body)
+	resp, err := http.ReadResponse(r, &http.Request{Method: method})
+	check(t, err)
+	defer resp.Body.Close()
+	return outcome{resp.StatusCode, int(requests.Load()) - 1}
+}
+
+func TestOnlyIdempotentRequestsAreRetriedWhenAnIdleConnectionCloses(t *testing.T) {
+	const (
+		stale = 2 * freshTime
+		fresh = -time.Minute // however slow the machine is
+	)
+	for _, tt := range []struct {
+		name    string
+		methods []string
+		body    string
+		idle    time.Duration
+		want    outcome
+	}{
+		{"idempotent, stale connection", idempotentMethods, "", stale, outcome{200, 2}},
+		{"idempotent, fresh connection", idempotentMethods, "", fresh, outcome{200, 2}},
+		{"with a body, stale connection", idempotentMethods, "body", stale, outcome{200, 1}},
+		{"with a body, fresh connection", idempotentMethods, "body", fresh, outcome{502, 1}},
+		{"not idempotent, stale connection", otherMethods, "", stale, outcome{200, 1}},
+		{"not idempotent, fresh connection", otherMethods, "", fresh, outcome{502, 1}},
+	} {
+		for _, method := range tt.methods {
+			t.Run(tt.name+"/"+method, func(t *testing.T) {
+				if got := sendAsBackendCloses(t, method, tt.body, tt.idle); got != tt.want {
+					t.Errorf("got %+v, want %+v", got, tt.want)
+				}
+			})
+		}
+	}
+}
