@@ -1,0 +1,97 @@
+package rulestest
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// A connection is a client's connection to the public address of a site. Unlike an http.Client, it never reconnects.
+type connection struct {
+	net.Conn
+	in    *bufio.Reader
+	http2 *http.ClientConn // nil for other protocols
+}
+
+// dial returns a connection that is closed when the test ends.
+func (s *site) dial(id identity) (*connection, error) {
+	network := "tcp"
+	if s.carrier == udpFlow {
+		network = "udp"
+	}
+	conn, err := net.DialTimeout(network, s.address, *patience)
+	if err != nil {
+		return nil, err
+	}
+	socket := conn
+	context.AfterFunc(s.t.Context(), func() { socket.Close() })
+	if s.usesProxyProtocol() {
+		local := conn.LocalAddr().(*net.TCPAddr)
+		family, destination := "TCP4", loopback
+		if netip.MustParseAddr(id.address).Is6() {
+			family, destination = "TCP6", "::1"
+		}
+		fmt.Fprintf(conn, "PROXY %s %s %s %d %d\r\n", family, id.address, destination, local.Port, netip.MustParseAddrPort(s.address).Port())
+	}
+	if s.usesTLS() {
+		config := id.tlsConfig()
+		if s.http2 {
+			config.NextProtos = []string{"h2"}
+		}
+		secure := tls.Client(conn, config)
+		if err := secure.HandshakeContext(s.t.Context()); err != nil {
+			return nil, err
+		}
+		conn = secure
+	}
+	c := &connection{Conn: conn, in: bufio.NewReader(conn)}
+	if s.http2 {
+		transport := &http.Transport{ForceAttemptHTTP2: true, DisableCompression: true}
+		transport.DialTLSContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+		c.http2, err = transport.NewClientConn(s.t.Context(), "https", s.address)
+	}
+	return c, err
+}
+
+func (c *connection) roundTrip(req *http.Request) (*http.Response, error) {
+	if c.http2 != nil {
+		res, err := c.http2.RoundTrip(req)
+		if err == nil && res.ProtoMajor != 2 {
+			return nil, fmt.Errorf("served over %s", res.Proto)
+		}
+		return res, err
+	}
+	if err := req.Write(c); err != nil {
+		return nil, err
+	}
+	return http.ReadResponse(c.in, req)
+}
+
+// request returns a request of id for a path below that of the service.
+func (s *site) request(id identity, method, below, body string) *http.Request {
+	scheme := "http://"
+	if s.usesTLS() {
+		scheme = "https://"
+	}
+	req := testkit.Must(http.NewRequestWithContext(s.t.Context(), method, scheme+s.address+s.prefix()+below, strings.NewReader(body)))
+	if id.address != loopback && s.trustsProxy && !s.usesProxyProtocol() {
+		req.Header.Set("X-Forwarded-For", id.address)
+	}
+	if s.origins != nil {
+		req.Header.Set("Origin", id.origin)
+	}
+	switch s.login {
+	case byPassword:
+		req.Header.Set("Authorization", id.basicCredentials())
+	case byToken:
+		req.Header.Set("Authorization", id.bearerToken())
+	}
+	return req
+}
