@@ -35,7 +35,7 @@ var httpProxyType = &serviceType{
 		holder("cookie-domain-mapping", mappingBlock, "A [mapping](#mapping) for a cookie domain").times(0, Many),
 		holder("cookie-path-mapping", mappingBlock, "A [mapping](#mapping) for a cookie path").times(0, Many),
 		holder("location-mapping", mappingBlock, "A [mapping](#mapping) for a prefix of `Location`").times(0, Many),
-		word("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them unchanged, `exclude` removes them", "inject", "ignore", "exclude").breaking("S-9", "S-9"),
+		word("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them", "inject", "ignore", "exclude").breaking("S-9", "S-9"),
 		word("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", "standard", "compat"),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend"),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),

@@ -134,7 +134,7 @@ func (x *exchange) sheltered(r *http1.Request, l *Login, page []byte) (then outc
 
 // requestFor is r as the back end of route may be told of it.
 func (x *exchange) requestFor(route *Route, r *http1.Request, fields []http1.Field) *session.Request {
-	host, secure := x.publicly(r)
+	host, secure := x.publicly(route, r)
 	_, path, _ := origin.ParseMethodPath(r.RawPath)
 	path = http1.Below(path, route.Path)
 	if i := bytes.Index(path, []byte(";e/")); i >= 0 { // of an emulated WebSocket
@@ -145,17 +145,18 @@ func (x *exchange) requestFor(route *Route, r *http1.Request, fields []http1.Fie
 
 // publicly is the host that the client of r has asked, and whether over TLS. A proxy or member in front of us
 // that we believe says both.
-func (x *exchange) publicly(r *http1.Request) (host []byte, secure bool) {
+func (x *exchange) publicly(route *Route, r *http1.Request) (host []byte, secure bool) {
 	host, secure = r.Authority, x.port.Secure
 	if own, ok := r.Header("Host"); ok {
 		host = own
 	}
-	if x.port.Believes != nil && x.port.Believes(x.t, r) {
-		if public, ok := r.Header("X-Forwarded-Host"); ok && http1.IsAuthority(public) {
+	if x.port.Public != nil {
+		public, scheme := x.port.Public(x.t, route, r)
+		if public != nil {
 			host = public
 		}
-		if proto, ok := r.Header("X-Forwarded-Proto"); ok {
-			secure = http1.EqualFold(proto, "https")
+		if scheme != nil {
+			secure = http1.EqualFold(scheme, "https")
 		}
 	}
 	return host, secure

@@ -36,7 +36,7 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 	}
 	w.Out = appendRelayed(w.Out[:0], r, a)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
-	host, secure := x.publicly(r)
+	host, secure := x.publicly(route, r)
 	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})
 	// If the member refuses, it says so to the client and closes.
 	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)

@@ -26,9 +26,9 @@ type Port struct {
 	// Forwarded gives the connection of a request the address of the client that a
 	// proxy in front of us, or another member, names in r. nil: every peer is the client itself.
 	Forwarded func(t session.Transport, r *http1.Request) session.Transport
-	// Believes reports whether the peer that speaks for the client of r also knows how that has come
-	// to us. nil: none does.
-	Believes func(t session.Transport, r *http1.Request) bool
+	// Public returns the host and the scheme that the client of r has asked for, as far as a proxy or member in front of us
+	// is believed in that for route. Each is nil otherwise. nil: no peer is believed.
+	Public func(t session.Transport, route *Route, r *http1.Request) (host, scheme []byte)
 	// Lend gives net/http a connection whose next request is for a route with
 	// Route.HTTP. It is called on the loop and must not block.
 	Lend func(c *LentConn)
@@ -96,6 +96,7 @@ type Route struct {
 	Sibling  string         // the same service over TLS as an https URL; empty for none
 	Guard    Guard          // nil admits everybody
 	Origins  *origin.Policy // which pages may use it; never nil
+	Hosts    headers.Hosts  // that count as a forwarded host
 
 	KeepAlive    time.Duration // http.keepalive.timeout
 	Subprotocols Subprotocols

@@ -105,7 +105,7 @@ func (v *visit) LocalAddr() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-func (v *visit) Public() (host []byte, secure bool) { return v.x.publicly(v.r) }
+func (v *visit) Public() (host []byte, secure bool) { return v.x.publicly(v.route, v.r) }
 
 func (v *visit) User() (name string, roles []string) { return v.login.Principal, v.login.Roles }
 

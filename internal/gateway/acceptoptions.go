@@ -54,6 +54,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Asks:         s.asks,
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Hash != "",
+		Hosts:        accept.HostsOf(c),
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
 		Compression:  o.Compression,

@@ -133,9 +133,10 @@ func TestBackEndIsAskedWhatTheClientAsks(t *testing.T) {
 // A proxy in front of us that is trusted knows the client, and what that has asked.
 func TestBackEndBehindTwoProxies(t *testing.T) {
 	at, _, j := judged(t, freeport.Loopback("127.0.0.157"), "<accept-options><kz:trusted.proxies>127.0.0.0/8</kz:trusted.proxies></accept-options>", "")
-	get(t, at, "/app/", at, with(upgrade, "X-Forwarded-For: 198.51.100.7, 192.0.2.1", "X-Forwarded-Proto: https", "X-Forwarded-Host: app.example")...)
+	public, _, _ := strings.Cut(at, ":")
+	get(t, at, "/app/", at, with(upgrade, "X-Forwarded-For: 198.51.100.7, 192.0.2.1", "X-Forwarded-Proto: https", "X-Forwarded-Host: "+public)...)
 	h := j.last().Header
-	if got := []string{h.Get("X-Forwarded-For"), h.Get("X-Forwarded-Proto"), h.Get("X-Forwarded-Host")}; !slices.Equal(got, []string{"198.51.100.7, 192.0.2.1", "https", "app.example"}) {
+	if got := []string{h.Get("X-Forwarded-For"), h.Get("X-Forwarded-Proto"), h.Get("X-Forwarded-Host")}; !slices.Equal(got, []string{"198.51.100.7, 192.0.2.1", "https", public}) {
 		t.Errorf("the back end is told %q", got)
 	}
 }

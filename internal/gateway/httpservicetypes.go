@@ -14,6 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/service/directory"
@@ -26,7 +27,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	o := httpproxy.Options{
 		Upstream: upstreamOptions(&p.Upstream), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
-		Forwarded:    httpproxy.Forwarded(p.UseForwarded),
+		Forwarded: httpproxy.Forwarded(p.UseForwarded), Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
 		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations),
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
 		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),

@@ -52,16 +52,6 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	return forwarded{t.(accepted), client, nil}
 }
 
-// believes is [front.Port.Believes].
-func (p *port) believes(t session.Transport, r *http1.Request) bool {
-	f, ok := t.(forwarded)
-	if !ok {
-		return false
-	}
-	_, _, vouched := p.vouchers.Relayed(r)
-	return vouched || p.proxies.trust(f.accepted.RemoteAddr().Addr())
-}
-
 // filtersAddresses reports whether any service allows or denies networks. A client may be relayed to it from any port.
 func filtersAddresses(cfg *conf.Config) bool {
 	return slices.ContainsFunc(cfg.Services, func(s *conf.Service) bool {

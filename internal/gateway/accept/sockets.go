@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/throttle"
 )
 
 // A socket is one listening address. A wildcard address also carries the
@@ -64,6 +66,9 @@ type port struct {
 	// filtersAddresses is set behind trusted proxies when any service has kz:client.allow or kz:client.deny.
 	filtersAddresses bool
 
+	log          *slog.Logger
+	ignoredHosts throttle.Throttle // by service
+
 	vouchers login.Vouchers
 	pages    bool // some services are HTTP services
 	routes   *routes
@@ -107,7 +112,7 @@ func (x spot) width() int {
 }
 
 func (ls *Listeners) newPort(secure bool) *port {
-	p := &port{routes: newRoutes(), policies: newPolicyFiles(), vouchers: ls.Vouchers}
+	p := &port{routes: newRoutes(), policies: newPolicyFiles(), vouchers: ls.Vouchers, log: ls.Log}
 	p.Secure = secure
 	routes := &front.Routes{Router: p.routes, Policies: p.policies.files, Bridge: ls.Bridge}
 	if ls.ACME != nil {
@@ -201,7 +206,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 		p = ls.newPort(a.URI.Secure())
 		p.tls, p.filtersAddresses = a.TLS, len(s.AcceptOptions.TrustedProxies) > 0 && filtersAddresses(ls.Config)
 		if p.proxies = s.AcceptOptions.TrustedProxies; p.proxies != nil || ls.Config.Cluster != nil || a.TLS && s.Protected {
-			p.Forwarded, p.Believes = p.clientOf, p.believes
+			p.Forwarded, p.Public = p.clientOf, p.publicOf
 		}
 		sock.ports[local] = p
 	}

@@ -1,8 +1,9 @@
 // Package headers decides which header fields a proxy passes on, and writes those that it adds.
 //
 // A [Hop] knows the hop-by-hop fields, and a [Forwarding] writes Forwarded and X-Forwarded-*. Each has one value for each
-// kind of proxy, so their differences stand side by side. An [Edit] sets and removes the fields that a service has
-// configured, and names the user who has logged in. [CutToken] takes a login token out of a list of subprotocols.
+// kind of proxy, so their differences stand side by side. [Hosts] removes the forwarded hosts that a service does not
+// accept. An [Edit] sets and removes the fields that a service has configured, and names the user who has logged in.
+// [CutToken] takes a login token out of a list of subprotocols.
 package headers
 
 import (

@@ -70,7 +70,7 @@ var (
 // Replaces reports whether a received field with that name must not be passed on as it is. Forwarded never is: where f does
 // not extend it, it would contradict X-Forwarded-For.
 func (f *Forwarding) Replaces(name []byte) bool {
-	return http1.EqualFold(name, Forwarded) || http1.IsOneOf(name, f.names...)
+	return MayNameHost(name) || http1.IsOneOf(name, f.names...)
 }
 
 // AppendLines appends the fields for c to a request head.

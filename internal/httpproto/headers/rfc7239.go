@@ -1,6 +1,8 @@
 package headers
 
 import (
+	"bytes"
+	"iter"
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -44,4 +46,89 @@ func appendQuoted(dst, value []byte) []byte {
 		dst = append(dst, c)
 	}
 	return append(dst, '"')
+}
+
+const blanks = " \t"
+
+// CutLastElement cuts the last element off a list, at a comma outside quoted strings. A list of proxies is read from its end
+// because a client has written its front, where an open quote could swallow what the proxies have added.
+func CutLastElement(list []byte) (rest, element []byte) {
+	quoted := false
+	for i := len(list) - 1; i >= 0; i-- {
+		switch {
+		case list[i] == '"' && !(quoted && isEscaped(list, i)):
+			quoted = !quoted
+		case list[i] == ',' && !quoted:
+			return list[:i], bytes.Trim(list[i+1:], blanks)
+		}
+	}
+	return nil, bytes.Trim(list, blanks)
+}
+
+// isEscaped reports whether an odd number of backslashes stands before text[i].
+func isEscaped(text []byte, i int) bool {
+	return (i-len(bytes.TrimRight(text[:i], `\`)))%2 == 1
+}
+
+// Param returns the value of a parameter in an element of Forwarded, and how often the element has it: at most once,
+// if it is valid.
+func Param(element []byte, name string) (value []byte, count int) {
+	for param := range params(element) {
+		if n, v := splitParam(param); http1.EqualFold(n, name) {
+			value = v
+			count++
+		}
+	}
+	return value, count
+}
+
+// params yields the parameters of an element, except for empty ones.
+func params(element []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest := element; len(rest) > 0; {
+			end := paramEnd(rest)
+			if param := bytes.Trim(rest[:end], blanks); len(param) > 0 && !yield(param) {
+				return
+			}
+			rest = rest[min(end+1, len(rest)):]
+		}
+	}
+}
+
+// paramEnd is the offset of the first semicolon outside quoted strings, or the length of element.
+func paramEnd(element []byte) int {
+	quoted := false
+	for i := 0; i < len(element); i++ {
+		switch c := element[i]; {
+		case c == '\\' && quoted:
+			i++
+		case c == '"':
+			quoted = !quoted
+		case c == ';' && !quoted:
+			return i
+		}
+	}
+	return len(element)
+}
+
+// splitParam returns the name of a parameter, and its value without quotes and escapes. A value need not be a token, since
+// proxies are often configured to write host=example.com:8443 without quotes.
+func splitParam(param []byte) (name, value []byte) {
+	name, value, _ = bytes.Cut(param, []byte{'='})
+	name, value = bytes.Trim(name, blanks), bytes.Trim(value, blanks)
+	if len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' {
+		return name, value
+	}
+	quoted := value[1 : len(value)-1]
+	if bytes.IndexByte(quoted, '\\') < 0 {
+		return name, quoted
+	}
+	value = nil
+	for i := 0; i < len(quoted); i++ {
+		if quoted[i] == '\\' && i+1 < len(quoted) {
+			i++
+		}
+		value = append(value, quoted[i])
+	}
+	return name, value
 }

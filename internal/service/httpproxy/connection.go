@@ -72,7 +72,7 @@ func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 	c.host, c.kept = append(c.host[:0], r.Authority...), c.kept[:0]
 	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.trails, c.ends = false, false, false, false, false, false, false, nil
 	c.throttled = false
-	if r.Chunked && c.h.guards() {
+	if r.Chunked && s.guards(r) {
 		c.ends = &trailers{s: s, body: http1.BodyOf(r)}
 	}
 }

@@ -17,12 +17,27 @@ func (s *site) forwards(name []byte) bool {
 	return true
 }
 
-// appendForwarded tells the backend who the client is, if use-forwarded says so.
-func (s *site) appendForwarded(dst []byte, v session.Visit, r *http1.Request, host []byte, secure bool) []byte {
+// checksHosts reports whether the forwarded hosts in r must be among those of the service. Otherwise the gateway takes no part
+// in forwarding headers: they are from a proxy that it has not been told of, and pass unchanged as use-forwarded promises.
+func (s *site) checksHosts(r *http1.Request) bool {
+	o := &s.h.o
+	return !o.Hosts.Any && (o.Forwarded == Inject || o.BehindProxies || s.relayed(r))
+}
+
+// receivedFields returns the fields of r, without the forwarded hosts that do not count.
+func (s *site) receivedFields(r *http1.Request, public []byte) []http1.Field {
+	fields := r.Headers()
+	if s.checksHosts(r) {
+		fields, _ = s.h.o.Hosts.Filter(fields, public)
+	}
+	return fields
+}
+
+// appendForwarded tells the backend who the client is, if use-forwarded says so. c lacks the addresses.
+func (s *site) appendForwarded(dst []byte, v session.Visit, c headers.Client) []byte {
 	if s.h.o.Forwarded != Inject {
 		return dst
 	}
-	return headers.Injected.AppendLines(dst, &headers.Client{
-		Addr: v.RemoteAddr().Addr(), Local: v.LocalAddr().Addr(), Host: host, Secure: secure, Relayed: s.relayed(r), Received: r.Headers(),
-	})
+	c.Addr, c.Local = v.RemoteAddr().Addr(), v.LocalAddr().Addr()
+	return headers.Injected.AppendLines(dst, &c)
 }

@@ -62,6 +62,10 @@ type Options struct {
 	// called by the name in its Connect.
 	PublicHost bool
 	Forwarded  Forwarded // "" = Ignore
+	// Hosts are the forwarded hosts that a backend may be told of. They are checked if Forwarded is Inject, if BehindProxies
+	// says that the service has trusted proxies, and in a request from another member.
+	Hosts         headers.Hosts
+	BehindProxies bool
 	// NoVia leaves out the header by which a request is recognised that comes back to us.
 	// Some servers do not compress what they send to a proxy that names itself.
 	NoVia bool

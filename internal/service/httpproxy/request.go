@@ -44,7 +44,8 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 	protocols, hasToken := s.protocolsWithoutToken(r)
 	a.hasToken = hasToken
 	key, keys := []byte(nil), 0
-	for _, f := range r.Headers() {
+	fields := s.receivedFields(r, public)
+	for _, f := range fields {
 		switch len(f.Name) {
 		case len("TE"):
 			if http1.EqualFold(f.Name, "TE") {
@@ -93,7 +94,7 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 		dst = append(dst, "TE: trailers\r\n"...)
 	}
 	own := len(dst)
-	dst = s.appendForwarded(dst, v, r, public, secure)
+	dst = s.appendForwarded(dst, v, headers.Client{Host: public, Secure: secure, Relayed: relayed, Received: fields})
 	dst = s.appendEdited(dst, own, v)
 	if !h.o.NoVia {
 		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)

@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -167,5 +168,17 @@ func TestLooped(t *testing.T) {
 	}
 	if a, b := uuid(), uuid(); a == b || len(a) != 36 || !slices.Contains([]byte("89ab"), a[19]) || a[14] != '4' {
 		t.Errorf("uuid: got %s and %s", a, b)
+	}
+}
+
+func TestForwardedHostInATrailerIsRemovedBehindProxies(t *testing.T) {
+	seen := make(chan http.Header, 1)
+	_, addr := serve(t, backend(t, func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		seen <- r.Trailer
+	}), Options{BehindProxies: true})
+	raw(t, addr, "POST /a/ HTTP/1.1\r\nHost: g\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX-Forwarded-Host: other.test\r\nSum: 1\r\n\r\n")
+	if got := next(t, seen); len(got) != 1 || got.Get("Sum") != "1" {
+		t.Errorf("the backend got the trailers %v", got)
 	}
 }

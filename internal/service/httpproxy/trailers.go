@@ -3,15 +3,17 @@ package httpproxy
 import (
 	"bytes"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // Trailers are lines that a back end may add to those of the head: what no client may say there may
 // stand in no trailer either.
 
-// guards reports whether there is anything that no client may say.
-func (h *Handler) guards() bool {
-	return h.o.Request != nil || h.o.Forwarded == Exclude || h.o.Forwarded == Inject
+// guards reports whether there is anything that the client of r may not say.
+func (s *site) guards(r *http1.Request) bool {
+	o := &s.h.o
+	return o.Request != nil || o.Forwarded == Exclude || o.Forwarded == Inject || s.checksHosts(r)
 }
 
 // trailers are the end of a request whose content comes in chunks.
@@ -40,7 +42,7 @@ func (t *trailers) pass(p []byte) []byte {
 		if t.line = append(t.line, part...); part[len(part)-1] != '\n' {
 			continue
 		}
-		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.s.keeps(name, nil) {
+		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.s.keeps(name, nil) && !headers.MayNameHost(name) {
 			if len(t.line) > len(part) { // it began in what came before, whose place is taken
 				kept = append(bytes.Clone(kept), t.line...)
 			} else {

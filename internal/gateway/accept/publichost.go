@@ -1,0 +1,73 @@
+package accept
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// HostsOf returns the hosts that a service accepts: those of its accept and balance URIs, with the other names by which
+// requests are routed to them.
+func HostsOf(s *conf.Service) (hosts headers.Hosts) {
+	uris := slices.Clone(s.Balances)
+	for _, a := range s.Accepts {
+		uris = append(uris, a.URI)
+	}
+	for _, u := range uris {
+		switch {
+		case u.Anywhere():
+			hosts.Any = true
+		case u.Host == "localhost":
+			hosts.Names = append(hosts.Names, u.Host, "127.0.0.1", "[::1]")
+		case strings.Contains(u.Host, ":"):
+			hosts.Names = append(hosts.Names, "["+u.Host+"]")
+		default:
+			hosts.Names = append(hosts.Names, u.Host)
+		}
+	}
+	return hosts
+}
+
+// publicOf is [front.Port.Public]. A member that vouches for r has checked the host against its balancer.
+func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Request) (host, scheme []byte) {
+	f, ok := t.(forwarded)
+	if !ok {
+		return nil, nil
+	}
+	_, _, vouched := p.vouchers.Relayed(r)
+	if !vouched && !p.proxies.trust(f.accepted.RemoteAddr().Addr()) {
+		return nil, nil
+	}
+	fields := r.Headers()
+	if !vouched {
+		var ignored []byte
+		if fields, ignored = route.Hosts.Filter(fields, nil); ignored != nil {
+			p.logIgnoredHost(f, route, ignored)
+		}
+	}
+	if host, _ = http1.Find(fields, headers.ForwardedHost); !http1.IsAuthority(host) {
+		host = nil
+	}
+	scheme, _ = r.Header(headers.ForwardedProto)
+	return host, scheme
+}
+
+// logIgnoredHost logs once a minute for each service, since any client of the proxy may be the cause.
+func (p *port) logIgnoredHost(f forwarded, route *front.Route, host []byte) {
+	suppressed, ok := p.ignoredHosts.Allow(route.Name, 1, time.Minute, time.Now())
+	if !ok {
+		return
+	}
+	p.log.Warn("forwarded host ignored", "service", route.Name, "host", fmt.Sprintf("%.255s", host),
+		"proxy", f.accepted.RemoteAddr().Addr(), "suppressed", suppressed, "remedy", ignoredHostRemedy)
+}
+
+const ignoredHostRemedy = "if the host is yours, add an <accept> with it to the service (behind a balancer: to the balancer, and as a <balance> to the service), " +
+	"and set <tcp.bind> to the address that the proxy connects to; otherwise have the proxy overwrite X-Forwarded-Host and Forwarded"

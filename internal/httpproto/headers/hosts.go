@@ -1,0 +1,137 @@
+package headers
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// Hosts are the host names that a service accepts, and so the only ones that count as a forwarded host. Many proxies pass on
+// a client's X-Forwarded-Host, and a backend that builds links from it would send its users to a host of the client's choice.
+// The zero value accepts none.
+type Hosts struct {
+	Names []string // in lower case, without a port; an IPv6 address in brackets and in its shortest form
+	Any   bool     // the service accepts every host
+}
+
+// Accepts reports whether authority has one of the names, with any port.
+func (h *Hosts) Accepts(authority []byte) bool {
+	if h.Any {
+		return true
+	}
+	if !http1.IsAuthority(authority) {
+		return false
+	}
+	var scratch [64]byte
+	name := http1.AppendAuthority(scratch[:0], authority)
+	if colon := bytes.LastIndexByte(name, ':'); colon > bytes.IndexByte(name, ']') {
+		name = name[:colon]
+	}
+	return http1.IsOneOf(name, h.Names...)
+}
+
+// Filter returns fields without the forwarded hosts that h does not accept, in X-Forwarded-Host and in Forwarded, and one of
+// the hosts that it has removed. public, the host that is known to be the client's, is accepted too. Filter does not modify
+// fields, and allocates only if it removes something.
+func (h *Hosts) Filter(fields []http1.Field, public []byte) (kept []http1.Field, removed []byte) {
+	check := hostCheck{h, public}
+	for i, f := range fields {
+		value, foreign := check.filter(f)
+		if foreign != nil && removed == nil {
+			kept, removed = slices.Clone(fields[:i]), foreign
+		}
+		if removed != nil && (foreign == nil || len(value) > 0) {
+			kept = append(kept, http1.Field{Name: f.Name, Value: value})
+		}
+	}
+	if removed == nil {
+		return fields, nil
+	}
+	return kept, removed
+}
+
+// MayNameHost reports whether a backend may read a forwarded host from the field with that name.
+func MayNameHost(name []byte) bool { return Alike(name, ForwardedHost) || Alike(name, Forwarded) }
+
+// A hostCheck judges the forwarded hosts of one request.
+type hostCheck struct {
+	hosts  *Hosts
+	public []byte
+}
+
+// filter returns the value of f without foreign hosts, and one of these; nil if there is none.
+func (c hostCheck) filter(f http1.Field) (value, foreign []byte) {
+	if c.hosts.Any || !MayNameHost(f.Name) {
+		return f.Value, nil
+	}
+	for list := f.Value; len(list) > 0 && foreign == nil; {
+		var element []byte
+		list, element = CutLastElement(list)
+		_, foreign = c.filterElement(f.Name, element)
+	}
+	if foreign == nil {
+		return f.Value, nil
+	}
+	var elements [][]byte
+	for list := f.Value; len(list) > 0; {
+		var element []byte
+		list, element = CutLastElement(list)
+		if element, _ = c.filterElement(f.Name, element); len(element) > 0 {
+			elements = append(elements, element)
+		}
+	}
+	slices.Reverse(elements)
+	return bytes.Join(elements, []byte(separator)), foreign
+}
+
+// filterElement is filter for one element of the list in the field with that name.
+func (c hostCheck) filterElement(name, element []byte) (kept, foreign []byte) {
+	if !Alike(name, Forwarded) {
+		if c.isForeign(element) {
+			return nil, element
+		}
+		return element, nil
+	}
+	for param := range params(element) {
+		if host := hostIn(param); c.isForeign(host) {
+			foreign = host
+		}
+	}
+	if foreign == nil {
+		return element, nil
+	}
+	var others [][]byte
+	for param := range params(element) {
+		if !c.isForeign(hostIn(param)) {
+			others = append(others, param)
+		}
+	}
+	return bytes.Join(others, []byte{';'}), foreign
+}
+
+func (c hostCheck) isForeign(host []byte) bool {
+	return len(host) > 0 && !bytes.Equal(host, c.public) && !c.hosts.Accepts(host)
+}
+
+// hostIn returns the host that a parameter of Forwarded names, or all of a parameter that hides one. No host needs an escape,
+// and a backend that leaves the backslash in a link has browsers end the host there.
+func hostIn(param []byte) []byte {
+	if name, value := splitParam(param); http1.EqualFold(name, "host") && bytes.IndexByte(param, '\\') < 0 {
+		return value
+	}
+	if hidesHost(param) {
+		return param
+	}
+	return nil
+}
+
+// hidesHost reports whether a backend that searches Forwarded for "host=", instead of parsing it, finds a host in param.
+func hidesHost(param []byte) bool {
+	for i := range param {
+		if http1.HasPrefix(param[i:], "host") && bytes.HasPrefix(bytes.TrimLeft(param[i+len("host"):], blanks), []byte{'='}) {
+			return true
+		}
+	}
+	return false
+}
