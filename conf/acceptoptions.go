@@ -26,15 +26,15 @@ type AcceptOptions struct {
 	TrustedProxies      []netip.Prefix `conf:"kz:trusted.proxies"` // masked
 	ProxyProtocol       bool           `conf:"kz:proxy.protocol"`
 	HeaderMax           int64          `conf:"kz:http.header.max"`
-	ObsFold             bool           `conf:"kz:http.obs-fold=accept"`
-	UTF8                bool           `conf:"kz:ws.utf8=on"`
+	ObsFold             bool           `conf:"kz:http.obs-fold"`
+	UTF8                bool           `conf:"kz:ws.utf8"`
 	Compression         bool           `conf:"kz:ws.compression"`
 	Protocols           []string       `conf:"kz:ws.protocols"` // nil: any for proxies, none for others
 	Without             Carriers       // those that kz:ws.carriers does not name, none
 	WSEStrict           bool           `conf:"kz:wse.strict"`
-	CookieAPI           bool           `conf:"kz:http.cookie.api=compat"`
+	CookieAPI           bool           `conf:"kz:http.cookie.api"`
 	MaximumPendingBytes int64          `conf:"kz:maximum.pending.bytes"` // per connection; 0 the engine's limit
-	KeepQuery           bool           `conf:"kz:location.query=keep"`   // the query survives the service's own redirects
+	KeepQuery           bool           `conf:"kz:location.query"`        // the query survives the service's own redirects
 	Clients             ClientLimits
 }
 
@@ -53,7 +53,7 @@ var acceptBlock = blockOf("accept-options",
 	row("ssl.ciphers", CSV, "", "TLS 1.2 cipher suites, by OpenSSL or IANA name").unset("ECDHE without CBC").breaking("O-4", "").each(cipherFault).or("tls.ciphers"),
 	row("ssl.protocols", CSV, "", "TLS versions. All versions from the oldest to the newest listed are enabled").unset("TLSv1.2,TLSv1.3").or("tls.protocols"),
 	row("ssl.encryption", Switch, "enabled", "Disable it when a load balancer terminates TLS: the socket is plain, and the URI stays `wss` or `https`").or("tls.encryption"),
-	word("ssl.verify-client", "none", "Mutual TLS: verify client certificates against the truststore, or else the system's CAs", "none", "optional", "required").or("tls.verify-client"),
+	oneOf("ssl.verify-client", "none", "Mutual TLS: verify client certificates against the truststore, or else the system's CAs", verifyClientWords...).or("tls.verify-client"),
 	row("http.realm", Name, "", "Several realms for one service").as(Refused, "several realms for one service are not supported; use realm-name"),
 	row("http.maximum.redirects", Integer, "", "No meaning for accepts").as(Ignored, "the accepting side follows no redirects"),
 ).with(transportRows...).with(
@@ -63,15 +63,15 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none"),
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`"),
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies"),
-	word("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", "accept", "refuse"),
-	word("kz:ws.utf8", "on", "Validate text messages as UTF-8", "on", "off"),
+	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)),
+	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)),
 	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`"),
 	row("kz:ws.protocols", CSV, "", "Subprotocols to accept. The client's first match is selected").unset("any for proxies, otherwise none"),
 	row("kz:ws.carriers", CSV, "native,emulated", "Allowed WebSocket transports: `native` (RFC 6455) and `emulated` (over HTTP requests). The schemes `wsn` and `wse` also select one").each(carrierFault),
 	row("kz:wse.strict", Switch, "disabled", "Enforce the WebSocket emulation specification strictly"),
-	word("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", "compat", "off"),
+	oneOf("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", means("compat", true), means("off", false)),
 	row("kz:maximum.pending.bytes", Size, "0", "Send queue size at which a connection is reset").unset("16M; 1M for emulated WebSockets and event streams"),
-	word("kz:location.query", "keep", "Query string on redirects that this service issues", "keep", "drop"),
+	oneOf("kz:location.query", "keep", "Query string on redirects that this service issues", means("keep", true), means("drop", false)),
 ).with(clientLimitRows...).inAnyOrder().fills(AcceptOptions{})
 
 // resolveOptions merges the option blocks of a service, option by option over

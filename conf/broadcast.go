@@ -7,9 +7,9 @@ import (
 
 // BroadcastProperties of type broadcast.
 type BroadcastProperties struct {
-	EchoClients         bool `conf:"on.client.message=broadcast"`
+	EchoClients         bool `conf:"on.client.message"`
 	ReconnectDelay      time.Duration
-	DropOldest          bool          `conf:"kz:slow.consumer=drop-oldest"`
+	DropOldest          bool          `conf:"kz:slow.consumer"`
 	MaximumPendingBytes int64         `conf:"kz:maximum.pending.bytes"` // per subscriber
 	MessageEnd          string        // bytes behind each message of a raw back end; "" none
 	MessageLength       int           // size of the number in front of each; 0 none
@@ -22,10 +22,10 @@ var broadcastType = &serviceType{
 	name: "broadcast", takes: "accept connect connect-options balance notify" + usual,
 	accepts: wsSchemes, connects: sourceSchemes, shares: true,
 	properties: blockOf("broadcast properties",
-		word("on.client.message", "noop", "Discard messages from clients, or broadcast them", "noop", "broadcast"),
+		oneOf("on.client.message", "noop", "Discard messages from clients, or broadcast them", means("noop", false), means("broadcast", true)),
 		row("reconnect.delay", Integer, "3000", "Milliseconds between attempts to reach the backend").within(0, 86400000).breaking("S-13", ""),
 		row("accept", URIValue, "", "3.x form of a `udp` connect: the address that the backend sends to").perHost(),
-		word("kz:slow.consumer", "close", "What to do when a subscriber's backlog exceeds `kz:maximum.pending.bytes`", "close", "drop-oldest"),
+		oneOf("kz:slow.consumer", "close", "What to do when a subscriber's backlog exceeds `kz:maximum.pending.bytes`", means("close", false), means("drop-oldest", true)),
 		row("kz:maximum.pending.bytes", Size, "16M", "Maximum backlog of a subscriber. Subscribers share one copy of the backlog"),
 		row("kz:message.end", Name, "", "Delimiter that ends each message of a TCP backend, such as `\\n`, `\\r\\n`, `\\0` or `\\x1c\\r`. It stays in the message").unset("each read is a message"),
 		row("kz:message.length", Integer, "", "Size (2 or 4 bytes) of the big-endian length prefix of each message of a TCP backend. The prefix does not count itself, and stays in the message").unset("each read is a message"),

@@ -1,6 +1,10 @@
 package conf
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/auth"
+)
 
 // certificates reports whether clients may log in at r by certificate, and whether none gets in
 // without.
@@ -8,11 +12,11 @@ func (r *Realm) certificates() (used, needed bool) {
 	enough := false // is a password or token, when the chain is here
 	for _, m := range r.Modules {
 		if m.Type != byCertificate {
-			enough = enough || m.Success == "sufficient"
+			enough = enough || m.Flag == auth.Sufficient
 			continue
 		}
 		used = true
-		needed = needed || r.Scheme == "" || !enough && (m.Success == "required" || m.Success == "requisite")
+		needed = needed || r.Scheme == "" || !enough && (m.Flag == auth.Required || m.Flag == auth.Requisite)
 	}
 	return used, needed
 }
@@ -28,7 +32,7 @@ func (s *Service) byCertificate() bool {
 
 // asks reports whether clients of an accept are asked for a certificate.
 func (s *Service) asks(a *Accept) bool {
-	return a.Asks || a.TLS && s.AcceptOptions.TLS.VerifyClient != "none"
+	return a.Asks || a.TLS && s.AcceptOptions.TLS.RequestsCertificate()
 }
 
 // checkCertificates finds accepts of a service whose clients cannot log in at its realm, because
@@ -59,7 +63,7 @@ func (l *loader) checkCertificates(s *Service) {
 // certificate that s wants.
 func (l *loader) checkCertifiedBalancers(s *Service) {
 	for _, b := range l.cfg.Services {
-		if b.Balancer == nil || b.Balancer.Mode == "redirect" {
+		if b.Balancer == nil || b.Balancer.Mode == RedirectAll {
 			continue
 		}
 		for _, a := range b.Accepts {
@@ -77,7 +81,7 @@ func (l *loader) checkRelayedCertificates(s *Service) {
 		return
 	}
 	relayed := slices.ContainsFunc(l.cfg.Services, func(b *Service) bool {
-		return b.Balancer != nil && b.Balancer.Mode != "redirect" &&
+		return b.Balancer != nil && b.Balancer.Mode != RedirectAll &&
 			slices.ContainsFunc(b.Accepts, func(a *Accept) bool { return b.asks(a) && slices.Contains(s.Balances, a.URI) })
 	})
 	for _, a := range s.Accepts {

@@ -1,6 +1,10 @@
 package conf
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/auth"
+)
 
 // A certificate is not needed where a password has been enough before.
 func TestCertificateNeeded(t *testing.T) {
@@ -9,11 +13,11 @@ func TestCertificateNeeded(t *testing.T) {
 		chain  []*LoginModule
 		needed bool
 	}{
-		{"alone", []*LoginModule{{Type: byCertificate, Success: "required"}}, true},
-		{"beside a password", []*LoginModule{{Type: "file", Success: "required"}, {Type: byCertificate, Success: "requisite"}}, true},
-		{"before a password", []*LoginModule{{Type: byCertificate, Success: "required"}, {Type: "file", Success: "sufficient"}}, true},
-		{"instead of a password", []*LoginModule{{Type: byCertificate, Success: "sufficient"}, {Type: "file", Success: "required"}}, false},
-		{"for those without a password", []*LoginModule{{Type: "file", Success: "sufficient"}, {Type: byCertificate, Success: "required"}}, false},
+		{"alone", []*LoginModule{{Type: byCertificate, Flag: auth.Required}}, true},
+		{"beside a password", []*LoginModule{{Type: "file", Flag: auth.Required}, {Type: byCertificate, Flag: auth.Requisite}}, true},
+		{"before a password", []*LoginModule{{Type: byCertificate, Flag: auth.Required}, {Type: "file", Flag: auth.Sufficient}}, true},
+		{"instead of a password", []*LoginModule{{Type: byCertificate, Flag: auth.Sufficient}, {Type: "file", Flag: auth.Required}}, false},
+		{"for those without a password", []*LoginModule{{Type: "file", Flag: auth.Sufficient}, {Type: byCertificate, Flag: auth.Required}}, false},
 	} {
 		r := &Realm{Scheme: "Basic", Modules: c.chain}
 		if used, needed := r.certificates(); !used || needed != c.needed {

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"crypto/tls"
 	"slices"
 )
 
@@ -17,8 +18,8 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 	for _, r := range g.Names {
 		w := g.names[r.Name]
 		named := slices.ContainsFunc(r.From, isCertName)
-		r.Certificate = a.TLS && w.verify == "required"
-		a.Asks = a.Asks || a.TLS && (named || w.verify != "none")
+		r.Certificate = a.TLS && w.verify == tls.RequireAndVerifyClientCert
+		a.Asks = a.Asks || a.TLS && (named || w.verify != tls.NoClientCert)
 		if r.Keys == nil && r.From == nil && !r.Certificate && !w.options.has("kz:reverse.key") {
 			open = append(open, r)
 		}
@@ -31,14 +32,14 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 			l.errorf(w.options.pos("kz:reverse.from"), "KZ-23", "%s: <kz:reverse.from> lists certificates, but none can be presented at the tunnel endpoint %s, which has no TLS; %s, or list keys as key:ID", l.service(w.n), g.Place, remedy)
 		case named && l.cfg.TrustStore == nil:
 			l.errorf(w.options.pos("kz:reverse.from"), "T-8", "%s: <kz:reverse.from> names certificates but there is no <truststore>; add one with your own authority, or anybody could get a certificate", l.service(w.n))
-		case a.TLS || w.verify == "none":
-		case w.verify == "required" && w.options.has("kz:reverse"):
+		case a.TLS || w.verify == tls.NoClientCert:
+		case w.verify == tls.RequireAndVerifyClientCert && w.options.has("kz:reverse"):
 			l.errorf(w.options.pos(w.verifyBy), "KZ-23", "%s: <%s> requires a certificate, but none can be presented at the tunnel endpoint %s, which has no TLS; %s, or use <kz:reverse.key>", l.service(w.n), w.verifyBy, g.Place, remedy)
 		default:
 			l.warnf(w.options.pos(w.verifyBy), "KZ-24", "%s: <%s> has no effect, the tunnel endpoint %s has no TLS and requests no certificates; %s", l.service(w.n), w.verifyBy, g.Place, remedy)
 		}
 	}
-	if len(open) > 0 && !g.local() && (!a.TLS || g.Service.AcceptOptions.TLS.VerifyClient != "required") {
+	if len(open) > 0 && !g.local() && (!a.TLS || !g.Service.AcceptOptions.TLS.RequiresCertificate()) {
 		l.warnf(open[0].Pos, "KZ-24", "anybody who reaches the tunnel endpoint %s can bind %s and receive its clients; run 'kzfast keys --make FILE' and set FILE as <kz:reverse.key> on both sides, or require certificates with <ssl.verify-client> at a TLS endpoint", g.Place, reversedNames(open))
 	}
 }

@@ -201,7 +201,7 @@ func commonKeys(r, o *Reversed) (common []ByteKey) {
 
 // requires reports whether binding the outer name o requires a certificate.
 func (e *end) requires(o *Reversed) bool {
-	return o.Certificate || e.Service.Accepts[0].TLS && e.Service.AcceptOptions.TLS.VerifyClient == "required"
+	return o.Certificate || e.Service.Accepts[0].TLS && e.Service.AcceptOptions.TLS.RequiresCertificate()
 }
 
 // credentials describes how all the names are authenticated, as the end of a sentence.

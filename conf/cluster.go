@@ -16,7 +16,7 @@ type Cluster struct {
 	Pos      Pos
 
 	MemberName         string    `conf:"kz:name"` // else the first accept URI; "" when that is an interface or the wildcard: the member's address; stable over restarts
-	Profile            string    `conf:"kz:profile"`
+	Profile            Profile   `conf:"kz:profile"`
 	Advertise          string    `conf:"kz:advertise"`           // "" the accept
 	MulticastInterface string    `conf:"kz:multicast.interface"` // "" the one that owns the accept address
 	MulticastTTL       int       `conf:"kz:multicast.ttl"`
@@ -28,9 +28,20 @@ type Cluster struct {
 	AffinityKeys       []ByteKey // its keys, newest first; without it derived from Keys
 }
 
+// A Profile is the timing of failure detection. It mirrors cluster.Profile, because the tools that read configurations
+// must not depend on memberlist.
+type Profile uint8
+
+// The values of kz:profile.
+const (
+	FastProfile Profile = iota
+	LANProfile
+	WANProfile
+)
+
 var clusterBlock = blockOf("cluster",
 	row("name", Text, "", "Cluster name. Only members with the same name join").times(1, 1),
-	word("mode", "", "3.x only", "peer").until(NS201209).as(Ignored, "members of a cluster are equal; remove the element"),
+	label("mode", "", "3.x only", "peer").until(NS201209).as(Ignored, "members of a cluster are equal; remove the element"),
 	row("accept", URIValue, "", "`tcp://host:port` for cluster traffic, on a local address").times(0, Many).perHost(),
 	row("connect", URIValue, "", "Discovery: one multicast `udp://group:port`, or any number of `tcp://host:port` seeds").times(0, Many).perHost(),
 	holder("connect-options", blockOf("connect-options of cluster",
@@ -40,7 +51,8 @@ var clusterBlock = blockOf("cluster",
 	row("kz:name", Name, "", "Name of this member, unique and stable across restarts").unset("the first accept URI, with an interface or `0.0.0.0` replaced by its address").perHost(),
 	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, anyone who can reach the cluster port can join; on public addresses, only hosts listed in `connect`"),
 	row("kz:insecure", Switch, "disabled", "Without a key, let anyone join, even on public addresses, and offer targets on any host"),
-	word("kz:profile", "fast", "Timing of failure detection", "fast", "lan", "wan"),
+	oneOf("kz:profile", "fast", "Timing of failure detection",
+		means("fast", FastProfile), means("lan", LANProfile), means("wan", WANProfile)),
 	row("kz:advertise", Name, "", "`host` or `host:port` at which other members reach this member").unset("the accept; for a wildcard, the source address towards the other members").perHost(),
 	row("kz:multicast.interface", Name, "", "Interface for multicast discovery").unset("the interface of the accept").perHost(),
 	row("kz:multicast.ttl", Integer, "32", "TTL of discovery datagrams").within(1, 255),

@@ -16,8 +16,8 @@ type ConnectOptions struct {
 	AuthAttempts         int            `conf:"http.max.authentication.attempts"`
 	UDPInterface         string         `conf:"udp.interface"`
 	ProxyProtocol        bool           `conf:"kz:proxy.protocol"`
-	ClientRequest        bool           `conf:"kz:connect.request=client"`
-	PublicHost           bool           `conf:"kz:connect.host=public"`
+	ClientRequest        bool           `conf:"kz:connect.request"`
+	PublicHost           bool           `conf:"kz:connect.host"`
 	Via                  bool           `conf:"kz:connect.via"`
 	Sources              []netip.Prefix `conf:"kz:connect.source"` // see SourceAddrs
 	SourcesPos           Pos
@@ -37,11 +37,11 @@ var connectBlock = blockOf("connect-options",
 	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a backend's 401 is passed on to the client"),
 	row("udp.interface", Name, "", "Interface for a UDP backend"),
 ).with(transportRows...).with(outerRows...).with(
-	word("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested. Applies to `http.proxy`, and to `proxy` with `kz:connect.request` `client`", "back-end", "public"),
+	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested. Applies to `http.proxy`, and to `proxy` with `kz:connect.request` `client`", means("back-end", false), means("public", true)),
 	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice"),
 	row("kz:connect.via", Switch, "enabled", "Add a `Via` header (`http.proxy`), which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`"),
 	row("kz:proxy.protocol", Switch, "disabled", "Send a PROXY protocol version 2 header (`proxy`, `amqp.proxy`), with the client IP and the user name in TLV 0xE1. Not with prepared connections"),
-	word("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", "own", "client"),
+	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)),
 ).inAnyOrder().fills(ConnectOptions{})
 
 func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {

@@ -16,11 +16,11 @@ type DirectoryProperties struct {
 	Directory     string     // absolute path
 	WelcomeFile   string     `conf:"welcome-file"` // "" none
 	ErrorPages    string     // absolute path of <status>.html files
-	Indexes       bool       `conf:"options=indexes"`
+	Indexes       bool       `conf:"options"`
 	Locations     []Location // document order; the implicit one of old namespaces last
-	Range         bool       `conf:"kz:range=on"`
-	FollowLinks   bool       `conf:"kz:symbolic-links=follow"`
-	ServeDotfiles bool       `conf:"kz:dotfiles=serve"`
+	Range         bool       `conf:"kz:range"`
+	FollowLinks   bool       `conf:"kz:symbolic-links"`
+	ServeDotfiles bool       `conf:"kz:dotfiles"`
 }
 
 var directoryType = &serviceType{
@@ -30,11 +30,11 @@ var directoryType = &serviceType{
 		row("directory", Text, "", "Directory to serve, relative to the web root (empty for the root itself), or an absolute `file:` URI. Popular files of up to 1 MiB are cached, within 64 MiB or a sixteenth of the memory limit. Changes on disk show immediately").times(1, 1).breaking("S-10", ""),
 		row("welcome-file", Name, "", "Index file of a directory").breaking("S-10", ""),
 		row("error-pages-directory", Name, "", "Directory with `STATUS.html` error pages, relative to the parent of the web root"),
-		word("options", "", "`indexes` lists directories that have no index file", "indexes"),
+		oneOf("options", "", "`indexes` lists directories that have no index file", means("indexes", true)),
 		holder("location", locationBlock, "`Cache-Control` by path pattern. The most specific pattern wins").times(0, Many),
-		word("kz:range", "off", "Support `Range` requests", "on", "off"),
-		word("kz:symbolic-links", "restricted", "Symbolic links that lead out of the directory: 404 (`restricted`), or followed", "restricted", "follow"),
-		word("kz:dotfiles", "serve", "Files whose name starts with a dot", "serve", "hide"),
+		oneOf("kz:range", "off", "Support `Range` requests", means("on", true), means("off", false)),
+		oneOf("kz:symbolic-links", "restricted", "Symbolic links that lead out of the directory: 404 (`restricted`), or followed", means("restricted", false), means("follow", true)),
+		oneOf("kz:dotfiles", "serve", "Files whose name starts with a dot", means("serve", true), means("hide", false)),
 	).fills(DirectoryProperties{}),
 	check: (*loader).checkDirectory,
 }

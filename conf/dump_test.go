@@ -96,5 +96,9 @@ func plain(v reflect.Value) (string, bool) {
 	case string:
 		return x, true
 	}
-	return "", false
+	if v.Type().PkgPath() == "" { // no enumeration
+		return "", false
+	}
+	word := Word(v.Interface())
+	return word, word != ""
 }

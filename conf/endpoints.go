@@ -3,6 +3,7 @@ package conf
 import (
 	"bytes"
 	"cmp"
+	"crypto/tls"
 	"slices"
 	"strings"
 	"time"
@@ -53,7 +54,7 @@ type side struct {
 type bindPolicy struct {
 	keys     []ByteKey
 	from     []string
-	verify   string // none, optional, required
+	verify   tls.ClientAuthType
 	verifyBy string // the option that set verify
 }
 
@@ -118,7 +119,7 @@ func (l *loader) checkSocks(n *node, o settings, c Carrier, r *reversal) {
 		return
 	}
 	switch at := o.pos(c.Option); {
-	case o.text("socks.mode") == "reverse":
+	case valueOf[bool](o, "socks.mode"):
 	case o.has("socks.mode"):
 		l.errorf(o.pos("socks.mode"), "KZ-3", "%s: <socks.mode> forward, in which a gateway is the client or the server of a SOCKS proxy, is not supported; write reverse on both sides, or remove <%s> and connect directly", l.service(n), c.Option)
 	case !n.one(o.block.name).spoilt("socks.mode") && !l.defaults.one(o.block.name).spoilt("socks.mode"):
@@ -173,10 +174,10 @@ func (l *loader) mergeInner(g *endpointBuilder, n *node, s *Service, o settings,
 
 // mergeTLS sets an endpoint's TLS options from the services that have any, which must agree.
 func (l *loader) mergeTLS(g *endpointBuilder, n *node, o settings, c Carrier) {
-	tls, from := l.endpointTLS(n, o, c)
-	switch option, x, y := g.tls.Differs(tls); {
+	options, from := l.endpointTLS(n, o, c)
+	switch option, x, y := g.tls.Differs(options); {
 	case g.tlsFrom == nil:
-		g.tls, g.tlsFrom = tls, from
+		g.tls, g.tlsFrom = options, from
 	case from != nil && option != "":
 		l.errorf(from.pos, "T-7", "%s: %s of the tunnel endpoint %s is %q here and %q at %s; make them equal", l.service(n), option, g.Place, y, x, g.tlsFrom.pos.from(from.pos))
 	}

@@ -21,9 +21,9 @@ type Gateway struct {
 	ServerHeader       string        `conf:"kz:server.header"`       // else Config.Product
 	BridgeDirectory    string        `conf:"kz:bridge.directory"`    // absolute; "" serves no bridge pages
 	AccessLog          string        `conf:"kz:access.log"`          // stdout or an absolute path; "" for none
-	AccessLogJSON      bool          `conf:"kz:access.log.format=json"`
-	LogTimestamps      string        `conf:"kz:log.timestamps"`               // enabled, disabled, or "" to leave it to the command
-	PortMapping        bool          `conf:"kz:balance.port-mapping=allowed"` // H-3 and H-4 are off
+	AccessLogJSON      bool          `conf:"kz:access.log.format"`
+	LogTimestamps      Override      `conf:"kz:log.timestamps"`       // of the command's choice
+	PortMapping        bool          `conf:"kz:balance.port-mapping"` // H-3 and H-4 are off
 	ReloadOnChange     bool          `conf:"kz:reload.on-change"`
 
 	Operators Operators
@@ -45,11 +45,11 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),
 	row("kz:server.header", Name, "", "Value of the `Server` header").unset("`kzfast`; `Kaazing Gateway` if the file does not declare the `kz` namespace"),
 	row("kz:bridge.directory", Path, "", "Bridge pages for KAAZING Gateway's JavaScript client: `/?.kr=NAME` serves `NAME.html`"),
-	word("kz:log.timestamps", "", "Begin each line of the text log with the time, unless the output goes to journald", "enabled", "disabled").unset("enabled with `kzfast run`, disabled with `kzfast -config`"),
+	oneOf("kz:log.timestamps", "", "Begin each line of the text log with the time, unless the output goes to journald", means("enabled", ForceOn), means("disabled", ForceOff)).unset("enabled with `kzfast run`, disabled with `kzfast -config`"),
 	row("kz:access.log", Path, "off", "Access log file, `stdout` or `off`. One line per HTTP request and per closed session. Rotated at 100 MB, keeping 10 files, and reopened on SIGUSR1").perHost(),
-	word("kz:access.log.format", "text", "Format of the access log", "text", "json"),
+	oneOf("kz:access.log.format", "text", "Format of the access log", means("text", false), means("json", true)),
 ).with(operatorRows...).with(
-	word("kz:balance.port-mapping", "refused", "Whether accept and balance URIs may differ in port, path and scheme", "refused", "allowed"),
+	oneOf("kz:balance.port-mapping", "refused", "Whether accept and balance URIs may differ in port, path and scheme", means("refused", false), means("allowed", true)),
 ).fills(Gateway{})
 
 func (l *loader) resolveGateway() {

@@ -1,22 +1,27 @@
 package conf
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/service/proxy"
+)
 
 var handoverRows = []Entry{
-	word("kz:handover", "never", "Which disconnects of a WebSocket backend trigger a [handover](../zero-downtime.md#backend-handover). `resume`: close code 1012 with a count or token. `restart`: any 1012. `any-end`: also 1001 and lost connections", "never", "resume", "restart", "any-end"),
+	oneOf("kz:handover", "never", "Which disconnects of a WebSocket backend trigger a [handover](../zero-downtime.md#backend-handover). `resume`: close code 1012 with a count or token. `restart`: any 1012. `any-end`: also 1001 and lost connections",
+		means("never", proxy.NoHandover), means("resume", proxy.OnResume), means("restart", proxy.OnRestart), means("any-end", proxy.OnAnyEnd)),
 	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`, failed attempts included. It is then closed with 1013"),
 	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again"),
 }
 
 // checkHandover finds handover options that have no effect, and back ends that cannot hand clients over.
 func (l *loader) checkHandover(n *node, s *Service, p settings) {
-	if s.Proxy.Handover == "never" {
+	if !s.Proxy.HandsOver() {
 		u := &s.Proxy.Upstream
 		l.checkNoHandover(n, p, u.Maximum > 0 || u.Rate > 0)
 		return
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() }); i >= 0 {
-		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s cannot be used with %s: only ws and wss backends can report the messages they have processed and resume a client; remove one of the two", l.service(n), s.Proxy.Handover, s.Connects[i])
+		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s cannot be used with %s: only ws and wss backends can report the messages they have processed and resume a client; remove one of the two", l.service(n), p.text("kz:handover"), s.Connects[i])
 	}
 }
 

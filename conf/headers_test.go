@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // proxyWith is a service whose properties begin on line 2.
@@ -35,10 +37,13 @@ func TestHeaderOptionsAreReadAsPeopleTypeThem(t *testing.T) {
 }
 
 func TestHashKeysAreReadAsPeopleTypeThem(t *testing.T) {
-	for text, want := range map[string]string{" Path ": "path", "USER": "user", "Query : Room": "query:Room", "query:doc[id]": "query:doc[id]"} {
+	for text, want := range map[string]upstream.Sticky{
+		" Path ": {Path: true}, "USER": {User: true}, "Query : Room": {Query: "Room"}, "query:doc[id]": {Query: "doc[id]"},
+		"address": {}, "Cookie:sid": {Cookie: "sid"}, "header: X-Room": {Header: "X-Room"},
+	} {
 		s := mustParse(t, "a.xml", proxyWith("proxy", "ws", element("kz:connect.policy", "Hash")+element("kz:connect.hash", text), forwarding)).Services[0]
 		if got := s.Proxy.Upstream.Hash; got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
+			t.Errorf("%q: got %+v, want %+v", text, got, want)
 		}
 	}
 }

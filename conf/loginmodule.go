@@ -5,23 +5,22 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/auth"
 )
 
 // A LoginModule is one step of a realm's chain, in order.
 type LoginModule struct {
-	Type    string // file, ldap, ...
-	Success string // required, requisite, sufficient, optional
-	File    string // absolute path of the user file; type file only
-	Users   *Users // its content; nil when it could not be read
-	TLS     bool   // it asks a server over TLS
+	Type    string       // file, ldap, ...
+	Success string       // as written: required, requisite, sufficient, optional
+	Flag    auth.Success // what that means
+	File    string       // absolute path of the user file; type file only
+	Users   *Users       // its content; nil when it could not be read
+	TLS     bool         // it asks a server over TLS
 	Options map[string]string
 	Pos     Pos
-}
 
-// modulesOf lists the login modules that can check what a challenge scheme brings.
-var modulesOf = map[string][]string{
-	"Basic": {"file", "ldap", "kz:http"}, "Application Basic": {"file", "ldap", "kz:http"},
-	"Application Token": {"jwt", "kz:http"}, "Bearer": {"jwt", "kz:http"},
+	Certificate auth.Certificate // type kz:certificate only
 }
 
 // byCertificate is the login module for the certificates that clients show. It goes with each
@@ -36,12 +35,16 @@ var modulesBlock = blockOf("login-modules",
 
 var moduleBlock = blockOf("login-module",
 	row("type", Name, "", "`file`, `ldap` or `kz:http` for passwords; `jwt` or `kz:http` for tokens; `kz:certificate` for client certificates. `keystore` and `jndi` are refused if a service uses them").times(1, 1),
-	word("success", "", "JAAS control flag: how the result affects the chain", "required", "requisite", "sufficient", "optional").times(1, 1).breaking("T-9", ""),
+	oneOf("success", "", "JAAS control flag: how the result affects the chain",
+		means("required", auth.Required), means("requisite", auth.Requisite), means("sufficient", auth.Sufficient), means("optional", auth.Optional)).times(1, 1).breaking("T-9", ""),
 	holder("options", nil, "Settings of the module"),
 )
 
 // certificateNames are the names that a certificate can have.
-var certificateNames = []string{"common-name", "subject", "organizational-unit", "dns-name", "email", "uri"}
+var certificateNames = []word[auth.Name]{
+	means("common-name", auth.CommonName), means("subject", auth.Subject), means("organizational-unit", auth.OrganizationalUnit),
+	means("dns-name", auth.DNSName), means("email", auth.EmailAddress), means("uri", auth.URI),
+}
 
 // moduleOptionBlocks have the options of each type of module.
 var moduleOptionBlocks = map[string]*block{
@@ -54,7 +57,7 @@ var moduleOptionBlocks = map[string]*block{
 		row("userFilter", Name, "", "Search filter for the user's entry, such as `(uid={USERNAME})`"),
 		row("authIdentity", Name, "", "Bind DN, such as `uid={USERNAME},ou=people,dc=example,dc=com`").unset("the entry that `userFilter` finds"),
 		row("authzIdentity", Name, "", "A role for all users, or `{attribute}` to take roles from that attribute"),
-		word("useSSL", "true", "Use TLS, even for `ldap://` URLs. `false` sends passwords in clear text", "true", "false"),
+		oneOf("useSSL", "true", "Use TLS, even for `ldap://` URLs. `false` sends passwords in clear text", means("true", true), means("false", false)),
 		row("java.naming.security.principal", Name, "", "Bind DN for searches").unset("anonymous"),
 		row("java.naming.security.credentials", Name, "", "Password of that DN"),
 	).inAnyOrder().withOthers("it is a setting of the Java module"),
@@ -66,8 +69,8 @@ var moduleOptionBlocks = map[string]*block{
 		row("roles", Name, "roles", "Claim with the roles, as an array or separated by spaces. Dots select nested claims: `realm_access.roles`"),
 	).inAnyOrder(),
 	byCertificate: blockOf("options of module kz:certificate",
-		word("user", "common-name", "Certificate field with the user name. It must occur exactly once", certificateNames...),
-		word("roles", "", "Certificate field with the roles", certificateNames...).unset("no roles"),
+		oneOf("user", "common-name", "Certificate field with the user name. It must occur exactly once", certificateNames...),
+		oneOf("roles", "", "Certificate field with the roles", certificateNames...).unset("no roles"),
 		row("issuer", Name, "", "Common name of the CA in the truststore that the certificate must chain to").unset("any"),
 	).inAnyOrder(),
 	"kz:http": blockOf("options of module kz:http",
@@ -85,6 +88,7 @@ func (l *loader) resolveModule(n *node) *LoginModule {
 	}
 	m := &LoginModule{Type: typ, Pos: n.pos, Options: make(map[string]string)}
 	m.Success, _ = n.value("success")
+	m.Flag = valueOf[auth.Success](settingsOf(moduleBlock, n), "success")
 	if options := n.one("options"); options != nil {
 		for _, o := range options.children {
 			m.Options[o.name] = o.text
@@ -94,7 +98,8 @@ func (l *loader) resolveModule(n *node) *LoginModule {
 	case "file":
 		l.resolveFileModule(n, m)
 	case byCertificate:
-		moduleOptions(n, m)
+		s := moduleOptions(n, m)
+		m.Certificate = auth.Certificate{User: valueOf[auth.Name](s, "user"), Roles: valueOf[auth.Name](s, "roles"), Issuer: s.text("issuer")}
 	case "jwt":
 		l.resolveServer(n, m, "keys", "https", "http")
 	case "kz:http":
@@ -126,7 +131,7 @@ func (l *loader) resolveServer(n *node, m *LoginModule, server string, schemes .
 		return
 	}
 	s := moduleOptions(n, m)
-	m.TLS = s.text("useSSL") == "true"
+	m.TLS = m.Type == "ldap" && valueOf[bool](s, "useSSL")
 	for _, text := range strings.Fields(s.text(server)) {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {

@@ -111,7 +111,7 @@ func (r *Realm) withoutPasswords() string {
 	switch {
 	case r.Unsupported != "":
 		return r.Unsupported
-	case !slices.Contains(modulesOf[r.Scheme], "file"):
+	case !slices.Contains(r.checkedBy, "file"):
 		return "its users have no passwords; use one with http-challenge-scheme Basic or Application Basic"
 	case certificate:
 		return "it requires certificates; use one with passwords only"

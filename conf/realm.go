@@ -2,16 +2,20 @@ package conf
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/kzfast/kzfast/internal/auth"
 )
 
 // A Realm is one security/realm element.
 type Realm struct {
 	Name           string
-	Description    string // sent as realm="..."
-	Scheme         string `conf:"http-challenge-scheme"` // or ""
+	Description    string      // sent as realm="..."
+	Scheme         string      // http-challenge-scheme as written, or ""
+	Challenge      auth.Scheme // what that means, unless the realm is Unsupported
 	Headers        []string
 	QueryParams    []string
 	Cookies        []string
@@ -23,6 +27,28 @@ type Realm struct {
 	Modules        []*LoginModule
 	Unsupported    string // not "": why no service may rely on this realm here
 	Pos            Pos
+
+	checkedBy []string // the types of login module that can check what Scheme brings
+}
+
+// A challenge is what a value of http-challenge-scheme means. One that no module can check is not supported.
+type challenge struct {
+	scheme  auth.Scheme
+	modules string // types of login module, separated by spaces
+}
+
+const (
+	passwordModules = "file ldap kz:http"
+	tokenModules    = "jwt kz:http"
+)
+
+var challengeWords = []word[challenge]{
+	means("Basic", challenge{auth.Basic, passwordModules}),
+	means("Negotiate", challenge{}),
+	means("Application Basic", challenge{auth.ApplicationBasic, passwordModules}),
+	means("Application Negotiate", challenge{}),
+	means("Application Token", challenge{auth.ApplicationToken, tokenModules}),
+	means("Bearer", challenge{auth.Bearer, tokenModules}),
 }
 
 var realmBlock = blockOf("realm",
@@ -33,11 +59,11 @@ var realmBlock = blockOf("realm",
 )
 
 var authenticationBlock = blockOf("authentication",
-	word("http-challenge-scheme", "", "Authentication scheme. `Application` schemes are answered by KAAZING Gateway's client libraries, and `Bearer` takes OAuth 2.0 tokens. A service that depends on `Negotiate` is refused", "Basic", "Negotiate", "Application Basic", "Application Negotiate", "Application Token", "Bearer"),
+	oneOf("http-challenge-scheme", "", "Authentication scheme. `Application` schemes are answered by KAAZING Gateway's client libraries, and `Bearer` takes OAuth 2.0 tokens. A service that depends on `Negotiate` is refused", challengeWords...),
 	row("http-header", Name, "", "Header that may carry the token if `Authorization` is absent").times(0, Many),
 	row("http-query-parameter", Name, "", "Query parameter that may carry the token").times(0, Many),
 	row("http-cookie", Name, "", "Cookie that may carry the token").times(0, Many),
-	word("authorization-mode", "challenge", "Every value is treated as `challenge`", "challenge", "validate", "recycle"),
+	label("authorization-mode", "challenge", "Every value is treated as `challenge`", "challenge", "validate", "recycle"),
 	row("authorization-timeout", Interval, "", "A setting of the Enterprise Edition").as(Ignored, "it belongs to the Enterprise Edition; use session-timeout"),
 	row("session-timeout", Interval, "0", "Maximum lifetime of a WebSocket (closed with 1000) or streaming response after login. 0 is unlimited"),
 	holder("login-modules", modulesBlock, "Chain of login modules, in order"),
@@ -52,6 +78,10 @@ func (l *loader) resolveRealm(n *node) *Realm {
 	s.fill(r)
 	r.Name, _ = n.value("name")
 	r.Description, _ = n.value("description")
+	r.Scheme, r.Challenge = s.text("http-challenge-scheme"), auth.Silent
+	if c, ok := s.value("http-challenge-scheme").(challenge); ok {
+		r.Challenge, r.checkedBy = c.scheme, strings.Fields(c.modules)
+	}
 	r.Pos, r.Mode, r.SessionTimeout = n.pos, "challenge", wholeSeconds(r.SessionTimeout)
 	r.Headers = texts(a.all("http-header"))
 	r.QueryParams = texts(a.all("http-query-parameter"))
@@ -75,7 +105,7 @@ func (l *loader) checkSubprotocol(r *Realm, s settings) {
 	case r.Subprotocol == "":
 	case !httpguts.ValidHeaderFieldName(r.Subprotocol):
 		l.errorf(at, "E-4", "realm %q: <kz:subprotocol> %q is not the name of a subprotocol; write one word such as access_token", shown(r.Name), shown(r.Subprotocol))
-	case r.Scheme != "Bearer" && r.Scheme != "Application Token":
+	case !slices.Contains(r.checkedBy, "jwt"):
 		l.errorf(at, "KZ-16", "realm %q: <kz:subprotocol> carries tokens only; set <http-challenge-scheme> to Bearer, or remove it", shown(r.Name))
 	}
 }
@@ -95,13 +125,13 @@ func unsupported(r *Realm) string {
 	if i := slices.IndexFunc(r.Modules, (*LoginModule).java); i >= 0 {
 		return "login module " + shown(r.Modules[i].Type) + " is written in Java and cannot be loaded; use one of: " + list(moduleTypes)
 	}
-	modules := modulesOf[r.Scheme]
+	modules := r.checkedBy
 	switch {
 	case r.Scheme == "" && len(r.Modules) > 0 && !slices.ContainsFunc(r.Modules, func(m *LoginModule) bool { return m.Type != byCertificate }):
 		return ""
 	case r.Scheme == "":
 		return "it has no http-challenge-scheme; use Basic or Application Basic"
-	case modules == nil:
+	case len(modules) == 0:
 		return "challenge scheme " + r.Scheme + " is not supported; use Basic or Application Basic"
 	case len(r.Modules) == 0:
 		return "it has no login module; add one of type " + modules[0]

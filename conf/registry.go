@@ -21,14 +21,15 @@ type Entry struct {
 	State   State
 	Note    string // the sentence that goes with any State but Served
 
-	in     *block                                // that it stands in
-	holds  *block                                // of a Block: its children
-	rule   string                                // rule of a value that does not fit; "" E-4
-	many   string                                // rule of one too many; "" E-3
-	items  func(items []string, e *Entry) string // what is wrong with the items of a CSV; "" nothing
-	syntax *syntax                               // of its value, in place of that of Type; nil for most
-	ofHost bool                                  // its value is that of a member's own host or place
-	also   string                                // another spelling, which gets a row of its own
+	in       *block                                // that it stands in
+	holds    *block                                // of a Block: its children
+	rule     string                                // rule of a value that does not fit; "" E-4
+	many     string                                // rule of one too many; "" E-3
+	items    func(items []string, e *Entry) string // what is wrong with the items of a CSV; "" nothing
+	syntax   *syntax                               // of its value, in place of that of Type; nil for most
+	ofHost   bool                                  // its value is that of a member's own host or place
+	meanings []any                                 // of Values, in their order; nil for a label
+	also     string                                // another spelling, which gets a row of its own
 }
 
 // Many is an Entry.Max without bound.
@@ -71,13 +72,6 @@ func (e *Entry) canonical() string {
 // row makes the row of an element with a value.
 func row(name string, t ValueType, def, meaning string) Entry {
 	return Entry{Name: name, Type: t, Max: 1, Default: def, Meaning: meaning}
-}
-
-// word makes the row of an element whose value is one of a few words.
-func word(name, def, meaning string, values ...string) Entry {
-	e := row(name, Enum, def, meaning)
-	e.Values = values
-	return e
 }
 
 // holder makes the row of an element that holds the children of a block. nil: its children depend on a

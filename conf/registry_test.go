@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,6 +39,23 @@ func TestRegistryIsSound(t *testing.T) {
 		}
 		if e.KZ() && strings.HasPrefix(e.Name[len("kz:"):], "kz:") {
 			t.Errorf("%s: prefix twice", id)
+		}
+	}
+}
+
+// A word that is added to a row needs a meaning of its own, and a label must not steer the gateway.
+func TestEveryWordHasItsOwnMeaning(t *testing.T) {
+	for _, e := range Registry() {
+		if e.Type != Enum {
+			continue
+		}
+		if e.meanings == nil && e.in.fields != nil && e.in.fields.byTag[e.Name].row != nil {
+			t.Errorf("<%s> of %s fills a field, but its words mean nothing; use oneOf", e.Name, e.Parent)
+		}
+		for i, meaning := range e.meanings {
+			if first := slices.Index(e.meanings, meaning); first != i && meaning != (challenge{}) {
+				t.Errorf("<%s> of %s: %s means the same as %s", e.Name, e.Parent, e.Values[i], e.Values[first])
+			}
 		}
 	}
 }

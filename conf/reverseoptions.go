@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"crypto/tls"
 	"maps"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 var (
 	endpointRows = []Entry{
 		row("socks.transport", URIValue, "", "Tunnel endpoint for a `socks://` transport: a `ws`, `wss`, `tcp` or `ssl` URI").unset("host and port of the socks URI, with TLS for `socks+ssl`").perHost(),
-		word("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", "forward", "reverse"),
+		oneOf("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", means("forward", false), means("reverse", true)),
 		row("socks.ssl.ciphers", CSV, "", "Cipher suites of a TLS tunnel endpoint that does not share its port with accepts").unset("`ssl.ciphers`, if there is no other TLS layer").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
 		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
 	}
@@ -19,7 +20,7 @@ var (
 	innerRows = slices.Concat(endpointRows, []Entry{
 		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").unset("30 s; 2 s with `kz:reverse`"),
 		row("socks.timeout", Interval, "", "No meaning on an inner gateway").as(Ignored, "clients wait at the outer gateway, by this option in its connect-options"),
-		word("socks.ssl.verify-client", "none", "No meaning on an inner gateway", "none", "optional", "required").as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
+		oneOf("socks.ssl.verify-client", "none", "No meaning on an inner gateway", verifyClientWords...).as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
 		row("kz:reverse", URIValue, "", "Makes this an inner gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to connect to. The accepts become tunnel names and open no port").perHost(),
 		row("kz:reverse.key", Path, "", "File of up to 8 keys from `kzfast keys --make`. The outer gateway must have one of them"),
 		row("kz:reverse.proxy", Name, "", "HTTP proxy for reaching the tunnel endpoint: `http://[user:password@]host:port`").unset("`-Dhttp.proxyHost`, else `HTTPS_PROXY` or `HTTP_PROXY`"),
@@ -29,8 +30,8 @@ var (
 	outerRows = slices.Concat(endpointRows, []Entry{
 		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies"),
 		row("socks.retry.maximum.interval", Interval, "", "No meaning on an outer gateway").as(Ignored, "the inner gateway connects, by this option in its accept-options"),
-		word("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", "none", "optional", "required").or("socks.tls.verify-client"),
-		word("ssl.verify-client", "", "Like `socks.ssl.verify-client`, and also works with `kz:reverse`", "none", "optional", "required").unset("none").or("tls.verify-client"),
+		oneOf("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", verifyClientWords...).or("socks.tls.verify-client"),
+		oneOf("ssl.verify-client", "", "Like `socks.ssl.verify-client`, and also works with `kz:reverse`", verifyClientWords...).unset("none").or("tls.verify-client"),
 		row("tcp.bind", BindValue, "", "Listen address of the tunnel endpoint").unset("that of an accept with the same host and port, else the endpoint's; all addresses for a host name in `kz:reverse`"),
 		row("kz:reverse", URIValue, "", "Makes this an outer gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to listen at. The connects become tunnel names and are not resolved").perHost(),
 		row("kz:reverse.key", Path, "", "File of keys from `kzfast keys --make`. An inner gateway needs one of them to bind the service's names"),
@@ -116,7 +117,7 @@ func (l *loader) endpointTLS(n *node, s settings, c Carrier) (o TLSOptions, from
 		return tag
 	}
 	ciphers, protocols := tagOf("socks.ssl.ciphers"), tagOf("socks.ssl.protocols")
-	o = TLSOptions{Encryption: true, VerifyClient: "none"}
+	o = TLSOptions{Encryption: true}
 	o.Ciphers, _ = s.value(ciphers).([]string)
 	o.Protocols, _ = s.value(protocols).([]string)
 	l.checkTLSVersions(n, s, protocols, &o)
@@ -193,13 +194,13 @@ func listFirst[T any](items []T, name func(T) string) string {
 func isCertName(item string) bool { return !strings.HasPrefix(item, keyPrefix) }
 
 // verifyClient returns the stricter of the two options that request certificates from inner gateways.
-func verifyClient(s settings) (word, tag string) {
-	for _, word := range []string{"required", "optional"} {
+func verifyClient(s settings) (verify tls.ClientAuthType, tag string) {
+	for _, verify := range []tls.ClientAuthType{tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven} {
 		for _, tag := range []string{"socks.ssl.verify-client", "ssl.verify-client"} {
-			if s.text(tag) == word {
-				return word, tag
+			if valueOf[tls.ClientAuthType](s, tag) == verify {
+				return verify, tag
 			}
 		}
 	}
-	return "none", ""
+	return tls.NoClientCert, ""
 }

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -57,6 +56,13 @@ func (s settings) value(tag string) any {
 	return v
 }
 
+// valueOf returns the value of an option, or its default. It is zero if there is neither.
+func valueOf[T any](s settings, tag string) T {
+	v, _ := s.block.row(tag).parse(s.text(tag))
+	value, _ := v.(T)
+	return value
+}
+
 func (s settings) interval(tag string) time.Duration {
 	d, _ := parseInterval(s.text(tag))
 	return d
@@ -79,12 +85,10 @@ type fields struct {
 type field struct {
 	index []int
 	row   *Entry
-	word  string // not "": the field says whether the value is this word
 }
 
 // fills names the struct that [settings.fill] fills from the block. Its fields, and those of structs
-// inside, say by a tag where their values come from: conf:"NAME" is that of the row NAME, conf:"NAME=WORD"
-// whether it is that word.
+// inside, say by a tag where their values come from: conf:"NAME" is that of the row NAME.
 func (b *block) fills(model any) *block {
 	b.fields = &fields{reflect.New(reflect.TypeOf(model)).Elem(), make(map[string]field)}
 	b.fields.add(b, reflect.TypeOf(model), nil)
@@ -94,9 +98,9 @@ func (b *block) fills(model any) *block {
 func (f *fields) add(b *block, in reflect.Type, at []int) {
 	for i := range in.NumField() {
 		x, index := in.Field(i), append(slices.Clone(at), i)
-		name, word, _ := strings.Cut(x.Tag.Get("conf"), "=")
+		name := x.Tag.Get("conf")
 		if row := b.row(name); row != nil {
-			to := field{index, row, word}
+			to := field{index, row}
 			f.byTag[name] = to
 			to.set(f.defaults, row.Default)
 		} else if x.Type.Kind() == reflect.Struct {
@@ -117,9 +121,7 @@ func (s settings) fill(model any) {
 }
 
 func (f *field) set(model reflect.Value, text string) {
-	value, _ := f.row.parse(text)
-	if f.word != "" {
-		value = text == f.word
+	if value, _ := f.row.parse(text); value != nil {
+		model.FieldByIndex(f.index).Set(reflect.ValueOf(value))
 	}
-	model.FieldByIndex(f.index).Set(reflect.ValueOf(value))
 }

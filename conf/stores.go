@@ -50,7 +50,7 @@ type ACME struct {
 
 // storeRows are those of keystore and truststore.
 var storeRows = []Entry{
-	word("type", "", "Format", "JKS", "JCEKS", "PKCS12", "PEM").unset("detected from the content"),
+	label("type", "", "Format", "JKS", "JCEKS", "PKCS12", "PEM").unset("detected from the content"),
 	row("file", Path, "", "Path, relative to the configuration directory").times(1, 1),
 	row("password-file", Path, "", "File whose first line is the password"),
 }

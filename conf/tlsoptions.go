@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"crypto/tls"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,11 +9,23 @@ import (
 
 // TLSOptions are the ssl.* options, which tls.* names as well.
 type TLSOptions struct {
-	Ciphers      []string `conf:"ssl.ciphers"`   // as written; nil the platform's
-	Protocols    []string `conf:"ssl.protocols"` // as written, known ones only; nil the platform's
-	Encryption   bool     `conf:"ssl.encryption"`
-	VerifyClient string   `conf:"ssl.verify-client"`
+	Ciphers      []string           `conf:"ssl.ciphers"`   // as written; nil the platform's
+	Protocols    []string           `conf:"ssl.protocols"` // as written, known ones only; nil the platform's
+	Encryption   bool               `conf:"ssl.encryption"`
+	VerifyClient tls.ClientAuthType `conf:"ssl.verify-client"`
 }
+
+var verifyClientWords = []word[tls.ClientAuthType]{
+	means("none", tls.NoClientCert), means("optional", tls.VerifyClientCertIfGiven), means("required", tls.RequireAndVerifyClientCert),
+}
+
+// RequiresCertificate reports whether the TLS handshake fails for a client without a valid certificate.
+func (o TLSOptions) RequiresCertificate() bool {
+	return o.VerifyClient == tls.RequireAndVerifyClientCert
+}
+
+// RequestsCertificate reports whether clients are asked for a certificate.
+func (o TLSOptions) RequestsCertificate() bool { return o.VerifyClient != tls.NoClientCert }
 
 var tlsVersions = []string{"SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"}
 
@@ -44,7 +57,7 @@ func (l *loader) checkTLSVersions(n *node, s settings, tag string, o *TLSOptions
 // with both values; "" when there is none.
 func (o TLSOptions) Differs(p TLSOptions) (option, x, y string) {
 	for _, d := range []struct{ name, x, y string }{
-		{"ssl.verify-client", o.VerifyClient, p.VerifyClient},
+		{"ssl.verify-client", wordFor(verifyClientWords, o.VerifyClient), wordFor(verifyClientWords, p.VerifyClient)},
 		{"ssl.ciphers", list(o.Ciphers), list(p.Ciphers)},
 		{"ssl.protocols", list(o.Protocols), list(p.Protocols)},
 	} {

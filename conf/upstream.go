@@ -7,20 +7,23 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // An Upstream configures how a service chooses a back end for a client.
 type Upstream struct {
-	Policy  string `conf:"kz:connect.policy"` // in-order, least-connections, round-robin, hash
-	Hash    string // with policy hash: one of hashKeys; else ""
-	Weights []int  // one for each of Service.Connects; nil: 1 each
-	Maximum int    `conf:"kz:connect.maximum"` // this member's connections to each back end; 0 is unlimited
-	Rate    int    `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
-	Probe   string `conf:"kz:connect.probe"`   // health check path, which must respond with 2xx; if "", a successful connect suffices
+	Policy  upstream.Policy `conf:"kz:connect.policy"`
+	Hash    upstream.Sticky // with the policy hash; zero for the client's address
+	Weights []int           // one for each of Service.Connects; nil: 1 each
+	Maximum int             `conf:"kz:connect.maximum"` // this member's connections to each back end; 0 is unlimited
+	Rate    int             `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
+	Probe   string          `conf:"kz:connect.probe"`   // health check path, which must respond with 2xx; if "", a successful connect suffices
 }
 
 var upstreamRows = []Entry{
-	word("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend", "in-order", "least-connections", "round-robin", "hash"),
+	oneOf("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend",
+		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)),
 	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, or for [rooms](../load-balancing.md#same-room-same-backend) `path`, `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").within(0, 1<<31-1),
@@ -50,13 +53,13 @@ func weightsFault(items []string, e *Entry) string {
 // checkUpstream completes u with what depends on several options, and finds options that do not fit the back ends.
 func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 	switch by, ok := parseHashKey(p.text("kz:connect.hash")); {
-	case u.Policy == "hash" && ok:
+	case u.Policy == upstream.Hash && ok:
 		u.Hash = by
 		l.checkHashKey(n, s, p, by)
-	case u.Policy == "hash":
+	case u.Policy == upstream.Hash:
 		l.errorf(p.pos("kz:connect.hash"), "E-4", "%s: <kz:connect.hash> %q is not a hash key; write %s", l.service(n), shown(p.text("kz:connect.hash")), hashKeys)
 	case p.has("kz:connect.hash") && !n.one("properties").spoilt("kz:connect.policy"):
-		l.errorf(p.pos("kz:connect.hash"), "KZ-16", "%s: <kz:connect.hash> needs <kz:connect.policy> hash, found %s; correct it, or remove <kz:connect.hash>", l.service(n), u.Policy)
+		l.errorf(p.pos("kz:connect.hash"), "KZ-16", "%s: <kz:connect.hash> needs <kz:connect.policy> hash, found %s; correct it, or remove <kz:connect.hash>", l.service(n), p.text("kz:connect.policy"))
 	}
 	if p.has("kz:connect.weights") {
 		items, _ := parseCSV(p.text("kz:connect.weights"))
@@ -72,26 +75,32 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 }
 
 // parseHashKey parses kz:connect.hash, and reports whether it names a part of a request.
-func parseHashKey(text string) (by string, ok bool) {
+func parseHashKey(text string) (by upstream.Sticky, ok bool) {
 	kind, name, named := strings.Cut(text, ":")
 	kind, name = strings.ToLower(strings.TrimSpace(kind)), strings.TrimSpace(name)
 	switch kind {
-	case "address", "path", "user":
-		return kind, !named
+	case "address":
+		return upstream.Sticky{}, !named
+	case "path":
+		return upstream.Sticky{Path: true}, !named
+	case "user":
+		return upstream.Sticky{User: true}, !named
 	case "query":
-		return kind + ":" + name, name != "" && !strings.ContainsAny(name, "?&=# ")
-	case "cookie", "header":
-		return kind + ":" + name, httpguts.ValidHeaderFieldName(name)
+		return upstream.Sticky{Query: name}, name != "" && !strings.ContainsAny(name, "?&=# ")
+	case "cookie":
+		return upstream.Sticky{Cookie: name}, httpguts.ValidHeaderFieldName(name)
+	case "header":
+		return upstream.Sticky{Header: name}, httpguts.ValidHeaderFieldName(name)
 	}
-	return "", false
+	return by, false
 }
 
 // checkHashKey finds a key that the clients of the service do not have.
-func (l *loader) checkHashKey(n *node, s *Service, p settings, by string) {
+func (l *loader) checkHashKey(n *node, s *Service, p settings, by upstream.Sticky) {
 	switch at := p.pos("kz:connect.hash"); {
-	case by == "user" && !s.Protected:
+	case by.User && !s.Protected:
 		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> user falls back to the address, because nobody logs in to the service; add a <realm-name>", l.service(n))
-	case by == "path" && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
+	case by.Path && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
 		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> path needs a WebSocket backend that gets the client's path; add <kz:connect.request>client</kz:connect.request>, or write query:NAME", l.service(n))
 	}
 }

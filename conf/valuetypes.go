@@ -3,7 +3,6 @@ package conf
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -105,7 +104,7 @@ func (e *Entry) parse(text string) (value any, ok bool) {
 	case Switch:
 		return text == "enabled", text == "enabled" || text == "disabled"
 	case Enum:
-		return text, slices.Contains(e.Values, text)
+		return e.meaningOf(text)
 	case Integer:
 		n, ok := parseDigits(text)
 		return int(n), ok && n >= e.Low && (e.High == 0 || n <= e.High)

@@ -3,6 +3,8 @@ package conf
 import (
 	"slices"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/service/proxy"
 )
 
 const (
@@ -19,7 +21,7 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 		return nil
 	}
 	p := settingsOf(l.typeOf(n).properties, n.one("properties"))
-	if p.text("kz:handover") == "never" {
+	if site.HTTPProxy.Handover == proxy.NoHandover {
 		l.checkNoHandover(n, p, false)
 		return nil
 	}
@@ -39,7 +41,7 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 	}
 	s.Properties = Properties{Proxy: new(ProxyProperties)}
 	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
-	s.Proxy.ConnectStrategy, s.Proxy.Upstream, s.Proxy.Headers = "immediate", site.HTTPProxy.Upstream, site.HTTPProxy.Headers
+	s.Proxy.Upstream, s.Proxy.Headers = site.HTTPProxy.Upstream, site.HTTPProxy.Headers
 	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
 	if !l.acceptSettings(n).has("ws.maximum.message.size") {
 		s.AcceptOptions.MaximumMessageSize = webSocketsMessageSize

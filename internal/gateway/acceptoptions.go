@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -53,7 +54,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: sibling(c, a),
 		Asks:         s.asks,
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
-		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Hash != "",
+		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		Hosts:        accept.HostsOf(c),
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},

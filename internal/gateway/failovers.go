@@ -16,7 +16,7 @@ func (s *service) failovers() *proxy.FailoverStats {
 	if !ok {
 		return nil
 	}
-	if c := s.conf.Proxy; c.Handover == "never" && c.Upstream.Maximum == 0 && c.Upstream.Rate == 0 {
+	if c := s.conf.Proxy; !c.HandsOver() && c.Upstream.Maximum == 0 && c.Upstream.Rate == 0 {
 		return nil
 	}
 	return p.Failovers()

@@ -27,7 +27,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	o := httpproxy.Options{
 		Upstream: upstreamOptions(&p.Upstream), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
-		Forwarded: httpproxy.Forwarded(p.UseForwarded), Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
+		Forwarded: p.UseForwarded, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
 		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations),
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
 		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),

@@ -51,7 +51,7 @@ func (l *services) rulesOf(r *front.Route) *keptRules {
 	if c.Protected {
 		k.Realm, k.Roles = c.Realm.Name, c.RequireRoles
 	}
-	if c.AcceptOptions.TLS.VerifyClient == "required" {
+	if c.AcceptOptions.TLS.RequiresCertificate() {
 		k.Certificate = slices.ContainsFunc(c.Accepts, func(a *conf.Accept) bool { return a.TLS && a.URI.String() == r.Accept })
 	}
 	return k

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
@@ -69,38 +68,9 @@ func makeRedirect(_ *Gateway, s *service) error {
 	return err
 }
 
-var strategies = map[string]proxy.Strategy{
-	"immediate": proxy.Immediate, "prepared": proxy.Prepared, "deferred": proxy.Deferred,
-}
-
-var outages = map[string]proxy.Outage{
-	"any-end": proxy.AnyEnd, "failure": proxy.Failure, "never": proxy.Never,
-}
-
-var handovers = map[string]proxy.Handover{
-	"never": proxy.NoHandover, "resume": proxy.OnResume, "restart": proxy.OnRestart, "any-end": proxy.OnAnyEnd,
-}
-
-var policies = map[string]upstream.Policy{
-	"in-order": upstream.InOrder, "least-connections": upstream.LeastConnections, "round-robin": upstream.RoundRobin, "hash": upstream.Hash,
-}
-
 // upstreamOptions say how a service chooses among its back ends.
 func upstreamOptions(u *conf.Upstream) upstream.Options {
-	o := upstream.Options{Policy: policies[u.Policy], Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != ""}
-	switch kind, name, _ := strings.Cut(u.Hash, ":"); kind {
-	case "cookie":
-		o.Sticky.Cookie = name
-	case "header":
-		o.Sticky.Header = name
-	case "query":
-		o.Sticky.Query = name
-	case "path":
-		o.Sticky.Path = true
-	case "user":
-		o.Sticky.User = true
-	}
-	return o
+	return upstream.Options{Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != ""}
 }
 
 // requestEdit returns what a service changes in requests to its backends, or nil.
@@ -143,9 +113,9 @@ func makeProxy(g *Gateway, s *service) error {
 		Workers:    func() []*session.Worker { return g.traffic.Sessions },
 		MaxPending: int(c.Proxy.MaximumPendingBytes),
 		MaxMessage: int(min(c.AcceptOptions.MaximumMessageSize, 1<<30)),
-		Strategy:   strategies[c.Proxy.ConnectStrategy], Prepared: c.Proxy.PreparedConnections,
-		Outage:   outages[c.Proxy.Outage],
-		Handover: handovers[c.Proxy.Handover], Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
+		Strategy:   c.Proxy.ConnectStrategy, Prepared: c.Proxy.PreparedConnections,
+		Outage:   c.Proxy.Outage,
+		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
 		Upstream: upstreamOptions(&c.Proxy.Upstream),
 		Request:  requestEdit(&c.Proxy.Headers),

@@ -39,10 +39,7 @@ type Options struct {
 
 // timestamps reports whether text lines of the log begin with the time.
 func (o *Options) timestamps(cfg *conf.Config) bool {
-	if cfg.Gateway.LogTimestamps == "" {
-		return o.Timestamps
-	}
-	return cfg.Gateway.LogTimestamps == "enabled"
+	return cfg.Gateway.LogTimestamps.Or(o.Timestamps)
 }
 
 // ErrReported is the error of a gateway that has said itself why it ends.

@@ -167,7 +167,7 @@ func (l *lineage) successorOf(old *socket, p *port) func(session.Transport) *fro
 }
 
 func (k *socket) requiresCertificate() bool {
-	return k.shaker != nil && k.owner.AcceptOptions.TLS.VerifyClient == "required"
+	return k.shaker != nil && k.owner.AcceptOptions.TLS.RequiresCertificate()
 }
 
 // Finish starts accepting at the new addresses, and closes those that are left over.

@@ -45,13 +45,9 @@ func (ls *Listeners) planTLS() (err error) {
 	return nil
 }
 
-var clientAuth = map[string]tls.ClientAuthType{
-	"none": tls.NoClientCert, "optional": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert,
-}
-
 // clientAuth is what the socket asks of clients. What a meeting place requires, it does for each of its names.
 func (k *socket) clientAuth() tls.ClientAuthType {
-	auth := clientAuth[k.owner.AcceptOptions.TLS.VerifyClient]
+	auth := k.owner.AcceptOptions.TLS.VerifyClient
 	if auth == tls.NoClientCert && k.asks {
 		return tls.VerifyClientCertIfGiven
 	}

@@ -98,7 +98,7 @@ func (s *Service) withoutBackEnd() (api.Severity, string) {
 	case s.Withdrawn.Load() && len(s.Config.Balances) > 0:
 		return api.Warning, "clients are sent to other members until it recovers"
 	}
-	if p := s.Config.Proxy; p != nil && p.Handover != "never" {
+	if p := s.Config.Proxy; p != nil && p.HandsOver() {
 		return api.Critical, fmt.Sprintf("its clients wait for %v and are then rejected", p.HandoverWait)
 	}
 	return api.Critical, "its clients are rejected"

@@ -16,7 +16,7 @@ func New(o Options) (*Balancers, error) {
 		if s.Broadcast != nil && s.Broadcast.Resume > 0 { // the first names are there after four times the skew
 			l.known = max(l.known, 6*s.Broadcast.ResumeSkew)
 		}
-		if s.Type != "balancer" || s.Balancer.Affinity == "none" {
+		if s.Type != "balancer" || s.Balancer.Affinity == balance.NoAffinity {
 			continue
 		}
 		aff, err := l.affinityOf(s)
@@ -39,7 +39,7 @@ func (l *Balancers) affinityOf(s *conf.Service) (*balance.Affinity, error) {
 	}
 	return balance.NewAffinity(balance.AffinityOptions{
 		Service: s.Name, Keys: keys, TTL: p.AffinityTTL, Session: p.AffinityTTL == 0,
-		SameSite: sameSites[p.AffinitySameSite], Domain: p.AffinityDomain,
+		SameSite: p.AffinitySameSite, Domain: p.AffinityDomain,
 	})
 }
 

@@ -56,13 +56,13 @@ type balancer struct {
 	at       conf.Pos
 	conf     *conf.BalancerProperties
 	class    balance.Class
-	mode     string
+	mode     conf.BalancerMode
 	policy   balance.Policy
 	affinity balance.AffinityMode
 	cookies  *balance.Affinity // nil without affinity
 	form     balance.Form
 	keep     bool
-	secure   string
+	secure   conf.Override
 	none     int
 	unserved bool // this member has nothing behind it that is built here
 	verified bool // clients have to show a certificate
@@ -73,31 +73,15 @@ type balancer struct {
 	sticky     [balance.NumStickys]atomic.Uint64
 }
 
-var (
-	policies = map[string]balance.Policy{
-		"auto": balance.Auto, "random": balance.Random, "round-robin": balance.RoundRobin,
-		"least-connections": balance.LeastConnections, "weighted": balance.Weighted, "local": balance.Local,
-	}
-	affinities = map[string]balance.AffinityMode{
-		"auto": balance.ByFreeCookie, "cookie": balance.ByCookie, "none": balance.NoAffinity, "cookie+ip": balance.ByCookieOrAddress,
-	}
-	forms = map[string]balance.Form{
-		"auto": balance.FormAuto, "http": balance.FormHTTP, "ws": balance.FormWS, "relative": balance.FormRelative,
-	}
-	sameSites = map[string]balance.SameSite{
-		"none": balance.SameSiteNone, "lax": balance.SameSiteLax, "strict": balance.SameSiteStrict,
-	}
-)
-
 // NewBalancer makes the balancer of one accept of a service.
 func (l *Balancers) NewBalancer(s *conf.Service, a *conf.Accept) *balancer {
 	p := s.Balancer
 	b := &balancer{
 		all: l, uri: a.URI.String(), at: a.Pos, conf: p, class: balance.ClassOf(a.URI.Scheme), mode: p.Mode,
-		policy: policies[p.Policy], affinity: affinities[p.Affinity], cookies: l.cookies[s.Name],
-		unserved: a.Unserved, form: forms[p.Location], keep: p.KeepQuery, secure: p.Secure, none: p.None, verified: verified(s, a),
+		policy: p.Policy, affinity: p.Affinity, cookies: l.cookies[s.Name],
+		unserved: a.Unserved, form: p.Location, keep: p.KeepQuery, secure: p.Secure, none: p.None, verified: verified(s, a),
 	}
-	if p.Affinity == "auto" && l.keepsSessions(a.URI) {
+	if p.Affinity == balance.ByFreeCookie && l.keepsSessions(a.URI) {
 		b.affinity = balance.ByCookie
 	}
 	l.list = append(l.list, b)
@@ -127,7 +111,7 @@ func ownHost(u conf.URI) bool {
 
 // verified reports whether each client of an accept has shown a certificate.
 func verified(s *conf.Service, a *conf.Accept) bool {
-	return a.TLS && s.AcceptOptions.TLS.VerifyClient == "required"
+	return a.TLS && s.AcceptOptions.TLS.RequiresCertificate()
 }
 
 // mayServe reports whether the client has shown a certificate, or r requires none.

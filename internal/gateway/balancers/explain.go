@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/api"
-
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -83,7 +83,7 @@ func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, chosen, here bo
 	case b.affinity == balance.ByCookieOrAddress && q.Client.IsValid():
 		return "the client's address hashes to its member"
 	}
-	return "the policy " + b.conf.Policy + " may choose it"
+	return "the policy " + conf.Word(b.conf.Policy) + " may choose it"
 }
 
 // An imagined client has an address and nothing else.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 )
@@ -12,7 +13,7 @@ import (
 // second connection and TLS handshake. KAAZING's clients, and all clients under a configured mode or policy, are
 // redirected even to the member that they have reached.
 func (b *balancer) mayKeep(q *balance.Query, sq *front.Query) bool {
-	return b.mode == "auto" && b.policy == balance.Auto && b.class == balance.WS && sq.Client == front.ClientPlain &&
+	return b.mode == conf.RedirectOrRelay && b.policy == balance.Auto && b.class == balance.WS && sq.Client == front.ClientPlain &&
 		q.Secure == sq.Secure && // otherwise the redirect changes the scheme
 		front.Follows(sq.Request) && front.IsRedirectOptional(sq.Request) && !b.all.Full()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
@@ -62,7 +63,7 @@ func (b *balancer) newcomers(sq *front.Query) []string {
 
 // query is what the table of targets has to know of a client.
 func (b *balancer) query(sq *front.Query, now time.Time) balance.Query {
-	secure := b.secure == "true" || b.secure == "auto" && sq.Secure
+	secure := b.secure.Or(sq.Secure)
 	q := balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid}
 	if b.cookies != nil {
 		sq.Request.Each("Cookie", func(v []byte) bool {
@@ -87,7 +88,7 @@ func (b *balancer) choose(q *balance.Query, sq *front.Query, a *front.Answer, st
 	}
 	// The client may trust a member's certificate that we do not: what cannot be served
 	// from here is redirected after all, for the clients that follow.
-	if t == nil && (!stays || q.Secure && b.mode != "relay") {
+	if t == nil && (!stays || q.Secure && b.mode != conf.RelayAll) {
 		q.Visitor = balance.VisitorAt(sq.Transport.RemoteAddr().Addr())
 		mayKeep := b.mayKeep(q, sq)
 		if mayKeep {
@@ -193,10 +194,10 @@ func (b *balancer) through(q *balance.Query, sq *front.Query, a *front.Answer) (
 func (b *balancer) stays(q *front.Query) bool {
 	switch {
 	case q.Client == front.ClientEvents:
-		return b.mode == "relay" || b.mode != "redirect" && !front.Follows(q.Request)
-	case b.mode == "redirect" || b.class != balance.WS || q.Client == front.ClientEmulated || q.Client == front.ClientHTTP:
+		return b.mode == conf.RelayAll || b.mode != conf.RedirectAll && !front.Follows(q.Request)
+	case b.mode == conf.RedirectAll || b.class != balance.WS || q.Client == front.ClientEmulated || q.Client == front.ClientHTTP:
 		return false
-	case b.mode == "relay":
+	case b.mode == conf.RelayAll:
 		// Who logs in inside the WebSocket can do so here only if he is redirected behind it.
 		return b.Route.Guard == nil || !q.Request.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -14,10 +15,10 @@ import (
 // kz:balancer.secure decides whether clients are taken for TLS clients.
 func TestBalancerSecure(t *testing.T) {
 	for _, c := range []struct {
-		setting    string
+		setting    conf.Override
 		port, want bool
 	}{
-		{"auto", false, false}, {"auto", true, true}, {"true", false, true}, {"false", true, false},
+		{conf.NoOverride, false, false}, {conf.NoOverride, true, true}, {conf.ForceOn, false, true}, {conf.ForceOff, true, false},
 	} {
 		table := balance.New(balance.Options{SelfID: "self"})
 		table.Set("self", &balance.Advert{State: balance.Up, Entries: []balance.Entry{
@@ -25,7 +26,7 @@ func TestBalancerSecure(t *testing.T) {
 		}})
 		l := slog.New(slog.DiscardHandler)
 		all := &Balancers{Options: Options{Table: table, Log: l, Refusals: refusals.New("", l, nil, nil), Sent: func(*balance.Target) {}}}
-		b := &balancer{all: all, uri: "ws://b:80/", class: balance.WS, mode: "redirect", secure: c.setting}
+		b := &balancer{all: all, uri: "ws://b:80/", class: balance.WS, mode: conf.RedirectAll, secure: c.setting}
 		var r http1.Request
 		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\n\r\n"), http1.Limits{}); err != nil {
 			t.Fatal(err)
@@ -33,7 +34,7 @@ func TestBalancerSecure(t *testing.T) {
 		var a front.Answer
 		b.Balance(&front.Query{Request: &r, Secure: c.port, Transport: imagined{}}, &a)
 		if got := strings.Contains(string(a.Location), "tls"); got != c.want {
-			t.Errorf("secure %s on a port with TLS %v: sent to %s", c.setting, c.port, a.Location)
+			t.Errorf("secure %d on a port with TLS %v: sent to %s", c.setting, c.port, a.Location)
 		}
 	}
 }

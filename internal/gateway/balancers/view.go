@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/admin/api"
-
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // standings are what operators call them.
@@ -22,7 +21,7 @@ func (l *Balancers) Balancers() []api.BalancerURI {
 	uris, prospects := l.Table.Survey()
 	list := make([]api.BalancerURI, 0, len(uris))
 	for _, b := range l.list {
-		list = append(list, api.BalancerURI{URI: b.uri, Policy: b.conf.Policy, Affinity: b.conf.Affinity})
+		list = append(list, api.BalancerURI{URI: b.uri, Policy: conf.Word(b.conf.Policy), Affinity: conf.Word(b.conf.Affinity)})
 	}
 	for _, uri := range uris {
 		if !slices.ContainsFunc(list, func(b api.BalancerURI) bool { return b.URI == uri }) {

@@ -99,7 +99,7 @@ func probeRequest(c *conf.Service, u conf.URI, target string) string {
 	if c.ConnectOptions.PublicHost {
 		host = cmp.Or(publicHost, host)
 	}
-	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.UseForwarded == "inject" {
+	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.InjectsForwarded() {
 		forwarded = "X-Forwarded-Proto: " + session.Proto(secure) + "\r\n"
 		if publicHost != "" {
 			forwarded += "X-Forwarded-Host: " + publicHost + "\r\n"

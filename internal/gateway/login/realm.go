@@ -73,28 +73,19 @@ const (
 	askTimeout   = 5 * time.Second  // for one question to a server
 )
 
-var (
-	schemes = map[string]auth.Scheme{
-		"Basic": auth.Basic, "Application Basic": auth.ApplicationBasic, "Application Token": auth.ApplicationToken, "Bearer": auth.Bearer, "": auth.Silent,
-	}
-	successes = map[string]auth.Success{
-		"required": auth.Required, "requisite": auth.Requisite, "sufficient": auth.Sufficient, "optional": auth.Optional,
-	}
-)
-
 // realmOf makes a realm when the first service needs it.
 func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 	if r := l.realms[c]; r != nil {
 		return r, nil
 	}
-	r := &realm{Realm: auth.Realm{Description: c.Description, Scheme: schemes[c.Scheme]}, identity: identityOf(c), ctx: l.Lifetime, atOnce: auth.AtOnce(l.Lifetime)}
+	r := &realm{Realm: auth.Realm{Description: c.Description, Scheme: c.Challenge}, identity: identityOf(c), ctx: l.Lifetime, atOnce: auth.AtOnce(l.Lifetime)}
 	r.Failures = &auth.Failures{OfUser: c.UserFailures, OfClient: c.ClientFailures}
 	for _, m := range c.Modules {
 		login, err := l.newLogin(m)
 		if err != nil {
 			return nil, err
 		}
-		r.Modules = append(r.Modules, auth.Module{Success: successes[m.Success], Login: login})
+		r.Modules = append(r.Modules, auth.Module{Success: m.Flag, Login: login})
 		switch login.(type) {
 		case *auth.Certificate:
 			r.certificates = true
@@ -131,7 +122,7 @@ func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
 	}
 	o := m.Options
 	if m.Type == "kz:certificate" {
-		return &auth.Certificate{User: auth.Name(o["user"]), Roles: auth.Name(o["roles"]), Issuer: o["issuer"]}, nil
+		return &m.Certificate, nil
 	}
 	if m.TLS {
 		if err := l.stores.OpenTrust(); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-var profiles = map[string]cluster.Profile{"fast": cluster.Fast, "lan": cluster.LAN, "wan": cluster.WAN}
+var profiles = []cluster.Profile{conf.FastProfile: cluster.Fast, conf.LANProfile: cluster.LAN, conf.WANProfile: cluster.WAN}
 
 // clusterOptions translates the cluster element.
 func clusterOptions(c *conf.Cluster, log *slog.Logger, version string) (cluster.Options, error) {

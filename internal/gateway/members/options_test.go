@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -26,6 +27,14 @@ func TestAdvertised(t *testing.T) {
 	}
 	if got, err := advertised("192.0.2.7:70000", 5942); err == nil {
 		t.Errorf("port 70000 gives %v", got)
+	}
+}
+
+func TestEveryProfileOfTheConfigurationHasItsOwnTiming(t *testing.T) {
+	rows := conf.Registry()
+	words := rows[slices.IndexFunc(rows, func(e conf.Entry) bool { return e.Name == "kz:profile" })].Values
+	if distinct := slices.Compact(slices.Sorted(slices.Values(profiles))); len(distinct) != len(words) {
+		t.Errorf("kz:profile takes %v, for which there are the profiles %v", words, profiles)
 	}
 }
 

@@ -129,6 +129,6 @@ func checkStores(cfg *conf.Config) (found conf.Diagnostics) {
 func trusts(cfg *conf.Config) bool {
 	return cfg.ConnectsByTLS() || slices.ContainsFunc(cfg.Services, func(s *conf.Service) bool {
 		return s.LoginTLS() || s.VerifiesBackEnds() || s.Tolerated == "" &&
-			slices.ContainsFunc(s.Accepts, func(a *conf.Accept) bool { return a.Asks || a.TLS && s.AcceptOptions.TLS.VerifyClient != "none" })
+			slices.ContainsFunc(s.Accepts, func(a *conf.Accept) bool { return a.Asks || a.TLS && s.AcceptOptions.TLS.RequestsCertificate() })
 	})
 }

@@ -44,9 +44,9 @@ func TestSeveralServersAreBalanced(t *testing.T) {
 		}
 		s, got := cfg.Services[len(cfg.Services)-1], ""
 		if s.Proxy != nil {
-			got = fmt.Sprintf("%v %s %s", s.Connects, s.Proxy.Upstream.Policy, s.Proxy.Handover)
+			got = fmt.Sprintf("%v %s %s", s.Connects, conf.Word(s.Proxy.Upstream.Policy), conf.Word(s.Proxy.Handover))
 		} else {
-			got = fmt.Sprintf("%v %s", s.Connects, s.HTTPProxy.Upstream.Policy)
+			got = fmt.Sprintf("%v %s", s.Connects, conf.Word(s.HTTPProxy.Upstream.Policy))
 		}
 		if got != c.want {
 			t.Errorf("%s: got %s, want %s", c.behind, got, c.want)
@@ -94,9 +94,9 @@ func TestFirstExamplesOfTheGuidesSuitAnOrdinaryApp(t *testing.T) {
 		var passes bool
 		var policy string
 		if s.Proxy != nil {
-			passes, policy = s.ConnectOptions.ClientRequest && s.AcceptOptions.MaximumMessageSize > 16<<20, s.Proxy.Upstream.Policy
+			passes, policy = s.ConnectOptions.ClientRequest && s.AcceptOptions.MaximumMessageSize > 16<<20, conf.Word(s.Proxy.Upstream.Policy)
 		} else {
-			passes, policy = s.HTTPProxy.UseForwarded == "inject", s.HTTPProxy.Upstream.Policy
+			passes, policy = s.HTTPProxy.UseForwarded == "inject", conf.Word(s.HTTPProxy.Upstream.Policy)
 		}
 		if !passes || len(s.Connects) > 1 && policy == "in-order" {
 			t.Errorf("%s begins with a service that 'kzfast new' would not write:\n%s", page, service)
