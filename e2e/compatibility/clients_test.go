@@ -23,11 +23,15 @@ import (
 // this tree are drained and killed.
 func TestReleasesGoClient(t *testing.T) {
 	t.Parallel()
+	besideEach(t, since110, keepTalking)
+}
+
+func keepTalking(t *testing.T, old string) {
 	f := harness.PublicFleet(t)
 	var clients []*harness.Process
 	for name, inBand := range map[string]string{"directive": "--in-band=true", "302": "--in-band=false"} {
 		clients = append(clients, harness.Start(t, f.Dir, name, nil,
-			harness.Latest.Program(t), "client", f.URI(), inBand, "--count", "1000000", "--rate", "20", "--json", "--timeout", harness.Patience.String()))
+			old, "client", f.URI(), inBand, "--count", "1000000", "--rate", "20", "--json", "--timeout", harness.Patience.String()))
 	}
 	hear := func(after string) {
 		t.Helper()

@@ -12,7 +12,10 @@ import (
 // and on the way back.
 func TestReleasesInOneCluster(t *testing.T) {
 	t.Parallel()
-	old := harness.Latest.Program(t)
+	besideEach(t, since110, inOneCluster)
+}
+
+func inOneCluster(t *testing.T, old string) {
 	for _, c := range []struct {
 		name     string
 		programs []string // of the members; "" is that of this tree

@@ -59,11 +59,15 @@ func TestReleasesHandover(t *testing.T) {
 	goesOn("with the new one")
 }
 
-// A client that waits for a back end keeps waiting through a downgrade to the latest release and
+// A client that waits for a back end keeps waiting through a downgrade to an earlier release and
 // the upgrade back, and the next back end gets what it sent meanwhile.
 func TestReleasesHandoverSurvivesDowngrade(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	besideEach(t, since110, handoverSurvivesDowngrade)
+}
+
+func handoverSurvivesDowngrade(t *testing.T, old string) {
+	now := harness.Kzfast(t)
 	r := harness.NewRig(t, 1)
 	b := backend.NewBackEnds(t, r, 1)
 	m := r.Members[0]

@@ -5,7 +5,6 @@ package compatibility
 import (
 	"testing"
 
-	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/scenario"
 )
 
@@ -13,7 +12,10 @@ import (
 // other release without a request to the login server.
 func TestReleasesShareLogins(t *testing.T) {
 	t.Parallel()
-	old := harness.Latest.Program(t)
+	besideEach(t, since110, shareLogins)
+}
+
+func shareLogins(t *testing.T, old string) {
 	for name, programs := range map[string][]string{
 		"the old release is killed": {"", old, ""},
 		"the new release is killed": {old, "", old},

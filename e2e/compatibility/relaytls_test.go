@@ -22,7 +22,7 @@ import (
 // Members of two releases relay clients with certificates to one another, although they prove in different ways that they may.
 func TestReleasesRelayOverTLS(t *testing.T) {
 	t.Parallel()
-	besideEach(t, relayOverTLS)
+	besideEach(t, numbered, relayOverTLS)
 }
 
 func relayOverTLS(t *testing.T, old string) {

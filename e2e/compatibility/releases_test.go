@@ -8,10 +8,17 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// besideEach runs a test with the program of each numbered release.
-func besideEach(t *testing.T, test func(t *testing.T, old string)) {
+var (
+	// numbered are the releases that have a version number.
+	numbered = harness.Releases[2:]
+	// since110 are the releases that have tunnels and backend handover.
+	since110 = harness.Releases[3:]
+)
+
+// besideEach runs a test with the program of each release.
+func besideEach(t *testing.T, releases []*harness.Release, test func(t *testing.T, old string)) {
 	t.Helper()
-	for _, r := range []*harness.Release{harness.Release100, harness.Latest} {
+	for _, r := range releases {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, r.Program(t))

@@ -16,11 +16,15 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// TLS 1.2 connections of clients and to backends survive an upgrade. The latest release cannot continue them, so a downgrade
-// closes them with 1012, and keeps all that this release keeps.
+// TLS 1.2 connections of clients and to backends survive an upgrade. Release 1.1.0 cannot continue them, so a downgrade
+// to it closes them with 1012, and keeps all that this release keeps.
 func TestReleasesUpgradeTLS(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	besideEach(t, since110, upgradeTLS)
+}
+
+func upgradeTLS(t *testing.T, old string) {
+	now := harness.Kzfast(t)
 	r := harness.NewRig(t, 1)
 	m := r.Members[0]
 	store, authority := harness.MakeCertificate(t, m.IP)
@@ -75,8 +79,11 @@ func TestReleasesUpgradeTLS(t *testing.T) {
 	}
 
 	m.Upgrade(now, old)
+	keepsTLS12 := old != harness.Release110.Program(t)
 	for name, c := range added {
-		if code, err := c.Ends(); code != 1012 {
+		if keepsTLS12 {
+			always[name] = c
+		} else if code, err := c.Ends(); code != 1012 {
 			t.Errorf("%s: close code %d, %v; want 1012", name, code, err)
 		}
 	}

@@ -14,8 +14,12 @@ import (
 // notice nothing.
 func TestReleasesUpgrade(t *testing.T) {
 	t.Parallel()
+	besideEach(t, since110, upgradeCluster)
+}
+
+func upgradeCluster(t *testing.T, old string) {
 	const clients = 150
-	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	now := harness.Kzfast(t)
 	f := harness.NewFleet(t, harness.FleetSpec{Shared: true, Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}})
 	for _, m := range f.Members {
 		m.Install(old)
@@ -43,7 +47,7 @@ func TestReleasesUpgrade(t *testing.T) {
 // So do clients of every kind.
 func TestReleasesUpgradeEveryClient(t *testing.T) {
 	t.Parallel()
-	besideEach(t, upgradeEveryClient)
+	besideEach(t, numbered, upgradeEveryClient)
 }
 
 func upgradeEveryClient(t *testing.T, old string) {

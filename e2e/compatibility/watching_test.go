@@ -21,9 +21,9 @@ import (
 // Dashboards and alerts find every metric of the releases, with its type and labels.
 func TestReleasesMetrics(t *testing.T) {
 	t.Parallel()
-	is := metricsIn(t, "../docs/reference")
+	is := metricsIn(t, "..")
 	for _, r := range harness.Operated {
-		was := metricsIn(t, filepath.Join(r.Source(t), "docs"))
+		was := metricsIn(t, r.Source(t))
 		if len(was) < 50 {
 			t.Errorf("%s has %d metrics only", r.Commit, len(was))
 		}
@@ -37,14 +37,23 @@ func TestReleasesMetrics(t *testing.T) {
 	}
 }
 
-// metricsIn reads type and labels of each metric in the metrics.md of a folder, which a test keeps equal to the code.
-func metricsIn(t *testing.T, docs string) map[string][]string {
+// metricsIn reads type and labels of each metric in the metrics.md of a source tree, which a test keeps equal to the code.
+func metricsIn(t *testing.T, source string) map[string][]string {
 	t.Helper()
 	all := make(map[string][]string)
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(string(harness.ReadFile(t, filepath.Join(docs, "metrics.md"))), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(pageOf(t, source, "reference/metrics.md", "metrics.md"), -1) {
 		all[row[1]] = append([]string{row[2]}, strings.Split(row[3], ", ")...)
 	}
 	return all
+}
+
+// pageOf returns a page of the manual in a source tree. Up to release 1.1.0 the page had its former name.
+func pageOf(t *testing.T, source, name, former string) string {
+	t.Helper()
+	if text, err := os.ReadFile(filepath.Join(source, "docs", name)); err == nil {
+		return string(text)
+	}
+	return string(harness.ReadFile(t, filepath.Join(source, "docs", former)))
 }
 
 // unlogged are fields that the log has no more, with the reason.
@@ -58,7 +67,7 @@ func TestReleasesLog(t *testing.T) {
 	t.Parallel()
 	for _, r := range harness.Releases {
 		settings := ""
-		if strings.Contains(string(harness.ReadFile(t, filepath.Join(r.Source(t), "docs/services.md"))), "kz:access.log.format") {
+		if strings.Contains(pageOf(t, r.Source(t), "reference/configuration.md", "services.md"), "kz:access.log.format") {
 			settings = harness.Elements("kz:access.log", "stdout", "kz:access.log.format", "json")
 		}
 		was, is := logOf(t, r.Program(t), settings), logOf(t, harness.Kzfast(t), settings)

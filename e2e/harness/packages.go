@@ -124,13 +124,14 @@ func installAll() {
 	_, apps := AppPackages()
 	_, dotnet := Chat()
 	_, spring := SpringAdder()
-	_, releases := Latest.build()
+	_, latest := Latest.build()
+	_, earlier := Release110.build() // which has the modules of the releases before it
 	for _, l := range []struct {
 		name string
 		err  error
 	}{
 		{"Node", errors.Join(NodeModules(), RecipeModules(), AppModules(), k.Node)}, {"Python", errors.Join(python, scanner, apps, k.Python)}, {"Java", errors.Join(k.Java, scripts, spring)}, {"Go", errors.Join(k.Golang, GorillaAdder())},
-		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"the release " + Latest.Commit, releases},
+		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"the releases", errors.Join(latest, earlier)},
 	} {
 		if l.err != nil {
 			fmt.Printf("what is needed for %s is left out: %v\n", l.name, l.err)

@@ -27,11 +27,13 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = newRelease("aa9c6938") // 1.1.0
+	Latest = newRelease("acaff8e2") // 1.2.0
+	// Release110 is 1.1.0, whose upgrade keeps neither requests in flight nor TLS 1.2 connections.
+	Release110 = newRelease("aa9c6938")
 	// Release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
 	Release100 = newRelease("4add6fd7")
 	// Releases are all: programs that were written for any of them go on.
-	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Latest}
+	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Latest}
 	// Operated are those that have more than a gateway and its client: an API, metrics, and commands
 	// that write configurations.
 	Operated = Releases[1:]

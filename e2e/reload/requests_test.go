@@ -335,10 +335,10 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 	}
 }
 
-// The latest release cannot read requests in flight: it repeats the safe ones, and the others are reset.
+// Release 1.1.0 cannot read requests in flight: it repeats the safe ones, and the others are reset.
 func TestDowngradeRepeatsOnlySafeRequests(t *testing.T) {
 	t.Parallel()
-	latest, s := harness.Latest.Program(t), newSlowSite(t)
+	old, s := harness.Release110.Program(t), newSlowSite(t)
 	s.Terminate()
 	s.Install(harness.Kzfast(t))
 	s.rig.LaunchAgain(s.Member)
@@ -356,7 +356,7 @@ func TestDowngradeRepeatsOnlySafeRequests(t *testing.T) {
 	harness.Eventually(t, harness.Patience, func() bool {
 		return s.app.count("/GET")+s.app.count("/POST")+s.app.count("/PUT")+s.app.count("/DELETE") == 4
 	}, "the requests do not arrive")
-	s.Upgrade(harness.Kzfast(t), latest)
+	s.Upgrade(harness.Kzfast(t), old)
 	for i, rest := range begun {
 		if _, err := io.Copy(io.Discard, rest); !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("response %d ends with %v, want a reset", i, err)
