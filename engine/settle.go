@@ -59,7 +59,7 @@ func (c *Conn) settle(l *Loop) {
 	if c.flags&flagMoving != 0 {
 		return
 	}
-	if c.flags&flagOver != 0 && c.Pending() <= c.lowWater() {
+	if c.flags&flagOver != 0 && c.Pending() <= c.lowWater() && !c.awaitsRoom() {
 		c.flags &^= flagOver
 		if c.flags&flagNoWrite == 0 || c.flags&(flagUnheard|flagClosing|flagDead) == flagUnheard {
 			l.current = c

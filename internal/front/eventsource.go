@@ -134,3 +134,22 @@ func retryAfter(code wsproto.Code) int64 {
 	}
 	return retryTime()
 }
+
+// RefusalOf is what an EventSource gets in place of the 503 for a connection that there is no room for, nil for others. Every page may read it:
+// it is the same for all.
+func RefusalOf(request []byte) []byte {
+	if !bytes.Contains(request, []byte("text/event-stream")) {
+		return nil
+	}
+	var r http1.Request
+	if n, err := r.Parse(request, http1.Limits{}); n == 0 || err != nil || !IsEventSource(&r) {
+		return nil
+	}
+	var a http1.Reply
+	ComeBack(&a)
+	if page, ok := r.Header("Origin"); ok {
+		a.Add([]byte("Access-Control-Allow-Credentials"), []byte("true"))
+		a.Add([]byte("Access-Control-Allow-Origin"), page)
+	}
+	return a.Append(nil)
+}

@@ -342,3 +342,15 @@ func (x *exchange) Closed(err error) {
 	x.abandon()
 	x.leave()
 }
+
+// putOffPoll is how often a request is looked at that waits for the new process, or for its client's rate limit.
+const putOffPoll = 100 * time.Millisecond
+
+// putOff has the request at the front of p wait, and be served anew.
+func (x *exchange) putOff(p []byte) outcome {
+	x.keepBytes(p)
+	x.behind = true
+	x.t.Pause()
+	x.t.SetTimeout(putOffPoll)
+	return ended
+}

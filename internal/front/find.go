@@ -8,7 +8,7 @@ type place uint8
 const (
 	placeNone      place = iota
 	placeWithdrawn       // a route that is closed for now
-	placeWeb             // a route that net/http serves
+	placeWeb             // a route with a site
 	placeBalance         // a balancer for HTTP or event streams
 	placeWSE             // below <accept>/;e/
 	placeCookies         // below <accept>/;api/
@@ -49,7 +49,7 @@ func (p *Port) find(authority, path, query []byte) (place, *Route) {
 		return placeWithdrawn, route
 	case route.Balancer != nil:
 		return placeBalance, route
-	case route.HTTP:
+	case route.Site != nil:
 		return placeWeb, route
 	}
 	return placeNone, nil

@@ -7,7 +7,7 @@ type ConnState uint8
 
 // The states of a connection.
 const (
-	ConnOther  ConnState = iota // not an HTTP/1 connection, or closing
+	ConnOther  ConnState = iota // not an HTTP/1 connection, an operator's, or closing
 	ConnNew                     // its first request has not begun
 	ConnActive                  // a request is in flight
 	ConnIdle                    // between two requests
@@ -21,7 +21,7 @@ const (
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
-	case !ok || x.done:
+	case !ok || x.done || x.at != nil && x.at.isUnlisted():
 		return ConnOther
 	case x.held != nil || x.at != nil || x.up != nil || x.poll != nil:
 		return ConnActive

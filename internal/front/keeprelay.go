@@ -97,7 +97,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	upgrade.reclaim(k.BackEnd, p)
 	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
 		y.Close(f.Farewell())
-	} else if r.Balancer == nil && !r.HTTP {
+	} else if r.Balancer == nil && r.Site == nil {
 		y.Close(wsproto.CodeGoingAway, "")
 	} else if k.Life > 0 {
 		y.expiry = loginEnd{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}

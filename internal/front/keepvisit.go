@@ -1,6 +1,7 @@
 package front
 
 import (
+	"os"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -86,6 +87,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		}
 		if visitor != nil {
 			v.visitor = visitor
+			v.limitSilence()
 		}
 		return v.x
 	})
@@ -99,6 +101,8 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	case visitor == nil:
 		r.Lost.Add(1)
 		v.Close(wsproto.CodeServiceRestart, "")
+	case v.status != 0: // the site may have been waiting for the old process's pacer
+		v.wakeIn(0)
 	}
 }
 
@@ -106,13 +110,13 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *session.Kept, r *Route) *visit {
 	v := w.takeVisit()
 	x := k.Request.exchange(w, t, port)
-	v.x, v.visitor, v.delivery, v.login.Principal = x, session.Lend, k.Request.delivery(r), about.User
+	v.x, v.visitor, v.delivery, v.login.Principal = x, session.NoVisitor{}, k.Request.delivery(r), about.User
 	w.Continue(v, about, &r.Route)
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.status, v.kept = k.Body.Body(), k.Status, k.Head
 	v.whole, v.old, v.paused, v.duplex, v.unframed = v.body.Done(), k.HTTP10, k.Paused, k.Duplex, k.Unframed
 	x.at, x.again, x.half, x.unread = v, k.Retries, k.HalfClosed, !v.whole
-	v.limitSilence()
+	v.startPacing()
 	if port == nil { // there are no routes for a retry or another request
 		x.port, x.again, v.close = new(Port), mostAgain, true
 	}
@@ -134,4 +138,10 @@ func unwrap(s session.Site) session.Site {
 		return wrapper.Unwrap()
 	}
 	return s
+}
+
+func closeFiles(fds []int) {
+	for _, fd := range fds {
+		_ = os.NewFile(uintptr(fd), "unused").Close()
+	}
 }

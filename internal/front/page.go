@@ -10,10 +10,10 @@ import (
 )
 
 // page serves a request for a page, whose head is p[:n]: the rules of its route come first, then
-// its site, or net/http where that has none.
+// its site.
 func (x *exchange) page(c *call, kind Kind, p []byte, n int) outcome {
 	switch {
-	case c.r.Odd != nil && (c.route.Site == nil || !c.route.Passes):
+	case c.r.Odd != nil && !c.route.Passes:
 		return x.odd(c.r)
 	case c.route.Unbound.Load():
 		return x.withdrawn(c)
@@ -36,9 +36,6 @@ func (x *exchange) page(c *call, kind Kind, p []byte, n int) outcome {
 	}
 	if admitted := x.reserve(c.route, c.r, user.Principal); !admitted {
 		return answered
-	}
-	if c.route.Site == nil {
-		return x.lend(c, &user, p, n)
 	}
 	return x.visit(c, &user, path, p, n)
 }
@@ -111,20 +108,21 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 	v.x, v.r, v.method, v.path, v.login, v.delivery = x, c.r, c.method, path, *l, w.res.delivery
 	v.body, v.old = http1.BodyOf(c.r), c.r.Minor == 0
 	v.close = c.r.Close && !(v.old && c.r.HasToken("Connection", "keep-alive"))
-	w.Add(v, &c.route.Route, session.Requests)
+	if c.route.Admin { // operators who look on do not hold up a drain, and get what their requests say
+		v.Entry, v.method, v.path, v.source = w.Unlisted(&c.route.Route), c.r.Method, c.r.RawPath, false
+	} else {
+		w.Add(v, &c.route.Route, session.Requests)
+	}
+	v.startPacing()
 	v.Hold(&x.admission.claim)
 	if c.route.Options.Tune != nil {
 		c.route.Tune(x.t)
 	}
 	v.visitor = c.route.Site.Visit(v)
 	v.r, v.method, v.path = nil, nil, nil
-	switch v.visitor {
-	case nil:
+	if v.visitor == nil {
 		v.replies()
 		return answered
-	case session.Lend:
-		v.forget(session.ByServer)
-		return x.lend(c, l, p, n)
 	}
 	v.own()
 	x.at, v.busy = v, true
@@ -136,6 +134,9 @@ func (x *exchange) visit(c *call, l *Login, path, p []byte, n int) outcome {
 		v.kept, rest = n, p
 	}
 	x.park(rest)
+	if x.half && v.whole {
+		v.halfClosed()
+	}
 	if v.busy = false; v.over {
 		v.End()
 	}

@@ -1,7 +1,6 @@
 package front
 
 import (
-	"net"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,13 +28,7 @@ type Port struct {
 	// Public returns the host and the scheme that the client of r has asked for, as far as a proxy or member in front of us
 	// is believed in that for route. Each is nil otherwise. nil: no peer is believed.
 	Public func(t session.Transport, route *Route, r *http1.Request) (host, scheme []byte)
-	// Lend gives net/http a connection whose next request is for a route with
-	// Route.HTTP. It is called on the loop and must not block.
-	Lend func(c *LentConn)
-	// TakeBack continues on a loop with what was lent; received has been read
-	// from c already. It is called on any goroutine and owns c.
-	TakeBack func(c net.Conn, received []byte)
-	Faults   Faults
+	Faults Faults
 
 	// Retired says that a reload has replaced the port. Successor then finds the one that serves t: see [Port.Current].
 	Retired   atomic.Bool
@@ -53,7 +46,7 @@ func (p *Port) head(all *http1.Limits) http1.Limits {
 // Routes is what can be reached through one port. It is immutable.
 type Routes struct {
 	Router
-	Bridge *Route // of the vendor's bridge pages, a route for net/http; nil has none
+	Bridge *Route // of the vendor's bridge pages; nil has none
 	// Policies are the access policy files by authority; "" is for those without their own.
 	Policies map[string]AccessPolicy
 	// Proof gives what a certificate authority that asks for path is to be told, nil for
@@ -86,8 +79,8 @@ type Route struct {
 	Direct   string         // Accept as others are told, where that is a wildcard address; empty: Accept
 	Balancer Balancer       // instead of Service
 	Meeting  Meeting        // instead of Service: inner gateways come here
-	HTTP     bool           // instead of all these: requests are for pages
-	Site     session.Site   // answers those on the loops; nil leaves them to net/http
+	Site     session.Site   // instead of all these: answers plain HTTP requests
+	Admin    bool           // Site is the Command Center, whose requests are no sessions
 	Passes   bool           // Site takes what is unusual in a request
 	Events   bool           // Service gets event streams
 	Asks     session.Asker  // Service, where its back end may answer the requests of clients; nil for others
@@ -99,6 +92,7 @@ type Route struct {
 	Hosts    headers.Hosts  // that count as a forwarded host
 
 	KeepAlive    time.Duration // http.keepalive.timeout
+	Rate         int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
 	Subprotocols Subprotocols
 	Response     *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
 	Compression  bool          // permessage-deflate is negotiated

@@ -12,7 +12,7 @@ import (
 // of protocol.md §1.7 in their order. The head is p[:n].
 func (x *exchange) upgrade(route *Route, rest []byte, r *http1.Request, p []byte, n int) outcome {
 	switch {
-	case route.HTTP:
+	case route.Site != nil:
 		c := &x.w.call
 		c.begin(r, &x.w.res.delivery)
 		c.place, c.route = placeWeb, route

@@ -40,6 +40,10 @@ type visit struct {
 	duplex   bool      // see Duplex
 	unframed bool      // see setUnframed
 	bridge             // behind a 101
+	chunked  bool      // the server frames the body; see Stream
+	bodiless bool      // the response has no body, whatever the site writes
+	stopWake func()    // of the timer of wakeIn; nil without
+	pacer    *pacer    // nil unless the route has a rate
 	expiry   loginEnd
 	revoked  *loginEnd // see NoteRevoked; nil for most
 }
@@ -62,13 +66,21 @@ func (v *visit) forget(why session.End) {
 	v.expiry.disarm()
 	v.dropClaim()
 	v.Ends(why)
-	w.Answered(v)
-	w.Remove(v)
+	v.stopWaking()
+	if v.isUnlisted() {
+		v.ReleaseLimits()
+	} else {
+		w.Answered(v)
+		w.Remove(v)
+	}
 	*v = visit{w: w, Entry: v.Entry} // by which those who listed it see that it is over
 	if len(w.visits) < maxIdleExchanges {
 		w.visits = append(w.visits, v)
 	}
 }
+
+// isUnlisted reports whether v is an operator's request, which is no session.
+func (v *visit) isUnlisted() bool { return v.route != nil && v.route.Admin }
 
 // Tunnels reports whether all bytes pass, as for a WebSocket, until one side ends it.
 func (v *visit) Tunnels() bool { return v.tunnels }
@@ -132,6 +144,7 @@ func (v *visit) Answer() {
 // replies ends the visit with the worker's response, which is to be sent.
 func (v *visit) replies() {
 	r := &v.w.res
+	r.source = v.source
 	r.close = v.isLast() || v.old // who is not told that it stays
 	r.upgrade = r.close           // and says so
 	if !r.head {
@@ -236,22 +249,11 @@ func (v *visit) answers(status int) {
 	v.Tally.Answers.Observe(time.Since(v.x.since))
 }
 
-func (v *visit) Write(p []byte) {
-	v.Tunnelled(0, len(p))
-	v.x.t.Send(p)
-	v.limitSilence()
-	if !v.paused {
-		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
-	}
-}
-
 func (v *visit) CloseWrite() {
 	v.close = true
 	v.setUnframed(false)
 	closeWrite(v.x.t)
 }
-
-func (v *visit) Over() bool { return v.x.t.Over() }
 
 // Pause stops the time for the content too: the client cannot send any.
 func (v *visit) Pause() {
@@ -279,6 +281,9 @@ func (v *visit) End() {
 		return
 	}
 	x, closes, kept := v.x, v.isLast() || v.x.unread, v.kept
+	if v.chunked {
+		x.t.Write(lastChunk)
+	}
 	v.setUnframed(false)
 	x.settled(v.route)
 	v.record()

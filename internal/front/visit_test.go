@@ -53,7 +53,7 @@ func (askingGuard) Native() bool { return true }
 
 func pageRoute(s session.Site, g Guard) *Route {
 	return &Route{
-		Route: session.Route{Accept: "http://localhost:8001/", Path: "/"}, HTTP: true, Passes: true, Site: s, Guard: g,
+		Route: session.Route{Accept: "http://localhost:8001/", Path: "/"}, Passes: true, Site: s, Guard: g,
 		Origins: &origin.Policy{Accept: "http://localhost:8001", Open: true},
 	}
 }

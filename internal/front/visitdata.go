@@ -84,14 +84,27 @@ func (v *visit) eof() {
 	case v.tunnels:
 		v.Ends(session.ByClient)
 		v.client.EOF()
-	case v.whole && min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime:
+	case v.whole && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime):
 		x.half = true
-		v.limitSilence()
+		v.halfClosed()
 	case !v.whole:
 		v.breaks(io.ErrUnexpectedEOF)
 	default:
 		v.cancel(session.ByClient)
 	}
+}
+
+// halfClosed follows the end of the client's direction behind a complete request.
+func (v *visit) halfClosed() {
+	if site, ok := v.visitor.(session.HalfCloser); ok {
+		site.HalfClosed()
+	}
+	v.limitSilence()
+}
+
+func (v *visit) outlastsHalfClose() bool {
+	_, ok := v.visitor.(session.HalfCloser)
+	return ok
 }
 
 // isHalfClosed reports whether the client has ended its direction behind a complete request.
@@ -100,7 +113,7 @@ func (v *visit) isHalfClosed() bool { return v.x.half && v.whole }
 // limitSilence restarts the time in which the response to a half-closed client must make progress. The client may have
 // closed its socket altogether, which only a write would show.
 func (v *visit) limitSilence() {
-	if v.isHalfClosed() {
+	if v.isHalfClosed() && !v.outlastsHalfClose() {
 		v.x.t.SetTimeout(halfCloseLinger)
 	}
 }
@@ -112,7 +125,9 @@ func (v *visit) drained() {
 		return
 	}
 	v.limitSilence()
-	v.visitor.Drained()
+	if !v.Over() {
+		v.visitor.Drained()
+	}
 }
 
 // endUpgrade passes the end of an upgraded connection on to the back end, whose connection outlives the visit.

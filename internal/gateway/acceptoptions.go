@@ -9,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/limits"
 	"github.com/kzfast/kzfast/internal/gateway/login"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -39,6 +38,7 @@ func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error)
 func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error) {
 	c := s.conf
 	o := c.AcceptOptions
+	isHTTP := s.site != nil && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP)
 	r := &front.Route{
 		Route: session.Route{
 			Accept: a.URI.String(), Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
@@ -50,7 +50,6 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 			},
 		},
 		Direct: g.members.Direct(a.URI).String(),
-		HTTP:   s.hasPages() && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP),
 		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: sibling(c, a),
 		Asks:         s.asks,
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
@@ -73,8 +72,8 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if r.Options.Clients = g.clientLimits.Limits(limits.RulesOf(c)); r.Options.Clients != nil {
 		r.Options.Limited = g.refusals.Limited(r)
 	}
-	if rate := nethttp.Limited(o.MaximumOutboundRate); rate > 0 {
-		r.Options.Tune = nethttp.Pace(rate)
+	if r.Rate = accept.Limited(o.MaximumOutboundRate); r.Rate > 0 {
+		r.Options.Tune = accept.Pace(r.Rate)
 	}
 	if r.Meeting = g.tunnels.MeetingOf(c); r.Meeting != nil {
 		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
@@ -94,27 +93,12 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if gd != nil {
 		r.Guard = gd
 	}
-	if !r.HTTP {
+	if !isHTTP {
 		return r, nil
 	}
-	if s.site != nil {
-		r.Site, r.Passes = login.SiteWithTimeout(s.site(a), c), c.HTTPProxy != nil
-	}
-	if s.http == nil {
-		return r, nil
-	}
-	h, err := s.http(a)
-	if err != nil {
-		return nil, err
-	}
-	page := &nethttp.Handler{
-		Requests: &g.lent, Route: r, Anonymous: !o.ServerHeader, Rate: nethttp.Limited(o.MaximumOutboundRate), Plain: s.plain, Next: h,
-	}
-	if gd != nil {
-		page.Guarded, page.Timeout = true, gd.Timeout
-	}
-	g.pages.Handlers[r] = page
-	return r, nil
+	site, err := s.site(a)
+	r.Site, r.Passes, r.Admin = login.SiteWithTimeout(site, c), c.HTTPProxy != nil, s.isCenter
+	return r, err
 }
 
 // sibling is the https URL under which a service is also reached by the host

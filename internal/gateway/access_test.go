@@ -14,7 +14,6 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
@@ -314,26 +313,6 @@ func TestHeadLimits(t *testing.T) {
 		start(t, s.directory("http://"+at+"/", c.options, ""))
 		if got := get(t, at, "/page.html", at, c.line).StatusCode; got != c.status {
 			t.Errorf("%q with %.20q: status %d, want %d", c.options, c.line, got, c.status)
-		}
-	}
-}
-
-// A deadlined answer notes until when the rest of its request is read.
-type deadlined struct {
-	*httptest.ResponseRecorder
-	until time.Time
-}
-
-func (d *deadlined) SetReadDeadline(t time.Time) error { d.until = t; return nil }
-
-// Clients that announce a body and never send it lose their connections, without a login too.
-func TestMissingBodies(t *testing.T) {
-	for name, answer := range map[string]func(http.ResponseWriter, *http.Request){
-		"a directory": nethttp.Bodiless(http.NotFoundHandler()).ServeHTTP,
-	} {
-		d := &deadlined{ResponseRecorder: httptest.NewRecorder()}
-		if answer(d, httptest.NewRequest("POST", "/", strings.NewReader("x"))); d.until.IsZero() {
-			t.Errorf("%s: the server waits for ever", name)
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // centerFolder is where configurations of KAAZING Gateway have the Command Center, below
@@ -35,6 +37,8 @@ func (c *center) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		http.Error(rw, "The gateway is starting.", http.StatusServiceUnavailable)
 		return
 	}
+	c.visits.active.Add(1)
+	defer c.visits.active.Add(-1)
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(c.visits.now(), cancel)()
@@ -60,11 +64,11 @@ func (l *services) hasCenter(c *conf.Service) bool {
 
 // makeCenter has a directory service show the Command Center.
 func (l *services) makeCenter(s *service, at *visits) {
-	s.plain = true
-	s.http = func(a *conf.Accept) (http.Handler, error) {
+	s.isCenter = true
+	s.site = func(a *conf.Accept) (session.Site, error) {
 		c := &center{accept: a, visits: at}
 		l.centers = append(l.centers, c)
-		return c, nil
+		return httpadapter.New(c, httpadapter.Options{}), nil
 	}
 }
 
@@ -89,7 +93,7 @@ func (m *management) openCenters(l *services) {
 // from back ends; files may all be the operator's own, as in its samples.
 func sameOrigin(all []*service, u conf.URI) (names []string, level slog.Level) {
 	for _, s := range all {
-		if s.hasPages() && !s.plain && slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool {
+		if s.site != nil && !s.isCenter && slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool {
 			return a.URI.Scheme == u.Scheme && a.URI.Authority() == u.Authority()
 		}) {
 			names = append(names, s.conf.Name)
@@ -103,6 +107,8 @@ func sameOrigin(all []*service, u conf.URI) (names []string, level slog.Level) {
 
 // visits are the requests of operators at services that clients reach. They may last for hours.
 type visits struct {
+	active atomic.Int64 // requests at a handler
+
 	mu     sync.Mutex
 	ctx    context.Context
 	cancel context.CancelFunc

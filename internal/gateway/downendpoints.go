@@ -15,7 +15,7 @@ type downEndpoints struct {
 
 func (l *services) snapshotHealth() (list []downEndpoints) {
 	for _, s := range l.list {
-		if s.site == nil || s.pool() == nil {
+		if s.conf.HTTPProxy == nil {
 			continue
 		}
 		if snapshot, _ := s.pool().Snapshot(); len(snapshot.Places) > 0 {

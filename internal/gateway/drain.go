@@ -10,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/session"
@@ -28,7 +27,6 @@ type drain struct {
 	members   *members.Members
 	listeners *accept.Listeners
 	tunnels   *tunnels.Tunnels
-	lent      *nethttp.Requests // that net/http serves
 	pausing   pausing
 	emptying  emptying
 }
@@ -184,7 +182,6 @@ func (d *drain) closeRest(ctx context.Context) {
 		return
 	}
 	code := wsproto.Code(d.cfg.DrainCloseCode)
-	d.lent.Each((*nethttp.Request).Kill)
 	_ = session.WalkAll(ctx, d.workers(), func(_ *session.Worker, c session.Conversation) bool { // fails only with ctx
 		session.CloseNow(c, code)
 		return true

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -43,18 +42,15 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 	return undo
 }
 
-// holdRequests has new requests wait until goOn is called. Downloads go back from net/http to the loops, operators' streams
-// leave in order, and the requests that cannot be continued get [accept.HandoverGrace], unless they have had their time.
+// holdRequests has new requests wait until goOn is called. Operators' streams end in order, and the requests that
+// cannot be continued get [accept.HandoverGrace], unless they have had their time.
 func (g handover) holdRequests(ctx context.Context) (goOn func()) {
 	release, began := g.sockets.Hold(), time.Now()
 	g.management.visits.end()
 	wait, cancel := context.WithTimeout(ctx, accept.HandoverGrace)
 	defer cancel()
 	others := func() bool {
-		if !g.downgrade {
-			g.sockets.RecallDownloads()
-		}
-		return g.sockets.IsLending(g.overdue) || g.sockets.LeaveHTTP2() > 0 && time.Since(began) < closeGrace
+		return g.management.visits.active.Load() > 0 || g.sockets.LeaveHTTP2() > 0 && time.Since(began) < closeGrace
 	}
 	for again := true; again && wait.Err() == nil; { // in a downgrade, a request is lost from its response head on
 		open := g.findUnfinished(ctx, g.downgrade)
@@ -69,12 +65,11 @@ func (g handover) holdRequests(ctx context.Context) (goOn func()) {
 
 // unfinished are requests that the new process could not continue.
 type unfinished struct {
-	visits [][]doomed      // by loop
-	lent   map[uint32]bool // the ids of those that net/http serves
+	visits [][]doomed // by loop
 }
 
 func (u *unfinished) count() int {
-	n := len(u.lent)
+	n := 0
 	for _, list := range u.visits {
 		n += len(list)
 	}
@@ -82,9 +77,6 @@ func (u *unfinished) count() int {
 }
 
 func (u *unfinished) addTo(ids map[uint32]bool) {
-	for id := range u.lent {
-		ids[id] = true
-	}
 	for _, d := range slices.Concat(u.visits...) {
 		ids[d.id] = true
 	}
@@ -93,7 +85,6 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 // findUnfinished lists them, without the overdue ones.
 func (g handover) findUnfinished(ctx context.Context, downgrade bool) *unfinished {
 	u := &unfinished{visits: make([][]doomed, len(g.traffic.Sessions))}
-	u.lent = g.findLent(func(id uint32) bool { return !g.overdue[id] })
 	// A stopped loop makes the freeze fail.
 	_ = session.WalkAll(context.WithoutCancel(ctx), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
 		if !session.IsRequest(c) {
@@ -109,22 +100,10 @@ func (g handover) findUnfinished(ctx context.Context, downgrade bool) *unfinishe
 	return u
 }
 
-// findLent returns the wanted ones among the requests that cannot be recalled from net/http.
-func (g handover) findLent(wanted func(id uint32) bool) map[uint32]bool {
-	ids := make(map[uint32]bool)
-	g.pages.Requests.Each(func(q *nethttp.Request) {
-		if wanted(q.ID) && !accept.CanRecall(q) {
-			ids[q.ID] = true
-		}
-	})
-	return ids
-}
-
 // awaitUnfinished removes requests from u as they end. It returns when u is empty and busy reports false, or with ctx.
 func (g handover) awaitUnfinished(ctx context.Context, u *unfinished, busy func() bool) {
 	for ctx.Err() == nil && (busy() || u.count() > 0) {
 		tasks.Pause(ctx, finishPoll)
-		u.lent = g.findLent(func(id uint32) bool { return u.lent[id] })
 		for i, w := range g.traffic.Sessions {
 			if len(u.visits[i]) > 0 {
 				onLoop(ctx, w, func() { u.visits[i] = withoutEnded(w, u.visits[i]) })

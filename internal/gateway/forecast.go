@@ -14,7 +14,6 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/formats"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
@@ -136,11 +135,6 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 		}
 	}
 	all := make(map[outcome]int)
-	g.lent.Each(func(q *nethttp.Request) {
-		if p := prospects[q.About().Route.Latest()]; p != nil {
-			all[p.outcome(p.ofLent(q, method == api.InPlace || accept.CanRecall(q) && !next.isDowngrade()))]++
-		}
-	})
 	loops := make([]struct {
 		outcomes map[outcome]int
 		cuts     map[string]*tunnels.Cut
@@ -176,18 +170,6 @@ func (p *prospect) outcome(why *farewell) outcome {
 		return outcome{service: p.service.conf.Name}
 	}
 	return outcome{p.service.conf.Name, *why}
-}
-
-// ofLent returns why a request that net/http serves would end, or nil. survives says whether it can go on at all.
-func (p *prospect) ofLent(q *nethttp.Request, survives bool) *farewell {
-	switch {
-	case !survives:
-		return &requestCut
-	case p.next == nil:
-		return &serviceGone
-	}
-	about := q.About()
-	return cmp.Or(p.review.ofRequest(about.User), p.ofAddress(about.Client))
 }
 
 // ofAddress returns nil unless the next service denies the network of client.

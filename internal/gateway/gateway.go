@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"runtime"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/certs/acme"
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/balancers"
@@ -27,9 +25,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
-	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
@@ -74,7 +70,6 @@ type Gateway struct {
 	members   *members.Members
 	traffic   *traffic.Traffic
 	refusals  *refusals.Counter
-	pages     *nethttp.Pages
 	listeners *accept.Listeners
 	balancers *balancers.Balancers
 	backEnds  *backends.BackEnds
@@ -203,7 +198,7 @@ func (g builder) inherit() (secret []byte, err error) {
 
 // buildSubjects makes all subjects, and tells them of each other.
 func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
-	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Client: nethttp.ClientOf}
+	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
 	g.logins.Lifetime = g.lifetime.Ctx
 	var before *members.Members
@@ -227,17 +222,14 @@ func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	if previous == nil {
 		g.report.Member = g.members.ID
 	}
-	g.pages = &nethttp.Pages{
-		Log: g.log, Access: report.AccessLog{Logger: g.given.Access}, Server: g.cfg.Gateway.ServerHeader, Handlers: make(map[*front.Route]http.Handler), Requests: &g.lent,
-	}
-	g.traffic = &traffic.Traffic{Member: g.members.ID, Requests: &g.lent, ServiceOf: map[*session.Route]*conf.Service{nil: nil}}
+	g.traffic = &traffic.Traffic{Member: g.members.ID, ServiceOf: map[*session.Route]*conf.Service{nil: nil}}
 	g.refusals = refusals.New(g.members.ID, g.log, g.report.Journal, g.traffic.Opened)
 	var vouchers login.Vouchers
 	if c := g.cfg.Cluster; c != nil {
 		vouchers = login.NewVouchers(c.Keys)
 	}
 	g.listeners = &accept.Listeners{Options: accept.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Pages: g.pages, Vouchers: vouchers, Secret: secret, Continued: g.before != nil || previous != nil,
+		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Vouchers: vouchers, Secret: secret, Continued: g.before != nil || previous != nil,
 		Refused: g.refusals.Add, RouteFor: g.routeFor,
 	}}
 	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
@@ -256,7 +248,6 @@ func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	g.refusals.Closed = g.services.closedTo
 	g.drain = &drain{
 		cfg: &g.cfg.Gateway, log: g.log, tasks: g.duties, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
-		lent: &g.lent,
 	}
 	g.bulletin = bulletin.New(g.cfg, g.report, g.members.ID)
 	g.balancers, err = balancers.New(balancers.Options{

@@ -69,9 +69,6 @@ func (g handover) run(ctx context.Context, number int64, next *Outlook, replace 
 		defer g.members.Joined.Hold(ctx, longestPause(g.listeners.Engine.Stats().Conns))()
 	}
 	defer g.management.blockChanges()()
-	if n := g.sockets.EvictLent(); n > 0 {
-		s.Closed[requestCut.reason] = n
-	}
 	routes := g.services.numberRoutes(s)
 	files, err := g.keepKnowledge(s, routes)
 	defer inherit.Close(files...)
@@ -138,7 +135,7 @@ func (g handover) keepKnowledge(s *state, routes *kept.Routes) (files []int, err
 // keepBackground is called while the loops run, as it asks them for their counts.
 func (g handover) keepBackground(routes *kept.Routes) ([]byte, error) {
 	counts := keptCounts{
-		Requests: g.pages.Requests.Keep(routes), Refusals: g.refusals.Keep(routes), SentOn: g.balancers.Keep(routes),
+		Refusals: g.refusals.Keep(routes), SentOn: g.balancers.Keep(routes),
 		Sent: g.members.Table.KeepSent(), Failures: g.logins.Keep(routes), Handshakes: g.clientLimits.Keep(time.Now()),
 	}
 	var b bytes.Buffer

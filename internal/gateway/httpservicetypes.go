@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"os"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
@@ -58,9 +56,9 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	}
 	h := httpproxy.New(o)
 	s.run = h
-	s.site = func(a *conf.Accept) session.Site {
+	s.site = func(a *conf.Accept) (session.Site, error) {
 		u, _ := url.Parse(a.URI.String()) // conf has read it
-		return h.At(u)
+		return h.At(u), nil
 	}
 	return nil
 }
@@ -128,11 +126,8 @@ func makeDirectory(g *Gateway, s *service) error {
 		g.services.files = directory.NewMemory(min(mostInMemory, memory.Share(16)))
 	}
 	o.Memory = g.services.files
-	if s.conf.AcceptOptions.ServerHeader {
-		o.Server = g.cfg.Gateway.ServerHeader
-	}
 	byPath := make(map[string]*directory.Handler) // accepts that differ in scheme or host share one
-	of := func(a *conf.Accept) (*directory.Handler, error) {
+	s.site = func(a *conf.Accept) (session.Site, error) {
 		o := o
 		o.Prefix = a.URI.Path
 		if h := byPath[o.Prefix]; h != nil {
@@ -144,16 +139,6 @@ func makeDirectory(g *Gateway, s *service) error {
 		}
 		byPath[o.Prefix] = h
 		return h, nil
-	}
-	s.http = func(a *conf.Accept) (http.Handler, error) {
-		h, err := of(a)
-		return nethttp.Bodiless(h), err
-	}
-	if nethttp.Limited(s.conf.AcceptOptions.MaximumOutboundRate) == 0 { // which only net/http keeps
-		s.site = func(a *conf.Accept) session.Site {
-			h, _ := of(a) // http tells the error
-			return h
-		}
 	}
 	return nil
 }
@@ -173,7 +158,7 @@ func (g builder) buildBridge() (*front.Route, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
 	}
-	r := &front.Route{Route: session.Route{Name: "bridge", Path: "/"}, HTTP: true, Origins: &origin.Policy{Open: true}}
-	g.pages.Handlers[r], g.traffic.ServiceOf[&r.Route] = nethttp.Bridge(h), nil
+	r := &front.Route{Route: session.Route{Name: "bridge", Path: "/"}, Site: h.BridgePages(), Origins: &origin.Policy{Open: true}}
+	g.traffic.ServiceOf[&r.Route] = nil
 	return r, nil
 }

@@ -5,9 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -65,7 +63,6 @@ func (m *migration) run() map[string]int {
 		m.move(w, c)
 		return true
 	}) // the loops stop only after the reload
-	g.lent.Each(m.reviewLent)
 	var all []*successor
 	for _, s := range m.successors.Range {
 		all = append(all, s.(*successor))
@@ -142,28 +139,4 @@ func (m *migration) graceOf(why *farewell) time.Duration {
 		return max(m.g.cfg.Gateway.DrainTimeout, withdrawnGrace)
 	}
 	return withdrawnGrace
-}
-
-// reviewLent is move for a request that net/http serves, which stays where it is.
-func (m *migration) reviewLent(q *nethttp.Request) {
-	about := q.About()
-	s := m.successorOf(about.Route)
-	if s == nil {
-		return
-	}
-	why := &serviceGone
-	if s.route != nil {
-		why = s.review.ofRequest(about.User)
-	}
-	if why == nil {
-		options := &s.route.Options
-		if option := options.Clients.Denies(about.Client.Addr()); option != clientlimit.None {
-			why = &addressDenied
-			options.Limited(about.Client, option, session.Disconnected)
-		}
-	}
-	if why != nil {
-		s.count(why)
-		m.g.lent.KillAfter(q, m.graceOf(why))
-	}
 }

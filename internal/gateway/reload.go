@@ -163,12 +163,11 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 	old.duties.Cancel()
 	g.tunnels.Succeed(old.tunnels)
 	members.Succeed(old.members, g.members)
-	g.listeners.ServeWeb()
 	g.management.openCenters(g.services)
 	g.migration.prepare(before)
 	began := time.Now()
 	g.listeners.Engine.Park(func() {
-		g.lent.Exclusively(func() { r.retireRoutes(before, routes) })
+		r.retireRoutes(before, routes)
 		r.eachPair(func(old, s *service) {
 			if heir, ok := s.ws.(session.Successor); ok {
 				heir.Succeed(old.ws)
@@ -225,11 +224,10 @@ func (r *Reload) switchViews(routes *kept.Routes) {
 	g.management.server.Reconfigure(views)
 }
 
-// retireDelay is how long the old generation stays at least. A request that a loop has just lent to its HTTP server
-// would be dropped if that shut down before it has read the request.
+// retireDelay is how often an old generation is looked at until it can stop.
 const retireDelay = time.Second
 
-// retire stops an old generation when its last client has left the wait queues and its last lent request has ended.
+// retire stops an old generation when its last client has left the wait queues.
 func retire(g *Gateway) {
 	ctx := g.lifetime.Ctx
 	for waiting := true; waiting && ctx.Err() == nil; waiting = !g.services.stopIdle() {
@@ -238,7 +236,6 @@ func retire(g *Gateway) {
 	for _, s := range g.services.list {
 		s.stop()
 	}
-	g.listeners.StopWeb(ctx)
 	g.discard()
 	foldCounts(ctx, g.current.Load())
 }
@@ -248,5 +245,4 @@ func foldCounts(ctx context.Context, g *Gateway) {
 	for _, w := range g.traffic.Sessions {
 		onLoop(ctx, w, func() { session.FoldTallies(w) })
 	}
-	g.lent.Fold(g.refusals.RouteOf)
 }

@@ -180,7 +180,6 @@ func (g *Gateway) resumeBackground() *admin.Kept {
 		return nil
 	}
 	b, routes := &g.before.seen, g.services.heirs(g.before.state)
-	g.pages.Requests.Resume(b.Counts.Requests, routes)
 	g.refusals.Resume(b.Counts.Refusals, routes)
 	g.balancers.Resume(b.Counts.SentOn, routes)
 	g.members.Table.ResumeSent(b.Counts.Sent)

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,12 +16,11 @@ import (
 type service struct {
 	conf      *conf.Service
 	ws        session.Service                            // nil for balancers and HTTP services
-	http      func(a *conf.Accept) (http.Handler, error) // the handler of one accept; nil for others
-	site      func(a *conf.Accept) session.Site          // what answers it on the loops; nil when only http does
+	site      func(a *conf.Accept) (session.Site, error) // what answers plain HTTP at one accept; nil for nothing
 	protocols []string                                   // subprotocols of the service itself
 	pass      bool                                       // agrees to the client's subprotocol
 	asks      session.Asker                              // ws, if its back end answers the requests of clients
-	plain     bool                                       // see access
+	isCenter  bool                                       // site is the Command Center
 	routes    []*front.Route
 	byAccept  map[*conf.Accept]*front.Route
 	withdrawn atomic.Bool // not advertised, for one of the reasons below
@@ -60,9 +58,6 @@ func (s *service) continues() bool {
 	_, ok := s.ws.(session.Continuer)
 	return ok || s.ws == nil
 }
-
-// hasPages reports whether the service answers plain HTTP requests.
-func (s *service) hasPages() bool { return s.http != nil || s.site != nil }
 
 func (s *service) sessions() int {
 	n := int64(0)

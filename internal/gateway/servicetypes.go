@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -52,19 +51,19 @@ func makeBalancer(_ *Gateway, s *service) error {
 }
 
 func makeEcho(_ *Gateway, s *service) error {
-	s.ws, s.http = echo.New(echo.Options{Repeat: s.conf.Echo.Repeat}), always(echo.Handler)
+	s.ws, s.site = echo.New(echo.Options{Repeat: s.conf.Echo.Repeat}), always(echo.Site{})
 	return nil
 }
 
-// always is one handler for all accepts of a service.
-func always(h http.Handler) func(*conf.Accept) (http.Handler, error) {
-	return func(*conf.Accept) (http.Handler, error) { return h, nil }
+// always is one site for all accepts of a service.
+func always(site session.Site) func(*conf.Accept) (session.Site, error) {
+	return func(*conf.Accept) (session.Site, error) { return site, nil }
 }
 
 func makeRedirect(_ *Gateway, s *service) error {
 	p := s.conf.Redirect
 	h, err := httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl})
-	s.http = always(h)
+	s.site = always(h)
 	return err
 }
 
@@ -159,7 +158,7 @@ func makeProxy(g *Gateway, s *service) error {
 		s.protocols = []string{amqpProtocol, ""}
 	}
 	p := proxy.New(o)
-	s.ws, s.http, s.run = p, always(p), p
+	s.ws, s.site, s.run = p, always(p.Site()), p
 	if (o.Forwarding.Client || o.Strategy == proxy.Immediate && o.Head == nil) && !slices.ContainsFunc(o.Targets, func(t proxy.Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated }) {
 		s.asks = p
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/session"
@@ -19,7 +18,6 @@ type shared struct {
 	lifetime     *tasks.Group   // ends with Stop
 	panics       panics.Catcher // of whatever answers operators, probes and other members
 	report       *report.Reporter
-	lent         nethttp.Requests
 	management   *management
 	clientLimits *clientlimit.Tables
 	current      atomic.Pointer[Gateway]

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -132,30 +131,6 @@ func TestShutdownWaitsForSlowReaders(t *testing.T) {
 				t.Errorf("%d bytes of %d, %v", got.Len(), len(content), err)
 			}
 		})
-	}
-}
-
-func TestShutdownCountsSocketsBetweenALoopAndNetHTTP(t *testing.T) {
-	t.Parallel()
-	at := freeport.At(t, "127.0.0.1")
-	g := start(t, echoAt("echo", "ws://"+at+"/echo", ""))
-	dialRaw(t, at)
-	detached := make(chan net.Conn, 1)
-	eventually(t, "the connection to be accepted", func() bool {
-		for i, w := range g.traffic.Sessions {
-			onLoop(t.Context(), w, func() {
-				g.listeners.Engine.Loop(i).Conns(func(_ int, c *engine.Conn, _ engine.Handler) {
-					if socket, err := c.Detach(); err == nil {
-						detached <- socket
-					}
-				})
-			})
-		}
-		return len(detached) > 0
-	})
-	defer (<-detached).Close()
-	if left, err := g.listeners.CloseIdle(t.Context()); left.Active != 1 {
-		t.Errorf("got %+v, %v; want one active connection", left, err)
 	}
 }
 

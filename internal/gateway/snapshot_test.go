@@ -76,6 +76,7 @@ var notRestored = map[string]string{
 	"session.KeptWebSocket.Throttle": "needs a route with limits, see TestClientLimitsSurviveAReload in e2e",
 	"session.KeptStream.Throttle":    "as that of a WebSocket",
 	"front.KeptRelay.Throttle":       "as that of a WebSocket",
+	"gateway.keptCounts.Requests":    "only release 1.2.0 and earlier write it; it is added to the tallies of a loop",
 	"gateway.keptCounts.Handshakes":  "run down with time, see package clientlimit",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
@@ -309,8 +310,7 @@ func (g *generator) subjects() (*state, *background) {
 	s.Members.Lives[0].State = balance.Up
 
 	counts := &seen.Counts
-	counts.Requests = []session.KeptTally{g.tally("http", session.Requests, false)}
-	counts.Requests[0].Fault, counts.Requests[0].FaultAt = "", time.Time{}
+	counts.Requests = nil
 	counts.Refusals[0].Route, counts.Refusals[0].ByWhy = g.routeOf("ws"), slices.Repeat(counts.Refusals[0].ByWhy, int(front.NumReasons))
 	counts.SentOn = map[string]uint64{g.balancer: g.Uint64N(100) + 1}
 	counts.Sent[0].Balancer, counts.Sent[0].URI = g.balancer, target

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/download"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
@@ -255,13 +256,13 @@ func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
 	return k
 }
 
-func (g *generator) download() *front.KeptDownload {
+func (g *generator) download() *download.KeptDownload {
 	f, err := os.Open(os.DevNull)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	defer f.Close()
-	k := random[front.KeptDownload](g.sample)
+	k := random[download.KeptDownload](g.sample)
 	k.FD = inherit.Copy(f)
 	return k
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -118,7 +119,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,
 		Refused:       g.refusals.Add,
-		Served:        g.pages.Access.Served(),
+		Served:        report.AccessLog{Logger: g.given.Access}.Served(),
 		Arrived:       g.members.Arrived,
 		Logger:        g.log,
 	}
@@ -126,7 +127,7 @@ func (g *Gateway) frontOptions() *front.Options {
 
 // configure has a worker report to this generation.
 func (g *Gateway) configure(w *front.Worker) {
-	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, g.pages.Access.Ended(), g.refusals.AddCutoff
+	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Logger: g.given.Access}.Ended(), g.refusals.AddCutoff
 	w.CloseTimeout = cmp.Or(g.cfg.Gateway.CloseTimeout, session.DefaultCloseTimeout)
 }
 
@@ -175,7 +176,6 @@ func (g *Gateway) listen() error {
 			return err
 		}
 	}
-	g.listeners.ServeWeb()
 	if err := g.listeners.Listen(true); err != nil { // conversations that go on may need a pipe at once
 		return err
 	}

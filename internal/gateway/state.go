@@ -23,7 +23,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/columns"
@@ -97,7 +96,7 @@ type background struct {
 // keptCounts are the counts that the Command Center shows, and those by which somebody has to wait.
 // What only Prometheus gets is in [admin.Kept].
 type keptCounts struct {
-	Requests   []session.KeptTally
+	Requests   []session.KeptTally // that net/http served until release 1.2.0; read only
 	Refusals   []refusals.Kept
 	SentOn     map[string]uint64 // by balancer
 	Sent       []balance.KeptSent
@@ -109,7 +108,6 @@ type keptCounts struct {
 var (
 	_ kept.Subject[members.KeptMembers]            = (*members.Members)(nil)
 	_ kept.Subject[keptSteering]                   = (*steering)(nil)
-	_ kept.Subject[[]session.KeptTally]            = (*nethttp.Requests)(nil)
 	_ kept.Subject[[]refusals.Kept]                = (*refusals.Counter)(nil)
 	_ kept.Subject[map[string]uint64]              = (*balancers.Balancers)(nil)
 	_ kept.Subject[map[string][]auth.KeptFailures] = (*login.Logins)(nil)
@@ -159,6 +157,9 @@ func readWhole(b []byte, release string, p *panics.Catcher) (*wholeState, error)
 	s.Loops, s.Background = nil, nil
 	if err := cmp.Or(errs...); err != nil {
 		return nil, cannotGoOn(release, s.Release, err)
+	}
+	if len(s.loops) > 0 {
+		s.loops[0].Tallies = append(s.loops[0].Tallies, s.seen.Counts.Requests...)
 	}
 	return s, nil
 }

@@ -75,7 +75,7 @@ func (g *Gateway) stop(ctx context.Context) error {
 	}
 	g.listeners.Close()
 	g.listeners.CloseDatagrams()
-	g.stopWebs(ctx)
+	g.stopListeners(ctx)
 	g.tunnels.Stop()
 	if e := g.listeners.Engine; e != nil {
 		errs = append(errs, e.Stop(ctx))
@@ -105,9 +105,9 @@ func (g *Gateway) stop(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// stopWebs waits for answers under way.
+// stopListeners waits for answers under way.
 // Half of the time is kept for the loops and the cluster.
-func (g *Gateway) stopWebs(ctx context.Context) {
+func (g *Gateway) stopListeners(ctx context.Context) {
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/2)

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/kept"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -32,7 +32,7 @@ func (l *services) numberRoutes(s *state) *kept.Routes {
 	for _, v := range l.list {
 		for _, r := range v.routes {
 			numbers[&r.Route] = len(s.Routes)
-			s.Routes = append(s.Routes, keptRoute{r.Name, r.Accept, l.rulesOf(r), nethttp.Limited(v.conf.AcceptOptions.MaximumOutboundRate) > 0})
+			s.Routes = append(s.Routes, keptRoute{r.Name, r.Accept, l.rulesOf(r), accept.Limited(v.conf.AcceptOptions.MaximumOutboundRate) > 0})
 		}
 	}
 	return &kept.Routes{Numbers: numbers}
@@ -84,7 +84,7 @@ func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptR
 func (l *services) unpace(s *state) {
 	for i := range s.Routes {
 		if now := l.heirOf(&s.Routes[i]); now != nil && s.Routes[i].Paced && now.Options.Tune == nil {
-			now.Options.Tune = nethttp.Pace(nethttp.Unpaced)
+			now.Options.Tune = accept.Pace(accept.Unpaced)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package h2server
 
 import (
 	"errors"
-	"net"
 	"net/netip"
 	"time"
 
@@ -57,9 +56,8 @@ type Stream struct {
 }
 
 var (
-	errReset    = errors.New("the client has reset the stream")
-	errSlow     = errors.New("the client takes too little of a stream")
-	errNoSocket = errors.New("a stream has no socket")
+	errReset = errors.New("the client has reset the stream")
+	errSlow  = errors.New("the client takes too little of a stream")
 )
 
 const (
@@ -197,9 +195,6 @@ func (s *Stream) SetHandler(h session.Handler) { s.h = h }
 
 // RemoteAddr implements [session.Transport].
 func (s *Stream) RemoteAddr() netip.AddrPort { return s.c.remote }
-
-// Detach implements [session.Transport]: there is no socket to take off the loop.
-func (s *Stream) Detach() (net.Conn, error) { return nil, errNoSocket }
 
 // finish ends a stream whose answer is out. What else its client sends is of no use (RFC 9113 §8.1).
 func (s *Stream) finish() {

@@ -12,7 +12,7 @@ import (
 // directory. Each accept URI has one of its own.
 type Site interface {
 	// Visit begins to answer the request of v. A nil Visitor says that v.Reply has the whole
-	// answer, and [Lend] that somebody else is to give it.
+	// answer.
 	Visit(v Visit) Visitor
 }
 
@@ -28,9 +28,13 @@ type Visitor interface {
 	Left()
 }
 
+// A HalfCloser is a [Visitor] that goes on for as long as it likes after its client has half-closed the connection behind
+// the request. Any other takes a late FIN, or 5 s without progress after an early one, for a client that has left.
+type HalfCloser interface{ HalfClosed() }
+
 // A Visit is a plain HTTP request at a [Site]. Its methods are for the loop.
 //
-// Whoever answers in his own time calls Respond once, then Write, and End behind the last byte.
+// Whoever answers in his own time calls Stream or Respond once, then Write, and End behind the last byte.
 // After End, Answer, Cut, Left and an Again that is true the visit belongs to another request.
 type Visit interface {
 	// Request is valid, as all that it refers to, until Site.Visit returns.
@@ -64,7 +68,10 @@ type Visit interface {
 	// Duplex declares, before Respond, that the site will read the request body to its end before it calls End. Otherwise a
 	// response that begins before the body has ended closes the connection.
 	Duplex()
-	// Respond sends the head of an answer whose content follows. unframed says that the content has neither a length nor
+	// Stream sends the head of Reply, as Answer would, for a body of length bytes that follows by Write or SendFile. With a
+	// negative length the server frames the body.
+	Stream(length int64)
+	// Respond is Stream for the head of a backend, which passes as it is. unframed says that the content has neither a length nor
 	// chunks, and ends with the connection. fields have no word on the connection; they may be changed.
 	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
 	// Switch responds with 101, and splices the client to server, whose first bytes have been read already. The site gives
@@ -72,10 +79,14 @@ type Visit interface {
 	Switch(reason []byte, fields []http1.Field, server Transport, first []byte)
 	// Write sends content, framed as the head has announced.
 	Write(p []byte)
+	// SendFile is [FileSender].SendFile for a body with a length.
+	SendFile(fd int, offset int64, n int) (sent int, err error)
 	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
 	CloseWrite()
 	// Over reports that the client is slow to read: Drained follows.
 	Over() bool
+	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate.
+	Room() int
 	// Pause and Resume hold back the content of the request.
 	Pause()
 	Resume()
@@ -101,11 +112,10 @@ type Visit interface {
 // A Companion belongs to one client's connection and ends with it.
 type Companion interface{ Close() }
 
-// Lend is the [Visitor] of a request that the site leaves to net/http.
-var Lend Visitor = lend{}
+// NoVisitor is the [Visitor] of a request whose site has nothing under way.
+type NoVisitor struct{}
 
-type lend struct{}
-
-func (lend) Content([]byte, bool) {}
-func (lend) Drained()             {}
-func (lend) Left()                {}
+// Content implements [Visitor], as the next two do.
+func (NoVisitor) Content([]byte, bool) {}
+func (NoVisitor) Drained()             {}
+func (NoVisitor) Left()                {}

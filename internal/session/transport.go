@@ -1,7 +1,6 @@
 package session
 
 import (
-	"net"
 	"net/netip"
 	"time"
 )
@@ -44,8 +43,13 @@ type Transport interface {
 	// SetHandler makes h receive all further events.
 	SetHandler(h Handler)
 	RemoteAddr() netip.AddrPort
-	// Detach takes the stream off the loop. No event follows.
-	Detach() (net.Conn, error)
+}
+
+// A FileSender is a [Transport] that may be able to send a file without copying it.
+type FileSender interface {
+	// SendFile sends up to n bytes of the file fd from offset, and queues nothing: if it sends none, Handler.Drained or
+	// Handler.Closed follows. After [errors.ErrUnsupported] the caller has to read and Write the bytes.
+	SendFile(fd int, offset int64, n int) (sent int, err error)
 }
 
 // A Handler receives the events of one stream, on the stream's loop.

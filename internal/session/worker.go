@@ -135,3 +135,6 @@ func (w *Worker) Remove(c Conversation) {
 
 // Count is the number of conversations of the loop.
 func (w *Worker) Count() int { return w.conversations.n }
+
+// Unlisted returns the entry of a request at r that is counted, but is no session: no list, drain or reload sees it.
+func (w *Worker) Unlisted(r *Route) Entry { return Entry{Tally: w.Tally(r, Requests), index: -1} }

@@ -3,7 +3,6 @@ package accept
 import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 )
 
 // execve closes the sockets that the new process does not get with a FIN, and forgets what is queued for them. That would
@@ -34,13 +33,3 @@ func (p *Passage) EndLeftovers(l *engine.Loop) {
 
 // EvictHTTP2 ends the HTTP/2 connections of a loop, on that loop.
 func (ls Handover) EvictHTTP2(l *engine.Loop) { ls.streams[l.Index()].Evict() }
-
-// EvictLent resets the connections on which net/http is still responding, and returns their number.
-func (ls Handover) EvictLent() (n int) {
-	ls.Pages.Requests.Each(func(q *nethttp.Request) {
-		c, _ := withoutProxy(q.Conn())
-		engine.AbortDetached(c)
-		n++
-	})
-	return n
-}

@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"net/netip"
 	"slices"
 	"time"
@@ -97,6 +98,9 @@ func (stream) CheckReset() bool { return false }
 
 // Control implements [accepted]: the socket is not for this request alone.
 func (stream) Control(func(fd int) error) error { return errShared }
+
+// SendFile implements [accepted]: the bytes have to be framed.
+func (stream) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 
 // streamOf returns the stream that t is, whoever it speaks for.
 func streamOf(t session.Transport) (s stream, ok bool) {

@@ -195,7 +195,7 @@ func (p *Passage) taken() map[int]bool {
 func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (kept, lost int) {
 	for _, q := range requests {
 		p.Try(func() {
-			p.Streams[q.Stream].Conn.Resume() // it may have waited for net/http
+			p.Streams[q.Stream].Conn.Resume() // it may have been put off
 			open := p.opener(q.Stream)
 			p.resume(q.Stream, q.Read, func(t accepted) session.Handler {
 				p.track(q.Stream, t)

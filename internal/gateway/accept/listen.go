@@ -3,14 +3,11 @@ package accept
 import (
 	"context"
 	"errors"
-	"net"
-	"net/netip"
 	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
@@ -77,7 +74,7 @@ func (ls *Listeners) listenOptions(k *socket) engine.ListenOptions {
 	o := k.options()
 	o.Open, o.Kind = ls.behindProxies(k), k.kind()
 	if k.raw == nil && k.shaker == nil {
-		o.Refusal, o.RefusalOf = []byte(refusal), nethttp.RefusalOf
+		o.Refusal, o.RefusalOf = []byte(refusal), front.RefusalOf
 	}
 	return o
 }
@@ -183,7 +180,7 @@ func (ls *Listeners) Close() {
 	}
 }
 
-// Stop ends the servers of pages, and waits for answers under way.
+// Stop waits for the HTTP/2 connections to end, and for the readers of datagrams.
 func (ls *Listeners) Stop(ctx context.Context) {
 	if ls.lineage == nil { // it has never run
 		return
@@ -192,17 +189,6 @@ func (ls *Listeners) Stop(ctx context.Context) {
 	for ctx.Err() == nil && ls.leaveHTTP2() > 0 {
 		tasks.Pause(ctx, 5*time.Millisecond)
 	}
-	ls.StopWeb(ctx)
-}
-
-// StopWeb is the part of Stop that concerns only this generation.
-func (ls *Listeners) StopWeb(ctx context.Context) {
-	for _, k := range ls.sockets {
-		for _, p := range k.ports {
-			p.web.Stop(ctx)
-		}
-	}
-	ls.webs.Wait()
 }
 
 // CloseDatagrams ends the conversations by UDP.
@@ -211,22 +197,5 @@ func (ls *Listeners) CloseDatagrams() {
 		if k.datagrams != nil {
 			k.datagrams.Close()
 		}
-	}
-}
-
-// takeBack returns a connection that net/http had to a loop.
-func (ls *Listeners) takeBack(p *port, c net.Conn, received []byte) {
-	open, err := ls.opener(p), error(nil)
-	var client netip.AddrPort
-	if p, ok := c.(*proxyClientConn); ok {
-		c, client = p.Conn, p.client
-	}
-	if p.tls {
-		err = ls.Engine.AttachTLS(c, received, func(t *engine.TLS) engine.Handler { return open(asClient(client, t)) })
-	} else {
-		err = ls.Engine.Attach(c, received, func(c *engine.Conn) engine.Handler { return open(asClient(client, c)) })
-	}
-	if err != nil {
-		ls.Log.Debug("connection not taken back", "err", err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/login"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/tasks"
@@ -24,7 +23,6 @@ type Options struct {
 	Log       *slog.Logger
 	Tasks     *tasks.Group
 	Stores    *trust.Stores
-	Pages     *nethttp.Pages
 	Vouchers  login.Vouchers
 	Bridge    *front.Route // of the vendor's bridge pages; nil without
 	ACME      *acme.Manager
@@ -46,8 +44,7 @@ type Listeners struct {
 	both    map[uint16]bool // ports at which one socket for [::] hears IPv4 too
 	binding sync.Mutex      // guards what sockets listen with, and closed; loops never take it
 	closed  bool            // nothing listens any more
-	webs    sync.WaitGroup  // servers of pages
-	holding atomic.Bool     // net/http gets no connections for now
+	holding atomic.Bool     // see Handover.AvoidHTTP2
 }
 
 // Run gives the listeners the loops on which connections live.
@@ -64,15 +61,6 @@ func (ls *Listeners) planHTTP2() {
 	for _, k := range ls.sockets {
 		for _, p := range k.ports {
 			p.http2 = ls.overHTTP2(p)
-		}
-	}
-}
-
-// ServeWeb has net/http take the connections that loops lend it.
-func (ls *Listeners) ServeWeb() {
-	for _, k := range ls.sockets {
-		for _, p := range k.ports {
-			ls.webs.Go(p.web.Serve)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 // An accepted is a client's connection: a socket, or TLS over one.
 type accepted interface {
 	session.Transport
+	session.FileSender
 	CloseWrite()
 	Sending() bool
 	CheckReset() bool

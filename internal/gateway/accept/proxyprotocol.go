@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"io"
-	"net"
 	"net/netip"
 
 	"github.com/pires/go-proxyproto"
@@ -26,30 +24,6 @@ func asClient(client netip.AddrPort, t accepted) accepted {
 	}
 	return proxyClient{forwarded{t, client, nil}}
 }
-
-// Detach implements [session.Transport].
-func (p proxyClient) Detach() (net.Conn, error) {
-	c, err := p.accepted.Detach()
-	if err != nil {
-		return nil, err
-	}
-	return &proxyClientConn{c, p.client}, nil
-}
-
-// A proxyClientConn is a proxyClient while net/http has it.
-type proxyClientConn struct {
-	net.Conn
-	client netip.AddrPort
-}
-
-// NetConn is for [front.LentConn.Abort].
-func (p *proxyClientConn) NetConn() net.Conn { return p.Conn }
-
-// RemoteAddr implements [net.Conn].
-func (c *proxyClientConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.client) }
-
-// ReadFrom keeps the socket's sendfile for net/http.
-func (c *proxyClientConn) ReadFrom(r io.Reader) (int64, error) { return io.Copy(c.Conn, r) }
 
 // behindProxies puts the PROXY protocol, if the socket has it, under TLS and under what open
 // makes of a client.

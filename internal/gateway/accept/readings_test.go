@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -19,9 +20,9 @@ func bound(accepts ...string) (r *routes, byName map[string]*front.Route) {
 	r, byName = newRoutes(), make(map[string]*front.Route)
 	for _, a := range accepts {
 		kind, path := front.KindHTTP, a[strings.IndexByte(a, '/'):]
-		route := &front.Route{Route: session.Route{Accept: a, Path: path}, HTTP: true, Origins: &origin.Policy{}}
+		route := &front.Route{Route: session.Route{Accept: a, Path: path}, Site: echo.Site{}, Origins: &origin.Policy{}}
 		if strings.HasPrefix(a, "ws") {
-			kind, route.HTTP = front.KindWebSocket, false
+			kind, route.Site = front.KindWebSocket, nil
 		}
 		if strings.Contains(a, "!") {
 			route.Origins.Constraints = []origin.Constraint{{Origin: "https://app.example:443"}}

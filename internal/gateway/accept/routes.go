@@ -136,7 +136,7 @@ func (h *host) choose(path []byte, kind front.Kind) (*front.Route, []byte) {
 	if kind == front.KindHTTP || route != nil && (len(rest) == 0 || string(rest) == "/") {
 		return route, rest
 	}
-	if http, below := h.longest(path, front.KindHTTP); route == nil || http != nil && http.HTTP && len(below) < len(rest) {
+	if http, below := h.longest(path, front.KindHTTP); route == nil || http != nil && http.Site != nil && len(below) < len(rest) {
 		return http, below
 	}
 	return route, rest

@@ -6,6 +6,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -81,7 +82,7 @@ func TestClientWithoutHost(t *testing.T) {
 
 // TestUpgradesFindTheirWay holds docs/dev/decisions.md, "An upgrade may belong to an HTTP service".
 func TestUpgradesFindTheirWay(t *testing.T) {
-	ws, deep, http := &front.Route{Route: session.Route{Name: "ws"}}, &front.Route{Route: session.Route{Name: "deep"}}, &front.Route{Route: session.Route{Name: "http"}, HTTP: true}
+	ws, deep, http := &front.Route{Route: session.Route{Name: "ws"}}, &front.Route{Route: session.Route{Name: "deep"}}, &front.Route{Route: session.Route{Name: "http"}, Site: echo.Site{}}
 	at := []byte("h:80")
 	r := newRoutes()
 	u := conf.URI{Host: "h", Port: 80}

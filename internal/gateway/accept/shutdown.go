@@ -19,8 +19,7 @@ type Activity struct {
 // CloseIdle closes the HTTP/1 connections that are between two requests, sends GOAWAY on those that speak HTTP/2, and
 // counts what is left. It visits every connection, so it is not for frequent use while there are many.
 func (ls *Listeners) CloseIdle(ctx context.Context) (Activity, error) {
-	// A socket on its way to or from net/http has no request and no loop, but may have a response in the kernel.
-	all := Activity{New: ls.Engine.Shaking(), Active: max(ls.Engine.AwayClients()-ls.lentSockets(), 0)}
+	all := Activity{New: ls.Engine.Shaking()}
 	counted := make(chan Activity, len(ls.Workers))
 	for i, w := range ls.Workers {
 		if !w.Loop.Post(func() { ls.closeIdleOn(i, counted) }) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/login"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
@@ -73,7 +71,6 @@ type port struct {
 	pages    bool // some services are HTTP services
 	routes   *routes
 	policies policyFiles
-	web      *nethttp.Server
 	http2    *h2server.Options
 	placed   []placed
 	keep     time.Duration // the longest http.keepalive.timeout of its HTTP services
@@ -91,7 +88,6 @@ func (p *port) widen(o *conf.AcceptOptions, http, idle bool) {
 		p.pages = true
 		p.keep = max(p.keep, o.KeepaliveTimeout)
 	}
-	p.web.Widen(p.Head.MaxBytes, p.keep)
 }
 
 // placed is an accept on a port.
@@ -119,9 +115,6 @@ func (ls *Listeners) newPort(secure bool) *port {
 		routes.Proof = ls.ACME.Answer
 	}
 	p.Routes.Store(routes)
-	p.web = nethttp.NewServer(ls.Pages)
-	p.Lend = p.web.Take
-	p.TakeBack = func(c net.Conn, received []byte) { ls.takeBack(p, c, received) }
 	return p
 }
 
@@ -235,10 +228,10 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 		return err
 	}
 	kind := front.KindHTTP
-	if balance.ClassOf(a.URI.Scheme) == balance.WS && !r.HTTP {
+	if balance.ClassOf(a.URI.Scheme) == balance.WS && r.Site == nil {
 		kind = front.KindWebSocket
 	}
-	p.widen(&c.AcceptOptions, r.HTTP, ls.Config.Gateway.HandshakeTimeout == 0)
+	p.widen(&c.AcceptOptions, r.Site != nil, ls.Config.Gateway.HandshakeTimeout == 0)
 	p.routes.add(a.URI, binding{path: a.URI.Path, kind: kind, route: r}, p.Secure)
 	p.policies.add(a.URI, origin.Access{Path: a.URI.Path, Constraints: r.Origins.Constraints}, p.Secure)
 	return nil

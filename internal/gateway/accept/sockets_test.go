@@ -15,7 +15,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -23,7 +22,7 @@ import (
 
 // A port waits as long for a request as its most patient service, unless the gateway has a time of its own for it.
 func TestPatienceOfAPort(t *testing.T) {
-	ls := &Listeners{Options: Options{Pages: &nethttp.Pages{Log: slog.New(slog.DiscardHandler)}}}
+	ls := new(Listeners)
 	p := ls.newPort(false)
 	for _, keep := range []time.Duration{2 * time.Second, time.Minute, 3 * time.Second} {
 		p.widen(&conf.AcceptOptions{KeepaliveTimeout: keep}, false, true)
@@ -58,7 +57,7 @@ func TestSocketsOfAPort(t *testing.T) {
 		if cfg == nil {
 			t.Fatal(faults)
 		}
-		ls := &Listeners{Options: Options{Config: cfg, Pages: &nethttp.Pages{Log: slog.New(slog.DiscardHandler)}, RouteFor: func(*conf.Service, *conf.Accept) (*front.Route, error) {
+		ls := &Listeners{Options: Options{Config: cfg, RouteFor: func(*conf.Service, *conf.Accept) (*front.Route, error) {
 			return &front.Route{Origins: new(origin.Policy)}, nil
 		}}}
 		if err := ls.Plan(); err != nil {

@@ -32,7 +32,7 @@ func (b *balancer) preferLocal(q *balance.Query, sq *front.Query) {
 // keepLocal turns the redirect in a into serving the client, if t is a service of this member that accepts it.
 func (b *balancer) keepLocal(t *balance.Target, sq *front.Query, a *front.Answer) {
 	r := b.all.RouteOf[t.URI]
-	if t.Local && r != nil && !r.HTTP && b.mayServe(r, b.verified || accept.CertificateOn(sq.Transport) != nil) {
+	if t.Local && r != nil && r.Site == nil && b.mayServe(r, b.verified || accept.CertificateOn(sq.Transport) != nil) {
 		a.Action, a.Local = front.ActionServe, r
 	}
 }

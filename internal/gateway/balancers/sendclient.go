@@ -171,7 +171,7 @@ func (b *balancer) through(q *balance.Query, sq *front.Query, a *front.Answer) (
 			return nil, false
 		}
 		// What net/http serves is asked for by its own name, also on this member.
-		if r := b.all.RouteOf[t.URI]; t.Local && (r == nil || !r.HTTP) {
+		if r := b.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) {
 			if r != nil && b.mayServe(r, shown) {
 				a.Action, a.Local = front.ActionServe, r
 				return t, true

@@ -2,7 +2,6 @@ package datagrams
 
 import (
 	"errors"
-	"net"
 	"net/netip"
 	"strconv"
 	"sync/atomic"
@@ -165,6 +164,3 @@ func (unqueued) SetLimit(int)             {}
 func (unqueued) SetTimeout(time.Duration) {}
 
 var errNoStream = errors.New("datagrams cannot be detached")
-
-// Detach implements [session.Transport].
-func (unqueued) Detach() (net.Conn, error) { return nil, errNoStream }

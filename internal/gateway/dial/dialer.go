@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -25,14 +26,9 @@ type Dialer struct {
 	Pipes  func(netip.AddrPort) (net.Conn, error) // connects a pipe of this process
 	// Reversed gives what connects to a pipe that leads through a tunnel, for a client or nobody; nil for other addresses.
 	Reversed func(netip.AddrPort) func(ctx context.Context, client netip.AddrPort) (net.Conn, error)
-	Client   clientOfRequest
 
 	proxies map[string]*forwardProxy // by the host and port of a meeting place
 }
-
-// A clientOfRequest tells for whose request something is done with ctx: the two ends of his connection, and who
-// has logged in. ok is false when there is none, as for a probe.
-type clientOfRequest func(ctx context.Context) (client, local netip.AddrPort, user string, ok bool)
 
 // At is what is dialled for a connect URI of a service: what carries it, or a proxy on the way.
 func (d *Dialer) At(c *conf.Service, connect conf.URI) conf.URI {
@@ -116,8 +112,8 @@ func (d *Dialer) Connector(c *conf.Service, u conf.URI, config *tls.Config) func
 		}
 		if c.ConnectOptions.ProxyProtocol {
 			head := ownHead()
-			if client, local, user, ok := d.Client(ctx); ok {
-				head = headFor(client, local, user)
+			if client, ok := httpadapter.ClientOf(ctx); ok {
+				head = headFor(client.Addr, client.Local, client.User)
 			}
 			if _, err := socket.Write(head); err != nil {
 				return nil, err
@@ -176,8 +172,8 @@ func (d *Dialer) connect(ctx context.Context, sources *engine.Sources, network s
 		return dialFrom(ctx, sources, network, addr)
 	}
 	if through := d.Reversed(addr); through != nil {
-		client, _, _, _ := d.Client(ctx)
-		return through(ctx, client)
+		client, _ := httpadapter.ClientOf(ctx)
+		return through(ctx, client.Addr)
 	}
 	return d.Pipes(addr)
 }

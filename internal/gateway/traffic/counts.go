@@ -8,7 +8,6 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/latency"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -16,8 +15,7 @@ import (
 // Traffic is that of all services of one member.
 type Traffic struct {
 	Member    string
-	Sessions  []*session.Worker // by loop index
-	Requests  *nethttp.Requests
+	Sessions  []*session.Worker                // by loop index
 	ServiceOf map[*session.Route]*conf.Service // of every route, and nil of those that found none
 	census    census                           // by loop index
 }
@@ -78,7 +76,7 @@ wait:
 			handshakes.Add(&n.handshakes)
 		}
 	}
-	return t.Requests.Tallies(list), handshakes
+	return list, handshakes
 }
 
 // A count is what all loops have counted of one service, carrier and side.

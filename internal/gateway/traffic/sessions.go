@@ -1,15 +1,12 @@
 package traffic
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
-	"github.com/kzfast/kzfast/internal/gateway/nethttp"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -38,15 +35,7 @@ func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield fun
 		}
 		return true
 	}, flush)
-	if err != nil || !goesOn {
-		return err
-	}
-	t.Requests.Each(func(q *nethttp.Request) {
-		a := q.About()
-		rows = t.appendRow(rows, &a)
-	})
-	flush()
-	return nil
+	return err
 }
 
 func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session {
@@ -75,16 +64,10 @@ func (t *Traffic) Close(ctx context.Context, ids []uint32) (int, error) {
 		}
 		return true
 	}, func() bool { return closed.Load() < int64(len(wanted)) })
-	t.Requests.Each(func(q *nethttp.Request) {
-		if wanted[q.ID] && !q.Killed {
-			q.Kill()
-			closed.Add(1)
-		}
-	})
 	return int(closed.Load()), err
 }
 
-// Scan implements [admin.Scanner]. The requests that net/http serves come after the last loop, by descending id.
+// Scan implements [admin.Scanner].
 func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (next *selection.Offset, err error) {
 	var row []api.Session
 	more := true
@@ -101,18 +84,6 @@ func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*a
 	}, func() bool { return more })
 	if err != nil || !more {
 		return &at, err
-	}
-	var requests []session.About
-	t.Requests.Each(func(q *nethttp.Request) {
-		if int(q.ID) < at.Left {
-			requests = append(requests, q.About())
-		}
-	})
-	slices.SortFunc(requests, func(a, b session.About) int { return cmp.Compare(b.ID, a.ID) })
-	for i := range requests {
-		if !offer(&requests[i]) {
-			return &selection.Offset{Loop: at.Loop, Left: int(requests[i].ID)}, nil
-		}
 	}
 	return nil, nil
 }

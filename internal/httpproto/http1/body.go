@@ -2,6 +2,7 @@ package http1
 
 import (
 	"errors"
+	"iter"
 	"math"
 )
 
@@ -171,4 +172,16 @@ func (b *Body) expect(c byte) bool {
 		b.state = chunkedEnd
 	}
 	return c == '\n'
+}
+
+// Decode yields the content in p, the next bytes of a body whose framing has been checked.
+func (b *Body) Decode(p []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for len(p) > 0 && !b.Done() {
+			data, n, err := b.Next(p)
+			if p = p[n:]; err != nil || len(data) > 0 && !yield(data) {
+				return
+			}
+		}
+	}
 }

@@ -1,5 +1,7 @@
 package http1
 
+import "cmp"
+
 // Agent is the User-Agent of our own requests, and of those whose client sent none.
 const Agent = "kzfast"
 
@@ -22,13 +24,5 @@ var standard = map[string]string{
 	"X-Websocket-Version": "X-WebSocket-Version", "X-Xss-Protection": "X-XSS-Protection",
 }
 
-// Spell gives the names of a head that net/http is about to write the letters that their
-// standards use. Whoever reads a header by its canonical name must have done so before.
-func Spell(head map[string][]string) {
-	for name, values := range head {
-		if s, ok := standard[name]; ok {
-			delete(head, name)
-			head[s] = append(head[s], values...)
-		}
-	}
-}
+// Spelling returns a header name of net/http in the letters that its standard uses.
+func Spelling(canonical string) string { return cmp.Or(standard[canonical], canonical) }

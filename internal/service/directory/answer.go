@@ -13,10 +13,9 @@ import (
 const maxErrorPage = 1 << 20
 
 // fail answers an error with the page of the error-pages directory or the
-// built-in one. Content-Length of the latter is left to net/http, which puts
+// built-in one. Content-Length of the latter is left to the server, which puts
 // it last (protocol.md §1.4).
 func (h *Handler) fail(w http.ResponseWriter, r *http.Request, code int) {
-	h.date(w)
 	head := w.Header()
 	if page, ok := h.errorPage(code); ok {
 		head["Content-Type"] = nil
@@ -51,19 +50,11 @@ func (h *Handler) errorPage(code int) ([]byte, bool) {
 	return page, err == nil
 }
 
-// empty answers without a body; net/http adds "Content-Length: 0" last, except
+// empty answers without a body; the server adds "Content-Length: 0" last, except
 // to HEAD.
 func (h *Handler) empty(w http.ResponseWriter, r *http.Request, code int) {
-	h.date(w)
 	if r.Method == http.MethodHead && code != http.StatusNotModified {
 		w.Header().Set("Content-Length", "0")
 	}
 	w.WriteHeader(code)
-}
-
-// date puts Date where sorting finds it; what net/http adds itself comes last.
-func (h *Handler) date(w http.ResponseWriter) {
-	if _, set := w.Header()["Date"]; !set {
-		w.Header().Set("Date", h.now().UTC().Format(http.TimeFormat))
-	}
 }

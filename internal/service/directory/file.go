@@ -33,19 +33,14 @@ func (h *Handler) describe(name string, info fs.FileInfo) *file {
 	return f
 }
 
-func decimal[N int | int64](n N) []byte { return strconv.AppendInt(nil, int64(n), 10) }
-
 var (
-	acceptRanges  = http1.Field{Name: []byte("Accept-Ranges"), Value: []byte("bytes")}
-	cacheControl  = []byte("Cache-Control")
-	contentLength = []byte("Content-Length")
-	contentRange  = []byte("Content-Range")
-	contentType   = []byte("Content-Type")
-	date          = []byte("Date")
-	etag          = []byte("ETag")
-	expires       = []byte("Expires")
-	lastModified  = []byte("Last-Modified")
-	server        = []byte("Server")
+	acceptRanges = http1.Field{Name: []byte("Accept-Ranges"), Value: []byte("bytes")}
+	cacheControl = []byte("Cache-Control")
+	contentRange = []byte("Content-Range")
+	contentType  = []byte("Content-Type")
+	etag         = []byte("ETag")
+	expires      = []byte("Expires")
+	lastModified = []byte("Last-Modified")
 )
 
 // answer decides what a request for f gets at the time now: the status, the part of the file,
@@ -102,15 +97,11 @@ func (f *file) lasts(now time.Time) *lifetime {
 }
 
 // serveFile answers a request for path with the regular file opened. io.CopyN hands the file itself to
-// the response writer, so net/http uses sendfile; a file that shrinks meanwhile
+// the response writer, which leaves a long one to the loop; a file that shrinks meanwhile
 // ends the connection, because fewer bytes than announced were written.
 func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, info fs.FileInfo) {
 	f := h.describe(name, info)
-	var k *kept
-	e, onLoop := w.(*errand)
-	if onLoop {
-		k = h.keep(path, f, name, opened)
-	}
+	h.keep(path, f, name, opened)
 	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()
 	head["Content-Type"] = nil
@@ -126,14 +117,11 @@ func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name s
 		return
 	}
 	head.Set("Content-Length", strconv.FormatInt(part.length, 10))
-	h.date(w)
 	w.WriteHeader(status)
 	if r.Method == http.MethodHead {
 		return
 	}
-	if onLoop {
-		e.take(opened, part, k)
-	} else if _, err := opened.Seek(part.start, io.SeekStart); err == nil {
+	if _, err := opened.Seek(part.start, io.SeekStart); err == nil {
 		io.CopyN(w, opened, part.length)
 	}
 }

@@ -2,9 +2,8 @@
 // (protocol.md §8.1, config.md §12.1 row "directory").
 //
 // Small files are in a [Memory], from where event loops answer ([Handler.Visit]) once they have looked
-// whether the file on disk is still the same. Whatever may wait for the disk is done by a goroutine, which
-// gives the answer back to the loop; long files and what is rare are left to net/http
-// ([Handler.ServeHTTP]).
+// whether the file on disk is still the same. Whatever may wait for the disk is done by [Handler.ServeHTTP]
+// in a goroutine, which leaves a long file to the loop again: see the packages httpadapter and download.
 //
 // A handler never writes, never lists a directory unless told to, and with the
 // default options never opens anything outside its base directory: every
@@ -13,15 +12,14 @@
 //	request path ── prefix ── segments ──▶ file ──▶ preconditions ──▶ 200 206 304 412
 //	                   404       400        404 302 (directory without "/")
 //
-// Header order and set are those of protocol.md §1.4 and §8.1 when net/http
-// writes the answer. A Server or Date header that was set before the call is
-// kept; Date is set otherwise.
+// Header order and set are those of protocol.md §1.4 and §8.1.
 //
 //	h, err := directory.New(directory.Options{Dir: "/srv/web", Welcome: "index.html"})
-//	mux.Handle("/", h)
+//	route.Site = h
 package directory
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -32,6 +30,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/httpadapter"
 )
 
 // Options says what a [Handler] serves and how. Dir is required, all
@@ -77,14 +77,10 @@ type Options struct {
 	// MIME gives media types by extension, in lower case and without dot.
 	MIME map[string]string
 
-	// Server is for the line of this name in long answers of [Handler.Visit], which has it
-	// added to all others; "" = none.
-	Server string
-
 	// Memory keeps small files for [Handler.Visit]; without one it leaves all requests to ServeHTTP.
 	Memory *Memory
 
-	// now is the clock for Date, Expires and cache lifetimes; nil = time.Now.
+	// now is the clock for Expires and cache lifetimes; nil = time.Now.
 	now func() time.Time
 }
 
@@ -94,7 +90,6 @@ type Handler struct {
 	files      base
 	dir        string // absolute
 	memory     *Memory
-	server     string
 	prefix     []string
 	welcome    string
 	errorPages string
@@ -105,7 +100,7 @@ type Handler struct {
 	rules      []rule
 	mime       map[string]string
 	now        func() time.Time
-	errands    chan struct{} // has one for each that goes on
+	disk       *httpadapter.Site // runs ServeHTTP
 }
 
 // New checks o and returns its handler. The error names the faulty option. With
@@ -113,11 +108,11 @@ type Handler struct {
 // directory is there.
 func New(o Options) (*Handler, error) {
 	h := &Handler{
-		errands: make(chan struct{}, mostErrands),
 		welcome: o.Welcome, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
-		mime: o.MIME, memory: o.Memory, server: o.Server, now: o.now,
+		mime: o.MIME, memory: o.Memory, now: o.now,
 	}
+	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
 	if h.now == nil {
 		h.now = time.Now
 	}
@@ -150,20 +145,13 @@ func New(o Options) (*Handler, error) {
 	return h, missing
 }
 
-// ServeHTTP answers one request. Methods other than GET and HEAD are 405; their
-// body is left to net/http, which drains a short one and closes the connection
-// for a long one.
+// ServeHTTP answers one request from the disk. Methods other than GET and HEAD are 405.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	h.serve(w, r, r.URL.EscapedPath())
-}
-
-// serve is ServeHTTP for a request whose path, as it was sent, is apart.
-func (h *Handler) serve(w http.ResponseWriter, r *http.Request, path string) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		h.fail(w, r, http.StatusMethodNotAllowed)
 		return
 	}
-	t, status := resolve(h.prefix, path)
+	t, status := resolve(h.prefix, cmp.Or(r.URL.RawPath, r.URL.EscapedPath()))
 	if status == 0 && t.hidden && !h.dotFiles {
 		status = http.StatusNotFound
 	}

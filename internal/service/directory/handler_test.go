@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestConditional(t *testing.T) {
@@ -205,7 +204,7 @@ func TestErrorPages(t *testing.T) {
 		}
 	}
 	got := raw(t, h, "GET /none HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
-	want := "HTTP/1.1 404 Not Found\r\nContent-Length: 11\r\n" + dateLine + srvLine + "Connection: close\r\n\r\n<p>gone</p>"
+	want := "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 11\r\n" + dateLine + srvLine + "\r\n<p>gone</p>"
 	if got != want {
 		t.Errorf("got\n%q\nwant\n%q", got, want)
 	}
@@ -278,14 +277,5 @@ func TestNewRefuses(t *testing.T) {
 		if _, err := New(tt.o); err == nil || !strings.Contains(err.Error(), tt.text) {
 			t.Errorf("%s: got %v, want an error with %q", name, err, tt.text)
 		}
-	}
-}
-
-func TestZeroClock(t *testing.T) {
-	h, err := New(Options{Dir: t.TempDir()})
-	check(t, err)
-	date, err := http.ParseTime(do(t, h, "GET", "/none", nil).Header().Get("Date"))
-	if err != nil || time.Since(date) > time.Hour {
-		t.Errorf("got date %v, %v, want now", date, err)
 	}
 }

@@ -19,7 +19,7 @@ func (s *sending) Keep(session.Passage) (any, bool) {
 	return &KeptSending{Content: s.content, Offset: s.offset, Left: s.left}, true
 }
 
-// Continue implements [session.KeptVisitor]. The client was slow to read, so Drained follows.
+// Continue implements [session.KeptVisitor].
 func (k *KeptSending) Continue(v session.Visit, _ session.Site, _ session.Passage) session.Visitor {
 	return &sending{visit: v, content: k.Content, offset: k.Offset, left: k.Left}
 }

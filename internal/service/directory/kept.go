@@ -5,6 +5,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/download"
 )
 
 const (
@@ -47,29 +49,27 @@ func (k *kept) ages() bool {
 	return time.Duration(now-read) > maxAge && k.read.CompareAndSwap(read, now)
 }
 
-// keep puts the content of opened, which f describes, into memory if any change to it will show. It
-// returns nil otherwise.
-func (h *Handler) keep(path string, f *file, name string, opened *os.File) *kept {
+// keep puts the content of opened, which f describes, into memory if any change to it will show.
+func (h *Handler) keep(path string, f *file, name string, opened *os.File) {
 	if h.memory == nil || f.size > maxKept || !h.memory.wants(h, path) {
-		return nil
+		return
 	}
 	now := time.Now()
 	k := &kept{file: f, of: h, path: path, trail: h.files.Trail(name)}
 	if k.trail == nil {
-		return nil
+		return
 	}
 	end := k.trail.end()
-	if now.Sub(time.Unix(0, end.changed)) < h.memory.quiet || end.size != f.size || end.modified != f.mtime.UnixNano() || !isLocal(opened) {
-		return nil
+	if now.Sub(time.Unix(0, end.changed)) < h.memory.quiet || end.size != f.size || end.modified != f.mtime.UnixNano() || !download.IsLocal(opened) {
+		return
 	}
 	k.content = make([]byte, f.size)
 	if n, err := opened.ReadAt(k.content, 0); int64(n) < f.size || err != nil && err != io.EOF {
-		return nil
+		return
 	}
 	if now, ok := stateIn(opened); !ok || now != end.state {
-		return nil
+		return
 	}
 	k.read.Store(now.UnixNano())
 	h.memory.keep(k)
-	return k
 }

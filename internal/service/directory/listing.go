@@ -33,7 +33,6 @@ func (h *Handler) serveListing(w http.ResponseWriter, r *http.Request, t target,
 		title = t.escaped
 	}
 	page := listing(title, t.depth > 0, items)
-	h.date(w)
 	w.Header().Set("Content-Length", strconv.Itoa(len(page)))
 	w.Header().Set("Content-Type", "text/html")
 	w.WriteHeader(http.StatusOK)

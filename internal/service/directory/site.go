@@ -8,21 +8,27 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Visit implements [session.Site]. A file that is in memory, and that has not changed on disk, is
-// answered at once. All else that may wait for the disk is an errand, and what is rare is left to
-// [Handler.ServeHTTP].
+const (
+	// maxWhole is the size in bytes of the longest body that is written in one piece.
+	maxWhole = 64 << 10
+	// maxConcurrent is how many requests of a directory may wait for the disk at a time. Each holds a thread meanwhile.
+	maxConcurrent = 256
+)
+
+// Visit implements [session.Site]. A file that is in memory, and that has not changed on disk, is served at once. Every
+// other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
 func (h *Handler) Visit(v session.Visit) session.Visitor {
 	r, method := v.Request(), string(v.Method())
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
-		return session.Lend
+		return h.disk.Visit(v)
 	}
 	k := h.memory.find(h, v.Path())
 	switch {
 	case k == nil || k.ages():
-		return h.fetch(v)
+		return h.disk.Visit(v)
 	case !k.trail.holds():
 		h.memory.drop(k)
-		return h.fetch(v)
+		return h.disk.Visit(v)
 	}
 	var lines [8]http1.Field
 	reply := v.Reply()
@@ -30,10 +36,10 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 	content := k.content[part.start:][:part.length]
 	switch {
 	case status >= http.StatusBadRequest:
-		return h.fetch(v)
-	case len(content) > maxWhole && method == http.MethodGet:
+		return h.disk.Visit(v)
+	case len(content) > min(v.Room(), maxWhole) && method == http.MethodGet:
 		if !k.join() {
-			return h.fetch(v)
+			return h.disk.Visit(v)
 		}
 		return &sending{k: k, visit: v, status: status, head: slices.Clone(head), content: k.content, offset: int(part.start), left: len(content)}
 	}
@@ -54,15 +60,16 @@ type sending struct {
 
 // Content implements [session.Visitor]: the request is complete.
 func (s *sending) Content([]byte, bool) {
-	head := append(s.head, http1.Field{Name: contentLength, Value: decimal(s.left)})
-	s.k.of.respond(s.visit, s.status, head)
+	reply := s.visit.Reply()
+	reply.Status, reply.Fields = s.status, append(reply.Fields, s.head...)
+	s.visit.Stream(int64(s.left))
 	s.Drained()
 }
 
 // Drained implements [session.Visitor].
 func (s *sending) Drained() {
 	for !s.visit.Over() {
-		n := min(s.left, maxWhole)
+		n := min(s.left, s.visit.Room(), maxWhole)
 		s.visit.Write(s.content[s.offset:][:n])
 		s.offset, s.left = s.offset+n, s.left-n
 		if s.left == 0 {
@@ -73,19 +80,12 @@ func (s *sending) Drained() {
 	}
 }
 
+// HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
+func (s *sending) HalfClosed() {}
+
 // Left implements [session.Visitor].
 func (s *sending) Left() {
 	if s.k != nil {
 		s.k.of.memory.leave(s.k)
 	}
-}
-
-// respond sends the head of an answer in pieces, with the lines that [session.Visit].Answer adds.
-func (h *Handler) respond(v session.Visit, status int, head []http1.Field) {
-	now := v.Worker().Loop.Now().UTC().AppendFormat(nil, http.TimeFormat)
-	head = append(head, http1.Field{Name: date, Value: now})
-	if h.server != "" {
-		head = append(head, http1.Field{Name: server, Value: []byte(h.server)})
-	}
-	v.Respond(status, []byte(http1.ReasonPhrase(status)), http1.Sort(head), false)
 }

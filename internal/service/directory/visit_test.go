@@ -2,6 +2,7 @@ package directory
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -27,12 +28,11 @@ type visit struct {
 	r             http1.Request
 	reply         http1.Reply
 
-	status   int
-	head     http.Header
-	body     bytes.Buffer
-	room     int // bytes until Over
-	repeated bool
-	over     string // "answered", "lent" or "cut"
+	status int
+	head   http.Header
+	body   bytes.Buffer
+	room   int    // bytes until Over
+	over   string // "answered" or "cut"
 }
 
 func newVisit(t *testing.T, method, path string, head map[string]string) *visit {
@@ -57,12 +57,10 @@ func (v *visit) Path() []byte               { return v.r.RawPath }
 func (v *visit) Worker() *session.Worker    { return v.worker }
 func (v *visit) RemoteAddr() netip.AddrPort { return netip.AddrPort{} }
 func (v *visit) Reply() *http1.Reply        { return &v.reply }
-func (v *visit) Repeated() bool             { return v.repeated }
 func (v *visit) Over() bool                 { return v.body.Len() >= v.room }
 func (v *visit) Write(p []byte)             { v.body.Write(p) }
 func (v *visit) End()                       { v.over = "answered" }
 func (v *visit) Cut()                       { v.over = "cut" }
-func (v *visit) Again() bool                { v.over = "again"; return !v.repeated }
 
 func (v *visit) Respond(status int, _ []byte, lines []http1.Field, _ bool) {
 	v.status = status
@@ -81,25 +79,28 @@ func (v *visit) Answer() {
 	v.End()
 }
 
-// go has h answer v, and returns how it did so at last.
+// goes has h answer v, and returns how it did so at last.
 func (v *visit) goes(h *Handler) string {
+	if v.over != "" {
+		return v.over
+	}
+	if visitor := h.Visit(v); visitor == nil {
+		v.Answer()
+	} else {
+		visitor.Content(nil, true)
+	}
 	for v.over == "" {
-		switch visitor := h.Visit(v); visitor {
-		case nil:
-			v.Answer()
-		case session.Lend:
-			v.over = "lent"
-		default:
-			visitor.Content(nil, true)
-			if _, ok := visitor.(*errand); ok {
-				(<-v.loop.Posted)()
-			}
-		}
-		if v.over == "again" {
-			v.over, v.repeated, v.reply = "", true, http1.Reply{}
-		}
+		(<-v.loop.Posted)()
 	}
 	return v.over
+}
+
+func (v *visit) Room() int                             { return max(v.room-v.body.Len(), 0) * maxWhole }
+func (v *visit) Instead(session.Visitor)               {}
+func (v *visit) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
+func (v *visit) Stream(length int64) {
+	v.Respond(v.reply.Status, nil, v.reply.Fields, false)
+	v.head.Set("Content-Length", fmt.Sprint(length))
 }
 
 // alike has h answer a request on a loop, often enough that the file is in memory, and compares with
@@ -283,37 +284,6 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// The client may leave while its file is read, and the file may shrink.
-func TestErrandEnds(t *testing.T) {
-	h := newHandler(t, Options{Dir: tree(t, map[string]string{"a.txt": "abc"})})
-	v := newVisit(t, "GET", "/a.txt", nil)
-	e := h.Visit(v)
-	answer := <-v.loop.Posted
-	e.Left()
-	answer()
-	if v.over != "" {
-		t.Errorf("a client that has left is %s", v.over)
-	}
-	short := &errand{head: http.Header{}, visit: v}
-	short.take(strings.NewReader("abc"), span{0, 4}, nil)
-	if short.answer(); v.over != "cut" {
-		t.Errorf("an answer that lacks bytes is %q", v.over)
-	}
-}
-
-// A fault costs one client his connection, and reaches the loop's log with its stack.
-func TestPanicOfErrand(t *testing.T) {
-	h := newHandler(t, Options{Dir: t.TempDir(), now: func() time.Time { panic("no clock") }})
-	v := newVisit(t, "GET", "/a.txt", nil)
-	h.Visit(v)
-	defer func() {
-		if text := fmt.Sprint(recover()); !strings.Contains(text, "no clock") || !strings.Contains(text, "answer.go") || v.over != "cut" {
-			t.Errorf("the client is %q, and the loop hears %.200q", v.over, text)
-		}
-	}()
-	(<-v.loop.Posted)()
-}
-
 func TestAllocationsOfKeptFile(t *testing.T) {
 	h := newHandler(t, Options{Dir: tree(t, map[string]string{"a.txt": "abc"})})
 	keptFile(t, h, "/a.txt")
@@ -326,20 +296,5 @@ func TestAllocationsOfKeptFile(t *testing.T) {
 		}
 	}); n > 1 { // the name of the file for the kernel
 		t.Errorf("%v allocations", n)
-	}
-}
-
-// A client that leaves takes its errand along, also while all that go on wait for a disk: others could begin any
-// number of them.
-func TestErrandEndsWithItsClient(t *testing.T) {
-	h := &Handler{errands: make(chan struct{}, 1)}
-	h.errands <- struct{}{}
-	e, ended := newErrand(h, nil), make(chan struct{})
-	go func() { e.run(nil, "", nil); close(ended) }()
-	e.Left()
-	select {
-	case <-ended:
-	case <-time.After(5 * time.Second):
-		t.Error("it waits for its turn")
 	}
 }

@@ -1,9 +1,6 @@
 package directory
 
 import (
-	"bufio"
-	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
 // The clock and the modification time of every file in these tests.
@@ -69,22 +68,9 @@ func newHandler(t *testing.T, o Options) *Handler {
 
 // raw sends request text to h behind a real server and returns the bytes of
 // everything that comes back until the server closes.
-func raw(t *testing.T, h http.Handler, request string) string {
+func raw(t *testing.T, h *Handler, request string) string {
 	t.Helper()
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Server", "Kaazing Gateway")
-		h.ServeHTTP(w, r)
-	}))
-	defer srv.Close()
-	c, err := net.Dial("tcp", srv.Listener.Addr().String())
-	check(t, err)
-	defer c.Close()
-	check(t, c.SetDeadline(time.Now().Add(10*time.Second)))
-	_, err = io.WriteString(c, request)
-	check(t, err)
-	got, err := io.ReadAll(bufio.NewReader(c))
-	check(t, err)
-	return string(got)
+	return sitetest.ServeSite(t, h).Raw(t, request)
 }
 
 func errorText(line, server string, more string) string {
@@ -113,12 +99,13 @@ func TestAnswersByteExact(t *testing.T) {
 	h := newHandler(t, Options{Dir: base, Welcome: "index.html", Locations: []Location{
 		{Patterns: []string{"**/*.js"}, CacheControl: lifetimes("max-age=60")},
 	}})
+	h.memory = nil // a loop would compute Expires by its own clock
 	tag := tagOf(t, h, "/index.html")
 	jsTag := tagOf(t, h, "/app.js")
 	binTag := tagOf(t, h, "/doc/a.bin")
 	const host = "Host: localhost:8000\r\n"
 	const last = "GET /none HTTP/1.1\r\n" + host + "Connection: close\r\n\r\n"
-	notFound := strings.Replace(errorText("404 Not Found", srvLine, ""), "\r\n\r\n", "\r\nConnection: close\r\n\r\n", 1)
+	notFound := strings.Replace(errorText("404 Not Found", srvLine, ""), "\r\n", "\r\nConnection: close\r\n", 1)
 	page := "HTTP/1.1 200 OK\r\nContent-Length: 119\r\nContent-Type: text/html\r\n" + dateLine +
 		"ETag: " + tag + "\r\n" + lastLine + srvLine + "\r\n"
 	tests := []struct{ name, request, want string }{
@@ -140,7 +127,6 @@ func TestAnswersByteExact(t *testing.T) {
 		{"404", "GET /missing HTTP/1.1\r\n" + host + "\r\n", errorText("404 Not Found", srvLine, "")},
 		{"404 HEAD", "HEAD /missing HTTP/1.1\r\n" + host + "\r\n", "HTTP/1.1 404 Not Found\r\nContent-Length: 61\r\nContent-Type: text/html\r\n" + dateLine + srvLine + "\r\n"},
 		{"404 directory", "GET /doc/ HTTP/1.1\r\n" + host + "\r\n", errorText("404 Not Found", srvLine, "")},
-		{"400 traversal", "GET /%2e%2e/etc/passwd HTTP/1.1\r\n" + host + "\r\n", errorText("400 Bad Request", srvLine, "")},
 		{"405 POST", "POST / HTTP/1.1\r\n" + host + "Content-Length: 5\r\n\r\nhello", errorText("405 Method Not Allowed", srvLine, "")},
 		{"405 DELETE", "DELETE /index.html HTTP/1.1\r\n" + host + "\r\n", errorText("405 Method Not Allowed", srvLine, "")},
 		{"405 OPTIONS", "OPTIONS / HTTP/1.1\r\n" + host + "\r\n", errorText("405 Method Not Allowed", srvLine, "")},

@@ -22,6 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -57,18 +58,7 @@ func (r *rig) on(fn func()) {
 }
 
 // engine is the one that the loop belongs to.
-func (r *rig) engine() *engine.Engine { return r.worker.Loop.(loop).Engine() }
-
-type loop struct{ *engine.Loop }
-
-func (l loop) After(d time.Duration, fn func()) (stop func()) {
-	t := l.Loop.After(d, fn)
-	return func() { t.Stop() }
-}
-
-func (l loop) Dial(addr netip.AddrPort, timeout time.Duration, open func(session.Transport) session.Handler) {
-	l.Loop.Dial(addr, timeout, func(c *engine.Conn) engine.Handler { return open(c) })
-}
+func (r *rig) engine() *engine.Engine { return r.worker.Loop.(sitetest.Loop).Engine() }
 
 // only is a router that knows one route.
 type only struct{ to *front.Route }
@@ -130,12 +120,12 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	}
 	e, err := engine.New(engine.Options{Loops: 1})
 	check(t, err)
-	w := front.NewWorker(loop{e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
+	w := front.NewWorker(sitetest.Loop{Loop: e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
 	o.Workers = func() []*session.Worker { return []*session.Worker{w.Worker} }
 	h := New(o)
 	accept := parse(t, "http://gateway.test:8110/a/")
 	route := &front.Route{
-		Route: session.Route{Accept: accept.String(), Path: "/a/"}, HTTP: true, Passes: true, Site: h.At(accept),
+		Route: session.Route{Accept: accept.String(), Path: "/a/"}, Passes: true, Site: h.At(accept),
 		Origins: &origin.Policy{Open: true}, Guard: u,
 	}
 	port := new(front.Port)

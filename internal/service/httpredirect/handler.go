@@ -1,19 +1,21 @@
 // Package httpredirect answers every request with one configured redirect
 // (protocol.md §8.6, config.md §12.1 row "http.redirect").
 //
-// It is a net/http handler for requests whose connection has left the event
-// loops. Nothing of the request reaches the answer, so it cannot be made to
+// It answers on the event loops. Nothing of the request reaches the answer, so it cannot be made to
 // point anywhere else.
 //
 //	h, err := httpredirect.New(httpredirect.Options{Location: "https://www.example.com/"})
 package httpredirect
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // Options says what the answer is.
@@ -32,28 +34,29 @@ type Options struct {
 // A Handler gives one answer to all methods and paths. It is immutable and
 // safe for any goroutine.
 type Handler struct {
-	location, cacheControl string
-	status                 int
+	fields []http1.Field
+	status int
 }
 
 // New checks o and returns its handler. The error names the faulty option.
 func New(o Options) (*Handler, error) {
-	h := &Handler{o.Location, strings.TrimSpace(o.CacheControl), o.Status}
-	if h.status == 0 {
-		h.status = http.StatusMultipleChoices
-	}
+	h, cacheControl := &Handler{status: cmp.Or(o.Status, http.StatusMultipleChoices)}, strings.TrimSpace(o.CacheControl)
 	if h.status < 300 || h.status > 399 {
 		return nil, fmt.Errorf("httpredirect: status-code %d: must be 300 to 399", h.status)
 	}
-	if h.location == "" {
+	if o.Location == "" {
 		return nil, fmt.Errorf("httpredirect: no location")
 	}
-	if _, err := url.Parse(h.location); err != nil || !printable(h.location) || strings.Contains(h.location, " ") {
-		return nil, fmt.Errorf("httpredirect: location %q: not a URI", h.location)
+	if _, err := url.Parse(o.Location); err != nil || !printable(o.Location) || strings.Contains(o.Location, " ") {
+		return nil, fmt.Errorf("httpredirect: location %q: not a URI", o.Location)
 	}
-	if !printable(h.cacheControl) {
-		return nil, fmt.Errorf("httpredirect: cache-control %q: not a header value", h.cacheControl)
+	if !printable(cacheControl) {
+		return nil, fmt.Errorf("httpredirect: cache-control %q: not a header value", cacheControl)
 	}
+	if cacheControl != "" {
+		h.fields = append(h.fields, http1.Field{Name: []byte("Cache-Control"), Value: []byte(cacheControl)})
+	}
+	h.fields = append(h.fields, http1.Field{Name: []byte("Location"), Value: []byte(o.Location)})
 	return h, nil
 }
 
@@ -62,19 +65,9 @@ func printable(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// ServeHTTP answers. A Server or Date header that was set before the call is
-// kept; net/http adds "Content-Length: 0" last (protocol.md §1.4).
-func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	head := w.Header()
-	head.Set("Location", h.location)
-	if h.cacheControl != "" {
-		head.Set("Cache-Control", h.cacheControl)
-	}
-	if _, set := head["Date"]; !set {
-		head.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	}
-	if r.Method == http.MethodHead && h.status != http.StatusNotModified {
-		head.Set("Content-Length", "0")
-	}
-	w.WriteHeader(h.status)
+// Visit implements [session.Site].
+func (h *Handler) Visit(v session.Visit) session.Visitor {
+	reply := v.Reply()
+	reply.Status, reply.Fields = h.status, append(reply.Fields, h.fields...)
+	return nil
 }

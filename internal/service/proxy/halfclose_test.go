@@ -105,7 +105,7 @@ func TestSilentHTTPBackendOfHalfClosedClient(t *testing.T) {
 					t.Errorf("%s: %d leases, %d failures", c.name, n, failures(r.s))
 				}
 			}()
-			r.s.ServeDuplex(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), "", halfClosed)
+			r.s.serveDuplex(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), "", halfClosed)
 		})
 	}
 }

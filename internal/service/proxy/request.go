@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -19,11 +20,19 @@ import (
 // ServeHTTP is a conversation that a plain HTTP request carries: its body goes to the back end, and
 // what that says is the body of the answer, until the back end ends it. A back end that speaks HTTP
 // is sent a request of its own with that body, and nothing else of the client's.
-func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.ServeDuplex(w, r, "", nil) }
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	client, _ := httpadapter.ClientOf(r.Context())
+	s.serveDuplex(w, r, client.User, httpadapter.HalfClosed(r.Context()))
+}
 
-// ServeDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
+// Site returns what serves the HTTP requests of s.
+func (s *Service) Site() session.Site {
+	return httpadapter.New(s, httpadapter.Options{HalfClose: true})
+}
+
+// serveDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
 // user is who has logged in, or "".
-func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user string, halfClosed <-chan struct{}) {
+func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user string, halfClosed <-chan struct{}) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	body := newUpload(r.Body)
@@ -41,9 +50,7 @@ func (s *Service) ServeDuplex(w http.ResponseWriter, r *http.Request, user strin
 	defer c.Close()
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
 	control := http.NewResponseController(w)
-	_ = control.EnableFullDuplex() // without it, net/http reads the rest of the request before it answers
-	// The answer ends when we return, and the client may wait for that before it ends its request.
-	defer func() { _ = control.SetReadDeadline(time.Now().Add(restTime)) }()
+	_ = control.EnableFullDuplex() // without it, an early response closes the connection
 	if s.o.Targets[lease.Backend().Index].HTTP != nil {
 		response := new(download)
 		response.startWaiting()
@@ -61,9 +68,6 @@ func abortIf(err error) {
 		panic(http.ErrAbortHandler)
 	}
 }
-
-// restTime is how long the rest of a request may take that no back end hears.
-const restTime = 5 * time.Second
 
 // reach connects the back end that a client gets. Without an error, the caller must release the lease.
 func (s *Service) reach(r *http.Request, user string) (upstream.Lease, net.Conn, error) {

@@ -133,7 +133,7 @@ type tcpExchange struct {
 // run returns when the exchange is over, with an error if the response is incomplete.
 func (x *tcpExchange) run(ctx context.Context, w io.Writer, body *upload, halfClosed <-chan struct{}) error {
 	uploaded := make(chan struct{})
-	go x.send(ctx, body, uploaded, halfClosed) // ends with the request, for which net/http waits
+	go x.send(ctx, body, uploaded, halfClosed) // ends with the request
 	_, err := io.Copy(w, x)
 	if err == nil {
 		body.await(uploaded)

@@ -50,7 +50,6 @@ func (c *Conn) Abort()                     { c.Aborted = true }
 func (c *Conn) SetTimeout(time.Duration)   {}
 func (c *Conn) SetHandler(h Handler)       { c.Handler = h }
 func (c *Conn) RemoteAddr() netip.AddrPort { return c.Remote }
-func (c *Conn) Detach() (net.Conn, error)  { return nil, net.ErrClosed }
 
 // Connect ends a Dial well, Refuse badly.
 func (c *Conn) Connect() {

@@ -1,4 +1,4 @@
-package nethttp
+package accept
 
 import "golang.org/x/sys/unix"
 

@@ -1,4 +1,4 @@
-package directory
+package download
 
 import (
 	"os"
@@ -15,8 +15,8 @@ var localSystems = map[int64]bool{
 	0xca451a4e: true, 0x2fc12fc1: true,
 }
 
-// isLocal reports whether f is on a disk or in the memory of this machine.
-func isLocal(f *os.File) bool {
+// IsLocal reports whether f is on a disk or in the memory of this machine.
+func IsLocal(f *os.File) bool {
 	var st unix.Statfs_t
-	return inspect(f, func(fd int) error { return unix.Fstatfs(fd, &st) }) == nil && localSystems[int64(st.Type)]
+	return control(f, func(fd int) error { return unix.Fstatfs(fd, &st) }) == nil && localSystems[int64(st.Type)]
 }

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package nethttp
+package accept
 
 import "errors"
 

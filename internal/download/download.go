@@ -1,0 +1,193 @@
+// Package download sends a part of a file as the body of a response, from an event loop that never waits for the disk.
+//
+// A goroutine brings the next window of the file into the page cache. The loop then sends that window as fast as the
+// client reads it: with sendfile on a plain connection, and through a buffer over TLS or HTTP/2. Where the page cache
+// is no guarantee, as on a network file system, the goroutine reads every piece itself.
+//
+//	d, err := download.New(file, offset, length) // in the goroutine that has opened the file
+//	v.Stream(length)                             // on the loop
+//	v.Instead(d.Start(v))
+package download
+
+import (
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+const (
+	// pieceBytes is the most that is read into a buffer at once.
+	pieceBytes = 64 << 10
+	// turnBytes is the most that is sent in one turn of the loop, so that a fast client does not hold up the others.
+	turnBytes = 2 << 20
+	// The window doubles while the client keeps up. Each one costs two switches between goroutines, and a client that
+	// leaves has had one read from the disk for nothing.
+	minWindow, maxWindow = 2 << 20, 16 << 20
+	// windowLife is how long a prefetched window is assumed to stay in the page cache.
+	windowLife = 2 * time.Second
+)
+
+// A Download is the [session.Visitor] that sends the file. It owns a descriptor of the file until it ends.
+type Download struct {
+	visit        session.Visit // nil before Start, and once the response has ended
+	file         *os.File
+	offset, left int64 // of what is still to be sent
+	busy         bool  // a goroutine is reading, or the next turn is posted
+
+	window   int64 // size of the next prefetch; 0 if the loop must not read the file
+	cached   int64 // bytes from offset on that were prefetched
+	cachedAt time.Time
+	bounce   []byte // for the goroutine's reads if window is 0
+	copies   bool   // the connection has no sendfile
+}
+
+// New prepares to send length bytes of f from offset. The caller keeps f. New may wait for the disk.
+func New(f *os.File, offset, length int64) (*Download, error) {
+	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	d := &Download{file: os.NewFile(uintptr(fd), f.Name()), offset: offset, left: length}
+	if IsLocal(f) {
+		d.window = minWindow
+		d.prefetched(prefetch(d.file, offset, min(length, d.window)))
+	}
+	return d, nil
+}
+
+// Start begins to send the body of v, whose head has left, in the next turn of the loop. It returns d.
+func (d *Download) Start(v session.Visit) session.Visitor {
+	d.visit = v
+	d.yield()
+	return d
+}
+
+// Drained implements [session.Visitor]: it sends what the client has room for.
+func (d *Download) Drained() {
+	v := d.visit
+	for budget := int64(turnBytes); v != nil && !d.busy; {
+		room := min(int64(v.Room()), d.left)
+		switch {
+		case d.left == 0:
+			d.Left()
+			v.End()
+			return
+		case room == 0:
+			d.bounce = nil // a slow client holds no more than its queue
+			return
+		case budget <= 0:
+			d.yield()
+		case d.window == 0:
+			d.busy = true
+			go d.read(v.Worker().Loop, min(room, pieceBytes))
+		case d.cached == 0 || time.Since(d.cachedAt) > windowLife:
+			d.busy = true
+			go d.prefetch(v.Worker().Loop)
+		default:
+			n, err := d.sendCached(min(room, d.cached, budget))
+			if err != nil {
+				d.cut()
+			}
+			if n == 0 { // Drained or Left follows
+				return
+			}
+			d.offset, d.left, d.cached, budget = d.offset+n, d.left-n, d.cached-n, budget-n
+		}
+	}
+}
+
+// sendCached sends up to n bytes that are in the page cache.
+func (d *Download) sendCached(n int64) (int64, error) {
+	v := d.visit
+	if !d.copies {
+		sent, err := v.SendFile(int(d.file.Fd()), d.offset, int(n))
+		if d.copies = errors.Is(err, errors.ErrUnsupported); !d.copies {
+			return int64(sent), err
+		}
+	}
+	w := v.Worker()
+	w.Out = slices.Grow(w.Out[:0], pieceBytes)[:min(n, pieceBytes)]
+	read, err := d.file.ReadAt(w.Out, d.offset)
+	if read == 0 {
+		return 0, errors.Join(io.ErrUnexpectedEOF, err)
+	}
+	v.Write(w.Out[:read])
+	return int64(read), nil
+}
+
+// yield continues in the next turn of the loop.
+func (d *Download) yield() {
+	d.busy = true
+	d.visit.Worker().Loop.Post(d.resume)
+}
+
+func (d *Download) resume() {
+	d.busy = false
+	d.Drained()
+}
+
+// prefetch is the goroutine that brings the next window into the page cache.
+func (d *Download) prefetch(loop session.Loop) {
+	n := prefetch(d.file, d.offset, min(d.left, d.window))
+	loop.Post(func() {
+		d.prefetched(n)
+		d.resume()
+	})
+}
+
+// prefetched notes that n bytes are in the page cache. If there are none, a read finds out why.
+func (d *Download) prefetched(n int64) {
+	switch {
+	case n == 0:
+		d.window = 0
+	case d.cached == 0: // the client has used up the last window in time
+		d.window = min(2*d.window, maxWindow)
+	default:
+		d.window = minWindow
+	}
+	d.cached, d.cachedAt = n, time.Now()
+}
+
+// read is the goroutine that reads the next n bytes for the loop.
+func (d *Download) read(loop session.Loop, n int64) {
+	if d.bounce == nil {
+		d.bounce = make([]byte, pieceBytes)
+	}
+	read, _ := d.file.ReadAt(d.bounce[:n], d.offset) // the next read repeats an error
+	loop.Post(func() {
+		switch {
+		case d.visit == nil:
+		case read == 0:
+			d.cut()
+		default:
+			d.offset, d.left = d.offset+int64(read), d.left-int64(read)
+			d.visit.Write(d.bounce[:read])
+			d.resume()
+		}
+	})
+}
+
+// cut ends the response of a file that has shrunk or cannot be read, so that the client can tell.
+func (d *Download) cut() {
+	v := d.visit
+	d.Left()
+	v.Cut()
+}
+
+// Content implements [session.Visitor]: a request body is dropped.
+func (d *Download) Content([]byte, bool) {}
+
+// HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
+func (d *Download) HalfClosed() {}
+
+// Left implements [session.Visitor]. It may also be called in place of Start.
+func (d *Download) Left() {
+	d.visit = nil
+	_ = d.file.Close() // it was only read
+}

@@ -1,0 +1,31 @@
+package download
+
+import (
+	"os"
+
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+func init() { columns.Register("download", new(KeptDownload)) }
+
+// A KeptDownload is the snapshot of a download. The file stays open, so it may have been replaced or removed.
+type KeptDownload struct {
+	FD           int
+	Offset, Left int64
+}
+
+// Keep implements [session.Keeper].
+func (d *Download) Keep(session.Passage) (any, bool) {
+	return &KeptDownload{FD: int(d.file.Fd()), Offset: d.offset, Left: d.left}, true
+}
+
+// Files returns the descriptor that the new process inherits.
+func (k *KeptDownload) Files() []int { return []int{k.FD} }
+
+// Continue implements [session.KeptVisitor]. Asking for the file system might hold up the loop, so a goroutine reads
+// the rest.
+func (k *KeptDownload) Continue(v session.Visit, _ session.Site, _ session.Passage) session.Visitor {
+	d := &Download{file: os.NewFile(uintptr(k.FD), "download"), offset: k.Offset, left: k.Left}
+	return d.Start(v)
+}

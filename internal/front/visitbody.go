@@ -1,0 +1,151 @@
+package front
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// This file has the way of a response body from a site to the client: its framing and its pace.
+
+var (
+	nameContentLength = []byte("Content-Length")
+	chunkedEncoding   = http1.Field{Name: []byte("Transfer-Encoding"), Value: []byte("chunked")}
+	lastChunk         = []byte("0\r\n\r\n")
+)
+
+// Stream implements [session.Visit].
+func (v *visit) Stream(length int64) {
+	w := v.w
+	r := &w.res
+	bodiless := v.head || r.Status == 204 || r.Status == 304
+	switch {
+	case length >= 0:
+		r.Add(nameContentLength, strconv.AppendInt(nil, length, 10))
+	case bodiless:
+	case v.old:
+		v.setUnframed(true)
+	default:
+		v.chunked = true
+		r.Fields = append(r.Fields, chunkedEncoding)
+	}
+	v.close = v.isLast() || v.old || v.x.unread && !v.duplex
+	v.bodiless = bodiless
+	r.Length, r.Body, r.close, r.upgrade = http1.LengthNone, nil, v.close, v.close
+	v.limitStream(r.Fields)
+	v.answers(r.Status)
+	w.Out = w.Out[:0]
+	w.render()
+	v.x.t.Write(w.Out)
+	v.limitSilence()
+}
+
+// Write implements [session.Visit].
+func (v *visit) Write(p []byte) {
+	t := v.x.t
+	switch {
+	case len(p) == 0 || v.bodiless:
+		return
+	case v.chunked:
+		var size [20]byte
+		t.Write(append(strconv.AppendInt(size[:0], int64(len(p)), 16), '\r', '\n'))
+		t.Write(p)
+		t.Write(lastChunk[1:3])
+	default:
+		t.Send(p)
+	}
+	v.wrote(len(p))
+}
+
+// SendFile implements [session.Visit].
+func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
+	t, ok := v.x.t.(session.FileSender)
+	if !ok || v.chunked || v.bodiless {
+		return 0, errors.ErrUnsupported
+	}
+	sent, err := t.SendFile(fd, offset, n)
+	v.wrote(sent)
+	return sent, err
+}
+
+// wrote accounts for n bytes of the body.
+func (v *visit) wrote(n int) {
+	v.Tunnelled(0, n)
+	if v.pacer != nil {
+		if wait := v.pacer.spend(n); wait > 0 {
+			v.wakeIn(wait)
+		}
+	}
+	v.limitSilence()
+	if !v.paused {
+		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
+	}
+}
+
+// Over implements [session.Visit].
+func (v *visit) Over() bool { return v.Room() == 0 }
+
+// Room implements [session.Visit].
+func (v *visit) Room() int {
+	switch {
+	case v.x.t.Over():
+		return 0
+	case v.pacer != nil:
+		return max(v.pacer.tokens, 0)
+	}
+	return math.MaxInt
+}
+
+// A pacer holds a response to tcp.maximum.outbound.rate. The kernel does the same for a socket, but only on Linux, and
+// not for a stream of HTTP/2.
+type pacer struct {
+	rate   int64 // bytes per second
+	tokens int   // bytes that may be written; negative after a write of more
+	filled time.Time
+}
+
+func (v *visit) startPacing() {
+	if v.route.Rate > 0 {
+		v.pacer = &pacer{rate: v.route.Rate, tokens: int(max(v.route.Rate/20, 1)), filled: time.Now()}
+	}
+}
+
+// spend takes the tokens for n bytes, and returns how long it takes until there are some again.
+func (p *pacer) spend(n int) time.Duration {
+	if p.tokens -= n; p.tokens > 0 {
+		return 0
+	}
+	return max(time.Duration(float64(1-p.tokens)/float64(p.rate)*float64(time.Second)), 1)
+}
+
+// fill adds the tokens for the time that has passed. Timers fire up to two ticks late, so that much may be saved up.
+func (p *pacer) fill() {
+	now := time.Now()
+	earned := now.Sub(p.filled).Seconds() * float64(p.rate)
+	burst := 2 * session.Tick.Seconds() * float64(p.rate)
+	p.tokens, p.filled = max(int(min(float64(p.tokens)+earned, burst)), 1), now
+}
+
+// wakeIn tells the site after d that it may write again.
+func (v *visit) wakeIn(d time.Duration) {
+	v.stopWaking()
+	v.stopWake = v.w.Loop.After(d, func() {
+		if v.stopWake = nil; v.pacer != nil {
+			v.pacer.fill()
+		}
+		if !v.Over() {
+			v.drained()
+		}
+	})
+}
+
+func (v *visit) stopWaking() {
+	if v.stopWake != nil {
+		v.stopWake()
+		v.stopWake = nil
+	}
+}

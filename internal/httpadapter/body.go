@@ -1,0 +1,102 @@
+package httpadapter
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A body is the body of a request. The loop adds to it, and the handler reads it.
+type body struct {
+	call    *call
+	framing http1.Body    // owned by the loop
+	arrived chan struct{} // has a value when a reader should look again
+
+	mu        sync.Mutex // held to copy only
+	buffer    bytes.Buffer
+	complete  bool
+	paused    bool // the client, because the buffer is full
+	expect100 bool // the client waits to be asked for the body
+	deadline  time.Time
+}
+
+func newBody(c *call, r *http1.Request) *body {
+	return &body{call: c, framing: http1.BodyOf(r), arrived: make(chan struct{}, 1), expect100: r.Expect100}
+}
+
+// add decodes p, whose framing the server has checked, and reports whether the client has to be paused.
+func (b *body) add(p []byte, whole bool) (pause bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expect100 = b.expect100 && len(p) == 0
+	for data := range b.framing.Decode(p) {
+		b.buffer.Write(data)
+	}
+	b.complete = whole
+	b.wake()
+	pause = !b.paused && !whole && b.buffer.Len() >= bufferBytes
+	b.paused = b.paused || pause
+	return pause
+}
+
+func (b *body) wake() {
+	select {
+	case b.arrived <- struct{}{}:
+	default:
+	}
+}
+
+func (b *body) setDeadline(t time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.deadline = t
+	b.wake()
+}
+
+// Read implements [io.Reader].
+func (b *body) Read(p []byte) (int, error) {
+	for {
+		n, deadline, err := b.take(p)
+		if n > 0 || err != nil || len(p) == 0 {
+			return n, err
+		}
+		var expired <-chan time.Time
+		if !deadline.IsZero() {
+			expired = time.After(time.Until(deadline))
+		}
+		select {
+		case <-b.arrived:
+		case <-expired:
+			return 0, os.ErrDeadlineExceeded
+		case <-b.call.gone:
+			return 0, io.ErrUnexpectedEOF
+		}
+	}
+}
+
+// take is Read without waiting. It asks the client for more when the buffer is empty.
+func (b *body) take(p []byte) (n int, deadline time.Time, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	n, _ = b.buffer.Read(p)
+	switch {
+	case b.buffer.Len() > 0:
+	case b.complete:
+		err = io.EOF
+	case b.paused:
+		b.paused = false
+		b.call.post(session.Visit.Resume)
+	case b.expect100:
+		b.expect100 = false
+		b.call.post(func(v session.Visit) { v.Inform(100, []byte("Continue"), nil) })
+	}
+	return n, b.deadline, err
+}
+
+// Close implements [io.Closer]. The server closes a connection whose request body has not been read to its end.
+func (b *body) Close() error { return nil }

@@ -1,0 +1,195 @@
+package httpadapter
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"runtime/debug"
+
+	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A call is one request at a handler. It is the [session.Visitor] that passes the handler's output on to the client.
+type call struct {
+	// Set before the goroutine starts.
+	site       *Site
+	loop       session.Loop
+	client     Client
+	body       *body // nil if the request has none
+	cancel     context.CancelFunc
+	gone       chan struct{} // closed when the visit is over
+	halfClosed chan struct{}
+	written    chan struct{} // tells the goroutine that its part has left, and that there is room for more
+
+	// Owned by the loop.
+	visit   session.Visit // nil once it is over
+	pending *part         // that waits for the client to read; nil for none
+}
+
+// A part is what the goroutine hands to the loop in one step.
+type part struct {
+	head *head // nil in all but the first part
+	data []byte
+	end  ending
+	file *download.Download // with endFile
+}
+
+// An ending says what follows the data of a part.
+type ending uint8
+
+const (
+	endNotYet   ending = iota // another part
+	endComplete               // nothing
+	endFile                   // the rest of the body, from a file
+	endAborted                // nothing, although the response is incomplete
+)
+
+// A head is the status and the header of a response.
+type head struct {
+	status int
+	fields []http1.Field
+	length int64 // Content-Length, which is not among the fields; -1 if the handler has not set it
+	duplex bool  // the handler reads the request body while it responds
+}
+
+func newCall(s *Site, v session.Visit) *call {
+	return &call{
+		site: s, loop: v.Worker().Loop, visit: v,
+		gone: make(chan struct{}), halfClosed: make(chan struct{}), written: make(chan struct{}, 1),
+	}
+}
+
+// run is the goroutine of the handler.
+func (c *call) run(r *http.Request) {
+	defer c.cancel()
+	if slots := c.site.slots; slots != nil {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-c.gone:
+			return
+		}
+	}
+	w := &responseWriter{call: c, header: make(http.Header), isHead: r.Method == http.MethodHead}
+	defer func() {
+		cause := recover()
+		w.finish(cause != nil)
+		if cause != nil && cause != any(http.ErrAbortHandler) {
+			stack := debug.Stack()
+			c.loop.Post(func() { panic(fmt.Sprintf("%v, in the handler of %s:\n%s", cause, r.URL.Path, stack)) }) // the loop logs and counts it
+		}
+	}()
+	c.site.handler.ServeHTTP(w, r)
+}
+
+// send runs on the loop, and begins to write p.
+func (c *call) send(p *part) {
+	v := c.visit
+	if v == nil {
+		p.discard()
+		return
+	}
+	if p.head != nil && !c.respond(p) {
+		return
+	}
+	c.pending = p
+	c.Drained()
+}
+
+// respond sends the head of p, and reports whether a body has to follow. A short, complete response leaves in one piece.
+func (c *call) respond(p *part) bool {
+	v, h := c.visit, p.head
+	reply := v.Reply()
+	reply.Status, reply.Fields = h.status, append(reply.Fields, h.fields...)
+	reply.Reason = cmp.Or(http1.ReasonPhrase(h.status), http.StatusText(h.status))
+	if p.end == endComplete && len(p.data) <= min(v.Room(), bufferBytes) {
+		if reply.Body = p.data; h.length >= 0 {
+			reply.Length = http1.LengthNone
+			reply.Add([]byte("Content-Length"), fmt.Append(nil, h.length))
+		}
+		c.Left()
+		v.Answer()
+		return false
+	}
+	if h.duplex {
+		v.Duplex()
+	}
+	if p.end == endComplete && h.length < 0 {
+		h.length = int64(len(p.data))
+	}
+	v.Stream(h.length)
+	return true
+}
+
+// Drained implements [session.Visitor]: it writes as much of the pending part as the client has room for.
+func (c *call) Drained() {
+	v, p := c.visit, c.pending
+	if p == nil {
+		return
+	}
+	for len(p.data) > 0 && !v.Over() {
+		n := min(len(p.data), v.Room(), bufferBytes)
+		v.Write(p.data[:n])
+		p.data = p.data[n:]
+	}
+	if len(p.data) > 0 || p.end == endNotYet && v.Over() {
+		return
+	}
+	c.pending = nil
+	if p.end == endNotYet {
+		c.written <- struct{}{}
+		return
+	}
+	c.Left()
+	switch p.end {
+	case endFile:
+		v.Instead(p.file.Start(v))
+	case endAborted:
+		v.Cut()
+	default:
+		v.End()
+	}
+}
+
+// Content implements [session.Visitor].
+func (c *call) Content(p []byte, whole bool) {
+	if c.body != nil && c.body.add(p, whole) {
+		c.visit.Pause()
+	}
+}
+
+// HalfClosed implements [session.HalfCloser]. The client gets whatever the handler still writes.
+func (c *call) HalfClosed() {
+	close(c.halfClosed)
+	if !c.site.options.HalfClose {
+		c.cancel()
+	}
+}
+
+// Left implements [session.Visitor].
+func (c *call) Left() {
+	if c.pending != nil {
+		c.pending.discard()
+	}
+	c.visit, c.pending = nil, nil
+	c.cancel()
+	close(c.gone)
+}
+
+// post runs fn on the loop, unless the visit is over by then.
+func (c *call) post(fn func(session.Visit)) {
+	c.loop.Post(func() {
+		if c.visit != nil {
+			fn(c.visit)
+		}
+	})
+}
+
+func (p *part) discard() {
+	if p.file != nil {
+		p.file.Left()
+	}
+}

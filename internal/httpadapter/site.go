@@ -1,0 +1,123 @@
+// Package httpadapter runs an [http.Handler] for a connection that stays on its event loop.
+//
+// It is for responses that may block: files from the disk, the Command Center, a `proxy` that is reached by HTTP. The
+// handler has a goroutine of its own, and the loop does all I/O. So admission, limits, counters, the access log, drains
+// and reloads apply to these requests as to any other.
+//
+//	loop       Visit ──▶ Content ───────────┐     ┌──▶ Stream, Write, End
+//	                                        ▼     │ Post
+//	goroutine            ServeHTTP ──▶ body.Read  responseWriter.Write
+//
+// A handler cannot hijack the connection, and sends neither trailers nor 1xx responses.
+package httpadapter
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Options of a [Site].
+type Options struct {
+	// MaxConcurrent is how many requests the handler gets at a time; the others wait. 0 is no limit.
+	MaxConcurrent int
+	// HalfClose keeps the context of a request alive when its client half-closes the connection. The handler learns of
+	// that from [HalfClosed].
+	HalfClose bool
+	// Header reports whether the handler needs a request header. nil gives it all.
+	Header func(name []byte) bool
+	// NoClient says that the handler does not care who its client is, which saves two system calls.
+	NoClient bool
+}
+
+// A Site is the [session.Site] of a handler.
+type Site struct {
+	handler http.Handler
+	options Options
+	slots   chan struct{} // holds one for each request that the handler has; nil without a limit
+}
+
+// New returns the site of h.
+func New(h http.Handler, o Options) *Site {
+	s := &Site{handler: h, options: o}
+	if o.MaxConcurrent > 0 {
+		s.slots = make(chan struct{}, o.MaxConcurrent)
+	}
+	return s
+}
+
+// Visit implements [session.Site].
+func (s *Site) Visit(v session.Visit) session.Visitor {
+	c := newCall(s, v)
+	if !s.options.NoClient {
+		user, _ := v.User()
+		c.client = Client{v.RemoteAddr(), v.LocalAddr(), user}
+	}
+	go c.run(s.requestOf(c, v))
+	return c
+}
+
+// requestOf copies the request of v for the goroutine.
+func (s *Site) requestOf(c *call, v session.Visit) *http.Request {
+	head := v.Request()
+	r := &http.Request{
+		Method: string(v.Method()), URL: urlOf(v.Path(), head.RawQuery), Host: string(head.Authority), Header: make(http.Header),
+		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: head.Minor, RemoteAddr: c.client.Addr.String(), Body: http.NoBody,
+	}
+	r.RequestURI = r.URL.RequestURI()
+	for _, f := range head.Headers() {
+		switch {
+		case http1.EqualFold(f.Name, "Host"):
+			r.Host = string(f.Value)
+		case s.options.Header == nil || s.options.Header(f.Name):
+			r.Header.Add(string(f.Name), string(f.Value))
+		}
+	}
+	if head.HasBody() {
+		c.body = newBody(c, head)
+		r.Body, r.ContentLength = c.body, head.ContentLength
+	}
+	ctx := context.WithValue(context.Background(), callKey{}, c)
+	ctx = context.WithValue(ctx, http.LocalAddrContextKey, net.TCPAddrFromAddrPort(c.client.Local))
+	ctx, c.cancel = context.WithCancel(ctx)
+	return r.WithContext(ctx)
+}
+
+// urlOf returns a URL whose RawPath is the path as it was sent, even if net/url would escape it in another way.
+func urlOf(path, query []byte) *url.URL {
+	u := &url.URL{RawPath: string(path), RawQuery: string(query)}
+	u.Path, _ = url.PathUnescape(u.RawPath) // the parser has checked the escapes
+	return u
+}
+
+type callKey struct{}
+
+// A Client is the sender of a request.
+type Client struct {
+	Addr  netip.AddrPort // also behind a trusted proxy or another member
+	Local netip.AddrPort // where it has connected
+	User  string         // "" if nobody has logged in
+}
+
+// ClientOf returns the client of the request to which ctx belongs, and false if it belongs to none.
+func ClientOf(ctx context.Context) (Client, bool) {
+	c, ok := ctx.Value(callKey{}).(*call)
+	if !ok {
+		return Client{}, false
+	}
+	return c.client, true
+}
+
+// HalfClosed returns a channel that is closed when the client of the request to which ctx belongs half-closes its
+// connection behind that request. It is nil if ctx belongs to none.
+func HalfClosed(ctx context.Context) <-chan struct{} {
+	if c, ok := ctx.Value(callKey{}).(*call); ok {
+		return c.halfClosed
+	}
+	return nil
+}
