@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Close sends what is queued, then our FIN, and discards input until the peer's
+// Close sends what is queued, then our FIN, and discards input, at a limited rate, until the peer's
 // FIN, so that no reset overtakes the last bytes (RFC 9112 §9.6). If the peer
 // receives nothing for SendTimeout, c is reset and Closed gets [ErrSendTimeout].
 // Once it has received everything, its FIN is awaited for CloseTimeout of silence
@@ -88,28 +88,6 @@ func (c *Conn) finish(l *Loop) {
 // lingers reports whether a closing conn waits for its peer's FIN.
 func (c *Conn) lingers() bool {
 	return c.flags&flagEOF == 0 && (c.flags&flagNoLinger == 0 || c.flags&flagSlow != 0)
-}
-
-// A Discarder is a [Handler] whose peer has no reason to send much to a closing conn.
-type Discarder interface {
-	// Discarded is told of n bytes that were discarded. If it reports false, the conn is reset.
-	Discarded(n int) (goOn bool)
-}
-
-// discarded notes input that has come after Close.
-func (c *Conn) discarded(n int) {
-	c.flags |= flagHeard
-	if h, ok := c.topHandler().(Discarder); ok && !h.Discarded(n) {
-		c.fail(nil)
-	}
-}
-
-// topHandler returns the handler of c, or that of the TLS over it.
-func (c *Conn) topHandler() Handler {
-	if t, ok := c.handler.(*TLS); ok {
-		return t.up
-	}
-	return c.handler
 }
 
 // expired is called when c's timer fires.

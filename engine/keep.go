@@ -76,6 +76,9 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 			k.State |= 1 << i
 		}
 	}
+	if c.Closing() { // only the pacing of this loop has paused it
+		k.Resume()
+	}
 	if c.timer.next != nil {
 		k.Timer = max(time.Duration(c.due-l.engine.now())*tick, tick)
 	}

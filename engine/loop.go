@@ -39,6 +39,7 @@ type Loop struct {
 	causes     map[*Conn]error
 	tracked    map[*Conn]progress // nil unless a sweep is due
 	deferred   deferred
+	discards   discardPacer
 	batch      batch
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
