@@ -94,7 +94,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
 	y.throttle(&y.near, session.Unframed, k.Throttle)
-	upgrade.reclaim(k.BackEnd, p)
+	upgrade.restoreClaim(k.BackEnd, p)
 	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
 		y.Close(f.Farewell())
 	} else if r.Balancer == nil && r.Site == nil {

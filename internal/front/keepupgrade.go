@@ -6,7 +6,7 @@ import "github.com/kzfast/kzfast/internal/session"
 // so that draining the back end closes it and waits for it.
 type upgradeRelay struct {
 	*relay
-	claim session.Claim // nil if the back end is not configured any more
+	claim session.Claim // nil if no site counts it
 }
 
 // Served is for [session.Served].
@@ -21,25 +21,24 @@ func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
 	return u.keep(k, &u.expiry, p)
 }
 
-// reclaim has the site of p count the connection to the back end, if it still has that back end.
-func (u *upgradeRelay) reclaim(backEnd string, p Passage) {
-	site, ok := p.(session.Reclaimer)
-	if !ok || u.far.t == nil {
+// restoreClaim has the site of p count the connection to the backend.
+func (u *upgradeRelay) restoreClaim(backend string, p Passage) {
+	site, ok := p.(session.ClaimHolder)
+	if !ok || backend == "" || u.far.t == nil {
 		return
 	}
-	if u.claim = site.Reclaim(u.w.Worker, backEnd, u.far.t.RemoteAddr()); u.claim != nil {
-		u.far.t.SetHandler(claimedEnd{&u.far, u.claim})
-	}
+	u.claim = site.RestoreClaim(backend, u.far.t.RemoteAddr())
+	u.far.t.SetHandler(claimedEnd{&u.far, u})
 }
 
 // A claimedEnd is the far end of an upgradeRelay.
 type claimedEnd struct {
 	*relayEnd
-	claim session.Claim
+	upgrade *upgradeRelay
 }
 
 // Closed implements [session.Handler].
 func (e claimedEnd) Closed(err error) {
-	e.claim.Left()
+	e.upgrade.claim.Left()
 	e.relayEnd.Closed(err)
 }

@@ -48,8 +48,8 @@ func UserOf(w *session.Worker, c session.Conversation) string {
 }
 
 // Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts
-// requests with its backends, or nil. Reassign reports false, and changes nothing, if the conversation cannot move yet.
-func Reassign(c session.Conversation, r *Route, site session.ClaimAdopter) bool {
+// upgraded connections with its backends, or nil. Reassign reports false, and changes nothing, if the conversation cannot move yet.
+func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
 	if !session.CanMove(c) {
 		return false
 	}
@@ -75,7 +75,9 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimAdopter) bool 
 	case *upgradeRelay:
 		session.Reassign(c, &r.Route)
 		c.throttle(&c.near, session.Unframed, nil)
-		c.reassign(site)
+		if c.claim != nil && site != nil {
+			c.claim = site.MigrateClaim(c.claim)
+		}
 	case *relay:
 		if c.asks() {
 			return false
@@ -101,45 +103,19 @@ func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
 	}
 }
 
-// reassign counts a request with r and its backend. The old site finishes it, but an upgraded connection needs nothing
-// of the old generation any more.
-func (v *visit) reassign(r *Route, site session.ClaimAdopter) {
+// reassign counts a request with r. The old site finishes it, but an upgraded connection needs nothing of the old
+// generation any more.
+func (v *visit) reassign(r *Route, site session.ClaimHolder) {
 	session.Reassign(v, &r.Route)
-	if v.tunnels {
-		v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
-	}
-	v.dropClaim()
-	old, ok := v.visitor.(session.Claim)
-	if !ok || site == nil {
+	if !v.tunnels {
 		return
 	}
-	claim := site.AdoptClaim(v.w.Worker, old, v.tunnels)
-	visitor, ok := claim.(session.Visitor)
-	if !ok || !v.tunnels {
-		v.claim = claim
-		return
+	v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
+	if claim, ok := v.visitor.(session.Claim); ok && site != nil {
+		v.visitor = site.MigrateClaim(claim)
 	}
-	old.Left()
-	v.visitor, v.route = visitor, r
+	v.route = r
 	if p := v.x.port.Current(v.x.t); p != nil {
 		v.x.port = p
-	}
-}
-
-func (v *visit) dropClaim() {
-	if v.claim != nil {
-		v.claim.Left()
-		v.claim = nil
-	}
-}
-
-func (u *upgradeRelay) reassign(site session.ClaimAdopter) {
-	if u.claim == nil || site == nil || u.far.t == nil {
-		return
-	}
-	if claim := site.AdoptClaim(u.w.Worker, u.claim, true); claim != nil {
-		u.claim.Left()
-		u.claim = claim
-		u.far.t.SetHandler(claimedEnd{&u.far, claim})
 	}
 }

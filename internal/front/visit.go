@@ -19,7 +19,6 @@ type visit struct {
 	w       *Worker
 	x       *exchange
 	visitor session.Visitor
-	claim   session.Claim // counts the request with the service that a reload has brought; nil for most
 
 	// Until the site knows the request.
 	r            *http1.Request
@@ -64,7 +63,6 @@ func (w *Worker) takeVisit() *visit {
 func (v *visit) forget(why session.End) {
 	w := v.w
 	v.expiry.disarm()
-	v.dropClaim()
 	v.Ends(why)
 	v.stopWaking()
 	if v.isUnlisted() {
@@ -86,12 +84,7 @@ func (v *visit) isUnlisted() bool { return v.route != nil && v.route.Admin }
 func (v *visit) Tunnels() bool { return v.tunnels }
 
 // Served is for [session.Served].
-func (v *visit) Served() any {
-	if v.claim != nil {
-		return v.claim
-	}
-	return v.visitor
-}
+func (v *visit) Served() any { return v.visitor }
 
 // Request implements [session.Visit], as the following methods do.
 func (v *visit) Request() *http1.Request { return v.r }

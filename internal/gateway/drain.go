@@ -7,47 +7,39 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/gateway/tunnels"
-	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A drain has clients leave: at the end of the member, or because an operator wants it.
+// A drain has clients leave: at the end of the member, or because an operator wants it. It goes on through reloads, and
+// each of its steps applies to the generation that is running then.
 type drain struct {
-	cfg       *conf.Gateway
-	log       *slog.Logger
-	tasks     *tasks.Group
-	panics    *panics.Catcher
-	services  *services
-	members   *members.Members
-	listeners *accept.Listeners
-	tunnels   *tunnels.Tunnels
-	pausing   pausing
-	emptying  emptying
+	*shared
+	log      *slog.Logger
+	pausing  pausing
+	emptying emptying
 }
+
+func (d *drain) running() *Gateway { return d.current.Load() }
 
 // withdraw tells those who send clients here to send them elsewhere: balancers, and outer gateways.
 func (d *drain) withdraw() {
-	d.members.Own.Publish(balance.Draining)
-	d.tunnels.Drain(true)
+	d.running().members.Own.Publish(balance.Draining)
+	d.running().tunnels.Drain(true)
 }
 
-// refuseNew refuses new sessions, closes idle HTTP connections, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
+// closeRoutes refuses new sessions, closes idle HTTP connections, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
 // before it knew of the drain is among these.
-func (d *drain) refuseNew(ctx context.Context) {
-	if d.tunnels.Inside() {
+func (d *drain) closeRoutes(ctx context.Context) {
+	if d.running().tunnels.Inside() {
 		d.settle(ctx)
 	}
-	d.services.refuseNew(true)
+	d.refuseNew(true)
 	d.settle(ctx)
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
-	_, _ = d.listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
+	_, _ = d.running().listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
 }
 
 // quiesceLinger is how long new sessions are still taken after the member withdrew
@@ -56,8 +48,8 @@ const quiesceLinger = time.Second
 
 // linger waits until others have heard that this member takes no new clients.
 func (d *drain) linger(ctx context.Context) {
-	wait := d.cfg.DrainLinger
-	if wait == 0 && !d.members.Alone() {
+	wait := d.running().cfg.Gateway.DrainLinger
+	if wait == 0 && !d.running().members.Alone() {
 		wait = quiesceLinger
 	}
 	tasks.Pause(ctx, wait)
@@ -80,11 +72,11 @@ const lastFlush = time.Second
 func (d *drain) settle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
-	done := make(chan struct{}, len(d.listeners.Workers))
-	for _, w := range d.listeners.Workers {
+	done := make(chan struct{}, len(d.running().listeners.Workers))
+	for _, w := range d.running().listeners.Workers {
 		w.Loop.Post(func() { done <- struct{}{} })
 	}
-	for range d.listeners.Workers {
+	for range d.running().listeners.Workers {
 		select {
 		case <-done:
 		case <-ctx.Done():
@@ -100,11 +92,11 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	slices := max(int(time.Until(deadline)/2/drainSlice), 1)
-	least := (d.services.open() + slices - 1) / slices
+	least := (d.running().services.open() + slices - 1) / slices
 	for ctx.Err() == nil && !done(ctx) {
 		others := d.takers()
 		taken := minSlice * others
-		if d.members.Alone() {
+		if d.running().members.Alone() {
 			taken = minSlice // there is nobody to be spared
 		}
 		d.leaveSlice(max(least, taken), others > 0)
@@ -113,14 +105,14 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 }
 
 // isEmpty reports whether no session is left, HTTP requests included.
-func (d *drain) isEmpty(context.Context) bool { return d.services.open() == 0 }
+func (d *drain) isEmpty(context.Context) bool { return d.running().services.open() == 0 }
 
 // hasOnlyRequests reports whether the sessions that are left are all HTTP requests.
 func (d *drain) hasOnlyRequests(ctx context.Context) bool {
 	return session.HasOnlyRequests(ctx, d.workers())
 }
 
-func (d *drain) workers() []*session.Worker { return d.services.traffic.Sessions }
+func (d *drain) workers() []*session.Worker { return d.running().traffic.Sessions }
 
 // firstRequestWait is how long a shutdown waits for the first request of a connection that it has accepted. Browsers
 // open connections that they never use.
@@ -133,8 +125,8 @@ func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 	defer cancel()
 	for began := time.Now(); ; tasks.Pause(ctx, drainSlice) {
 		d.leaveSlice(math.MaxInt/2, false) // a request may have become a WebSocket
-		open := d.services.open()
-		left, err := d.listeners.CloseIdle(ctx)
+		open := d.running().services.open()
+		left, err := d.running().listeners.CloseIdle(ctx)
 		if err != nil || open+left.Active == 0 && (left.New == 0 || time.Since(began) > firstRequestWait) {
 			return
 		}
@@ -144,7 +136,7 @@ func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 // moveAway asks the clients that can move to do so, at the rate that the others can take, and
 // closes nobody. Who is in the middle of a message is asked later. It ends when no session is left.
 func (d *drain) moveAway(ctx context.Context) {
-	for d.services.open() > 0 && ctx.Err() == nil {
+	for d.running().services.open() > 0 && ctx.Err() == nil {
 		session.MoveSome(d.workers(), minSlice*d.takers())
 		tasks.Pause(ctx, drainSlice)
 	}
@@ -152,7 +144,7 @@ func (d *drain) moveAway(ctx context.Context) {
 
 // leaveSlice has about n clients leave.
 func (d *drain) leaveSlice(n int, move bool) {
-	code := wsproto.Code(d.cfg.DrainCloseCode)
+	code := wsproto.Code(d.running().cfg.Gateway.DrainCloseCode)
 	if move {
 		session.SendAway(d.workers(), n, code)
 	} else {
@@ -163,14 +155,14 @@ func (d *drain) leaveSlice(n int, move bool) {
 // takers is the number of other members that take clients. Other inner gateways need be no members, and count as one.
 func (d *drain) takers() int {
 	others := make(map[string]bool)
-	for _, m := range d.members.Table.Snapshot() {
+	for _, m := range d.running().members.Table.Snapshot() {
 		for _, t := range m.Targets {
-			if t.Member != d.members.ID && !t.LinkDown {
+			if t.Member != d.running().members.ID && !t.LinkDown {
 				others[t.Member] = true
 			}
 		}
 	}
-	if len(others) == 0 && d.tunnels.Relieved() {
+	if len(others) == 0 && d.running().tunnels.Relieved() {
 		return 1
 	}
 	return len(others)
@@ -178,18 +170,18 @@ func (d *drain) takers() int {
 
 // closeRest closes whatever is open at the deadline, and then waits for lastFlush at most.
 func (d *drain) closeRest(ctx context.Context) {
-	if ctx.Err() != nil || d.services.open() == 0 {
+	if ctx.Err() != nil || d.running().services.open() == 0 {
 		return
 	}
-	code := wsproto.Code(d.cfg.DrainCloseCode)
+	code := wsproto.Code(d.running().cfg.Gateway.DrainCloseCode)
 	_ = session.WalkAll(ctx, d.workers(), func(_ *session.Worker, c session.Conversation) bool { // fails only with ctx
 		session.CloseNow(c, code)
 		return true
 	})
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
-	for d.services.open() > 0 && ctx.Err() == nil {
-		for _, w := range d.listeners.Workers {
+	for d.running().services.open() > 0 && ctx.Err() == nil {
+		for _, w := range d.running().listeners.Workers {
 			w.Loop.Post(func() { w.CloseSome(math.MaxInt, code) })
 		}
 		tasks.Pause(ctx, flushPoll)

@@ -12,7 +12,6 @@ import (
 	"github.com/kzfast/kzfast/internal/secrets"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/service/proxy"
-	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
@@ -21,9 +20,6 @@ import (
 type drainable interface {
 	// CloseIdle closes the connections to drained backends that no client uses.
 	CloseIdle()
-	// TargetOf returns the index of a client's backend, or -1. served is what [session.Served] returns for the client's
-	// conversation, on whose loop TargetOf must be called.
-	TargetOf(served any) int
 }
 
 var (
@@ -80,11 +76,6 @@ func (b *backEnd) hasAlternative() bool {
 
 func (b *backEnd) connections() int { return int(b.Figures().Connections) }
 
-// serves reports whether the client of c uses the backend. It must be called on the loop of c.
-func (b *backEnd) serves(c session.Conversation) bool {
-	return b.service.run.(drainable).TargetOf(session.Served(c)) == b.Index
-}
-
 // drain takes the backend out of rotation. Its clients stay.
 func (b *backEnd) drain() {
 	b.SetDrained(true)
@@ -93,7 +84,7 @@ func (b *backEnd) drain() {
 
 // DrainBackEnd implements [admin.Steering].
 func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
-	list := s.services.backEnds(uri, service)
+	list := s.running().services.backEnds(uri, service)
 	if len(list) == 0 {
 		return fmt.Errorf("no service on this member balances clients to %s", uri)
 	}
@@ -109,7 +100,7 @@ func (s *steering) DrainBackEnd(uri, service string, deadline time.Duration, for
 	for _, b := range list {
 		s.log.Info("back end drained", "service", b.service.conf.Name, "backend", uri, "connections", b.connections(), "deadline", deadline.String())
 		b.drain()
-		s.evictBy(b, until)
+		s.evictBy(b.BackendState, until)
 	}
 	return nil
 }
@@ -119,7 +110,7 @@ const recheckTime = time.Second
 
 // UndrainBackEnd implements [admin.Steering].
 func (s *steering) UndrainBackEnd(uri, service string) (down string, err error) {
-	list := s.services.backEnds(uri, service)
+	list := s.running().services.backEnds(uri, service)
 	if len(list) == 0 {
 		return "", fmt.Errorf("no service on this member balances clients to %s", uri)
 	}
@@ -128,7 +119,7 @@ func (s *steering) UndrainBackEnd(uri, service string) (down string, err error) 
 	reasons := make([]string, len(list))
 	var probes sync.WaitGroup
 	for i, b := range list {
-		s.evictBy(b, time.Time{})
+		s.evictBy(b.BackendState, time.Time{})
 		b.SetDrained(false)
 		s.log.Info("back end takes clients again", "service", b.service.conf.Name, "backend", uri)
 		probes.Go(func() {

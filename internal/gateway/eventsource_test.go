@@ -88,7 +88,9 @@ func TestEventSourceStaysAtThePublicAddress(t *testing.T) {
 	if r := p.news(accepts); r.StatusCode != 200 || !hears(t, r) {
 		t.Fatalf("got %s", r.Status)
 	}
-	p.gs[0].services.available(p.gs[0].services.byConf[p.gs[0].cfg.Service("news")], false)
+	if err := p.gs[0].steering().StopService("news"); err != nil {
+		t.Fatal(err)
+	}
 	p.eventuallyOffers(0, 1)
 	before := p.gs[1].services.served()
 	c := dialFrom(t, "127.0.2.3", hostPort(p.ips[0], p.port))

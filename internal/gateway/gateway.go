@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
@@ -56,9 +57,10 @@ type Gateway struct {
 	*shared
 	cfg    *conf.Config
 	log    *slog.Logger
-	given  Options      // to New
-	duties *tasks.Group // of the running generation; they end when the next takes over
-	tasks  *tasks.Group // for its clients; they end when the last has gone
+	scope  *registry.Scope // in which it has looked up what outlasts it
+	given  Options         // to New
+	duties *tasks.Group    // of the running generation; they end when the next takes over
+	tasks  *tasks.Group    // for its clients; they end when the last has gone
 
 	bulletin *bulletin.Bulletin
 	process  process
@@ -76,7 +78,6 @@ type Gateway struct {
 	tunnels   *tunnels.Tunnels
 	services  *services
 
-	drain     *drain
 	migration *migration
 
 	before    *wholeState // from which Start goes on after a reload; nil: from nothing
@@ -147,10 +148,11 @@ func (g builder) build(previous *Gateway) (err error) {
 		}
 		g.management = newManagement(g.Gateway)
 	}
+	g.scope = g.registry.NewScope()
 	if err = g.buildSubjects(secret, previous); err != nil {
 		return err
 	}
-	if err = g.buildServices(); err != nil {
+	if err = g.buildServices(previous); err != nil {
 		return err
 	}
 	if g.listeners.Bridge, err = g.buildBridge(); err != nil {
@@ -246,9 +248,6 @@ func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 	g.services = newServices(g.Gateway)
 	g.members.Own.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
-	g.drain = &drain{
-		cfg: &g.cfg.Gateway, log: g.log, tasks: g.duties, panics: &g.panics, services: g.services, members: g.members, listeners: g.listeners, tunnels: g.tunnels,
-	}
 	g.bulletin = bulletin.New(g.cfg, g.report, g.members.ID)
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,

@@ -10,6 +10,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/reload/registry"
+	"github.com/kzfast/kzfast/internal/upstream"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
@@ -23,7 +25,7 @@ import (
 func makeHTTPProxy(g *Gateway, s *service) error {
 	c, p := s.conf, s.conf.HTTPProxy
 	o := httpproxy.Options{
-		Upstream: upstreamOptions(&p.Upstream), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
+		Upstream: upstreamOptions(c, &p.Upstream), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
 		Forwarded: p.UseForwarded, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
 		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations),
@@ -37,6 +39,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		KeepAliveConnections: cmp.Or(c.ConnectOptions.KeepaliveConnections, idleConnections(readUsage().filesLimit, proxies(g.cfg))),
 		Logger:               g.log.With("service", c.Name),
 	}
+	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
 	if !g.cfg.Own {
 		o.Name = "kaazing"
 	}

@@ -64,7 +64,9 @@ func TestLimitsOfRelayedClients(t *testing.T) {
 		services = realm + strings.Replace(services, "<type>echo</type>", "<type>echo</type>"+protected, 1)
 		p.gs[i] = startWith(t, new(testkit.Log), clusterOf(ip, gossip, key, hostPort(ips[0], gossip))+services)
 	}
-	p.gs[0].services.available(p.gs[0].services.byConf[p.gs[0].cfg.Service("echo")], false)
+	if err := p.gs[0].steering().StopService("echo"); err != nil {
+		t.Fatal(err)
+	}
 	p.eventuallyOffers(0, 1)
 	for _, from := range []string{"127.0.2.1", "127.0.2.2"} {
 		for i, want := range []int{401, 429} {

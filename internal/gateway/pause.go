@@ -28,7 +28,7 @@ func (d *drain) Drain(deadline time.Duration, force bool) error {
 	if !force && d.takers() == 0 {
 		return errors.New("no other member accepts clients, so they would be rejected; use --force to drain anyway")
 	}
-	d.log.Info("drain begun", "sessions", d.services.open(), "deadline", deadline.String())
+	d.log.Info("drain begun", "sessions", d.running().services.open(), "deadline", deadline.String())
 	d.beginPause(deadline)
 	return nil
 }
@@ -41,7 +41,7 @@ func (d *drain) drainUntil(ctx context.Context, deadline time.Duration) {
 	if ctx.Err() != nil {
 		return
 	}
-	d.refuseNew(ctx)
+	d.closeRoutes(ctx)
 	if deadline == 0 {
 		d.moveAway(ctx)
 		return
@@ -51,7 +51,7 @@ func (d *drain) drainUntil(ctx context.Context, deadline time.Duration) {
 		d.closeRest(ctx)
 	}
 	if ctx.Err() == nil {
-		d.log.Info("drained", "sessions", d.services.open())
+		d.log.Info("drained", "sessions", d.running().services.open())
 	}
 }
 
@@ -60,10 +60,10 @@ func (d *drain) Undrain() error {
 	if !d.endPause() {
 		return errors.New("the member is not draining")
 	}
-	d.services.refuseNew(false)
-	d.members.Own.Publish(balance.Up)
-	d.tunnels.Drain(false)
-	d.log.Info("drain taken back", "sessions", d.services.open())
+	d.refuseNew(false)
+	d.running().members.Own.Publish(balance.Up)
+	d.running().tunnels.Drain(false)
+	d.log.Info("drain taken back", "sessions", d.running().services.open())
 	return nil
 }
 
@@ -84,13 +84,13 @@ func (d *drain) endPause() bool {
 // beginPause has a drain run until it is done or cancelled. pausing.mu is held.
 func (d *drain) beginPause(deadline time.Duration) {
 	p := &d.pausing
-	ctx, cancel := context.WithCancel(d.tasks.Ctx)
+	ctx, cancel := context.WithCancel(d.lifetime.Ctx)
 	p.cancel, p.ended, p.until = cancel, make(chan struct{}), time.Time{}
 	if deadline > 0 {
 		p.until = time.Now().Add(deadline)
 	}
 	d.withdraw()
-	d.tasks.Go(func() {
+	d.lifetime.Go(func() {
 		defer close(p.ended)
 		_ = d.panics.Run("drain", func() error { d.drainUntil(ctx, deadline); return nil })
 	})
@@ -99,8 +99,8 @@ func (d *drain) beginPause(deadline time.Duration) {
 // A keptDrain ends the conversations that are left at a time, or lets them be if that is zero.
 type keptDrain struct{ Until time.Time }
 
-// resume goes on with the drain of an operator.
-func (d *drain) resume(k *keptDrain) {
+// restore goes on with the drain of an operator after an upgrade.
+func (d *drain) restore(k *keptDrain) {
 	if k == nil {
 		return
 	}
@@ -114,8 +114,8 @@ func (d *drain) resume(k *keptDrain) {
 	d.beginPause(left)
 }
 
-// keep describes the drain that an operator wants; nil: none.
-func (d *drain) keep() *keptDrain {
+// snapshot describes the drain that an operator wants; nil: none.
+func (d *drain) snapshot() *keptDrain {
 	d.pausing.mu.Lock()
 	defer d.pausing.mu.Unlock()
 	if d.pausing.cancel == nil {

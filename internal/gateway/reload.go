@@ -93,9 +93,7 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	routes := old.services.numberRoutes(before)
 	routes.Successors = g.services.heirs(before).Successors
 	g.services.unpace(before)
-	orders := old.steering().Keep(routes)
 	r.attach()
-	g.steering().Resume(orders, nil)
 
 	var pause time.Duration
 	err := old.CutOff(g.Outlook())
@@ -110,8 +108,6 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	r.startServices()
 	r.switchViews(routes)
 	closed := g.migration.run()
-	g.drain.resume(orders.Drain)
-	g.drain.emptyOn(orders.BackEnds)
 	g.lifetime.Go(func() { retire(old) })
 
 	for _, n := range closed {
@@ -124,36 +120,22 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	return g, nil
 }
 
-// attach gives the new generation the loops, and what the old one knows of its backends.
+// attach gives the new generation the loops.
 func (r *Reload) attach() {
 	old, g := r.old, r.next
 	g.process.began, g.process.loaded, g.process.reloads = old.process.began, time.Now(), old.process.reloads+1
 	g.runOn(old.listeners.Engine, old.traffic.Sessions)
-	r.eachPair(func(before, s *service) {
-		if _, ok := s.run.(drainable); ok && before.pool() != nil {
-			s.pool().Succeed(before.pool())
-		}
-	})
-}
-
-// eachPair calls fn for the services that have the same name in both generations.
-func (r *Reload) eachPair(fn func(old, next *service)) {
-	byName := make(map[string]*service)
-	for _, s := range r.old.services.list {
-		byName[s.conf.Name] = s
-	}
-	for _, s := range r.next.services.list {
-		if old := byName[s.conf.Name]; old != nil {
-			delete(byName, s.conf.Name)
-			fn(old, s)
-		}
-	}
+	state, since, full, off := old.members.Own.Keep()
+	g.members.Own.Resume(state, since, full, slices.DeleteFunc(off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) }))
 }
 
 // switchOver binds the new addresses, and then has the new generation take all new clients. It returns for how long the
 // loops stood still.
 func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Duration, err error) {
 	old, g, sockets := r.old, r.next, r.sockets()
+	g.availability.Lock()
+	defer g.availability.Unlock()
+	g.services.markRoutes()
 	defer old.services.hold()()
 	if err := sockets.Bind(); err != nil {
 		return 0, err
@@ -168,18 +150,18 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 	began := time.Now()
 	g.listeners.Engine.Park(func() {
 		r.retireRoutes(before, routes)
-		r.eachPair(func(old, s *service) {
-			if heir, ok := s.ws.(session.Successor); ok {
-				heir.Succeed(old.ws)
+		for _, s := range g.services.list {
+			if s.run != nil {
+				s.run.Activate()
 			}
-		})
-		r.handOverQueues(routes)
+		}
 		o := g.frontOptions()
 		for _, w := range g.listeners.Workers {
 			w.Reconfigure(o)
 			g.configure(w)
 		}
 		sockets.Switch()
+		g.scope.Commit()
 		g.current.Store(g)
 	})
 	pause = time.Since(began)
@@ -203,8 +185,17 @@ func (r *Reload) retireRoutes(before *state, routes *kept.Routes) {
 // startServices stops what the old generation does on its own, and starts the same in the new one.
 func (r *Reload) startServices() {
 	old, g := r.old, r.next
-	old.drain.endPause()
-	old.services.stopIdle()
+	for _, s := range old.services.list {
+		s.stop()
+	}
+	g.availability.Lock()
+	for _, s := range g.services.list {
+		g.services.reconsider(s, byUpstream) // it may have new backends
+	}
+	g.availability.Unlock()
+	if g.drain.snapshot() != nil {
+		g.tunnels.Drain(true)
+	}
 	if old.acme != nil { // two managers would order the same certificates
 		old.closeACME()
 	}
@@ -227,15 +218,10 @@ func (r *Reload) switchViews(routes *kept.Routes) {
 // retireDelay is how often an old generation is looked at until it can stop.
 const retireDelay = time.Second
 
-// retire stops an old generation when its last client has left the wait queues.
+// retire stops an old generation.
 func retire(g *Gateway) {
 	ctx := g.lifetime.Ctx
-	for waiting := true; waiting && ctx.Err() == nil; waiting = !g.services.stopIdle() {
-		tasks.Pause(ctx, retireDelay)
-	}
-	for _, s := range g.services.list {
-		s.stop()
-	}
+	tasks.Pause(ctx, retireDelay)
 	g.discard()
 	foldCounts(ctx, g.current.Load())
 }

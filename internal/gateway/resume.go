@@ -152,7 +152,7 @@ func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []
 	}
 	if _, relay := k.What.(*front.KeptRelay); relay {
 		if s := g.services.byConf[g.traffic.ServiceOf[&route.Route]]; s != nil {
-			if site, ok := s.run.(session.Reclaimer); ok {
+			if site, ok := s.run.(session.ClaimHolder); ok {
 				w.GoOn(k, route, reclaiming{p, site})
 				return
 			}
@@ -164,7 +164,7 @@ func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []
 // reclaiming is the passage of an upgrade through http.proxy, which counts it with its back end.
 type reclaiming struct {
 	*accept.Passage
-	session.Reclaimer
+	session.ClaimHolder
 }
 
 func (g *Gateway) resumeRequests(_ *engine.Loop, r *resumption) {
@@ -198,7 +198,7 @@ func (g *Gateway) disown() {
 	if s.Member != nil {
 		s.Member.Close()
 	}
-	g.drain.resume(s.Steering.Drain)
-	g.drain.emptyOn(s.Steering.BackEnds)
+	g.drain.restore(s.Steering.Drain)
+	g.drain.restoreEvictions(s.Steering.BackEnds)
 	g.management.changes.Unlock()
 }

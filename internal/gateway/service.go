@@ -23,21 +23,19 @@ type service struct {
 	isCenter  bool                                       // site is the Command Center
 	routes    []*front.Route
 	byAccept  map[*conf.Accept]*front.Route
-	withdrawn atomic.Bool // not advertised, for one of the reasons below
 
-	changing sync.Mutex // guards what follows, and the changes that come of it
-	gone     bool       // its back end is
-	halted   bool       // by an operator
-
+	*serviceState
 	run      runner // nil when there is nothing to start
 	stopped  sync.Once
 	backEnds backends.Service
-	presence presence
 }
 
 // A runner is a service that does something of its own besides answering.
 type runner interface {
+	// Activate has it take the place of the same service of the previous generation, while the loops are parked.
+	Activate()
 	Start()
+	// Stop leaves alone what an active service of another generation uses.
 	Stop()
 }
 

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"fmt"
 	"log/slog"
 	"slices"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
-	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
@@ -22,9 +20,9 @@ import (
 
 // services are those that a gateway runs.
 type services struct {
+	*shared
 	cfg       *conf.Config
 	log       *slog.Logger
-	report    *report.Reporter
 	members   *members.Members
 	listeners *accept.Listeners
 	traffic   *traffic.Traffic
@@ -36,65 +34,25 @@ type services struct {
 	centers []*center
 	list    []*service
 	byConf  map[*conf.Service]*service
+	byName  map[string]*service
+	renamed map[string]*service     // by its name in the previous configuration; nil for one that is gone
 	routeOf map[string]*front.Route // by canonical accept URI
 }
 
 func newServices(g *Gateway) *services {
 	return &services{
-		cfg: g.cfg, log: g.log, report: g.report, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
-		byConf: make(map[*conf.Service]*service), routeOf: make(map[string]*front.Route),
+		shared: g.shared, cfg: g.cfg, log: g.log, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
+		byConf: make(map[*conf.Service]*service), byName: make(map[string]*service), renamed: make(map[string]*service),
+		routeOf: make(map[string]*front.Route),
 	}
 }
 
-// available says whether the back end of a service can be reached.
-func (l *services) available(s *service, up bool) {
-	l.log.Warn("back end changed", "service", s.conf.Name, "up", up)
-	l.reconsider(s, byUpstream, func() { s.gone = !up })
-}
-
-// reconsider withdraws a service after change has made a reason for it, or brings it back
-// when no reason is left: first the others are told, then its accepts are closed.
-func (l *services) reconsider(s *service, why cause, change func()) {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	change()
-	down := s.gone || s.halted
-	if down == s.withdrawn.Load() {
-		return
+// formerly returns the service that had that name in the previous configuration, or nil if it is gone.
+func (l *services) formerly(name string) *service {
+	if s, known := l.renamed[name]; known {
+		return s
 	}
-	state := "unbound"
-	if !down {
-		state = "bound"
-		s.unbind(false)
-		l.listeners.ListenAgain(s.routes)
-	}
-	s.withdrawn.Store(down)
-	s.takes(why)
-	l.members.Own.Republish()
-	if down {
-		s.unbind(true)
-		l.listeners.Shut(s.routes)
-	}
-	for range s.conf.Balances {
-		l.report.Mark("service."+state, "Cluster member %s: service %s %s", l.members.ID, s.conf.Type, state)
-	}
-}
-
-func (l *services) halt(name string, halted bool) error {
-	i := slices.IndexFunc(l.list, func(s *service) bool { return s.conf.Name == name })
-	if i < 0 {
-		return fmt.Errorf("no service %q is running here", name)
-	}
-	s, was := l.list[i], false
-	l.reconsider(s, byAdmin, func() { was, s.halted = s.halted, halted })
-	if was == halted {
-		return fmt.Errorf("service %q is already %s", name, map[bool]string{true: "stopped", false: "started"}[halted])
-	}
-	l.log.Info("service changed", "service", name, "stopped", halted)
-	if halted {
-		l.closeOf(s)
-	}
-	return nil
+	return l.byName[name] // a snapshot describes only the services that have routes
 }
 
 // closeOf ends the conversations that a service has now.
@@ -103,19 +61,6 @@ func (l *services) closeOf(s *service) {
 		a, open := w.About(c)
 		return open && l.traffic.ServiceOf[a.Route.Latest()] == s.conf
 	})
-}
-
-// stopIdle stops the services of a retired generation for whose backends no client waits, and reports whether that is all.
-func (l *services) stopIdle() (all bool) {
-	all = true
-	for _, s := range l.list {
-		if p := s.pool(); p != nil && p.Waiting() > 0 {
-			all = false
-		} else {
-			s.stop()
-		}
-	}
-	return all
 }
 
 // open is the number of open sessions.
@@ -162,36 +107,4 @@ func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 // linked tells whether a balancer sends its clients to a service.
 func linked(balancer, s *conf.Service) bool {
 	return slices.ContainsFunc(balancer.Accepts, func(a *conf.Accept) bool { return slices.Contains(s.Balances, a.URI) })
-}
-
-// refuseNew says whether new sessions are refused everywhere.
-func (l *services) refuseNew(refuse bool) {
-	for _, s := range l.list {
-		for _, r := range s.routes {
-			r.Draining.Store(refuse)
-		}
-		s.takes(byDrain)
-	}
-}
-
-// halted names the services that an operator has stopped.
-func (l *services) halted() (names []string) {
-	for _, s := range l.list {
-		s.changing.Lock()
-		if s.halted {
-			names = append(names, s.conf.Name)
-		}
-		s.changing.Unlock()
-	}
-	return names
-}
-
-// resumeHalted has them stay stopped, before anything listens.
-func (l *services) resumeHalted(names []string) {
-	for _, s := range l.list {
-		if s.halted = slices.Contains(names, s.conf.Name); s.halted {
-			s.withdrawn.Store(true)
-			s.unbind(true)
-		}
-	}
 }

@@ -1,11 +1,10 @@
 package gateway
 
 import (
-	"slices"
-
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A keptService is what a service has on a loop besides its conversations.
@@ -59,13 +58,39 @@ func (l *services) resumeLoop(w *session.Worker, list []keptService, p *accept.P
 			if l.tunnels.ContinueLoop(p.Loop, k.Name, k.What, p) {
 				return
 			}
-			i := slices.IndexFunc(l.list, func(s *service) bool { return s.conf.Name == k.Name })
-			if i >= 0 {
-				if s, ok := l.list[i].ws.(session.LoopKeeper); ok && s.ContinueLoop(w, k.What, p) {
+			if s := l.formerly(k.Name); s != nil {
+				if s, ok := s.ws.(session.LoopKeeper); ok && s.ContinueLoop(w, k.What, p) {
 					return
 				}
 			}
 			inherit.Close(filesOf(k.What)...)
 		})
+	}
+}
+
+// downEndpoints lists the endpoints of an http.proxy that are down, so that the next process sends them no requests before they
+// have recovered. A proxy saves its own, with the state of its loops.
+type downEndpoints struct {
+	Service string
+	Pool    upstream.Snapshot
+}
+
+func (l *services) snapshotHealth() (list []downEndpoints) {
+	for _, s := range l.list {
+		if s.conf.HTTPProxy == nil {
+			continue
+		}
+		if snapshot, _ := s.pool().Snapshot(); len(snapshot.Places) > 0 {
+			list = append(list, downEndpoints{s.conf.Name, *snapshot})
+		}
+	}
+	return list
+}
+
+func (l *services) restoreHealth(list []downEndpoints) {
+	for _, d := range list {
+		if s := l.formerly(d.Service); s != nil && s.pool() != nil {
+			s.pool().Restore(&d.Pool)
+		}
 	}
 }

@@ -42,12 +42,10 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 	for _, r := range run.routes {
 		s.Refused += l.refusals.ByRoute[r].Total()
 	}
-	run.changing.Lock()
-	defer run.changing.Unlock()
 	switch {
-	case run.halted:
+	case run.halted.Load():
 		s.State, s.Reason = "stopped", "stopped by an operator"
-	case run.gone:
+	case run.withdrawn.Load():
 		s.State, s.Reason = "withdrawn", "its backend is down"
 	}
 	run.backEnds.Show(&s)

@@ -7,11 +7,11 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
@@ -68,8 +68,10 @@ func makeRedirect(_ *Gateway, s *service) error {
 }
 
 // upstreamOptions say how a service chooses among its back ends.
-func upstreamOptions(u *conf.Upstream) upstream.Options {
-	return upstream.Options{Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != ""}
+func upstreamOptions(c *conf.Service, u *conf.Upstream) upstream.Options {
+	return upstream.Options{
+		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
+	}
 }
 
 // requestEdit returns what a service changes in requests to its backends, or nil.
@@ -108,7 +110,7 @@ func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upst
 func makeProxy(g *Gateway, s *service) error {
 	c := s.conf
 	o := proxy.Options{
-		Loops:      g.loops(),
+		State:      registry.LookupFunc(g.scope, s.serviceState, func() *proxy.State { return proxy.NewState(g.loops()) }),
 		Workers:    func() []*session.Worker { return g.traffic.Sessions },
 		MaxPending: int(c.Proxy.MaximumPendingBytes),
 		MaxMessage: int(min(c.AcceptOptions.MaximumMessageSize, 1<<30)),
@@ -116,11 +118,11 @@ func makeProxy(g *Gateway, s *service) error {
 		Outage:   c.Proxy.Outage,
 		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
-		Upstream: upstreamOptions(&c.Proxy.Upstream),
+		Upstream: upstreamOptions(c, &c.Proxy.Upstream),
 		Request:  requestEdit(&c.Proxy.Headers),
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {
-		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.services.available(s, up) }
+		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.backendsChanged(s.serviceState, up) }
 	}
 	redirects := c.ConnectOptions.MaximumRedirects
 	if c.ConnectOptions.ClientRequest {
@@ -159,7 +161,7 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
-	if (o.Forwarding.Client || o.Strategy == proxy.Immediate && o.Head == nil) && !slices.ContainsFunc(o.Targets, func(t proxy.Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated }) {
+	if (o.Forwarding.Client || o.Strategy == proxy.Immediate && o.Head == nil) && p.CanAsk() {
 		s.asks = p
 	}
 	return nil
@@ -172,7 +174,7 @@ const amqpProtocol = "amqp/0.9.1"
 func makeBroadcast(g *Gateway, s *service) error {
 	c := s.conf
 	o := broadcast.Options{
-		Loops:     g.loops(),
+		State:     registry.LookupFunc(g.scope, s.serviceState, func() *broadcast.State { return broadcast.NewState(g.loops()) }),
 		Workers:   func() []*session.Worker { return g.traffic.Sessions },
 		Interface: c.ConnectOptions.UDPInterface,
 		// A delay of 0 is the next turn of the clock, not the default.
@@ -199,26 +201,45 @@ func makeBroadcast(g *Gateway, s *service) error {
 	return nil
 }
 
-// buildServices makes every service of the configuration.
-func (g builder) buildServices() error {
+// buildServices makes every service of the configuration. One that the previous generation has too gets its state.
+func (g builder) buildServices(previous *Gateway) error {
+	var old []serviceIdentity
+	if previous != nil {
+		old = identitiesOf(previous.cfg)
+	} else if g.before != nil {
+		old = g.before.serviceIdentities()
+	}
+	l, former := g.services, formerNames(old, identitiesOf(g.cfg))
+	for _, o := range old {
+		l.renamed[o.name] = nil
+	}
 	for _, c := range g.cfg.Services {
 		if c.Tolerated != "" {
 			continue // the findings of the configuration say it
 		}
-		s := &service{conf: c, byAccept: make(map[*conf.Accept]*front.Route)}
-		s.backEnds = backends.Service{Config: c, Withdrawn: &s.withdrawn}
-		mk := makers[c.Type]
-		switch {
-		case c.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
-		case mk == nil:
-			return fmt.Errorf("%s: service %q: type %q is not supported", c.Pos, c.Name, c.Type)
-		default:
-			if err := mk(g.Gateway, s); err != nil {
-				return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
+		s := &service{conf: c, serviceState: new(serviceState), byAccept: make(map[*conf.Accept]*front.Route)}
+		if name, ok := former[c.Name]; ok {
+			l.renamed[name] = s
+			if previous != nil {
+				s.serviceState = previous.services.byName[name].serviceState
 			}
 		}
-		g.services.list = append(g.services.list, s)
-		g.services.byConf[c] = s
+		if err := g.buildService(s); err != nil {
+			return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
+		}
+		l.list, l.byConf[c], l.byName[c.Name] = append(l.list, s), s, s
 	}
 	return nil
+}
+
+func (g builder) buildService(s *service) error {
+	s.backEnds = backends.Service{Config: s.conf, Withdrawn: &s.withdrawn}
+	switch build := makers[s.conf.Type]; {
+	case s.conf.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
+		return nil
+	case build == nil:
+		return fmt.Errorf("type %q is not supported", s.conf.Type)
+	default:
+		return build(g.Gateway, s)
+	}
 }

@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"net/netip"
+	"sync"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -20,12 +22,18 @@ type shared struct {
 	report       *report.Reporter
 	management   *management
 	clientLimits *clientlimit.Tables
+	registry     registry.Registry // the state of services, accepts and backends
+	drain        *drain
 	current      atomic.Pointer[Gateway]
+
+	availability sync.Mutex // held to decide which services take clients, and while a reload switches generations
+	refusing     bool       // a drain has closed all routes
 }
 
 func newShared(o *Options) *shared {
 	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables()}
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
+	s.drain = &drain{shared: s, log: o.Logger}
 	return s
 }
 

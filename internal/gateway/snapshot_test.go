@@ -209,8 +209,8 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	g.management.server = admin.New(admin.Options{
 		Members: view{g.members, g.self}, Settings: settings{g.members.ID, g.cfg, g.stores}, Troubles: g.doctor(), Before: g.resumeBackground(),
 	})
-	g.drain.resume(old.Steering.Drain)
-	g.drain.emptyOn(old.Steering.BackEnds)
+	g.drain.restore(old.Steering.Drain)
+	g.drain.restoreEvictions(old.Steering.BackEnds)
 	seen := new(background)
 	if _, err := h.keepKnowledge(s, routes); err != nil || decode(s.Background, seen) != nil {
 		t.Fatal("background: ", err)

@@ -22,6 +22,7 @@ const productTitle = "kzfast"
 func (g *Gateway) Start(ctx context.Context) (err error) {
 	g.process.loaded = time.Now()
 	g.process.began = g.process.loaded
+	g.scope.Commit()
 	defer func() {
 		if err != nil && (g.before == nil || g.committed) { // else the old process can go on, and the cluster hears nothing
 			_ = g.stop(ctx)
@@ -185,4 +186,13 @@ func (g *Gateway) listen() error {
 	}
 	g.listeners.Engine.Disown()
 	return nil
+}
+
+// release gives what sends clients back to the balancers when this member has more than its share; nil if it keeps them.
+func (g *Gateway) release() func(surplus int) {
+	rate := g.cfg.Gateway.RebalanceRate
+	if rate == 0 {
+		return nil
+	}
+	return func(surplus int) { session.Release(g.traffic.Sessions, surplus, rate) }
 }

@@ -70,7 +70,23 @@ type wholeState struct {
 type keptRoute struct {
 	Service, Accept string
 	Rules           *keptRules
-	Paced           bool // its sockets have a rate
+	Paced           bool     // its sockets have a rate
+	Connects        []string // of its service; nil from releases before 1.3.0
+}
+
+// serviceIdentities describes the services of the old process that have routes.
+func (s *state) serviceIdentities() (list []serviceIdentity) {
+	for _, r := range s.Routes { // those of one service are adjacent
+		if len(list) == 0 || list[len(list)-1].name != r.Service {
+			list = append(list, serviceIdentity{name: r.Service, connects: r.Connects})
+		}
+		id := &list[len(list)-1]
+		id.accepts = append(id.accepts, r.Accept)
+		if r.Rules != nil {
+			id.kind = r.Rules.Type
+		}
+	}
+	return list
 }
 
 // A keptLoop is what one event loop does.

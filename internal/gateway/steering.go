@@ -23,18 +23,18 @@ func (g *Gateway) steering() *steering { return &steering{g.drain} }
 func (*steering) Quit() { _ = syscall.Kill(os.Getpid(), syscall.SIGTERM) }
 
 // StopService implements [admin.Steering].
-func (s *steering) StopService(name string) error { return s.services.halt(name, true) }
+func (s *steering) StopService(name string) error { return s.running().services.halt(name, true) }
 
 // StartService implements [admin.Steering].
-func (s *steering) StartService(name string) error { return s.services.halt(name, false) }
+func (s *steering) StartService(name string) error { return s.running().services.halt(name, false) }
 
 // Enable implements [admin.Steering]. The member's advert tells the balancers of all
 // members, those of earlier releases included.
 func (s *steering) Enable(balancer, target string, enabled bool) error {
-	if !s.services.offers(balancer, target) {
+	if !s.running().services.offers(balancer, target) {
 		return fmt.Errorf("this member has no target %s for the balancer %s; send the request to the member that offers it", target, balancer)
 	}
-	if !s.members.Own.Enable(balancer, target, enabled) {
+	if !s.running().members.Own.Enable(balancer, target, enabled) {
 		return fmt.Errorf("target %s is already %s", target, map[bool]string{true: "enabled", false: "disabled"}[enabled])
 	}
 	s.log.Info("target changed", "balancer", balancer, "target", target, "enabled", enabled)
@@ -43,10 +43,10 @@ func (s *steering) Enable(balancer, target string, enabled bool) error {
 
 // Forget implements [admin.Steering].
 func (s *steering) Forget(id string) error {
-	if s.members.Joined == nil {
+	if s.running().members.Joined == nil {
 		return errors.New("this gateway is not in a cluster")
 	}
-	return s.members.Joined.Forget(id)
+	return s.running().members.Joined.Forget(id)
 }
 
 // keptSteering is what operators have made of this member.
@@ -64,19 +64,19 @@ type keptSteering struct {
 
 // Keep implements [kept.Subject].
 func (s *steering) Keep(*kept.Routes) (k keptSteering) {
-	k.Drain, k.Halted, k.BackEnds = s.drain.keep(), s.services.halted(), s.keepBackEnds()
-	k.Down = s.services.snapshotHealth()
-	k.State, k.Since, k.Full, k.Off = s.members.Own.Keep()
+	k.Drain, k.Halted, k.BackEnds = s.drain.snapshot(), s.running().services.snapshotHalted(), s.snapshotBackEnds()
+	k.Down = s.running().services.snapshotHealth()
+	k.State, k.Since, k.Full, k.Off = s.running().members.Own.Keep()
 	return k
 }
 
 // Resume implements [kept.Subject]. It runs before clients go on: none is let in where an operator does not want it.
 func (s *steering) Resume(k keptSteering, _ *kept.Routes) {
-	s.services.resumeHalted(k.Halted)
-	s.resumeBackEnds(k.BackEnds)
-	s.services.restoreHealth(k.Down)
-	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !s.services.offers(ref[0], ref[1]) })
-	if s.members.Own.Resume(k.State, k.Since, k.Full, off) && k.Drain != nil {
-		s.services.refuseNew(true)
+	s.running().services.restoreHalted(k.Halted)
+	s.restoreBackEnds(k.BackEnds)
+	s.running().services.restoreHealth(k.Down)
+	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !s.running().services.offers(ref[0], ref[1]) })
+	if s.running().members.Own.Resume(k.State, k.Since, k.Full, off) && k.Drain != nil {
+		s.refuseNew(true)
 	}
 }

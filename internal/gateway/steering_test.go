@@ -74,8 +74,8 @@ func TestStopService(t *testing.T) {
 	if s := g.services.Services()[0]; s.State != "stopped" {
 		t.Errorf("state %q", s.State)
 	}
-	g.services.available(g.services.list[0], false)
-	g.services.available(g.services.list[0], true)
+	g.backendsChanged(g.services.list[0].serviceState, false)
+	g.backendsChanged(g.services.list[0].serviceState, true)
 	if dials(t, ip, one) {
 		t.Error("the return of its back end started a service that an operator had stopped")
 	}

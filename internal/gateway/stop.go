@@ -26,7 +26,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 	if timeout > 0 {
 		d.linger(ctx)
 	}
-	d.refuseNew(ctx)
+	d.closeRoutes(ctx)
 	g.bulletin.StopsServices()
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)

@@ -16,7 +16,7 @@ type successor struct {
 	route     *front.Route // nil: nowhere
 	review    *review
 	continues bool                  // the service of route takes over conversations, if it has any
-	site      session.ClaimAdopter  // that service, if it counts requests with their backends
+	site      session.ClaimHolder   // that service, if it counts requests with their backends
 	partings  map[*farewell]*ending // for those that do not go on
 }
 
@@ -32,7 +32,7 @@ func (l *services) numberRoutes(s *state) *kept.Routes {
 	for _, v := range l.list {
 		for _, r := range v.routes {
 			numbers[&r.Route] = len(s.Routes)
-			s.Routes = append(s.Routes, keptRoute{r.Name, r.Accept, l.rulesOf(r), accept.Limited(v.conf.AcceptOptions.MaximumOutboundRate) > 0})
+			s.Routes = append(s.Routes, keptRoute{r.Name, r.Accept, l.rulesOf(r), accept.Limited(v.conf.AcceptOptions.MaximumOutboundRate) > 0, identityOf(v.conf).connects})
 		}
 	}
 	return &kept.Routes{Numbers: numbers}
@@ -71,7 +71,7 @@ func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptR
 	}
 	service := l.byConf[l.traffic.ServiceOf[&now.Route]]
 	s.route, s.continues = now, service.continues()
-	s.site, _ = service.run.(session.ClaimAdopter)
+	s.site, _ = service.run.(session.ClaimHolder)
 	if s.review = newReview(r.Rules, l.rulesOf(now), realms, realmsNow); s.review != nil {
 		for _, f := range farewells {
 			s.end(f, now)
@@ -176,34 +176,3 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 func (p parting) Farewell() (wsproto.Code, string) { return p.code, p.reason }
 
 var nobody = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}
-
-// A queueHeir is a service that takes over the clients that wait for the backends of its predecessor.
-type queueHeir interface{ InheritQueue(predecessor any) }
-
-// handOverQueues has the waiting clients of each old service wait for the service that inherits its routes. The loops
-// are parked, so no newcomer overtakes them.
-func (r *Reload) handOverQueues(routes *kept.Routes) {
-	for _, old := range r.old.services.list {
-		if next := r.next.services.soleHeirOf(old, routes); next != nil {
-			if heir, ok := next.run.(queueHeir); ok {
-				heir.InheritQueue(old.run)
-			}
-		}
-	}
-}
-
-// soleHeirOf returns the service that inherits the routes of old, or nil if none does or several do.
-func (l *services) soleHeirOf(old *service, routes *kept.Routes) (heir *service) {
-	for _, r := range old.routes {
-		next := routes.Route(routes.Numbers[&r.Route])
-		if next == nil {
-			continue
-		}
-		s := l.byConf[l.traffic.ServiceOf[&next.Route]]
-		if heir != nil && s != heir {
-			return nil
-		}
-		heir = s
-	}
-	return heir
-}

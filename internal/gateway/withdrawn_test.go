@@ -150,7 +150,8 @@ func TestWithdrawnStop(t *testing.T) {
 	s := g.services.list[0]
 	eventually(t, "the service is withdrawn", func() bool { return s.withdrawn.Load() && !slices.Contains(g.Addrs(), at) })
 	g.listeners.Close()
-	g.services.available(s, true)
+	s.unbind(false)
+	g.listeners.ListenAgain(s.routes)
 	if list := g.Addrs(); slices.Contains(list, at) {
 		t.Errorf("listening at %v after the end", list)
 	}
@@ -172,6 +173,12 @@ func TestWithdrawnUDP(t *testing.T) {
 		t.Fatalf("got %q", got)
 	}
 	s := g.services.list[0]
+	withdraw := func(withdrawn bool) { // as an operator does, but without closing the conversations
+		g.availability.Lock()
+		defer g.availability.Unlock()
+		s.halted.Store(withdrawn)
+		g.services.reconsider(s, byAdmin)
+	}
 	free := func() bool {
 		c, err := net.ListenPacket("udp", at)
 		if err == nil {
@@ -179,17 +186,17 @@ func TestWithdrawnUDP(t *testing.T) {
 		}
 		return err == nil
 	}
-	g.services.available(s, false)
+	withdraw(true)
 	if got := datagram(t, a, "still there"); got != "still there" || free() {
 		t.Errorf("a conversation got %q, its socket closed %v", got, free())
 	}
-	g.services.available(s, true)
+	withdraw(false)
 	if got := datagram(t, a, "kept"); got != "kept" || free() {
 		t.Errorf("returned in time: got %q, socket closed %v", got, free())
 	}
-	g.services.available(s, false)
+	withdraw(true)
 	eventually(t, "the socket is closed", free)
-	g.services.available(s, true)
+	withdraw(false)
 	if got := datagram(t, udpDial(t, at), "again"); got != "again" {
 		t.Errorf("got %q, want again", got)
 	}

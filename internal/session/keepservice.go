@@ -62,16 +62,17 @@ func ContinueDialed(w *Worker, kept any, d *Dialing, recv Receiver, p Passage) D
 	return nil
 }
 
-// A Claim is the [Visitor] of an upgraded connection, by which its site counts a connection to a back end.
+// A Claim is the [Visitor] of an upgraded connection, by which its site counts a connection to a back end until Left.
 type Claim interface {
+	Visitor
 	// BackEnd is the URI of that back end.
 	BackEnd() string
-	// Left says that the connection has ended.
-	Left()
 }
 
-// A Reclaimer is a service that counts the upgraded connections of the old process with their back ends.
-type Reclaimer interface {
-	// Reclaim counts one that leads to addr. It returns nil if backEnd is not among the service's.
-	Reclaim(w *Worker, backEnd string, addr netip.AddrPort) Claim
+// A ClaimHolder is a service that counts upgraded connections with their backends, whichever service has made them.
+type ClaimHolder interface {
+	// RestoreClaim counts a connection of the previous process to the backend with that URI, at addr.
+	RestoreClaim(backend string, addr netip.AddrPort) Claim
+	// MigrateClaim takes over a claim after a reload, and returns the one that replaces it.
+	MigrateClaim(Claim) Claim
 }

@@ -54,13 +54,6 @@ func (r *Route) Latest() *Route {
 	return r
 }
 
-// A Successor is a service that takes over what its predecessor has besides conversations, such as the health of its
-// backends or the connection to a feed.
-type Successor interface {
-	// Succeed is called once, before Start and while all loops are parked. old may be of any type.
-	Succeed(old Service)
-}
-
 // FoldTallies adds the counts of retired routes without conversations to those of their successors, and forgets them.
 func FoldTallies(w *Worker) {
 	for key, t := range w.tallies {

@@ -122,13 +122,6 @@ func Follow(far, near Channel) {
 	}
 }
 
-// A ClaimAdopter is a service that counts the requests of its predecessor in the same process with their backends.
-type ClaimAdopter interface {
-	// AdoptClaim returns a claim on the backend of old, or nil if that is not among the service's. With replace, the
-	// caller ends old. Otherwise both last until the request is over.
-	AdoptClaim(w *Worker, old Claim, replace bool) Claim
-}
-
 // OriginOf returns the origin of the page that the client of c runs in, as in [Kept].
 func OriginOf(c Conversation) string {
 	e := c.entry()

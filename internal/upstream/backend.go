@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"log/slog"
 	"net/netip"
 	"os"
 	"sync/atomic"
@@ -33,13 +35,34 @@ type Backend struct {
 	Probe     ProbeFunc
 	Datagrams bool // it speaks UDP, where a probe that succeeds proves nothing
 	HTTP      bool // clients wait for responses, not only for connections
-	*Stats
-	Index int // in the pool; set by [New]
 
-	pool    *Pool // nil for a source of a broadcast service that connects to the gateway
-	weight  float64
+	*BackendState     // [New] looks it up by URI, unless it is set
+	Index         int // in the pool; set by [New]
+
+	pool   *Pool // nil for a source of a broadcast service that connects to the gateway
+	weight float64
+}
+
+// A BackendState is the part of a backend that outlasts reloads. It identifies the backend across configurations.
+type BackendState struct {
+	*Stats
 	drained atomic.Bool
 	history history
+}
+
+// NewBackendState returns the state of a backend that has not been used yet. Its outages go to log.
+func NewBackendState(log *slog.Logger, uri string) *BackendState {
+	return &BackendState{Stats: outage.New(log, uri)}
+}
+
+// A Leaseholder is the part of a service that holds the lease of one client.
+type Leaseholder interface{ Lease() *Lease }
+
+// Serves reports whether client is a [Leaseholder] that uses the backend or is connecting to it. It must be called on the
+// client's event loop.
+func (b *BackendState) Serves(client any) bool {
+	h, ok := client.(Leaseholder)
+	return ok && h.Lease().hasSlot && h.Lease().Backend().BackendState == b
 }
 
 // SetDrained takes the backend out of rotation, or puts it back with a slow start. Existing leases are not affected.
@@ -54,7 +77,7 @@ func (b *Backend) SetDrained(drained bool) {
 }
 
 // Drained reports whether an operator has taken the backend out of rotation.
-func (b *Backend) Drained() bool { return b.drained.Load() }
+func (b *BackendState) Drained() bool { return b.drained.Load() }
 
 func (b *Backend) endpoints() (list []*Endpoint) {
 	for _, e := range b.pool.Endpoints() {
@@ -63,6 +86,20 @@ func (b *Backend) endpoints() (list []*Endpoint) {
 		}
 	}
 	return list
+}
+
+// Leases yields each address of the backend, with the number of clients that use it or are connecting to it.
+func (b *Backend) Leases() iter.Seq2[netip.AddrPort, int] {
+	return func(yield func(netip.AddrPort, int) bool) {
+		if b.pool == nil {
+			return
+		}
+		for _, e := range b.endpoints() {
+			if !yield(e.Addr, e.Leases()) {
+				return
+			}
+		}
+	}
 }
 
 // canVerify reports whether a probe can tell if the backend works.

@@ -32,7 +32,7 @@ type history struct {
 const idleInterval = 10 * time.Second
 
 // Health returns the result of the latest [Backend.Evaluate].
-func (b *Backend) Health() Health {
+func (b *BackendState) Health() Health {
 	b.history.mu.Lock()
 	defer b.history.mu.Unlock()
 	return b.history.health
@@ -103,7 +103,7 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 		b.history.mu.Unlock()
 	}
 	// A backend works if any of its addresses does: a server on localhost may listen on [::1] alone.
-	worksElsewhere := slices.ContainsFunc(b.endpoints(), func(other *Endpoint) bool { return other != e && !other.down.Load() })
+	worksElsewhere := slices.ContainsFunc(b.endpoints(), func(other *Endpoint) bool { return other.endpointState != e.endpointState && !other.down.Load() })
 	if why == checkLatency && !b.pool.o.ActiveChecks || err != nil && worksElsewhere {
 		return
 	}

@@ -19,13 +19,20 @@
 // checks, only a probe brings it up. Clients avoid endpoints that are down, and try them only when no other is left. An
 // endpoint that returns gets a slow start.
 //
+// A pool is configuration. Health, statistics, lease counts and the wait queue are in the service's [State], which the
+// pools of all its configurations share, so a reload copies nothing:
+//
+//	next := upstream.New(backends, upstream.Options{State: state}, log) // changes nothing yet
+//	next.Activate()
+//	pool.Stop()
+//
 //	policy.go     which endpoint a client gets
 //	sticky.go     how a client is recognized, for sticky sessions
 //	queue.go      clients that wait for a free endpoint
-//	handover.go   how they move to the next pool in a reload
 //	health.go     which endpoints are probed, and when
 //	lastresort.go what follows when a client reaches an endpoint that is down
 //	condition.go  the summary of a backend's recent past that alarms report; it does not affect routing
+//	state.go      what outlasts a reload, and how leases move to the next pool
 //	snapshot.go   what a new process inherits
 //
 // Every gateway of a cluster (a member) has its own pools. They share no state, but hash clients alike.

@@ -3,6 +3,7 @@ package upstream
 import (
 	"hash/fnv"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -11,9 +12,14 @@ import (
 type Endpoint struct {
 	Backend *Backend
 	Addr    netip.AddrPort
-	id      uint64 // a hash of Addr, the same on every member
+	*endpointState
+}
 
-	leases    *atomic.Int64 // shared with the same endpoint in other generations
+// An endpointState is the part of an endpoint that outlasts reloads.
+type endpointState struct {
+	id uint64 // a hash of the address, the same on every member
+
+	leases    atomic.Int64
 	down      atomic.Bool   // it has failed, and has not worked since
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
 	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
@@ -37,11 +43,16 @@ func newEndpoint(b *Backend, addr netip.AddrPort) *Endpoint {
 	h := fnv.New64a()
 	raw, _ := addr.MarshalBinary()
 	_, _ = h.Write(raw)
-	return &Endpoint{Backend: b, Addr: addr, id: h.Sum64(), leases: new(atomic.Int64)}
+	return &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: h.Sum64()}}
 }
 
 // Leases returns the number of clients that use the endpoint or are connecting to it.
 func (e *Endpoint) Leases() int { return int(e.leases.Load()) }
+
+// isIn reports whether list has e, or the same endpoint of another pool.
+func (e *Endpoint) isIn(list []*Endpoint) bool {
+	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState == e.endpointState })
+}
 
 func (e *Endpoint) beginSlowStart() { e.slowStart.Store(time.Now().UnixNano()) }
 

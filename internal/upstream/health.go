@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/backoff"
@@ -21,12 +20,11 @@ const (
 	waitersBackoff    = 250 * time.Millisecond // or this while clients wait
 )
 
-// A healthChecker marks the endpoints of a pool down and up, and schedules their probes. Its goroutine runs only while
-// there is something to probe.
+// A healthChecker marks the endpoints of a service down and up, and schedules the probes of the active pool. Its
+// goroutine runs only while there is something to probe.
 type healthChecker struct {
-	pool      *Pool
-	monitored atomic.Bool // see Pool.Monitor
-	tasks     sync.WaitGroup
+	state *State
+	tasks sync.WaitGroup
 
 	mu          sync.Mutex // guards what follows, and the probeState of each endpoint
 	ctx         context.Context
@@ -36,6 +34,8 @@ type healthChecker struct {
 	restored    bool // the previous process has said whether the pool is available
 	unavailable bool // as last reported to Options.OnAvailability
 }
+
+func (h *healthChecker) pool() *Pool { return h.state.active.Load() }
 
 // A probeState is the probe schedule of one endpoint.
 type probeState struct {
@@ -60,11 +60,14 @@ const (
 
 func (h *healthChecker) start() {
 	h.mu.Lock()
-	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.wakeup = make(chan struct{}, 1)
+	isFirst := h.ctx == nil
+	if isFirst {
+		h.ctx, h.cancel = context.WithCancel(context.Background())
+		h.wakeup = make(chan struct{}, 1)
+	}
 	unavailable := h.unavailable
 	h.mu.Unlock()
-	if notify := h.pool.o.OnAvailability; unavailable && notify != nil {
+	if notify := h.pool().o.OnAvailability; isFirst && unavailable && notify != nil {
 		notify(false) // at once, or clients would be let in for a moment
 	}
 	h.wake()
@@ -89,7 +92,7 @@ func (h *healthChecker) markDown(e *Endpoint, delay time.Duration) {
 	if now.Sub(s.upSince) < minBackoff { // probes succeed where clients fail
 		delay = minBackoff
 	}
-	s.next, s.failures, s.confirmed = now.Add(min(delay, h.pool.o.MaxBackoff)), 0, false
+	s.next, s.failures, s.confirmed = now.Add(min(delay, h.pool().o.MaxBackoff)), 0, false
 	s.generation++
 	h.mu.Unlock()
 	h.changed()
@@ -111,7 +114,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 // changed tells the checker and the waiters that the health of an endpoint has changed.
 func (h *healthChecker) changed() {
 	h.wake()
-	h.pool.queue.dispatch()
+	h.state.queue.dispatch()
 }
 
 // request has each endpoint of b probed once, as soon as its schedule allows.
@@ -160,13 +163,15 @@ func (h *healthChecker) run() {
 // reportAvailability calls Options.OnAvailability if an endpoint is known to be up again, or if probes have confirmed
 // that all are down.
 func (h *healthChecker) reportAvailability() {
-	notify, endpoints := h.pool.o.OnAvailability, h.pool.Endpoints()
+	p := h.pool()
+	notify, endpoints := p.o.OnAvailability, p.Endpoints()
 	if notify == nil {
 		return
 	}
 	h.mu.Lock()
 	was := h.unavailable
 	switch {
+	case !p.IsActive(): // the reload wakes the goroutine again
 	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.down.Load() && !h.isUntested(e) }):
 		h.unavailable = false
 	case !slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.down.Load() || !e.probe.confirmed }):
@@ -179,12 +184,19 @@ func (h *healthChecker) reportAvailability() {
 	}
 }
 
+// resetAvailability has the pool count as available until probes show otherwise.
+func (h *healthChecker) resetAvailability() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.restored, h.unavailable = false, false
+}
+
 // isUntested reports whether e counts as up only because nothing is known about it yet.
 func (h *healthChecker) isUntested(e *Endpoint) bool { return !h.restored && e.probe.last.IsZero() }
 
 // probesWhenIdle reports whether the health of the pool must be known while no clients come.
 func (h *healthChecker) probesWhenIdle() bool {
-	return h.pool.o.OnAvailability != nil || h.monitored.Load()
+	return h.pool().o.OnAvailability != nil || h.pool().monitored.Load()
 }
 
 // needsProbe reports whether e is on the schedule. The only endpoint of a pool is tested by its clients, unless they wait.
@@ -192,17 +204,17 @@ func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	switch {
 	case e.Backend.Probe == nil:
 		return false
-	case h.pool.o.ActiveChecks || e.probe.requested != noRequest:
+	case h.pool().o.ActiveChecks || e.probe.requested != noRequest:
 		return true
 	case e.down.Load():
-		return !isOnly || h.probesWhenIdle() || h.pool.Waiting() > 0
+		return !isOnly || h.probesWhenIdle() || h.pool().Waiting() > 0
 	}
-	return h.monitored.Load() && e.probe.last.IsZero() || h.probesWhenIdle() && h.isUntested(e)
+	return h.pool().monitored.Load() && e.probe.last.IsZero() || h.probesWhenIdle() && h.isUntested(e)
 }
 
 // startProbes starts the probes that are due, and returns the time until the next. After 0, the goroutine must end.
 func (h *healthChecker) startProbes() (sleep time.Duration) {
-	endpoints := h.pool.Endpoints()
+	endpoints := h.pool().Endpoints()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range endpoints {
@@ -211,7 +223,7 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 			continue
 		}
 		left := time.Until(s.next)
-		if s.confirmed && e.down.Load() && h.pool.Waiting() > 0 {
+		if s.confirmed && e.down.Load() && h.pool().Waiting() > 0 {
 			left = min(left, time.Until(s.last.Add(waitersBackoff)))
 		}
 		if left <= 0 && !s.inFlight {
@@ -230,7 +242,7 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	case sleep > 0:
 	case len(h.wakeup) > 0: // something has changed since reportAvailability
 		sleep = resolveInterval
-	case len(endpoints) == 0 && (h.probesWhenIdle() || h.pool.o.ActiveChecks): // a name may resolve later
+	case len(endpoints) == 0 && (h.probesWhenIdle() || h.pool().o.ActiveChecks): // a name may resolve later
 		sleep = resolveInterval
 	}
 	h.running = sleep > 0
@@ -257,7 +269,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 		e.Backend.recordProbe(e, err, why, time.Since(began))
 	}
 	// Only a health endpoint is bound to respond. Any other resource may be a long poll.
-	reachable := err == nil || errors.Is(err, ErrNoResponse) && !h.pool.o.ActiveChecks
+	reachable := err == nil || errors.Is(err, ErrNoResponse) && !h.pool().o.ActiveChecks
 
 	h.mu.Lock()
 	s := &e.probe
@@ -284,8 +296,8 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 }
 
 func (h *healthChecker) maxBackoff() time.Duration {
-	if h.monitored.Load() {
-		return min(h.pool.o.MaxBackoff, monitoredBackoff)
+	if h.pool().monitored.Load() {
+		return min(h.pool().o.MaxBackoff, monitoredBackoff)
 	}
-	return h.pool.o.MaxBackoff
+	return h.pool().o.MaxBackoff
 }

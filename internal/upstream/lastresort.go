@@ -25,7 +25,7 @@ func (p *Pool) isRetesting() bool { return time.Now().UnixNano() < p.retestUntil
 
 // retest cuts the backoff short for all endpoints that have failed a probe. The others that are down are due soon.
 func (h *healthChecker) retest(now time.Time) {
-	endpoints := h.pool.Endpoints()
+	endpoints := h.pool().Endpoints()
 	h.mu.Lock()
 	for _, e := range endpoints {
 		if e.down.Load() && e.probe.confirmed {

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -40,8 +41,8 @@ type retryState struct {
 	waiter   *waiter     // while the lease is in the wait queue
 }
 
-func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && slices.Contains(r.failed, e) }
-func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && slices.Contains(r.skipped, e) }
+func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && e.isIn(r.failed) }
+func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && e.isIn(r.skipped) }
 
 func (l *Lease) retryState() *retryState {
 	if l.retry == nil {
@@ -59,6 +60,9 @@ func (p *Pool) NewLease(r Request) Lease {
 func (l *Lease) Request() Request {
 	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly}
 }
+
+// AllowDown takes back Request.HealthyOnly, from the next attempt or wait on.
+func (l *Lease) AllowDown() { l.healthyOnly = false }
 
 // Endpoint returns the endpoint that was acquired last, even after its release, or nil.
 func (l *Lease) Endpoint() *Endpoint { return l.endpoint }
@@ -78,6 +82,9 @@ func (l *Lease) Err() error {
 // [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
+	if l.Err() != nil {
+		l.followReload()
+	}
 	if l.pool.o.Rate > 0 { // no event tells the queue that the rate limit allows another lease, and waiters come first
 		l.pool.queue.dispatch()
 	}
@@ -150,8 +157,9 @@ func (l *Lease) Connected(elapsed time.Duration) {
 	l.holdConn()
 }
 
-// Restored records a connection that the process has inherited in a reload.
-func (l *Lease) Restored() {
+// Restore counts a connection to a backend at addr that the process has inherited in an upgrade. It ignores health and limits.
+func (l *Lease) Restore(uri string, addr netip.AddrPort) {
+	l.AcquireAt(l.pool.Lookup(uri, addr))
 	l.Backend().GoesOn()
 	l.holdConn()
 }
@@ -205,13 +213,13 @@ func (l *Lease) Idle() {
 	l.hasSlot = false
 	l.endpoint.leases.Add(-1)
 	l.endAttempt(abandoned)
-	l.pool.family.dispatch(l.pool)
+	l.pool.queue.dispatch()
 }
 
 // Release leaves the wait queue, frees the slot and uncounts the connection. It may be called any number of times, and
 // on the zero Lease.
 func (l *Lease) Release() {
-	if l.retry != nil && l.retry.waiter != nil {
+	if l.IsWaiting() {
 		l.pool.queue.cancel(l.retry.waiter)
 		l.retry.waiter = nil
 	}

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // Options configure a [Pool]. The zero value sends every client to the first healthy endpoint.
@@ -26,24 +24,22 @@ type Options struct {
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
 
-	Owner any // the service that dials the backends; see Lease.Owner
+	State   *State   // of the service; nil is a new one
+	Accepts []string // URIs of the service; waiting clients follow a reload to a pool that has all of them
+	Owner   any      // the service that dials the backends; see Lease.Owner
 }
 
-// A Pool holds the backends of one service. Its methods are safe for any goroutine, and only Stop blocks.
+// A Pool holds the backends of one service in one configuration. Its methods are safe for any goroutine, and only Stop
+// blocks.
 type Pool struct {
-	o        Options
-	backends []*Backend
-	removed  *Backend // stands for those that a reload has removed while they had clients
+	*State
+	o         Options
+	log       *slog.Logger
+	backends  []*Backend
+	monitored atomic.Bool // see Monitor
 
 	resolved  atomic.Pointer[resolution]
-	resolving sync.Mutex    // held while resolved is replaced; nobody waits for it
-	round     atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
-
-	retestUntil atomic.Int64 // in Unix nanoseconds; see onLastResort
-
-	family *family
-	queue  waitQueue
-	health healthChecker
+	resolving sync.Mutex // held while resolved is replaced; nobody waits for it
 }
 
 // A resolution lists the endpoints of a pool at one time. It is immutable.
@@ -57,36 +53,58 @@ type resolution struct {
 // resolveInterval is how long a resolution is used.
 const resolveInterval = time.Second
 
-// New returns a pool that owns the given backends. Those without statistics get some that report to log.
+// New returns a pool that owns the given backends, and logs their outages. The first pool of a [State] is active at once.
+// A later one must not be used before [Pool.Activate].
 func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, defaultMaxBackoff)
-	p := &Pool{o: o, backends: backends}
-	p.removed = &Backend{Stats: outage.New(log, "a former backend"), Index: -1, pool: p}
+	if o.State == nil {
+		o.State = NewState()
+	}
+	p := &Pool{State: o.State, o: o, log: log, backends: backends}
 	for i, b := range backends {
 		b.pool, b.Index, b.weight = p, i, 1
 		if o.Weights != nil {
 			b.weight = float64(o.Weights[i])
 		}
-		if b.Stats == nil {
-			b.Stats = outage.New(log, b.URI)
+		if b.BackendState == nil {
+			b.BackendState = p.backend(b.URI, log)
 		}
 	}
-	p.queue.pool, p.health.pool, p.family = p, p, newFamily(p)
-	p.resolved.Store(p.resolve(new(resolution)))
+	p.resolved.Store(new(resolution))
+	if p.active.Load() == nil {
+		p.Activate()
+	}
 	return p
 }
 
-// Start starts the health checks.
+// Start starts the health checks, unless an earlier pool has.
 func (p *Pool) Start() { p.health.start() }
 
-// Stop ends the health checks and the logging of failures. Leases stay valid.
+// Stop ends the health checks and the logging of failures, except for what another pool that is active still needs.
+// Leases stay valid.
 func (p *Pool) Stop() {
-	p.health.stop()
-	p.family.remove(p)
-	for _, b := range p.backends {
-		b.Close()
+	active := p.active.Load()
+	if active == p {
+		p.health.stop()
+		p.removed.Close()
 	}
-	p.removed.Close()
+	for _, b := range p.backends {
+		if active == p || !active.has(b.BackendState) {
+			b.Close()
+		}
+	}
+}
+
+func (p *Pool) has(state *BackendState) bool {
+	return slices.ContainsFunc(p.backends, func(b *Backend) bool { return b.BackendState == state })
+}
+
+// backendAt returns the backend with that URI, or nil.
+func (p *Pool) backendAt(uri string) *Backend {
+	if i := slices.IndexFunc(p.backends, func(b *Backend) bool { return b.URI == uri }); i >= 0 {
+		return p.backends[i]
+	}
+	return nil
 }
 
 // Backends returns the backends in the order of the configuration.
@@ -104,7 +122,8 @@ func (p *Pool) Endpoints() []*Endpoint {
 	return r.endpoints
 }
 
-// resolve lists the current addresses of all backends. Endpoints that old has keep their state.
+// resolve lists the current addresses of all backends. Endpoints that old has keep their state; old may be the
+// resolution of an earlier pool.
 func (p *Pool) resolve(old *resolution) *resolution {
 	r := &resolution{complete: true, at: time.Now()}
 	known := slices.Concat(old.endpoints, old.retired)
@@ -112,23 +131,34 @@ func (p *Pool) resolve(old *resolution) *resolution {
 		addrs := b.Addrs()
 		r.complete = r.complete && len(addrs) > 0
 		for _, addr := range addrs {
-			if find(r.endpoints, b, addr) != nil {
-				continue
+			if find(r.endpoints, b, addr) == nil {
+				r.endpoints = append(r.endpoints, b.endpointAt(addr, known))
 			}
-			e := find(known, b, addr)
-			if e == nil {
-				e = newEndpoint(b, addr)
+		}
+		for _, e := range known {
+			if e.Backend.BackendState == b.BackendState && e.Leases() > 0 && !slices.Contains(addrs, e.Addr) {
+				r.retired = append(r.retired, b.endpointAt(e.Addr, known))
 			}
-			r.endpoints = append(r.endpoints, e)
 		}
 	}
-	r.retired = slices.DeleteFunc(known, func(e *Endpoint) bool { return e.Leases() == 0 || slices.Contains(r.endpoints, e) })
 	return r
+}
+
+// endpointAt returns the endpoint of b at addr, with the state that it has in known, if it is there.
+func (b *Backend) endpointAt(addr netip.AddrPort, known []*Endpoint) *Endpoint {
+	switch e := find(known, b, addr); {
+	case e == nil:
+		return newEndpoint(b, addr)
+	case e.Backend == b:
+		return e
+	default:
+		return &Endpoint{Backend: b, Addr: addr, endpointState: e.endpointState}
+	}
 }
 
 func find(list []*Endpoint, b *Backend, addr netip.AddrPort) *Endpoint {
 	for _, e := range list {
-		if e.Backend == b && e.Addr == addr {
+		if e.Backend.BackendState == b.BackendState && e.Addr == addr {
 			return e
 		}
 	}
@@ -138,14 +168,14 @@ func find(list []*Endpoint, b *Backend, addr netip.AddrPort) *Endpoint {
 // Lookup returns the endpoint of a backend at addr, for [Lease.AcquireAt]. If the pool has no such address or backend,
 // the endpoint is one that no policy picks, and a backend that is not configured has the Index -1.
 func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
-	i := slices.IndexFunc(p.backends, func(b *Backend) bool { return b.URI == uri })
-	if i < 0 {
-		return newEndpoint(p.removed, addr)
+	b := p.backendAt(uri)
+	if b == nil {
+		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.removed, pool: p}, addr)
 	}
-	if e := find(p.Endpoints(), p.backends[i], addr); e != nil {
+	if e := find(p.Endpoints(), b, addr); e != nil {
 		return e
 	}
-	return newEndpoint(p.backends[i], addr)
+	return b.endpointAt(addr, p.resolved.Load().retired)
 }
 
 // Healthy reports whether any endpoint is up and not drained. Without [Pool.Monitor], the result may not change until
@@ -159,6 +189,14 @@ func (p *Pool) Healthy() bool {
 
 // Monitor has the pool probe its endpoints even while no clients come, so that [Pool.Healthy] stays current.
 func (p *Pool) Monitor() {
-	p.health.monitored.Store(true)
+	p.monitored.Store(true)
 	p.health.wake()
+}
+
+// Unavailable reports whether probes have confirmed that all endpoints are down. It is false without
+// Options.OnAvailability, which announces each change.
+func (p *Pool) Unavailable() bool {
+	p.health.mu.Lock()
+	defer p.health.mu.Unlock()
+	return p.o.OnAvailability != nil && p.health.unavailable
 }

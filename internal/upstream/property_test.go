@@ -36,7 +36,7 @@ type world struct {
 	stopped map[netip.AddrPort]bool
 
 	clients []*client
-	seen    map[*Endpoint]bool
+	seen    map[*endpointState]*Endpoint
 	healthy []*Endpoint // before the present event
 }
 
@@ -67,8 +67,8 @@ func addrOf(backend, i int) netip.AddrPort {
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), stopped: map[netip.AddrPort]bool{}, seen: map[*Endpoint]bool{}}
-	o := Options{Policy: Policy(seed % 4), Sticky: Sticky{Cookie: "sid"}, Maximum: w.rand.IntN(2) * 3, ActiveChecks: w.rand.IntN(2) == 0}
+	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), stopped: map[netip.AddrPort]bool{}, seen: map[*endpointState]*Endpoint{}}
+	o := Options{Accepts: accepts, Policy: Policy(seed % 4), Sticky: Sticky{Cookie: "sid"}, Maximum: w.rand.IntN(2) * 3, ActiveChecks: w.rand.IntN(2) == 0}
 	var backends []*Backend
 	for i := range numBackends {
 		w.records[i] = []netip.AddrPort{addrOf(i, 0)}
@@ -117,41 +117,19 @@ func (w *world) disturb() {
 	}
 }
 
-// reload replaces the pool. Connected clients are adopted as a proxy does it, and waiters are handed over.
-func (w *world) reload(users []*user) {
+// reload replaces the pool. Connected clients migrate as in a proxy, and the others follow by themselves.
+func (w *world) reload() {
 	old := w.Pool
-	if slices.ContainsFunc(w.clients, func(c *client) bool {
-		return c.state != waiting && !slices.Contains(old.Endpoints(), c.lease.Endpoint())
-	}) {
-		return // the new pool would not count the leases on an address that has left the DNS
-	}
 	var backends []*Backend
 	for _, b := range old.Backends() {
 		backends = append(backends, &Backend{URI: b.URI, Addrs: b.Addrs, Probe: b.Probe})
 	}
 	w.Pool = New(backends, old.o, discard)
 	w.t.Cleanup(w.Stop)
-	w.Succeed(old)
-	for i, b := range old.Backends() {
-		backends[i].SetDrained(b.Drained())
-	}
-	for _, u := range users {
-		if u.backend != nil {
-			u.backend = backends[u.backend.Index]
-		}
-	}
-	old.HandOver(w.Pool)
-	clear(w.seen)
+	w.Activate()
 	for _, c := range w.clients {
-		switch before := c.lease; c.state {
-		case connecting:
-			w.leave(c)
-		case connected:
-			c.lease = w.NewLease(before.Request())
-			c.lease.AcquireAt(w.Lookup(before.Backend().URI, before.Endpoint().Addr))
-			c.lease.Restored()
-			before.Release()
-			w.seen[c.lease.Endpoint()] = true
+		if c.state == connected {
+			c.lease.Migrate(w.Pool)
 		}
 	}
 	old.Stop()
@@ -185,7 +163,7 @@ func (w *world) onAcquired(c *client, err error) {
 	case err != nil:
 		w.leave(c)
 	default:
-		c.state, w.seen[c.lease.Endpoint()] = connecting, true
+		c.state, w.seen[c.lease.endpoint.endpointState] = connecting, c.lease.endpoint
 		if c.lease.Backend().Drained() {
 			w.t.Fatalf("a client got the drained backend %s", c.lease.Backend().URI)
 		}
@@ -256,28 +234,28 @@ func (w *world) settle() {
 
 // checkCounts compares the pool's counters with what the clients hold.
 func (w *world) checkCounts() {
-	leases, conns, waiters := map[*Endpoint]int{}, map[*Backend]int64{}, 0
+	leases, conns, waiters := map[*endpointState]int{}, map[*BackendState]int64{}, 0
 	for _, c := range w.clients {
 		switch c.state {
 		case waiting:
 			waiters++
 		case connected:
-			conns[c.lease.Backend()]++
+			conns[c.lease.Backend().BackendState]++
 			fallthrough
 		case connecting:
-			leases[c.lease.Endpoint()]++
+			leases[c.lease.endpoint.endpointState]++
 		}
 	}
 	byAddr := map[netip.AddrPort]int{}
-	for e := range w.seen {
+	for state, e := range w.seen {
 		byAddr[e.Addr] += e.Leases()
-		if e.Leases() != leases[e] || w.o.Maximum > 0 && byAddr[e.Addr] > w.o.Maximum {
-			w.t.Fatalf("%v counts %d leases, clients hold %d; the maximum is %d", e.Addr, byAddr[e.Addr], leases[e], w.o.Maximum)
+		if e.Leases() != leases[state] || w.o.Maximum > 0 && byAddr[e.Addr] > w.o.Maximum {
+			w.t.Fatalf("%v counts %d leases, clients hold %d; the maximum is %d", e.Addr, byAddr[e.Addr], leases[state], w.o.Maximum)
 		}
 	}
 	for _, b := range w.Backends() {
-		if n := b.Figures().Connections; n != conns[b] {
-			w.t.Fatalf("backend %s counts %d connections, clients hold %d", b.URI, n, conns[b])
+		if n := b.Figures().Connections; n != conns[b.BackendState] {
+			w.t.Fatalf("backend %s counts %d connections, clients hold %d", b.URI, n, conns[b.BackendState])
 		}
 	}
 	if w.Waiting() != waiters {
@@ -343,7 +321,7 @@ func TestRandomEvents(t *testing.T) {
 				for range 1500 {
 					switch n := w.rand.IntN(100); {
 					case n < 1:
-						w.reload(users)
+						w.reload()
 					case n < 5:
 						w.disturb()
 					case n < 10:

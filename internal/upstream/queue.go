@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// A waitQueue holds the clients of a pool for which no endpoint is free or healthy, from all event loops, in the order
+// A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, in the order
 // of their deadlines. Whatever may free an endpoint calls dispatch, which acquires slots for the first waiters. A timer
 // covers the rest: deadlines, rate limits and DNS changes.
 //
@@ -23,7 +23,7 @@ import (
 // While clients give up in a long queue, the oldest would leave before they are connected, so the newest are
 // served first (see package overload). As long as clients are patient, the order stays fair however long the queue is.
 type waitQueue struct {
-	pool   *Pool
+	state  *State
 	length atomic.Int64
 
 	mu         sync.Mutex // guards what follows
@@ -32,8 +32,7 @@ type waitQueue struct {
 	growth     int        // of the window beyond initialWindow
 	gaveUp     time.Time  // when a client last left after a long wait, or while it was connecting
 	timer      *time.Timer
-	due        time.Time  // of timer
-	successor  *waitQueue // has the waiters since a reload; see Pool.HandOver
+	due        time.Time // of timer
 }
 
 const (
@@ -122,12 +121,14 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	return w
 }
 
+// IsWaiting reports whether the lease has joined the wait queue, and has not been told the result.
+func (l *Lease) IsWaiting() bool { return l.retry != nil && l.retry.waiter != nil }
+
 // Waiting returns the number of clients in the wait queue.
 func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
 
 // insert adds w at the place for its deadline. Held lock: mu.
 func (q *waitQueue) insert(w *waiter) {
-	w.moveTo(q.pool)
 	prev := q.waiters.Back()
 	for prev != nil && prev.Value.(*waiter).deadline().After(w.deadline()) { // w has waited before
 		prev = prev.Prev()
@@ -141,13 +142,13 @@ func (q *waitQueue) insert(w *waiter) {
 }
 
 func (q *waitQueue) enqueue(w *waiter) {
-	q = q.lockCurrent()
+	q.mu.Lock()
 	q.insert(w)
 	if q.waiters.Len() == 1 {
-		defer q.pool.health.wake() // probes are more frequent while clients wait
+		defer q.state.health.wake() // probes are more frequent while clients wait
 	}
 	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients can overtake others.
-	if w.element.Prev() == nil || q.pool.o.Policy == Hash {
+	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash {
 		q.serveAndUnlock(w.element)
 		return
 	}
@@ -156,7 +157,7 @@ func (q *waitQueue) enqueue(w *waiter) {
 
 // cancel removes w and reports whether it was still waiting. If not, its notify is called.
 func (q *waitQueue) cancel(w *waiter) bool {
-	q = q.lockCurrent()
+	q.mu.Lock()
 	defer q.mu.Unlock()
 	waiting := w.element != nil
 	if waiting {
@@ -215,6 +216,7 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 	for e := first; e != nil && q.connecting < initialWindow+q.growth; {
 		w := e.Value.(*waiter)
 		e = next(e)
+		w.lease.followReload()
 		w.err = w.lease.takeSlot()
 		if errors.Is(w.err, ErrBusy) {
 			if q.mayServeOthers(w) {
@@ -244,7 +246,10 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 
 // mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
-	p := q.pool
+	p := blocked.lease.pool
+	if !p.IsActive() { // the others may wait for other backends
+		return true
+	}
 	if p.o.Policy != Hash && len(blocked.lease.retry.skipped) == 0 {
 		return false
 	}
@@ -261,7 +266,7 @@ func (q *waitQueue) armTimer() {
 		return
 	}
 	delay := min(time.Until(first.Value.(*waiter).deadline()), resolveInterval)
-	if rate := q.pool.o.Rate; rate > 0 {
+	if rate := q.state.active.Load().o.Rate; rate > 0 {
 		delay = min(delay, max(min(time.Second/time.Duration(rate), rateBurst/2), time.Millisecond))
 	}
 	now := time.Now()

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// A Snapshot is the health of a [Pool] across a reload. Its field names are part of the saved state.
+// A Snapshot is the health of a [Pool] across an upgrade. Its field names are part of the saved state.
 type Snapshot struct {
 	Places []EndpointSnapshot // those that are down
 }

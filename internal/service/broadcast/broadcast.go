@@ -3,17 +3,15 @@ package broadcast
 import (
 	"log/slog"
 	"net/netip"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // Options of a broadcast service.
 type Options struct {
-	Loops int // number of event loops; 0 is one
+	State *State // of the service; nil is a new one for one event loop
 	// Workers are the workers of all loops, by index. The back end is
 	// connected from the first one's loop.
 	Workers func() []*session.Worker
@@ -51,7 +49,7 @@ type BackEnd struct {
 
 // A Service is a broadcast service.
 type Service struct {
-	*audience
+	*State
 	o        Options
 	sources  []source
 	backends []*upstream.Backend // of all sources
@@ -60,25 +58,16 @@ type Service struct {
 	index    *feedIndex          // nil when nobody comes back to its place
 }
 
-// An audience is the subscribers of a service, which its successor shares after a reload.
-type audience struct {
-	hubs        []hub        // by worker index; each touched on its loop only
-	subscribers atomic.Int32 // of all hubs
-
-	dropped atomic.Int64 // bursts that a slow subscriber missed
-	cut     atomic.Int64 // subscribers cut as too slow
-}
-
 // A source receives the messages of a back end.
 type source interface {
 	start()
 	stop()
 	keep(*KeptService, session.Passage)
 	resume(*KeptService, session.Passage) // before start
-	succeed(old *Service) source          // returns the source that replaces it, or itself
+	activate(old *Service) source         // returns the source of old that goes on in its place, or itself
 }
 
-// New makes a broadcast service.
+// New makes a broadcast service. The first one of a [State] is active at once; a later one awaits [Service.Activate].
 func New(o Options) *Service {
 	if o.ReconnectDelay == 0 {
 		o.ReconnectDelay = 3 * time.Second
@@ -89,7 +78,10 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{o: o, audience: &audience{hubs: make([]hub, max(o.Loops, 1))}}
+	s := &Service{State: o.State, o: o}
+	if s.State == nil {
+		s.State = NewState(1)
+	}
 	if o.Resume.Bytes > 0 {
 		s.index = newFeedIndex(o.Resume)
 	}
@@ -104,6 +96,7 @@ func New(o Options) *Service {
 	if len(dialled) > 0 {
 		s.sources = append(s.sources, newConnector(s, dialled))
 	}
+	s.active.CompareAndSwap(nil, s)
 	return s
 }
 
@@ -120,6 +113,7 @@ func (s *Service) Stop() {
 	for _, src := range s.sources {
 		src.stop()
 	}
+	s.closeBackends()
 }
 
 // mark is the number of bytes queued for a subscriber above which the rest waits
@@ -153,8 +147,7 @@ func (s *Service) subscribe(ch session.Channel) *subscriber {
 
 // follow returns what reports outages of a back end to the operator.
 func (s *Service) follow(b BackEnd) *upstream.Backend {
-	stats := outage.NewShared(s.o.Logger, b.URI, func() int { return int(s.subscribers.Load()) })
-	backend := &upstream.Backend{URI: b.URI, Addrs: b.Addrs, Stats: stats}
+	backend := &upstream.Backend{URI: b.URI, Addrs: b.Addrs, BackendState: s.backend(b.URI, s.o.Logger)}
 	s.backends = append(s.backends, backend)
 	return backend
 }

@@ -64,7 +64,6 @@ func (c *connector) start() {
 
 func (c *connector) stop() {
 	c.stopped.Store(true)
-	c.s.pool.Stop()
 	if !c.started.Load() {
 		return
 	}

@@ -81,7 +81,7 @@ func newRig(t *testing.T, loops int, o Options) *rig {
 		r.loops = append(r.loops, l)
 		r.workers = append(r.workers, session.NewWorker(l, i, 0))
 	}
-	o.Loops = len(r.workers)
+	o.State = NewState(len(r.workers))
 	o.Workers = func() []*session.Worker { return r.workers }
 	if o.BackEnds == nil {
 		o.BackEnds = []BackEnd{{Addrs: addrs("127.0.0.1:6000")}}

@@ -41,8 +41,7 @@ func (c *connector) resume(k *KeptService, p session.Passage) {
 	c.up, c.known = true, i+1
 	c.said.resume(conn.Said)
 	c.splitter.rest = conn.Rest
-	c.lease.AcquireAt(c.s.pool.Lookup(conn.BackEnd, c.ch.RemoteAddr()))
-	c.lease.Restored()
+	c.lease.Restore(conn.BackEnd, c.ch.RemoteAddr())
 }
 
 // indexFor returns the index of the back end with which a connection to uri can continue, or -1. A raw connection cannot

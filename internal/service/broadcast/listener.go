@@ -48,7 +48,6 @@ func (l *listener) stop() {
 	if l.socket != nil { // inherited, and never read
 		l.close()
 	}
-	l.down.Close()
 }
 
 // run is the goroutine of the listener.

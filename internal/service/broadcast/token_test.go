@@ -30,7 +30,7 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 	}
 	// successor is a service on the same loops that inherits nothing.
 	successor := func(r *rig, o Options) *Service {
-		o.Loops, o.Workers, o.BackEnds = r.s.o.Loops, r.s.o.Workers, r.s.o.BackEnds
+		o.State, o.Workers, o.BackEnds = NewState(len(r.workers)), r.s.o.Workers, r.s.o.BackEnds
 		return New(o)
 	}
 	connect := func(r *rig) *looptest.Conn {
@@ -72,7 +72,7 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 		{"turned off", inPlace, []Options{on, off}, false},
 		{"turned on", inPlace, []Options{off, on}, true},
 		{"turned off and on", inPlace, []Options{on, off, on}, true},
-		{"renamed", rename, []Options{on, on}, true},
+		{"another service", rename, []Options{on, on}, true},
 		{"renamed while off", rename, []Options{off, off}, false},
 		{"upgrade", upgrade(true), []Options{on, on}, false},
 		{"upgrade, turned off", upgrade(true), []Options{on, off}, false},

@@ -25,7 +25,10 @@ func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
 
 // onAcquired continues with the result of acquiring the lease. Nothing of the request has been sent yet.
 func (c *connection) onAcquired(err error) {
-	c.followLease()
+	if err := c.followLease(); err != nil {
+		c.abort(err)
+		return
+	}
 	if err == nil {
 		if err := c.retarget(&c.h.backEnds[c.lease.Backend().Index]); err != nil {
 			c.abort(err)
@@ -119,21 +122,28 @@ func (c *connection) retarget(b *backEnd) error {
 	if b == c.back {
 		return nil
 	}
+	from, host := c.back, b.Connect.Host
+	if c.h.o.PublicHost {
+		host = ""
+	}
+	c.back = b
+	return c.rewriteHead(func(r *http1.Request) []byte {
+		return appendHead(nil, r, b.base+strings.TrimPrefix(string(r.Target), from.base), host, nil)
+	})
+}
+
+// rewriteHead replaces the head of the unsent request by what rewrite makes of it.
+func (c *connection) rewriteHead(rewrite func(*http1.Request) []byte) error {
 	var r http1.Request
 	n, err := r.Parse(c.early.B, noLimits)
 	if n == 0 {
 		return cmp.Or(err, io.ErrUnexpectedEOF)
 	}
-	target, host := b.base+strings.TrimPrefix(string(r.Target), c.back.base), b.Connect.Host
-	if c.h.o.PublicHost {
-		host = ""
-	}
-	head := appendHead(nil, &r, target, host, nil)
+	head := rewrite(&r)
 	if len(c.kept) > 0 {
 		c.kept = head
 	}
 	c.early.B = append(head[:len(head):len(head)], c.early.B[n:]...)
-	c.back = b
 	return nil
 }
 

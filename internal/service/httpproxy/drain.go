@@ -1,5 +1,7 @@
 package httpproxy
 
+import "github.com/kzfast/kzfast/internal/upstream"
+
 // CloseIdle closes the idle connections to backends that are drained. Safe for any goroutine.
 func (h *Handler) CloseIdle() {
 	if h.o.Workers == nil {
@@ -18,11 +20,8 @@ func (p *pool) closeDrained() {
 	}
 }
 
-// TargetOf returns the index of the backend that serves a request, or -1. served is what [session.Served] returns for
-// the request, on whose loop TargetOf must be called.
-func (h *Handler) TargetOf(served any) int {
-	if v, ok := served.(visitor); ok && v.h == h && v.lease.Endpoint() != nil {
-		return v.lease.Backend().Index
-	}
-	return -1
-}
+// Lease implements [upstream.Leaseholder].
+func (c visitor) Lease() *upstream.Lease { return &c.lease }
+
+// Lease implements [upstream.Leaseholder].
+func (t *tunnel) Lease() *upstream.Lease { return &t.lease }

@@ -156,8 +156,7 @@ func (h *Handler) backEndOf(uri string) (*backEnd, error) {
 func (c *connection) reconnect(k *KeptRequest, p session.Passage) bool {
 	p.Continue(k.Stream, func(t session.Transport) session.Handler {
 		c.t, c.connected, c.inherited = t, true, true
-		c.lease.AcquireAt(c.h.upstreams.Lookup(k.BackEnd, k.Addr))
-		c.lease.Restored()
+		c.lease.Restore(k.BackEnd, k.Addr)
 		return c
 	})
 	return c.inherited

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
@@ -25,6 +26,11 @@ type question struct {
 
 var _ session.Asker = (*Service)(nil)
 var _ session.Hearer = (*pair)(nil)
+
+// CanAsk reports whether every backend has a WebSocket handshake, whose response [Service.Ask] can wait for.
+func (s *Service) CanAsk() bool {
+	return !slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated })
+}
 
 // Ask implements [session.Asker]: each back end is tried until one answers. Where the request is not
 // forwarded, that is only asked for the subprotocol. A refusal is then none for the client, who is
@@ -172,7 +178,7 @@ func (p *pair) answerLater(a *session.Answer) {
 // refused notes an answer that begins no conversation. The back end works.
 func (p *pair) refused() {
 	p.state = stateIdle
-	p.lease.Connected(p.s.clock() - p.began)
+	p.lease.Connected(clock() - p.began)
 	p.lease.Release()
 	p.answered()
 }

@@ -45,7 +45,7 @@ func (p *pair) init(client netip.AddrPort, request *session.Request, o *session.
 	if p.s.o.Handover == NoHandover {
 		return
 	}
-	p.failover = &failover{waitingSince: p.s.clock()}
+	p.failover = &failover{waitingSince: clock()}
 	if p.question != nil {
 		p.failover.request = p.question.clientRequest
 	}
@@ -56,7 +56,9 @@ func (p *pair) dial() { p.onAcquired(p.lease.Acquire()) }
 
 // onAcquired continues with the result of acquiring the lease.
 func (p *pair) onAcquired(err error) {
-	p.moveTo(serviceOf(&p.lease))
+	if !p.moveTo(serviceOf(&p.lease)) {
+		return
+	}
 	p.state = stateIdle
 	switch {
 	case err == nil:
@@ -78,18 +80,18 @@ func (p *pair) onAcquired(err error) {
 
 // enqueue has the client wait for an endpoint.
 func (p *pair) enqueue() {
-	since := p.s.clock()
+	since := clock()
 	if p.failover != nil {
 		since = p.failover.waitingSince
 	}
 	p.state = stateQueued
-	p.lease.Wait(p.s.began.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
+	p.lease.Wait(epoch.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
 }
 
 // connect dials the leased endpoint.
 func (p *pair) connect() {
 	w, addr, t := p.w, p.lease.Endpoint().Addr, &p.s.o.Targets[p.lease.Backend().Index]
-	p.state, p.began = stateDialing, p.s.clock()
+	p.state, p.began = stateDialing, clock()
 	switch {
 	case t.Datagrams != nil:
 		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) {
@@ -173,7 +175,7 @@ func (p *pair) onDialError(err error) {
 		return
 	}
 	// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
-	if p.failover != nil && p.s.clock()-p.failover.waitingSince >= p.s.o.Wait {
+	if p.failover != nil && clock()-p.failover.waitingSince >= p.s.o.Wait {
 		p.onAcquired(err)
 		return
 	}

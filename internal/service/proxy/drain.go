@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -30,11 +31,5 @@ func (s *Service) closeDrained(w *session.Worker) {
 	s.refill(w)
 }
 
-// TargetOf returns the index of a client's backend, or -1 if it has none of the configured ones. served is what
-// [session.Served] returns for the client's conversation, on whose loop TargetOf must be called.
-func (s *Service) TargetOf(served any) int {
-	if p, ok := served.(*pair); ok && p.s == s && p.state >= stateDialing {
-		return p.lease.Backend().Index
-	}
-	return -1
-}
+// Lease implements [upstream.Leaseholder].
+func (p *pair) Lease() *upstream.Lease { return &p.lease }

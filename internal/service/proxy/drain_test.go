@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -13,14 +15,14 @@ func TestDrainedGetsNoNewClients(t *testing.T) {
 	old, far := r.joined()
 	setDrained(r.s, 0, true)
 	next, other := r.joined()
-	if got := []int{r.s.TargetOf(old.recv), r.s.TargetOf(next.recv)}; got[0] != 0 || got[1] != 1 || other.Remote.Port() != 2 {
+	if got := []int{r.backendOf(old), r.backendOf(next)}; got[0] != 0 || got[1] != 1 || other.Remote.Port() != 2 {
 		t.Errorf("back ends %v, the new one at %v", got, other.Remote)
 	}
 	if old.text("still here"); far.Text() != "still here" {
 		t.Errorf("the drained back end heard %q", far.Text())
 	}
 	setDrained(r.s, 0, false)
-	if back, _ := r.joined(); r.s.TargetOf(back.recv) != 0 {
+	if back, _ := r.joined(); r.backendOf(back) != 0 {
 		t.Error("a back end that was taken back gets no clients")
 	}
 }
@@ -59,4 +61,9 @@ func TestWhoIsToBlameWithoutABackEnd(t *testing.T) {
 			t.Errorf("without an address: %+v", f)
 		}
 	}
+}
+
+// backendOf returns the index of the backend that serves c, or -1.
+func (r *rig) backendOf(c *client) int {
+	return slices.IndexFunc(r.s.Pool().Backends(), func(b *upstream.Backend) bool { return b.Serves(c.recv) })
 }

@@ -73,7 +73,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 		switch {
 		case !connected:
 			p.countUnserved(cause)
-		case errors.Is(cause, io.EOF) && !p.sawData && p.s.clock()-p.began < time.Second:
+		case errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < time.Second:
 			p.lease.Backend().Lost(io.ErrUnexpectedEOF, 1) // nobody connects for that
 		default:
 			p.lease.Backend().Lost(cause, 1)

@@ -35,7 +35,7 @@ const (
 	hopTime = time.Second
 )
 
-// A failover is the state that a client carries from one backend to the next. Times are those of [Service.clock].
+// A failover is the state that a client carries from one backend to the next. Times are those of [clock].
 type failover struct {
 	request *clientRequest // the handshake for every backend; nil for one of our own
 	token   []byte         // for the next backend; nil if none was given
@@ -99,7 +99,7 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 	if !s.o.Handover.covers(code, &info, f.token != nil, cause) {
 		return false
 	}
-	now := s.clock()
+	now := clock()
 	if now-f.connectedAt > hopTime {
 		f.hops = 0
 	}
@@ -124,7 +124,7 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 	case f.midMessage && p.near != nil, !complete, !isHeaderValue(f.token):
 		s.failovers.countClosed(notReplayable)
 	default:
-		s.failovers.countBegun(p.lease.Backend(), replayed)
+		s.failovers.countBegun(p.lease.Backend().BackendState, replayed)
 		f.reset()
 		f.moved, f.waitingSince = true, now
 		p.early, p.sawData, p.farPaused = replay, false, false
@@ -157,7 +157,7 @@ func isHeaderValue(token []byte) bool {
 
 // onConnected notes that the client has a backend.
 func (f *failover) onConnected(s *Service) {
-	f.connectedAt = s.clock()
+	f.connectedAt = clock()
 	if f.moved {
 		s.failovers.countMoved(f.connectedAt - f.waitingSince)
 	}

@@ -31,20 +31,20 @@ var logKeys = [numResults]string{timedOut: "no_back_end", notReplayable: "half_d
 
 // FailoverStats counts the failovers of a service, and logs them in batches. It is safe for any goroutine.
 type FailoverStats struct {
-	log      *slog.Logger
 	results  [numResults]atomic.Uint64
 	replayed atomic.Uint64 // messages
 	gaps     latency.Histogram
 	lastLoop atomic.Int64 // the last tooManyHops, in Unix nanoseconds
 
 	mu    sync.Mutex // guards what follows
+	log   *slog.Logger
 	batch failoverBatch
 	timer *time.Timer // logs the batch
 }
 
 // A failoverBatch is what has happened since the last log lines.
 type failoverBatch struct {
-	begun      map[*upstream.Backend]int // by the backend that has ended
+	begun      map[*upstream.BackendState]int // by the backend that has ended
 	results    [numResults]int
 	replayed   uint64 // is carried over until a client has moved or was closed
 	longestGap time.Duration
@@ -53,11 +53,17 @@ type failoverBatch struct {
 // batchTime is how long a log line waits for more of the same.
 const batchTime = time.Second
 
-func (s *FailoverStats) countBegun(from *upstream.Backend, replayed uint64) {
+func (s *FailoverStats) setLogger(log *slog.Logger) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.log = log
+}
+
+func (s *FailoverStats) countBegun(from *upstream.BackendState, replayed uint64) {
 	s.replayed.Add(replayed)
 	s.addToBatch(func(b *failoverBatch) {
 		if b.begun == nil {
-			b.begun = make(map[*upstream.Backend]int)
+			b.begun = make(map[*upstream.BackendState]int)
 		}
 		b.begun[from]++
 		b.replayed += replayed

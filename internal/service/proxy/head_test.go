@@ -48,8 +48,9 @@ func addressHead(client netip.AddrPort, _ *session.Open) []byte {
 func TestReloadTogglesHead(t *testing.T) {
 	adopts := func(r *crew, c *client) {
 		old := r.s
+		r.o.State = old.State
 		r.s = New(r.o)
-		r.s.Succeed(old)
+		r.s.Activate()
 		r.s.Start()
 		c.recv = r.s.Adopt(c.recorder, c.recv)
 		old.Stop()

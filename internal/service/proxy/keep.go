@@ -154,8 +154,8 @@ func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
 	case travels && p.failover == nil: // the configuration does not want it any more
 		return false
 	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
-		k.Far = nil
-		p.dial()
+		k.Far, p.state = nil, stateQueued
+		p.w.Loop.Post(p.redial) // when all loops have restored their leases, which count against the limits
 		return true
 	case k.Far == nil:
 		return true
@@ -163,6 +163,15 @@ func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
 	if p.far = session.ContinueDialed(p.w, k.Far, p.dialingTo(k.BackEnd), p, pass); p.far == nil {
 		return false
 	}
-	p.claim(k.BackEnd)
+	p.state = stateConnected
+	p.lease.Restore(k.BackEnd, p.far.RemoteAddr())
+	p.far.SetHighWater(p.s.o.MaxPending)
 	return true
+}
+
+// redial finds a backend for a restored pair, unless it has ended or a reload has queued it meanwhile.
+func (p *pair) redial() {
+	if p.state == stateQueued && !p.lease.IsWaiting() && p.far == nil && p.needsBackend() {
+		p.dial()
+	}
 }

@@ -33,10 +33,10 @@ var noConnection = &session.KeptWebSocket{Transport: -1}
 func (f *failover) snapshot(p *pair) *FailoverSnapshot {
 	k := &FailoverSnapshot{
 		Token: f.token, NoToken: f.token == nil, Travels: f.moved && !p.isConnected(), Moved: f.moved, Hops: f.hops, Answer: f.midMessage,
-		Since: p.s.clock() - f.waitingSince, Sent: f.sent, From: f.dropped, Open: f.partial, Partly: f.truncated,
+		Since: clock() - f.waitingSince, Sent: f.sent, From: f.dropped, Open: f.partial, Partly: f.truncated,
 	}
 	if p.isConnected() {
-		k.Since = p.s.clock() - f.connectedAt
+		k.Since = clock() - f.connectedAt
 	}
 	if f.request != nil {
 		k.Request = f.request.keep()
@@ -48,7 +48,7 @@ func (f *failover) snapshot(p *pair) *FailoverSnapshot {
 }
 
 func (k *FailoverSnapshot) restore(s *Service) *failover {
-	since := s.clock() - k.Since
+	since := clock() - k.Since
 	f := &failover{
 		token: k.Token, moved: k.Moved, hops: k.Hops, midMessage: k.Answer, waitingSince: since, connectedAt: since,
 		replayBuffer: replayBuffer{sent: k.Sent, dropped: k.From, partial: k.Open, truncated: k.Partly},

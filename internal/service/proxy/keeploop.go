@@ -8,7 +8,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 func init() { columns.Register("proxies", new(KeptLoop)) }
@@ -122,24 +121,12 @@ func (s *Service) forget(p *pair) { delete(s.pools[p.w.Index].leaving, p) }
 
 // spare restores a prepared connection.
 func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
-	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now()}
-	if far := session.ContinueDialed(w, k.Far, nil, r, pass); far != nil {
-		s.addSpare(r, far.(*session.Stream), k.BackEnd)
-	}
-}
-
-// addSpare puts a prepared connection that a reload has brought into the pool, unless nothing is prepared any more, or
-// for another back end.
-func (s *Service) addSpare(r *spare, far *session.Stream, uri string) {
-	e := s.upstreams.Lookup(uri, far.RemoteAddr())
-	r.s, r.ch, r.lease = s, far, s.upstreams.NewLease(upstream.Request{})
-	r.lease.AcquireAt(e)
-	r.lease.Restored()
-	if s.o.Strategy != Prepared || !slices.Contains(s.upstreams.Endpoints(), e) {
-		far.Close(wsproto.CodeNormal, "")
+	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{})}
+	far := session.ContinueDialed(w, k.Far, nil, r, pass)
+	if far == nil {
 		return
 	}
-	q := &s.pools[r.w.Index]
-	q.ready = append(q.ready, r)
-	s.prepared.Add(1)
+	r.ch = far.(*session.Stream)
+	r.lease.Restore(k.BackEnd, far.RemoteAddr())
+	s.addSpare(r)
 }

@@ -25,7 +25,7 @@ type pair struct {
 	question   *question // for a client whose request is passed on, until the back end has agreed; else nil
 	failover   *failover // nil without kz:handover
 	lease      upstream.Lease
-	began      time.Duration // when the dial began, or was done, by [Service].clock
+	began      time.Duration // when the dial began, or was done, by [clock]
 	bye        *ending       // near ended while early waits
 	state      backendState
 	vendor     bool // near is KAAZING Gateway's client
@@ -43,7 +43,7 @@ func (p *pair) Connected(session.Channel) {
 		p.far.Abort()
 		return
 	}
-	now := p.s.clock()
+	now := clock()
 	p.lease.Connected(now - p.began)
 	p.state, p.began = stateConnected, now
 	if p.failover != nil {
@@ -164,7 +164,7 @@ func (p *pair) keep(f *wsproto.Frame) {
 	}
 	if p.far == nil && p.state != stateQueued {
 		if p.failover != nil { // a deferred client has not been waiting until now
-			p.failover.waitingSince = p.s.clock()
+			p.failover.waitingSince = clock()
 		}
 		p.dial()
 	}

@@ -52,10 +52,16 @@ func (s *Service) share(loop int) int {
 	return max(n, 1)
 }
 
+// prepares reports whether q is to hold connections to the backends of s.
+func (s *Service) prepares(q *pool) bool {
+	first := &s.o.Targets[0]
+	return s.o.Strategy == Prepared && first.WebSocket == nil && first.Datagrams == nil && !q.stopped && s.active.Load() == s
+}
+
 func (s *Service) refill(w *session.Worker) {
 	q := &s.pools[w.Index]
 	want := s.share(w.Index)
-	if q.stopped || s.o.Targets[0].WebSocket != nil || s.o.Targets[0].Datagrams != nil {
+	if !s.prepares(q) {
 		return
 	}
 	for len(q.ready)+q.dialing < want {
@@ -69,9 +75,32 @@ func (s *Service) refill(w *session.Worker) {
 
 // empty closes the loop's prepared connections for good.
 func (s *Service) empty(w *session.Worker) {
+	s.pools[w.Index].stopped = true
 	for _, r := range s.takeSpares(w.Index) {
 		r.ch.Close(wsproto.CodeNormal, "")
 	}
+}
+
+// takeSpares removes the prepared connections from the pool of a loop.
+func (s *Service) takeSpares(loop int) []*spare {
+	q := &s.pools[loop]
+	list := q.ready
+	q.ready = nil
+	s.prepared.Add(-int64(len(list)))
+	return list
+}
+
+// addSpare puts a connection into the pool of its loop, or closes it if s has no use for it.
+func (s *Service) addSpare(r *spare) {
+	q := &s.pools[r.w.Index]
+	r.s = s
+	r.lease.Migrate(s.upstreams)
+	if !s.prepares(q) || r.lease.Backend().Drained() || !slices.Contains(s.upstreams.Endpoints(), r.lease.Endpoint()) {
+		r.ch.Close(wsproto.CodeNormal, "")
+		return
+	}
+	q.ready = append(q.ready, r)
+	s.prepared.Add(1)
 }
 
 // A spare waits with one prepared connection for its client.
@@ -98,17 +127,10 @@ func (r *spare) dial() bool {
 // Connected implements [session.Connecter]. The connection is read from, so
 // that its end is noticed before a client gets it.
 func (r *spare) Connected(ch session.Channel) {
-	q := &r.s.pools[r.w.Index]
-	r.up = true
+	r.ch, r.up = ch.(*session.Stream), true
 	r.lease.Connected(time.Since(r.began))
-	q.dialing--
-	if q.stopped || r.lease.Backend().Drained() {
-		ch.Close(wsproto.CodeNormal, "")
-		return
-	}
-	r.ch = ch.(*session.Stream)
-	q.ready = append(q.ready, r)
-	r.s.prepared.Add(1)
+	r.s.pools[r.w.Index].dialing--
+	r.s.active.Load().addSpare(r)
 }
 
 // Frame implements [session.Receiver]. When a back end sends first, reading
@@ -126,7 +148,7 @@ func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	q := &r.s.pools[r.w.Index]
 	if !r.up {
 		r.lease.Fail(causeOf(ch))
-		if !q.stopped && r.dial() {
+		if r.s.prepares(q) && r.dial() {
 			return
 		}
 		q.dialing--
@@ -140,7 +162,7 @@ func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 		q.retry = true
 		r.w.Loop.After(refillDelay, func() {
 			q.retry = false
-			r.s.refill(r.w)
+			r.s.active.Load().refill(r.w)
 		})
 	}
 }

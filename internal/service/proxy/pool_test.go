@@ -147,7 +147,7 @@ func TestPreparedShare(t *testing.T) {
 		{4, 2, []int{2, 2}}, {3, 2, []int{2, 1}}, {5, 2, []int{3, 2}}, {6, 4, []int{2, 2, 1, 1}},
 		{1, 4, []int{1, 1, 1, 1}}, {0, 1, []int{1}},
 	} {
-		s := New(Options{Prepared: tt.prepared, Loops: tt.loops})
+		s := New(Options{Prepared: tt.prepared, State: NewState(tt.loops)})
 		var got []int
 		for i := range tt.loops {
 			got = append(got, s.share(i))

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
@@ -54,7 +53,7 @@ type Target struct {
 // Options of a proxy service.
 type Options struct {
 	Targets []Target // at least one
-	Loops   int      // number of event loops; 0 is one
+	State   *State   // of the service; nil is a new one for one event loop
 	// Workers are the workers of all loops; for Prepared.
 	Workers func() []*session.Worker
 	// MaxPending is the number of bytes queued for one side above which the
@@ -80,18 +79,14 @@ type Options struct {
 	Upstream upstream.Options
 }
 
-// A Service is a proxy service. It is immutable but for its per-loop pools.
+// A Service is a proxy service in one configuration. It is immutable but for its [State].
 type Service struct {
+	*State
 	o         Options
-	pools     []pool // by worker index; each touched on its loop only
 	upstreams *upstream.Pool
-	failovers FailoverStats
-	began     time.Time
-
-	prepared atomic.Int64 // connections that wait for a client
 }
 
-// New makes a proxy service.
+// New makes a proxy service. The first one of a [State] is active at once; a later one awaits [Service.Activate].
 func New(o Options) *Service {
 	if o.MaxPending == 0 {
 		o.MaxPending = 64000
@@ -99,18 +94,21 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{o: o, pools: make([]pool, max(o.Loops, 1)), began: time.Now()}
+	s := &Service{State: o.State, o: o}
+	if s.State == nil {
+		s.State = NewState(1)
+	}
 	var backends []*upstream.Backend
 	for _, t := range o.Targets {
 		backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: t.Datagrams != nil})
 	}
-	o.Upstream.Owner = s
-	s.upstreams, s.failovers.log = upstream.New(backends, o.Upstream, o.Logger), o.Logger
+	o.Upstream.State, o.Upstream.Owner = s.upstream, s
+	s.upstreams = upstream.New(backends, o.Upstream, o.Logger)
+	if s.active.CompareAndSwap(nil, s) {
+		s.failovers.setLogger(o.Logger)
+	}
 	return s
 }
-
-// clock is the time since the service began.
-func (s *Service) clock() time.Duration { return time.Since(s.began) }
 
 // Start begins to look after the back ends, and fills the pools of prepared connections.
 func (s *Service) Start() {
@@ -122,15 +120,18 @@ func (s *Service) Start() {
 	s.upstreams.Start()
 }
 
-// Stop ends the goroutine of the service and closes the prepared connections.
-// Pairs live on.
+// Stop ends the health checks and closes the prepared connections, unless another service is active in its place. Pairs
+// live on.
 func (s *Service) Stop() {
+	s.upstreams.Stop()
+	if s.active.Load() != s {
+		return
+	}
 	if s.o.Strategy == Prepared && s.o.Workers != nil {
 		for _, w := range s.o.Workers() {
 			w.Loop.Post(func() { s.empty(w) })
 		}
 	}
-	s.upstreams.Stop()
 	s.failovers.stop()
 }
 

@@ -128,16 +128,16 @@ func (p *pair) listForSweep() {
 	q := &p.s.pools[p.w.Index]
 	q.replaying = append(q.replaying, p)
 	if len(q.replaying) == 1 {
-		s, w := p.s, p.w
+		s, w := p.s.State, p.w
 		w.Loop.After(sweepInterval, func() { s.sweep(w) })
 	}
 }
 
 // sweep sweeps the replay buffers of one loop.
-func (s *Service) sweep(w *session.Worker) {
+func (s *State) sweep(w *session.Worker) {
 	q := &s.pools[w.Index]
 	q.replaying = slices.DeleteFunc(q.replaying, func(p *pair) bool {
-		if p.s != s { // the next generation has adopted it
+		if p.s.State != s || p.failover == nil { // a reload has moved it, or has switched handovers off
 			return true
 		}
 		p.failover.listed = p.failover.sweep()

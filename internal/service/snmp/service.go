@@ -64,6 +64,9 @@ func New(o Options) *Service {
 // Start begins to answer.
 func (s *Service) Start() { s.stopped.Go(s.work) }
 
+// Activate does nothing: the service has no state that outlasts a reload.
+func (*Service) Activate() {}
+
 // Stop ends the worker and waits for it. There is one at most.
 func (s *Service) Stop() {
 	close(s.stop)

@@ -27,17 +27,17 @@ const (
 // A BackEnd follows one back end. Its methods are safe for any goroutine, event
 // loops included: they only wait for each other, and only while something fails.
 type BackEnd struct {
-	log     *slog.Logger
 	uri     string
 	share   func() int  // the clients that have the back end in common; nil: each has its own connection
 	trouble atomic.Bool // it has failed since it last worked
 	counts
 
 	mu      sync.Mutex // guards what follows
-	err     error      // the latest since the last line; nil for none
-	clients int        // closed or refused since the last line
-	since   time.Time  // begin of the trouble
-	said    bool       // the operator knows of it
+	log     *slog.Logger
+	err     error     // the latest since the last line; nil for none
+	clients int       // closed or refused since the last line
+	since   time.Time // begin of the trouble
+	said    bool      // the operator knows of it
 	timer   *time.Timer
 	closed  bool
 }
@@ -49,6 +49,13 @@ func New(log *slog.Logger, uri string) *BackEnd { return &BackEnd{log: log, uri:
 // there are clients() at the time of a line.
 func NewShared(log *slog.Logger, uri string, clients func() int) *BackEnd {
 	return &BackEnd{log: log, uri: secrets.Hide(uri), share: clients}
+}
+
+// SetLogger replaces the logger, as when a reload has renamed the service.
+func (b *BackEnd) SetLogger(log *slog.Logger) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.log = log
 }
 
 // Failed says that the back end could not be connected or was lost, for how many

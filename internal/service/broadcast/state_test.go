@@ -11,16 +11,16 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// replace has the service succeeded by one with options o, as the gateway does.
+// replace has the service replaced by one with options o, as the gateway does.
 func (r *rig) replace(o Options) {
 	old := r.s
-	o.Loops, o.Workers = old.o.Loops, old.o.Workers
+	o.State, o.Workers = old.State, old.o.Workers
 	if o.BackEnds == nil {
 		o.BackEnds = old.o.BackEnds
 	}
 	r.s = New(o)
 	release := old.Hold()
-	r.s.Succeed(old)
+	r.s.Activate()
 	release()
 	old.Stop()
 	r.s.Start()
@@ -82,7 +82,9 @@ func TestReloadToAnotherBackendKeepsSubscribers(t *testing.T) {
 	if !back.Closed {
 		t.Error("the connection to the former backend is open")
 	}
-	if New(r.s.o).Adopt(c.recorder, c.recv) != nil {
+	unrelated := r.s.o
+	unrelated.State = nil
+	if New(unrelated).Adopt(c.recorder, c.recv) != nil {
 		t.Error("an unrelated service adopted the subscriber")
 	}
 }
@@ -94,10 +96,12 @@ func TestReloadKeepsWaitingDatagrams(t *testing.T) {
 	old := r.s
 	old.Start()
 	heard(t, l, from, at, "hello")
-	r.s = New(old.o)
+	o := old.o
+	o.State = old.State
+	r.s = New(o)
 	defer r.s.Stop()
 	release := old.Hold()
-	r.s.Succeed(old)
+	r.s.Activate()
 	release()
 	old.Stop()
 	to, _ := net.ResolveUDPAddr("udp", at)

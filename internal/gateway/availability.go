@@ -1,0 +1,120 @@
+package gateway
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+)
+
+// A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
+// registry, so these follow a service that is renamed: see [formerNames].
+type serviceState struct {
+	halted    atomic.Bool // by an operator
+	withdrawn atomic.Bool // it is neither advertised nor takes clients, because it is halted or its backends are down
+	presence  presence
+}
+
+// backendsChanged is told when the last backend of a service has gone down, and when the first has come up again.
+func (s *shared) backendsChanged(state *serviceState, up bool) {
+	s.availability.Lock()
+	defer s.availability.Unlock()
+	l := s.current.Load().services
+	if i := slices.IndexFunc(l.list, func(v *service) bool { return v.serviceState == state }); i >= 0 {
+		l.log.Warn("back end changed", "service", l.list[i].conf.Name, "up", up)
+		l.reconsider(l.list[i], byUpstream)
+	}
+}
+
+// reconsider withdraws a service if there is a reason, or brings it back when none is left. The other members are told
+// before its accepts are closed. Held lock: availability.
+func (l *services) reconsider(s *service, why cause) {
+	down := s.halted.Load() || s.lacksBackends()
+	if down == s.withdrawn.Load() {
+		return
+	}
+	state := "unbound"
+	if !down {
+		state = "bound"
+		s.unbind(false)
+		l.listeners.ListenAgain(s.routes)
+	}
+	s.withdrawn.Store(down)
+	s.takes(why)
+	l.members.Own.Republish()
+	if down {
+		s.unbind(true)
+		l.listeners.Shut(s.routes)
+	}
+	for range s.conf.Balances {
+		l.report.Mark("service."+state, "Cluster member %s: service %s %s", l.members.ID, s.conf.Type, state)
+	}
+}
+
+// lacksBackends reports whether the service is one that withdraws while its backends are down, and they are.
+func (s *service) lacksBackends() bool {
+	p := s.pool()
+	return p != nil && p.Unavailable()
+}
+
+// halt stops a service for an operator, or starts it again.
+func (l *services) halt(name string, halted bool) error {
+	s := l.byName[name]
+	if s == nil {
+		return fmt.Errorf("no service %q is running here", name)
+	}
+	l.availability.Lock()
+	was := s.halted.Swap(halted)
+	l.reconsider(s, byAdmin)
+	l.availability.Unlock()
+	if was == halted {
+		return fmt.Errorf("service %q is already %s", name, map[bool]string{true: "stopped", false: "started"}[halted])
+	}
+	l.log.Info("service changed", "service", name, "stopped", halted)
+	if halted {
+		l.closeOf(s)
+	}
+	return nil
+}
+
+// refuseNew says whether new sessions are refused everywhere, as in a drain.
+func (s *shared) refuseNew(refuse bool) {
+	s.availability.Lock()
+	defer s.availability.Unlock()
+	s.refusing = refuse
+	l := s.current.Load().services
+	l.markRoutes()
+	for _, v := range l.list {
+		v.takes(byDrain)
+	}
+}
+
+// markRoutes closes the routes that may take no clients, and opens the others. Held lock: availability.
+func (l *services) markRoutes() {
+	for _, s := range l.list {
+		s.unbind(s.withdrawn.Load())
+		for _, r := range s.routes {
+			r.Draining.Store(l.refusing)
+		}
+	}
+}
+
+// snapshotHalted names the services that an operator has stopped.
+func (l *services) snapshotHalted() (names []string) {
+	for _, s := range l.list {
+		if s.halted.Load() {
+			names = append(names, s.conf.Name)
+		}
+	}
+	return names
+}
+
+// restoreHalted has them stay stopped, before anything listens.
+func (l *services) restoreHalted(names []string) {
+	for _, name := range names {
+		if s := l.formerly(name); s != nil {
+			s.halted.Store(true)
+			s.withdrawn.Store(true)
+			s.unbind(true)
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package broadcast
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/udp"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A State is the part of a broadcast service that outlasts reloads. Each configuration has a [Service] of its own on top of
+// it, and one of them is active.
+type State struct {
+	active atomic.Pointer[Service]
+
+	hubs        []hub        // by worker index; each touched on its loop only
+	subscribers atomic.Int32 // of all hubs
+
+	dropped atomic.Int64 // bursts that a slow subscriber missed
+	cut     atomic.Int64 // subscribers cut as too slow
+}
+
+// NewState returns the state of a new service on that many event loops.
+func NewState(loops int) *State { return &State{hubs: make([]hub, max(loops, 1))} }
+
+// backend returns the state of the backend with that URI in the active service, or a new one.
+func (s *State) backend(uri string, log *slog.Logger) *upstream.BackendState {
+	if active := s.active.Load(); active != nil {
+		if i := slices.IndexFunc(active.backends, func(b *upstream.Backend) bool { return b.URI == uri }); i >= 0 {
+			return active.backends[i].BackendState
+		}
+	}
+	return &upstream.BackendState{Stats: outage.NewShared(log, uri, func() int { return int(s.subscribers.Load()) })}
+}
+
+// closeBackends ends the logging of the backends of s, except for those that another service that is active still has.
+func (s *Service) closeBackends() {
+	active := s.active.Load()
+	for _, b := range s.backends {
+		if active == s || !slices.ContainsFunc(active.backends, func(other *upstream.Backend) bool { return other.BackendState == b.BackendState }) {
+			b.Close()
+		}
+	}
+}
+
+// Activate has s take the place of the service that has used its [State] so far, with that service's replay buffer and
+// the sources that both have. The loops are parked meanwhile, and the old service is on [Service.Hold]. The caller then
+// releases the hold, stops the old service and starts s.
+func (s *Service) Activate() {
+	old := s.active.Swap(s)
+	if old == s {
+		return
+	}
+	for _, w := range s.o.Workers() {
+		h := s.hub(w)
+		h.configure(s)
+		if h.keeps > 0 {
+			continue
+		}
+		if h.pos = session.NoPosition; h.behind == 0 {
+			h.dropBacklog()
+		}
+	}
+	s.takeIndex(old.index)
+	if s.index != nil && old.index == nil {
+		s.suspendFollowers()
+	}
+	for _, b := range s.backends {
+		b.SetLogger(s.o.Logger)
+	}
+	for i, src := range s.sources {
+		s.sources[i] = src.activate(old)
+	}
+}
+
+// Adopt applies the limits of s to a subscriber of its [State], and returns it. It returns nil for
+// any other receiver. A client that does not know the token of s is asked to reconnect.
+func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
+	sub, ok := old.(*subscriber)
+	if !ok || sub.h != &s.hubs[ch.Worker().Index] {
+		return nil
+	}
+	ch.SetHighWater(s.mark())
+	if sub.pace == cut && sub.needsToken() {
+		ch.Close(wsproto.CodeServiceRestart, "")
+	}
+	return sub
+}
+
+// suspendFollowers keeps the markers of a new index from the clients that would take them for feed data. The feed goes on
+// before [Service.Adopt] closes their connections.
+func (s *Service) suspendFollowers() {
+	for i := range s.hubs {
+		subs := &s.hubs[i].subs
+		for j := range subs.Len() {
+			if sub := *subs.At(j); sub.needsToken() {
+				sub.suspend()
+			}
+		}
+	}
+}
+
+// takeIndex continues the numbering of the feed, and its positions unless they are derived in another way. r may be nil.
+func (s *Service) takeIndex(r *feedIndex) {
+	switch {
+	case s.index == nil:
+	case r == nil:
+		for i := range s.hubs {
+			s.index.next = max(s.index.next, s.hubs[i].seen)
+		}
+		s.index.restart()
+	default:
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		was, o := r.o, s.o.Resume
+		s.index, r.o = r, o
+		if was.Skew != o.Skew || fmt.Sprint(was.Ignore) != fmt.Sprint(o.Ignore) {
+			r.startTrack(r.next, time.Now().UnixMilli())
+		}
+	}
+}
+
+// activate returns the connector of old in place of c if its connection can continue. Stopping old then leaves it alone.
+func (c *connector) activate(old *Service) source {
+	for at, src := range old.sources {
+		before, ok := src.(*connector)
+		if !ok || !before.up || before.stopped.Load() {
+			continue
+		}
+		i := c.indexFor(before.backEnd().URI, old.o.Bounds)
+		if i < 0 {
+			c.s.index.markDown()
+			continue
+		}
+		old.sources = slices.Delete(slices.Clone(old.sources), at, at+1)
+		before.s, before.backEnds, before.known = c.s, c.backEnds, i+1
+		before.lease.Migrate(c.s.pool)
+		session.Rehome(before.ch, before, c.backEnds[i].WebSocket)
+		return before
+	}
+	return c
+}
+
+// activate duplicates the socket of old's listener for the same address, which reads it until it is stopped. If that
+// fails, l opens a socket of its own.
+func (l *listener) activate(old *Service) source {
+	for _, src := range old.sources {
+		if before, ok := src.(*listener); ok && before.uri == l.uri && before.socket != nil && old.o.Interface == l.s.o.Interface {
+			l.socket, _ = udp.Duplicate(before.socket)
+			break
+		}
+	}
+	return l
+}

@@ -1,0 +1,71 @@
+package httpproxy
+
+import (
+	"bytes"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// Activate has h take the place of the handler that has used its [upstream.State] so far.
+func (h *Handler) Activate() { h.upstreams.Activate() }
+
+// IsWaiting implements [session.Waiter].
+func (c visitor) IsWaiting() bool { return !c.connected }
+
+// followLease moves an unsent request to the handler whose pool has served its lease, which after a reload may be a later
+// one. The request gets the headers that this handler sets.
+func (c *connection) followLease() error {
+	from, to := c.h, c.lease.Owner().(*Handler)
+	if to == from {
+		return nil
+	}
+	c.h, c.pool, c.site = to, &to.pools[c.w.Index], &site{to, c.site.accept}
+	return c.rewriteHead(func(r *http1.Request) []byte {
+		host := c.back.Connect.Host
+		switch {
+		case to.o.PublicHost && from.o.PublicHost:
+			host = ""
+		case to.o.PublicHost:
+			host = string(c.host)
+		}
+		head := appendHead(nil, r, string(r.Target), host, func(name []byte) bool { return from.o.Request.Drops(name) || to.o.Request.Drops(name) })
+		head = bytes.TrimSuffix(head, []byte("\r\n"))
+		return append(c.site.appendEdited(head, len(head), c.v), "\r\n"...)
+	})
+}
+
+// A tunnel counts an upgraded connection with its backend after a reload or an upgrade. Unlike a visitor, it keeps no
+// earlier handler in memory.
+type tunnel struct{ lease upstream.Lease }
+
+// RestoreClaim implements [session.ClaimHolder].
+func (h *Handler) RestoreClaim(uri string, addr netip.AddrPort) session.Claim {
+	t := &tunnel{h.upstreams.NewLease(upstream.Request{})}
+	t.lease.Restore(uri, addr)
+	return t
+}
+
+// MigrateClaim implements [session.ClaimHolder].
+func (h *Handler) MigrateClaim(claim session.Claim) session.Claim {
+	t, ok := claim.(*tunnel)
+	if v, isVisitor := claim.(visitor); isVisitor {
+		t, ok = &tunnel{v.lease}, true
+		v.lease, v.v = v.h.upstreams.NewLease(upstream.Request{}), nil
+	}
+	if !ok {
+		return claim
+	}
+	t.lease.Migrate(h.upstreams)
+	return t
+}
+
+// BackEnd implements [session.Claim], as the following methods do.
+func (c visitor) BackEnd() string { return c.back.Connect.String() }
+
+func (t *tunnel) BackEnd() string      { return t.lease.Backend().URI }
+func (t *tunnel) Left()                { t.lease.Release() }
+func (t *tunnel) Content([]byte, bool) {}
+func (t *tunnel) Drained()             {}

@@ -1,0 +1,130 @@
+package proxy
+
+import (
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A pair changes its service in two ways after a reload. The gateway migrates each conversation. A client that waits for
+// a backend may be served before that, or be no conversation yet: it follows its lease to the service that has served it.
+
+// IsWaiting implements [session.Waiter]. A connection attempt ends where it has begun.
+func (p *pair) IsWaiting() bool { return p.state == stateDialing || p.state == stateRedialing }
+
+// Adopt implements [session.Adopter].
+func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
+	p, ok := old.(*pair)
+	if !ok {
+		return nil
+	}
+	p.lease.Migrate(s.upstreams)
+	if !p.moveTo(s) {
+		return p
+	}
+	switch {
+	case p.far != nil:
+		session.Rehome(p.far, p, p.dialingTo(p.lease.Backend().URI))
+		session.Follow(p.far, ch)
+		p.far.SetHighWater(s.o.MaxPending)
+	case p.state == stateQueued && !p.lease.IsWaiting():
+		p.enqueue()
+	}
+	p.resume(ch)
+	return p
+}
+
+// serviceOf returns the service whose backends l is for. After a wait, that may be one of a later generation.
+func serviceOf(l *upstream.Lease) *Service { return l.Owner().(*Service) }
+
+// moveTo makes p a pair of s, which it may be already. If s cannot serve the client, moveTo turns it away and reports false.
+func (p *pair) moveTo(s *Service) bool {
+	if p.s == s {
+		return true
+	}
+	changesState := p.s.State != s.State
+	p.s = s
+	switch f := p.failover; {
+	case f == nil:
+	case s.o.Handover != NoHandover:
+		if f.listed && changesState {
+			p.listForSweep()
+		}
+	case f.moved && !p.isConnected(): // no backend would get its resume token
+		p.turnAway(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
+		return false
+	default:
+		f.free()
+		p.failover = nil
+		p.lease.AllowDown()
+	}
+	switch {
+	case !p.updateHead(p.near):
+		p.turnAway(wsproto.CodePolicyViolation, http.StatusForbidden)
+	case p.asks() && !s.CanAsk():
+		p.turnAway(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
+	default:
+		return true
+	}
+	return false
+}
+
+// turnAway ends a client that its new service cannot serve: with status during its handshake, and with code afterwards.
+func (p *pair) turnAway(code wsproto.Code, status int) {
+	if p.far == nil {
+		p.state = stateIdle
+		p.release()
+	}
+	if p.asks() {
+		p.answerLater(&session.Answer{Status: status})
+		return
+	}
+	p.end(code, "")
+}
+
+// updateHead adds or drops the head after a reload that has toggled [Options.Head], and reports false if that refuses
+// the client. ch is nil for a client that is still in its handshake, or has left.
+func (p *pair) updateHead(ch session.Channel) bool {
+	switch {
+	case p.s.o.Head == nil:
+		p.head = nil
+	case p.head == nil:
+		client := netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
+		if ch != nil {
+			client = ch.RemoteAddr()
+		} else if p.asks() {
+			client = p.question.client
+		}
+		user, _ := session.LoginOf(ch)
+		head := p.s.o.Head(client, &session.Open{Principal: user})
+		if head == nil {
+			return false
+		}
+		p.head = &head
+	}
+	return true
+}
+
+// dialingTo returns how WebSockets are opened to a backend, or nil if it is not configured.
+func (p *pair) dialingTo(uri string) *session.Dialing {
+	i := slices.IndexFunc(p.s.o.Targets, func(t Target) bool { return t.URI == uri })
+	if i < 0 {
+		return nil
+	}
+	return p.dialing(&p.s.o.Targets[i])
+}
+
+// resume applies the limits of the new service to the client of a pair that a reload or an upgrade has brought.
+func (p *pair) resume(ch session.Channel) {
+	ch.SetHighWater(p.s.o.MaxPending)
+	if p.far != nil && p.isConnected() {
+		session.PassDeflated(ch, p.far)
+	}
+	if p.nearPaused || p.farPaused {
+		p.w.Loop.Post(p.unpause)
+	}
+}

@@ -1,0 +1,114 @@
+package upstream
+
+import (
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// A State is what the process knows about the backends of one service: their health, statistics and leases, and the
+// clients that wait for them. It outlasts reloads. Each configuration has a [Pool] of its own on top of it, and one of
+// these pools is active.
+type State struct {
+	active atomic.Pointer[Pool]
+
+	queue       waitQueue
+	health      healthChecker
+	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
+	retestUntil atomic.Int64  // in Unix nanoseconds; see onLastResort
+
+	removed *BackendState // of all backends that a reload has removed while they had clients
+}
+
+// NewState returns the state of a service that has no backends yet.
+func NewState() *State {
+	s := &State{removed: NewBackendState(nil, "a former backend")}
+	s.queue.state, s.health.state = s, s
+	return s
+}
+
+// backend returns the state of the backend with that URI in the active pool, or a new one.
+func (s *State) backend(uri string, log *slog.Logger) *BackendState {
+	if active := s.active.Load(); active != nil {
+		if b := active.backendAt(uri); b != nil {
+			return b.BackendState
+		}
+	}
+	return NewBackendState(log, uri)
+}
+
+// Activate makes p the pool whose backends are probed, and for which clients wait. Until then p has not changed its
+// [State], and may be discarded.
+func (p *Pool) Activate() {
+	known, hasNewBackend := new(resolution), false
+	if previous := p.active.Load(); previous != nil {
+		known = previous.resolved.Load()
+		hasNewBackend = slices.ContainsFunc(p.backends, func(b *Backend) bool { return !previous.has(b.BackendState) })
+	}
+	p.resolved.Store(p.resolve(known))
+	p.removed.SetLogger(p.log)
+	for _, b := range p.backends {
+		b.SetLogger(p.log)
+	}
+	p.active.Store(p)
+	if hasNewBackend || p.o.OnAvailability == nil {
+		p.health.resetAvailability()
+	}
+	p.health.retest(time.Now()) // the reload may have corrected the probe
+	p.queue.dispatch()
+}
+
+// IsActive reports whether p has been activated, and no later pool has.
+func (p *Pool) IsActive() bool { return p.active.Load() == p }
+
+// replaces reports whether p serves all accept URIs of old. If not, some clients of old belong to another service now,
+// and must not reach the backends of p.
+func (p *Pool) replaces(old *Pool) bool {
+	isLost := func(accept string) bool { return !slices.Contains(p.o.Accepts, accept) }
+	return len(old.o.Accepts) > 0 && !slices.ContainsFunc(old.o.Accepts, isLost)
+}
+
+// followReload moves a lease that holds nothing to the active pool, if that replaces its own.
+func (l *Lease) followReload() {
+	if active := l.pool.active.Load(); active != l.pool && active.replaces(l.pool) {
+		l.pool = active
+	}
+}
+
+// Owner returns Options.Owner of the lease's pool. After a wait or a failed attempt, that may be the owner of a later pool.
+func (l *Lease) Owner() any { return l.pool.o.Owner }
+
+// Migrate moves the lease to p, with its slot and its connection. It keeps its place in the wait queue if p has the same
+// queue. Otherwise it leaves the queue, which [Lease.IsWaiting] shows, and keeps its deadline for the next wait.
+// The lease must not be in the middle of a connection attempt.
+func (l *Lease) Migrate(p *Pool) {
+	if l.IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
+		l.Release()
+	}
+	from := *l
+	l.pool = p
+	if l.endpoint == nil {
+		return
+	}
+	l.endpoint = p.Lookup(from.Backend().URI, from.endpoint.Addr)
+	if l.hasConn && l.Backend().BackendState != from.Backend().BackendState {
+		l.Backend().GoesOn()
+		from.Backend().Ended()
+	}
+	if l.hasSlot && l.endpoint.endpointState != from.endpoint.endpointState {
+		l.endpoint.leases.Add(1)
+		from.Idle()
+	}
+}
+
+// migrate has w wait for p, and reports false if w has been served already or p has another queue.
+func (q *waitQueue) migrate(w *waiter, p *Pool) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if w.element == nil || p.State != q.state {
+		return false
+	}
+	w.lease.pool = p
+	return true
+}
