@@ -14,18 +14,19 @@ import (
 
 // A tape is a Transport that records what a session does with it.
 type tape struct {
-	out     bytes.Buffer
-	sends   int // calls that would be system calls
-	lends   int // those of them that lent
-	handler session.Handler
-	paused  bool
-	over    bool
-	closed  bool
-	aborted bool
-	timeout time.Duration
-	limit   int
-	pending int
-	socket  net.Conn // what Detach gives, once nothing is pending
+	stranded bool // an upgrade does not restore it
+	out      bytes.Buffer
+	sends    int // calls that would be system calls
+	lends    int // those of them that lent
+	handler  session.Handler
+	paused   bool
+	over     bool
+	closed   bool
+	aborted  bool
+	timeout  time.Duration
+	limit    int
+	pending  int
+	socket   net.Conn // what Detach gives, once nothing is pending
 }
 
 func (t *tape) Write(p []byte)               { t.out.Write(p) }

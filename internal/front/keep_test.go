@@ -28,8 +28,9 @@ func (f *ferry) Keep(t session.Transport) (int, bool) {
 }
 
 func (f *ferry) Continue(number int, open func(session.Transport) session.Handler) {
-	t := f.tapes[number]
-	t.handler = open(t)
+	if t := f.tapes[number]; !t.stranded {
+		t.handler = open(t)
+	}
 }
 
 func (f *ferry) Port(int, session.Transport) *Port { return f.port }
@@ -414,5 +415,26 @@ func TestKeptUpgradeWithoutFramesIsClosedByAReset(t *testing.T) {
 	}
 	if !c.aborted || !server.aborted {
 		t.Errorf("reset: client %v, server %v", c.aborted, server.aborted)
+	}
+}
+
+func TestRelayEndsIfAnUpgradeLosesOneOfItsStreams(t *testing.T) {
+	for _, lost := range []string{"client", "server", "client and server"} {
+		w, l := newTestWorker()
+		route, _ := balancerRoute(Answer{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
+		client := connect(w, route)
+		client.data([]byte(upgradeHead))
+		server := l.dials[0]
+		server.data([]byte(upgradeAnswer))
+		client.stranded, server.stranded = strings.Contains(lost, "client"), strings.Contains(lost, "server")
+		w = renew(t, w, l, route)
+		for _, c := range []*tape{client, server} {
+			if !c.stranded && c.closed {
+				c.handler.Closed(nil)
+			}
+		}
+		if w.Count() != 0 {
+			t.Errorf("without its %s, the relay stays open", lost)
+		}
 	}
 }

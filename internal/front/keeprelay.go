@@ -2,6 +2,7 @@ package front
 
 import (
 	"cmp"
+	"net"
 	"net/netip"
 	"time"
 
@@ -95,6 +96,10 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.frames.restore(k.Frames)
 	y.throttle(&y.near, session.Unframed, k.Throttle)
 	upgrade.restoreClaim(k.BackEnd, p)
+	if lost := k.lostEnd(y); lost != nil {
+		lost.Closed(net.ErrClosed)
+		return
+	}
 	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
 		y.Close(f.Farewell())
 	} else if r.Balancer == nil && r.Site == nil {
@@ -103,4 +108,16 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		y.expiry = loginEnd{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}
 		y.expiry.arm(y, &y.Entry, 0)
 	}
+}
+
+// lostEnd returns an end of y that was open in the old process and has not been restored, or nil. A stream is lost if its
+// reverse tunnel has broken meanwhile. No event would follow, and the other end would stay open for as long as it is idle.
+func (k *KeptRelay) lostEnd(y *relay) *relayEnd {
+	switch {
+	case k.Near >= 0 && y.near.t == nil:
+		return &y.near
+	case k.Far >= 0 && y.far.t == nil:
+		return &y.far
+	}
+	return nil
 }
