@@ -126,3 +126,14 @@ func TestForwardedHostThroughABalancer(t *testing.T) {
 		}
 	}
 }
+
+func TestForwardedWithoutForLeavesTheClientToXForwardedFor(t *testing.T) {
+	at := freeport.At(t, "127.0.0.1")
+	start(t, "<service><name>echo</name><accept>ws://"+at+"/</accept><type>echo</type><accept-options>"+trustLoopback+
+		"<kz:client.deny>192.0.2.0/24</kz:client.deny></accept-options></service>")
+	for client, want := range map[string]int{"198.51.100.7": 101, "192.0.2.7": 403} {
+		if r := get(t, at, "/", at, with(upgrade, "X-Forwarded-For: "+client, "Forwarded: proto=https;host=localhost")...); r.StatusCode != want {
+			t.Errorf("%s: %s, want %d", client, r.Status, want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"bytes"
 	"crypto/x509"
 	"net/netip"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -59,78 +61,80 @@ func filtersAddresses(cfg *conf.Config) bool {
 	})
 }
 
+// A finding is what one entry of a proxy, or a whole header, says about the client.
+type finding uint8
+
+const (
+	named      finding = iota // it has the client's address
+	omitted                   // it does not speak of the client: RFC 7239 §4 makes every parameter optional
+	withheld                  // it has "unknown" or an obfuscated identifier in place of an address (RFC 7239 §6.2, §6.3)
+	unreadable                // it breaks the grammar
+)
+
 // client is whom a request from peer is for. A proxy may add to one of the two headers
 // and pass on the other as its client wrote it: when they disagree, neither counts.
-// Then, or if an entry cannot be read, the result is a proxy's address and not certain.
+// Then, or if neither has a readable address for the client, the result is a proxy's address and not certain.
 func (n proxies) client(peer netip.AddrPort, header func(name string) []string) (client netip.AddrPort, certain bool) {
 	if !n.trust(peer.Addr()) {
 		return peer, true
 	}
-	common, standard := header("X-Forwarded-For"), header("Forwarded")
-	a, readA := n.follow(peer, common, parseNode)
-	b, readB := n.follow(peer, standard, parseForwarded)
+	common, standard := header(headers.ForwardedFor), header(headers.Forwarded)
+	a, inCommon := n.follow(peer, common, readCommon)
+	b, inStandard := n.follow(peer, standard, readStandard)
 	switch {
-	case standard == nil:
-		return a, readA
+	case strings.Join(standard, "") == "", common != nil && (inStandard == omitted || inStandard == withheld):
+		return a, inCommon == named
 	case common == nil:
-		return b, readB
+		return b, inStandard == named || inStandard == omitted && b == peer // as without any header
 	case a.Addr() != b.Addr():
 		return peer, false
 	}
-	return a, readA && readB
+	return a, inCommon == named && inStandard == named
 }
+
+// An entryReader cuts the last entry off a list, and reads its address.
+type entryReader func(list []byte) (rest []byte, addr netip.AddrPort, f finding)
 
 // follow goes back from proxy to proxy as long as they are ours. Each has added at the
-// end of the list where its request came from. It stops at an entry that it cannot read.
-func (n proxies) follow(from netip.AddrPort, lines []string, parse func(string) (netip.AddrPort, bool)) (to netip.AddrPort, read bool) {
-	list := strings.Join(lines, ",")
-	for list != "" && n.trust(from.Addr()) {
-		var last string
-		list, last = cutLast(list)
-		before, ok := parse(last)
-		if !ok {
-			return from, false
+// end of the list where its request came from. It stops at an entry without an address.
+func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (netip.AddrPort, finding) {
+	list := []byte(strings.Join(lines, ","))
+	for len(list) > 0 && n.trust(from.Addr()) {
+		rest, before, f := read(list)
+		if f != named {
+			return from, f
 		}
-		from = before
+		from, list = before, rest
 	}
-	return from, true
+	return from, named
 }
 
-// cutLast cuts the last element off a list, at a comma outside quotes.
-func cutLast(list string) (rest, last string) {
-	quoted := false
-	for i := len(list) - 1; i >= 0; i-- {
-		switch {
-		case list[i] == '"':
-			quoted = !quoted
-		case list[i] == ',' && !quoted:
-			return list[:i], list[i+1:]
-		}
+// readCommon is the entryReader of X-Forwarded-For.
+func readCommon(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
+	rest, entry := headers.CutLastElement(list)
+	if addr, ok := parseNode(string(entry)); ok {
+		return rest, addr, named
 	}
-	return "", list
+	return rest, addr, unreadable
 }
 
-// parseForwarded reads the address in an element of Forwarded (RFC 7239 §4). Addresses
-// need no escapes. An element with one may have been cut in the middle of a text that
-// the client chose.
-func parseForwarded(element string) (client netip.AddrPort, ok bool) {
-	if strings.Contains(element, `\`) {
-		return client, false
+// readStandard is the entryReader of Forwarded (RFC 7239 §4). It skips empty elements (RFC 9110 §5.6.1.2).
+func readStandard(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
+	rest, element := headers.CutLastElement(bytes.TrimRight(list, ", \t"))
+	value, count := headers.Param(element, "for")
+	node, _, _ := strings.Cut(string(value), ":_") // an obfuscated port
+	addr, ok := parseNode(node)
+	switch name, _, _ := strings.Cut(node, ":"); {
+	case count == 0 && bytes.Contains(bytes.ToLower(rest), []byte("for=")): // nobody vouches for the earlier entries
+		return rest, addr, withheld
+	case count == 0:
+		return rest, addr, omitted
+	case count == 1 && ok:
+		return rest, addr, named
+	case count == 1 && (strings.EqualFold(name, "unknown") || strings.HasPrefix(name, "_")):
+		return rest, addr, withheld
 	}
-	for rest := []byte(element); len(rest) > 0; {
-		var name, value []byte
-		name, value, rest = http1.NextParam(rest)
-		if !http1.EqualFold(name, "for") {
-			continue
-		}
-		if ok {
-			return client, false
-		}
-		if client, ok = parseNode(string(value)); !ok {
-			return client, false
-		}
-	}
-	return client, ok
+	return rest, addr, unreadable
 }
 
 // parseNode reads an address with or without a port, which is 0 then (RFC 7239 §6).

@@ -31,7 +31,7 @@ func TestForwardedClient(t *testing.T) {
 		{"standard", peer, nil, []string{`for=1.1.1.1, For="198.51.100.7:4444";proto=https;by=10.0.0.1`}, "198.51.100.7:4444"},
 		{"standard IPv6", peer, nil, []string{`proto=https; for="[2001:db8::7]"`}, "[2001:db8::7]:0"},
 		{"comma in quotes", peer, nil, []string{`for=198.51.100.7;host="a,for=1.1.1.1"`}, "198.51.100.7:0"},
-		{"escaped quotes", peer, nil, []string{`for=198.51.100.7;host="a\",b\",for=1.1.1.1;x=\""`}, peer},
+		{"escaped quotes", peer, nil, []string{`for=198.51.100.7;host="a\",b\",for=1.1.1.1;x=\""`}, "198.51.100.7:0"},
 		{"two addresses in one element", peer, nil, []string{"for=198.51.100.7;for=1.1.1.1"}, peer},
 		{"hidden", peer, nil, []string{"for=_hidden"}, peer},
 		{"agreement", peer, []string{"198.51.100.7"}, []string{"for=198.51.100.7"}, "198.51.100.7:0"},
@@ -40,6 +40,48 @@ func TestForwardedClient(t *testing.T) {
 		header := http.Header{"X-Forwarded-For": c.common, "Forwarded": c.standard}
 		if got, _ := ours.client(netip.MustParseAddrPort(c.peer), header.Values); got.String() != c.want {
 			t.Errorf("%s: %v, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+// A client whose address is not certain is refused wherever networks are allowed or denied.
+func TestForwardedFollowsTheWholeGrammar(t *testing.T) {
+	const client, uncertain = "198.51.100.7", "uncertain"
+	ours, peer := proxies{netip.MustParsePrefix("10.0.0.0/8")}, netip.MustParseAddrPort("10.0.0.1:5555")
+	for _, c := range []struct{ standard, alone, besideCommon string }{
+		{"proto=https;host=localhost", "10.0.0.1", client},
+		{"", "10.0.0.1", client},
+		{";, ,", "10.0.0.1", client},
+		{`host="a;for=1.1.1.1"`, "10.0.0.1", client},
+		{"for=1.1.1.1, proto=https", uncertain, client},
+		{"proto=https, for=10.0.0.2", uncertain, client},
+		{"for=unknown", uncertain, client},
+		{`for="UNKNOWN:80"`, uncertain, client},
+		{`for="_hidden:_port"`, uncertain, client},
+		{`for="198.51.100.7:_port"`, client, client},
+		{`for="[::ffff:198.51.100.7]:_port"`, client, client},
+		{`for="198.51.100.\7"`, client, client},
+		{`;FOR=198.51.100.7;;ext="a\\";by=_lb;`, client, client},
+		{`for=198.51.100.7;ext="\",for=1.1.1.1"`, client, client},
+		{"for=198.51.100.7,, for=10.0.0.2 ,", client, client},
+		{`ext="open, for=198.51.100.7;host="a:1"`, client, client},
+		{"for=1.1.1.1", "1.1.1.1", uncertain},
+		{"for=", uncertain, uncertain},
+		{"for=nonsense", uncertain, uncertain},
+		{"for=198.51.100.7;for=_a", uncertain, uncertain},
+	} {
+		for i, want := range []string{c.alone, c.besideCommon} {
+			header := http.Header{"Forwarded": {c.standard}}
+			if i == 1 {
+				header.Set("X-Forwarded-For", client)
+			}
+			got := uncertain
+			if addr, certain := ours.client(peer, header.Values); certain {
+				got = addr.Addr().String()
+			}
+			if got != want {
+				t.Errorf("%v: %s, want %s", header, got, want)
+			}
 		}
 	}
 }
