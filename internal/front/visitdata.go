@@ -1,6 +1,7 @@
 package front
 
 import (
+	"errors"
 	"io"
 	"time"
 
@@ -62,6 +63,9 @@ func (v *visit) content(p []byte) (rest []byte) {
 func (v *visit) breaks(err error) {
 	x, d := v.x, v.delivery
 	x.port.Faults.count(err)
+	if !errors.Is(err, io.ErrUnexpectedEOF) { // else the client has left
+		x.refused(BadRequest, v.route, nil, err)
+	}
 	if v.status != 0 {
 		v.cancel(session.ByFault)
 		return

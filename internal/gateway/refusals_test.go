@@ -1,7 +1,11 @@
 package gateway
 
 import (
+	"bufio"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -142,5 +146,36 @@ func TestPageHasMoved(t *testing.T) {
 	}
 	if list := g.refusals.Troubles(time.Now().Add(time.Minute + time.Second)); len(list) > 0 {
 		t.Errorf("nobody has come for a minute: %+v", list)
+	}
+}
+
+func TestRefusalNamesWhatIsWrongWithTheRequest(t *testing.T) {
+	t.Parallel()
+	const (
+		bareLF  = "a line ends in LF without CR"
+		chunked = "POST / HTTP/1.1\r\nHost: g\r\nTransfer-Encoding: chunked\r\n\r\n"
+	)
+	for name, tt := range map[string]struct{ request, want string }{
+		"LF everywhere":      {"GET / HTTP/1.1\nHost: g\n\n", bareLF},
+		"LF before":          {"\nGET / HTTP/1.1\r\nHost: g\r\n\r\n", bareLF},
+		"LF behind a header": {"GET / HTTP/1.1\r\nHost: g\n\r\n", bareLF},
+		"LF as blank line":   {"GET / HTTP/1.1\r\nHost: g\r\n\n", bareLF},
+		"LF in chunks":       {chunked + "2\nok\n0\n\n", bareLF},
+		"no Host":            {"GET / HTTP/1.1\r\n\r\n", "no Host header"},
+		"two lengths":        {"GET / HTTP/1.1\r\nHost: g\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", "several Content-Length headers"},
+		"long trailers":      {chunked + "0\r\nSum: " + strings.Repeat("x", 20_000) + "\r\n\r\n", "trailers or chunk extensions over the limit of 8 KiB"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			at, back := freeport.At(t, "127.0.0.1"), rawBackEnd(t, func(_ *net.TCPConn, in *bufio.Reader, _ *http.Request) { io.Copy(io.Discard, in) })
+			g := start(t, httpProxyAt("pages", "http://g/", back, "<accept-options><tcp.bind>"+at+"</tcp.bind></accept-options>"))
+			c, in := dialRaw(t, at)
+			io.WriteString(c, tt.request)
+			if status, _ := in.ReadString('\n'); !strings.HasPrefix(status, "HTTP/1.1 400") {
+				t.Errorf("got %q, want 400", status)
+			}
+			if got := g.report.Journal.Refusals(); len(got) != 1 || !strings.Contains(got[0].Reason, tt.want) {
+				t.Errorf("refusals %+v, want one with %q", got, tt.want)
+			}
+		})
 	}
 }

@@ -1,10 +1,12 @@
 package refusals
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // explain says why a client was turned away, what lets him in, and where that was
@@ -44,7 +46,8 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 		case http.StatusRequestEntityTooLarge:
 			return "the request body is too large for a service that takes no uploads", "the limit is fixed: send uploads to an http.proxy service", at
 		}
-		return "the request violates the protocol", "", at
+		text, remedy = explainViolation(f.Err)
+		return text, remedy, at
 	case front.Late:
 		return "the request timed out", "for slow request headers raise kz:handshake.timeout in <kz:gateway>; the limit of 30 s for a stalled request body is fixed", at
 	case front.NoTarget:
@@ -59,4 +62,21 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 		return "this member has reached its connection limit", "raise kz:maximum.connections and the limit of open files, or the memory limit if the alarm memory_scarce is raised; or add a member", at
 	}
 	return "", "", at
+}
+
+// explainViolation names what is wrong with a request, as far as the parser has said so.
+func explainViolation(err error) (text, remedy string) {
+	text = "the request violates the protocol"
+	if status, ok := errors.AsType[*http1.StatusError](err); ok {
+		err = status.Err
+	}
+	switch {
+	case err == nil:
+		return text, ""
+	case errors.Is(err, http1.ErrTrailersTooLarge):
+		return "the request has " + err.Error(), "the limit is fixed: send the data in headers or in the body"
+	case errors.Is(err, http1.ErrBareLF):
+		remedy = "end each line with CRLF"
+	}
+	return text + ": " + err.Error(), remedy
 }

@@ -2,6 +2,7 @@ package http1
 
 import (
 	"errors"
+	"fmt"
 	"iter"
 	"math"
 )
@@ -36,7 +37,17 @@ const (
 // anything to us. A chunk makes up for as many as it has content.
 const maxChunkLines = 8 << 10
 
-var errChunk = NewStatusError(400, errors.New("broken chunked content"))
+// The causes of a [StatusError] that have a remedy of their own.
+var (
+	ErrTrailersTooLarge = fmt.Errorf("trailers or chunk extensions over the limit of %d KiB", maxChunkLines>>10)
+	ErrBareLF           = errors.New("a line ends in LF without CR")
+)
+
+var (
+	errChunk    = NewStatusError(400, errors.New("broken chunked content"))
+	errTrailers = NewStatusError(400, ErrTrailersTooLarge)
+	errBareLF   = NewStatusError(400, ErrBareLF)
+)
 
 // BodyOf delimits the content of r.
 func BodyOf(r *Request) Body {
@@ -59,6 +70,10 @@ func (r *Response) Body() Body {
 	}
 	return Body{Left: math.MaxInt64}
 }
+
+// ForbidsFraming reports whether the status is one that must have neither Content-Length nor Transfer-Encoding
+// (RFC 9110 §8.6, RFC 9112 §6.1). A 304 has no content either, but may tell the length of the resource.
+func (r *Response) ForbidsFraming() bool { return r.Status < 200 || r.Status == 204 }
 
 // Endless reports that the content goes on until the connection ends.
 func (b *Body) Endless() bool { return !b.chunked && b.Left > math.MaxInt64/2 }
@@ -92,7 +107,7 @@ func (b *Body) nextChunk(p []byte) (data []byte, n int, err error) {
 	for n < len(p) && b.state != chunkedEnd {
 		if b.state != chunkData {
 			if !b.control(p[n]) {
-				return nil, n, errChunk
+				return nil, n, b.fault(p[n])
 			}
 			n++
 			continue
@@ -104,6 +119,17 @@ func (b *Body) nextChunk(p []byte) (data []byte, n int, err error) {
 		return p[n : n+m], n + m, nil
 	}
 	return nil, n, nil
+}
+
+// fault returns the error for a byte that control has refused.
+func (b *Body) fault(c byte) *StatusError {
+	switch {
+	case b.line > maxChunkLines:
+		return errTrailers
+	case c == '\n':
+		return errBareLF
+	}
+	return errChunk
 }
 
 // control takes one byte between chunks.

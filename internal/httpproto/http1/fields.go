@@ -132,6 +132,9 @@ func (h *fields) line(b []byte, done int, lim *Limits) (n int, err *StatusError)
 	if colon == len(b) {
 		return 0, nil
 	}
+	if b[0] == '\n' {
+		return 0, errBareLF
+	}
 	if b[colon] != ':' || colon == 0 {
 		return 0, badRequest("%q in the header name after %.64q", b[colon], b[:colon])
 	}
@@ -177,6 +180,8 @@ func lineRest(b []byte, at int) (value []byte, n int, err *StatusError) {
 	switch {
 	case i == len(b):
 		return nil, 0, nil
+	case b[i] == '\n':
+		return nil, 0, errBareLF
 	case b[i] != '\r':
 		return nil, 0, badRequest("byte %#02x in the head", b[i])
 	case i+1 == len(b):

@@ -196,6 +196,8 @@ func (r *Request) requestLine(b []byte, lim *Limits) (n int, err *StatusError) {
 		return 0, errMethod
 	case i == len(b), len(b) == 1 && b[0] == '\r' && !lim.Inner: // the latter may be an empty line
 		return 0, nil
+	case b[0] == '\n':
+		return 0, errBareLF
 	case b[i] != ' ' || i == 0:
 		return 0, badRequest("byte %#02x in the method", b[i])
 	case !knownMethod(b[:i]):
@@ -253,6 +255,9 @@ func version(b []byte) (minor, m int, err *StatusError) {
 				return 0, 0, errVersion
 			}
 		case 8:
+			if c == '\n' {
+				return 0, 0, errBareLF
+			}
 			if c != '\r' {
 				return 0, 0, errVersion
 			}
