@@ -159,3 +159,21 @@ func TestAnswersOverHTTP2(t *testing.T) {
 		}
 	}
 }
+
+func TestNoContentWithALengthOverHTTP2(t *testing.T) {
+	t.Parallel()
+	client, url := http2Client(t, "127.0.0.1", func(rw http.ResponseWriter, _ *http.Request) {
+		if c, _, err := http.NewResponseController(rw).Hijack(); err == nil {
+			io.WriteString(c, "HTTP/1.1 204 No Content\r\nContent-Length: 4\r\n\r\n")
+			c.Close()
+		}
+	})
+	r, err := client.Get(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	if _, err := io.ReadAll(r.Body); err != nil || r.ProtoMajor != 2 || r.StatusCode != 204 || r.Header.Get("Content-Length") != "" {
+		t.Errorf("got %s %s %v, %v", r.Proto, r.Status, r.Header, err)
+	}
+}

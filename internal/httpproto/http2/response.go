@@ -27,7 +27,8 @@ const (
 	NoTable = 0x20
 )
 
-// AppendResponse appends the header block of r, without the headers of HTTP/1.1's connection.
+// AppendResponse appends the header block of r, without the fields for which a client would reset the stream as malformed:
+// those of HTTP/1.1's connection, and the length of a response that cannot have content (RFC 9113 §8.1.1).
 func AppendResponse(dst []byte, r *http1.Response) []byte {
 	if i, ok := statusIndex[r.Status]; ok {
 		dst = append(dst, indexed|i)
@@ -36,6 +37,9 @@ func AppendResponse(dst []byte, r *http1.Response) []byte {
 	}
 	_, hops := r.Header("Connection")
 	for _, f := range r.Headers() {
+		if r.ForbidsFraming() && http1.EqualFold(f.Name, "Content-Length") {
+			continue
+		}
 		dst = appendField(dst, f, func(name []byte) bool { return hops && r.HasToken("Connection", string(name)) })
 	}
 	return dst
@@ -45,7 +49,7 @@ func AppendResponse(dst []byte, r *http1.Response) []byte {
 func AppendTrailers(dst, lines []byte) []byte {
 	for line := range bytes.Lines(lines) {
 		name, value, ok := bytes.Cut(line, []byte{':'})
-		if ok {
+		if ok && http1.IsToken(name) && !http1.EqualFold(name, "Content-Length") {
 			dst = appendField(dst, http1.Field{Name: name, Value: bytes.TrimSpace(value)}, func([]byte) bool { return false })
 		}
 	}
@@ -62,7 +66,7 @@ func appendField(dst []byte, f http1.Field, hop func(name []byte) bool) []byte {
 		name = append(name, c)
 	}
 	switch string(name) {
-	case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade":
+	case "connection", "proxy-connection", "keep-alive", "te", "transfer-encoding", "upgrade":
 		return dst
 	}
 	if hop(name) {

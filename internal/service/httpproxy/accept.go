@@ -13,12 +13,14 @@ type accept struct {
 	host      string // lower-case, without port
 	path      string // escaped, ends in a slash
 	plain     string // path without escapes
+
+	neighbors []string // escaped paths of the other accepts with this host and port
 }
 
-func newAccept(u *url.URL) accept {
+func newAccept(u *url.URL, neighbors ...string) accept {
 	return accept{
 		uri: u.String(), scheme: u.Scheme, authority: authority(u.Scheme, u.Host),
-		host: strings.ToLower(u.Hostname()), path: u.EscapedPath(), plain: u.Path,
+		host: strings.ToLower(u.Hostname()), path: u.EscapedPath(), plain: u.Path, neighbors: neighbors,
 	}
 }
 

@@ -2,7 +2,6 @@ package httpproxy
 
 import (
 	"bytes"
-	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 // fail fills in the answer for a back end that has failed with err.
@@ -36,7 +34,7 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 		switch len(f.Name) {
 		case len("Location"):
 			if c.back.location && http1.EqualFold(f.Name, "Location") {
-				f.Value = []byte(s.h.mapLocation(c.back, string(f.Value), s.accept.calledBy(string(c.host))))
+				f.Value = []byte(s.h.mapLocation(c.back, string(f.Value), s.accept.calledBy(string(c.host)), string(c.public)))
 			}
 		case len("Set-Cookie"):
 			if !http1.EqualFold(f.Name, "Set-Cookie") {
@@ -58,13 +56,13 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 			}
 		case len("Content-Length"):
 			if http1.EqualFold(f.Name, "Content-Length") {
-				if r.Chunked || sized { // RFC 9112 §6.3
+				if r.Chunked || sized || r.ForbidsFraming() && r.ContentLength > 0 { // RFC 9112 §6.3
 					continue
 				}
 				sized = true
 			}
 		case len("Transfer-Encoding"):
-			if (c.dechunk || !r.Chunked || r.Status == 204) && http1.EqualFold(f.Name, "Transfer-Encoding") {
+			if (c.dechunk || !r.Chunked || r.ForbidsFraming()) && http1.EqualFold(f.Name, "Transfer-Encoding") {
 				continue
 			}
 		}
@@ -90,29 +88,4 @@ func (h *Handler) patienceOf(r *http1.Response) time.Duration {
 		}
 	}
 	return h.o.KeepAliveTimeout
-}
-
-// switches opens the tunnel that the client has asked for. A 101 that nobody asked for, that switches
-// to something else, or that lacks the right answer to a WebSocket key is a fault of the back end
-// (RFC 6455 §4.1): a tunnel would carry requests that nobody checks (CVE-2024-23326).
-func (c *connection) switches(r *http1.Response, in []byte) {
-	got, _ := r.Header("Upgrade")
-	accept, _ := r.Header("Sec-WebSocket-Accept")
-	a := &c.asked
-	switch {
-	case a.upgrade == "" || !http1.EqualFold(got, a.upgrade) || !r.HasToken("Connection", "upgrade"):
-		c.fail(fmt.Errorf("%w: it names %.64q, but the request was for %.64q", errSwitched, got, a.upgrade))
-		return
-	case http1.EqualFold([]byte(a.upgrade), "websocket") && a.key == "": // the client's fault
-		c.abort(errSwitched)
-		return
-	case http1.EqualFold([]byte(a.upgrade), "websocket") && string(accept) != string(wsproto.AppendAccept(nil, []byte(a.key))):
-		c.fail(fmt.Errorf("%w: Sec-WebSocket-Accept %.64q", errSwitched, accept))
-		return
-	}
-	c.back.upstream.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
-	server := c.t
-	server.SetTimeout(0)
-	c.t = nil // the visit has it from now on; Left releases the rest
-	c.v.Switch(r.Reason, c.site.fieldsOf(c, r), server, in)
 }

@@ -37,6 +37,7 @@ type connection struct {
 	v           session.Visit // nil while it waits
 	site        *site
 	host        []byte // as the client calls us
+	public      []byte // the public host, if the back end has been told it
 	asked       asked
 	requestSent bool                       // all of it has been sent
 	stalled     bool                       // the back end takes no more of its body
@@ -159,7 +160,7 @@ func (c *connection) inform(r *http1.Response) {
 // answer passes the head of the answer on, and in, which follows it.
 func (c *connection) answer(r *http1.Response, in []byte) {
 	if r.Status == 101 {
-		c.switches(r, in)
+		c.switchProtocols(r, in)
 		return
 	}
 	if c.follow(r) {
@@ -192,7 +193,7 @@ func (c *connection) content(in []byte) {
 	for n < len(in) && !c.body.Done() {
 		data, m, err := c.body.Next(in[n:])
 		if err != nil {
-			c.fail(err)
+			c.onBodyError(errors.Unwrap(err)) // without the status, which is for a client's request
 			return
 		}
 		if n += m; c.dechunk && len(data) > 0 {
@@ -370,8 +371,6 @@ func (c *connection) Timeout() {
 		c.fail(os.ErrDeadlineExceeded)
 	}
 }
-
-var errSwitched = errors.New("101 that does not fit the request")
 
 // Close implements [session.Companion]: the client that the connection belongs to has gone.
 func (c *connection) Close() {

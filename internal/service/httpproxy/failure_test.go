@@ -180,3 +180,38 @@ func TestRequestWithManyHeadersReachesTheNextBackendOnce(t *testing.T) {
 		t.Errorf("the backend got %d requests with %d of the headers", strings.Count(got, "GET /"), strings.Count(got, "X: y"))
 	}
 }
+
+func TestResponseTrailersOverTheLimitAreLoggedAndBlameNoBackend(t *testing.T) {
+	var log testkit.Log
+	h, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		readHead(r)
+		io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nSum: "+strings.Repeat("x", 20_000)+"\r\n\r\n")
+	}), Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	if _, err := io.ReadAll(get(t, addr, "/a/").Body); err == nil {
+		t.Error("the response looks complete")
+	}
+	if got := log.String(); !strings.Contains(got, "trailers or chunk extensions over the limit of 8 KiB") || !h.Pool().Backends()[0].Up() {
+		t.Errorf("the backend is up: %v; the log: %s", h.Pool().Backends()[0].Up(), got)
+	}
+}
+
+func TestResponseWithoutContentHasNoFraming(t *testing.T) {
+	const ok = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
+	for response, want := range map[string]string{
+		"HTTP/1.1 204 x\r\nContent-Length: 4\r\n\r\nbody":           "HTTP/1.1 204 x\r\n\r\n",
+		"HTTP/1.1 204 x\r\nTransfer-Encoding: chunked\r\n\r\n":      "HTTP/1.1 204 x\r\n\r\n",
+		"HTTP/1.1 103 x\r\nContent-Length: 4\r\n\r\n" + ok:          "HTTP/1.1 103 x\r\n\r\n",
+		"HTTP/1.1 103 x\r\nTransfer-Encoding: chunked\r\n\r\n" + ok: "HTTP/1.1 103 x\r\n\r\n",
+		"HTTP/1.1 304 x\r\nContent-Length: 4\r\n\r\n":               "HTTP/1.1 304 x\r\nContent-Length: 4\r\n\r\n",
+	} {
+		_, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+			readHead(r)
+			io.WriteString(c, response)
+		}), Options{})
+		c, r := dial(t, addr)
+		io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
+		if got := readHead(r); got != want {
+			t.Errorf("%q becomes %q, want %q", response, got, want)
+		}
+	}
+}

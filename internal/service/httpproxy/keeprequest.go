@@ -31,6 +31,7 @@ type KeptRequest struct {
 	Reused, Own, Sent, Stalled bool
 
 	Host      []byte
+	Public    []byte
 	Asked     KeptAsked
 	Head      []byte // of the request, if redirects are followed
 	Redirect  string // the URL that is being followed
@@ -61,7 +62,8 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	a, r := &c.asked, c.lease.Request()
 	k := &KeptRequest{
 		BackEnd: c.BackEnd(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
-		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled, Host: slices.Clone(c.host), Head: slices.Clone(c.kept),
+		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled,
+		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.kept),
 		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.old, a.waits, a.told, a.once, a.grpc, a.upgrade, a.key, a.hasToken},
 		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
 		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.trails,
@@ -113,7 +115,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 		return nil, err
 	}
 	c := &connection{
-		h: h, pool: &h.pools[w.Index], w: w, back: back, v: v, site: s, host: k.Host, kept: k.Head,
+		h: h, pool: &h.pools[w.Index], w: w, back: back, v: v, site: s, host: k.Host, public: k.Public, kept: k.Head,
 		lease:  h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession}),
 		reused: k.Reused, own: k.Own && back.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
 		asked: asked{

@@ -47,7 +47,7 @@ func (c *connection) follow(r *http1.Response) bool {
 	}
 	to.Scheme, to.Fragment = schemes[to.Scheme], ""
 	next := &connection{
-		h: c.h, pool: c.pool, w: c.w, back: c.back, v: c.v, site: c.site, host: c.host, asked: c.asked, requestSent: c.requestSent,
+		h: c.h, pool: c.pool, w: c.w, back: c.back, v: c.v, site: c.site, host: c.host, public: c.public, asked: c.asked, requestSent: c.requestSent,
 		redirect: &redirect{to: to, count: count + 1}, kept: c.redirected(to), early: bytebufferpool.Get(),
 		lease: c.h.upstreams.NewLease(upstream.Request{}),
 	}

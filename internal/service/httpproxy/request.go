@@ -2,12 +2,10 @@ package httpproxy
 
 import (
 	"bytes"
-	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
 )
 
 // asked is what an answer has to know of its request.
@@ -21,13 +19,13 @@ type asked struct {
 	once     bool      // it must not be sent twice
 	grpc     bool      // it is a gRPC call
 	hasToken bool      // its subprotocols had a login token
-	upgrade  string    // the protocol the back end may switch to, "" = none
+	upgrade  string    // the list of protocols that the back end may switch to, "" = none
 	key      string    // Sec-WebSocket-Key, "" unless there is exactly one
 }
 
-// appendRequest appends the head of the request of v as the back end b gets it, and fills in a.
-func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *backEnd, a *asked) []byte {
-	h := s.h
+// appendRequest appends the head of r as the back end of c gets it, and notes in c what the response depends on.
+func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte {
+	h, v, b, a := s.h, c.v, c.back, &c.asked
 	*a = asked{at: v.Worker().Loop.Now(), head: string(v.Method()) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !r.CanRetry(v.Method())}
 	dst = append(append(dst, v.Method()...), ' ')
 	dst = append(append(dst, b.base...), http1.Below(v.Path(), s.accept.plain)...)
@@ -37,13 +35,16 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 	dst = append(dst, " HTTP/1.1\r\n"...)
 	listed := http1.ConnectionOptions(r.Headers())
 	if !a.old && http1.ListHas(listed, "upgrade") {
-		a.upgrade = upgradeOf(r)
+		a.upgrade = offeredProtocols(r)
 	}
 	public, secure := v.Public()
+	if c.public = c.public[:0]; h.o.PublicHost || h.o.Forwarded == Inject {
+		c.public = append(c.public, public...)
+	}
 	named, trailers, relayed := false, false, s.relayed(r)
 	protocols, hasToken := s.protocolsWithoutToken(r)
 	a.hasToken = hasToken
-	key, keys := []byte(nil), 0
+	upgrade, key, keys := a.upgrade, []byte(nil), 0
 	fields := s.receivedFields(r, public)
 	for _, f := range fields {
 		switch len(f.Name) {
@@ -65,8 +66,14 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 					continue
 				}
 			}
-		case len("Upgrade"), len("Connection"):
-			dst = appendUpgrade(dst, f.Name, a.upgrade)
+		case len("Upgrade"):
+			if upgrade != "" && http1.EqualFold(f.Name, "Upgrade") {
+				dst, upgrade = appendField(dst, f.Name, upgrade), "" // the first line has the whole list
+			}
+		case len("Connection"):
+			if a.upgrade != "" && http1.EqualFold(f.Name, "Connection") {
+				dst = appendField(dst, f.Name, "Upgrade")
+			}
 		case len("Sec-WebSocket-Key"):
 			if a.upgrade != "" && http1.EqualFold(f.Name, "Sec-WebSocket-Key") {
 				key = f.Value
@@ -105,18 +112,6 @@ func (s *site) appendRequest(dst []byte, v session.Visit, r *http1.Request, b *b
 	return append(dst, '\r', '\n')
 }
 
-// appendUpgrade writes, where the client did, what asks for another protocol.
-func appendUpgrade(dst, name []byte, protocol string) []byte {
-	switch {
-	case protocol == "":
-	case http1.EqualFold(name, "Upgrade"):
-		return appendField(dst, name, protocol)
-	case http1.EqualFold(name, "Connection"):
-		return appendField(dst, name, "Upgrade")
-	}
-	return dst
-}
-
 func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 	dst = append(append(dst, name...), ':', ' ')
 	return append(append(dst, value...), '\r', '\n')
@@ -135,25 +130,4 @@ func (s *site) keeps(name, listed []byte) bool {
 // relayed reports whether another member has passed the request on.
 func (s *site) relayed(r *http1.Request) bool {
 	return s.h.o.Relayed != "" && r.Count(s.h.o.Relayed) > 0
-}
-
-// upgradeOf is the protocol a request asks for, "" when it asks for none that
-// may be forwarded. h2c never is: HTTP/2 in a tunnel would escape the path
-// mapping. Of several protocols websocket is taken, else the first.
-func upgradeOf(r *http1.Request) (chosen string) {
-	r.Each("Upgrade", func(line []byte) bool {
-		for protocol := range strings.SplitSeq(string(line), ",") {
-			protocol = strings.TrimSpace(protocol)
-			name, _, _ := strings.Cut(protocol, "/")
-			switch {
-			case strings.EqualFold(protocol, "websocket"):
-				chosen = protocol
-				return false
-			case chosen == "" && http1.IsToken(name) && !strings.EqualFold(name, "h2c"):
-				chosen = protocol
-			}
-		}
-		return true
-	})
-	return chosen
 }

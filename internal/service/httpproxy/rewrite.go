@@ -1,8 +1,13 @@
 package httpproxy
 
 import (
+	"bytes"
 	"net/url"
+	"slices"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // A rewriter turns a back end's names for itself into the gateway's. It is
@@ -10,6 +15,7 @@ import (
 type rewriter struct {
 	location, domain, path    bool
 	locations, domains, paths []Mapping
+	fixed                     []http1.Field // that every request gets
 
 	scheme, authority, host string // of the connect URI
 	base                    string // escaped path of the connect URI, ends in a slash
@@ -18,7 +24,7 @@ type rewriter struct {
 func newRewriter(o *Options, c *url.URL) rewriter {
 	return rewriter{
 		location: !o.KeepLocation, domain: o.RewriteCookieDomain, path: o.RewriteCookiePath,
-		locations: o.LocationMappings, domains: o.CookieDomainMappings, paths: o.CookiePathMappings,
+		locations: o.LocationMappings, domains: o.CookieDomainMappings, paths: o.CookiePathMappings, fixed: o.Request.Added(headers.Login{}),
 		scheme: c.Scheme, authority: authority(c.Scheme, c.Host), host: strings.ToLower(c.Hostname()), base: c.EscapedPath(),
 	}
 }
@@ -26,11 +32,15 @@ func newRewriter(o *Options, c *url.URL) rewriter {
 // cookies reports whether Set-Cookie is rewritten.
 func (rw *rewriter) cookies() bool { return rw.domain || rw.path }
 
-// mapLocation is that of the back end which has answered, or of another one that it names.
-func (h *Handler) mapLocation(by *backEnd, location string, a *accept) string {
+// mapLocation is that of the back end which has answered, or of another one that it names. public is the public host if
+// the back end has been told it, and else empty.
+func (h *Handler) mapLocation(by *backEnd, location string, a *accept, public string) string {
 	mapped := by.mapLocation(location, a)
 	for i := 0; i < len(h.backEnds) && mapped == location && !strings.HasPrefix(location, "/"); i++ {
 		mapped = h.backEnds[i].mapLocation(location, a)
+	}
+	if mapped == location && public != "" {
+		return by.mapPublicLocation(location, a, public)
 	}
 	return mapped
 }
@@ -38,43 +48,89 @@ func (h *Handler) mapLocation(by *backEnd, location string, a *accept) string {
 // mapLocation replaces the connect URI at the front of a Location by the accept
 // URI: an absolute one as a whole, a path-absolute one in its path.
 func (rw *rewriter) mapLocation(location string, a *accept) string {
-	for _, m := range rw.locations {
-		if rest, ok := strings.CutPrefix(location, m.From); ok && m.From != "" {
-			return m.To + rest
-		}
+	if mapped, ok := rw.applyMappings(location); ok {
+		return mapped
 	}
 	if strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "//") {
-		if rw.knows(location, a) {
-			return location
-		}
-		if rest, ok := strings.CutPrefix(location, rw.base); ok {
+		if rest, ok := strings.CutPrefix(location, rw.base); ok && !rw.hasAcceptPrefix(location, a) {
 			return a.path + rest
 		}
 		return location
 	}
-	u, err := url.Parse(location)
-	if err != nil || !strings.EqualFold(u.Scheme, rw.scheme) || authority(rw.scheme, u.Host) != rw.authority || u.User != nil {
+	u, path, ok := splitLocation(location)
+	if !ok || u.Scheme != rw.scheme || authority(rw.scheme, u.Host) != rw.authority {
 		return location
 	}
-	// What follows the authority is kept as the back end wrote it.
-	_, rest, _ := strings.Cut(location, "://")
-	rest = rest[len(u.Host):]
-	if rest == "" || rest[0] != '/' {
-		rest = "/" + rest
+	// A backend that names its own host names its own path too, unless the configuration tells it the prefix.
+	if rw.hasAcceptPrefix(path, a) && rw.sendsPrefix(a) {
+		return strings.TrimSuffix(a.uri, a.path) + path
 	}
-	if rw.knows(rest, a) {
-		return strings.TrimSuffix(a.uri, a.path) + rest
-	}
-	if rest, ok := strings.CutPrefix(rest, rw.base); ok {
+	if rest, ok := strings.CutPrefix(path, rw.base); ok {
 		return a.uri + rest
+	}
+	if rw.hasAcceptPrefix(path, a) { // it lies outside the connect URI, so it is the client's
+		return strings.TrimSuffix(a.uri, a.path) + path
 	}
 	return location
 }
 
-// knows reports whether a path of the back end is one by which clients ask already, since it has been
-// told below which path it is reached.
-func (rw *rewriter) knows(path string, a *accept) bool {
-	return !strings.HasPrefix(rw.base, a.path) && strings.HasPrefix(path+"/", a.path)
+// mapPublicLocation maps the path of a Location that names the public host. One that leads to an accept of the gateway
+// as it is stays: the backend knows its prefix, or redirects to another service.
+func (rw *rewriter) mapPublicLocation(location string, a *accept, public string) string {
+	u, path, ok := splitLocation(location)
+	if _, isMapped := rw.applyMappings(location); isMapped || !ok || authority(u.Scheme, u.Host) != authority(u.Scheme, public) {
+		return location
+	}
+	rest, ok := strings.CutPrefix(path, rw.base)
+	leadsToNeighbor := slices.ContainsFunc(a.neighbors, func(neighbor string) bool {
+		return len(neighbor) >= len(rw.base) && isAtOrBelow(path, neighbor)
+	})
+	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsPrefix(a) {
+		return location
+	}
+	return u.Scheme + "://" + u.Host + a.path + rest
+}
+
+// applyMappings applies the first location-mapping that fits, and reports whether there is one.
+func (rw *rewriter) applyMappings(location string) (string, bool) {
+	for _, m := range rw.locations {
+		if rest, ok := strings.CutPrefix(location, m.From); ok && m.From != "" {
+			return m.To + rest, true
+		}
+	}
+	return location, false
+}
+
+// splitLocation parses an http or https URL without user information. path is all that follows the authority, as the
+// backend wrote it, and begins with a slash.
+func splitLocation(location string) (u *url.URL, path string, ok bool) {
+	u, err := url.Parse(location)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+		return nil, "", false
+	}
+	_, path, _ = strings.Cut(location, "://")
+	end := strings.IndexAny(path+"/", "/?#")
+	return u, "/" + strings.TrimPrefix(path[end:], "/"), true
+}
+
+// hasAcceptPrefix reports whether a path of the backend begins with the prefix that the gateway has replaced, as the paths
+// of a backend do that has been configured with that prefix.
+func (rw *rewriter) hasAcceptPrefix(path string, a *accept) bool {
+	return !strings.HasPrefix(rw.base, a.path) && isAtOrBelow(path, a.path)
+}
+
+// sendsPrefix reports whether a fixed request header, such as X-Forwarded-Prefix, tells the backend the path of a.
+func (rw *rewriter) sendsPrefix(a *accept) bool {
+	prefix := []byte(strings.TrimSuffix(a.path, "/"))
+	return len(prefix) > 0 && slices.ContainsFunc(rw.fixed, func(f http1.Field) bool {
+		return bytes.HasSuffix(bytes.TrimSuffix(f.Value, []byte("/")), prefix)
+	})
+}
+
+// isAtOrBelow reports whether path, which may have a query, begins with the segments of prefix.
+func isAtOrBelow(path, prefix string) bool {
+	rest, ok := strings.CutPrefix(path, strings.TrimSuffix(prefix, "/"))
+	return ok && (rest == "" || strings.IndexByte("/?#", rest[0]) >= 0)
 }
 
 // mapCookie rewrites the Domain and Path attributes of one Set-Cookie value.
@@ -125,7 +181,7 @@ func (rw *rewriter) mapPath(path string, a *accept) string {
 			return to
 		}
 	}
-	if rw.knows(path, a) {
+	if rw.hasAcceptPrefix(path, a) {
 		return path
 	}
 	if to, ok := replacePrefix(path, rw.base, a.path); ok {

@@ -32,7 +32,11 @@ func TestMapLocation(t *testing.T) {
 		{"http://back/", "https://gw/", "http://back?q", "https://gw/?q"},
 		{"http://back/", "https://gw/a/", "/x", "/a/x"},
 		{"http://back/", "http://gw/app/", "/app/done", "/app/done"}, // it knows where it is
-		{"http://back/", "http://gw/app/", "http://back/app/x", "http://gw/app/x"},
+		{"http://back/", "http://gw/app/", "http://back/app/x", "http://gw/app/app/x"},
+		{"http://back/", "http://gw/app/", "http://back/app", "http://gw/app/app"},
+		{"http://back/", "http://gw/app/", "/app?next=1", "/app?next=1"},
+		{"http://back/", "http://gw/app/", "/apple", "/app/apple"},
+		{"http://back/b/", "http://gw/app/", "http://back/app/x", "http://gw/app/x"},
 		{"http://back/app/sub/", "http://gw/app/", "/app/sub/x", "/app/x"},
 		{"http://[::1]:80/", "http://gw/", "http://[::1]/x", "http://gw/x"},
 	}

@@ -19,8 +19,11 @@ type site struct {
 	accept accept
 }
 
-// At returns the site of an accept URI, http or https, whose path ends in a slash.
-func (h *Handler) At(u *url.URL) session.Site { return &site{h, newAccept(u)} }
+// At returns the site of an accept URI, http or https, whose path ends in a slash. neighbors are the escaped paths of the
+// gateway's other accepts with the same host and port, to which a backend may redirect.
+func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
+	return &site{h, newAccept(u, neighbors...)}
+}
 
 // Visit implements [session.Site].
 func (s *site) Visit(v session.Visit) session.Visitor {
@@ -36,7 +39,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 		return nil
 	}
 	c.begin(s, v, r)
-	w.Out = s.appendRequest(w.Out[:0], v, r, c.back, &c.asked)
+	w.Out = s.appendRequest(w.Out[:0], c, r)
 	if h.o.Redirects > 0 && !r.HasBody() {
 		c.kept = append(c.kept[:0], w.Out...)
 	}

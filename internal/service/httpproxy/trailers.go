@@ -2,6 +2,8 @@ package httpproxy
 
 import (
 	"bytes"
+	"errors"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -52,6 +54,19 @@ func (t *trailers) pass(p []byte) []byte {
 		t.line = t.line[:0]
 	}
 	return kept
+}
+
+// onBodyError cuts a response whose chunks cannot be read. A backend whose trailers exceed our limit is not unhealthy.
+func (c *connection) onBodyError(err error) {
+	if !errors.Is(err, http1.ErrTrailersTooLarge) {
+		c.fail(err)
+		return
+	}
+	if c.h.logs.First("trailers", time.Now()) {
+		c.h.o.Logger.Warn("response cut at a limit", "backend", c.back.upstream.Figures().URI, "err", err,
+			"remedy", "the limit is fixed: have the backend send the data in headers or in the body")
+	}
+	c.abort(err)
 }
 
 // take has the body see all of p, whose frame is known to be good.

@@ -185,3 +185,35 @@ func tunnels(h *rig) (n int) {
 	h.on(func() { n = h.worker.Count() })
 	return n
 }
+
+func TestUpgradeListIsPassedWhole(t *testing.T) {
+	for name, tt := range map[string]struct {
+		offered, passed, chosen string
+		status                  int
+	}{
+		"the second is chosen":     {"foo/1, bar/2", "foo/1, bar/2", "bar/2", 101},
+		"two lines":                {"foo/1\r\nUpgrade: bar/2", "foo/1, bar/2", "BAR/2", 101},
+		"layered protocols":        {"foo/1,, bar/2", "foo/1, bar/2", "foo/1, bar/2", 101},
+		"beside websocket":         {"foo/1, websocket", "foo/1, websocket", "foo/1", 101},
+		"websocket without accept": {"foo/1, websocket", "foo/1, websocket", "websocket", 502},
+		"another version":          {"foo/1, bar/2", "foo/1, bar/2", "bar/1", 502},
+		"h2c":                      {"foo/1, h2c, bar/2", "foo/1, bar/2", "h2c", 502},
+		"h2c on top":               {"foo/1, h2c", "foo/1", "foo/1, h2c", 502},
+		"h2c on a second line":     {"foo/1, h2c", "foo/1", "foo/1\r\nUpgrade: h2c", 502},
+	} {
+		t.Run(name, func(t *testing.T) {
+			heads := make(chan string, 1)
+			_, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+				heads <- readHead(r)
+				io.WriteString(c, "HTTP/1.1 101 Go\r\nConnection: upgrade\r\nUpgrade: "+tt.chosen+"\r\n\r\n")
+			}), Options{})
+			r := get(t, addr, "/a/", "Connection: upgrade", "Upgrade: "+tt.offered, "Sec-WebSocket-Key: "+testKey)
+			if head := next(t, heads); !strings.Contains(head, "\nUpgrade: "+tt.passed+"\r") || strings.Count(head, "\nUpgrade: ") != 1 {
+				t.Errorf("the backend got %q, want the list %q", head, tt.passed)
+			}
+			if r.StatusCode != tt.status {
+				t.Errorf("got %s, want %d", r.Status, tt.status)
+			}
+		})
+	}
+}

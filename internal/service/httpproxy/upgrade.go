@@ -1,0 +1,69 @@
+package httpproxy
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+var errSwitched = errors.New("101 that does not fit the request")
+
+// offeredProtocols returns the protocols in the Upgrade fields of r as one list, in the client's order of preference
+// (RFC 9110 §7.8). h2c is left out: HTTP/2 in a tunnel would escape the path mapping.
+func offeredProtocols(r *http1.Request) string {
+	var scratch [64]byte
+	list := scratch[:0]
+	r.Each("Upgrade", func(line []byte) bool {
+		for protocol := range bytes.SplitSeq(line, []byte{','}) {
+			protocol = bytes.TrimSpace(protocol)
+			if name, _, _ := bytes.Cut(protocol, []byte{'/'}); http1.IsToken(name) && !http1.EqualFold(name, "h2c") {
+				list = append(append(list, ", "...), protocol...)
+			}
+		}
+		return true
+	})
+	return string(bytes.TrimPrefix(list, []byte(", ")))
+}
+
+// switchesToOffered reports whether a 101 names a protocol, and none but those of the list offered. It names several if
+// they are layered.
+func switchesToOffered(r *http1.Response, offered string) (ok bool) {
+	r.Each("Upgrade", func(line []byte) bool {
+		for protocol := range bytes.SplitSeq(line, []byte{','}) {
+			protocol = bytes.TrimSpace(protocol)
+			if ok = len(protocol) > 0 && http1.ListHas([]byte(offered), string(protocol)); !ok {
+				break
+			}
+		}
+		return ok
+	})
+	return ok && r.HasToken("Connection", "upgrade")
+}
+
+// switchProtocols opens the tunnel that the client has asked for. A 101 that nobody asked for, that switches
+// to something else, or that lacks the right response to a WebSocket key is a fault of the backend
+// (RFC 6455 §4.1): a tunnel would carry requests that nobody checks (CVE-2024-23326).
+func (c *connection) switchProtocols(r *http1.Response, in []byte) {
+	a, isWebSocket := &c.asked, r.HasToken("Upgrade", "websocket")
+	accept, _ := r.Header("Sec-WebSocket-Accept")
+	switch {
+	case !switchesToOffered(r, a.upgrade):
+		got, _ := r.Header("Upgrade")
+		c.fail(fmt.Errorf("%w: it names %.64q, but the request was for %.64q", errSwitched, got, a.upgrade))
+		return
+	case isWebSocket && a.key == "": // the client's fault
+		c.abort(errSwitched)
+		return
+	case isWebSocket && string(accept) != string(wsproto.AppendAccept(nil, []byte(a.key))):
+		c.fail(fmt.Errorf("%w: Sec-WebSocket-Accept %.64q", errSwitched, accept))
+		return
+	}
+	c.back.upstream.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	server := c.t
+	server.SetTimeout(0)
+	c.t = nil // the visit has it from now on; Left releases the rest
+	c.v.Switch(r.Reason, c.site.fieldsOf(c, r), server, in)
+}
