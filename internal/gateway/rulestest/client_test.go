@@ -17,6 +17,7 @@ type client struct {
 	id       identity
 	conn     *connection // the first, if its carrier needs several; nil if it could not be opened
 	edits    []func(*http.Request)
+	poll     func()      // looks for what the client cannot see itself; nil for most
 	received testkit.Log // messages or the response body
 
 	mu   sync.Mutex
@@ -28,9 +29,11 @@ type observed struct {
 	response  *http.Response                 // that admits or refuses it; nil before that, and without HTTP
 	send      func(messages ...string) error // nil unless it can send
 	leave     func()                         // says goodbye; nil if closing the connection is enough
-	closeCode int                            // of a Close frame
-	endedAt   time.Time                      // when its response, its session or its connection ended
-	err       error                          // why that was not an orderly end
+	pings     int
+	isMute    bool      // it answers no ping
+	closeCode int       // of a Close frame
+	endedAt   time.Time // when its response, its session or its connection ended
+	err       error     // why that was not an orderly end
 }
 
 func (o observed) hasEnded() bool { return !o.endedAt.IsZero() }
@@ -55,6 +58,7 @@ func (s *site) connect(id identity, edits ...func(*http.Request)) *client {
 
 func (s *site) connectOn(conn *connection, id identity, edits ...func(*http.Request)) *client {
 	c := &client{site: s, id: id, conn: conn, edits: edits}
+	s.clients = append(s.clients, c)
 	run := s.carrier.start(c) // reads the site, which the test may change from now on
 	go func() { c.end(run()) }()
 	return c
@@ -102,7 +106,14 @@ func (c *client) String() string {
 // await returns the first observation for which done reports true.
 func (c *client) await(what string, done func(observed) bool) (o observed) {
 	c.site.t.Helper()
-	if !holdsWithin(*patience, func() bool { o = c.observed(); return done(o) }) {
+	holds := holdsWithin(*patience, func() bool {
+		if c.poll != nil {
+			c.poll()
+		}
+		o = c.observed()
+		return done(o)
+	})
+	if !holds {
 		c.site.t.Fatalf("not within %v: %s: %v", *patience, what, c)
 	}
 	return o
@@ -119,10 +130,22 @@ func (c *client) awaitEnd() observed {
 	return c.await("the client is ended", observed.hasEnded)
 }
 
-func (c *client) wantAdmitted() *client {
-	c.site.t.Helper()
-	if o := c.awaitResponse(); o.status() != c.site.successStatus() {
-		c.site.t.Fatalf("not admitted: %v", c)
+// send does nothing if the client cannot send. Whether a message arrives is for the test to see.
+func (c *client) send(messages ...string) {
+	if send := c.observed().send; send != nil {
+		send(messages...)
 	}
-	return c
+}
+
+// close leaves in order if the client can send, so that all that it has sent arrives. It resets a request, which the
+// gateway would otherwise take for half-closed.
+func (c *client) close() {
+	o := c.observed()
+	if o.leave != nil {
+		o.leave()
+	}
+	if o.send == nil {
+		c.conn.reset()
+	}
+	c.conn.Close()
 }

@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"strings"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -16,9 +19,13 @@ import (
 // A connection is a client's connection to the public address of a site. Unlike an http.Client, it never reconnects.
 type connection struct {
 	net.Conn
-	in    *bufio.Reader
-	http2 *http.ClientConn // nil for other protocols
+	socket net.Conn // below TLS
+	in     *bufio.Reader
+	http2  *http.ClientConn // nil for other protocols
 }
+
+// downloadBuffer is small, so that a slow client soon notices an abort.
+const downloadBuffer = 128 << 10
 
 // dial returns a connection that is closed when the test ends.
 func (s *site) dial(id identity) (*connection, error) {
@@ -32,6 +39,9 @@ func (s *site) dial(id identity) (*connection, error) {
 	}
 	socket := conn
 	context.AfterFunc(s.t.Context(), func() { socket.Close() })
+	if s.carrier == download {
+		conn.(*net.TCPConn).SetReadBuffer(downloadBuffer)
+	}
 	if s.usesProxyProtocol() {
 		local := conn.LocalAddr().(*net.TCPAddr)
 		family, destination := "TCP4", loopback
@@ -51,9 +61,9 @@ func (s *site) dial(id identity) (*connection, error) {
 		}
 		conn = secure
 	}
-	c := &connection{Conn: conn, in: bufio.NewReader(conn)}
+	c := &connection{Conn: conn, socket: socket, in: bufio.NewReader(conn)}
 	if s.http2 {
-		transport := &http.Transport{ForceAttemptHTTP2: true, DisableCompression: true}
+		transport := &http.Transport{ForceAttemptHTTP2: true, DisableCompression: true, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: downloadBuffer}}
 		transport.DialTLSContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 		c.http2, err = transport.NewClientConn(s.t.Context(), "https", s.address)
 	}
@@ -94,4 +104,21 @@ func (s *site) request(id identity, method, below, body string) *http.Request {
 		req.Header.Set("Authorization", id.bearerToken())
 	}
 	return req
+}
+
+// isClosed waits until the gateway closes an idle connection.
+func (c *connection) isClosed() bool {
+	if c.http2 != nil {
+		return holdsWithin(*patience, func() bool { return c.http2.Err() != nil })
+	}
+	c.SetReadDeadline(time.Now().Add(*patience))
+	_, err := c.in.Peek(1)
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+func (c *connection) reset() {
+	if tcp, ok := c.socket.(*net.TCPConn); ok {
+		tcp.SetLinger(0)
+	}
+	c.socket.Close()
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 )
 
 // startEmulated creates a session and reads its downstream (protocol.md §6). Over HTTP/1.1 the downstream has its own
@@ -39,6 +40,9 @@ func startEmulated(c *client) func() error {
 			return err
 		}
 		post := func(frames string) error {
+			if !site.http2 {
+				c.conn.SetDeadline(time.Now().Add(*patience))
+			}
 			res, err := call(c.conn, "POST", upURL, frames+"\x0101\xff")
 			if err == nil {
 				_, err = io.Copy(io.Discard, res.Body)

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ var patience = flag.Duration("patience", testkit.Patience, "how long to wait for
 
 func TestMain(m *testing.M) {
 	flag.Set("test.parallel", "32") // most cells only wait; go test -parallel is parsed later
+	debug.SetGCPercent(400)         // a thousand short-lived gateways would spend a fifth of their time collecting
 	os.Exit(m.Run())
 }
 

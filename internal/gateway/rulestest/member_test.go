@@ -24,7 +24,7 @@ type member struct {
 	dir       string
 	gateway   *gateway.Gateway
 	admin     http.Client
-	log       testkit.Log
+	log       testkit.Log // JSON
 	accessLog testkit.Log // JSON
 	report    api.Reload  // of the last reload
 }
@@ -52,7 +52,7 @@ func startMember(t testing.TB, body string) *member {
 func (m *member) socket() string { return filepath.Join(m.dir, "admin.sock") }
 
 func (m *member) loggers() (log, access *slog.Logger) {
-	return slog.New(slog.NewTextHandler(&m.log, nil)), slog.New(slog.NewJSONHandler(&m.accessLog, nil))
+	return slog.New(slog.NewJSONHandler(&m.log, nil)), slog.New(slog.NewJSONHandler(&m.accessLog, nil))
 }
 
 func (m *member) load(body string) *conf.Config {
@@ -97,6 +97,7 @@ func (m *member) stop() {
 	if err := m.gateway.Stop(ctx); err != nil {
 		m.t.Errorf("stop: %v", err)
 	}
+	m.gateway = nil // package testing keeps a finished test's cleanups, and with them a megabyte for each cell
 }
 
 // call sends a request to the admin API, and returns the body of a successful response.
@@ -136,7 +137,7 @@ func (m *member) drain(deadline string) {
 
 func (m *member) awaitLog(message string) {
 	m.t.Helper()
-	await(m.t, "the log says "+message, func() bool { return m.log.Lacks(0, message) == "" })
+	await(m.t, "the log says "+message, func() bool { return strings.Contains(m.log.String(), `"msg":"`+message+`"`) })
 }
 
 func containsAll(text string, parts ...string) bool {

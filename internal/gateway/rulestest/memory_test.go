@@ -37,7 +37,7 @@ func limitMemory(t *testing.T) *ballast {
 func (b *ballast) fill(members ...*member) {
 	b.once.Do(func() {
 		runtime.GC()
-		b.bytes.Grow(int(memoryLimit/100*85 - memory.ReadRuntime().Needed))
+		b.bytes.Grow(int(memoryLimit/100*86 - memory.ReadRuntime().Needed))
 		runtime.GC() // only what has survived a collection counts
 	})
 	for _, m := range members {

@@ -14,7 +14,6 @@ import (
 // A policy is the part of a configuration that says who may use a service. The zero value admits everybody.
 type policy struct {
 	acceptOptions  string
-	properties     string
 	trustsProxy    bool // clients can have any address
 	origins        []string
 	login          loginKind
@@ -39,17 +38,19 @@ type site struct {
 	policy
 	name        string
 	dir         string
-	address     string // to which clients connect
-	behind      string // of the service itself, if a balancer or an outer gateway has address
+	address     string    // to which clients connect
+	behind      string    // of the service itself, if a balancer or an outer gateway has address
+	links       [2]string // the addresses of cluster members, or of a tunnel endpoint
 	backend     *backend
 	loginServer *loginServer
+	clients     []*client
 	members     []*member // the one that runs the service first
 }
 
 func newSite(t testing.TB, p path, rules policy) *site {
 	s := &site{t: t, path: p, policy: rules, name: "app", dir: tempDir(t), address: freeport.At(t, loopback)}
 	s.behind = s.address
-	if p.route.isIndirect() {
+	if p.route != direct {
 		s.behind = freeport.At(t, loopback)
 	}
 	if p.service.backend != "" {
@@ -88,19 +89,13 @@ func (s *site) serviceXML(acceptOptions string) string {
 	if s.route == balanced || s.route == relayed {
 		connect += element("balance", s.uri(s.address))
 	}
-	properties := s.service.properties + s.state.properties() + s.policy.properties
+	properties := s.service.properties + s.state.properties()
 	if s.service.kind == "directory" {
 		properties += element("directory", "file:"+s.files())
 	}
 	return element("service", element("name", s.name), element("accept", s.uri(s.behind)), connect, element("type", s.service.kind),
 		element("properties", properties), element("accept-options", acceptOptions, s.acceptOptions),
 		element("connect-options", s.service.connectOptions), s.constraintsXML())
-}
-
-// balancerXML has the realm and the origins of its service, and leaves the limits to that, as the manual advises.
-func (s *site) balancerXML() string {
-	return element("service", element("name", s.name+"-balancer"), element("accept", s.uri(s.address)), element("type", "balancer"),
-		element("accept-options", s.listenerOptions()), s.constraintsXML())
 }
 
 // pagesXML makes a port offer HTTP/2, which only ports with pages do.
@@ -115,7 +110,7 @@ func (s *site) pagesXML() string {
 // listenerOptions are the accept options on which all services at the public address must agree.
 func (s *site) listenerOptions() string {
 	options := s.certificateOption()
-	if s.trustsProxy || s.usesProxyProtocol() {
+	if s.trustsProxy || s.proxyProtocol {
 		options += element("kz:trusted.proxies", loopback)
 	}
 	if s.usesProxyProtocol() {

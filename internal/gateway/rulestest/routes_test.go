@@ -1,0 +1,86 @@
+package rulestest
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
+)
+
+// A route is what lies between a client and the service.
+type route int
+
+const (
+	direct   route = iota
+	balanced       // a balancer on the same member
+	relayed        // a balancer on another member
+	tunneled       // an outer gateway and a reverse tunnel
+)
+
+// start runs the gateways of a site, and returns when a client can reach the service.
+func (s *site) start() {
+	s.t.Helper()
+	if s.route == relayed || s.route == tunneled {
+		s.links = [2]string{freeport.At(s.t, loopback), freeport.At(s.t, loopback)}
+	}
+	configs := s.configurations()
+	s.members = make([]*member, len(configs))
+	for i, config := range slices.Backward(configs) { // an inner gateway that comes first would back off
+		s.members[i] = startMember(s.t, config)
+	}
+	switch s.route {
+	case relayed:
+		s.awaitAPI("balancer", `"active"`)
+	case tunneled:
+		s.awaitAPI("tunnels?member=self", `"kind":"shared","state":"up"`)
+	}
+}
+
+// awaitAPI waits until a list of the member at the public address contains text.
+func (s *site) awaitAPI(list, text string) {
+	s.t.Helper()
+	await(s.t, list+" has "+text, func() bool {
+		return strings.Contains(strings.Join(strings.Fields(s.members[1].call("GET", "/api/v1/"+list, "")), ""), text)
+	})
+}
+
+// reload puts the site's policy into effect, and returns the number of connections that are reported as closed.
+func (s *site) reload() (closed int) {
+	s.t.Helper()
+	for i, config := range s.configurations() {
+		closed += s.members[i].reload(config)
+	}
+	return closed
+}
+
+// configurations returns one for each member, beginning with the one that runs the service.
+func (s *site) configurations() []string {
+	security := s.securityXML()
+	switch s.route {
+	case balanced:
+		return []string{s.balancerXML() + s.serviceXML(s.certificateOption()) + security}
+	case relayed:
+		return []string{s.serviceXML(s.certificateOption()) + security + s.clusterXML(0), s.balancerXML() + security + s.clusterXML(1)}
+	case tunneled:
+		reverse := element("kz:reverse", "ws://"+s.links[0]+"/tunnel")
+		outer := element("service", element("name", "outer"), element("accept", s.uri(s.address)), element("connect", s.uri(s.behind)), element("type", "proxy"),
+			element("accept-options", s.listenerOptions()), element("connect-options", reverse, element("kz:connect.request", "client")),
+			element("cross-site-constraint", element("allow-origin", "*")))
+		return []string{s.serviceXML(reverse) + security, outer}
+	}
+	return []string{s.serviceXML(s.listenerOptions()) + s.pagesXML() + security}
+}
+
+// balancerXML has the realm and the origins of its service, and leaves the limits to that, as the manual advises.
+func (s *site) balancerXML() string {
+	return element("service", element("name", s.name+"-balancer"), element("accept", s.uri(s.address)), element("type", "balancer"),
+		element("accept-options", s.listenerOptions()), s.constraintsXML())
+}
+
+// clusterXML has a key, without which members do not believe each other about a client, and the timing for slow networks, so
+// that a busy machine does not split the cluster.
+func (s *site) clusterXML(member int) string {
+	key := writeFile(s.t, s.dir, "cluster.key", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n")
+	return element("cluster", element("name", "rules"), element("accept", "tcp://"+s.links[member]), element("connect", "tcp://"+s.links[1-member]),
+		element("kz:key-file", key), element("kz:profile", "wan"))
+}

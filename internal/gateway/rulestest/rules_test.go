@@ -1,0 +1,77 @@
+package rulestest
+
+var (
+	always      = in(served, idle, queued, dialing, inHandover, awaitingLogin)
+	atAdmission = in(served, idle, queued, awaitingLogin)
+
+	pastAdmission = in(dialing, inHandover).exempt("the client has passed this check before the wait begins, as on the path without it")
+	noOrigin      = over(tcpStream, udpFlow).exempt("only HTTP has an Origin header")
+	noLoginOnUDP  = over(udpFlow).exempt("datagrams carry no credentials")
+	noTLSOnUDP    = over(udpFlow).exempt("there is no TLS over UDP")
+	noTLSInTunnel = via(tunneled).exempt("TLS ends at the outer gateway, which is a proxy like any other")
+	notYetSending = in(queued, dialing, inHandover, awaitingLogin).exempt("a rate shows in what comes back, which is nothing during the wait")
+	notSending    = over(eventSource, shortRequest, streamRequest, streamPost, download).exempt("the rates do not apply to requests and their bodies")
+)
+
+// rules are the rows of the table.
+var rules = []rule{
+	{name: "deny", clauses: []clause{pastAdmission, atAdmission.check(refusesDeniedNetwork)}},
+	{name: "allow", clauses: []clause{pastAdmission, atAdmission.check(refusesUnlistedNetwork)}},
+	{name: "origin", clauses: []clause{noOrigin, pastAdmission, atAdmission.check(refusesOrigin)}},
+	{name: "login", clauses: []clause{noLoginOnUDP, pastAdmission, atAdmission.check(refusesStranger)}},
+	{name: "certificate", clauses: []clause{noTLSOnUDP, noTLSInTunnel, pastAdmission, atAdmission.check(refusesCertificate)}},
+
+	{name: "client-connections", clauses: []clause{
+		in(awaitingLogin).exempt("a client counts once it has logged in"),
+		always.check(limitsClientConnections),
+	}},
+	{name: "user-connections", clauses: []clause{
+		noLoginOnUDP,
+		in(awaitingLogin).exempt("the user is not known yet"),
+		always.check(limitsUserConnections),
+	}},
+	{name: "handshake-rate", clauses: []clause{always.check(limitsHandshakeRate)}},
+	{name: "handshake-burst", clauses: []clause{
+		over(udpFlow).exempt("the check needs several IPv6 addresses, which only a proxy can claim"),
+		in(queued, dialing, inHandover, awaitingLogin).exempt("the same bucket as handshake-rate, which covers the wait"),
+		in(served, idle).check(limitsHandshakeBurst),
+	}},
+	{name: "message-rate", clauses: []clause{
+		notSending, notYetSending,
+		over(tcpStream, otherUpgrade).exempt("a byte stream has no messages"),
+		in(served).check(throttles("kz:client.message.rate", "40/s")),
+	}},
+	{name: "byte-rate", clauses: []clause{notSending, notYetSending, in(served).check(throttles("kz:client.byte.rate", "400"))}},
+
+	{name: "full", fillsMemory: true, clauses: []clause{
+		pastAdmission,
+		in(idle).and(ofType("directory", "http.redirect", "echo")).exempt("the response is complete at once, and holds neither a connection nor a backend"),
+		atAdmission.check(refusesWhenFull),
+	}},
+	{name: "drain", clauses: []clause{always.check(drains)}},
+	{name: "access-log", clauses: []clause{always.check(logsAccess)}},
+
+	{name: "address-denied", clauses: []clause{always.check(withdrawsAddress)}},
+	{name: "origin-removed", clauses: []clause{noOrigin, always.check(withdrawsOrigin)}},
+	{name: "user-removed", clauses: []clause{
+		noLoginOnUDP,
+		over(tcpStream).exempt("its users have certificates and are in no file; ca-removed withdraws them"),
+		always.check(withdrawsUser),
+	}},
+	{name: "ca-removed", clauses: []clause{noTLSOnUDP, noTLSInTunnel, always.check(withdrawsCAByReload)}},
+	{name: "ca-removed-from-file", clauses: []clause{noTLSOnUDP, noTLSInTunnel, always.check(withdrawsCAByFile)}},
+
+	{name: "token-expired", clauses: []clause{
+		noLoginOnUDP,
+		over(tcpStream).exempt("a byte stream carries no token"),
+		in(awaitingLogin).exempt("a login tolerates more clock skew than it may take"),
+		always.check(expiresToken),
+	}},
+	{name: "session-timeout", clauses: []clause{
+		noLoginOnUDP,
+		in(idle).exempt("each request logs in anew"),
+		in(awaitingLogin).exempt("the timeout counts from the login"),
+		in(queued).exempt("the clients ahead have logged in earlier, so their timeouts free the backend first"),
+		always.check(expiresSession),
+	}},
+}
