@@ -132,8 +132,8 @@ func (c *Conn) speaks() {
 
 // stream finds an open stream.
 func (c *Conn) stream(number uint32) *Stream {
-	i, ok := slices.BinarySearchFunc(c.streams, number, func(s *Stream, n uint32) int { return int(s.number) - int(n) })
-	if !ok || c.streams[i].dead {
+	i, ok := slices.BinarySearchFunc(c.streams, number, func(s *Stream, n uint32) int { return int(s.id) - int(n) })
+	if !ok || c.streams[i].hasEnded() {
 		return nil
 	}
 	return c.streams[i]
@@ -190,7 +190,7 @@ func (c *Conn) end(err error) {
 	c.block, c.waiting = nil, nil
 	c.t.Close()
 	for _, s := range c.streams {
-		s.lose(err)
+		s.end(err)
 	}
 }
 
@@ -230,8 +230,8 @@ func (c *Conn) flush() {
 
 // touch has s told what it is owed once its present caller has returned.
 func (c *Conn) touch(s *Stream) {
-	if !s.touched {
-		s.touched = true
+	if !s.isTouched {
+		s.isTouched = true
 		c.touched = append(c.touched, s)
 	}
 	if c.w.busy != c && !c.posted {
@@ -258,8 +258,8 @@ func (c *Conn) settle() {
 	for len(c.touched) > 0 {
 		s := c.touched[0]
 		c.touched = slices.Delete(c.touched, 0, 1)
-		s.touched = false
-		s.settle()
+		s.isTouched = false
+		s.notify()
 	}
 	if len(c.streams) == 0 && !c.ended {
 		c.rest()

@@ -28,7 +28,7 @@ func FuzzConn(f *testing.F) {
 		r.loop.Settle()
 		for _, h := range r.opened {
 			if h.closed != 1 {
-				t.Errorf("stream %d: told %d times", h.number, h.closed)
+				t.Errorf("stream %d: told %d times", h.id, h.closed)
 			}
 		}
 		if len(c.streams) != 0 || c.active != 0 || c.queued != 0 || c.growth != 0 || r.worker.Count() != 0 {

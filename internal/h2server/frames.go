@@ -77,7 +77,7 @@ func (c *Conn) reset(h http2.Header, p []byte) error {
 		return http2.Error{Code: http2.ProtocolError, Text: "the reset of a stream that was never open"}
 	}
 	if s := c.stream(h.Stream); s != nil {
-		s.lose(errReset)
+		s.end(errReset)
 	}
 	return nil
 }
@@ -106,11 +106,11 @@ func (c *Conn) windowUpdate(h http2.Header, p []byte) error {
 		return nil
 	}
 	if s := c.stream(h.Stream); s != nil {
-		if s.window += more; s.window > http2.MaxWindow {
+		if s.sendWindow += more; s.sendWindow > http2.MaxWindow {
 			s.reset(http2.FlowControlError)
 			return nil
 		}
-		s.lineUp()
+		s.schedule()
 		c.send()
 	}
 	return nil
@@ -135,10 +135,10 @@ func (c *Conn) settings(h http2.Header, p []byte) error {
 			more := int64(s.Value) - c.first
 			c.first += more
 			for _, s := range c.streams {
-				if s.window += more; s.window > http2.MaxWindow {
+				if s.sendWindow += more; s.sendWindow > http2.MaxWindow {
 					return http2.Error{Code: http2.FlowControlError, Text: "a window out of its range"}
 				}
-				s.lineUp()
+				s.schedule()
 			}
 		}
 	}

@@ -195,7 +195,7 @@ type served struct {
 }
 
 func (h *served) Data(p []byte) {
-	if h.paused || h.closed > 0 {
+	if h.state == streamPaused || h.closed > 0 {
 		panic("content for a handler that wants none")
 	}
 	h.raw = append(h.raw, p...)

@@ -76,7 +76,7 @@ func randomRequests(t *testing.T, random *rand.Rand) {
 	}
 	for _, h := range r.opened {
 		if h.closed != 1 || h.err != nil {
-			t.Errorf("stream %d: Closed came %d times, %v", h.number, h.closed, h.err)
+			t.Errorf("stream %d: Closed came %d times, %v", h.id, h.closed, h.err)
 		}
 	}
 	if c := r.conn.Handler.(*Conn); r.broken != nil || len(c.streams) != 0 || c.active != 0 || c.queued != 0 || c.growth != 0 || len(c.waiting) != 0 {

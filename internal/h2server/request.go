@@ -64,7 +64,7 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 	case err != nil:
 		return http2.Error{Code: http2.CompressionError, Text: err.Error()}
 	case s != nil:
-		return s.trailers(h, r)
+		return s.receiveTrailers(h, r)
 	case h.Stream <= c.last && r.HasPseudo(): // RFC 9113 §5.1.1
 		return http2.Error{Code: http2.ProtocolError, Text: "a request whose stream ID is not above the earlier ones"}
 	case h.Stream <= c.last: // trailers that crossed our reset
@@ -92,7 +92,13 @@ func (c *Conn) refuse(stream uint32, code http2.Code) error {
 }
 
 func (c *Conn) open(h http2.Header, r *http2.Request) {
-	s := &Stream{c: c, number: h.Stream, window: c.first, room: http2.FirstWindow, size: http2.FirstWindow, left: r.Length, toHead: r.IsHead, complete: h.Has(http2.EndStream)}
+	s := &Stream{
+		c: c, id: h.Stream, isHead: r.IsHead, bodyLeft: r.Length,
+		sendWindow: c.first, recvWindow: http2.FirstWindow, recvWindowSize: http2.FirstWindow,
+	}
+	if h.Has(http2.EndStream) {
+		s.request = requestComplete
+	}
 	c.streams = append(c.streams, s)
 	c.active++
 	c.idle = time.Time{}
@@ -119,7 +125,7 @@ func (c *Conn) content(h http2.Header, frame []byte) error {
 	}
 	switch s := c.stream(h.Stream); {
 	case s != nil:
-		s.content(h, frame, p)
+		s.receiveData(h, frame, p)
 	case h.Stream > c.last, h.Stream%2 == 0:
 		return http2.Error{Code: http2.ProtocolError, Text: "content for a stream that was never open"}
 	default:
@@ -137,33 +143,33 @@ func (c *Conn) giveRoom() {
 	}
 }
 
-// content takes p, the content in a frame.
-func (s *Stream) content(h http2.Header, frame, p []byte) {
-	s.room -= h.Length
-	end := h.Has(http2.EndStream)
+// receiveData takes a DATA frame, whose payload without padding is p.
+func (s *Stream) receiveData(h http2.Header, frame, p []byte) {
+	s.recvWindow -= h.Length
+	end, isSized := h.Has(http2.EndStream), s.bodyLeft >= 0
 	switch {
-	case s.complete:
+	case s.request == requestComplete:
 		s.reset(http2.StreamClosed)
 		return
-	case s.room < 0:
+	case s.recvWindow < 0:
 		s.reset(http2.FlowControlError)
 		return
-	case s.left >= 0:
-		if s.left -= int64(len(p)); s.left < 0 || end && s.left > 0 {
-			s.reset(http2.ProtocolError)
-			return
-		}
-		s.complete = end
-		s.deliver(p, h.Length)
+	case isSized && (int64(len(p)) > s.bodyLeft || end && int64(len(p)) < s.bodyLeft):
+		s.reset(http2.ProtocolError)
 		return
+	case end:
+		s.request = requestComplete
 	}
-	s.complete = end
-	if len(p) > 0 {
+	switch {
+	case isSized:
+		s.bodyLeft -= int64(len(p))
+		s.deliver(p, h.Length)
+	case len(p) > 0:
 		s.deliver(s.chunk(h, frame, p), h.Length)
-	} else {
-		s.took(h.Length)
+	default:
+		s.consume(h.Length)
 	}
-	if end {
+	if end && !isSized {
 		s.lastChunk("\r\n")
 	}
 }
@@ -173,10 +179,10 @@ func (s *Stream) content(h http2.Header, frame, p []byte) {
 func (s *Stream) chunk(h http2.Header, frame, p []byte) []byte {
 	var space [http2.HeaderLen]byte
 	line := space[:0]
-	if s.chunked {
+	if s.chunks > 0 {
 		line = append(line, "\r\n"...)
 	}
-	s.chunked = true
+	s.chunks++
 	line = append(strconv.AppendUint(line, uint64(len(p)), 16), "\r\n"...)
 	start := http2.HeaderLen
 	if h.Has(http2.Padded) {
@@ -189,25 +195,26 @@ func (s *Stream) chunk(h http2.Header, frame, p []byte) []byte {
 // lastChunk ends chunked content. trailers are lines and the blank one.
 func (s *Stream) lastChunk(trailers string) {
 	text := s.c.w.text[:0]
-	if s.chunked {
+	if s.chunks > 0 {
 		text = append(text, "\r\n"...)
 	}
 	s.c.w.text = append(append(text, "0\r\n"...), trailers...)
 	s.deliver(s.c.w.text, 0)
 }
 
-func (s *Stream) trailers(h http2.Header, r *http2.Request) error {
+// receiveTrailers takes the header block that ends a request.
+func (s *Stream) receiveTrailers(h http2.Header, r *http2.Request) error {
 	err := r.EndTrailers()
 	switch {
-	case s.complete:
+	case s.request == requestComplete:
 		s.reset(http2.StreamClosed)
-	case err != nil, !h.Has(http2.EndStream), s.left > 0:
+	case err != nil, !h.Has(http2.EndStream), s.bodyLeft > 0:
 		s.reset(http2.ProtocolError)
-	case s.left < 0:
-		s.complete = true
+	case s.bodyLeft < 0:
+		s.request = requestComplete
 		s.lastChunk(string(r.Text))
 	default: // content with a length has no place for them
-		s.complete = true
+		s.request = requestComplete
 	}
 	return nil
 }
@@ -215,42 +222,43 @@ func (s *Stream) trailers(h http2.Header, r *http2.Request) error {
 // deliver gives p to the handler, or keeps a copy while that has paused. It took cost bytes of the
 // window.
 func (s *Stream) deliver(p []byte, cost int) {
-	if s.dead || s.closing {
+	if !s.isOpen() {
 		return
 	}
-	if s.paused || len(s.in) > 0 {
-		s.in = append(s.in, p...)
-		s.owed += cost
+	if s.state == streamPaused || len(s.held) > 0 {
+		s.held = append(s.held, p...)
+		s.heldCost += cost
 		return
 	}
 	if len(p) > 0 {
 		s.h.Data(p)
 	}
-	s.took(cost)
+	s.consume(cost)
 }
 
-// goOn delivers what was held while the handler had paused.
-func (s *Stream) goOn() {
-	if s.paused || s.dead {
+// deliverHeld delivers what was held while the handler had paused.
+func (s *Stream) deliverHeld() {
+	if s.state == streamPaused || s.hasEnded() {
 		return
 	}
-	p, owed := s.in, s.owed
-	s.in, s.owed = nil, 0
+	p, owed := s.held, s.heldCost
+	s.held, s.heldCost = nil, 0
 	if len(p) > 0 {
 		s.h.Data(p)
 	}
-	s.took(owed)
+	s.consume(owed)
 }
 
-// took opens the window of the stream again, and wider, unless its handler has paused.
-func (s *Stream) took(cost int) {
-	if s.spent += cost; s.complete || s.dead || s.paused || s.spent < s.size/2 {
+// consume notes that the handler has taken cost bytes of the receive window. Once that is half used, it is opened again,
+// and wider, unless the handler has paused.
+func (s *Stream) consume(cost int) {
+	if s.consumed += cost; s.request == requestComplete || s.state == streamPaused || s.hasEnded() || s.consumed < s.recvWindowSize/2 {
 		return
 	}
-	growth := min(s.size, maxStreamWindow-s.size, maxGrowth-s.c.growth)
-	s.spent += growth
-	s.size += growth
+	growth := min(s.recvWindowSize, maxStreamWindow-s.recvWindowSize, maxGrowth-s.c.growth)
+	s.consumed += growth
+	s.recvWindowSize += growth
 	s.c.growth += growth
-	s.c.wrote(http2.AppendWord(s.c.buffer(), http2.WindowUpdate, s.number, uint32(s.spent)))
-	s.room, s.spent = s.room+s.spent, 0
+	s.c.wrote(http2.AppendWord(s.c.buffer(), http2.WindowUpdate, s.id, uint32(s.consumed)))
+	s.recvWindow, s.consumed = s.recvWindow+s.consumed, 0
 }

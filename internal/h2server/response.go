@@ -12,12 +12,12 @@ import (
 // mostContent is what a frame carries, so that it fills a record of TLS.
 const mostContent = http2.MinFrame - http2.HeaderLen
 
-// answer takes a part of an HTTP/1.1 response.
-func (s *Stream) answer(p []byte) {
-	for len(p) > 0 && !s.headed && !s.dead {
-		if len(s.head) > 0 {
-			s.head = append(s.head, p...)
-			p = s.head
+// writeResponse takes a part of an HTTP/1.1 response.
+func (s *Stream) writeResponse(p []byte) {
+	for len(p) > 0 && s.response == responseAwaited {
+		if len(s.partialHead) > 0 {
+			s.partialHead = append(s.partialHead, p...)
+			p = s.partialHead
 		}
 		r := &s.c.w.response
 		n, err := r.ParseLoose(p) // what clients over HTTP/1.1 get as it came is read as they do
@@ -26,8 +26,8 @@ func (s *Stream) answer(p []byte) {
 			s.reset(http2.InternalError)
 			return
 		case n == 0:
-			if len(s.head) == 0 {
-				s.head = append(s.head, p...)
+			if len(s.partialHead) == 0 {
+				s.partialHead = append(s.partialHead, p...)
 			}
 			return
 		case r.Status == 101, // no client can ask for it
@@ -35,29 +35,27 @@ func (s *Stream) answer(p []byte) {
 			s.reset(http2.HTTP11Required)
 			return
 		}
-		s.begin(r)
-		s.head, p = nil, p[n:]
+		s.sendHead(r)
+		s.partialHead, p = nil, p[n:]
 	}
-	if s.headed && !s.answered && !s.dead {
-		s.contents(p)
+	if s.response == responseStreaming {
+		s.writeBody(p)
 	}
 }
 
-// begin sends the head of an answer, or an interim one.
-func (s *Stream) begin(r *http1.Response) {
-	s.headed = r.Status >= 200
-	if s.headed {
-		s.body = r.Body()
-		if s.toHead {
-			s.body = http1.Body{}
+// sendHead sends the head of the response, or of an interim one.
+func (s *Stream) sendHead(r *http1.Response) {
+	if r.Status >= 200 {
+		s.response = responseStreaming
+		if !s.isHead {
+			s.body = r.Body()
 		}
-		s.answered = s.body.Done()
-		s.endless = !s.answered && !r.Chunked && r.ContentLength < 0
 	}
+	isLast := s.response == responseStreaming && s.body.Done()
 	out, start := s.c.beginBlock(s.c.buffer())
-	s.c.wrote(finishBlock(http2.AppendResponse(out, r), start, s.number, s.answered))
-	if s.answered {
-		s.ended()
+	s.c.wrote(finishBlock(http2.AppendResponse(out, r), start, s.id, isLast))
+	if isLast {
+		s.onResponseSent()
 	}
 }
 
@@ -98,9 +96,9 @@ func finishBlock(out []byte, start int, stream uint32, end bool) []byte {
 	return out
 }
 
-// contents takes what stands behind the head of an answer. The last content in p leaves together with
+// writeBody takes what follows the head of the response. The last content in p leaves together with
 // the end of the stream, if that is in p.
-func (s *Stream) contents(p []byte) {
+func (s *Stream) writeBody(p []byte) {
 	var last []byte
 	for len(p) > 0 && !s.body.Done() {
 		data, n, err := s.body.Next(p)
@@ -109,17 +107,17 @@ func (s *Stream) contents(p []byte) {
 			return
 		}
 		if len(data) > 0 {
-			s.write(last, false)
-			last, s.ending = data, s.ending[:0]
+			s.sendBody(last, false)
+			last, s.chunkTail = data, s.chunkTail[:0]
 		} else {
-			s.ending = append(s.ending, p[:n]...)
+			s.chunkTail = append(s.chunkTail, p[:n]...)
 		}
 		p = p[n:]
 	}
 	if s.body.Done() {
-		s.tail = trailersIn(s.ending)
+		s.trailerBlock = trailersIn(s.chunkTail)
 	}
-	s.write(last, s.body.Done())
+	s.sendBody(last, s.body.Done())
 }
 
 // trailersIn returns the header block of the trailers in ending, what stands behind the last content
@@ -133,80 +131,85 @@ func trailersIn(ending []byte) []byte {
 	return http2.AppendTrailers(nil, lines)
 }
 
-// write sends content, or queues what the client does not take yet. end says that it is the last.
-func (s *Stream) write(p []byte, end bool) {
-	if s.dead || len(p) == 0 && !end {
+// sendBody sends content, or queues what the client does not take yet. end says that it is the last.
+func (s *Stream) sendBody(p []byte, end bool) {
+	if s.hasEnded() || len(p) == 0 && !end {
 		return
 	}
-	s.answered = end
+	if end {
+		s.response = responseWritten
+	}
 	if s.out.len() == 0 && len(s.c.waiting) == 0 {
-		p = p[s.frames(p, len(p)):]
-		if len(p) == 0 && (!end || s.sent) {
+		p = p[s.sendFrames(p, len(p)):]
+		if len(p) == 0 && (!end || s.response == responseSent) {
 			return
 		}
 	}
 	s.out.add(p)
 	s.c.queued += len(p)
-	if s.out.len() > cmp.Or(s.limit, mostQueued) {
-		s.cause = errSlow
+	if s.out.len() > cmp.Or(s.limit, defaultLimit) {
+		s.closeErr = errSlow
 		s.reset(http2.EnhanceYourCalm)
 		return
 	}
-	if s.giveUp.IsZero() {
+	if s.sendDeadline.IsZero() {
 		s.restartSendTimeout()
 	}
-	s.over = s.over || s.out.len() > cmp.Or(s.high, highWater)
-	s.lineUp()
+	if s.out.len() > cmp.Or(s.highWater, defaultHighWater) {
+		s.backlog = backlogOver
+	}
+	s.schedule()
 	s.c.send()
 }
 
-// frames sends up to most bytes of p, as far as the windows reach, and the end of the answer behind
+// sendFrames sends up to most bytes of p, as far as the windows reach, and the end of the response behind
 // the last of them. It returns how many.
-func (s *Stream) frames(p []byte, most int) (sent int) {
-	for c := s.c; !c.t.Over() && !s.sent; {
-		n := int(min(int64(len(p)-sent), int64(most-sent), s.window, c.window, mostContent))
-		end := s.answered && sent+max(n, 0) == len(p)
+func (s *Stream) sendFrames(p []byte, most int) (sent int) {
+	for c := s.c; !c.t.Over() && s.response != responseSent; {
+		n := int(min(int64(len(p)-sent), int64(most-sent), s.sendWindow, c.window, mostContent))
+		end := s.response == responseWritten && sent+max(n, 0) == len(p)
 		if n <= 0 && (!end || len(p) > sent) {
 			break
 		}
 		n = max(n, 0)
-		h := http2.Header{Length: n, Type: http2.Data, Stream: s.number}
-		if end && s.tail == nil {
+		h := http2.Header{Length: n, Type: http2.Data, Stream: s.id}
+		if end && s.trailerBlock == nil {
 			h.Flags = http2.EndStream
 		}
 		out := c.buffer()
-		if n > 0 || s.tail == nil {
+		if n > 0 || s.trailerBlock == nil {
 			out = append(h.Append(out), p[sent:sent+n]...)
 		}
-		if end && s.tail != nil {
+		if end && s.trailerBlock != nil {
 			block, start := c.beginBlock(out)
-			out = finishBlock(append(block, s.tail...), start, s.number, true)
+			out = finishBlock(append(block, s.trailerBlock...), start, s.id, true)
 		}
 		c.wrote(out)
-		sent, c.lastWriter = sent+n, s.number
-		s.window -= int64(n)
+		sent, c.lastWriter = sent+n, s.id
+		s.sendWindow -= int64(n)
 		c.window -= int64(n)
 		c.strain = max(c.strain-2, 0) // for the windows that the client will open again
 		if end {
-			s.ended()
+			s.onResponseSent()
 		}
 	}
 	return sent
 }
 
-// ended notes that the whole answer is out.
-func (s *Stream) ended() {
+// onResponseSent is called when END_STREAM has left.
+func (s *Stream) onResponseSent() {
 	s.c.strain = max(s.c.strain-1, 0)
-	s.leave()
-	if s.closing {
+	s.markSent()
+	if s.state == streamClosing {
 		s.finish()
 	}
 }
 
-// lineUp has the stream wait for its turn if it may send something.
-func (s *Stream) lineUp() {
-	if !s.waits && !s.dead && !s.sent && (s.out.len() > 0 && s.window > 0 || s.out.len() == 0 && s.answered) {
-		s.waits = true
+// schedule has the stream wait for its turn if it may send something.
+func (s *Stream) schedule() {
+	hasData, hasOnlyEnd := s.out.len() > 0 && s.sendWindow > 0, s.out.len() == 0 && s.response == responseWritten
+	if !s.isScheduled && (hasData || hasOnlyEnd) {
+		s.isScheduled = true
 		s.c.waiting = append(s.c.waiting, s)
 	}
 }
@@ -219,22 +222,22 @@ func (c *Conn) send() {
 			return
 		}
 		c.waiting = slices.Delete(c.waiting, 0, 1)
-		s.waits = false
-		if s.dead || s.sent {
+		s.isScheduled = false
+		if s.response == responseSent {
 			continue
 		}
-		n := s.frames(s.out.head(), mostContent)
-		if s.dead {
+		n := s.sendFrames(s.out.head(), mostContent)
+		if s.hasEnded() {
 			continue
 		}
 		s.out.consume(n)
 		c.queued -= n
 		s.restartSendTimeout()
-		if s.over && s.out.len() <= cmp.Or(s.high, highWater)/2 {
-			s.over, s.drained = false, true
+		if s.backlog == backlogOver && s.out.len() <= cmp.Or(s.highWater, defaultHighWater)/2 {
+			s.backlog = backlogDrained
 			c.touch(s)
 		}
-		s.lineUp()
+		s.schedule()
 	}
 }
 

@@ -217,7 +217,7 @@ func TestRapidReset(t *testing.T) {
 	}
 	for _, h := range r.opened {
 		if h.closed != 1 || h.err == nil {
-			t.Fatalf("stream %d: told %d times, %v", h.number, h.closed, h.err)
+			t.Fatalf("stream %d: told %d times, %v", h.id, h.closed, h.err)
 		}
 	}
 }

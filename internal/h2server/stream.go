@@ -10,49 +10,61 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Stream is one request and its answer. It implements [session.Transport] for a handler that reads
-// and writes HTTP/1.1. The request says `Connection: close`: a handler that has answered closes.
+// A Stream is one request and its response. It implements [session.Transport] for a handler that reads
+// and writes HTTP/1.1. The request says `Connection: close`, so the handler closes the stream once it has responded.
 type Stream struct {
 	c      *Conn
 	h      session.Handler
-	number uint32
-	due    time.Time // of the timer; zero: it is not set
-	giveUp time.Time // when the send timeout expires; zero: nothing is queued
-	cause  error     // for Closed
+	id     uint32
+	isHead bool // The method is HEAD, so the response has no body whatever its headers say.
 
-	// The request.
-	in    []byte // content that waits for the handler
-	owed  int    // what it took of the window
-	room  int    // bytes of content that the client may send
-	spent int    // of it, which the client has not been given back
-	size  int    // of the whole window
-	left  int64  // bytes of content to come; -1: nobody knows
+	state    streamState
+	request  requestState
+	response responseState
+	backlog  backlogState
 
-	// The answer.
-	head   []byte     // of it, as far as it has come
-	body   http1.Body // the rest of it
-	ending []byte     // how chunked content ends, as far as it has come
-	out    queue      // content that waits for the client
-	tail   []byte     // header block of trailers behind out
-	window int64      // bytes of content that the client takes
-	high   int        // see SetHighWater
-	limit  int        // see SetLimit
+	isScheduled bool // The stream is in Conn.waiting, and has a turn to send coming.
+	isTouched   bool // The stream is in Conn.touched, and its handler is about to be notified.
 
-	toHead   bool // the request is one for HEAD
-	complete bool // all of the request has come
-	chunked  bool // a chunk of it has been delivered
-	paused   bool // its handler has
-	headed   bool // the head of the answer is out
-	endless  bool // the answer ends when the handler closes
-	answered bool // all of the answer has been written by the handler,
-	sent     bool // and sent to the client
-	waits    bool // in Conn.waiting
-	over     bool // see Over
-	drained  bool // the handler has to be told so
-	closing  bool // the handler writes nothing more
-	dead     bool // the stream has ended for both sides
-	touched  bool // in Conn.touched
-	told     bool // the handler has got Closed
+	// timeoutAt is when the handler's timer fires. It is zero if the timer is not set.
+	timeoutAt time.Time
+	// sendDeadline is when the send timeout expires. It is zero while nothing is queued.
+	sendDeadline time.Time
+	// closeErr is the error that the handler's Closed gets.
+	closeErr error
+
+	// held is the part of the request body that has arrived while the handler was paused.
+	held []byte
+	// heldCost is the number of bytes of the receive window that held has used, padding included.
+	heldCost int
+	// recvWindow is the number of bytes that the client may still send.
+	recvWindow int
+	// recvWindowSize is the size of the receive window when it is fully open. It grows while the handler keeps up.
+	recvWindowSize int
+	// consumed is the number of bytes that the handler has taken and no WINDOW_UPDATE has returned yet.
+	consumed int
+	// bodyLeft is the number of bytes that content-length still promises. It is -1 for a body of unknown length, which the
+	// handler gets in chunks.
+	bodyLeft int64
+	// chunks is the number of chunks that have been made of the request body.
+	chunks int64
+
+	// partialHead collects a response head that the handler writes in several pieces.
+	partialHead []byte
+	// body finds the end of the response body in what the handler writes, and removes its chunk framing.
+	body http1.Body
+	// chunkTail collects what follows the latest data of a chunked response, since that may turn out to hold trailers.
+	chunkTail []byte
+	// trailerBlock is the header block that ends the response. It is nil for a response without trailers.
+	trailerBlock []byte
+	// out is the part of the response body that waits for flow control or for its turn.
+	out queue
+	// sendWindow is the number of bytes that the client accepts. A SETTINGS frame can make it negative.
+	sendWindow int64
+	// highWater is the length of out above which Over reports true. Zero means defaultHighWater.
+	highWater int
+	// limit is the length of out above which the stream is reset. Zero means defaultLimit.
+	limit int
 }
 
 var (
@@ -61,8 +73,9 @@ var (
 )
 
 const (
-	highWater  = 64 << 10
-	mostQueued = 16 << 20
+	// These equal the engine's defaults, so that a handler is paused and cut alike over HTTP/1.1 and HTTP/2.
+	defaultHighWater = 64 << 10
+	defaultLimit     = 16 << 20
 )
 
 // Under is the connection of the stream.
@@ -70,8 +83,8 @@ func (s *Stream) Under() session.Transport { return s.c.t }
 
 // Write implements [session.Transport]. p is part of an HTTP/1.1 response.
 func (s *Stream) Write(p []byte) {
-	if !s.closing && !s.dead {
-		s.answer(p)
+	if s.isOpen() {
+		s.writeResponse(p)
 	}
 }
 
@@ -85,48 +98,52 @@ func (s *Stream) Lend(p []byte) { s.Write(p) }
 func (s *Stream) Pending() int { return s.out.len() }
 
 // Over implements [session.Transport].
-func (s *Stream) Over() bool { return s.over }
+func (s *Stream) Over() bool { return s.backlog == backlogOver }
 
 // SetHighWater implements [session.Transport].
-func (s *Stream) SetHighWater(n int) { s.high = n }
+func (s *Stream) SetHighWater(n int) { s.highWater = n }
 
 // SetLimit implements [session.Transport].
 func (s *Stream) SetLimit(n int) { s.limit = n }
 
 // Pause implements [session.Transport].
-func (s *Stream) Pause() { s.paused = !s.closing }
+func (s *Stream) Pause() {
+	if s.state == streamOpen {
+		s.state = streamPaused
+	}
+}
 
 // Resume implements [session.Transport].
 func (s *Stream) Resume() {
-	if s.paused {
-		s.paused = false
+	if s.state == streamPaused {
+		s.state = streamOpen
 		s.c.touch(s)
 	}
 }
 
 // Close implements [session.Transport].
 func (s *Stream) Close() {
-	if s.closing || s.dead {
+	if !s.isOpen() {
 		return
 	}
 	s.Resume()
-	s.closing = true
+	s.state = streamClosing
 	s.c.w.unfinished.Add(1)
 	s.CloseWrite()
-	switch {
-	case !s.answered:
+	switch s.response {
+	case responseAwaited, responseStreaming:
 		s.reset(http2.InternalError)
-	case s.sent:
+	case responseWritten:
+		s.timeoutAt = time.Time{}
+	case responseSent:
 		s.finish()
-	default:
-		s.due = time.Time{}
 	}
 }
 
 // CloseWrite ends a response that has neither a length nor chunks. The request body is still delivered.
 func (s *Stream) CloseWrite() {
-	if s.endless && !s.answered {
-		s.write(nil, true)
+	if s.response == responseStreaming && s.body.Endless() {
+		s.sendBody(nil, true)
 	}
 }
 
@@ -135,7 +152,7 @@ func (s *Stream) CloseFast() { s.Close() }
 
 // Abort implements [session.Transport].
 func (s *Stream) Abort() {
-	if s.sent {
+	if s.response == responseSent {
 		s.finish()
 		return
 	}
@@ -145,48 +162,44 @@ func (s *Stream) Abort() {
 // SetTimeout implements [session.Transport].
 func (s *Stream) SetTimeout(d time.Duration) {
 	switch {
-	case s.closing, s.dead:
+	case !s.isOpen():
 	case d <= 0:
-		s.due = time.Time{}
+		s.timeoutAt = time.Time{}
 	default:
-		s.wake(d)
+		s.timeoutAt = s.c.after(d)
+		s.c.wake(s.timeoutAt)
 	}
 }
 
-func (s *Stream) wake(d time.Duration) {
-	s.due = s.c.after(d)
-	s.c.wake(s.due)
-}
-
 // Sending reports whether the client has yet to receive bytes that were written.
-func (s *Stream) Sending() bool { return !s.dead && (s.out.len() > 0 || s.isInSocket()) }
+func (s *Stream) Sending() bool { return !s.hasEnded() && (s.out.len() > 0 || s.isInSocket()) }
 
 // isInSocket reports whether the last bytes of s have yet to reach the client. Once another stream has written behind
 // them that is unknown, and a busy connection must not keep a stalled stream alive.
 func (s *Stream) isInSocket() bool {
-	return s.c.lastWriter == s.number && session.Sending(s.c.t)
+	return s.c.lastWriter == s.id && session.Sending(s.c.t)
 }
 
 // restartSendTimeout gives the client the whole send timeout to take more of what is queued.
 func (s *Stream) restartSendTimeout() {
-	s.giveUp = time.Time{}
+	s.sendDeadline = time.Time{}
 	if d := s.c.options.SendTimeout; d > 0 && s.out.len() > 0 {
-		s.giveUp = s.c.after(d)
-		s.c.wake(s.giveUp)
+		s.sendDeadline = s.c.after(d)
+		s.c.wake(s.sendDeadline)
 	}
 }
 
 // sendTimedOut resets a stream whose client keeps its window shut. While the socket is the bottleneck, the socket's own
 // send timeout decides.
 func (s *Stream) sendTimedOut() {
-	if s.window > 0 && s.c.t.Over() || s.isInSocket() {
+	if s.sendWindow > 0 && s.c.t.Over() || s.isInSocket() {
 		s.restartSendTimeout()
 		return
 	}
 	if report := s.c.options.OnSendTimeout; report != nil {
 		report(s.c.t)
 	}
-	s.cause = errSlow
+	s.closeErr = errSlow
 	s.reset(http2.Cancel)
 }
 
@@ -195,64 +208,3 @@ func (s *Stream) SetHandler(h session.Handler) { s.h = h }
 
 // RemoteAddr implements [session.Transport].
 func (s *Stream) RemoteAddr() netip.AddrPort { return s.c.remote }
-
-// finish ends a stream whose answer is out. What else its client sends is of no use (RFC 9113 §8.1).
-func (s *Stream) finish() {
-	if !s.complete {
-		s.reset(http2.NoError)
-		return
-	}
-	s.lose(nil)
-}
-
-// reset tells the client that the stream ends.
-func (s *Stream) reset(code http2.Code) {
-	if s.dead {
-		return
-	}
-	if !s.c.ended {
-		s.c.wrote(http2.AppendWord(s.c.buffer(), http2.ResetStream, s.number, uint32(code)))
-	}
-	s.lose(s.cause)
-}
-
-// lose ends the stream, as the client knows. The handler is told later.
-func (s *Stream) lose(err error) {
-	if s.dead {
-		return
-	}
-	if s.closing {
-		s.c.w.unfinished.Add(-1)
-	}
-	s.dead, s.cause, s.due, s.giveUp = true, err, time.Time{}, time.Time{}
-	s.leave()
-	s.c.growth -= s.size - http2.FirstWindow
-	s.c.queued -= s.out.len()
-	s.in, s.tail = nil, nil
-	s.out.drop()
-	s.c.touch(s)
-}
-
-// leave makes room for another stream of the client.
-func (s *Stream) leave() {
-	if !s.sent {
-		s.sent = true
-		s.c.active--
-	}
-}
-
-// settle tells the handler what it is owed.
-func (s *Stream) settle() {
-	if s.drained && !s.dead {
-		s.drained = false
-		s.h.Drained()
-	}
-	s.goOn()
-	if s.dead && !s.told {
-		s.told = true
-		s.c.remove(s)
-		if s.h != nil {
-			s.h.Closed(s.cause)
-		}
-	}
-}

@@ -53,19 +53,19 @@ func (c *Conn) Timeout() {
 		c.part()
 	}
 	for _, s := range c.streams {
-		if past(s.due, now) {
-			s.due = time.Time{}
+		if past(s.timeoutAt, now) {
+			s.timeoutAt = time.Time{}
 			s.h.Timeout()
 		}
-		if past(s.giveUp, now) {
+		if past(s.sendDeadline, now) {
 			s.sendTimedOut()
 		}
 	}
 	c.wake(c.idle)
 	c.wake(c.goodbye)
 	for _, s := range c.streams {
-		c.wake(s.due)
-		c.wake(s.giveUp)
+		c.wake(s.timeoutAt)
+		c.wake(s.sendDeadline)
 	}
 }
 
