@@ -52,10 +52,8 @@ var sameSiteText = [...]string{"; SameSite=None", "; SameSite=Lax", "; SameSite=
 type AffinityOptions struct {
 	Service string // name of the balancer service, equal on all members
 	Keys    []Key  // newest first: it signs, the others are still accepted
-	// TTL is the life of a cookie in whole seconds; 0 means 24 h.
-	TTL time.Duration
-	// Session leaves Max-Age out (affinity.ttl=0); the value still expires after 24 h.
-	Session  bool
+	// TTL is the life of a cookie in whole seconds. 0 leaves Max-Age out; the value still expires after 24 h.
+	TTL      time.Duration
 	SameSite SameSite
 	Domain   string // affinity.domain; "" binds the cookie to the host
 }
@@ -87,7 +85,7 @@ func NewAffinity(o AffinityOptions) (*Affinity, error) {
 		return nil, fmt.Errorf("affinity of %q: %d keys, want 1 to %d", o.Service, n, maxKeys)
 	}
 	a := &Affinity{ttl: int64(o.TTL / time.Second), hostOnly: o.Domain == ""}
-	if o.Session || o.TTL == 0 {
+	if o.TTL == 0 {
 		a.ttl = 86400
 	}
 	if a.ttl <= 0 {
@@ -117,7 +115,7 @@ func (a *Affinity) names(o *AffinityOptions) {
 		a.secure = "__Secure-" + a.plain
 		a.domainField = "; Domain=" + o.Domain
 	}
-	if !o.Session {
+	if o.TTL != 0 {
 		a.plainTail = fmt.Sprintf("; Max-Age=%d", a.ttl)
 	}
 	a.plainTail += "; HttpOnly"

@@ -57,13 +57,13 @@ func TestSetCookieAttributes(t *testing.T) {
 		secure bool
 		want   string
 	}{
-		{"plaintext", AffinityOptions{Keys: key}, false, "gwha-YZo3oS_B" + value + "; Path=/echo; Max-Age=86400; HttpOnly"},
-		{"session", AffinityOptions{Keys: key, Session: true}, true, "__Host-gwha-YZo3oS_B" + value + "; Path=/; HttpOnly; Secure; SameSite=None"},
-		{"lax", AffinityOptions{Keys: key, SameSite: SameSiteLax}, true,
+		{"plaintext", AffinityOptions{Keys: key, TTL: 24 * time.Hour}, false, "gwha-YZo3oS_B" + value + "; Path=/echo; Max-Age=86400; HttpOnly"},
+		{"session", AffinityOptions{Keys: key}, true, "__Host-gwha-YZo3oS_B" + value + "; Path=/; HttpOnly; Secure; SameSite=None"},
+		{"lax", AffinityOptions{Keys: key, TTL: 24 * time.Hour, SameSite: SameSiteLax}, true,
 			"__Host-gwha-YZo3oS_B" + value + "; Path=/; Max-Age=86400; HttpOnly; Secure; SameSite=Lax"},
-		{"domain", AffinityOptions{Keys: key, Domain: "example.com", SameSite: SameSiteStrict}, true,
+		{"domain", AffinityOptions{Keys: key, TTL: 24 * time.Hour, Domain: "example.com", SameSite: SameSiteStrict}, true,
 			"__Secure-gwha-YZo3oS_B" + value + "; Path=/echo; Domain=example.com; Max-Age=86400; HttpOnly; Secure; SameSite=Strict"},
-		{"domain in plaintext", AffinityOptions{Keys: key, Domain: "example.com"}, false,
+		{"domain in plaintext", AffinityOptions{Keys: key, TTL: 24 * time.Hour, Domain: "example.com"}, false,
 			"gwha-YZo3oS_B" + value + "; Path=/echo; Domain=example.com; Max-Age=86400; HttpOnly"},
 	} {
 		c.o.Service = "Echo balancer"

@@ -51,7 +51,7 @@ func vectorKey() Key {
 
 func vectorAffinity(t testing.TB) *Affinity {
 	t.Helper()
-	a, err := NewAffinity(AffinityOptions{Service: "Echo balancer", Keys: []Key{vectorKey()}})
+	a, err := NewAffinity(AffinityOptions{Service: "Echo balancer", Keys: []Key{vectorKey()}, TTL: 24 * time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

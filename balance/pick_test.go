@@ -13,7 +13,7 @@ var testClient = netip.MustParseAddr("192.0.2.7")
 
 // wishFor is a valid cookie for the member under the vector's key.
 func wishFor(member string) (c Cookie) {
-	a, err := NewAffinity(AffinityOptions{Service: "Echo balancer", Keys: []Key{vectorKey()}})
+	a, err := NewAffinity(AffinityOptions{Service: "Echo balancer", Keys: []Key{vectorKey()}, TTL: 24 * time.Hour})
 	if err != nil {
 		panic(err)
 	}
@@ -390,7 +390,7 @@ func BenchmarkPick(b *testing.B) {
 			a := offer(memberID(1))
 			a.Entries[0].Weight = 7
 			d.Set(memberID(1), a)
-			aff, err := NewAffinity(AffinityOptions{Service: "Echo balancer", Keys: []Key{vectorKey()}})
+			aff, err := NewAffinity(AffinityOptions{Service: "Echo balancer", Keys: []Key{vectorKey()}, TTL: 24 * time.Hour})
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -29,7 +29,7 @@ type Options struct {
 
 	Multicast netip.AddrPort // group to find members on; zero = none
 	Interface string         // its interface; "" = the one that owns Bind
-	TTL       int            // its hops; 0 = 32
+	TTL       int            // its hops, 1 to 255
 
 	// Keys encrypt and authenticate all member traffic: 16, 24 or 32 bytes
 	// each, the first one encrypts, all decrypt. Without any, whoever reaches

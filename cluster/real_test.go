@@ -120,7 +120,7 @@ func (l *logBuffer) has(s string) func() bool {
 func freeGroup(t *testing.T) func(*Options) {
 	t.Helper()
 	group := netip.MustParseAddrPort(freeport.At(t, "224.2.2.44"))
-	return func(o *Options) { o.Multicast = group }
+	return func(o *Options) { o.Multicast, o.TTL = group, 1 }
 }
 
 func TestMulticastOnLoopback(t *testing.T) {

@@ -33,8 +33,9 @@ type AcceptOptions struct {
 	Without             Carriers       // those that kz:ws.carriers does not name, none
 	WSEStrict           bool           `conf:"kz:wse.strict"`
 	CookieAPI           bool           `conf:"kz:http.cookie.api"`
-	MaximumPendingBytes int64          `conf:"kz:maximum.pending.bytes"` // per connection; 0 the engine's limit
-	KeepQuery           bool           `conf:"kz:location.query"`        // the query survives the service's own redirects
+	MaximumPendingBytes int64          `conf:"kz:maximum.pending.bytes"`
+	MaximumHeldBytes    int64          `conf:"kz:maximum.pending.bytes,except"` // for a client between two of its requests
+	KeepQuery           bool           `conf:"kz:location.query"`               // the query survives the service's own redirects
 	Clients             ClientLimits
 }
 
@@ -45,9 +46,10 @@ var acceptBlock = blockOf("accept-options",
 	row("https.bind", BindValue, "", "Listen address for `https` accepts").unset("`ssl.bind`"),
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
-	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009. 0 selects the default, with a warning"),
+	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
+		except("32M", "for an `http.proxy` with `kz:handover`").zeroIsDefault(),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it. It does not apply to WebSockets that pass through `http.proxy`"),
-	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies"),
+	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault(),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header"),
 	row("tcp.maximum.outbound.rate", Rate, "", "Bandwidth limit per connection. Linux only, except for plain HTTP").unset("unlimited"),
 	row("ssl.ciphers", CSV, "", "TLS 1.2 cipher suites, by OpenSSL or IANA name").unset("ECDHE without CBC").breaking("O-4", "").each(cipherFault).or("tls.ciphers"),
@@ -62,7 +64,7 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:tcp.reuse.port", Switch, "disabled", "Share the port with other processes (`SO_REUSEPORT`)"),
 	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none"),
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`"),
-	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies"),
+	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault(),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)),
 	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`"),
@@ -70,7 +72,8 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:ws.carriers", CSV, "native,emulated", "Allowed WebSocket transports: `native` (RFC 6455) and `emulated` (over HTTP requests). The schemes `wsn` and `wse` also select one").each(carrierFault),
 	row("kz:wse.strict", Switch, "disabled", "Enforce the WebSocket emulation specification strictly"),
 	oneOf("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", means("compat", true), means("off", false)),
-	row("kz:maximum.pending.bytes", Size, "0", "Send queue size at which a connection is reset").unset("16M; 1M for emulated WebSockets and event streams"),
+	row("kz:maximum.pending.bytes", Size, "16M", "Send queue size at which a connection is reset").
+		except("1M", "for emulated WebSockets and event streams").zeroIsDefault(),
 	oneOf("kz:location.query", "keep", "Query string on redirects that this service issues", means("keep", true), means("drop", false)),
 ).with(clientLimitRows...).inAnyOrder().fills(AcceptOptions{})
 
@@ -92,7 +95,7 @@ func (l *loader) connectSettings(n *node) settings {
 func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 	s.fill(o)
 	o.Binds, o.Transports = l.binds(n, s), l.transports(n, s)
-	l.checkMessageSize(n, s, o)
+	l.checkMessageSize(n, s)
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
 	l.checkProxyURL(n, s)
 	l.clientLimits(n, s, &o.Clients)
@@ -114,25 +117,20 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 }
 
 // checkMessageSize: 0 is neither "no message" nor "no limit" anywhere. The default stays, and that is said.
-func (l *loader) checkMessageSize(n *node, s settings, o *AcceptOptions) {
+func (l *loader) checkMessageSize(n *node, s settings) {
 	const tag = "ws.maximum.message.size"
-	if o.MaximumMessageSize == 0 {
+	if s.has(tag) && !s.overrides(tag) {
 		def := s.block.row(tag).Default
 		l.warnf(s.pos(tag), "KZ-5", "%s: <%s> 0 does not lift the limit, the default of %s stays; write the size of the largest message, such as 1M", l.service(n), tag, def)
-		o.MaximumMessageSize, _ = parseSize(def)
 	}
 }
 
-// keepalive is http.keepalive.timeout in whole seconds: the default when it is not
-// set or 0, unless an inactivity timeout takes its place (§10.1).
+// keepalive is http.keepalive.timeout in whole seconds. An inactivity timeout takes the place of its default (§10.1).
 func (l *loader) keepalive(n *node, s settings, d, inactivity time.Duration) time.Duration {
 	const tag = "http.keepalive.timeout"
-	set := s.has(tag) && d > 0
 	switch {
-	case !set && inactivity > 0:
+	case !s.overrides(tag) && inactivity > 0:
 		return wholeSeconds(inactivity)
-	case !set:
-		d, _ = parseInterval(s.block.row(tag).Default)
 	case wholeSeconds(d) < inactivity:
 		l.warnf(s.pos(tag), "O-7", "%s: <%s> %v is shorter than <ws.inactivity.timeout> %v in <%s>; raise it", l.service(n), tag, wholeSeconds(d), inactivity, s.block.name)
 	}

@@ -26,7 +26,7 @@ var broadcastType = &serviceType{
 		row("reconnect.delay", Integer, "3000", "Milliseconds between attempts to reach the backend").within(0, 86400000).breaking("S-13", ""),
 		row("accept", URIValue, "", "3.x form of a `udp` connect: the address that the backend sends to").perHost(),
 		oneOf("kz:slow.consumer", "close", "What to do when a subscriber's backlog exceeds `kz:maximum.pending.bytes`", means("close", false), means("drop-oldest", true)),
-		row("kz:maximum.pending.bytes", Size, "16M", "Maximum backlog of a subscriber. Subscribers share one copy of the backlog"),
+		row("kz:maximum.pending.bytes", Size, "16M", "Maximum backlog of a subscriber. Subscribers share one copy of the backlog").zeroIsDefault(),
 		row("kz:message.end", Name, "", "Delimiter that ends each message of a TCP backend, such as `\\n`, `\\r\\n`, `\\0` or `\\x1c\\r`. It stays in the message").unset("each read is a message"),
 		row("kz:message.length", Integer, "", "Size (2 or 4 bytes) of the big-endian length prefix of each message of a TCP backend. The prefix does not count itself, and stays in the message").unset("each read is a message"),
 		row("kz:resume", Size, "0", "Size of the [replay buffer](../broadcast.md#replay-missed-messages), such as `16M`. 0 disables replay"),

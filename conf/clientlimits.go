@@ -13,7 +13,7 @@ import (
 type ClientLimits struct {
 	Allow           []netip.Prefix `conf:"kz:client.allow"`
 	Deny            []netip.Prefix `conf:"kz:client.deny"`
-	IPv6Prefix      int            `conf:"kz:client.ipv6.prefix"` // 0: 64
+	IPv6Prefix      int            `conf:"kz:client.ipv6.prefix"`
 	Connections     int            `conf:"kz:client.connections"`
 	UserConnections int            `conf:"kz:user.connections"`
 	HandshakeRate   Frequency      `conf:"kz:client.handshake.rate"`
@@ -40,7 +40,7 @@ var clientLimitRows = []Entry{
 	row("kz:client.handshake.burst", Integer, "", "Handshakes that one client address may make at once").unset("the count in the rate").within(1, maxCount),
 	row("kz:client.message.rate", PerPeriod, "", "Messages from one connection, such as `100/s`. Beyond it reading pauses").unset("unlimited"),
 	row("kz:client.byte.rate", Rate, "", "Bytes from one connection, such as `1 MB/s`. Beyond it reading pauses").unset("unlimited").reading(bandwidthLimit),
-	row("kz:client.ipv6.prefix", Integer, "", "Leading bits of an IPv6 address that count as one client address").unset("64").reading(prefixLength),
+	row("kz:client.ipv6.prefix", Integer, "64", "Leading bits of an IPv6 address that count as one client address").reading(prefixLength),
 }
 
 // maxCount bounds the numbers in limits.

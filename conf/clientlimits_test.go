@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -34,7 +35,7 @@ func TestClientLimitsAreReadAsPeopleTypeThem(t *testing.T) {
 		{"client.deny", "ALL|0.0.0.0/0, ::/0|1.2.3.4/0\n::/0", ClientLimits{Deny: everywhere}},
 		{"client.deny", "None", ClientLimits{}},
 	} {
-		c.want.Service = "a"
+		c.want.Service, c.want.IPv6Prefix = "a", cmp.Or(c.want.IPv6Prefix, 64)
 		for value := range strings.SplitSeq(c.values, "|") {
 			got := mustParse(t, "a.xml", limitedService("echo", c.tag, value)).Services[0].AcceptOptions.Clients
 			if at := got.Places["kz:"+c.tag]; at.Line == 0 {

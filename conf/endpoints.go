@@ -16,10 +16,7 @@ const (
 	maxInnerKeys     = 8
 )
 
-const (
-	roamingRetry   = 2 * time.Second // Meeting.Retry with kz:reverse
-	minIdleTunnels = 4
-)
+const minIdleTunnels = 4
 
 // endpointState is the loader's state for tunnel endpoints.
 type endpointState struct {
@@ -105,7 +102,7 @@ func (l *loader) addReversed(n *node, s *Service, o settings, t Transports, all 
 		} else {
 			l.mergeInner(g, n, s, o, r)
 		}
-		if d := o.interval("ws.inactivity.timeout"); d > 0 {
+		if d := valueOf[time.Duration](o, "ws.inactivity.timeout"); d > 0 {
 			g.Inactivity = min(cmp.Or(g.Inactivity, d), d)
 		}
 		l.addName(g, s, &nameDecl{newReversed(s, elements, u, r), *policy, n, o})
@@ -151,12 +148,9 @@ func (l *loader) endpointFor(n *node, o settings, c Carrier, r *reversal) *endpo
 
 func (l *loader) mergeInner(g *endpointBuilder, n *node, s *Service, o settings, r *reversal) {
 	const tag = "socks.retry.maximum.interval"
-	retry, _ := parseInterval(o.block.row(tag).Default)
+	retry := valueOf[time.Duration](o, tag)
 	if !r.socks.socks() {
-		g.Roams, retry = true, roamingRetry
-	}
-	if d, _ := o.value(tag).(time.Duration); d > 0 {
-		retry = d
+		g.Roams, retry = true, exceptionOf[time.Duration](o, tag)
 	}
 	g.Retry, g.Spare = min(cmp.Or(g.Retry, retry), retry), max(g.Spare, minIdleTunnels)
 	if s.Proxy != nil {
@@ -231,8 +225,7 @@ func (l *loader) addName(g *endpointBuilder, s *Service, w *nameDecl) {
 		first.Services = append(first.Services, s)
 	}
 	if g.outer {
-		wait, _ := parseInterval(connectBlock.row("socks.timeout").Default)
-		first.Timeout = max(first.Timeout, cmp.Or(w.options.interval("socks.timeout"), wait))
+		first.Timeout = max(first.Timeout, valueOf[time.Duration](w.options, "socks.timeout"))
 	}
 }
 

@@ -45,7 +45,7 @@ var httpProxyType = &serviceType{
 		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them",
 			means("inject", httpproxy.Inject), means("ignore", httpproxy.Ignore), means("exclude", httpproxy.Exclude)).breaking("S-9", "S-9"),
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
-		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend"),
+		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),
 	).with(headerRows...).with(upstreamRows...).with(handoverRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,

@@ -14,22 +14,24 @@ type Entry struct {
 	Min     int       // how often it must stand there
 	Max     int       // how often it may; Many: no bound
 	Default string    // as it would be written; "" none
-	Unset   string    // for the documentation: what applies by default, where Default does not say it
+	Unset   string    // for the documentation: a default that follows from the host or from other options
 	Alias   string    // not "": another spelling of that tag
 	Until   Namespace // not 0: only in files of that namespace or older
 	Meaning string    // one line for the documentation, with the unit
 	State   State
 	Note    string // the sentence that goes with any State but Served
 
-	in       *block                                // that it stands in
-	holds    *block                                // of a Block: its children
-	rule     string                                // rule of a value that does not fit; "" E-4
-	many     string                                // rule of one too many; "" E-3
-	items    func(items []string, e *Entry) string // what is wrong with the items of a CSV; "" nothing
-	syntax   *syntax                               // of its value, in place of that of Type; nil for most
-	ofHost   bool                                  // its value is that of a member's own host or place
-	meanings []any                                 // of Values, in their order; nil for a label
-	also     string                                // another spelling, which gets a row of its own
+	in           *block                                // that it stands in
+	holds        *block                                // of a Block: its children
+	rule         string                                // rule of a value that does not fit; "" E-4
+	many         string                                // rule of one too many; "" E-3
+	items        func(items []string, e *Entry) string // what is wrong with the items of a CSV; "" nothing
+	syntax       *syntax                               // of its value, in place of that of Type; nil for most
+	ofHost       bool                                  // its value is that of a member's own host or place
+	meanings     []any                                 // of Values, in their order; nil for a label
+	exception    exception                             // a second default
+	zeroDefaults bool                                  // a written 0 selects the default
+	also         string                                // another spelling, which gets a row of its own
 }
 
 // Many is an Entry.Max without bound.
@@ -89,7 +91,6 @@ func (e Entry) aliasOf(name string) Entry          { e.Alias = name; return e }
 func (e Entry) or(alias string) Entry              { e.also = alias; return e }
 func (e Entry) until(n Namespace) Entry            { e.Until = n; return e }
 func (e Entry) breaking(value, count string) Entry { e.rule, e.many = value, count; return e }
-func (e Entry) unset(applies string) Entry         { e.Unset = applies; return e }
 func (e Entry) reading(s *syntax) Entry            { e.syntax = s; return e }
 func (e Entry) perHost() Entry                     { e.ofHost = true; return e }
 

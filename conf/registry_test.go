@@ -49,7 +49,7 @@ func TestEveryWordHasItsOwnMeaning(t *testing.T) {
 		if e.Type != Enum {
 			continue
 		}
-		if e.meanings == nil && e.in.fields != nil && e.in.fields.byTag[e.Name].row != nil {
+		if e.meanings == nil && e.in.fields != nil && e.in.fields.byTag[e.Name] != nil {
 			t.Errorf("<%s> of %s fills a field, but its words mean nothing; use oneOf", e.Name, e.Parent)
 		}
 		for i, meaning := range e.meanings {

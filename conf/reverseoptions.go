@@ -18,7 +18,7 @@ var (
 
 	// innerRows belong in accept-options.
 	innerRows = slices.Concat(endpointRows, []Entry{
-		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").unset("30 s; 2 s with `kz:reverse`"),
+		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").except("2 s", "with `kz:reverse`").zeroIsDefault(),
 		row("socks.timeout", Interval, "", "No meaning on an inner gateway").as(Ignored, "clients wait at the outer gateway, by this option in its connect-options"),
 		oneOf("socks.ssl.verify-client", "none", "No meaning on an inner gateway", verifyClientWords...).as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
 		row("kz:reverse", URIValue, "", "Makes this an inner gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to connect to. The accepts become tunnel names and open no port").perHost(),
@@ -28,7 +28,7 @@ var (
 
 	// outerRows belong in connect-options.
 	outerRows = slices.Concat(endpointRows, []Entry{
-		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies"),
+		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies").zeroIsDefault(),
 		row("socks.retry.maximum.interval", Interval, "", "No meaning on an outer gateway").as(Ignored, "the inner gateway connects, by this option in its accept-options"),
 		oneOf("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", verifyClientWords...).or("socks.tls.verify-client"),
 		oneOf("ssl.verify-client", "", "Like `socks.ssl.verify-client`, and also works with `kz:reverse`", verifyClientWords...).unset("none").or("tls.verify-client"),

@@ -123,7 +123,7 @@ func (l *loader) resolveService(n *node) *Service {
 	if t == nil {
 		return nil
 	}
-	s := &Service{Type: t.name, Pos: n.pos, Weight: 1}
+	s := &Service{Type: t.name, Pos: n.pos}
 	if t.state != Served {
 		s.Tolerated = strings.TrimSuffix(t.note, "; remove the service")
 	}

@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"cmp"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -105,7 +104,16 @@ func optionRow(e *Entry) string {
 	if e.holds != nil {
 		value = fmt.Sprintf("[block](#%s)", anchor.Replace(e.holds.name))
 	}
-	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", e.Name, cell(value), cell(cmp.Or(e.Unset, e.Default)), cell(e.Meaning))
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", e.Name, cell(value), cell(e.shownDefault()), cell(e.description()))
+}
+
+// description is the meaning of a row, followed by a sentence for each of its other facts.
+func (e *Entry) description() string {
+	sentences := []string{e.Meaning}
+	if e.zeroDefaults {
+		sentences = append(sentences, "0 selects the default")
+	}
+	return strings.Join(sentences, ". ")
 }
 
 // legacyPage documents what only configurations of KAAZING Gateway contain.

@@ -1,11 +1,6 @@
 package conf
 
-import (
-	"reflect"
-	"slices"
-	"strconv"
-	"time"
-)
+import "strconv"
 
 // settings are the simple elements of a block by canonical tag, over the
 // defaults of the registry.
@@ -56,72 +51,10 @@ func (s settings) value(tag string) any {
 	return v
 }
 
-// valueOf returns the value of an option, or its default. It is zero if there is neither.
-func valueOf[T any](s settings, tag string) T {
-	v, _ := s.block.row(tag).parse(s.text(tag))
-	value, _ := v.(T)
-	return value
-}
-
-func (s settings) interval(tag string) time.Duration {
-	d, _ := parseInterval(s.text(tag))
-	return d
-}
-
 // pos is where a setting stands, for messages; the zero Pos for a default.
 func (s settings) pos(tag string) Pos {
 	if n := s.nodes[tag]; n != nil {
 		return n.pos
 	}
 	return Pos{}
-}
-
-// fields join a struct with the rows of a block: each has the value of one.
-type fields struct {
-	defaults reflect.Value    // the struct when the block is empty
-	byTag    map[string]field // by the name of the row
-}
-
-type field struct {
-	index []int
-	row   *Entry
-}
-
-// fills names the struct that [settings.fill] fills from the block. Its fields, and those of structs
-// inside, say by a tag where their values come from: conf:"NAME" is that of the row NAME.
-func (b *block) fills(model any) *block {
-	b.fields = &fields{reflect.New(reflect.TypeOf(model)).Elem(), make(map[string]field)}
-	b.fields.add(b, reflect.TypeOf(model), nil)
-	return b
-}
-
-func (f *fields) add(b *block, in reflect.Type, at []int) {
-	for i := range in.NumField() {
-		x, index := in.Field(i), append(slices.Clone(at), i)
-		name := x.Tag.Get("conf")
-		if row := b.row(name); row != nil {
-			to := field{index, row}
-			f.byTag[name] = to
-			to.set(f.defaults, row.Default)
-		} else if x.Type.Kind() == reflect.Struct {
-			f.add(b, x.Type, index)
-		}
-	}
-}
-
-// fill gives the fields of a struct their values.
-func (s settings) fill(model any) {
-	to := reflect.ValueOf(model).Elem()
-	to.Set(s.block.fields.defaults)
-	for tag, n := range s.nodes {
-		if f, ok := s.block.fields.byTag[tag]; ok {
-			f.set(to, n.text)
-		}
-	}
-}
-
-func (f *field) set(model reflect.Value, text string) {
-	if value, _ := f.row.parse(text); value != nil {
-		model.FieldByIndex(f.index).Set(reflect.ValueOf(value))
-	}
 }

@@ -7,12 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/service/proxy"
 )
 
-const (
-	// webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
-	webSocketsSuffix = "-websockets"
-	// webSocketsMessageSize is that service's default limit, in bytes. An http.proxy itself has none.
-	webSocketsMessageSize = 32 << 20
-)
+// webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
+const webSocketsSuffix = "-websockets"
 
 // webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover, and nil for any other service.
 // An http.proxy relays bytes, whereas a handover must know where messages begin.
@@ -43,8 +39,8 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
 	s.Proxy.Upstream, s.Proxy.Headers = site.HTTPProxy.Upstream, site.HTTPProxy.Headers
 	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
-	if !l.acceptSettings(n).has("ws.maximum.message.size") {
-		s.AcceptOptions.MaximumMessageSize = webSocketsMessageSize
+	if o := l.acceptSettings(n); !o.has("ws.maximum.message.size") {
+		s.AcceptOptions.MaximumMessageSize = exceptionOf[int64](o, "ws.maximum.message.size")
 	}
 	if len(s.CrossSite) == 0 && !s.Protected { // the back end judges the origin, as it does behind the site
 		s.CrossSite = []CrossSite{{Origin: "*", Methods: []string{"GET"}, Pos: n.pos}}

@@ -100,8 +100,13 @@ var (
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
+// sendTimeout is that of the tests that set none.
+const sendTimeout = 90 * time.Second
+
 func start(t testing.TB, o Options) *Engine {
 	t.Helper()
+	setDefault(&o.SendTimeout, sendTimeout)
+	setDefault(&o.KernelBuffer, 1<<20)
 	if o.Logger == nil {
 		o.Logger = quiet()
 	}

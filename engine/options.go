@@ -41,7 +41,7 @@ type Options struct {
 	// KernelBuffer is the memory in bytes that the kernel may use for what it has
 	// received for one conn until it is read; an eighth of it may wait unsent (Linux
 	// only). About half of it is payload, which is what a peer sends per round trip at most.
-	// 0 means 1 MiB, 5 MB/s over a path of 100 ms; negative leaves it to the kernel,
+	// 1 MiB allows 5 MB/s over a path of 100 ms. 0 leaves it to the kernel,
 	// and a net.core.rmem_max below half of it leaves the receiving side to the kernel.
 	KernelBuffer int
 	// MaxConns is the number of conns that may stay open; detached ones count until
@@ -56,7 +56,7 @@ type Options struct {
 	// Backlog is the length of the listen queue; 0 means the kernel's somaxconn.
 	Backlog int
 	// SendTimeout is how long a peer may receive nothing while output is queued for
-	// it or its conn is closing; then the conn is reset with [ErrSendTimeout]. 0 means 90 s.
+	// it or its conn is closing; then the conn is reset with [ErrSendTimeout]. 0 means practically never.
 	SendTimeout time.Duration
 	// OnSendTimeout, unless nil, is called on a loop for each such peer.
 	OnSendTimeout func(peer netip.AddrPort)
@@ -89,9 +89,8 @@ const (
 	defaultLimit      = 16 << 20
 	keepAliveProbes   = 3
 
-	// defaultSendTimeout is longer than nginx's 60 s because a Linux peer with default buffers
-	// opens its window only after reading up to 150 kB, which takes 75 s at 2 kB/s.
-	defaultSendTimeout = 90 * time.Second
+	// longestSendTimeout keeps StallTimeout within the kernel's 31 bits of milliseconds.
+	longestSendTimeout = 20 * 24 * time.Hour
 )
 
 func (o Options) withDefaults() (Options, error) {
@@ -114,12 +113,11 @@ func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.LowWater, o.HighWater/2)
 	setDefault(&o.Limit, defaultLimit)
 	setDefault(&o.MaxPending, debug.SetMemoryLimit(-1)/4)
-	setDefault(&o.KernelBuffer, 1<<20)
 	setDefault(&o.Backlog, somaxconn())
 	setDefault(&o.CloseTimeout, 5*time.Second)
 	setDefault(&o.LingerTime, 30*time.Second)
 	setDefault(&o.KeepAlive, time.Minute)
-	setDefault(&o.SendTimeout, defaultSendTimeout)
+	setDefault(&o.SendTimeout, longestSendTimeout)
 	setDefault(&o.StallTimeout, max(cmp.Or(max(o.KeepAlive, 0), time.Minute)*3/2, o.SendTimeout+o.SendTimeout/9))
 	if o.LowWater > o.HighWater {
 		return o, fmt.Errorf("engine: option LowWater is %d, above HighWater %d", o.LowWater, o.HighWater)

@@ -130,11 +130,11 @@ func TestReaderThatStopsIsReset(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newSlowPeer(t, serve)
-			if p.pass(defaultSendTimeout - 20*time.Second); len(p.cut) > 0 {
+			if p.pass(sendTimeout - 20*time.Second); len(p.cut) > 0 {
 				t.Fatal("cut before the send timeout")
 			}
 			// The peer's kernel may take a last segment at a window probe, which is progress.
-			p.pass(defaultSendTimeout + 10*time.Second)
+			p.pass(sendTimeout + 10*time.Second)
 			if got := receive(t, "report", p.cut); got.String() != p.LocalAddr().String() {
 				t.Errorf("reported %v, want %v", got, p.LocalAddr())
 			}
@@ -159,7 +159,7 @@ func TestConnThatHasCaughtUpIsNotTracked(t *testing.T) {
 	response := pattern(8 << 20)
 	p := newSlowPeer(t, func(c *Conn) { c.Write(response) })
 	wantRead(t, p, response)
-	p.pass(2 * defaultSendTimeout)
+	p.pass(2 * sendTimeout)
 	l := p.e.Loop(0)
 	onLoop(t, l, func() {
 		if l.tracked != nil || len(p.closed) > 0 {
@@ -225,9 +225,9 @@ func TestCarriedConnHasNoSendTimeout(t *testing.T) {
 	l := p.e.Loop(0)
 	k, c := carry(t, l, 0, new(funcs).on)
 	turn(t, l, func() { c.Write([]byte("last")); c.Close() })
-	p.pass(3 * defaultSendTimeout)
+	p.pass(3 * sendTimeout)
 	turn(t, l, func() { k.room = 4; k.x.Writable() })
-	p.pass(2 * defaultSendTimeout)
+	p.pass(2 * sendTimeout)
 	onLoop(t, l, func() {
 		if string(k.taken) != "last" || k.released != "closed" {
 			t.Errorf("took %q, released as %q", k.taken, k.released)

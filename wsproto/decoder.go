@@ -9,8 +9,8 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// DefaultMaxMessage is the message limit when none is set, in bytes
-// (`ws.maximum.message.size`, protocol.md §2.3).
+// DefaultMaxMessage keeps the zero [Limits] safe, in bytes. The gateway relies on it only for the clients of a service
+// that a reload has removed, while they are closed.
 const DefaultMaxMessage = 128 << 10
 
 // Limits are the rules one or many decoders apply. They are read only while

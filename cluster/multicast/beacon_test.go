@@ -64,7 +64,7 @@ func await(t *testing.T, found <-chan netip.AddrPort, addr string) (all []netip.
 func options(group netip.AddrPort, self string, instance uint64) Options {
 	addr := netip.MustParseAddrPort(self)
 	return Options{
-		Group: group, Cluster: "alpha", Keys: [][]byte{[]byte("0123456789abcdef")}, Self: addr,
+		TTL: 1, Group: group, Cluster: "alpha", Keys: [][]byte{[]byte("0123456789abcdef")}, Self: addr,
 		Local:    netip.MustParseAddr(freeport.Loopback(addr.Addr().String())),
 		Instance: instance, Logger: slog.New(slog.DiscardHandler),
 	}

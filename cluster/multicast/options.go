@@ -11,7 +11,7 @@ type Options struct {
 	Group     netip.AddrPort // IPv4 group address and port
 	Interface string         // name of the interface to use; "" = the one that owns Local
 	Local     netip.Addr     // address that chooses the interface; unspecified = all that can multicast
-	TTL       int            // hops, 1 to 255; 0 = 32
+	TTL       int            // hops, 1 to 255
 
 	Cluster  string         // cluster name; only a keyed hash of it travels
 	Keys     [][]byte       // at least one: the first signs, all verify
@@ -41,9 +41,6 @@ func (o *Options) complete() error {
 	}
 	if o.Count == nil {
 		o.Count = func(string, string) {}
-	}
-	if o.TTL == 0 {
-		o.TTL = 32
 	}
 	if o.TTL < 1 || o.TTL > 255 {
 		return fmt.Errorf("multicast group %s: ttl %d, allowed 1 to 255", o.Group, o.TTL)

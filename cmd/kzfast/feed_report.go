@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/kzfast/kzfast/conf"
 )
 
 // printComparison describes how two captures of a feed compare, and reports whether they match.
@@ -50,14 +52,11 @@ func printComparison(out io.Writer, a, b []message, ignore *regexp.Regexp) (same
 // xmlEscaper escapes text for an XML element.
 var xmlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// defaultSkew is the default of kz:resume.skew.
-const defaultSkew = time.Second
-
 // printSkew recommends a kz:resume.skew of twice the observed delay, to allow for worse moments and for clock skew.
 func printSkew(out io.Writer, c *comparison) {
 	median, longest := c.delays()
 	fmt.Fprintf(out, "Arrival times differ by at most %v, with a median of %v: ", longest.Round(100*time.Microsecond), median.Round(100*time.Microsecond))
-	if 2*longest <= defaultSkew {
+	if defaultSkew := conf.DefaultBroadcast().ResumeSkew; 2*longest <= defaultSkew {
 		fmt.Fprintf(out, "kz:resume.skew may stay %v, its default.\n", defaultSkew)
 	} else {
 		fmt.Fprintf(out, "set kz:resume.skew to %v.\n", (2*longest + time.Second - 1).Truncate(time.Second))

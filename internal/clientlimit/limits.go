@@ -50,7 +50,7 @@ func (r Rate) IsSet() bool { return r.PerSecond > 0 }
 type Rules struct {
 	Service         string // rules with the same name share their counts
 	Allow, Deny     []netip.Prefix
-	IPv6Prefix      int // leading bits of an IPv6 address that identify a client; 0 is 64
+	IPv6Prefix      int // leading bits of an IPv6 address that identify a client
 	Handshakes      Rate
 	Connections     int
 	UserConnections int
@@ -80,9 +80,6 @@ type Limits struct {
 func (t *Tables) Limits(r Rules) *Limits {
 	if len(r.Allow)+len(r.Deny)+r.Connections+r.UserConnections == 0 && !r.Handshakes.IsSet() && !r.Traffic.IsSet() {
 		return nil
-	}
-	if r.IPv6Prefix == 0 {
-		r.IPv6Prefix = 64
 	}
 	name := fnv.New64a()
 	_, _ = name.Write([]byte(r.Service)) // it never fails

@@ -55,9 +55,9 @@ func TestWhatCountsAsOneClient(t *testing.T) {
 		prefix        int
 		same          bool
 	}{
-		{"192.0.2.1", "192.0.2.2", 0, false}, {"192.0.2.1", "::ffff:192.0.2.1", 0, true}, {"192.0.2.1", "192.0.2.2", 16, false},
-		{"2001:db8::1", "2001:db8::ffff:2", 0, true}, {"2001:db8::1", "2001:db8:0:1::1", 0, false},
-		{"2001:db8::1", "2001:db8:0:1::1", 56, true}, {"2001:db8::1", "2001:db8::2", 128, false}, {"::%pipe", "::%pipe", 0, false},
+		{"192.0.2.1", "192.0.2.2", 64, false}, {"192.0.2.1", "::ffff:192.0.2.1", 64, true}, {"192.0.2.1", "192.0.2.2", 16, false},
+		{"2001:db8::1", "2001:db8::ffff:2", 64, true}, {"2001:db8::1", "2001:db8:0:1::1", 64, false},
+		{"2001:db8::1", "2001:db8:0:1::1", 56, true}, {"2001:db8::1", "2001:db8::2", 128, false}, {"::%pipe", "::%pipe", 64, false},
 	} {
 		l := NewTables().Limits(Rules{Connections: 1, Handshakes: Rate{1, 1}, IPv6Prefix: c.prefix})
 		now := time.Now()

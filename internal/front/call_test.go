@@ -69,7 +69,7 @@ func TestBalancedHTTP(t *testing.T) {
 func originRoute() *Route {
 	route, _ := echoRoute()
 	route.Origins = &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{
-		{Origin: "http://page:80", Headers: []string{"x-a"}, MaxAge: 9, HasMaxAge: true}}}
+		{Origin: "http://page:80", Methods: []string{"GET", "POST"}, Headers: []string{"x-a"}, MaxAge: 9, HasMaxAge: true}}}
 	return route
 }
 
@@ -199,7 +199,7 @@ func TestCookiesOfPages(t *testing.T) {
 	} {
 		w, _ := newTestWorker()
 		route := originRoute()
-		route.Origins.Constraints = append(route.Origins.Constraints, origin.Constraint{Origin: "http://localhost:9999"})
+		route.Origins.Constraints = append(route.Origins.Constraints, origin.Constraint{Origin: "http://localhost:9999", Methods: []string{"GET", "POST"}})
 		for _, off := range []bool{false, true} {
 			route.NoCookieAPI = off
 			sees, sets := c.sees, c.sets

@@ -382,7 +382,7 @@ func (c *conversation) stage() (*stage, error) {
 		return nil, fmt.Errorf("no service %q", o["service"])
 	}
 	if p := o["cross-site"]; p != "" {
-		g.route.Origins.Constraints = []origin.Constraint{{Origin: p}}
+		g.route.Origins.Constraints = []origin.Constraint{{Origin: p, Methods: []string{"GET", "POST"}}}
 	}
 	if p := o["protocols"]; p != "" {
 		g.route.Subprotocols.Own = strings.Split(p, ",")

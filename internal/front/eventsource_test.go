@@ -228,7 +228,7 @@ func TestEventSourceOfAnotherPageComesBack(t *testing.T) {
 	for name, route := range map[string]*Route{"closed": closed, "withdrawn": withdrawn, "tunnelled": tunnelledEvents()} {
 		w, l := newTestWorker()
 		l.onDial = func(_ netip.AddrPort, t *tape) { l.Post(func() { t.data([]byte(busy)) }) }
-		route.Origins.Constraints = []origin.Constraint{{Origin: "http://page:80"}}
+		route.Origins.Constraints = []origin.Constraint{{Origin: "http://page:80", Methods: []string{"GET", "POST"}}}
 		c := request(w, route, strings.Replace(sourceGet, "\r\n\r\n", "\r\nOrigin: http://page\r\n\r\n", 1))
 		l.settle()
 		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200 ") || !strings.Contains(got, "\r\nAccess-Control-Allow-Origin: http://page\r\n") {

@@ -280,7 +280,7 @@ func TestServeHereKeepsTheServicesRules(t *testing.T) {
 			local.Origins = &origin.Policy{Accept: "http://member:8001"}
 			local.Unbound.Store(tt.unbound)
 			route, _ := balancerRoute(Answer{Action: ActionServe, Local: local})
-			route.Origins = &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "*"}}}
+			route.Origins = &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "*", Methods: []string{"GET", "POST"}}}}
 			c := connect(w, route)
 			c.data([]byte(tt.head))
 			if got := c.text(); e.opened != 0 || !strings.HasPrefix(got, tt.want) {

@@ -19,7 +19,7 @@ func (s *sinceRecorder) Open(_ session.Channel, o *session.Open) session.Receive
 func feedRoute(s session.Service) *Route {
 	return &Route{
 		Route: session.Route{Accept: "sse://localhost:8001/sse", Path: "/sse", Service: s}, Events: true,
-		Origins: &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "http://page.example:80"}}},
+		Origins: &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "http://page.example:80", Methods: []string{"GET", "POST"}}}},
 	}
 }
 

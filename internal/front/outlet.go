@@ -33,7 +33,7 @@ type outlet struct {
 
 const (
 	queueHigh  = 64 << 10
-	queueBound = 1 << 20  // without maximum.pending.bytes
+	queueBound = 1 << 20  // of one server-sent event
 	maxQueued  = 64 << 20 // by all sessions of a loop together
 )
 

@@ -20,12 +20,11 @@ type Options struct {
 	Server string
 	// Head bounds request heads.
 	Head http1.Limits
-	// HeadTimeout bounds the time from a request's first byte to its last;
-	// 0 is 5 s.
+	// HeadTimeout bounds the time from a request's first byte to its last.
 	HeadTimeout time.Duration
-	// IdleTimeout bounds the wait for a request's first byte; 0 is 30 s.
+	// IdleTimeout bounds the wait for a request's first byte, at a port that sets no timeout.
 	IdleTimeout time.Duration
-	// DetachTimeout bounds the life of an emulated WebSocket without a downstream; 0 is 60 s.
+	// DetachTimeout bounds the life of an emulated WebSocket without a downstream.
 	DetachTimeout time.Duration
 	// Full reports that there is no room for another conversation. It is called
 	// on every loop; nil means that there always is.
@@ -54,15 +53,6 @@ type Options struct {
 func (o *Options) fill() {
 	if o.strays == nil {
 		o.strays = new(strays)
-	}
-	if o.HeadTimeout == 0 {
-		o.HeadTimeout = 5 * time.Second
-	}
-	if o.IdleTimeout == 0 {
-		o.IdleTimeout = 30 * time.Second
-	}
-	if o.DetachTimeout == 0 {
-		o.DetachTimeout = detachTimeout
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()

@@ -662,7 +662,7 @@ func TestWSEBackPressureForeignPage(t *testing.T) {
 	const page = "Origin: http://foreign.example\r\n"
 	w, l := newTestWorker()
 	route, _ := echoRoute()
-	route.Origins = &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "*"}}}
+	route.Origins = &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "*", Methods: []string{"GET", "POST"}}}}
 	c := created(t, w, l, route, "cb", "")
 	c.post("", c.frames(strings.Repeat("x", 70<<10)))
 	body := wse.AppendReconnect(c.frames(strings.Repeat("y", 300)))
@@ -685,6 +685,7 @@ func TestWSEOverflow(t *testing.T) {
 	var s *emulated
 	for _, s = range c.w.emulated {
 	}
+	s.bound = 1 << 20
 	m := &session.Shared{}
 	m.Add(wsproto.OpBinary, make([]byte, 60<<10))
 	for range 20 {

@@ -121,7 +121,7 @@ func (s *emulated) finish(code wsproto.Code) {
 	}
 }
 
-// detachTimeout is [Options.DetachTimeout] where nothing is set (§6.8).
+// detachTimeout is how long an event stream waits for its client to reconnect (§6.8).
 const detachTimeout = 60 * time.Second
 
 // arm sets the timer for what comes next when nothing happens: a sign of life

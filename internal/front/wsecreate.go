@@ -105,10 +105,10 @@ func (w *Worker) newEmulated(t session.Transport, c *call, wish *wse.CreateResul
 
 // boundOf is how many bytes may be queued for a client of r without a response.
 func boundOf(r *Route) int32 {
-	if n := r.Options.PendingLimit; n > 0 {
+	if n := r.Options.HeldLimit; n > 0 {
 		return int32(min(n, 1<<30))
 	}
-	return queueBound
+	return 1 << 30
 }
 
 // created sends the answer with the session's URLs.

@@ -46,6 +46,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 				Limits:       wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
 				Inactivity:   o.InactivityTimeout,
 				PendingLimit: int(o.MaximumPendingBytes),
+				HeldLimit:    int(o.MaximumHeldBytes),
 				Plain:        !o.Compression,
 			},
 		},

@@ -42,15 +42,12 @@ func (d *drain) closeRoutes(ctx context.Context) {
 	_, _ = d.running().listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
 }
 
-// quiesceLinger is how long new sessions are still taken after the member withdrew
-// its adverts, so that clients redirected a moment ago still get in.
-const quiesceLinger = time.Second
-
-// linger waits until others have heard that this member takes no new clients.
+// linger waits until others have heard that this member takes no new clients, so that clients redirected a moment ago
+// still get in.
 func (d *drain) linger(ctx context.Context) {
 	wait := d.running().cfg.Gateway.DrainLinger
-	if wait == 0 && !d.running().members.Alone() {
-		wait = quiesceLinger
+	if d.running().members.Alone() {
+		wait = d.running().cfg.Gateway.DrainLingerAlone
 	}
 	tasks.Pause(ctx, wait)
 }

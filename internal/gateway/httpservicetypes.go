@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -36,10 +35,13 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c),
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout,
-		KeepAliveConnections: cmp.Or(c.ConnectOptions.KeepaliveConnections, idleConnections(readUsage().filesLimit, proxies(g.cfg))),
+		KeepAliveConnections: c.ConnectOptions.KeepaliveConnections,
 		Logger:               g.log.With("service", c.Name),
 	}
 	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
+	if c.ConnectOptions.KeepaliveByFiles {
+		o.KeepAliveConnections = min(o.KeepAliveConnections, idleConnections(readUsage().filesLimit, proxies(g.cfg)))
+	}
 	if !g.cfg.Own {
 		o.Name = "kaazing"
 	}
@@ -96,9 +98,9 @@ func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err
 	return t, err
 }
 
-// idleConnections is how many idle connections to its back end an http.proxy keeps, when there are
+// idleConnections is how many idle connections to its back end an http.proxy can afford, when there are
 // so many of them: together they use a twentieth of the files that this process may open.
-func idleConnections(files, proxies int) int { return min(200, max(files/20/proxies, 2)) }
+func idleConnections(files, proxies int) int { return max(files/20/proxies, 2) }
 
 // proxies counts the services of type http.proxy.
 func proxies(cfg *conf.Config) (n int) {

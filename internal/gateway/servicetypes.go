@@ -177,7 +177,7 @@ func makeBroadcast(g *Gateway, s *service) error {
 		State:     registry.LookupFunc(g.scope, s.serviceState, func() *broadcast.State { return broadcast.NewState(g.loops()) }),
 		Workers:   func() []*session.Worker { return g.traffic.Sessions },
 		Interface: c.ConnectOptions.UDPInterface,
-		// A delay of 0 is the next turn of the clock, not the default.
+		// A delay of 0 is the next turn of the clock.
 		ReconnectDelay: max(c.Broadcast.ReconnectDelay, time.Millisecond),
 		Resume:         broadcast.Resume{Bytes: int(c.Broadcast.Resume), Skew: c.Broadcast.ResumeSkew},
 		Bounds:         broadcast.Bounds{End: c.Broadcast.MessageEnd, Length: c.Broadcast.MessageLength},

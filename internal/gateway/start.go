@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -73,10 +72,9 @@ func (g *Gateway) startDuties() {
 
 func (g *Gateway) startLoops() error {
 	e, err := engine.New(engine.Options{
-		Loops:    g.loops(),
-		MaxConns: g.cfg.Gateway.MaximumConnections,
-		// What is 0 here is negative there.
-		KernelBuffer:  cmp.Or(int(g.cfg.Gateway.KernelBuffer), -1),
+		Loops:         g.loops(),
+		MaxConns:      g.cfg.Gateway.MaximumConnections,
+		KernelBuffer:  int(g.cfg.Gateway.KernelBuffer),
 		SendTimeout:   g.cfg.Gateway.SendTimeout,
 		OnSendTimeout: g.shared.reportSendTimeout,
 		Logger:        g.log,
@@ -113,8 +111,8 @@ func (g *Gateway) frontOptions() *front.Options {
 	return &front.Options{
 		Server:        g.cfg.Gateway.ServerHeader,
 		Head:          http1.Limits{},
-		HeadTimeout:   g.cfg.Gateway.HandshakeTimeout,
-		IdleTimeout:   g.cfg.Gateway.HandshakeTimeout,
+		HeadTimeout:   g.cfg.Gateway.HeadTimeout,
+		IdleTimeout:   g.cfg.Gateway.FirstByteTimeout,
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
 		Full:          g.listeners.Full,
 		Holding:       g.listeners.Holds,
@@ -129,7 +127,7 @@ func (g *Gateway) frontOptions() *front.Options {
 // configure has a worker report to this generation.
 func (g *Gateway) configure(w *front.Worker) {
 	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Logger: g.given.Access}.Ended(), g.refusals.AddCutoff
-	w.CloseTimeout = cmp.Or(g.cfg.Gateway.CloseTimeout, session.DefaultCloseTimeout)
+	w.CloseTimeout = g.cfg.Gateway.CloseTimeout
 }
 
 // loops is the number of event loops: one per processor unless the configuration says

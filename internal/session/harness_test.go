@@ -96,7 +96,9 @@ func (e *echoService) Closed(_ Channel, c wsproto.Code, _ []byte) { e.closed = a
 
 func newTestWorker() (*Worker, *stillLoop) {
 	l := &stillLoop{now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
-	return NewWorker(l, 0, 0), l
+	w := NewWorker(l, 0, 5*time.Second)
+	w.CloseTimeout = 5 * time.Second
+	return w, l
 }
 
 // accept begins a conversation of route and returns its connection.

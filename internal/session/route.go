@@ -34,6 +34,7 @@ type Options struct {
 	Inactivity   time.Duration  // ws.inactivity.timeout; 0 is off
 	Plain        bool           // nothing is compressed, also for clients who agreed on it before a reload
 	PendingLimit int            // bytes queued for one client; 0 is the engine's
+	HeldLimit    int            // the same for an emulated client between two requests; 0 is unlimited
 	// Tune sets options of the socket of each conversation; nil for none. What
 	// it cannot set stays as it is.
 	Tune func(fd int) error

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"net/netip"
 	"time"
@@ -57,26 +56,21 @@ type Worker struct {
 	open  Open
 }
 
-// DefaultCloseTimeout is the [Worker].CloseTimeout of a new worker.
-const DefaultCloseTimeout = 5 * time.Second
-
 // DialTimeout is for each address of a back end.
 const DialTimeout = 5 * time.Second
 
 // NewWorker makes the worker of loop number index. Back ends have answerTimeout
-// for their part of a WebSocket handshake; 0 is 5 s.
+// for their part of a WebSocket handshake.
 func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 	return &Worker{
 		Loop: l, Index: index, began: l.Now(),
-		AnswerTimeout: cmp.Or(answerTimeout, 5*time.Second),
+		AnswerTimeout: answerTimeout,
 		Rand:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		tallies:       make(map[tallyKey]*Tally),
 		users:         make(map[*Entry]string), pinged: make(map[*Entry]time.Time),
 		paused: make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
 		movers:  make(map[*Entry]string),
 		clients: make(map[*Entry]netip.AddrPort),
-
-		CloseTimeout: DefaultCloseTimeout,
 	}
 }
 

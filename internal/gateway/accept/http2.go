@@ -52,7 +52,7 @@ const idleHTTP2 = 30 * time.Second
 // overHTTP2 is for the connections over HTTP/2 of a port.
 func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 	return &h2server.Options{
-		Head: cmp.Or(p.Head.MaxBytes, 64<<10), Idle: max(p.Idle, p.keep, idleHTTP2),
+		Head: p.Head.MaxBytes, Idle: max(p.Idle, p.keep, idleHTTP2),
 		Open: func(s *h2server.Stream) session.Handler {
 			t := stream{s}
 			current := p.Current(t)

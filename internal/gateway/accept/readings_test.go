@@ -25,7 +25,7 @@ func bound(accepts ...string) (r *routes, byName map[string]*front.Route) {
 			kind, route.Site = front.KindWebSocket, nil
 		}
 		if strings.Contains(a, "!") {
-			route.Origins.Constraints = []origin.Constraint{{Origin: "https://app.example:443"}}
+			route.Origins.Constraints = []origin.Constraint{{Origin: "https://app.example:443", Methods: []string{"GET", "POST"}}}
 		}
 		r.add(conf.URI{Host: "h", Port: 80}, binding{path, kind, route}, false)
 		byName[a] = route

@@ -231,7 +231,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 	if balance.ClassOf(a.URI.Scheme) == balance.WS && r.Site == nil {
 		kind = front.KindWebSocket
 	}
-	p.widen(&c.AcceptOptions, r.Site != nil, ls.Config.Gateway.HandshakeTimeout == 0)
+	p.widen(&c.AcceptOptions, r.Site != nil, ls.Config.Gateway.FirstByteTimeout == 0)
 	p.routes.add(a.URI, binding{path: a.URI.Path, kind: kind, route: r}, p.Secure)
 	p.policies.add(a.URI, origin.Access{Path: a.URI.Path, Constraints: r.Origins.Constraints}, p.Secure)
 	return nil

@@ -38,7 +38,7 @@ func (l *Balancers) affinityOf(s *conf.Service) (*balance.Affinity, error) {
 		return nil, err
 	}
 	return balance.NewAffinity(balance.AffinityOptions{
-		Service: s.Name, Keys: keys, TTL: p.AffinityTTL, Session: p.AffinityTTL == 0,
+		Service: s.Name, Keys: keys, TTL: p.AffinityTTL,
 		SameSite: p.AffinitySameSite, Domain: p.AffinityDomain,
 	})
 }

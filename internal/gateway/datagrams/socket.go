@@ -3,7 +3,6 @@
 package datagrams
 
 import (
-	"cmp"
 	"errors"
 	"log/slog"
 	"net"
@@ -22,9 +21,8 @@ import (
 
 // Bounds of a udp accept.
 const (
-	maxClients   = 8192 // client addresses at once; others are not heard
-	maxInFlight  = 64   // datagrams of one client between the socket and its loop
-	datagramIdle = time.Minute
+	maxClients  = 8192 // client addresses at once; others are not heard
+	maxInFlight = 64   // datagrams of one client between the socket and its loop
 )
 
 // Options of a udp accept.
@@ -74,7 +72,6 @@ func newSocket(o Options, conn *udp.Socket) (*Socket, error) {
 		conn.Close()
 		return nil, err
 	}
-	o.Idle = cmp.Or(o.Idle, datagramIdle)
 	return &Socket{Options: o, Conn: conn, raw: raw, clients: make(map[netip.AddrPort]*Client)}, nil
 }
 
@@ -82,7 +79,7 @@ func newSocket(o Options, conn *udp.Socket) (*Socket, error) {
 // and its reader is held.
 func (d *Socket) Reconfigure(o Options) {
 	o.Counts.open.Add(d.Counts.open.Swap(0))
-	d.Route, d.Idle, d.Counts = o.Route, cmp.Or(o.Idle, datagramIdle), o.Counts
+	d.Route, d.Idle, d.Counts = o.Route, o.Idle, o.Counts
 }
 
 // Addr is where the socket listens.

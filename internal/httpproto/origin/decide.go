@@ -7,21 +7,12 @@ import (
 
 // A Constraint lets one foreign origin, or all, use a service.
 type Constraint struct {
-	Origin    string   // "*", or such as "https://host:443"
-	Methods   []string // nil means GET and POST
+	Origin    string // "*", or such as "https://host:443"
+	Methods   []string
 	Headers   []string // added to the fixed list on a preflight
 	MaxAge    int64    // seconds; counts when HasMaxAge
 	HasMaxAge bool
 }
-
-func (c *Constraint) methods() []string {
-	if c.Methods == nil {
-		return defaultMethods
-	}
-	return c.Methods
-}
-
-var defaultMethods = []string{"GET", "POST"}
 
 // A Policy is what one accept URI says about origins: each is
 // "scheme://host:port" in lower case, with http or https. It is read by many
@@ -95,7 +86,7 @@ func Decide(p *Policy, r *Request) Decision {
 	d := Decision{Page: page, constraint: p.constraint(o)}
 	if string(r.Method) == "OPTIONS" && r.ControlRequest {
 		d.Verdict = Preflight
-	} else if d.constraint != nil && contains(d.constraint.methods(), r.Method) {
+	} else if d.constraint != nil && contains(d.constraint.Methods, r.Method) {
 		d.Verdict = Allow
 	}
 	if d.constraint != nil { // a page may read that it has used a method it must not

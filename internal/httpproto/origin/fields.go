@@ -40,7 +40,7 @@ func (d *Decision) Fields(dst []http1.Field) []http1.Field {
 
 func (d *Decision) preflight(dst []http1.Field) []http1.Field {
 	c := d.constraint
-	dst = append(dst, http1.Field{Name: hMethods, Value: []byte(strings.Join(c.methods(), ","))})
+	dst = append(dst, http1.Field{Name: hMethods, Value: []byte(strings.Join(c.Methods, ","))})
 	if len(c.Headers) > 0 {
 		dst = append(dst, http1.Field{Name: hHeaders, Value: []byte(strings.Join(c.Headers, ","))})
 	}

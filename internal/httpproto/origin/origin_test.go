@@ -51,9 +51,9 @@ func TestCanonical(t *testing.T) {
 func TestDecide(t *testing.T) {
 	member := &Policy{Accept: "http://node1.example.com:8081", Balance: []string{"http://balancer.example.com:8081"}}
 	plain := &Policy{Accept: "http://localhost:8000"}
-	one := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "http://page.example.com:80"},
+	one := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "http://page.example.com:80", Methods: []string{"GET", "POST"}},
 		{Origin: "https://put.example.com:443", Methods: []string{"PUT"}}}}
-	star := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "*"}}}
+	star := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "*", Methods: []string{"GET", "POST"}}}}
 	anywhere := &Policy{Accept: "http://0.0.0.0:8000", AnyHost: true}
 	for _, tt := range []struct {
 		name      string
@@ -129,7 +129,7 @@ Access-Control-Allow-Headers: x-websocket-protocol
 
 func TestAnswers(t *testing.T) {
 	p := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "http://page:80",
-		Methods: []string{"GET", "PUT"}, Headers: []string{"x-one", "x-two"}, MaxAge: 60, HasMaxAge: true}, {Origin: "http://bare:80"}}}
+		Methods: []string{"GET", "PUT"}, Headers: []string{"x-one", "x-two"}, MaxAge: 60, HasMaxAge: true}, {Origin: "http://bare:80", Methods: []string{"GET", "POST"}}}}
 	for _, tt := range []struct {
 		name string
 		r    Request
@@ -255,7 +255,7 @@ func TestProven(t *testing.T) {
 
 func TestAccessPolicy(t *testing.T) {
 	got, age, ok := AppendAccessPolicy(nil, []Access{
-		{"/echo", []Constraint{{Origin: "http://localhost:8001", MaxAge: 7, HasMaxAge: true, Headers: []string{"x-a"}}}},
+		{"/echo", []Constraint{{Origin: "http://localhost:8001", Methods: []string{"GET", "POST"}, MaxAge: 7, HasMaxAge: true, Headers: []string{"x-a"}}}},
 		{"/a&b", []Constraint{{Origin: "*", Methods: []string{"GET"}, MaxAge: 9, HasMaxAge: true}}},
 	})
 	const want = `<?xml version="1.0" encoding="utf-8"?>
@@ -298,7 +298,7 @@ func TestAccessPolicy(t *testing.T) {
 func FuzzDecide(f *testing.F) {
 	f.Add("http://page", "localhost:8000", true)
 	f.Add("http://[::1]:8000", "", false)
-	p := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "http://page:80"}}}
+	p := &Policy{Accept: "http://localhost:8000", Constraints: []Constraint{{Origin: "http://page:80", Methods: []string{"GET", "POST"}}}}
 	f.Fuzz(func(t *testing.T, o, host string, secure bool) {
 		d := Decide(p, &Request{Method: []byte("GET"), Origin: []byte(o), Host: []byte(host), Secure: secure})
 		c, ok := canonical(o)

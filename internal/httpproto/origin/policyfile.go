@@ -55,7 +55,7 @@ func appendPolicy(dst []byte, path string, c *Constraint) []byte {
 		dst = append(dst, "\"/>\n"...)
 	}
 	dst = append(dst, "</allow-from>\n<grant-to>\n"...)
-	for _, m := range c.methods() {
+	for _, m := range c.Methods {
 		dst = append(dst, "<resource path=\"/;"...)
 		dst = append(dst, strings.ToLower(m)...)
 		dst = appendXML(dst, path)

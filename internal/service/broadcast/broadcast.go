@@ -23,11 +23,11 @@ type Options struct {
 	Bounds    Bounds // of the messages of raw back ends
 	Resume    Resume
 
-	ReconnectDelay time.Duration // after a failure or loss; 0 is 3 s
+	ReconnectDelay time.Duration // after a failure or loss
 	EchoClients    bool          // clients' messages go to all clients too
 	// MaxPending is the number of bytes waiting for one subscriber at which it
-	// is disconnected or, with DropOldest, misses the oldest messages; 0 is 16
-	// MiB. The subscribers of a loop share these bytes.
+	// is disconnected or, with DropOldest, misses the oldest messages.
+	// The subscribers of a loop share these bytes.
 	MaxPending int
 	DropOldest bool
 	Logger     *slog.Logger // nil discards
@@ -69,12 +69,6 @@ type source interface {
 
 // New makes a broadcast service. The first one of a [State] is active at once; a later one awaits [Service.Activate].
 func New(o Options) *Service {
-	if o.ReconnectDelay == 0 {
-		o.ReconnectDelay = 3 * time.Second
-	}
-	if o.MaxPending == 0 {
-		o.MaxPending = 16 << 20
-	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 	"testing"
@@ -79,15 +80,21 @@ func newRig(t *testing.T, loops int, o Options) *rig {
 	for i := range loops {
 		l := &loop{Time: time.Unix(1e9, 0)}
 		r.loops = append(r.loops, l)
-		r.workers = append(r.workers, session.NewWorker(l, i, 0))
+		r.workers = append(r.workers, session.NewWorker(l, i, 5*time.Second))
 	}
 	o.State = NewState(len(r.workers))
 	o.Workers = func() []*session.Worker { return r.workers }
 	if o.BackEnds == nil {
 		o.BackEnds = []BackEnd{{Addrs: addrs("127.0.0.1:6000")}}
 	}
-	r.s = New(o)
+	r.s = newService(o)
 	return r
+}
+
+// newService is New with values for the options that a test leaves out.
+func newService(o Options) *Service {
+	o.ReconnectDelay, o.MaxPending = cmp.Or(o.ReconnectDelay, 3*time.Second), cmp.Or(o.MaxPending, 16<<20)
+	return New(o)
 }
 
 // settle runs turns of all loops until nothing is posted.

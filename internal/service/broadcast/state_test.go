@@ -18,7 +18,7 @@ func (r *rig) replace(o Options) {
 	if o.BackEnds == nil {
 		o.BackEnds = old.o.BackEnds
 	}
-	r.s = New(o)
+	r.s = newService(o)
 	release := old.Hold()
 	r.s.Activate()
 	release()
@@ -98,7 +98,7 @@ func TestReloadKeepsWaitingDatagrams(t *testing.T) {
 	heard(t, l, from, at, "hello")
 	o := old.o
 	o.State = old.State
-	r.s = New(o)
+	r.s = newService(o)
 	defer r.s.Stop()
 	release := old.Hold()
 	r.s.Activate()

@@ -31,7 +31,7 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 	// successor is a service on the same loops that inherits nothing.
 	successor := func(r *rig, o Options) *Service {
 		o.State, o.Workers, o.BackEnds = NewState(len(r.workers)), r.s.o.Workers, r.s.o.BackEnds
-		return New(o)
+		return newService(o)
 	}
 	connect := func(r *rig) *looptest.Conn {
 		r.s.Start()

@@ -22,7 +22,7 @@ type Service struct {
 }
 
 // New makes an echo service.
-func New(o Options) *Service { return &Service{repeat: max(o.Repeat, 1)} }
+func New(o Options) *Service { return &Service{repeat: o.Repeat} }
 
 // Open implements [session.Service].
 func (s *Service) Open(session.Channel, *session.Open) session.Receiver {

@@ -37,7 +37,7 @@ import (
 type Forwarded string
 
 const (
-	Ignore  Forwarded = "ignore"  // passed through; the default
+	Ignore  Forwarded = "ignore"  // passed through
 	Exclude Forwarded = "exclude" // removed
 	Inject  Forwarded = "inject"  // passed through with our own values appended
 )
@@ -45,8 +45,7 @@ const (
 // A Mapping replaces From by To in a Location, cookie domain or cookie path.
 type Mapping struct{ From, To string }
 
-// Options says where a [Handler] forwards to and how. Targets are
-// required; the other zero values are KAAZING Gateway's defaults.
+// Options says where a [Handler] forwards to and how. The caller fills in the defaults.
 type Options struct {
 	Targets []Target // at least one
 	// Upstream says how the back end of a request is chosen. What it counts as connections are requests under way.
@@ -61,7 +60,7 @@ type Options struct {
 	// PublicHost passes the Host header on as the client wrote it; otherwise a back end is
 	// called by the name in its Connect.
 	PublicHost bool
-	Forwarded  Forwarded // "" = Ignore
+	Forwarded  Forwarded
 	// Hosts are the forwarded hosts that a backend may be told of. They are checked if Forwarded is Inject, if BehindProxies
 	// says that the service has trusted proxies, and in a request from another member.
 	Hosts         headers.Hosts
@@ -111,14 +110,14 @@ type Options struct {
 	// NoKeepAlive opens a back-end connection per request and says
 	// "Connection: close" on it (http.keepalive=disabled).
 	NoKeepAlive bool
-	// KeepAliveTimeout is how long an idle back-end connection is kept; 0 = 4 s. The back end must
+	// KeepAliveTimeout is how long an idle back-end connection is kept. The back end must
 	// not end it first: a request that cannot be repeated would fail.
 	KeepAliveTimeout time.Duration
-	// KeepAliveConnections is how many are kept idle; 0 = 200. With fewer than there are requests
+	// KeepAliveConnections is how many are kept idle. With fewer than there are requests
 	// at once, most of them need a new connection.
 	KeepAliveConnections int
 
-	// ConnectTimeout bounds the connect to each address; 0 = 10 s.
+	// ConnectTimeout bounds the connect to each address.
 	ConnectTimeout time.Duration
 	// ResponseTimeout bounds the wait for a free back end, for it to take more of the request body, and for the response
 	// head after the request has been sent; 0 = none, since long polls wait for minutes.
@@ -144,19 +143,11 @@ func New(o Options) *Handler {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	o.KeepAliveTimeout = cmp.Or(max(o.KeepAliveTimeout, 0), defaultKeepAlive)
-	o.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnect)
 	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid()}
 	h.addBackends(&o)
-	h.pools = newPools(max(o.Loops, 1), cmp.Or(max(o.KeepAliveConnections, 0), defaultIdle))
+	h.pools = newPools(max(o.Loops, 1), o.KeepAliveConnections)
 	return h
 }
-
-const (
-	defaultKeepAlive = 4 * time.Second // Node, Apache and others end idle connections after 5
-	defaultIdle      = 200
-	defaultConnect   = 10 * time.Second
-)
 
 // uuid tells this handler from others in Via headers.
 func uuid() string {

@@ -9,7 +9,7 @@ func TestIdleLimitIsSharedByAnyNumberOfLoops(t *testing.T) {
 		}
 		return len(p.idle)
 	}
-	for _, most := range []int{5, defaultIdle} {
+	for _, most := range []int{5, 200} {
 		for _, loops := range []int{1, 2, 64, 128} {
 			pools := newPools(loops, most)
 			if n := fill(&pools[loops-1]); n < most/2 {

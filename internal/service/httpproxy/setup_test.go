@@ -3,6 +3,7 @@ package httpproxy
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -114,11 +115,13 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	if o.Targets == nil {
 		o.Targets = []Target{target(t, back)}
 	}
+	o.ConnectTimeout, o.KeepAliveTimeout = cmp.Or(o.ConnectTimeout, 10*time.Second), cmp.Or(o.KeepAliveTimeout, 4*time.Second)
+	o.KeepAliveConnections = cmp.Or(o.KeepAliveConnections, 200)
 	o.Elsewhere = func(w *session.Worker, to *url.URL, then func([]netip.AddrPort, session.TLS, error)) {
 		at := netip.MustParseAddrPort(strings.Replace(to.Host, "localhost", "127.0.0.1", 1))
 		w.Loop.Post(func() { then([]netip.AddrPort{at}, nil, nil) })
 	}
-	e, err := engine.New(engine.Options{Loops: 1})
+	e, err := engine.New(engine.Options{Loops: 1, KernelBuffer: 1 << 20})
 	check(t, err)
 	w := front.NewWorker(sitetest.Loop{Loop: e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
 	o.Workers = func() []*session.Worker { return []*session.Worker{w.Worker} }

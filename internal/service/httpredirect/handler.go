@@ -8,9 +8,7 @@
 package httpredirect
 
 import (
-	"cmp"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 
@@ -24,7 +22,7 @@ type Options struct {
 	// as it is.
 	Location string
 
-	// Status is 300 to 399; 0 = 300, KAAZING Gateway's default.
+	// Status is 300 to 399.
 	Status int
 
 	// CacheControl is sent as it is; "" = no such header.
@@ -40,7 +38,7 @@ type Handler struct {
 
 // New checks o and returns its handler. The error names the faulty option.
 func New(o Options) (*Handler, error) {
-	h, cacheControl := &Handler{status: cmp.Or(o.Status, http.StatusMultipleChoices)}, strings.TrimSpace(o.CacheControl)
+	h, cacheControl := &Handler{status: o.Status}, strings.TrimSpace(o.CacheControl)
 	if h.status < 300 || h.status > 399 {
 		return nil, fmt.Errorf("httpredirect: status-code %d: must be 300 to 399", h.status)
 	}

@@ -16,7 +16,7 @@ func TestAnswersByteExact(t *testing.T) {
 		request string
 		want    string
 	}{
-		{"default", Options{}, "GET /x?y" + host, "HTTP/1.1 300 Multiple Choices\r\n" + common + "Content-Length: 0\r\n\r\n"},
+		{"300", Options{Status: 300}, "GET /x?y" + host, "HTTP/1.1 300 Multiple Choices\r\n" + common + "Content-Length: 0\r\n\r\n"},
 		{"302", Options{Status: 302}, "GET //other.test/%0d%0aX:%20y" + host, "HTTP/1.1 302 Found\r\n" + common + "Content-Length: 0\r\n\r\n"},
 		{"cached", Options{Status: 301, CacheControl: "max-age=60, public"}, "POST /" + host, "HTTP/1.1 301 Moved Permanently\r\nCache-Control: max-age=60, public\r\n" + common + "Content-Length: 0\r\n\r\n"},
 		{"HEAD", Options{Status: 308}, "HEAD /" + host, "HTTP/1.1 308 Permanent Redirect\r\n" + common + "Content-Length: 0\r\n\r\n"},
@@ -42,15 +42,15 @@ func TestNewRefuses(t *testing.T) {
 		o    Options
 		text string
 	}{
-		"no location":   {Options{}, "no location"},
-		"line break":    {Options{Location: "http://h/\r\nX: y"}, "not a URI"},
-		"blank":         {Options{Location: "http://h/a b"}, "not a URI"},
-		"not ASCII":     {Options{Location: "http://h/é"}, "not a URI"},
-		"bad escape":    {Options{Location: "http://h/%zz"}, "not a URI"},
+		"no location":   {Options{Status: 302}, "no location"},
+		"line break":    {Options{Location: "http://h/\r\nX: y", Status: 302}, "not a URI"},
+		"blank":         {Options{Location: "http://h/a b", Status: 302}, "not a URI"},
+		"not ASCII":     {Options{Location: "http://h/é", Status: 302}, "not a URI"},
+		"bad escape":    {Options{Location: "http://h/%zz", Status: 302}, "not a URI"},
 		"status 299":    {Options{Location: "/", Status: 299}, "status-code 299"},
 		"status 400":    {Options{Location: "/", Status: 400}, "status-code 400"},
 		"negative":      {Options{Location: "/", Status: -1}, "status-code -1"},
-		"cache-control": {Options{Location: "/", CacheControl: "a\nb"}, "cache-control"},
+		"cache-control": {Options{Location: "/", CacheControl: "a\nb", Status: 302}, "cache-control"},
 	} {
 		if _, err := New(tt.o); err == nil || !strings.Contains(err.Error(), tt.text) {
 			t.Errorf("%s: got %v, want an error with %q", name, err, tt.text)

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -61,7 +62,8 @@ type rig struct {
 // newRig makes a service of o, with one TCP back end unless o has others.
 func newRig(t *testing.T, o Options) *rig {
 	l := &loop{Time: time.Unix(1e9, 0)}
-	w := session.NewWorker(l, 0, 0)
+	w := session.NewWorker(l, 0, 5*time.Second)
+	w.CloseTimeout, o.MaxPending = 5*time.Second, cmp.Or(o.MaxPending, 64000)
 	if o.Targets == nil {
 		o.Targets = []Target{{Addrs: addrs(backEnd)}}
 	}

@@ -57,7 +57,7 @@ type Options struct {
 	// Workers are the workers of all loops; for Prepared.
 	Workers func() []*session.Worker
 	// MaxPending is the number of bytes queued for one side above which the
-	// other is not read from; 0 is 64000.
+	// other is not read from.
 	MaxPending int
 	// MaxMessage is the size in bytes of the largest message that clients may send.
 	MaxMessage int
@@ -88,9 +88,6 @@ type Service struct {
 
 // New makes a proxy service. The first one of a [State] is active at once; a later one awaits [Service.Activate].
 func New(o Options) *Service {
-	if o.MaxPending == 0 {
-		o.MaxPending = 64000
-	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

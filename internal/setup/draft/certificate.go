@@ -6,10 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/publicsuffix"
+
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/certs/acme"
-	"golang.org/x/net/publicsuffix"
 )
 
 // A certificate is that of the gateway's address, with its key in the same file or in another one.
@@ -20,7 +21,7 @@ type certificate struct {
 }
 
 // authority is the one that is asked unless a configuration says otherwise.
-var authority = acme.Options{Directory: "https://acme-v02.api.letsencrypt.org/directory"}
+var authority = acme.Options{Directory: conf.DefaultACME().Directory}
 
 // Secure reports whether clients come over TLS.
 func (p *Plan) Secure() bool { return p.front.Secure }
