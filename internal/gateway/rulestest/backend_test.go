@@ -160,7 +160,7 @@ func (b *backend) echoBytes(conn net.Conn, in io.Reader) {
 func (b *backend) echoFrames(conn net.Conn, in io.Reader) {
 	defer b.add(&peer{conn, func(text string) []byte { return ws.MustCompileFrame(ws.NewTextFrame([]byte(text))) }})()
 	for state := ws.StateServerSide; ; {
-		f, err := ws.ReadFrame(in)
+		f, err := readFrame(in)
 		if err != nil {
 			return
 		}
@@ -172,7 +172,7 @@ func (b *backend) echoFrames(conn net.Conn, in io.Reader) {
 		}
 		f = ws.UnmaskFrameInPlace(f)
 		switch f.Header.OpCode {
-		case ws.OpClose: // not answered, so that the backend sees whatever the gateway sends after it
+		case ws.OpClose: // it goes on reading, to see whatever the gateway sends afterwards
 			conn.(interface{ CloseWrite() error }).CloseWrite()
 		case ws.OpPing:
 			conn.Write(ws.MustCompileFrame(ws.NewPongFrame(f.Payload)))

@@ -37,10 +37,6 @@ func over(carriers ...*carrier) condition {
 	return func(p path) bool { return slices.Contains(carriers, p.carrier) }
 }
 
-func holds(what ...holding) condition {
-	return func(p path) bool { return slices.Contains(what, p.carrier.holds) }
-}
-
 func ofType(kinds ...string) condition {
 	return func(p path) bool { return slices.Contains(kinds, p.service.kind) }
 }

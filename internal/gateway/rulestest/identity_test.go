@@ -112,12 +112,7 @@ func startLoginServer(t testing.TB) *loginServer {
 		key := base64.RawURLEncoding.EncodeToString(signingKey.Public().(ed25519.PublicKey))
 		fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":%q}]}`, key)
 	})
-	mux.HandleFunc("/check", func(w http.ResponseWriter, r *http.Request) {
-		l.gate.pass()
-		if _, _, ok := r.BasicAuth(); !ok {
-			w.Header().Set("Remote-User", "bearer")
-		}
-	})
+	mux.HandleFunc("/check", func(http.ResponseWriter, *http.Request) { l.gate.pass() })
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	t.Cleanup(l.gate.open)

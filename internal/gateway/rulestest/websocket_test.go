@@ -3,6 +3,7 @@ package rulestest
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"net/http"
 
 	"github.com/gobwas/ws"
@@ -32,6 +33,17 @@ func startExtended(c *client) func() error {
 			return c.exchangeFrames(nil)
 		})
 	}
+}
+
+// readFrame leaves the payload masked. Its buffer grows with what arrives, whatever length a broken stream declares.
+func readFrame(r io.Reader) (ws.Frame, error) {
+	header, err := ws.ReadHeader(r)
+	if err != nil {
+		return ws.Frame{}, err
+	}
+	var payload bytes.Buffer
+	_, err = io.CopyN(&payload, r, header.Length)
+	return ws.Frame{Header: header, Payload: payload.Bytes()}, err
 }
 
 func (c *client) writeFrames(frames ...ws.Frame) error {
@@ -64,7 +76,7 @@ func (c *client) exchangeFrames(res *http.Response) error {
 		begin()
 	}
 	for {
-		f, err := ws.ReadFrame(c.conn.in)
+		f, err := readFrame(c.conn.in)
 		switch {
 		case err != nil:
 			return err
