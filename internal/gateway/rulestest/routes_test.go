@@ -2,7 +2,6 @@ package rulestest
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
@@ -30,18 +29,10 @@ func (s *site) start() {
 	}
 	switch s.route {
 	case relayed:
-		s.awaitAPI("balancer", `"active"`)
+		await(s.t, "the balancer has a target", func() bool { return s.members[1].metric("gateway_balancer_targets", `"active"`) > 0 })
 	case tunneled:
-		s.awaitAPI("tunnels?member=self", `"kind":"shared","state":"up"`)
+		await(s.t, "the tunnel is up", func() bool { return s.members[1].metric("gateway_tunnels{", `"up"`) > 0 })
 	}
-}
-
-// awaitAPI waits until a list of the member at the public address contains text.
-func (s *site) awaitAPI(list, text string) {
-	s.t.Helper()
-	await(s.t, list+" has "+text, func() bool {
-		return strings.Contains(strings.Join(strings.Fields(s.members[1].call("GET", "/api/v1/"+list, "")), ""), text)
-	})
 }
 
 // reload puts the site's policy into effect, and returns the number of connections that are reported as closed.
