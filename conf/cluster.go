@@ -11,8 +11,8 @@ import (
 // Cluster is the cluster element (config.md §7).
 type Cluster struct {
 	Name     string `conf:"name"`
-	Accepts  []URI  // tcp, at least one, all on one port
-	Connects []URI  // all tcp, or one udp
+	Accepts  []URI  `conf:"accept,derived"`  // tcp, at least one, all on one port
+	Connects []URI  `conf:"connect,derived"` // all tcp, or one udp
 	Pos      Pos
 
 	MemberName         string    `conf:"kz:name"` // else the first accept URI; "" when that is an interface or the wildcard: the member's address; stable over restarts
@@ -20,8 +20,8 @@ type Cluster struct {
 	Advertise          string    `conf:"kz:advertise"`           // "" the accept
 	MulticastInterface string    `conf:"kz:multicast.interface"` // "" the one that owns the accept address
 	MulticastTTL       int       `conf:"kz:multicast.ttl"`
-	KeyFile            string    `conf:"kz:key-file"` // absolute; "" gossip in clear
-	Keys               [][]byte  // its keys, first is primary
+	KeyFile            string    // absolute; "" gossip in clear
+	Keys               [][]byte  `conf:"kz:key-file,derived"` // its keys, first is primary
 	Insecure           bool      `conf:"kz:insecure"`
 	SharedLogins       bool      `conf:"kz:shared.logins"`
 	AffinityKeyFile    string    `conf:"kz:affinity.key-file"` // absolute; "" none
@@ -40,23 +40,23 @@ const (
 )
 
 var clusterBlock = blockOf("cluster",
-	row("name", Text, "", "Cluster name. Only members with the same name join").times(1, 1),
+	row("name", Text, "", "Cluster name. Only members with the same name join").times(1, 1).needs(NewProcess),
 	label("mode", "", "3.x only", "peer").until(NS201209).as(Ignored, "members of a cluster are equal; remove the element"),
-	row("accept", URIValue, "", "`tcp://host:port` for cluster traffic, on a local address").times(0, Many).perHost(),
-	row("connect", URIValue, "", "Discovery: one multicast `udp://group:port`, or any number of `tcp://host:port` seeds").times(0, Many).perHost(),
+	row("accept", URIValue, "", "`tcp://host:port` for cluster traffic, on a local address").times(0, Many).perHost().needs(NewProcess),
+	row("connect", URIValue, "", "Discovery: one multicast `udp://group:port`, or any number of `tcp://host:port` seeds").times(0, Many).perHost().needs(NewProcess),
 	holder("connect-options", blockOf("connect-options of cluster",
 		row("aws.access-key-id", Text, "", "AWS discovery").times(1, 1),
 		row("aws.secret-key", Text, "", "AWS discovery").times(1, 1),
 	), "Keys for AWS discovery").as(Refused, "aws discovery is not supported; list the members with tcp:// connects"),
 	row("kz:name", Name, "", "Name of this member, unique and stable across restarts").unset("the first accept URI, with an interface or `0.0.0.0` replaced by its address").perHost(),
-	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, anyone who can reach the cluster port can join; on public addresses, only hosts listed in `connect`"),
-	row("kz:insecure", Switch, "disabled", "Without a key, let anyone join, even on public addresses, and offer targets on any host"),
+	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, anyone who can reach the cluster port can join; on public addresses, only hosts listed in `connect`").needs(NewProcess),
+	row("kz:insecure", Switch, "disabled", "Without a key, let anyone join, even on public addresses, and offer targets on any host").needs(NewProcessForAdmission),
 	oneOf("kz:profile", "fast", "Timing of failure detection",
-		means("fast", FastProfile), means("lan", LANProfile), means("wan", WANProfile)),
-	row("kz:advertise", Name, "", "`host` or `host:port` at which other members reach this member").unset("the accept; for a wildcard, the source address towards the other members").perHost(),
-	row("kz:multicast.interface", Name, "", "Interface for multicast discovery").unset("the interface of the accept").perHost(),
-	row("kz:multicast.ttl", Integer, "32", "TTL of discovery datagrams").within(1, 255),
-	row("kz:shared.logins", Switch, "enabled", "After a failover, admit the failed member's clients before checking them with the authentication server again. Requires `kz:key-file`"),
+		means("fast", FastProfile), means("lan", LANProfile), means("wan", WANProfile)).needs(NewProcess),
+	row("kz:advertise", Name, "", "`host` or `host:port` at which other members reach this member").unset("the accept; for a wildcard, the source address towards the other members").perHost().needs(NewProcess),
+	row("kz:multicast.interface", Name, "", "Interface for multicast discovery").unset("the interface of the accept").perHost().needs(NewProcess),
+	row("kz:multicast.ttl", Integer, "32", "TTL of discovery datagrams").within(1, 255).needs(NewProcess),
+	row("kz:shared.logins", Switch, "enabled", "After a failover, admit the failed member's clients before checking them with the authentication server again. Requires `kz:key-file`").needs(NewProcess),
 	row("kz:affinity.key-file", Path, "", "Up to 3 base64 keys of 32 bytes that sign affinity cookies, newest first. Must be the same on all members").unset("derived from `kz:key-file`"),
 ).fills(Cluster{})
 

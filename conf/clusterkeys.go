@@ -30,6 +30,7 @@ const maxAffinityKeys = 3
 // clusterKeys reads kz:key-file and kz:affinity.key-file. Each has a key
 // a line, in base64, with its id in front, two hexadecimal digits and a colon, or else the first byte of its SHA-256.
 func (l *loader) clusterKeys(c *Cluster, s settings) {
+	c.KeyFile = s.text("kz:key-file")
 	l.locate(&c.KeyFile, &c.AffinityKeyFile)
 	if c.KeyFile != "" {
 		keys, err := l.cfg.files.readKeys(c.KeyFile, 16, 24, 32)

@@ -11,6 +11,8 @@ import (
 //	conf:"NAME"          has the value of the option, or the row's default
 //	conf:"NAME,except"   the same, with the row's second default
 //	conf:"NAME,derived"  the loader computes it from the option
+//
+// [Changed] compares fields by the same tags.
 type fields struct {
 	defaults reflect.Value      // the struct when the block is empty
 	byTag    map[string][]field // those that are filled, by the name of the row
@@ -22,8 +24,8 @@ type field struct {
 }
 
 // optionOf returns the two parts of a field's tag.
-func optionOf(f reflect.StructField) (name, modifier string) {
-	name, modifier, _ = strings.Cut(f.Tag.Get("conf"), ",")
+func optionOf(tag reflect.StructTag) (name, modifier string) {
+	name, modifier, _ = strings.Cut(tag.Get("conf"), ",")
 	return name, modifier
 }
 
@@ -37,7 +39,7 @@ func (b *block) fills(model any) *block {
 func (f *fields) add(b *block, in reflect.Type, at []int) {
 	for i := range in.NumField() {
 		x, index := in.Field(i), append(slices.Clone(at), i)
-		name, modifier := optionOf(x)
+		name, modifier := optionOf(x.Tag)
 		switch row := b.row(name); {
 		case row != nil && modifier != "derived":
 			to, text := field{index, row}, row.Default

@@ -10,7 +10,8 @@ type Gateway struct {
 	DrainCloseCode     int           `conf:"kz:drain.close.code"`
 	DrainLinger        time.Duration `conf:"kz:drain.linger"`
 	DrainLingerAlone   time.Duration `conf:"kz:drain.linger,except"`
-	Loops              int           `conf:"kz:loops"` // 0: one per CPU
+	Loops              int           `conf:"kz:loops"`         // 0: one per CPU
+	KernelBuffer       int64         `conf:"kz:kernel.buffer"` // 0 leaves it to the kernel
 	HeadTimeout        time.Duration `conf:"kz:handshake.timeout"`
 	FirstByteTimeout   time.Duration `conf:"kz:handshake.timeout,derived"` // 0: the port's http.keepalive.timeout
 	CloseTimeout       time.Duration `conf:"kz:ws.close.timeout"`
@@ -19,7 +20,6 @@ type Gateway struct {
 	DatagramIdle       time.Duration `conf:"kz:udp.idle.timeout"`
 	MaximumConnections int           `conf:"kz:maximum.connections"` // 0: from the fd limit
 	RebalanceRate      int           `conf:"kz:rebalance.rate"`      // clients a second; 0: none
-	KernelBuffer       int64         `conf:"kz:kernel.buffer"`       // 0 leaves it to the kernel
 	ServerHeader       string        `conf:"kz:server.header"`       // else Config.Product
 	BridgeDirectory    string        `conf:"kz:bridge.directory"`    // absolute; "" serves no bridge pages
 	AccessLog          string        `conf:"kz:access.log"`          // stdout or an absolute path; "" for none
@@ -35,16 +35,16 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react").except("0", "without other members").zeroIsDefault(),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),
-	row("kz:loops", Integer, "0", "Number of event loops").unset("one per CPU").within(0, 256),
+	row("kz:loops", Integer, "0", "Number of event loops").unset("one per CPU").within(0, 256).needs(NewProcess),
 	row("kz:handshake.timeout", Interval, "5 s", "Timeout for the request headers, from their first byte. If set, it also replaces `http.keepalive.timeout` for the first byte of a connection").zeroIsDefault(),
 	// Longer than nginx's 60 s: a Linux peer opens its window only after reading up to 150 kB, which takes 75 s at 2 kB/s.
-	row("kz:send.timeout", Interval, "90 s", "Reset a connection whose client or backend reads nothing for this long while data is waiting").zeroIsDefault(),
+	row("kz:send.timeout", Interval, "90 s", "Reset a connection whose client or backend reads nothing for this long while data is waiting").zeroIsDefault().needs(NewProcess),
 	row("kz:ws.close.timeout", Interval, "5 s", "Timeout for the client's close frame, once it has received the gateway's").zeroIsDefault(),
 	row("kz:wse.idle.timeout", Interval, "60 s", "Timeout for an emulated WebSocket without requests").zeroIsDefault(),
 	row("kz:udp.idle.timeout", Interval, "60 s", "Idle timeout of a UDP client, unless `ws.inactivity.timeout` is set").zeroIsDefault(),
 	row("kz:maximum.connections", Integer, "0", "Maximum open connections").unset("80% of the open-file limit").within(0, 1<<31-1),
 	row("kz:rebalance.rate", Integer, "0", "Clients per second that an overloaded member sends back to the balancer. Only clients that follow redirects are moved. 0 disables it").within(0, 100000),
-	row("kz:kernel.buffer", Size, "1M", "Kernel receive buffer per connection; an eighth of it may hold unsent data. A client can send half of it per round trip. 0 leaves it to the kernel, as is always the case for tunnels and their ports"),
+	row("kz:kernel.buffer", Size, "1M", "Kernel receive buffer per connection; an eighth of it may hold unsent data. A client can send half of it per round trip. 0 leaves it to the kernel, as is always the case for tunnels and their ports").needs(NewProcess),
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),
 	row("kz:server.header", Name, "", "Value of the `Server` header").unset("`kzfast`; `Kaazing Gateway` if the file does not declare the `kz` namespace"),
 	row("kz:bridge.directory", Path, "", "Bridge pages for KAAZING Gateway's JavaScript client: `/?.kr=NAME` serves `NAME.html`"),

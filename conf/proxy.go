@@ -46,7 +46,7 @@ var proxyRows = slices.Concat([]Entry{
 	row("connect", URIValue, "", "Old form of the service's `connect`").perHost(),
 	row("maximum.pending.bytes", Size, "64000", "Backpressure: bytes queued for one side at which reading from the other side pauses. Reading resumes at half").zeroIsDefault(),
 	row("maximum.recovery.interval", Integer, "0", "Maximum seconds between checks of a lost backend, during which the service refuses clients. With 0 it keeps accepting them").within(0, 1<<31-1).breaking("S-13", ""),
-	row("prepared.connection.count", Integer, "0", "Backend connections opened in advance, in total, and at least one per event loop").within(0, 1<<20).breaking("S-13", ""),
+	row("prepared.connection.count", Integer, "0", "Backend connections opened in advance, in total, and at least one per event loop").within(0, 1<<20).breaking("S-13", "").needs(NewProcessForTunnels),
 	oneOf("connect.strategy", "immediate", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", strategyWords...).unset("`prepared` if a count is set, else `immediate`").breaking("S-12", ""),
 	oneOf("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000",
 		means("any-end", proxy.AnyEnd), means("failure", proxy.Failure), means("never", proxy.Never)),

@@ -11,13 +11,14 @@ type Entry struct {
 	Values  []string  // the words of an Enum
 	Low     int64     // bounds of an Integer; High 0: no upper bound
 	High    int64
-	Min     int       // how often it must stand there
-	Max     int       // how often it may; Many: no bound
-	Default string    // as it would be written; "" none
-	Unset   string    // for the documentation: a default that follows from the host or from other options
-	Alias   string    // not "": another spelling of that tag
-	Until   Namespace // not 0: only in files of that namespace or older
-	Meaning string    // one line for the documentation, with the unit
+	Min     int         // how often it must stand there
+	Max     int         // how often it may; Many: no bound
+	Default string      // as it would be written; "" none
+	Unset   string      // for the documentation: a default that follows from the host or from other options
+	Alias   string      // not "": another spelling of that tag
+	Until   Namespace   // not 0: only in files of that namespace or older
+	Meaning string      // one line for the documentation, with the unit
+	Reload  ReloadClass // when a change needs a new process
 	State   State
 	Note    string // the sentence that goes with any State but Served
 

@@ -11,16 +11,16 @@ const ReverseType = "reverse"
 
 // A Meeting is a tunnel endpoint, where an outer gateway listens for inner ones, as configured on either side.
 type Meeting struct {
-	Place      URI           // ws, wss, tcp or ssl
+	Place      URI           `conf:"kz:reverse,derived"` // ws, wss, tcp or ssl
 	Service    *Service      // outer: the [ReverseType] service in Config.Services that accepts at Place; inner: nil
 	Names      []*Reversed   // unique; excludes tolerated services
-	Inactivity time.Duration // ws.inactivity.timeout, the shortest that is set; 0 if none is
+	Inactivity time.Duration `conf:"ws.inactivity.timeout,derived"` // the shortest that is set; 0 if none is
 	Pos        Pos
 
 	// Inner gateways only.
-	Roams  bool          // configured by kz:reverse: also connect to the other members of the outer cluster
-	Retry  time.Duration // socks.retry.maximum.interval, the shortest
-	Spare  int           // idle dedicated tunnels per name
+	Roams  bool          `conf:"kz:reverse,derived"`                   // configured by kz:reverse: also connect to the other members of the outer cluster
+	Retry  time.Duration `conf:"socks.retry.maximum.interval,derived"` // the shortest
+	Spare  int           `conf:"prepared.connection.count,derived"`    // idle dedicated tunnels per name
 	TLS    TLSOptions    // socks.ssl.ciphers, socks.ssl.protocols
 	Proxy  *url.URL      // nil: the environment decides
 	Direct bool          // http.nonProxyHosts matches the endpoint: no proxy, regardless of the environment
@@ -28,19 +28,19 @@ type Meeting struct {
 
 // A Reversed is a name at a tunnel endpoint: the URI that the outer gateway connects to and the inner one accepts.
 type Reversed struct {
-	Name      string     // ReverseName(Written): what both sides compare
-	Written   string     // as sent in BIND: pipe://serviceA with its case, http(s)://host:port/path, tcp://host:port, udp://host:port
-	Port      int        // sent with it; 0 for a pipe
-	Pipe      string     // inner: Accept.Bind.Pipe; outer: the host of Service.Carrier. It is Name + " by " + the endpoint
-	Datagrams bool       // udp
+	Name      string     `conf:"accept,derived"` // ReverseName(Written): what both sides compare
+	Written   string     `conf:"accept,derived"` // as sent in BIND: pipe://serviceA with its case, http(s)://host:port/path, tcp://host:port, udp://host:port
+	Port      int        `conf:"accept,derived"` // sent with it; 0 for a pipe
+	Pipe      string     `conf:"accept,derived"` // inner: Accept.Bind.Pipe; outer: the host of Service.Carrier. It is Name + " by " + the endpoint
+	Datagrams bool       `conf:"accept,derived"` // udp
 	Services  []*Service // that accept it or connect to it
-	Keys      []ByteKey  // kz:reverse.key
+	Keys      []ByteKey  `conf:"kz:reverse.key,derived"`
 	Pos       Pos
 
 	// Outer gateways only.
-	From        []string      // kz:reverse.from
-	Certificate bool          // socks.ssl.verify-client or ssl.verify-client is required
-	Timeout     time.Duration // socks.timeout, the longest
+	From        []string      `conf:"kz:reverse.from,derived"`
+	Certificate bool          `conf:"ssl.verify-client,derived"` // socks.ssl.verify-client or ssl.verify-client is required
+	Timeout     time.Duration `conf:"socks.timeout,derived"`     // the longest
 }
 
 // Label returns the name as its first service spells it, for messages.

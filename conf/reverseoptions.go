@@ -10,7 +10,7 @@ import (
 
 var (
 	endpointRows = []Entry{
-		row("socks.transport", URIValue, "", "Tunnel endpoint for a `socks://` transport: a `ws`, `wss`, `tcp` or `ssl` URI").unset("host and port of the socks URI, with TLS for `socks+ssl`").perHost(),
+		row("socks.transport", URIValue, "", "Tunnel endpoint for a `socks://` transport: a `ws`, `wss`, `tcp` or `ssl` URI").unset("host and port of the socks URI, with TLS for `socks+ssl`").perHost().needs(NewProcessForTunnels),
 		oneOf("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", means("forward", false), means("reverse", true)),
 		row("socks.ssl.ciphers", CSV, "", "Cipher suites of a TLS tunnel endpoint that does not share its port with accepts").unset("`ssl.ciphers`, if there is no other TLS layer").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
 		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
@@ -18,24 +18,24 @@ var (
 
 	// innerRows belong in accept-options.
 	innerRows = slices.Concat(endpointRows, []Entry{
-		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").except("2 s", "with `kz:reverse`").zeroIsDefault(),
+		row("socks.retry.maximum.interval", Interval, "30 s", "Maximum backoff between attempts to reach the tunnel endpoint. The shortest value of its services applies").except("2 s", "with `kz:reverse`").zeroIsDefault().needs(NewProcessForTunnels),
 		row("socks.timeout", Interval, "", "No meaning on an inner gateway").as(Ignored, "clients wait at the outer gateway, by this option in its connect-options"),
 		oneOf("socks.ssl.verify-client", "none", "No meaning on an inner gateway", verifyClientWords...).as(Ignored, "the outer gateway asks for certificates, by this option in its connect-options").or("socks.tls.verify-client"),
-		row("kz:reverse", URIValue, "", "Makes this an inner gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to connect to. The accepts become tunnel names and open no port").perHost(),
-		row("kz:reverse.key", Path, "", "File of up to 8 keys from `kzfast keys --make`. The outer gateway must have one of them"),
+		row("kz:reverse", URIValue, "", "Makes this an inner gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to connect to. The accepts become tunnel names and open no port").perHost().needs(NewProcessForTunnels),
+		row("kz:reverse.key", Path, "", "File of up to 8 keys from `kzfast keys --make`. The outer gateway must have one of them").needs(NewProcessForTunnels),
 		row("kz:reverse.proxy", Name, "", "HTTP proxy for reaching the tunnel endpoint: `http://[user:password@]host:port`").unset("`-Dhttp.proxyHost`, else `HTTPS_PROXY` or `HTTP_PROXY`"),
 	})
 
 	// outerRows belong in connect-options.
 	outerRows = slices.Concat(endpointRows, []Entry{
-		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies").zeroIsDefault(),
+		row("socks.timeout", Interval, "10 s", "How long a client waits for an inner gateway. The longest value of a name's services applies").zeroIsDefault().needs(NewProcessForTunnels),
 		row("socks.retry.maximum.interval", Interval, "", "No meaning on an outer gateway").as(Ignored, "the inner gateway connects, by this option in its accept-options"),
-		oneOf("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", verifyClientWords...).or("socks.tls.verify-client"),
-		oneOf("ssl.verify-client", "", "Like `socks.ssl.verify-client`, and also works with `kz:reverse`", verifyClientWords...).unset("none").or("tls.verify-client"),
+		oneOf("socks.ssl.verify-client", "none", "Verify an inner gateway's certificate against the truststore before it may bind the service's names", verifyClientWords...).or("socks.tls.verify-client").needs(NewProcessForTunnels),
+		oneOf("ssl.verify-client", "", "Like `socks.ssl.verify-client`, and also works with `kz:reverse`", verifyClientWords...).unset("none").or("tls.verify-client").needs(NewProcessForTunnels),
 		row("tcp.bind", BindValue, "", "Listen address of the tunnel endpoint").unset("that of an accept with the same host and port, else the endpoint's; all addresses for a host name in `kz:reverse`"),
-		row("kz:reverse", URIValue, "", "Makes this an outer gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to listen at. The connects become tunnel names and are not resolved").perHost(),
-		row("kz:reverse.key", Path, "", "File of keys from `kzfast keys --make`. An inner gateway needs one of them to bind the service's names"),
-		row("kz:reverse.from", Name, "", "Inner gateways that may bind the service's names, separated by commas: common names or DNS names of client certificates, or `key:ID`. If keys are configured and none is listed, any of them is required as well").unset("any that passes the key and certificate checks"),
+		row("kz:reverse", URIValue, "", "Makes this an outer gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to listen at. The connects become tunnel names and are not resolved").perHost().needs(NewProcessForTunnels),
+		row("kz:reverse.key", Path, "", "File of keys from `kzfast keys --make`. An inner gateway needs one of them to bind the service's names").needs(NewProcessForTunnels),
+		row("kz:reverse.from", Name, "", "Inner gateways that may bind the service's names, separated by commas: common names or DNS names of client certificates, or `key:ID`. If keys are configured and none is listed, any of them is required as well").unset("any that passes the key and certificate checks").needs(NewProcessForTunnels),
 	})
 )
 

@@ -113,6 +113,9 @@ func (e *Entry) description() string {
 	if e.zeroDefaults {
 		sentences = append(sentences, "0 selects the default")
 	}
+	if e.Reload != 0 {
+		sentences = append(sentences, e.Reload.sentence())
+	}
 	return strings.Join(sentences, ". ")
 }
 

@@ -16,9 +16,7 @@ func (e *Engine) Bind(addr netip.AddrPort, o ListenOptions, replaces []*Listener
 			continue
 		}
 		o.ReusePort = true
-		for _, fd := range old.Keep().FDs {
-			_ = socket.SetReuseport(fd, 1) // if this fails, so does the bind
-		}
+		sharePort(old.Keep().FDs)
 	}
 	fds, err := openListeners(addr, len(e.loop), sharing{o.ReusePort, o.IPv6Only}, e.optionsOf(o.Wide))
 	if err != nil {
@@ -27,12 +25,22 @@ func (e *Engine) Bind(addr netip.AddrPort, o ListenOptions, replaces []*Listener
 	return e.newListener(addr, fds, o)
 }
 
+// sharePort lets other sockets bind the address of these. If that fails, so does their bind.
+func sharePort(fds []int) {
+	for _, fd := range fds {
+		_ = socket.SetReuseport(fd, 1)
+	}
+}
+
 // Discard closes a listener that has not been started.
 func (ln *Listener) Discard() { closeAll(ln.Keep().FDs) }
 
-// Reconfigure changes how ln serves the connections that it accepts from now on. The options of its sockets stay. It
-// must be called within [Engine.Park].
+// Reconfigure changes how ln serves the connections that it accepts from now on. The options of its sockets stay,
+// except that they can become shared. It must be called within [Engine.Park].
 func (ln *Listener) Reconfigure(o ListenOptions) {
+	if o.ReusePort && !ln.opts.ReusePort {
+		sharePort(ln.Keep().FDs)
+	}
 	ln.opts = o
 	ln.acceptors[0].loop.engine.ports.number(ln.addr, o.Kind)
 }

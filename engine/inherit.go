@@ -45,9 +45,7 @@ func (e *Engine) Reserve(addr netip.AddrPort, o ListenOptions) error {
 	for old, fds := range e.inherited { // it stands until Disown, perhaps for all addresses of the host
 		if old.Port() == addr.Port() {
 			o.ReusePort = true
-			for _, fd := range fds {
-				_ = socket.SetReuseport(fd, 1)
-			}
+			sharePort(fds)
 		}
 	}
 	fds, err := openListeners(addr, len(e.loop), sharing{o.ReusePort, o.IPv6Only}, e.optionsOf(o.Wide))

@@ -62,6 +62,9 @@ func (e *Engine) Listen(addr netip.AddrPort, o ListenOptions) (*Listener, error)
 		return e.listenPipe(addr, o)
 	}
 	fds, err := e.inherit(addr, o.IPv6Only, e.optionsOf(o.Wide))
+	if o.ReusePort {
+		sharePort(fds)
+	}
 	if fds == nil && err == nil {
 		fds, err = openListeners(addr, len(e.loop), sharing{o.ReusePort, o.IPv6Only}, e.optionsOf(o.Wide))
 	}

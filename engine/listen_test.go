@@ -49,6 +49,22 @@ func TestForeignListener(t *testing.T) {
 
 // Two processes with the explicit option share an address, and either goes on
 // alone.
+func TestOpenListenerBecomesShared(t *testing.T) {
+	shared := ListenOptions{Open: echoSend.on, ReusePort: true}
+	e, other := start(t, Options{Loops: 1}), start(t, Options{Loops: 1})
+	ln, err := e.Listen(anyPort, ListenOptions{Open: echoSend.on})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := other.Listen(ln.Addr(), shared); !errors.Is(err, syscall.EADDRINUSE) {
+		t.Fatalf("before the change: %v", err)
+	}
+	e.Park(func() { ln.Reconfigure(shared) })
+	if _, err := other.Listen(ln.Addr(), shared); err != nil {
+		t.Errorf("after the change: %v", err)
+	}
+}
+
 func TestReusePortIsShared(t *testing.T) {
 	e := start(t, Options{})
 	ln, err := e.Listen(anyPort, ListenOptions{Open: echoSend.on, ReusePort: true})

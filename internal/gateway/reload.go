@@ -47,23 +47,10 @@ func (r *Reload) Discard() {
 
 // Obstacle says which change needs a new process, or returns "".
 func (r *Reload) Obstacle() string {
-	old, next := &r.old.cfg.Gateway, &r.next.cfg.Gateway
-	a, b := &old.Operators, &next.Operators
-	for _, setting := range []struct {
-		name    string
-		changed bool
-	}{
-		{"<kz:loops>", r.next.loops() != r.old.loops()},
-		{"<kz:kernel.buffer>", old.KernelBuffer != next.KernelBuffer},
-		{"<kz:send.timeout>", old.SendTimeout != next.SendTimeout},
-		{"<kz:admin.socket>", a.Socket != b.Socket},
-		{"<kz:admin.listen>", a.Listen != b.Listen || a.TLS != b.TLS},
-		{"<kz:probe.listen>", a.Probe != b.Probe},
-		{"<kz:probe.metrics>", a.Metrics != b.Metrics},
-	} {
-		if setting.changed {
-			return setting.name + " has changed"
-		}
+	old, next := r.old.cfg.Gateway, r.next.cfg.Gateway
+	old.Loops, next.Loops = r.old.loops(), r.next.loops() // writing down the default changes nothing
+	if option := conf.Changed(conf.NewProcess, &old, &next); option != "" {
+		return "<" + option + "> has changed"
 	}
 	return cmp.Or(members.Obstacle(r.old.members, r.next.members), r.next.tunnels.Obstacle(r.old.tunnels), r.sockets().Obstacle())
 }
@@ -165,7 +152,7 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 		g.current.Store(g)
 	})
 	pause = time.Since(began)
-	g.listeners.Engine.SetMaxConns(g.cfg.Gateway.MaximumConnections)
+	g.limitConnections(g.listeners.Engine)
 	return pause, nil
 }
 

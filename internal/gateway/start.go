@@ -73,7 +73,6 @@ func (g *Gateway) startDuties() {
 func (g *Gateway) startLoops() error {
 	e, err := engine.New(engine.Options{
 		Loops:         g.loops(),
-		MaxConns:      g.cfg.Gateway.MaximumConnections,
 		KernelBuffer:  int(g.cfg.Gateway.KernelBuffer),
 		SendTimeout:   g.cfg.Gateway.SendTimeout,
 		OnSendTimeout: g.shared.reportSendTimeout,
@@ -82,6 +81,7 @@ func (g *Gateway) startLoops() error {
 	if err != nil {
 		return err
 	}
+	g.limitConnections(e)
 	if g.before != nil {
 		e.Inherit(g.before.Listeners)
 	}
@@ -100,6 +100,8 @@ func (g *Gateway) startLoops() error {
 	g.tunnels.Run(e)
 	return nil
 }
+
+func (g *Gateway) limitConnections(e *engine.Engine) { e.SetMaxConns(g.cfg.Gateway.MaximumConnections) }
 
 // runOn gives a generation the loops.
 func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {

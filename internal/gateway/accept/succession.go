@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
@@ -53,7 +54,7 @@ func (k *socket) isLike(old *socket) bool {
 	case k.udp != old.udp || k.addr != old.addr:
 		return false
 	case k.udp:
-		return k.owner.AcceptOptions.UDPInterface == old.owner.AcceptOptions.UDPInterface
+		return conf.Changed(conf.NewProcessForUDP, &old.owner.AcceptOptions, &k.owner.AcceptOptions) == ""
 	}
 	return engine.PipeName(k.addr) != "" || k.ipv6Only == old.ipv6Only && k.meets == old.meets
 }

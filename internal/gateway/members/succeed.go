@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
 )
 
 // An eventRelay gives the events of the cluster to the running generation.
@@ -27,7 +28,8 @@ func Obstacle(old, m *Members) string {
 		return o
 	}
 	switch {
-	case !reflect.DeepEqual(membership(old.joining), membership(m.joining)), now != nil && now.SharedLogins != before.SharedLogins:
+	case before != nil && now != nil && conf.Changed(conf.NewProcess, before, now) != "",
+		!reflect.DeepEqual(membership(old.joining), membership(m.joining)): // which also depends on what names resolve to
 		return "<cluster> has changed"
 	case old.Joined != nil && old.Joined.Elsewhere().IsValid():
 		return "the other members reach this one at another address"

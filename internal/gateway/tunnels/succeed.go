@@ -1,7 +1,6 @@
 package tunnels
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/kzfast/kzfast/conf"
@@ -11,12 +10,12 @@ import (
 // Obstacle says which change from the previous generation needs a new process, or returns "".
 func (t *Tunnels) Obstacle(old *Tunnels) string {
 	for _, before := range old.outers {
-		if o := t.outerLike(before); o == nil || o.settings() != before.settings() {
+		if o := t.outerLike(before); o == nil || differ(before.conf, o.conf) || !slices.EqualFunc(before.names, o.names, sameAlternatives) {
 			return "the tunnels at " + before.conf.Place.String() + " have changed"
 		}
 	}
 	for _, before := range old.inners {
-		if in := t.innerLike(before); in == nil || in.settings() != before.settings() {
+		if in := t.innerLike(before); in == nil || differ(before.conf, in.conf) {
 			return "the tunnels to " + before.conf.Place.String() + " have changed"
 		}
 	}
@@ -37,26 +36,14 @@ func (t *Tunnels) innerLike(other *inner) *inner {
 	return nil
 }
 
-// settings returns a text of all that a running [reverse.Outer] has been given.
-func (o *outer) settings() string {
-	text := settingsOf(o.conf)
-	for _, n := range o.names {
-		for _, other := range n.Alternatives {
-			text += fmt.Sprintf(" %q or %q", n.URI, other.Addr)
-		}
-	}
-	return text
+// differ reports whether two versions of an endpoint differ in what running tunnels have been given.
+func differ(old, next *conf.Meeting) bool {
+	same := func(a, b *conf.Reversed) bool { return conf.Changed(conf.NewProcessForTunnels, a, b) == "" }
+	return conf.Changed(conf.NewProcessForTunnels, old, next) != "" || !slices.EqualFunc(old.Names, next.Names, same)
 }
 
-// settings is like [outer.settings]. The dialer and the inlets can be exchanged.
-func (in *inner) settings() string { return settingsOf(in.conf) }
-
-func settingsOf(m *conf.Meeting) string {
-	text := fmt.Sprint(m.Inactivity, m.Roams, m.Retry, m.Spare)
-	for _, r := range m.Names {
-		text += fmt.Sprintf(" %q %d %v %q %t %v", r.Written, r.Port, r.Keys, r.From, r.Certificate, r.Timeout)
-	}
-	return text
+func sameAlternatives(old, next *reverse.OuterName) bool {
+	return slices.EqualFunc(old.Alternatives, next.Alternatives, func(a, b *reverse.OuterName) bool { return a.Addr == b.Addr })
 }
 
 // Succeed is Run for a generation that has a predecessor, whose tunnels go on as they are. There must be no Obstacle.
