@@ -39,6 +39,29 @@ type AcceptOptions struct {
 	Clients             ClientLimits
 }
 
+var (
+	// A proxy also sizes its buffers by the largest message.
+	messageLimited = webSocketAccepts.or(handoverSites, scope{name: "any `proxy`", includes: func(s *Service) bool { return s.Proxy != nil && sessionAccepts.includes(s) }})
+
+	// For other HTTP accepts, the inactivity timeout can only stand in for the keep-alive timeout.
+	inactivityWatched = scope{name: "WebSocket and `udp` accepts, `http.proxy` and tunnels", includes: func(s *Service) bool {
+		o := &s.AcceptOptions
+		return sendingMessages.or(innerGateways).includes(s) ||
+			httpAccepts.includes(s) && o.KeepaliveTimeout == wholeSeconds(o.InactivityTimeout)
+	}}
+
+	secureAccepts = scope{name: "secure accepts", includes: func(s *Service) bool {
+		return slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return a.URI.Secure() }) || s.AcceptOptions.Transports != nil
+	}}
+
+	// On a raw accept, the networks say who may send a PROXY header, and whose certificate is not the client's.
+	proxiedAccepts = httpAccepts.or(scope{name: "others with `kz:proxy.protocol` or a login", includes: func(s *Service) bool {
+		return s.AcceptOptions.ProxyProtocol || s.Protected
+	}})
+)
+
+func acceptSide(s *Service) (Transports, []URI) { return s.AcceptOptions.Transports, acceptURIs(s) }
+
 var acceptBlock = blockOf("accept-options",
 	row("ws.bind", BindValue, "", "Listen address for `ws` accepts").unset("`http.bind`"),
 	row("wss.bind", BindValue, "", "Listen address for `wss` accepts").unset("`https.bind`"),
@@ -47,34 +70,34 @@ var acceptBlock = blockOf("accept-options",
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
 	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
-		except("32M", "for an `http.proxy` with `kz:handover`").zeroIsDefault(),
-	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it. It does not apply to WebSockets that pass through `http.proxy`").needs(NewProcessForTunnels),
-	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault(),
-	row("http.server.header", Switch, "enabled", "Send the `Server` header"),
-	row("tcp.maximum.outbound.rate", Rate, "", "Bandwidth limit per connection. Linux only, except for plain HTTP").unset("unlimited"),
-	row("ssl.ciphers", CSV, "", "TLS 1.2 cipher suites, by OpenSSL or IANA name").unset("ECDHE without CBC").breaking("O-4", "").each(cipherFault).or("tls.ciphers"),
-	row("ssl.protocols", CSV, "", "TLS versions. All versions from the oldest to the newest listed are enabled").unset("TLSv1.2,TLSv1.3").or("tls.protocols"),
-	row("ssl.encryption", Switch, "enabled", "Disable it when a load balancer terminates TLS: the socket is plain, and the URI stays `wss` or `https`").or("tls.encryption"),
-	oneOf("ssl.verify-client", "none", "Mutual TLS: verify client certificates against the truststore, or else the system's CAs", verifyClientWords...).or("tls.verify-client"),
+		except("32M", "for an `http.proxy` with `kz:handover`").zeroIsDefault().on(messageLimited, notBalancers),
+	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it. It does not apply to WebSockets that pass through `http.proxy`").needs(NewProcessForTunnels).on(inactivityWatched),
+	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
+	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
+	row("tcp.maximum.outbound.rate", Rate, "", "Bandwidth limit per connection. Linux only, except for plain HTTP").unset("unlimited").on(tcpPorts, notBalancers),
+	row("ssl.ciphers", CSV, "", "TLS 1.2 cipher suites, by OpenSSL or IANA name").unset("ECDHE without CBC").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsAccepts.or(innerGateways)),
+	row("ssl.protocols", CSV, "", "TLS versions. All versions from the oldest to the newest listed are enabled").unset("TLSv1.2,TLSv1.3").or("tls.protocols").on(tlsAccepts.or(innerGateways)),
+	row("ssl.encryption", Switch, "enabled", "Disable it when a load balancer terminates TLS: the socket is plain, and the URI stays `wss` or `https`").or("tls.encryption").on(secureAccepts),
+	oneOf("ssl.verify-client", "none", "Mutual TLS: verify client certificates against the truststore, or else the system's CAs", verifyClientWords...).or("tls.verify-client").on(tlsAccepts),
 	row("http.realm", Name, "", "Several realms for one service").as(Refused, "several realms for one service are not supported; use realm-name"),
 	row("http.maximum.redirects", Integer, "", "No meaning for accepts").as(Ignored, "the accepting side follows no redirects"),
-).with(transportRows...).with(
-	row("udp.interface", Name, "", "Interface for a UDP multicast accept").unset("chosen by the system").needs(NewProcessForUDP),
+).with(transportRows(acceptSide)...).with(
+	row("udp.interface", Name, "", "Interface for a UDP multicast accept").unset("chosen by the system").needs(NewProcessForUDP).on(udpAccepts),
 ).with(innerRows...).with(
-	row("kz:tcp.reuse.port", Switch, "disabled", "Share the port with other processes (`SO_REUSEPORT`). A port that is already open stays shared when this is disabled"),
-	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none"),
-	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`"),
-	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault(),
-	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)),
-	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)),
-	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`"),
-	row("kz:ws.protocols", CSV, "", "Subprotocols to accept. The client's first match is selected").unset("any for proxies, otherwise none"),
-	row("kz:ws.carriers", CSV, "native,emulated", "Allowed WebSocket transports: `native` (RFC 6455) and `emulated` (over HTTP requests). The schemes `wsn` and `wse` also select one").each(carrierFault),
-	row("kz:wse.strict", Switch, "disabled", "Enforce the WebSocket emulation specification strictly"),
-	oneOf("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", means("compat", true), means("off", false)),
+	row("kz:tcp.reuse.port", Switch, "disabled", "Share the port with other processes (`SO_REUSEPORT`). A port that is already open stays shared when this is disabled").on(tcpPorts),
+	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none").on(proxiedAccepts),
+	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`").on(streamAccepts),
+	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
+	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
+	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
+	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`").on(webSocketMessages, notBalancers),
+	row("kz:ws.protocols", CSV, "", "Subprotocols to accept. The client's first match is selected").unset("any for proxies, otherwise none").on(webSocketMessages),
+	row("kz:ws.carriers", CSV, "native,emulated", "Allowed WebSocket transports: `native` (RFC 6455) and `emulated` (over HTTP requests). The schemes `wsn` and `wse` also select one").each(carrierFault).on(webSocketAccepts),
+	row("kz:wse.strict", Switch, "disabled", "Enforce the WebSocket emulation specification strictly").on(webSocketAccepts),
+	oneOf("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", means("compat", true), means("off", false)).on(httpAccepts),
 	row("kz:maximum.pending.bytes", Size, "16M", "Send queue size at which a connection is reset").
-		except("1M", "for emulated WebSockets and event streams").zeroIsDefault(),
-	oneOf("kz:location.query", "keep", "Query string on redirects that this service issues", means("keep", true), means("drop", false)),
+		except("1M", "for emulated WebSockets and event streams").zeroIsDefault().on(sessionAccepts.or(handoverSites), notBalancers),
+	oneOf("kz:location.query", "keep", "Query string on the redirect that adds a trailing slash", means("keep", true), means("drop", false)).on(ofType("directory")),
 ).with(clientLimitRows...).inAnyOrder().fills(AcceptOptions{})
 
 // resolveOptions merges the option blocks of a service, option by option over

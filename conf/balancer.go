@@ -31,6 +31,8 @@ const (
 	RelayAll
 )
 
+var withAffinity = scope{name: "balancers with affinity", includes: func(s *Service) bool { return s.Balancer.Affinity != balance.NoAffinity }}
+
 var balancerType = &serviceType{
 	name: "balancer", needs: "accept", takes: usual,
 	properties: blockOf("balancer properties",
@@ -40,10 +42,10 @@ var balancerType = &serviceType{
 			means("auto", balance.Auto), means("random", balance.Random), means("round-robin", balance.RoundRobin), means("least-connections", balance.LeastConnections), means("weighted", balance.Weighted), means("local", balance.Local)),
 		oneOf("kz:balancer.affinity", "auto", "Session affinity to a member. `auto` uses a cookie, but relays to another member for it only if the backend is local to that member",
 			means("auto", balance.ByFreeCookie), means("cookie", balance.ByCookie), means("none", balance.NoAffinity), means("cookie+ip", balance.ByCookieOrAddress)),
-		row("kz:affinity.ttl", Interval, "24 hours", "Lifetime of the affinity cookie. 0 makes it a session cookie"),
+		row("kz:affinity.ttl", Interval, "24 hours", "Lifetime of the affinity cookie. 0 makes it a session cookie").on(withAffinity),
 		oneOf("kz:affinity.samesite", "none", "`SameSite` attribute of the cookie over TLS",
-			means("none", balance.SameSiteNone), means("lax", balance.SameSiteLax), means("strict", balance.SameSiteStrict)),
-		row("kz:affinity.domain", Name, "", "`Domain` attribute of the cookie").unset("host-only"),
+			means("none", balance.SameSiteNone), means("lax", balance.SameSiteLax), means("strict", balance.SameSiteStrict)).on(withAffinity),
+		row("kz:affinity.domain", Name, "", "`Domain` attribute of the cookie").unset("host-only").on(withAffinity),
 		oneOf("kz:balancer.none", "503", "HTTP status when no member is available", means("503", 503), means("404", 404), means("400", 400)),
 		oneOf("kz:balancer.location", "auto", "Form of the `Location` header for WebSocket clients",
 			means("auto", balance.FormAuto), means("http", balance.FormHTTP), means("ws", balance.FormWS), means("relative", balance.FormRelative)),

@@ -31,16 +31,30 @@ type Frequency struct {
 	Period time.Duration
 }
 
+var (
+	withLogins = scope{
+		name: "services with a login", includes: func(s *Service) bool { return s.RealmName != "" },
+		warning: ", because nobody logs in to the service; add a <realm-name>, or use <kz:client.connections>",
+	}
+	withHandshakeRate = scope{
+		name: "services with a handshake rate", includes: func(s *Service) bool { return s.AcceptOptions.Clients.HandshakeRate.Count > 0 },
+		warning: " without a rate; add <kz:client.handshake.rate>",
+	}
+	countingAddresses = scope{name: "services with a handshake rate or `kz:client.connections`", includes: func(s *Service) bool {
+		return withHandshakeRate.includes(s) || s.AcceptOptions.Clients.Connections > 0
+	}}
+)
+
 var clientLimitRows = []Entry{
 	row("kz:client.allow", Networks, "", "Networks that clients may come from; all others get 403. The most specific network of `allow` and `deny` decides").unset("all").reading(networkList),
 	row("kz:client.deny", Networks, "", "Networks whose clients get 403").unset("none").reading(networkList),
 	row("kz:client.connections", Integer, "", "Concurrent WebSockets, streams and requests of one client address; more get 429").unset("unlimited").reading(countLimit),
-	row("kz:user.connections", Integer, "", "The same for one logged-in user").unset("unlimited").reading(countLimit),
+	row("kz:user.connections", Integer, "", "The same for one logged-in user").unset("unlimited").reading(countLimit).on(withLogins, notBalancers),
 	row("kz:client.handshake.rate", PerPeriod, "", "New WebSockets, streams and requests of one client address, such as `10/s` or `30/min`; more get 429").unset("unlimited"),
-	row("kz:client.handshake.burst", Integer, "", "Handshakes that one client address may make at once").unset("the count in the rate").within(1, maxCount),
-	row("kz:client.message.rate", PerPeriod, "", "Messages from one connection, such as `100/s`. Beyond it reading pauses").unset("unlimited"),
-	row("kz:client.byte.rate", Rate, "", "Bytes from one connection, such as `1 MB/s`. Beyond it reading pauses").unset("unlimited").reading(bandwidthLimit),
-	row("kz:client.ipv6.prefix", Integer, "64", "Leading bits of an IPv6 address that count as one client address").reading(prefixLength),
+	row("kz:client.handshake.burst", Integer, "", "Handshakes that one client address may make at once").unset("the count in the rate").within(1, maxCount).on(withHandshakeRate),
+	row("kz:client.message.rate", PerPeriod, "", "Messages from one connection, such as `100/s`. Beyond it reading pauses").unset("unlimited").on(sendingMessages, notBalancers),
+	row("kz:client.byte.rate", Rate, "", "Bytes from one connection, such as `1 MB/s`. Beyond it reading pauses").unset("unlimited").reading(bandwidthLimit).on(sendingAccepts.or(httpProxies), notBalancers),
+	row("kz:client.ipv6.prefix", Integer, "64", "Leading bits of an IPv6 address that count as one client address").reading(prefixLength).on(countingAddresses),
 }
 
 // maxCount bounds the numbers in limits.
@@ -165,16 +179,8 @@ func (l *loader) clientLimits(n *node, s settings, o *ClientLimits) {
 			}
 		}
 	}
-	if o.HandshakeRate.Count == 0 {
-		warn("kz:client.handshake.burst", "has no effect without a rate; add <kz:client.handshake.rate>")
-	}
 	if kind := n.one("type"); kind != nil && kind.text == "balancer" {
 		warn("kz:client.connections", "counts only the clients that a balancer relays to other members; write it in the balanced services")
-		for _, tag := range []string{"kz:user.connections", "kz:client.message.rate", "kz:client.byte.rate"} {
-			warn(tag, "has no effect on a balancer; write it in the balanced services")
-		}
-	} else if n.one("realm-name") == nil {
-		warn("kz:user.connections", "has no effect, because nobody logs in to the service; add a <realm-name>, or use <kz:client.connections>")
 	}
 	if s.has("kz:client.allow") && len(o.Allow) == 0 {
 		l.errorf(s.pos("kz:client.allow"), "KZ-16", "%s: <kz:client.allow> lists no network; write all to admit every address, or <kz:client.deny>all</kz:client.deny> to admit none", l.service(n))

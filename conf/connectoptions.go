@@ -2,6 +2,7 @@ package conf
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -25,24 +26,60 @@ type ConnectOptions struct {
 	TLS                  TLSOptions
 }
 
+var (
+	// A redirect may lead from a plain backend to TLS.
+	tlsBackends = scope{name: "TLS backends and tunnels", includes: func(s *Service) bool {
+		return s.VerifiesBackEnds() || s.ConnectOptions.MaximumRedirects > 0 || outerGateways.includes(s)
+	}}
+	secureBackends = backendsWith("secure backends and tunnels", func(u URI, c Carrier) bool { return u.Secure() || c.Option != "" })
+
+	// A WebSocket backend's redirect goes to the client with kz:connect.request, and would miss a PROXY header.
+	redirectingBackends = scope{name: "HTTP backends, and to WebSocket backends without `kz:connect.request` or `kz:proxy.protocol`", includes: func(s *Service) bool {
+		o := &s.ConnectOptions
+		return slices.ContainsFunc(s.Connects, func(u URI) bool {
+			return slices.Contains(httpSchemes, u.Scheme) || u.webSocket() && !(s.Proxy != nil && o.ClientRequest) && !o.ProxyProtocol
+		})
+	}}
+
+	udpFeeds = scope{name: "`udp` backends of a `broadcast`", includes: func(s *Service) bool {
+		return s.Broadcast != nil && slices.ContainsFunc(s.Connects, func(u URI) bool { return u.Scheme == "udp" })
+	}}
+	dialedBackends = scope{name: "backends that are dialed over the network", includes: func(s *Service) bool {
+		return slices.ContainsFunc(s.Connects, func(u URI) bool {
+			under := s.Carrier(u).URI.Scheme
+			return under == "tcp" || under == "udp" && s.Broadcast == nil || s.ConnectOptions.MaximumRedirects > 0
+		})
+	}}
+
+	proxies          = scope{name: "`proxy` and `amqp.proxy`", includes: func(s *Service) bool { return s.Proxy != nil }}
+	webSocketProxies = scope{name: "`proxy` with `ws` or `wss` backends", includes: func(s *Service) bool {
+		return s.Proxy != nil && slices.ContainsFunc(s.Connects, URI.plainWebSocket)
+	}}
+	forwardingProxies = httpProxies.or(scope{name: "`proxy` with `kz:connect.request` or `kz:connect.probe`", includes: func(s *Service) bool {
+		return s.Proxy != nil && (s.ConnectOptions.ClientRequest || s.Proxy.Upstream.Probe != "")
+	}})
+)
+
+func connectSide(s *Service) (Transports, []URI) { return s.ConnectOptions.Transports, s.Connects }
+
 var connectBlock = blockOf("connect-options",
-	row("http.keepalive", Switch, "enabled", "Reuse backend connections"),
-	row("http.keepalive.timeout", Interval, "4 s", "Idle timeout of a backend connection. Keep it below the backend's own, often 5 s, or requests can hit a closing connection. Follows `ws.inactivity.timeout` if only that is set").zeroIsDefault(),
-	row("http.keepalive.connections", Integer, "200", "Maximum idle backend connections. A low open-file limit lowers the default"),
-	row("ws.inactivity.timeout", Interval, "0", "Idle timeout of a backend WebSocket. 0 disables it").needs(NewProcessForTunnels),
-	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455"),
-	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers"),
-	row("ssl.protocols", CSV, "", "TLS versions for TLS backends").unset("Go's defaults").or("tls.protocols"),
-	row("ssl.encryption", Switch, "enabled", "Disable it to connect to a secure URI in plain text").or("tls.encryption"),
-	row("http.maximum.redirects", Integer, "0", "Backend redirects to follow per request or connection. Further redirects are passed to the client of `http.proxy`, and fail a WebSocket connect"),
+	row("http.keepalive", Switch, "enabled", "Reuse backend connections").on(httpProxies),
+	row("http.keepalive.timeout", Interval, "4 s", "Idle timeout of a backend connection. Keep it below the backend's own, often 5 s, or requests can hit a closing connection. Follows `ws.inactivity.timeout` if only that is set").zeroIsDefault().on(httpProxies),
+	row("http.keepalive.connections", Integer, "200", "Maximum idle backend connections. A low open-file limit lowers the default").on(httpProxies),
+	row("ws.inactivity.timeout", Interval, "0", "Idle timeout of a backend WebSocket. 0 disables it").needs(NewProcessForTunnels).on(webSocketBackends.or(httpProxies, outerGateways)),
+	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455").on(webSocketBackends),
+	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsBackends),
+	row("ssl.protocols", CSV, "", "TLS versions for TLS backends").unset("Go's defaults").or("tls.protocols").on(tlsBackends),
+	row("ssl.encryption", Switch, "enabled", "Disable it to connect to a secure URI in plain text").or("tls.encryption").on(secureBackends),
+	row("http.maximum.redirects", Integer, "0", "Backend redirects to follow per request or connection. Further redirects are passed to the client of `http.proxy`, and fail a WebSocket connect").on(redirectingBackends),
 	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a backend's 401 is passed on to the client"),
-	row("udp.interface", Name, "", "Interface for a UDP backend"),
-).with(transportRows...).with(outerRows...).with(
-	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested. Applies to `http.proxy`, and to `proxy` with `kz:connect.request` `client`", means("back-end", false), means("public", true)),
-	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice"),
-	row("kz:connect.via", Switch, "enabled", "Add a `Via` header (`http.proxy`), which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`"),
-	row("kz:proxy.protocol", Switch, "disabled", "Send a PROXY protocol version 2 header (`proxy`, `amqp.proxy`), with the client IP and the user name in TLV 0xE1. Not with prepared connections"),
-	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)),
+	row("udp.interface", Name, "", "Interface for a UDP backend").on(udpFeeds),
+).with(transportRows(connectSide)...).with(outerRows...).with(
+	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested", means("back-end", false), means("public", true)).on(forwardingProxies),
+	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice").on(dialedBackends),
+	row("kz:connect.via", Switch, "enabled", "Add a `Via` header, which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`").on(httpProxies),
+	row("kz:proxy.protocol", Switch, "disabled", "Send a PROXY protocol version 2 header, with the client IP and the user name in TLV 0xE1. Not with prepared connections").on(proxies),
+	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)).on(webSocketProxies),
 ).inAnyOrder().fills(ConnectOptions{})
 
 func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {

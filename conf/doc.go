@@ -15,8 +15,9 @@
 // Each element has a row with its type, its default and what becomes of it, in
 // the file that is named after the element around it: options of an accept in
 // acceptoptions.go, the properties of a type of service in the file of its name.
-// A field whose tag names a row has its value. The grammar check runs on the
-// rows, and the documentation is generated from them: see [Registry].
+// A row also says where the option applies, and whether a change needs a new
+// process. A field whose tag names a row has its final value. The grammar check
+// runs on the rows, and the documentation is generated from them: see [Registry].
 //
 // The package opens no socket and asks no name server: [Load] reads the
 // configuration file and the files it names. What depends on the host

@@ -6,30 +6,28 @@ import (
 	"github.com/kzfast/kzfast/internal/service/proxy"
 )
 
+var (
+	handingOver = needing("kz:handover", "write <kz:handover>resume</kz:handover>, or remove it", func(s *Service) bool {
+		return s.Proxy != nil && s.Proxy.HandsOver() || handoverSites.includes(s)
+	})
+	queuingClients = scope{name: handingOver.name + ", and to `proxy` with either limit", warning: handingOver.warning, includes: func(s *Service) bool {
+		return handingOver.includes(s) || s.Proxy != nil && (s.Proxy.Upstream.Maximum > 0 || s.Proxy.Upstream.Rate > 0)
+	}}
+)
+
 var handoverRows = []Entry{
 	oneOf("kz:handover", "never", "Which disconnects of a WebSocket backend trigger a [handover](../zero-downtime.md#backend-handover). `resume`: close code 1012 with a count or token. `restart`: any 1012. `any-end`: also 1001 and lost connections",
 		means("never", proxy.NoHandover), means("resume", proxy.OnResume), means("restart", proxy.OnRestart), means("any-end", proxy.OnAnyEnd)),
-	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`, failed attempts included. It is then closed with 1013"),
-	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again"),
+	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`, failed attempts included. It is then closed with 1013").on(queuingClients),
+	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again").on(handingOver),
 }
 
-// checkHandover finds handover options that have no effect, and back ends that cannot hand clients over.
+// checkHandover finds back ends that cannot hand clients over.
 func (l *loader) checkHandover(n *node, s *Service, p settings) {
 	if !s.Proxy.HandsOver() {
-		u := &s.Proxy.Upstream
-		l.checkNoHandover(n, p, u.Maximum > 0 || u.Rate > 0)
 		return
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() }); i >= 0 {
 		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s cannot be used with %s: only ws and wss backends can report the messages they have processed and resume a client; remove one of the two", l.service(n), p.text("kz:handover"), s.Connects[i])
-	}
-}
-
-// checkNoHandover warns of handover options in a service without handover. waits says that its clients may wait for a limit.
-func (l *loader) checkNoHandover(n *node, p settings, waits bool) {
-	for _, tag := range []string{"kz:handover.wait", "kz:handover.memory"} {
-		if p.has(tag) && !n.one("properties").spoilt("kz:handover") && !(waits && tag == "kz:handover.wait") {
-			l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect without <kz:handover>; write <kz:handover>resume</kz:handover>, or remove it", l.service(n), tag)
-		}
 	}
 }

@@ -39,9 +39,12 @@ var httpProxyType = &serviceType{
 		row("rewrite-cookie-domain", Switch, "disabled", "Rewrite the `Domain` of cookies by `cookie-domain-mapping`").breaking("S-9", "S-9"),
 		row("rewrite-cookie-path", Switch, "disabled", "Rewrite the `Path` of cookies by `cookie-path-mapping`").breaking("S-9", "S-9"),
 		row("rewrite-location", Switch, "enabled", "Rewrite `Location` from the connect URI to the accept URI").breaking("S-9", "S-9"),
-		holder("cookie-domain-mapping", mappingBlock, "A [mapping](#mapping) for a cookie domain").times(0, Many),
-		holder("cookie-path-mapping", mappingBlock, "A [mapping](#mapping) for a cookie path").times(0, Many),
-		holder("location-mapping", mappingBlock, "A [mapping](#mapping) for a prefix of `Location`").times(0, Many),
+		holder("cookie-domain-mapping", mappingBlock, "A [mapping](#mapping) for a cookie domain").times(0, Many).
+			on(needing("rewrite-cookie-domain", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteCookieDomain })),
+		holder("cookie-path-mapping", mappingBlock, "A [mapping](#mapping) for a cookie path").times(0, Many).
+			on(needing("rewrite-cookie-path", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteCookiePath })),
+		holder("location-mapping", mappingBlock, "A [mapping](#mapping) for a prefix of `Location`").times(0, Many).
+			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
 		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them",
 			means("inject", httpproxy.Inject), means("ignore", httpproxy.Ignore), means("exclude", httpproxy.Exclude)).breaking("S-9", "S-9"),
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),

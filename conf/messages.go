@@ -2,7 +2,6 @@ package conf
 
 import (
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -27,12 +26,6 @@ func (l *loader) checkMessages(n *node, s *Service, p settings) {
 	if p.has(end) && p.has(length) {
 		l.errorf(p.pos(length), "KZ-16", "%s: <%s> and <%s> contradict each other; remove one of them", l.service(n), end, length)
 	}
-	raw := func(u URI) bool { return u.Raw() && s.Carrier(u).URI.Scheme != "udp" }
-	for _, tag := range []string{end, length} {
-		if p.has(tag) && !slices.ContainsFunc(s.Connects, raw) {
-			l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect: only tcp backends need message boundaries to be configured; remove it", l.service(n), tag)
-		}
-	}
 }
 
 // byteEscapes translates the configuration's escape sequences to Go's.
@@ -44,15 +37,10 @@ func unescape(text string) (string, bool) {
 	return out, err == nil
 }
 
-// checkResume finds kz:resume options that have no effect, and feeds that cannot be resumed.
+// checkResume finds feeds that cannot be resumed.
 func (l *loader) checkResume(n *node, s *Service, p settings) {
 	b := s.Broadcast
 	if b.Resume == 0 {
-		for _, tag := range []string{"kz:resume.skew", "kz:resume.ignore"} {
-			if p.has(tag) {
-				l.warnf(p.pos(tag), "KZ-16", "%s: <%s> has no effect without <kz:resume>; add that, or remove it", l.service(n), tag)
-			}
-		}
 		return
 	}
 	at := p.pos("kz:resume")

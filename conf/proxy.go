@@ -40,16 +40,25 @@ var amqpProxyType = &serviceType{
 	check: (*loader).checkProxy,
 }
 
+// Only connections to the first backend are opened in advance.
+var preparable = scope{name: "a first backend that is `tcp`, `ssl` or `pipe` and not tunneled", includes: func(s *Service) bool {
+	if len(s.Connects) == 0 {
+		return false
+	}
+	first := s.Connects[0]
+	return first.Raw() && first.Scheme != "udp" && !s.reverses(first) && sessionAccepts.includes(s)
+}}
+
 var strategyWords = []word[proxy.Strategy]{means("immediate", proxy.Immediate), means("prepared", proxy.Prepared), means("deferred", proxy.Deferred)}
 
 var proxyRows = slices.Concat([]Entry{
 	row("connect", URIValue, "", "Old form of the service's `connect`").perHost(),
-	row("maximum.pending.bytes", Size, "64000", "Backpressure: bytes queued for one side at which reading from the other side pauses. Reading resumes at half").zeroIsDefault(),
+	row("maximum.pending.bytes", Size, "64000", "Backpressure: bytes queued for one side at which reading from the other side pauses. Reading resumes at half").zeroIsDefault().on(sessionAccepts),
 	row("maximum.recovery.interval", Integer, "0", "Maximum seconds between checks of a lost backend, during which the service refuses clients. With 0 it keeps accepting them").within(0, 1<<31-1).breaking("S-13", ""),
-	row("prepared.connection.count", Integer, "0", "Backend connections opened in advance, in total, and at least one per event loop").within(0, 1<<20).breaking("S-13", "").needs(NewProcessForTunnels),
-	oneOf("connect.strategy", "immediate", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", strategyWords...).unset("`prepared` if a count is set, else `immediate`").breaking("S-12", ""),
+	row("prepared.connection.count", Integer, "0", "Backend connections opened in advance, in total, and at least one per event loop").within(0, 1<<20).breaking("S-13", "").needs(NewProcessForTunnels).on(preparable.or(innerGateways)),
+	oneOf("connect.strategy", "immediate", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", strategyWords...).unset("`prepared` if a count is set, else `immediate`").breaking("S-12", "").on(sessionAccepts),
 	oneOf("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000",
-		means("any-end", proxy.AnyEnd), means("failure", proxy.Failure), means("never", proxy.Never)),
+		means("any-end", proxy.AnyEnd), means("failure", proxy.Failure), means("never", proxy.Never)).on(sessionAccepts),
 	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
 }, headerRows, handoverRows, upstreamRows)
 

@@ -30,6 +30,7 @@ type Entry struct {
 	syntax       *syntax                               // of its value, in place of that of Type; nil for most
 	ofHost       bool                                  // its value is that of a member's own host or place
 	meanings     []any                                 // of Values, in their order; nil for a label
+	scopes       []scope                               // all of which a service must be in for it to have an effect
 	exception    exception                             // a second default
 	zeroDefaults bool                                  // a written 0 selects the default
 	also         string                                // another spelling, which gets a row of its own

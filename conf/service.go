@@ -52,6 +52,8 @@ type Accept struct {
 	Pos      Pos
 }
 
+var balancedServices = scope{name: "services with a `balance` URI", includes: func(s *Service) bool { return len(s.Balances) > 0 }}
+
 var serviceBlock = blockOf("service",
 	row("name", Text, "", "Unique name").times(1, 1),
 	row("description", Text, "", "Free text"),
@@ -68,7 +70,7 @@ var serviceBlock = blockOf("service",
 	holder("auth-constraint", constraintBlock, "old name").times(0, Many).aliasOf("authorization-constraint").until(NS201209),
 	holder("mime-mapping", mimeBlock, "Content type for a file extension").times(0, Many),
 	holder("cross-site-constraint", originBlock, "An allowed origin (CORS)").times(0, Many),
-	row("kz:weight", Integer, "1", "Share of new clients under the `weighted` balancer policy. 0 counts as 1").within(0, 65535),
+	row("kz:weight", Integer, "1", "Share of new clients under the `weighted` balancer policy. 0 counts as 1").within(0, 65535).on(balancedServices),
 )
 
 // defaultsBlock has what every service starts from (§8).
@@ -86,6 +88,7 @@ func (l *loader) resolveServices() {
 			if ws := l.webSocketsOf(n, s); ws != nil {
 				l.cfg.Services = append(l.cfg.Services, ws)
 			}
+			l.checkScopes(n, s)
 		} else {
 			l.unsure = true
 		}

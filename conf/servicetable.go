@@ -110,6 +110,9 @@ func optionRow(e *Entry) string {
 // description is the meaning of a row, followed by a sentence for each of its other facts.
 func (e *Entry) description() string {
 	sentences := []string{e.Meaning}
+	if len(e.scopes) > 0 {
+		sentences = append(sentences, "Applies to "+e.scopeName())
+	}
 	if e.zeroDefaults {
 		sentences = append(sentences, "0 selects the default")
 	}

@@ -100,6 +100,8 @@ func (l *loader) checkHashKey(n *node, s *Service, p settings, by upstream.Stick
 	switch at := p.pos("kz:connect.hash"); {
 	case by.User && !s.Protected:
 		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> user falls back to the address, because nobody logs in to the service; add a <realm-name>", l.service(n))
+	case by.Cookie+by.Header+by.Query != "" && len(s.Accepts) > 0 && !httpAccepts.includes(s):
+		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> falls back to the address, because clients of %s send no request; write address", l.service(n), s.Accepts[0].URI)
 	case by.Path && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
 		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> path needs a WebSocket backend that gets the client's path; add <kz:connect.request>client</kz:connect.request>, or write query:NAME", l.service(n))
 	}

@@ -34,7 +34,9 @@ func (u URI) Secure() bool {
 }
 
 // plainWebSocket reports whether a back end with this URI is asked for a WebSocket by one request.
-func (u URI) plainWebSocket() bool { return (u.Scheme == "ws" || u.Scheme == "wss") && !u.Emulated }
+func (u URI) plainWebSocket() bool { return u.webSocket() && !u.Emulated }
+
+func (u URI) webSocket() bool { return u.Scheme == "ws" || u.Scheme == "wss" }
 
 // Raw reports whether an accept with this URI has its socket to itself.
 func (u URI) Raw() bool {

@@ -3,8 +3,6 @@ package conf
 import (
 	"slices"
 	"strings"
-
-	"github.com/kzfast/kzfast/internal/service/proxy"
 )
 
 // webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
@@ -13,14 +11,10 @@ const webSocketsSuffix = "-websockets"
 // webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover, and nil for any other service.
 // An http.proxy relays bytes, whereas a handover must know where messages begin.
 func (l *loader) webSocketsOf(n *node, site *Service) *Service {
-	if site.HTTPProxy == nil {
+	if !handoverSites.includes(site) {
 		return nil
 	}
 	p := settingsOf(l.typeOf(n).properties, n.one("properties"))
-	if site.HTTPProxy.Handover == proxy.NoHandover {
-		l.checkNoHandover(n, p, false)
-		return nil
-	}
 	if obstacle := l.handoverObstacle(site); obstacle != "" {
 		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s", l.service(n), obstacle)
 		return nil
