@@ -35,6 +35,7 @@ type Options struct {
 // [Directory.Snapshot] never wait.
 type Directory struct {
 	o     Options
+	even  atomic.Bool // see Options.Even
 	table atomic.Pointer[table]
 	picks selections
 	ways  ways
@@ -89,6 +90,7 @@ func New(o Options) *Directory {
 		warned:      make(map[reference]bool),
 		sharedNames: make(map[sharedName]bool),
 	}
+	d.even.Store(o.Even)
 	d.table.Store(&table{})
 	return d
 }
@@ -198,6 +200,26 @@ func (d *Directory) Bind(balancer string, aff *Affinity) {
 			d.offer(m)
 		}
 	}
+	d.swap()
+}
+
+// Configure replaces Options.Even, and the affinities of all balancer URIs; see [Directory.Bind].
+func (d *Directory) Configure(even bool, affinities map[string]*Affinity) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.even.Store(even)
+	clear(d.bound)
+	maps.Copy(d.bound, affinities)
+	for _, m := range d.members {
+		if m.advert != nil {
+			d.offer(m)
+		}
+	}
+	offered := make(map[string]bool)
+	for ref := range d.refs {
+		offered[ref.balancer] = true
+	}
+	maps.DeleteFunc(d.next, func(balancer string, _ *atomic.Uint32) bool { return !offered[balancer] })
 	d.swap()
 }
 

@@ -115,7 +115,7 @@ func (d *Directory) sticky(g *group, q *Query) *Target {
 	if g.standing == Active {
 		for i := range q.Cookie.n {
 			lo, hi := g.find(&q.Cookie.found[i])
-			if lo == hi || d.avoided(g, q, g.targets[lo]) || d.o.Even && g.busier(g.targets[lo], d.staleBefore()) {
+			if lo == hi || d.avoided(g, q, g.targets[lo]) || d.even.Load() && g.busier(g.targets[lo], d.staleBefore()) {
 				continue
 			}
 			return g.targets[lo+d.intn(hi-lo)]
@@ -174,7 +174,7 @@ func (d *Directory) once(g *group, p Policy) *Target {
 	switch {
 	case p == RoundRobin:
 		return g.targets[(g.next.Add(1)-1)%uint32(n)]
-	case n > 1 && (p == LeastConnections || d.o.Even && (p == Random || p == Auto)):
+	case n > 1 && (p == LeastConnections || d.even.Load() && (p == Random || p == Auto)):
 		i := d.intn(n)
 		j := (i + 1 + d.intn(n-1)) % n
 		return d.lighter(g, g.targets[i], g.targets[j])

@@ -99,7 +99,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.2.0",
 		harness.Change{File: "internal/gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
 		harness.Change{File: "internal/gateway/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
-		harness.Change{File: "internal/gateway/resume.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
+		harness.Change{File: "internal/gateway/restore.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
 	)
 	newSuccession(t, now).refused(now, later, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
 	newSuccession(t, later).refused(later, now, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")

@@ -14,29 +14,33 @@ import (
 // rules of access; listeners, streams, logins and history stay.
 func (s *Server) Reconfigure(o Options) {
 	o.complete()
-	s.current.Store(&o)
+	removed := s.current.Load().removed.Next(metrics.Read(s.current.measure), o.Metrics...)
+	s.current.Store(&generation{o, removed})
 	s.Control.Reconfigure(o.Users, o.TokenFile, o.Hosts)
 }
 
-// Sources returns the Metrics of the latest options.
-func (s *Server) Sources() []metrics.Source { return s.current.Load().Metrics }
-
 // current passes each call on to the latest options of a server.
-type current struct{ atomic.Pointer[Options] }
+type current struct{ atomic.Pointer[generation] }
+
+type generation struct {
+	Options
+	removed *metrics.Baseline // the counters of what reloads have removed
+}
 
 // follow returns o with views that lead to c, which begins with o.
 func (c *current) follow(o Options) Options {
-	first := o
-	c.Store(&first)
+	c.Store(&generation{Options: o})
 	o.Members, o.Services, o.Balancer, o.Sessions, o.Tunnels, o.Settings, o.Steering = c, c, c, c, c, c, c
 	o.Condition, o.Doctor, o.Troubles, o.Metrics, o.Users = c, c, c, []metrics.Source{c.measure}, nil
 	return o
 }
 
 func (c *current) measure(e metrics.Emitter) {
-	for _, source := range c.Load().Metrics {
+	o := c.Load()
+	for _, source := range o.Metrics {
 		source(e)
 	}
+	o.removed.Measure(e)
 }
 
 func (c *current) Self() api.Member     { return c.Load().Members.Self() }

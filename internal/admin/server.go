@@ -50,7 +50,7 @@ func New(o Options) *Server {
 	}, alarms.Kept{Alarms: o.Before.Alarms, Plenty: o.Before.Plenty})
 	o.Metrics = append(slices.Clip(o.Metrics), s.alarms.Emit, audit.Emit)
 	if len(o.Before.Series) > 0 {
-		o.Metrics = append(o.Metrics, metrics.Onward(o.Before.Series, o.Metrics...))
+		o.Metrics = append(o.Metrics, new(metrics.Baseline).Next(o.Before.Series, o.Metrics...).Measure)
 	}
 	s.scrape = metrics.Handler(o.Panics, o.Metrics...)
 	s.api = api.Catching(o.Panics, s.handler())

@@ -350,7 +350,7 @@ func (c *conversation) run(cutStep, cut int) error {
 		g.ended(t)
 	}
 	g.wait(2 * time.Minute)
-	if n := g.w.Count(); n != 0 || g.route.Sessions.Load() != 0 {
+	if n := g.w.Count(); n != 0 || g.route.Sessions() != 0 {
 		return fmt.Errorf("%s: %d sessions left", c.file, n)
 	}
 	return nil

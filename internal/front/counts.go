@@ -71,6 +71,9 @@ func (w *Worker) report(s *Served) {
 type Faults struct{ Malformed, TooLarge atomic.Uint64 }
 
 func (f *Faults) count(err error) {
+	if f == nil {
+		return
+	}
 	var e *http1.StatusError
 	if errors.As(err, &e) && (e.Status == 413 || e.Status == 414 || e.Status == 431) {
 		f.TooLarge.Add(1)

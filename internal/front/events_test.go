@@ -52,8 +52,8 @@ func TestEvents(t *testing.T) {
 	w, l := newTestWorker()
 	route, e := eventsRoute()
 	c, s, path := follow(t, w, route, "/sse?topic=a")
-	if !strings.HasPrefix(path, "/sse;s/") || len(path) != len("/sse;s/")+32 || route.Sessions.Load() != 1 {
-		t.Fatalf("path %q, %d sessions", path, route.Sessions.Load())
+	if !strings.HasPrefix(path, "/sse;s/") || len(path) != len("/sse;s/")+32 || route.Sessions() != 1 {
+		t.Fatalf("path %q, %d sessions", path, route.Sessions())
 	}
 	for in, want := range map[string]string{
 		"Kobe is greater than Griffen": "data:Kobe is greater than Griffen\n\n",

@@ -68,7 +68,7 @@ func TestEventSourceServedHere(t *testing.T) {
 	if want := sourceHead + restOfHead + "Set-Cookie: gwha-x=1"; head != want || !retryLine.MatchString(events) {
 		t.Errorf("got %q\nwant %q and retry", c.text(), want)
 	}
-	if retryLine.FindString(events) != events || e.opened != 1 || here.Sessions.Load() != 1 || route.Sessions.Load() != 0 {
+	if retryLine.FindString(events) != events || e.opened != 1 || here.Sessions() != 1 || route.Sessions() != 0 {
 		t.Errorf("stream began %q, %d opened", events, e.opened)
 	}
 	for _, s := range w.streams {

@@ -296,8 +296,8 @@ func TestRelayIsDrained(t *testing.T) {
 	route, _ := balancerRoute(Answer{Action: ActionRelay, Authority: "127.0.0.5:8001", Path: "/echo"})
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
-	if w.Count() != 1 || route.Sessions.Load() != 1 {
-		t.Fatalf("%d sessions, route counts %d, want 1", w.Count(), route.Sessions.Load())
+	if w.Count() != 1 || route.Sessions() != 1 {
+		t.Fatalf("%d sessions, route counts %d, want 1", w.Count(), route.Sessions())
 	}
 	w.CloseSome(10, wsproto.CodeGoingAway)
 	if !c.closed || !l.dials[0].closed {
@@ -305,8 +305,8 @@ func TestRelayIsDrained(t *testing.T) {
 	}
 	l.dials[0].handler.Closed(nil)
 	c.handler.Closed(nil)
-	if w.Count() != 0 || route.Sessions.Load() != 0 {
-		t.Fatalf("%d sessions left, route counts %d", w.Count(), route.Sessions.Load())
+	if w.Count() != 0 || route.Sessions() != 0 {
+		t.Fatalf("%d sessions left, route counts %d", w.Count(), route.Sessions())
 	}
 }
 
@@ -335,8 +335,8 @@ func TestPanicInOpenLeavesNothing(t *testing.T) {
 		}()
 		c.handler.Closed(nil)
 		l.advance(2 * detachTimeout)
-		if w.Count() != 0 || tt.route.Sessions.Load() != 0 {
-			t.Errorf("%s: %d sessions left, route counts %d", name, w.Count(), tt.route.Sessions.Load())
+		if w.Count() != 0 || tt.route.Sessions() != 0 {
+			t.Errorf("%s: %d sessions left, route counts %d", name, w.Count(), tt.route.Sessions())
 		}
 	}
 }

@@ -11,6 +11,7 @@ func (w *Worker) Reconfigure(o *Options) {
 		session.DropTally(w.Worker, &p.Route, session.WebSockets)
 	}
 	clear(w.phases)
+	w.visits = nil                                                                              // their entries point to old routes
 	w.call, w.res.delivery, w.login, w.upgrade = call{}, delivery{}, Login{}, session.Upgrade{} // scratch that points into the old generation
 }
 

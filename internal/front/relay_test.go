@@ -166,8 +166,8 @@ func TestRelayAsksAnotherMember(t *testing.T) {
 	if got := l.dials[2].text(); got != "early bird" {
 		t.Errorf("third member got %q of what the client sent early", got)
 	}
-	if w.Count() != 1 || route.Sessions.Load() != 1 {
-		t.Errorf("%d tunnels listed, %d counted, want 1", w.Count(), route.Sessions.Load())
+	if w.Count() != 1 || route.Sessions() != 1 {
+		t.Errorf("%d tunnels listed, %d counted, want 1", w.Count(), route.Sessions())
 	}
 }
 

@@ -28,7 +28,7 @@ type Port struct {
 	// Public returns the host and the scheme that the client of r has asked for, as far as a proxy or member in front of us
 	// is believed in that for route. Each is nil otherwise. nil: no peer is believed.
 	Public func(t session.Transport, route *Route, r *http1.Request) (host, scheme []byte)
-	Faults Faults
+	Faults *Faults // nil counts none
 
 	// Retired says that a reload has replaced the port. Successor then finds the one that serves t: see [Port.Current].
 	Retired   atomic.Bool

@@ -288,8 +288,8 @@ func playUnruly(t *testing.T, seed uint64) {
 		l.advance(2 * detachTimeout)
 	}
 	l.settle()
-	if w.Count() != 0 || echo.Sessions.Load() != 0 || events.Sessions.Load() != 0 || len(u.open) != 0 || u.ended != u.opened {
-		t.Errorf("%d listed, routes count %d and %d; service knows %d, %d of %d ended", w.Count(), echo.Sessions.Load(), events.Sessions.Load(), len(u.open), u.ended, u.opened)
+	if w.Count() != 0 || echo.Sessions() != 0 || events.Sessions() != 0 || len(u.open) != 0 || u.ended != u.opened {
+		t.Errorf("%d listed, routes count %d and %d; service knows %d, %d of %d ended", w.Count(), echo.Sessions(), events.Sessions(), len(u.open), u.ended, u.opened)
 	}
 	if w.queued != 0 || w.waiting.len() != 0 || len(w.waiting.byClient) != 0 || len(w.emulated) != 0 || len(w.streams) != 0 {
 		t.Errorf("%d bytes queued, %d wait of %d clients", w.queued, w.waiting.len(), len(w.waiting.byClient))

@@ -114,8 +114,8 @@ func TestWSECreate(t *testing.T) {
 		!strings.HasPrefix(lines[1], "http://localhost:8001/echo/;e/dbm/") || lines[0][34:66] != lines[1][34:66] {
 		t.Errorf("URLs %q", lines)
 	}
-	if c.closed || route.Sessions.Load() != 1 {
-		t.Errorf("closed %v, %d sessions", c.closed, route.Sessions.Load())
+	if c.closed || route.Sessions() != 1 {
+		t.Errorf("closed %v, %d sessions", c.closed, route.Sessions())
 	}
 }
 
@@ -258,8 +258,8 @@ func TestWSEReset(t *testing.T) {
 			if got := down.text(); got != "\x0102\xFF\x0101\xFF" || !down.closed {
 				t.Errorf("downstream got %q, closed %v", got, down.closed)
 			}
-			if len(e.closed) != 1 || e.closed[0] != wsproto.CodeAbnormal || c.route.Sessions.Load() != 0 {
-				t.Errorf("service saw %v, %d sessions", e.closed, c.route.Sessions.Load())
+			if len(e.closed) != 1 || e.closed[0] != wsproto.CodeAbnormal || c.route.Sessions() != 0 {
+				t.Errorf("service saw %v, %d sessions", e.closed, c.route.Sessions())
 			}
 			if got := c.post("", nil).text(); got != gone404 {
 				t.Errorf("later upstream answered %q, want 404", got)

@@ -41,6 +41,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	isHTTP := s.site != nil && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP)
 	r := &front.Route{
 		Route: session.Route{
+			State:  g.routeState(a),
 			Accept: a.URI.String(), Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
 			Options: session.Options{
 				Limits:       wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
@@ -80,8 +81,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
 	}
 	if c.Type == "balancer" {
-		b := g.balancers.NewBalancer(c, a)
-		b.Route, r.Balancer = r, b
+		r.Balancer = g.balancers.NewBalancer(r, c, a)
 	}
 	r.Origins = accept.NewPolicy(c, a)
 	r.Origins.Bridged = g.cfg.Gateway.BridgeDirectory != ""

@@ -52,7 +52,7 @@ func (g *Gateway) views() admin.Options {
 // administer lets operators in.
 func (g *Gateway) administer() error {
 	options := g.views()
-	options.Before = g.resumeBackground()
+	options.Before, g.management.snapshot = g.management.snapshot, nil
 	if g.given.Log != nil {
 		options.Levels, options.Log = g.given.Log, g.given.Log
 	}

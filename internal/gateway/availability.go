@@ -50,6 +50,15 @@ func (l *services) reconsider(s *service, why cause) {
 	}
 }
 
+// reconsiderAll is for after a reload, which may have given a withdrawn service new backends.
+func (l *services) reconsiderAll() {
+	l.availability.Lock()
+	defer l.availability.Unlock()
+	for _, s := range l.list {
+		l.reconsider(s, byUpstream)
+	}
+}
+
 // lacksBackends reports whether the service is one that withdraws while its backends are down, and they are.
 func (s *service) lacksBackends() bool {
 	p := s.pool()

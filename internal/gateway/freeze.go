@@ -9,7 +9,6 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/session"
@@ -29,7 +28,7 @@ type frozenLoop struct {
 
 // keepLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
 // the others into s. No loop reads meanwhile, so none takes the end of a response at a pipe for that of its body.
-func (g handover) keepLoops(ctx context.Context, s *state, late int, routes *kept.Routes) (files []int, thaw func(), err error) {
+func (g handover) keepLoops(ctx context.Context, s *state, late int, routes routeNumbers) (files []int, thaw func(), err error) {
 	loops := make([]frozenLoop, len(g.listeners.Workers))
 	var evicts atomic.Bool // rarely; all other reloads take one snapshot
 	step := func(always bool, fn func(*engine.Loop, *frozenLoop) error) func(*engine.Loop) {
@@ -77,13 +76,13 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes *kep
 }
 
 // keepLoop takes the snapshot of a loop, on its goroutine.
-func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes *kept.Routes) (err error) {
+func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
 	w := g.listeners.Workers[l.Index()]
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
 	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Downgrade: g.downgrade}
 	k := loopState{
-		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.NumberOf)},
+		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
 		services: g.services.keepLoop(w.Worker, p),
 	}
 	if g.downgrade || !takeover.Supported {
@@ -99,7 +98,7 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes *kept.Routes) (
 		if about, why := snapshot(w.Worker, c, p); why != nil {
 			f.doomed = append(f.doomed, doom(w.Worker, c, why))
 		} else if about != nil {
-			about.Route = routes.NumberOf(w.RouteOf(c))
+			about.Route = routes.of(w.RouteOf(c))
 			if err := k.add(about); err != nil {
 				return err
 			}

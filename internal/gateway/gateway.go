@@ -42,7 +42,7 @@ type Options struct {
 	Access  *slog.Logger     // gets a record of every HTTP request and every session that ends; nil for none
 	Log     Log              // what operators see of the log, and change; nil: nothing
 	Metrics []metrics.Source // of the process around the gateway
-	Before  []byte           // state of the old process, which has called HandOver; nil: there was none
+	Before  []byte           // state of the old process, which has called Upgrade; nil: there was none
 	Commit  func()           // called before anything of Before is changed; until then the old process could go on
 
 	Reloads  admin.Reloads    // replace the process; nil: nobody does
@@ -51,16 +51,15 @@ type Options struct {
 }
 
 // A Gateway is one running member, or a standalone gateway, with one configuration: a generation, which a [Reload]
-// replaces. It joins its subjects, of which each has its own counts, view and state. Its methods are safe for any
-// goroutine, each of New, Start, Drain and Stop in that order.
+// replaces. It holds what follows from the configuration, and finds counters and health in [shared]. Its methods are safe
+// for any goroutine, each of New, Start, Drain and Stop in that order.
 type Gateway struct {
 	*shared
-	cfg    *conf.Config
-	log    *slog.Logger
-	scope  *registry.Scope // in which it has looked up what outlasts it
-	given  Options         // to New
-	duties *tasks.Group    // of the running generation; they end when the next takes over
-	tasks  *tasks.Group    // for its clients; they end when the last has gone
+	cfg   *conf.Config
+	log   *slog.Logger
+	scope *registry.Scope // in which it has looked up what outlasts it
+	given Options         // to New
+	tasks *tasks.Group    // end when the next generation takes over
 
 	bulletin *bulletin.Bulletin
 	process  process
@@ -80,7 +79,7 @@ type Gateway struct {
 
 	migration *migration
 
-	before    *wholeState // from which Start goes on after a reload; nil: from nothing
+	before    *wholeState // from which Start goes on after an upgrade; nil: from nothing
 	committed bool        // the old process cannot go on any more
 }
 
@@ -92,30 +91,57 @@ func New(cfg *conf.Config, o Options) (*Gateway, error) {
 	if o.Reloaded == nil {
 		o.Reloaded = func(api.Reload) {}
 	}
-	return newGeneration(cfg, o, nil)
+	g, err := newGeneration(cfg, o, nil)
+	if err != nil {
+		return nil, err
+	}
+	g.activate()
+	return g, nil
 }
 
-// newGeneration builds the successor of previous, or the first generation if that is nil.
+// newGeneration builds the generation that follows previous, or the first generation if that is nil.
 func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, error) {
-	g := &Gateway{cfg: cfg, log: o.Logger, given: o, duties: tasks.New(), tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
+	g := &Gateway{cfg: cfg, log: o.Logger, given: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
 	g.migration = &migration{g: g}
 	if err := (builder{g}).build(previous); err != nil {
 		g.discard()
+		if previous == nil {
+			g.names.End()
+		}
 		return nil, err
 	}
 	return g, nil
 }
 
-// discard frees what a generation has opened for itself, besides its services and listeners.
+// activate has the state of the process follow the configuration of g. For all but the first generation, the loops are
+// parked meanwhile. Nothing that a generation does before may change what the running one sees.
+func (g *Gateway) activate() {
+	for _, s := range g.services.list {
+		if s.run != nil {
+			s.run.Activate()
+		}
+		for _, r := range s.routes {
+			r.Activate()
+		}
+	}
+	g.members.Activate(g.services.offers)
+	g.balancers.Activate()
+}
+
+// discard frees what a generation that has never run has opened for itself, besides its services.
 func (g *Gateway) discard() {
+	g.release()
+	g.stores.Close()
+}
+
+// release frees all that a generation has opened for itself but its services, listeners and certificate stores.
+func (g *Gateway) release() {
 	if g.acme != nil {
 		g.closeACME()
 	}
-	g.stores.Close()
-	g.duties.Cancel()
 	g.tasks.Cancel()
 	if g.dial != nil {
-		g.dial.Names.End()
+		g.dial.Close()
 	}
 }
 
@@ -132,24 +158,25 @@ func (g *Gateway) closeACME() {
 // A builder makes the parts of a generation.
 type builder struct{ *Gateway }
 
+func (g builder) isFirst() bool { return g.current.Load() == g.Gateway }
+
 func (g builder) build(previous *Gateway) (err error) {
-	var secret []byte
 	g.process = process{version: g.given.Version, cfg: g.cfg, loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
 	if previous != nil {
-		g.shared, secret = previous.shared, previous.listeners.Secret
+		g.shared = previous.shared
 		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // the number of processors may have changed
 			g.process.loops = previous.loops()
 		}
 	} else {
 		g.shared = newShared(&g.given)
 		g.current.Store(g.Gateway)
-		if secret, err = g.inherit(); err != nil {
+		if err = g.readSnapshot(); err != nil {
 			return err
 		}
 		g.management = newManagement(g.Gateway)
 	}
 	g.scope = g.registry.NewScope()
-	if err = g.buildSubjects(secret, previous); err != nil {
+	if err = g.buildSubjects(); err != nil {
 		return err
 	}
 	if err = g.buildServices(previous); err != nil {
@@ -176,67 +203,58 @@ func (g builder) build(previous *Gateway) (err error) {
 	return err
 }
 
-// inherit reads what a reload has left, and returns the secret of this process.
-func (g builder) inherit() (secret []byte, err error) {
+// readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
+func (g builder) readSnapshot() (err error) {
 	if g.given.Before != nil {
 		if g.before, err = readWhole(g.given.Before, g.given.Version, &g.panics); err != nil {
-			return nil, err
+			return err
 		}
-		g.report.Journal.Continue(&g.before.Journal)
 		g.given.Before = nil
-		if g.given.Log != nil {
-			if err = g.given.Log.Resume(g.before.Log); err != nil {
-				return nil, cannotGoOn(g.given.Version, g.before.Release, err)
-			}
+		if g.restore(beforeBuild); g.before.err != nil {
+			return cannotGoOn(g.given.Version, g.before.Release, g.before.err)
 		}
-		secret = g.before.Secret
 	}
-	if secret == nil {
-		secret = make([]byte, 32)
-		rand.Read(secret) // never fails
+	if g.secret == nil {
+		g.secret = make([]byte, 32)
+		rand.Read(g.secret) // never fails
 	}
-	return secret, nil
+	return nil
 }
 
 // buildSubjects makes all subjects, and tells them of each other.
-func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
-	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores}
+func (g builder) buildSubjects() (err error) {
+	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: &g.names}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
-	g.logins.Lifetime = g.lifetime.Ctx
-	var before *members.Members
-	if previous != nil {
-		g.logins.Clients, before = previous.logins.Clients, previous.members
-		g.dial.Names.Inherit(previous.dial.Names.Keep())
-	} else if c := g.cfg.Cluster; c != nil && c.SharedLogins {
-		g.logins.Clients = logincache.New(g.log, c.Keys)
+	g.logins.Lifetime, g.logins.Scope = g.lifetime.Ctx, g.scope
+	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
+		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *logincache.Clients { return logincache.New(g.log, c.Keys) })
 	}
 	var past *cluster.Past
 	if g.before != nil {
 		past = g.before.Member
-		g.dial.Names.Inherit(g.before.Members.Names)
 	}
 	if g.members, err = members.New(members.Options{
-		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.duties, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
-		Moved: g.moved, Past: past, Previous: before,
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
+		Moved: g.moved, Past: past, Lifetime: g.lifetime, Scope: g.scope,
 	}, g.given.Version); err != nil {
 		return err
 	}
-	if previous == nil {
+	if g.isFirst() {
 		g.report.Member = g.members.ID
 	}
 	g.traffic = &traffic.Traffic{Member: g.members.ID, ServiceOf: map[*session.Route]*conf.Service{nil: nil}}
-	g.refusals = refusals.New(g.members.ID, g.log, g.report.Journal, g.traffic.Opened)
+	g.refusals = refusals.New(g.members.ID, g.log, g.report.Journal, g.traffic.Opened, g.scope)
 	var vouchers login.Vouchers
 	if c := g.cfg.Cluster; c != nil {
 		vouchers = login.NewVouchers(c.Keys)
 	}
 	g.listeners = &accept.Listeners{Options: accept.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Vouchers: vouchers, Secret: secret, Continued: g.before != nil || previous != nil,
+		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Vouchers: vouchers, Secret: g.secret, Scope: g.scope, Continued: g.before != nil || !g.isFirst(),
 		Refused: g.refusals.Add, RouteFor: g.routeFor,
 	}}
 	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.duties, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
+		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
 		Monitor: func(c *conf.Service) func() bool {
 			s := g.services.byConf[c]
 			s.monitorHealth()
@@ -246,13 +264,13 @@ func (g builder) buildSubjects(secret []byte, previous *Gateway) (err error) {
 		return err
 	}
 	g.services = newServices(g.Gateway)
-	g.members.Own.Offer = g.services.offer
+	g.members.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
 	g.bulletin = bulletin.New(g.cfg, g.report, g.members.ID)
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
 		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, Sent: g.members.Reach.SentTo, Refused: g.members.Refused, Health: g.services.health,
-		Newcomers: g.members.Newcomers,
+		Newcomers: g.members.Newcomers, Scope: g.scope,
 	})
 	return err
 }

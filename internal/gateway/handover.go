@@ -10,7 +10,6 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -24,7 +23,7 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, repl
 	return h.run(ctx, number, next, replace)
 }
 
-// A handover is the old process's side of a reload.
+// A handover is the old process's side of an upgrade.
 type handover struct {
 	*Gateway
 	sockets   accept.Handover
@@ -69,8 +68,8 @@ func (g handover) run(ctx context.Context, number int64, next *Outlook, replace 
 		defer g.members.Joined.Hold(ctx, longestPause(g.listeners.Engine.Stats().Conns))()
 	}
 	defer g.management.blockChanges()()
-	routes := g.services.numberRoutes(s)
-	files, err := g.keepKnowledge(s, routes)
+	whole := &wholeState{state: s}
+	files, err := g.snapshotComponents(whole)
 	defer inherit.Close(files...)
 	if err != nil {
 		return err
@@ -79,7 +78,7 @@ func (g handover) run(ctx context.Context, number int64, next *Outlook, replace 
 	var open []int
 	s.Listeners, s.Datagrams, open = g.sockets.Keep()
 	files = slices.Concat(files, open)
-	open, thaw, err := g.keepLoops(handshakes, s, late, routes)
+	open, thaw, err := g.keepLoops(handshakes, s, late, g.services.numberRoutes())
 	if err != nil {
 		return err
 	}
@@ -91,7 +90,7 @@ func (g handover) run(ctx context.Context, number int64, next *Outlook, replace 
 		defer s.Member.Close()
 		files = append(files, s.Member.Files()...)
 	}
-	s.Journal = g.report.Journal.Keep()
+	g.snapshot(whole, true)
 	s.Files, files = withInheritable(files, inheritable)
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(s); err != nil {
@@ -115,33 +114,18 @@ func withInheritable(files []int, conns engine.Inheritable) (all, closeOnExec []
 	return append(files, wanted.missing(sockets)...), open.missing(files)
 }
 
-// keepKnowledge describes what this gateway knows besides its conversations, while the loops run.
-// It returns the files that the new process has to get, which the caller closes if there will be none.
-func (g handover) keepKnowledge(s *state, routes *kept.Routes) (files []int, err error) {
-	s.Began, s.Reloads, s.Secret = g.process.began, g.process.reloads+1, g.listeners.Secret
-	s.Steering, s.Members = g.steering().Keep(routes), g.members.Keep(routes)
-	s.Background, err = g.keepBackground(routes)
-	s.Doors = g.management.listeners.Keep()
+// snapshotComponents fills in the routes of s, and the components that are not late. It returns the files that the new
+// process has to get for them, which the caller closes if there will be none.
+func (g handover) snapshotComponents(s *wholeState) (files []int, err error) {
+	s.Routes = g.services.describeRoutes()
+	g.snapshot(s, false)
 	for _, k := range s.Doors {
 		files = append(files, k.FD)
 	}
-	if g.given.Log != nil {
-		s.Log = g.given.Log.Keep()
-		g.given.Log.Flush()
-	}
-	return files, err
-}
-
-// keepBackground is called while the loops run, as it asks them for their counts.
-func (g handover) keepBackground(routes *kept.Routes) ([]byte, error) {
-	counts := keptCounts{
-		Refusals: g.refusals.Keep(routes), SentOn: g.balancers.Keep(routes),
-		Sent: g.members.Table.KeepSent(), Failures: g.logins.Keep(routes), Handshakes: g.clientLimits.Keep(time.Now()),
-	}
 	var b bytes.Buffer
-	err := gob.NewEncoder(&b).Encode(&background{g.management.server.Keep(), counts})
-	if err != nil {
-		err = fmt.Errorf("what operators see: %w", err)
+	if err := gob.NewEncoder(&b).Encode(&s.seen); err != nil {
+		return files, fmt.Errorf("what operators see: %w", err)
 	}
-	return b.Bytes(), err
+	s.Background = b.Bytes()
+	return files, nil
 }

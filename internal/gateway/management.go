@@ -31,6 +31,7 @@ type management struct {
 	keys     func() *certs.Store // of the running generation
 	upgraded bool                // the process has been executed by a reload
 
+	snapshot  *admin.Kept // of the previous process, until server is made of it
 	server    *admin.Server
 	visits    visits            // at centers; they end with Stop, before the gateway's tasks
 	listeners inherit.Listeners // for operators and probes

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// The terms of a retired route say under which rules its clients were admitted.
-type terms struct {
+// A retiredRoute says under which rules its clients were admitted.
+type retiredRoute struct {
 	route  keptRoute
 	realms map[string]*keptRealm
 }
@@ -22,7 +22,7 @@ type migration struct {
 
 	mu         sync.Mutex // held to make a successor; loops take it for that only
 	realms     map[string]*keptRealm
-	successors sync.Map // of *successor, by *terms
+	successors sync.Map // of *successor, by *retiredRoute
 }
 
 const (
@@ -33,9 +33,9 @@ const (
 )
 
 // prepare compares the users of all realms, so that no loop has to.
-func (m *migration) prepare(before *state) {
+func (m *migration) prepare(before map[string]*keptRealm) {
 	m.realms = realmsOf(m.g.cfg)
-	for name, was := range before.Realms {
+	for name, was := range before {
 		was.equal(m.realms[name])
 	}
 }
@@ -43,7 +43,7 @@ func (m *migration) prepare(before *state) {
 // successorOf returns where the conversations of a retired route go on, and nil for any other route.
 func (m *migration) successorOf(r *session.Route) *successor {
 	retired, _ := r.Retired()
-	t, ok := retired.(*terms)
+	t, ok := retired.(*retiredRoute)
 	if !ok {
 		return nil
 	}

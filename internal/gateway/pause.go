@@ -114,6 +114,9 @@ func (d *drain) restore(k *keptDrain) {
 	d.beginPause(left)
 }
 
+// isPaused reports whether an operator drains the member.
+func (d *drain) isPaused() bool { return d.snapshot() != nil }
+
 // snapshot describes the drain that an operator wants; nil: none.
 func (d *drain) snapshot() *keptDrain {
 	d.pausing.mu.Lock()

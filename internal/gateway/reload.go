@@ -4,25 +4,22 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/tasks"
 )
 
 // A Reload replaces the running generation of a gateway by one with another configuration, within the process:
 //
-//  1. The new generation is built beside the old one, and its new addresses are bound. Only this can fail.
-//  2. With all loops parked, listeners and routes switch. That takes time for each route, and none for a connection.
-//  3. Conversations move to the new services in slices: see [migration]. Requests finish with the old ones.
-//  4. The old generation stops when nothing waits for it any more.
+//  1. Prepare builds the new generation beside the old one. It looks up counters and health in [shared], and changes nothing.
+//  2. Commit binds the new addresses. Nothing can fail after that.
+//  3. With all loops parked, it activates the new generation. That takes time for each route, and none for a connection.
+//  4. It stops the old generation, and starts the new one's health checks, feeds and tunnels.
+//  5. Conversations move to the new services in slices: see [migration]. Requests finish with the old ones.
 type Reload struct{ old, next *Gateway }
 
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may
@@ -55,8 +52,8 @@ func (r *Reload) Obstacle() string {
 	return cmp.Or(members.Obstacle(r.old.members, r.next.members), r.next.tunnels.Obstacle(r.old.tunnels), r.sockets().Obstacle())
 }
 
-func (r *Reload) sockets() *accept.Succession {
-	return &accept.Succession{From: r.old.listeners, To: r.next.listeners}
+func (r *Reload) sockets() *accept.Switchover {
+	return &accept.Switchover{From: r.old.listeners, To: r.next.listeners}
 }
 
 // Foresee tells what Commit would do to whom, or why it would fail.
@@ -72,31 +69,21 @@ func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
 // Commit puts the new generation into service, and returns it when the conversations have moved. If it fails, nothing has
 // changed, and the new generation has been discarded. number is that of the reload.
 func (r *Reload) Commit(number int64) (*Gateway, error) {
-	old, g := r.old, r.next
+	g := r.next
 	g.management.changes.Lock() // operators' commands wait, and then go to the new generation
 	defer g.management.changes.Unlock()
-
-	before := &state{Realms: realmsOf(old.cfg)}
-	routes := old.services.numberRoutes(before)
-	routes.Successors = g.services.heirs(before).Successors
-	g.services.unpace(before)
-	r.attach()
-
-	var pause time.Duration
-	err := old.CutOff(g.Outlook())
-	if err == nil {
-		pause, err = r.switchOver(before, routes)
-	}
+	pause, err := r.switchGenerations()
 	if err != nil {
 		r.Discard()
 		return nil, err
 	}
 	connections := g.process.connections()
-	r.startServices()
-	r.switchViews(routes)
+	r.stopOld()
+	r.startNext()
 	closed := g.migration.run()
-	g.lifetime.Go(func() { retire(old) })
-
+	for _, w := range g.traffic.Sessions {
+		onLoop(g.lifetime.Ctx, w, func() { session.DropRetiredRoutes(w) })
+	}
 	for _, n := range closed {
 		connections -= n
 	}
@@ -107,19 +94,19 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	return g, nil
 }
 
-// attach gives the new generation the loops.
-func (r *Reload) attach() {
-	old, g := r.old, r.next
+// switchGenerations binds the new addresses, and then has the new generation take all new clients. It returns for how long
+// the loops stood still.
+func (r *Reload) switchGenerations() (pause time.Duration, err error) {
+	old, g, sockets := r.old, r.next, r.sockets()
+	if err := old.CutOff(g.Outlook()); err != nil {
+		return 0, err
+	}
 	g.process.began, g.process.loaded, g.process.reloads = old.process.began, time.Now(), old.process.reloads+1
 	g.runOn(old.listeners.Engine, old.traffic.Sessions)
-	state, since, full, off := old.members.Own.Keep()
-	g.members.Own.Resume(state, since, full, slices.DeleteFunc(off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) }))
-}
+	routes, realms := old.services.describeRoutes(), realmsOf(old.cfg)
+	g.services.unpace(routes)
+	g.migration.prepare(realms)
 
-// switchOver binds the new addresses, and then has the new generation take all new clients. It returns for how long the
-// loops stood still.
-func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Duration, err error) {
-	old, g, sockets := r.old, r.next, r.sockets()
 	g.availability.Lock()
 	defer g.availability.Unlock()
 	g.services.markRoutes()
@@ -129,19 +116,14 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 	}
 	defer sockets.Finish()
 
-	old.duties.Cancel()
-	g.tunnels.Succeed(old.tunnels)
-	members.Succeed(old.members, g.members)
+	old.tasks.Cancel()
+	g.tunnels.Activate(old.tunnels)
 	g.management.openCenters(g.services)
-	g.migration.prepare(before)
 	began := time.Now()
 	g.listeners.Engine.Park(func() {
-		r.retireRoutes(before, routes)
-		for _, s := range g.services.list {
-			if s.run != nil {
-				s.run.Activate()
-			}
-		}
+		r.retireRoutes(routes, realms)
+		g.activate()
+		g.members.Own.FillTable()
 		o := g.frontOptions()
 		for _, w := range g.listeners.Workers {
 			w.Reconfigure(o)
@@ -156,66 +138,33 @@ func (r *Reload) switchOver(before *state, routes *kept.Routes) (pause time.Dura
 	return pause, nil
 }
 
-func (r *Reload) retireRoutes(before *state, routes *kept.Routes) {
-	for old, n := range routes.Numbers {
-		var successor *session.Route
-		if heir := routes.Route(n); heir != nil {
-			successor = &heir.Route
-		}
-		old.Retire(successor, &terms{before.Routes[n], before.Realms})
+// retireRoutes marks the old routes, whose descriptions are given, so that [migration] moves their conversations.
+func (r *Reload) retireRoutes(described []keptRoute, realms map[string]*keptRealm) {
+	for i, route := range r.old.services.routes() {
+		route.Retire(&retiredRoute{described[i], realms})
 	}
 	if bridge := r.old.listeners.Bridge; bridge != nil {
-		bridge.Retire(nil, nil)
+		bridge.Retire(struct{}{}) // it has no rules, and nothing to migrate
 	}
 }
 
-// startServices stops what the old generation does on its own, and starts the same in the new one.
-func (r *Reload) startServices() {
-	old, g := r.old, r.next
-	for _, s := range old.services.list {
+// stopOld ends what the old generation does on its own. Its requests in flight need none of that.
+func (r *Reload) stopOld() {
+	for _, s := range r.old.services.list {
 		s.stop()
 	}
-	g.availability.Lock()
-	for _, s := range g.services.list {
-		g.services.reconsider(s, byUpstream) // it may have new backends
-	}
-	g.availability.Unlock()
-	if g.drain.snapshot() != nil {
-		g.tunnels.Drain(true)
-	}
-	if old.acme != nil { // two managers would order the same certificates
-		old.closeACME()
+	r.old.release()                       // before the new ACME manager starts, or both would order the same certificates
+	r.old.lifetime.Go(r.old.stores.Close) // a folder on a network may not answer
+}
+
+// startNext starts what the new generation does on its own, and shows it to operators.
+func (r *Reload) startNext() {
+	g := r.next
+	g.services.reconsiderAll()
+	if g.drain.isPaused() {
+		g.tunnels.Drain(true) // those to a new outer gateway
 	}
 	g.startServices()
-	g.startDuties()
-}
-
-// switchViews shows operators the new generation, with the counts of the old one.
-func (r *Reload) switchViews(routes *kept.Routes) {
-	old, g := r.old, r.next
-	g.refusals.Resume(old.refusals.Keep(routes), routes)
-	g.balancers.Resume(old.balancers.Keep(routes), routes)
-	g.members.Table.ResumeSent(old.members.Table.KeepSent())
-	g.logins.Resume(old.logins.Keep(routes), routes)
-	views := g.views()
-	views.Metrics = append(slices.Clip(views.Metrics), metrics.Onward(metrics.Read(g.management.server.Sources()...), views.Metrics...))
-	g.management.server.Reconfigure(views)
-}
-
-// retireDelay is how often an old generation is looked at until it can stop.
-const retireDelay = time.Second
-
-// retire stops an old generation.
-func retire(g *Gateway) {
-	ctx := g.lifetime.Ctx
-	tasks.Pause(ctx, retireDelay)
-	g.discard()
-	foldCounts(ctx, g.current.Load())
-}
-
-// foldCounts adds what retired routes have counted to their successors.
-func foldCounts(ctx context.Context, g *Gateway) {
-	for _, w := range g.traffic.Sessions {
-		onLoop(ctx, w, func() { session.FoldTallies(w) })
-	}
+	g.startTasks()
+	g.management.server.Reconfigure(g.views())
 }

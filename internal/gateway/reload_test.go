@@ -62,7 +62,15 @@ func (r *reloading) prepare(body string) *Reload {
 
 func (r *reloading) reload(body string) {
 	r.t.Helper()
-	next := r.prepare(body)
+	r.commit(load(r.t, body))
+}
+
+func (r *reloading) commit(cfg *conf.Config) {
+	r.t.Helper()
+	next, err := r.Prepare(cfg, r.log, nil)
+	if err != nil {
+		r.t.Fatal(err)
+	}
 	if why := next.Obstacle(); why != "" {
 		r.t.Fatal(why)
 	}
@@ -369,7 +377,7 @@ func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 	for name, succeed := range map[string]func(t *testing.T, body string){
 		"in the process": func(t *testing.T, body string) {
 			r := startReloading(t, body)
-			r.dial.Names.Resume(known)
+			r.dial.Names.Restore(known)
 			r.reload(body)
 		},
 		"from a snapshot": func(t *testing.T, body string) {

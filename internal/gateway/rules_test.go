@@ -101,7 +101,7 @@ func TestReview(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			before, now := c.before.build(t), c.now.build(t)
 			var s, carried state
-			before.services.numberRoutes(&s)
+			s.Routes = before.services.describeRoutes()
 			s.Realms = realmsOf(before.cfg)
 			var b bytes.Buffer
 			if err := gob.NewEncoder(&b).Encode(&s); err != nil {

@@ -57,12 +57,11 @@ func (s *service) continues() bool {
 	return ok || s.ws == nil
 }
 
-func (s *service) sessions() int {
-	n := int64(0)
+func (s *service) sessions() (n int) {
 	for _, r := range s.routes {
-		n += r.Sessions.Load()
+		n += r.Sessions()
 	}
-	return int(n)
+	return n
 }
 
 // unbind closes the service's accepts to new conversations, or opens them.

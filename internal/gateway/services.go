@@ -31,19 +31,20 @@ type services struct {
 	acme      *acme.Manager     // nil without
 	files     *directory.Memory // of all directories; nil without one
 
-	centers []*center
-	list    []*service
-	byConf  map[*conf.Service]*service
-	byName  map[string]*service
-	renamed map[string]*service     // by its name in the previous configuration; nil for one that is gone
-	routeOf map[string]*front.Route // by canonical accept URI
+	centers  []*center
+	list     []*service
+	byConf   map[*conf.Service]*service
+	byName   map[string]*service
+	renamed  map[string]*service     // by its name in the previous configuration; nil for one that is gone
+	routeOf  map[string]*front.Route // by canonical accept URI
+	accepted map[string]int          // how many routes have each accept URI
 }
 
 func newServices(g *Gateway) *services {
 	return &services{
 		shared: g.shared, cfg: g.cfg, log: g.log, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
 		byConf: make(map[*conf.Service]*service), byName: make(map[string]*service), renamed: make(map[string]*service),
-		routeOf: make(map[string]*front.Route),
+		routeOf: make(map[string]*front.Route), accepted: make(map[string]int),
 	}
 }
 
@@ -107,4 +108,13 @@ func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 // linked tells whether a balancer sends its clients to a service.
 func linked(balancer, s *conf.Service) bool {
 	return slices.ContainsFunc(balancer.Accepts, func(a *conf.Accept) bool { return slices.Contains(s.Balances, a.URI) })
+}
+
+// rebalancer gives what sends clients back to the balancers when this member has more than its share; nil if it keeps them.
+func (l *services) rebalancer() func(surplus int) {
+	rate := l.cfg.Gateway.RebalanceRate
+	if rate == 0 {
+		return nil
+	}
+	return func(surplus int) { session.Release(l.traffic.Sessions, surplus, rate) }
 }

@@ -51,8 +51,8 @@ func filesOf(what any) []int {
 	return nil
 }
 
-// resumeLoop goes on with it.
-func (l *services) resumeLoop(w *session.Worker, list []keptService, p *accept.Passage) {
+// restoreLoop goes on with it.
+func (l *services) restoreLoop(w *session.Worker, list []keptService, p *accept.Passage) {
 	for _, k := range list {
 		p.Try(func() {
 			if l.tunnels.ContinueLoop(p.Loop, k.Name, k.What, p) {

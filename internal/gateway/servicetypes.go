@@ -243,3 +243,16 @@ func (g builder) buildService(s *service) error {
 		return build(g.Gateway, s)
 	}
 }
+
+// A routeKey finds the state of a route in the registry. Several services may have one accept URI, at different binds.
+type routeKey struct {
+	accept string
+	nth    int
+}
+
+// routeState returns the state for a new route of a. It follows the accept URI, as clients do, whichever service has that.
+func (g builder) routeState(a *conf.Accept) *session.RouteState {
+	key := routeKey{a.URI.String(), g.services.accepted[a.URI.String()]}
+	g.services.accepted[key.accept]++
+	return registry.Lookup[session.RouteState](g.scope, key)
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/registry"
@@ -14,17 +15,24 @@ import (
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
-// shared is what all generations of a gateway have in common, besides the engine and the cluster membership. It reaches
-// them only through current, so that the collector frees the others.
+// shared is the state of the process, which all its generations have in common besides the engine. A reload copies none of
+// it, and an upgrade copies the [components]. It reaches the generations only through current, so that the collector
+// frees the others.
 type shared struct {
-	lifetime     *tasks.Group   // ends with Stop
-	panics       panics.Catcher // of whatever answers operators, probes and other members
-	report       *report.Reporter
-	management   *management
+	current atomic.Pointer[Gateway]
+
+	// registry has the counters and the health of all that is configured: services, backends, accept URIs, sockets, realms
+	// and the cluster. Each generation looks up its part while it is built.
+	registry     registry.Registry
+	names        dial.Names
 	clientLimits *clientlimit.Tables
-	registry     registry.Registry // the state of services, accepts and backends
 	drain        *drain
-	current      atomic.Pointer[Gateway]
+	management   *management
+	report       *report.Reporter
+	secret       []byte // for session tickets
+
+	lifetime *tasks.Group   // ends with Stop
+	panics   panics.Catcher // of whatever answers operators, probes and other members
 
 	availability sync.Mutex // held to decide which services take clients, and while a reload switches generations
 	refusing     bool       // a drain has closed all routes

@@ -119,6 +119,6 @@ func TestBackEndWithoutAddress(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.42")
 	g := start(t, fmt.Sprintf("<service><name>shop</name><accept>ws://%s/</accept>\n<connect>ws://nowhere.invalid:8001/</connect><type>proxy</type></service>", freeport.At(t, ip)))
 	g.wantTrouble(t, "back_end_down", "ws://nowhere.invalid:8001/", "its host name has no address", "add the name to DNS", "member.xml:2")
-	g.dial.Names.Resume([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr(ip)}}})
+	g.dial.Names.Restore([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr(ip)}}})
 	g.wantTrouble(t, "")
 }

@@ -179,8 +179,8 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	}
 	defer stopGateway(t, g)
 	old, h, s := g.before, newHandover(g), new(state)
-	routes := g.services.numberRoutes(s)
-	old.Routes, old.Realms = s.Routes, realmsOf(g.cfg)
+	routes := g.services.numberRoutes()
+	old.Routes, old.Realms = g.services.describeRoutes(), realmsOf(g.cfg)
 	if err := g.startLoops(); err != nil {
 		t.Fatal(err)
 	}
@@ -190,11 +190,11 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	g.listeners.Inherit(old.Datagrams)
 
 	var frozen frozenLoop
-	successors, r := g.services.successors(old.state), &resumption{loopState: old.loops[0]}
+	successors, r := g.services.successors(old.state), &restoredLoop{loopState: old.loops[0]}
 	thaw, _ := g.listeners.Engine.Freeze(func(l *engine.Loop) {
 		frozen.err = g.panics.Run("test", func() error {
-			g.resumeConversations(l, r, successors)
-			g.resumeRequests(l, r)
+			g.restoreConversations(l, r, successors)
+			g.restoreRequests(l, r)
 			return h.keepLoop(l, &frozen, routes)
 		})
 		l.Conns(func(_ int, c *engine.Conn, _ engine.Handler) { c.SetHandler(session.Ignore{}); c.Abort() }) // random state must not run
@@ -207,12 +207,11 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	}
 
 	g.management.server = admin.New(admin.Options{
-		Members: view{g.members, g.self}, Settings: settings{g.members.ID, g.cfg, g.stores}, Troubles: g.doctor(), Before: g.resumeBackground(),
+		Members: view{g.members, g.self}, Settings: settings{g.members.ID, g.cfg, g.stores}, Troubles: g.doctor(), Before: g.management.snapshot,
 	})
-	g.drain.restore(old.Steering.Drain)
-	g.drain.restoreEvictions(old.Steering.BackEnds)
+	g.restore(afterClients)
 	seen := new(background)
-	if _, err := h.keepKnowledge(s, routes); err != nil || decode(s.Background, seen) != nil {
+	if _, err := h.snapshotComponents(&wholeState{state: s}); err != nil || decode(s.Background, seen) != nil {
 		t.Fatal("background: ", err)
 	}
 	// The random bytes behind a request may have been parsed since the loop thawed, and refused at no route.
@@ -221,7 +220,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 		t.Fatal(err)
 	}
 	_, s.Datagrams, _ = h.sockets.Keep()
-	s.Journal = g.report.Journal.Keep()
+	h.snapshot(&wholeState{state: s}, true)
 	s.Journal.Events, s.Journal.Refusals = s.Journal.Events[:1], s.Journal.Refusals[:1] // restoring and aborting add more
 	return s, seen, loop
 }

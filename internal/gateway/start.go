@@ -21,7 +21,6 @@ const productTitle = "kzfast"
 func (g *Gateway) Start(ctx context.Context) (err error) {
 	g.process.loaded = time.Now()
 	g.process.began = g.process.loaded
-	g.scope.Commit()
 	defer func() {
 		if err != nil && (g.before == nil || g.committed) { // else the old process can go on, and the cluster hears nothing
 			_ = g.stop(ctx)
@@ -32,6 +31,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if err = g.startLoops(); err != nil {
 		return err
 	}
+	g.scope.Commit()
 	if err = g.joinCluster(ctx); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
 		g.lifetime.Go(func() { clients.Run(ctx, all) })
 	}
-	g.startDuties()
+	g.startTasks()
 	return nil
 }
 
@@ -63,11 +63,11 @@ func (g *Gateway) startServices() {
 	g.members.Own.Publish(g.members.Own.Begins())
 }
 
-func (g *Gateway) startDuties() {
+func (g *Gateway) startTasks() {
 	if g.acme != nil {
 		g.acme.Start()
 	}
-	g.members.Run(members.Load{Sessions: g.services.served, Release: g.release()}, g.listeners.HasRoom)
+	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer()}, g.listeners.HasRoom)
 }
 
 func (g *Gateway) startLoops() error {
@@ -105,7 +105,7 @@ func (g *Gateway) limitConnections(e *engine.Engine) { e.SetMaxConns(g.cfg.Gatew
 
 // runOn gives a generation the loops.
 func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {
-	g.traffic.Run(sessions)
+	g.traffic.Run(sessions, g.scope)
 	g.listeners.Engine, g.dial.Pipes, g.process.engine = e, e.DialPipe, e
 }
 
@@ -147,14 +147,14 @@ func endBy(err error) session.End {
 	return session.ByFault
 }
 
-func (g *Gateway) joinCluster(ctx context.Context) (err error) {
-	if g.before == nil {
-		err = g.members.Join(ctx, nil)
-	} else {
-		g.resumeKnowledge(g.before)
-		err = g.members.Join(ctx, &g.before.Members)
+func (g *Gateway) joinCluster(ctx context.Context) error {
+	var restore func()
+	if g.before != nil {
+		g.management.changes.Lock() // until disown has restored all that operators have ordered
+		g.restore(beforeClients)
+		restore = func() { g.restore(afterJoin) }
 	}
-	if err != nil {
+	if err := g.members.Join(ctx, restore); err != nil {
 		return err
 	}
 	for _, s := range g.services.list {
@@ -180,19 +180,10 @@ func (g *Gateway) listen() error {
 	if err := g.listeners.Listen(true); err != nil { // conversations that go on may need a pipe at once
 		return err
 	}
-	g.goOn()
+	g.restoreConnections()
 	if err := g.listeners.Listen(false); err != nil {
 		return err
 	}
 	g.listeners.Engine.Disown()
 	return nil
-}
-
-// release gives what sends clients back to the balancers when this member has more than its share; nil if it keeps them.
-func (g *Gateway) release() func(surplus int) {
-	rate := g.cfg.Gateway.RebalanceRate
-	if rate == 0 {
-		return nil
-	}
-	return func(surplus int) { session.Release(g.traffic.Sessions, surplus, rate) }
 }

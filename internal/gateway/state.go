@@ -18,10 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/balancers"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
-	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/panics"
@@ -31,7 +28,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A state, in a format of [formats.State], is what goes on in the new process. Each subject has its part, and reads it by [kept.Subject].
+// A state, in a format of [formats.State], is the snapshot that an upgrade gives to the new process: the connections
+// of each loop, and the fields of the [components].
 type state struct {
 	Format     int
 	Release    string
@@ -64,6 +62,7 @@ type wholeState struct {
 	*state
 	loops []loopState
 	seen  background
+	err   error // of a component that cannot be restored
 }
 
 // A keptRoute names the route of conversations.
@@ -103,7 +102,7 @@ type keptLoop struct {
 	Poller        *engine.KeptPoller
 }
 
-// A background is what the new process takes over when its clients have gone on already.
+// A background is the part of a state that is about operators and counts. It is decoded beside the loops.
 type background struct {
 	Operators *admin.Kept
 	Counts    keptCounts
@@ -120,14 +119,18 @@ type keptCounts struct {
 	Handshakes []clientlimit.KeptBucket
 }
 
-// Each subject keeps and resumes its part in the same way.
-var (
-	_ kept.Subject[members.KeptMembers]            = (*members.Members)(nil)
-	_ kept.Subject[keptSteering]                   = (*steering)(nil)
-	_ kept.Subject[[]refusals.Kept]                = (*refusals.Counter)(nil)
-	_ kept.Subject[map[string]uint64]              = (*balancers.Balancers)(nil)
-	_ kept.Subject[map[string][]auth.KeptFailures] = (*login.Logins)(nil)
-)
+// keptSteering is what operators have made of this member.
+type keptSteering struct {
+	State  balance.State
+	Since  time.Time
+	Full   bool
+	Off    [][2]string // balance and accept URIs to which balancers send no clients
+	Halted []string    // services
+	Drain  *keptDrain  // nil: an operator wants none
+
+	BackEnds []keptBackEnd // that are drained
+	Down     []downEndpoints
+}
 
 // ConfigOf returns the configuration with which the gateway of a state goes on: the previous one
 // if the new process could not. release is that of this process.

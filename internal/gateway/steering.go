@@ -4,12 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"syscall"
-	"time"
-
-	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 )
 
 // steering is what operators can do to this member. It implements [admin.Steering].
@@ -47,36 +42,4 @@ func (s *steering) Forget(id string) error {
 		return errors.New("this gateway is not in a cluster")
 	}
 	return s.running().members.Joined.Forget(id)
-}
-
-// keptSteering is what operators have made of this member.
-type keptSteering struct {
-	State  balance.State
-	Since  time.Time
-	Full   bool
-	Off    [][2]string // balance and accept URIs to which balancers send no clients
-	Halted []string    // services
-	Drain  *keptDrain  // nil: an operator wants none
-
-	BackEnds []keptBackEnd // that are drained
-	Down     []downEndpoints
-}
-
-// Keep implements [kept.Subject].
-func (s *steering) Keep(*kept.Routes) (k keptSteering) {
-	k.Drain, k.Halted, k.BackEnds = s.drain.snapshot(), s.running().services.snapshotHalted(), s.snapshotBackEnds()
-	k.Down = s.running().services.snapshotHealth()
-	k.State, k.Since, k.Full, k.Off = s.running().members.Own.Keep()
-	return k
-}
-
-// Resume implements [kept.Subject]. It runs before clients go on: none is let in where an operator does not want it.
-func (s *steering) Resume(k keptSteering, _ *kept.Routes) {
-	s.running().services.restoreHalted(k.Halted)
-	s.restoreBackEnds(k.BackEnds)
-	s.running().services.restoreHealth(k.Down)
-	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !s.running().services.offers(ref[0], ref[1]) })
-	if s.running().members.Own.Resume(k.State, k.Since, k.Full, off) && k.Drain != nil {
-		s.refuseNew(true)
-	}
 }

@@ -86,11 +86,11 @@ func (g *Gateway) stop(ctx context.Context) error {
 	if g.members.Joined != nil {
 		g.members.Leave(ctx)
 	}
-	groups := []*tasks.Group{g.duties, g.tasks, g.lifetime}
+	groups := []*tasks.Group{g.tasks, g.lifetime}
 	for _, group := range groups {
 		group.Cancel()
 	}
-	g.dial.Names.End()
+	g.names.End()
 	for _, group := range groups {
 		group.End()
 	}

@@ -2,11 +2,11 @@ package gateway
 
 import (
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -26,30 +26,55 @@ type ending struct {
 	clients atomic.Int64
 }
 
-// numberRoutes lists all routes in s, and names them by their numbers.
-func (l *services) numberRoutes(s *state) *kept.Routes {
-	numbers := make(map[*session.Route]int)
-	for _, v := range l.list {
-		for _, r := range v.routes {
-			numbers[&r.Route] = len(s.Routes)
-			s.Routes = append(s.Routes, keptRoute{r.Name, r.Accept, l.rulesOf(r), accept.Limited(v.conf.AcceptOptions.MaximumOutboundRate) > 0, identityOf(v.conf).connects})
-		}
+// routes lists the routes of all services. A snapshot names a route by its index here.
+func (l *services) routes() (list []*front.Route) {
+	for _, s := range l.list {
+		list = append(list, s.routes...)
 	}
-	return &kept.Routes{Numbers: numbers}
+	return list
 }
 
-// heirs are where the counts of each route of s go on.
-func (l *services) heirs(s *state) *kept.Routes {
-	routes := make([]*front.Route, len(s.Routes))
-	for i := range s.Routes {
-		routes[i] = l.heirOf(&s.Routes[i])
+// describeRoutes describes each of [services.routes] to the next generation or process.
+func (l *services) describeRoutes() (list []keptRoute) {
+	for _, s := range l.list {
+		paced, connects := accept.Limited(s.conf.AcceptOptions.MaximumOutboundRate) > 0, identityOf(s.conf).connects
+		for _, r := range s.routes {
+			list = append(list, keptRoute{r.Name, r.Accept, l.rulesOf(r), paced, connects})
+		}
 	}
-	return &kept.Routes{Successors: routes}
+	return list
+}
+
+// routeNumbers are the indexes of [services.routes].
+type routeNumbers map[*session.Route]int
+
+func (l *services) numberRoutes() routeNumbers {
+	numbers := make(routeNumbers)
+	for i, r := range l.routes() {
+		numbers[&r.Route] = i
+	}
+	return numbers
+}
+
+// of returns -1 for a route that a reload has removed.
+func (numbers routeNumbers) of(r *session.Route) int {
+	if n, ok := numbers[r.Latest()]; ok {
+		return n
+	}
+	return -1
+}
+
+// nextRoutes returns the nextRoute of each.
+func (l *services) nextRoutes(old []keptRoute) (list []*front.Route) {
+	for i := range old {
+		list = append(list, l.nextRoute(&old[i]))
+	}
+	return list
 }
 
 // successors are where the conversations of each route of s go on, by its number.
 func (l *services) successors(s *state) []*successor {
-	l.unpace(s)
+	l.unpace(s.Routes)
 	list, realms := make([]*successor, len(s.Routes)), realmsOf(l.cfg)
 	for i := range s.Routes {
 		list[i] = l.successorOf(&s.Routes[i], s.Realms, realms)
@@ -64,7 +89,7 @@ func (l *services) successors(s *state) []*successor {
 
 func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptRealm) *successor {
 	s := &successor{partings: make(map[*farewell]*ending)}
-	now := l.heirOf(r)
+	now := l.nextRoute(r)
 	if now == nil {
 		s.end(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
 		return s
@@ -80,25 +105,21 @@ func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptR
 	return s
 }
 
-// unpace has the heirs of the routes of s remove a rate that those have set on their sockets. No client may use them yet.
-func (l *services) unpace(s *state) {
-	for i := range s.Routes {
-		if now := l.heirOf(&s.Routes[i]); now != nil && s.Routes[i].Paced && now.Options.Tune == nil {
+// unpace has the new routes remove a rate that the old ones have set on their sockets. No client may use them yet.
+func (l *services) unpace(old []keptRoute) {
+	for i, now := range l.nextRoutes(old) {
+		if now != nil && old[i].Paced && now.Options.Tune == nil {
 			now.Options.Tune = accept.Pace(accept.Unpaced)
 		}
 	}
 }
 
-// heirOf finds the route of the same service and accept URI, or else of that URI.
-func (l *services) heirOf(r *keptRoute) *front.Route {
-	for _, s := range l.list {
-		if s.conf.Name != r.Service {
-			continue
-		}
-		for _, now := range s.routes {
-			if now.Accept == r.Accept {
-				return now
-			}
+// nextRoute returns the route that serves the clients of r now: that of the same service and accept URI, or else any of
+// that URI. It returns nil if there is none.
+func (l *services) nextRoute(r *keptRoute) *front.Route {
+	if s := l.formerly(r.Service); s != nil {
+		if i := slices.IndexFunc(s.routes, func(now *front.Route) bool { return now.Accept == r.Accept }); i >= 0 {
+			return s.routes[i]
 		}
 	}
 	return l.routeOf[r.Accept]

@@ -104,7 +104,7 @@ func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
 }
 
 // far is the entry of a connection to a back end, which is on no list.
-func (w *Worker) far() Entry { return Entry{Tally: w.tally(tallyKey{dialed: true}), index: -1} }
+func (w *Worker) far() Entry { return Entry{Tally: w.tally(nil, Requests, true), index: -1} }
 
 // key is a fresh Sec-WebSocket-Key. It need not be secret, only not repeat.
 func (w *Worker) key() string {

@@ -226,7 +226,7 @@ func Serves(far, near Channel) {
 		return
 	}
 	e := f.entry()
-	e.Tally = e.Worker().tally(tallyKey{n.entry().Route(), dialedBy(far), true})
+	e.Tally = e.Worker().tally(n.entry().Route(), dialedBy(far), true)
 	e.Tally.Opened++
 	e.began = e.Worker().moment()
 	fitQueue(far, e.Route())

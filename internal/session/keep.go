@@ -132,7 +132,7 @@ type KeptTally struct {
 func (w *Worker) KeepTallies(number func(*Route) int) []KeptTally {
 	list := make([]KeptTally, 0, len(w.tallies))
 	for _, t := range w.tallies {
-		k := KeptTally{Route: -1, Carrier: t.Carrier, Dialed: t.Dialed, Counts: t.Counts}
+		k := KeptTally{Route: -1, Carrier: t.Carrier, Dialed: t.Dialed, Counts: *t.Counts}
 		if t.Route != nil {
 			k.Route = number(t.Route)
 		}
@@ -172,7 +172,7 @@ func (w *Worker) ContinueTallies(list []KeptTally, route func(number int) *Route
 		if k.Fault != "" {
 			k.Counts.LastFault, k.Counts.LastFaultAt = errors.New(k.Fault), k.FaultAt
 		}
-		t, open := w.tally(tallyKey{route(k.Route), k.Carrier, k.Dialed}), k.Counts.Open()
+		t, open := w.tally(route(k.Route), k.Carrier, k.Dialed), k.Counts.Open()
 		k.Counts.Opened -= open // each counts itself again as it is continued
 		t.Counts.Add(&k.Counts)
 		missing[t.name()] += int64(open)

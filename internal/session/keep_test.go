@@ -13,7 +13,7 @@ import (
 func TestLastFaultGoesOn(t *testing.T) {
 	loop := &looptest.Loop[Transport]{Time: time.Unix(1e9, 0)}
 	before, after := NewWorker(loop, 0, 0), NewWorker(loop, 0, 0)
-	c := &before.Tally(nil, WebSockets).Counts
+	c := before.Tally(nil, WebSockets).Counts
 	c.LastFault, c.LastFaultAt = errors.New("connection reset by peer"), loop.Time
 	kept := before.KeepTallies(func(*Route) int { return -1 })
 	if k := kept[0].Counts; k.LastFault != nil || !k.LastFaultAt.IsZero() {

@@ -27,7 +27,7 @@ func StillServesAt(far Channel, service, accept string) {
 	e := far.(Conversation).entry()
 	by := dialedBy(far)
 	for k, t := range e.Worker().tallies {
-		if k.dialed && k.by == by && k.route != nil && k.route.Name == service && k.route.Accept == accept {
+		if k.dialed && k.by == by && t.Route != nil && t.Route.Name == service && t.Route.Accept == accept {
 			e.Tally = t
 			t.Opened++
 			e.began = e.Worker().moment()

@@ -16,16 +16,16 @@ type Route struct {
 	Path    string // path of the accept URI
 	Service Service
 	Options Options
+	State   *RouteState // nil for a route that shares none
 
-	_        [64]byte     // every message reads the cache lines above, and every accept writes the next
-	Sessions atomic.Int64 // conversations now; safe for any goroutine
+	_        [64]byte     // every message reads the cache lines above, and the next ones are written
 	Lost     atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
 	Denied   atomic.Int64 // conversations that a reload closes for their network; safe for any goroutine
 	Draining atomic.Bool  // no new conversations: 503; safe for any goroutine
 	Unbound  atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
 
-	lineage    atomic.Pointer[lineage]    // nil until a reload
-	retirement atomic.Pointer[retirement] // nil while it takes clients
+	ownState     RouteState   // in place of a State that is nil
+	retiredRules atomic.Value // see Retire
 }
 
 // Options are the accept options of a route that concern its conversations.

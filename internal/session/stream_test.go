@@ -21,8 +21,8 @@ func TestPanicInOpenLeavesNoStream(t *testing.T) {
 	if c.handler != nil {
 		c.handler.Closed(nil)
 	}
-	if w.Count() != 0 || route.Sessions.Load() != 0 {
-		t.Errorf("%d conversations left, route counts %d", w.Count(), route.Sessions.Load())
+	if w.Count() != 0 || route.Sessions() != 0 {
+		t.Errorf("%d conversations left, route counts %d", w.Count(), route.Sessions())
 	}
 }
 

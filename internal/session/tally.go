@@ -15,7 +15,7 @@ type Tally struct {
 	Route   *Route // nil when none was found, or for a connection that waits for its client
 	Carrier Carrier
 	Dialed  bool // of connections to back ends
-	Counts
+	*Counts      // shared with the tallies of the other routes of its [RouteState]
 
 	worker *Worker
 	limits *wsproto.Limits // those of Route
@@ -162,25 +162,43 @@ func sum(list []uint64) (n uint64) {
 
 // A tallyKey finds a tally of a worker.
 type tallyKey struct {
-	route  *Route
+	state  *RouteState
 	by     Carrier
 	dialed bool
 }
 
-func (w *Worker) tally(k tallyKey) *Tally {
-	t := w.tallies[k]
+// tally returns the tally of r. The worker remembers only that of the latest route, so it holds on to no old generation.
+func (w *Worker) tally(r *Route, by Carrier, dialed bool) *Tally {
+	key := tallyKey{r.state(), by, dialed}
+	t := w.tallies[key]
+	if t != nil && t.Route == r {
+		return t
+	}
+	latest := r.Latest()
 	if t == nil {
-		t = &Tally{Route: k.route, Carrier: k.by, Dialed: k.dialed, worker: w}
-		if k.route != nil {
-			t.limits = &k.route.Options.Limits
-		}
-		w.tallies[k] = t
+		t = w.newTally(latest, key, new(Counts))
+	} else if t.Route != latest {
+		t = w.newTally(latest, key, t.Counts)
+	}
+	if !latest.isRetired() {
+		w.tallies[key] = t
+	}
+	if r != latest {
+		return w.newTally(r, key, t.Counts)
+	}
+	return t
+}
+
+func (w *Worker) newTally(r *Route, key tallyKey, counts *Counts) *Tally {
+	t := &Tally{Route: r, Carrier: key.by, Dialed: key.dialed, Counts: counts, worker: w}
+	if r != nil {
+		t.limits = &r.Options.Limits
 	}
 	return t
 }
 
 // Tally is where requests of a route are counted, those that found none with a nil route.
-func (w *Worker) Tally(r *Route, by Carrier) *Tally { return w.tally(tallyKey{route: r, by: by}) }
+func (w *Worker) Tally(r *Route, by Carrier) *Tally { return w.tally(r, by, false) }
 
 // Tallies gives copies of all tallies.
 func (w *Worker) Tallies() []Tally {
@@ -192,7 +210,9 @@ func (w *Worker) Tallies() []Tally {
 		e.Tally.Queued += int64(t.Pending())
 	}
 	for _, t := range w.tallies {
+		counts := *t.Counts
 		list = append(list, *t)
+		list[len(list)-1].Counts = &counts
 	}
 	return list
 }

@@ -43,9 +43,9 @@ func Transfer(s Service, ch Channel, old Receiver) Receiver {
 func Reassign(c Conversation, r *Route) {
 	e := c.entry()
 	w := e.Worker()
-	if from := e.Route().Latest(); from != r {
-		from.Sessions.Add(-1)
-		r.Sessions.Add(1)
+	if from, to := e.Route().state(), r.state(); from != to {
+		from.sessions.Add(-1)
+		to.sessions.Add(1)
 	}
 	e.recount(r)
 	if _, known := w.clients[e]; w.Ended == nil {
@@ -59,7 +59,7 @@ func Reassign(c Conversation, r *Route) {
 func (e *Entry) recount(r *Route) {
 	t := e.Tally
 	t.Opened--
-	e.Tally = t.worker.tally(tallyKey{r, t.Carrier, t.Dialed})
+	e.Tally = t.worker.tally(r, t.Carrier, t.Dialed)
 	e.Tally.Opened++
 }
 

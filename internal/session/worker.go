@@ -90,8 +90,8 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 	e.Tally, e.id, e.began = w.Tally(r, by), NewID(), w.moment()
 	w.conversations.add(c)
 	e.Tally.Opened++
-	r.Latest().Sessions.Add(1)
-	if _, retired := r.Retired(); retired && w.Stale != nil {
+	r.state().sessions.Add(1)
+	if r.isRetired() && w.Stale != nil {
 		w.Stale(c)
 	}
 	if w.Ended != nil && (by != Requests || !IsRequest(c)) {
@@ -108,7 +108,7 @@ func (w *Worker) Remove(c Conversation) {
 		return
 	}
 	w.conversations.remove(e, &w.origins)
-	e.Route().Latest().Sessions.Add(-1)
+	e.Route().state().sessions.Add(-1)
 	e.ReleaseLimits()
 	if len(w.users) > 0 {
 		delete(w.users, e)

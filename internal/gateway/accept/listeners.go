@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/h2server"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
@@ -23,6 +24,7 @@ type Options struct {
 	Log       *slog.Logger
 	Tasks     *tasks.Group
 	Stores    *trust.Stores
+	Scope     *registry.Scope
 	Vouchers  login.Vouchers
 	Bridge    *front.Route // of the vendor's bridge pages; nil without
 	ACME      *acme.Manager

@@ -2,10 +2,12 @@ package accept
 
 import (
 	"crypto/tls"
+	"net/netip"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/latency"
@@ -15,9 +17,16 @@ import (
 // none was agreed on.
 var tlsNames = [...]string{"none", "1.0", "1.1", "1.2", "1.3"}
 
+// A socketKey finds the counts of a socket in the registry.
+type socketKey struct {
+	addr netip.AddrPort
+	udp  bool
+}
+
 // socketCounts are what a socket counts besides the engine. Any goroutine adds to them.
 type socketCounts struct {
 	datagrams.Counts
+	faults front.Faults
 	barred atomic.Uint64 // clients that were turned away before they could say anything
 
 	// TLS handshakes by version: those that failed, and the others.
@@ -59,9 +68,9 @@ func (ls *Listeners) Measure(e metrics.Emitter) {
 		e.Value(metrics.WireBytes, float64(p.BytesOut), at, "out")
 	}
 	for _, k := range ls.sockets {
-		for _, p := range k.ports {
-			e.Value(metrics.HTTPParseErrors, float64(p.Faults.Malformed.Load()), report.Address(k.addr), "malformed")
-			e.Value(metrics.HTTPParseErrors, float64(p.Faults.TooLarge.Load()), report.Address(k.addr), "too_large")
+		if len(k.ports) > 0 {
+			e.Value(metrics.HTTPParseErrors, float64(k.counts.faults.Malformed.Load()), report.Address(k.addr), "malformed")
+			e.Value(metrics.HTTPParseErrors, float64(k.counts.faults.TooLarge.Load()), report.Address(k.addr), "too_large")
 		}
 		k.counts.emit(e, report.Address(k.addr))
 		if k.shaker != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/throttle"
 )
 
@@ -38,7 +39,7 @@ type socket struct {
 	listener  *engine.Listener
 	datagrams *datagrams.Socket // instead, for udp
 	inherited *datagrams.Socket // what datagrams will be, if a reload has left it open
-	counts    socketCounts
+	counts    *socketCounts
 	shut      bool // closed while its service is withdrawn; guarded by listeners.binding
 }
 
@@ -179,6 +180,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	if sock == nil {
 		ipv6Only := addr.Addr() == netip.IPv6Unspecified() && !udp && !ls.both[addr.Port()]
 		sock = &socket{addr: addr, ipv6Only: ipv6Only, udp: udp, ports: make(map[netip.Addr]*port), owner: s, accept: a}
+		sock.counts = registry.Lookup[socketCounts](ls.Scope, socketKey{addr, udp})
 		ls.sockets = append(ls.sockets, sock)
 	}
 	sock.reusePort, sock.asks = sock.reusePort || s.AcceptOptions.ReusePort, sock.asks || a.Asks
@@ -197,6 +199,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	p := sock.ports[local]
 	if p == nil {
 		p = ls.newPort(a.URI.Secure())
+		p.Faults = &sock.counts.faults
 		p.tls, p.filtersAddresses = a.TLS, len(s.AcceptOptions.TrustedProxies) > 0 && filtersAddresses(ls.Config)
 		if p.proxies = s.AcceptOptions.TrustedProxies; p.proxies != nil || ls.Config.Cluster != nil || a.TLS && s.Protected {
 			p.Forwarded, p.Public = p.clientOf, p.publicOf

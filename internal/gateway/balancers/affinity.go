@@ -11,7 +11,7 @@ import (
 
 // New makes the affinity of each balancer service.
 func New(o Options) (*Balancers, error) {
-	l := &Balancers{Options: o, cookies: make(map[string]*balance.Affinity)}
+	l := &Balancers{Options: o, cookies: make(map[string]*balance.Affinity), bound: make(map[string]*balance.Affinity)}
 	for _, s := range o.Config.Services {
 		if s.Broadcast != nil && s.Broadcast.Resume > 0 { // the first names are there after four times the skew
 			l.known = max(l.known, 6*s.Broadcast.ResumeSkew)
@@ -24,12 +24,15 @@ func New(o Options) (*Balancers, error) {
 			return nil, fmt.Errorf("%s: %w", s.Pos, err)
 		}
 		for _, a := range s.Accepts {
-			o.Table.Bind(a.URI.String(), aff)
+			l.bound[a.URI.String()] = aff
 		}
 		l.cookies[s.Name] = aff
 	}
 	return l, nil
 }
+
+// Activate applies the configuration to the table of targets, which all generations share.
+func (l *Balancers) Activate() { l.Table.Configure(l.Config.Gateway.RebalanceRate > 0, l.bound) }
 
 func (l *Balancers) affinityOf(s *conf.Service) (*balance.Affinity, error) {
 	p := s.Balancer

@@ -26,6 +26,7 @@ func TestCookieOfAnEarlierRelease(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		l.Activate()
 		for _, name := range []string{"member-1", "member-2", "member-3"} {
 			table.Set(name, &balance.Advert{Name: name, State: balance.Up, Entries: []balance.Entry{
 				{Balance: uri, Service: "echo", Type: "echo", Targets: []string{"ws://" + name + ":18100/echo"}, Weight: 1}}})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
@@ -25,6 +26,7 @@ type Options struct {
 	Log      *slog.Logger
 	Member   string
 	Table    *balance.Directory
+	Scope    *registry.Scope
 	Dial     *dial.Dialer
 	Logins   *login.Logins
 	Vouchers login.Vouchers
@@ -43,6 +45,7 @@ type Balancers struct {
 	Options
 	Relays  *dial.Relays                 // set when the listeners are planned
 	cookies map[string]*balance.Affinity // by service name
+	bound   map[string]*balance.Affinity // the same by balancer URI
 	list    []*balancer
 	known   time.Duration // after which a member knows the places in feeds; 0: nobody comes back to one
 }
@@ -67,6 +70,11 @@ type balancer struct {
 	unserved bool // this member has nothing behind it that is built here
 	verified bool // clients have to show a certificate
 
+	*counts
+}
+
+// counts are the part of a balancer that outlasts reloads.
+type counts struct {
 	complained atomic.Int64     // Unix seconds of the last complaint
 	sentOn     atomic.Uint64    // clients that another member serves
 	noTarget   [2]atomic.Uint64 // clients for whom there was none: without TLS, with it
@@ -74,9 +82,10 @@ type balancer struct {
 }
 
 // NewBalancer makes the balancer of one accept of a service.
-func (l *Balancers) NewBalancer(s *conf.Service, a *conf.Accept) *balancer {
+func (l *Balancers) NewBalancer(r *front.Route, s *conf.Service, a *conf.Accept) front.Balancer {
 	p := s.Balancer
 	b := &balancer{
+		counts: registry.Lookup[counts](l.Scope, r.State), Route: r,
 		all: l, uri: a.URI.String(), at: a.Pos, conf: p, class: balance.ClassOf(a.URI.Scheme), mode: p.Mode,
 		policy: p.Policy, affinity: p.Affinity, cookies: l.cookies[s.Name],
 		unserved: a.Unserved, form: p.Location, keep: p.KeepQuery, secure: p.Secure, none: p.None, verified: verified(s, a),

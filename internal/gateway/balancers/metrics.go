@@ -3,7 +3,6 @@ package balancers
 import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 )
 
 // ways are the values of the label via.
@@ -59,8 +58,8 @@ func (l *Balancers) Measure(e metrics.Emitter) {
 	e.Value(metrics.BalancerTable, float64(l.Table.Tables()))
 }
 
-// Keep implements [kept.Subject]: how many clients each balancer has sent to other members.
-func (l *Balancers) Keep(*kept.Routes) map[string]uint64 {
+// Snapshot returns how many clients each balancer has sent to other members.
+func (l *Balancers) Snapshot() map[string]uint64 {
 	sent := make(map[string]uint64)
 	for _, b := range l.list {
 		sent[b.uri] = b.sentOn.Load()
@@ -68,8 +67,8 @@ func (l *Balancers) Keep(*kept.Routes) map[string]uint64 {
 	return sent
 }
 
-// Resume implements [kept.Subject].
-func (l *Balancers) Resume(sent map[string]uint64, _ *kept.Routes) {
+// Restore adds the counts of a snapshot.
+func (l *Balancers) Restore(sent map[string]uint64) {
 	for _, b := range l.list {
 		b.sentOn.Add(sent[b.uri])
 	}

@@ -75,11 +75,10 @@ func newSocket(o Options, conn *udp.Socket) (*Socket, error) {
 	return &Socket{Options: o, Conn: conn, raw: raw, clients: make(map[netip.AddrPort]*Client)}, nil
 }
 
-// Reconfigure gives the socket the route, idle timeout and counts of the next generation. The loops are parked meanwhile,
+// Reconfigure gives the socket the route and the idle timeout of the next generation. The loops are parked meanwhile,
 // and its reader is held.
 func (d *Socket) Reconfigure(o Options) {
-	o.Counts.open.Add(d.Counts.open.Swap(0))
-	d.Route, d.Idle, d.Counts = o.Route, o.Idle, o.Counts
+	d.Route, d.Idle = o.Route, o.Idle
 }
 
 // Addr is where the socket listens.

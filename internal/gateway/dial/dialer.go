@@ -17,17 +17,18 @@ import (
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
-// A Dialer connects to back ends. Safe for any goroutine.
+// A Dialer connects to the back ends of one generation. Safe for any goroutine once that is built.
 type Dialer struct {
 	Log    *slog.Logger
 	Tasks  *tasks.Group
 	Stores *trust.Stores
-	Names  Names
+	Names  *Names
 	Pipes  func(netip.AddrPort) (net.Conn, error) // connects a pipe of this process
 	// Reversed gives what connects to a pipe that leads through a tunnel, for a client or nobody; nil for other addresses.
 	Reversed func(netip.AddrPort) func(ctx context.Context, client netip.AddrPort) (net.Conn, error)
 
 	proxies map[string]*forwardProxy // by the host and port of a meeting place
+	held    map[string]*name         // the host names of backends; see Addrs
 }
 
 // At is what is dialled for a connect URI of a service: what carries it, or a proxy on the way.
@@ -38,29 +39,60 @@ func (d *Dialer) At(c *conf.Service, connect conf.URI) conf.URI {
 	return c.Carrier(connect).URI
 }
 
-// Addrs gives the addresses of that, for use on event
-// loops: a literal, a pipe or an interface of this host at once, a name from the cache.
+// Addrs returns what gives the addresses of that on event loops, without waiting. It is called while the generation is
+// built, and looks a host name up once. The name stays in the cache until Close.
 func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPort {
 	u := d.At(c, connect)
-	port := uint16(u.Port)
-	var fixed []netip.AddrPort
+	if fixed, ok := fixedAddrs(u); ok {
+		return func() []netip.AddrPort { return fixed }
+	}
+	n := d.held[u.Host]
+	if n == nil {
+		if d.held == nil {
+			d.held = make(map[string]*name)
+		}
+		n = d.Names.hold(u.Host)
+		d.held[u.Host] = n
+	}
+	return func() []netip.AddrPort { return withPort(d.Names.addresses(n), u.Port) }
+}
+
+// Close lets the cache forget the names of the backends that no other generation has.
+func (d *Dialer) Close() {
+	for _, n := range d.held {
+		d.Names.release(n)
+	}
+	d.held = nil
+}
+
+// resolve returns the addresses of a URI that a backend has redirected to. It may block for lookupTimeout.
+func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
+	u := d.At(c, to)
+	if fixed, ok := fixedAddrs(u); ok {
+		return fixed
+	}
+	return withPort(d.Names.Prime(u.Host), u.Port)
+}
+
+// fixedAddrs returns the addresses of a pipe, a literal or an interface of this host, and reports false for a host name.
+func fixedAddrs(u conf.URI) (addrs []netip.AddrPort, ok bool) {
 	switch ip, literal := u.Addr(); {
 	case u.Scheme == "pipe":
-		fixed = []netip.AddrPort{engine.PipeAddr(u.Host)}
+		return []netip.AddrPort{engine.PipeAddr(u.Host)}, true
 	case literal:
-		fixed = []netip.AddrPort{netip.AddrPortFrom(ip, port)}
+		return withPort([]netip.Addr{ip}, u.Port), true
 	case u.Iface != "":
-		fixed, _ = u.Resolve(conf.SystemResolver{}) // without addresses its clients are told so
-	default:
-		d.Names.Prime(u.Host)
-		return func() (list []netip.AddrPort) {
-			for _, ip := range d.Names.all(u.Host) {
-				list = append(list, netip.AddrPortFrom(ip, port))
-			}
-			return list
-		}
+		addrs, _ = u.Resolve(conf.SystemResolver{}) // without addresses its clients are told so
+		return addrs, true
 	}
-	return func() []netip.AddrPort { return fixed }
+	return nil, false
+}
+
+func withPort(ips []netip.Addr, port int) (list []netip.AddrPort) {
+	for _, ip := range ips {
+		list = append(list, netip.AddrPortFrom(ip, uint16(port)))
+	}
+	return list
 }
 
 // TLSTo says how to put TLS over connections to u, behind the request to a proxy if there is one, and from which source

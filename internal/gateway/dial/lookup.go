@@ -12,8 +12,8 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// A Names answers host names on event loops, which must not wait: get
-// returns what is known and starts a lookup for what is not or is old.
+// A Names answers host names on event loops, which must not wait: get returns what is known and starts a lookup for what is
+// not or is old. All generations of a process share one.
 type Names struct {
 	mu      sync.Mutex
 	byHost  map[string]*name
@@ -25,10 +25,13 @@ type Names struct {
 }
 
 type name struct {
+	host    string
 	addrs   []netip.Addr
 	next    int
 	until   time.Time
-	pending bool
+	pending chan struct{} // closed when the lookup in flight has ended; nil without one
+	asked   bool          // by name, for something other than a backend
+	holders int           // generations that have a backend of this name
 	first   chan struct{} // closed when the first lookup has ended
 }
 
@@ -54,17 +57,7 @@ func (c *Names) get(host string) (netip.Addr, bool) {
 	return n.addrs[n.next], true
 }
 
-// all gives every known address of host. The caller must not change them.
-func (c *Names) all(host string) []netip.Addr {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if n := c.ask(host); n != nil {
-		return n.addrs
-	}
-	return nil
-}
-
-// Settled is all, ok once the first lookup has ended or will never begin.
+// Settled returns every known address of host, ok once the first lookup has ended or will never begin.
 func (c *Names) Settled(host string) (addrs []netip.Addr, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,42 +73,86 @@ func (c *Names) Settled(host string) (addrs []netip.Addr, ok bool) {
 	}
 }
 
-// Prime looks a host up and waits for the answer, so that the first client
-// finds it. It may block for lookupTimeout.
-func (c *Names) Prime(host string) {
+// Prime returns the addresses of a host, and waits for them if it has never been looked up. It may block for lookupTimeout.
+func (c *Names) Prime(host string) []netip.Addr {
 	c.mu.Lock()
 	n := c.ask(host)
 	c.mu.Unlock()
-	if n != nil {
-		<-n.first
+	if n == nil {
+		return nil
 	}
+	<-n.first
+	return c.addresses(n)
+}
+
+// hold keeps the name of a backend in the cache until release. It looks the name up even if it is known, so that a reload
+// picks up a change in DNS at once, and may block for lookupTimeout.
+func (c *Names) hold(host string) *name {
+	c.mu.Lock()
+	n := c.byHost[host]
+	if n == nil {
+		n = c.add(host)
+	}
+	n.holders++
+	n.until = time.Time{}
+	c.refresh(n)
+	pending := n.pending
+	c.mu.Unlock()
+	<-pending
+	return n
+}
+
+// release forgets a name that nothing uses any more.
+func (c *Names) release(n *name) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n.holders--; n.holders == 0 && !n.asked {
+		delete(c.byHost, n.host)
+	}
+}
+
+// addresses returns every known address of n, even after its release. The caller must not change them.
+func (c *Names) addresses(n *name) []netip.Addr {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.refresh(n)
+	return n.addrs
 }
 
 // ask finds what is known of host and has it looked up when that is old. Held
 // lock: mu.
 func (c *Names) ask(host string) *name {
 	n := c.entry(host)
-	if n != nil && !n.pending && time.Now().After(n.until) {
-		n.pending = true
-		c.lookups.Go(func() { c.lookup(host, n) })
+	if n != nil {
+		n.asked = true
+		c.refresh(n)
 	}
 	return n
 }
 
+// refresh has n looked up if it is old. Held lock: mu.
+func (c *Names) refresh(n *name) {
+	if n.pending == nil && time.Now().After(n.until) {
+		n.pending = make(chan struct{})
+		c.lookups.Go(func() { c.lookup(n) })
+	}
+}
+
 // entry finds or makes the one of host, nil when there is no room. Held lock: mu.
 func (c *Names) entry(host string) *name {
-	n := c.byHost[host]
-	if n == nil {
-		if len(c.byHost) >= maxNames {
-			return nil
-		}
-		if c.byHost == nil {
-			c.byHost = make(map[string]*name)
-			c.ctx, c.cancel = context.WithCancel(context.Background())
-		}
-		n = &name{first: make(chan struct{})}
-		c.byHost[host] = n
+	if n := c.byHost[host]; n != nil || len(c.byHost) >= maxNames {
+		return n
 	}
+	return c.add(host)
+}
+
+func (c *Names) add(host string) *name {
+	if c.byHost == nil {
+		c.byHost = make(map[string]*name)
+		c.ctx, c.cancel = context.WithCancel(context.Background())
+	}
+	n := &name{host: host, first: make(chan struct{})}
+	c.byHost[host] = n
 	return n
 }
 
@@ -130,14 +167,15 @@ func (c *Names) LookUp(ctx context.Context, host string) ([]netip.Addr, error) {
 }
 
 // lookup is the goroutine of one lookup.
-func (c *Names) lookup(host string, n *name) {
+func (c *Names) lookup(n *name) {
 	ctx, cancel := context.WithTimeout(c.ctx, lookupTimeout)
 	defer cancel()
-	found, err := c.LookUp(ctx, host)
+	found, err := c.LookUp(ctx, n.host)
 	addrs := conf.InOrder(found)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n.pending = false
+	close(n.pending)
+	n.pending = nil
 	n.until = time.Now().Add(nameRetry)
 	if err == nil && len(addrs) > 0 {
 		n.addrs, n.until = addrs, time.Now().Add(nameTTL)
@@ -171,8 +209,8 @@ type KeptName struct {
 	Addrs []netip.Addr
 }
 
-// Keep gives the names that are known.
-func (c *Names) Keep() (list []KeptName) {
+// Snapshot returns the names that are known.
+func (c *Names) Snapshot() (list []KeptName) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, host := range slices.Sorted(maps.Keys(c.byHost)) {
@@ -183,32 +221,14 @@ func (c *Names) Keep() (list []KeptName) {
 	return list
 }
 
-// Resume makes names known, which are looked up again when somebody asks.
-func (c *Names) Resume(list []KeptName) {
+// Restore makes names known, which are looked up again when somebody asks.
+func (c *Names) Restore(list []KeptName) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, k := range list {
-		if n := c.inherit(k); n != nil {
+		if n := c.entry(k.Host); n != nil && len(n.addrs) == 0 {
+			n.addrs = k.Addrs
 			n.known()
 		}
 	}
-}
-
-// Inherit keeps the addresses of list in case the next lookup fails. Unlike after Resume, Prime waits for that lookup,
-// so a reload picks up a change in DNS at once.
-func (c *Names) Inherit(list []KeptName) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, k := range list {
-		c.inherit(k)
-	}
-}
-
-// inherit returns the entry of k, or nil if there is no room. Held lock: mu.
-func (c *Names) inherit(k KeptName) *name {
-	n := c.entry(k.Host)
-	if n != nil && len(n.addrs) == 0 {
-		n.addrs = k.Addrs
-	}
-	return n
 }

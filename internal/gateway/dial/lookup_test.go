@@ -3,6 +3,7 @@ package dial
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"testing"
 )
 
@@ -11,12 +12,12 @@ func TestNamesArePrimed(t *testing.T) {
 	var c Names
 	defer c.End()
 	c.Prime("localhost")
-	if len(c.all("localhost")) == 0 {
+	if len(c.Prime("localhost")) == 0 {
 		t.Error("localhost is unknown after prime")
 	}
 	c.Prime("nowhere.invalid")
 	c.Prime("nowhere.invalid")
-	if n := len(c.all("nowhere.invalid")); n != 0 {
+	if n := len(c.Prime("nowhere.invalid")); n != 0 {
 		t.Errorf("nowhere.invalid has %d addresses", n)
 	}
 }
@@ -33,5 +34,22 @@ func TestNamesGivenUp(t *testing.T) {
 	c.End()
 	if end != context.Canceled {
 		t.Errorf("the lookup ended with %v", end)
+	}
+}
+
+func TestBackendNameIsLookedUpByEachGenerationAndForgottenWithTheLast(t *testing.T) {
+	answer := []netip.Addr{netip.MustParseAddr("192.0.2.1")}
+	c := &Names{Resolve: func(context.Context, string, string) ([]netip.Addr, error) { return answer, nil }}
+	defer c.End()
+	first := c.hold("backend")
+	answer = []netip.Addr{netip.MustParseAddr("192.0.2.2")}
+	second := c.hold("backend")
+	c.release(first)
+	if known := c.Snapshot(); len(known) != 1 || !slices.Equal(c.addresses(second), answer) {
+		t.Errorf("after a reload the cache has %v", known)
+	}
+	c.release(second)
+	if known := c.Snapshot(); len(known) != 0 || !slices.Equal(c.addresses(first), answer) {
+		t.Errorf("the cache has %v, and a request in flight gets %v", known, c.addresses(first))
 	}
 }

@@ -24,7 +24,7 @@ import (
 // meetingAt is the way to a place, through the proxy at an address unless that is empty.
 func meetingAt(t *testing.T, place, proxy string) (*Dialer, *Meeting) {
 	t.Helper()
-	d := &Dialer{Stores: trust.New(new(conf.Config), nil)}
+	d := &Dialer{Names: new(Names), Stores: trust.New(new(conf.Config), nil)}
 	d.Names.Resolve = func(context.Context, string, string) ([]netip.Addr, error) {
 		return []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")}, nil
 	}

@@ -63,7 +63,7 @@ func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, red
 	if away && config != nil {
 		config.GetClientCertificate = nil // it is for the first back end
 	}
-	if addrs := d.Addrs(c, u)(); err == nil && len(addrs) > 0 {
+	if addrs := d.resolve(c, u); err == nil && len(addrs) > 0 {
 		return addrs[0], d.Dialing(u, c, over, redirects)
 	}
 	return addr, nil
@@ -87,7 +87,7 @@ func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, 
 					config.GetClientCertificate = nil
 					over = tlsClient(config, d.Stores.Roots, nil)
 				}
-				addrs = d.Addrs(&own, u)()
+				addrs = d.resolve(&own, u)
 			}
 			if err == nil {
 				over, err = fromSources(c, over)

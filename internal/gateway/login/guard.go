@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -28,8 +29,8 @@ type guard struct {
 	chain   func(front.Client) []*x509.Certificate
 	Timeout time.Duration // session-timeout; 0: none
 	roles   []string
-	manages bool            // the service lets operators in, for whom names are no roles
-	lacking []atomic.Uint64 // by role: users who did not have it
+	manages bool             // the service lets operators in, for whom names are no roles
+	lacking []*atomic.Uint64 // by role: users who did not have it
 	// Where credentials are looked for when there is no Authorization header.
 	headers, params, cookies []string
 	tokenMarker              string // the subprotocol before the token
@@ -46,10 +47,14 @@ func (l *Logins) NewGuard(c *conf.Service) (*guard, error) {
 	}
 	made := &guard{
 		realm: realm, clients: l.Clients, service: c.Name, chain: l.chain, Timeout: c.Realm.SessionTimeout, roles: c.RequireRoles, manages: c.Type == "management.snmp",
-		lacking: make([]atomic.Uint64, len(c.RequireRoles)), headers: c.Realm.Headers, params: c.Realm.QueryParams, cookies: c.Realm.Cookies,
+		headers: c.Realm.Headers, params: c.Realm.QueryParams, cookies: c.Realm.Cookies,
 		tokenMarker: c.Realm.Subprotocol,
 	}
-	l.guards = append(l.guards, made)
+	for _, role := range c.RequireRoles {
+		key := roleKey{c.Name, role}
+		l.denied[key] = registry.Lookup[atomic.Uint64](l.Scope, key)
+		made.lacking = append(made.lacking, l.denied[key])
+	}
 	return made, nil
 }
 

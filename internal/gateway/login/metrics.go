@@ -6,12 +6,20 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/auth"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/latency"
 )
 
 // loginResults are the values of the label result.
 var loginResults = [...]string{"ok", "denied", "error", "expired"}
+
+// A roleKey names a role that a service requires.
+type roleKey struct{ service, role string }
+
+// A failuresKey finds the failed logins of a realm in the registry. Other limits count anew.
+type failuresKey struct {
+	realm            string
+	ofUser, ofClient int
+}
 
 // loginCounts are the logins of a realm. Any goroutine adds to them.
 type loginCounts struct {
@@ -52,15 +60,13 @@ func (l *Logins) Measure(e metrics.Emitter) {
 			e.Value(metrics.AuthQueueDelay, delay.Seconds(), c.Name)
 		}
 	}
-	for _, g := range l.guards {
-		for i, role := range g.roles {
-			e.Value(metrics.AuthorizationDenied, float64(g.lacking[i].Load()), g.service, role)
-		}
+	for key, n := range l.denied {
+		e.Value(metrics.AuthorizationDenied, float64(n.Load()), key.service, key.role)
 	}
 }
 
-// Keep implements [kept.Subject]: the logins that have failed lately, by realm.
-func (l *Logins) Keep(*kept.Routes) map[string][]auth.KeptFailures {
+// Snapshot returns the logins that have failed lately, by realm.
+func (l *Logins) Snapshot() map[string][]auth.KeptFailures {
 	all := make(map[string][]auth.KeptFailures)
 	for c, r := range l.realms {
 		all[c.Name] = r.Failures.Keep()
@@ -68,8 +74,8 @@ func (l *Logins) Keep(*kept.Routes) map[string][]auth.KeptFailures {
 	return all
 }
 
-// Resume implements [kept.Subject].
-func (l *Logins) Resume(all map[string][]auth.KeptFailures, _ *kept.Routes) {
+// Restore adds those of a snapshot.
+func (l *Logins) Restore(all map[string][]auth.KeptFailures) {
 	for c, r := range l.realms {
 		r.Failures.Resume(all[c.Name])
 	}

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
@@ -21,6 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/overload"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
@@ -33,16 +35,17 @@ type Logins struct {
 	chain  func(front.Client) []*x509.Certificate // the certificate that a client has shown, see CertificateOn
 
 	Clients   *logincache.Clients // of all members; nil if none is known
-	Operators access.Users        // nil: none has a password
-	Lifetime  context.Context     // of checks, which may outlast their generation
+	Scope     *registry.Scope
+	Operators access.Users    // nil: none has a password
+	Lifetime  context.Context // of checks, which may outlast their generation
 
-	realms map[*conf.Realm]*realm // that protect a service
-	guards []*guard
+	realms map[*conf.Realm]*realm     // that protect a service
+	denied map[roleKey]*atomic.Uint64 // users who lacked a role
 }
 
 // New makes the logins of one gateway, which end with t.
 func New(log *slog.Logger, t *tasks.Group, s *trust.Stores, chain func(front.Client) []*x509.Certificate) *Logins {
-	return &Logins{log: log, tasks: t, Lifetime: t.Ctx, stores: s, chain: chain, realms: make(map[*conf.Realm]*realm)}
+	return &Logins{log: log, tasks: t, Lifetime: t.Ctx, stores: s, chain: chain, realms: make(map[*conf.Realm]*realm), denied: make(map[roleKey]*atomic.Uint64)}
 }
 
 // A realm decides for all services that name it. One whose modules ask a server has a
@@ -59,7 +62,7 @@ type realm struct {
 	asking *overload.Semaphore // bounds those that ask
 	down   *outage.BackEnd
 	logins sync.WaitGroup
-	loginCounts
+	*loginCounts
 	course struct { // of down
 		sync.Mutex
 		outage.Course
@@ -79,7 +82,9 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 		return r, nil
 	}
 	r := &realm{Realm: auth.Realm{Description: c.Description, Scheme: c.Challenge}, identity: identityOf(c), ctx: l.Lifetime, atOnce: auth.AtOnce(l.Lifetime)}
-	r.Failures = &auth.Failures{OfUser: c.UserFailures, OfClient: c.ClientFailures}
+	r.loginCounts = registry.Lookup[loginCounts](l.Scope, c.Name)
+	key := failuresKey{c.Name, c.UserFailures, c.ClientFailures}
+	r.Failures = registry.LookupFunc(l.Scope, key, func() *auth.Failures { return &auth.Failures{OfUser: key.ofUser, OfClient: key.ofClient} })
 	for _, m := range c.Modules {
 		login, err := l.newLogin(m)
 		if err != nil {

@@ -30,7 +30,8 @@ func TestBadCredentialsDoNotEndAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		r := &realm{
-			Realm: auth.Realm{Modules: []auth.Module{{Login: deadServer{}}}}, ctx: t.Context(),
+			loginCounts: new(loginCounts),
+			Realm:       auth.Realm{Modules: []auth.Module{{Login: deadServer{}}}}, ctx: t.Context(),
 			queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
 		}
 		defer r.end()
@@ -47,6 +48,7 @@ func TestBadCredentialsDoNotEndAnOutage(t *testing.T) {
 // Nor does a user whom another module knows.
 func TestUserOfFileSaysNothingOfServer(t *testing.T) {
 	r := &realm{
+		loginCounts: new(loginCounts),
 		Realm: auth.Realm{Modules: []auth.Module{
 			{Success: auth.Sufficient, Login: auth.NewUsers([]auth.User{{Name: "joe", Password: "secret"}})}, {Login: deadServer{}},
 		}},
@@ -76,7 +78,8 @@ func (gauges) Histogram(*metrics.Metric, []uint64, float64, ...string) {}
 func TestMetricsShowLoginsThatWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &realm{
-			Realm: auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
+			loginCounts: new(loginCounts),
+			Realm:       auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
 			queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
 		}
 		defer r.end()
@@ -99,7 +102,8 @@ func TestMetricsShowLoginsThatWait(t *testing.T) {
 func TestLoginsKeepGoodputUnderOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &realm{
-			Realm: auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
+			loginCounts: new(loginCounts),
+			Realm:       auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
 			queue: make(chan struct{}, maxLogins), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
 		}
 		defer r.end()

@@ -54,7 +54,8 @@ type desk struct {
 func newDesk(t *testing.T, id string, p *people, timeout time.Duration) *desk {
 	d := &desk{id: id, clients: logincache.New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")}), loop: &looptest.Loop[session.Transport]{Time: time.Now(), Posted: make(chan func(), 8)}}
 	r := &realm{
-		Realm: auth.Realm{Modules: []auth.Module{{Login: &auth.Remote{URL: "http://people/", Client: &http.Client{Transport: p}}}}}, identity: "people", ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
+		loginCounts: new(loginCounts),
+		Realm:       auth.Realm{Modules: []auth.Module{{Login: &auth.Remote{URL: "http://people/", Client: &http.Client{Transport: p}}}}}, identity: "people", ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
 		queue: make(chan struct{}, 1), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "people"),
 	}
 	t.Cleanup(r.end)

@@ -66,6 +66,14 @@ func (a *Advert) setFull(full bool) {
 	}
 }
 
+// setOffer replaces Offer, and forgets the disabled targets that are not offered any more.
+func (a *Advert) setOffer(offer func(balance.State, map[[2]string]bool) *balance.Advert, offers func(balancer, target string) bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.Offer = offer
+	maps.DeleteFunc(a.off, func(ref [2]string, _ bool) bool { return !offers(ref[0], ref[1]) })
+}
+
 // FillTable puts our own targets into our own table before a balancer of ours
 // listens: one that is asked first of all must not know of nobody.
 func (a *Advert) FillTable() {
@@ -123,15 +131,15 @@ func (a *Advert) Enable(balancer, target string, enabled bool) bool {
 	return true
 }
 
-// Keep gives what a reload must not change.
-func (a *Advert) Keep() (state balance.State, since time.Time, full bool, off [][2]string) {
+// Snapshot returns what an upgrade must not change.
+func (a *Advert) Snapshot() (state balance.State, since time.Time, full bool, off [][2]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.state, a.since, a.Full.Load(), slices.Collect(maps.Keys(a.off))
 }
 
-// Resume goes on with it; false when the member had not begun to take clients.
-func (a *Advert) Resume(state balance.State, since time.Time, full bool, off [][2]string) bool {
+// Restore goes on with it; false when the member had not begun to take clients.
+func (a *Advert) Restore(state balance.State, since time.Time, full bool, off [][2]string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, ref := range off {

@@ -252,7 +252,7 @@ func (c *claims) named() (n int) {
 	return n
 }
 
-// settle follows links and name servers until the gateway stops: where a member
+// settle follows links and name servers until the generation ends: where a member
 // is and what a name leads to is known only after a while, and names may change.
 func (m *Members) settle() {
 	tick := time.NewTicker(claimsEvery)
@@ -260,7 +260,6 @@ func (m *Members) settle() {
 	for {
 		select {
 		case <-m.Tasks.Ctx.Done():
-			m.claims.names.End()
 			return
 		case <-tick.C:
 			m.mu.Lock()

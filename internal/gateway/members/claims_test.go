@@ -165,7 +165,7 @@ func TestNamesAreBounded(t *testing.T) {
 // Operators see a target that gets no clients from this member as refused, and why.
 func TestRefusedTargetsAreShown(t *testing.T) {
 	k := claimsOf(new(testkit.Log))
-	m := &Members{claims: k, others: k.others}
+	m := &Members{State: &State{claims: k, others: k.others}}
 	k.take(memberAt("10.0.0.2:5942"), offering("ws://10.0.0.2:1/", "wss://10.0.0.9:1/"))
 	list := m.Refused()["ws://b:1/"]
 	if len(list) != 1 || list[0].URI != "wss://10.0.0.9:1/" || list[0].State != "refused" || list[0].Reason != "it is not on the member's address" {

@@ -14,8 +14,10 @@ func TestFailureWithoutLinkDownVerifiesRelays(t *testing.T) {
 		verified := false
 		m := &Members{
 			Options: Options{Log: slog.New(slog.DiscardHandler), Verify: func(id string) { verified = id == peer.ID }},
-			Table:   balance.New(balance.Options{}), others: make(map[string]*other),
-			banner: []cluster.Member{self}, // without the peer, so that nothing is printed
+			State: &State{
+				Table: balance.New(balance.Options{}), others: make(map[string]*other),
+				banner: []cluster.Member{self}, // without the peer, so that nothing is printed
+			},
 		}
 		m.gone(cluster.Event{Kind: cluster.Gone, Member: peer, Members: []cluster.Member{self}, Left: left})
 		if verified == left {

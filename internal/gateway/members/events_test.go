@@ -13,7 +13,7 @@ import (
 func TestJournalOfMembers(t *testing.T) {
 	const id = "tcp://10.0.0.9:1"
 	journal := new(record.Journal)
-	m := &Members{Options: Options{Report: &report.Reporter{Journal: journal, Member: id}}, others: make(map[string]*other)}
+	m := &Members{Options: Options{Report: &report.Reporter{Journal: journal, Member: id}}, State: &State{others: make(map[string]*other)}}
 	one := cluster.Member{ID: "tcp://10.0.0.1:1", Instance: 1}
 	for _, e := range []struct {
 		cluster.Event

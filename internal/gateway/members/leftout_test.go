@@ -9,7 +9,7 @@ import (
 )
 
 func TestLeftOut(t *testing.T) {
-	m := &Members{ID: "tcp://203.0.113.1:5942"}
+	m := &Members{State: &State{ID: "tcp://203.0.113.1:5942"}}
 	if list := m.LeftOut(time.Now()); len(list) > 0 {
 		t.Errorf("at first: %+v", list)
 	}

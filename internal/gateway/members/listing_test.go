@@ -27,14 +27,15 @@ func alone(t *testing.T, ip string, book *testkit.Log) *Members {
 		Config: &conf.Config{Cluster: &conf.Cluster{Name: "c", Accepts: []conf.URI{{Scheme: "tcp", Host: ip, Port: freeport.New(t)}}}},
 		Log:    book.Logger(), Report: &report.Reporter{Log: book.Logger(), Journal: new(record.Journal)}, Tasks: tasks.New(), Verify: func(string) {},
 	}
-	o.Dialer = &dial.Dialer{Log: o.Log, Tasks: o.Tasks}
+	o.Lifetime, o.Dialer = o.Tasks, &dial.Dialer{Log: o.Log, Tasks: o.Tasks, Names: new(dial.Names)}
 	m, err := New(o, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Own.Offer = func(state balance.State, _ map[[2]string]bool) *balance.Advert {
+	m.Offer = func(state balance.State, _ map[[2]string]bool) *balance.Advert {
 		return &balance.Advert{State: state, Name: m.ID, Entries: []balance.Entry{{Balance: "ws://balancer.example.com:80/echo", Service: "echo", Targets: []string{"ws://" + ip + ":80/echo"}}}}
 	}
+	m.Activate(nil)
 	if err := m.Join(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}

@@ -12,13 +12,17 @@ import (
 // when that has changed. balance believes a sample for five of them.
 const loadPeriod = time.Second
 
-// Run keeps the others informed until the gateway stops, and finds out how they do. Without a cluster it only
+// Run keeps the others informed until the generation ends, and finds out how they do. Without a cluster it only
 // watches whether the member is full, which decides its readiness.
 func (m *Members) Run(l Load, hasRoom func() bool) {
 	m.Tasks.Go(func() { m.watchRoom(hasRoom) })
-	if m.Joined != nil {
-		m.Tasks.Go(func() { m.tellLoad(l) })
-		m.Tasks.Go(m.Reach.watch)
+	if m.Joined == nil {
+		return
+	}
+	m.Tasks.Go(func() { m.tellLoad(l) })
+	m.Tasks.Go(func() { m.addrWatch.watch(m) })
+	if m.claims != nil {
+		m.Tasks.Go(m.settle)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
@@ -30,45 +31,31 @@ type Options struct {
 	Config   *conf.Config
 	Log      *slog.Logger
 	Report   *report.Reporter
-	Tasks    *tasks.Group
+	Tasks    *tasks.Group // of the generation
+	Lifetime *tasks.Group // of the process
 	Panics   *panics.Catcher
 	Dialer   *dial.Dialer
-	Verify   func(id string)                                             // checks the relayed connections to a member that may be dead
-	Heard    func(cluster.Event)                                         // every event, in order
-	Moved    func()                                                      // the others reach this member elsewhere than it says
-	Previous *Members                                                    // the running generation, for New only; nil: none
-	Past     *cluster.Past                                               // of a reload; nil: none
+	Verify   func(id string)     // checks the relayed connections to a member that may be dead
+	Heard    func(cluster.Event) // every event, in order
+	Moved    func()              // the others reach this member elsewhere than it says
+	Scope    *registry.Scope
+	Past     *cluster.Past                                               // of an upgrade; nil: none
 	Remedy   func(network string, addr netip.AddrPort, err error) string // for an address that cannot be opened
 }
 
-// Members are all of a cluster, as this one knows them. Events come one at a time and in order.
+// Members are all of a cluster, as this one knows them in one configuration. Events come one at a time and in order.
 type Members struct {
 	Options
-	ID      string           // of this one
-	release string           // that it runs
-	joining cluster.Options  // how the cluster is joined
-	settled chan struct{}    // closed when cluster is set; events wait for it
-	Joined  *cluster.Cluster // nil: standalone
-	relay   *eventRelay
-	Table   *balance.Directory
-	Own     *Advert
-	Reach   *reach
-	Listing *listing
-	ACME    *acme.Manager // whose challenges members answer for each other; nil without
-	ownHost func() string // see findHost
+	*State
 
-	Arrivals  balance.Arrivals
-	strangers outsiders // their release is not understood here
-	leftOut   outsiders // no connect names them
+	// Set before [Members.Activate].
+	Offer func(balance.State, map[[2]string]bool) *balance.Advert // see [Advert].Offer
+	ACME  *acme.Manager                                           // whose challenges members answer for each other; nil without
+
+	release   string          // that it runs
+	joining   cluster.Options // how the cluster is joined
+	ownHost   func() string   // see findHost
 	addrWatch addrWatcher
-	newcomers newcomers
-
-	mu     sync.Mutex // held by onEvent and settle; guards what follows
-	claims *claims    // nil: every target counts
-	// banner are the members of the first banner until the events have come
-	// that far; then nil.
-	banner []cluster.Member
-	others map[string]*other
 }
 
 // An other is another member, under its id. What it said of itself is remembered when it is gone.
@@ -87,50 +74,44 @@ type other struct {
 const maxOthers = 4096
 
 // other finds or makes what is known of a member. mu is held.
-func (m *Members) other(id string) *other {
-	o := m.others[id]
+func (s *State) other(id string) *other {
+	o := s.others[id]
 	if o == nil {
-		if len(m.others) >= maxOthers {
-			maps.DeleteFunc(m.others, func(_ string, o *other) bool { return o.advert == nil && o.claim == nil })
+		if len(s.others) >= maxOthers {
+			maps.DeleteFunc(s.others, func(_ string, o *other) bool { return o.advert == nil && o.claim == nil })
 		}
 		o = &other{name: id}
-		m.others[id] = o
+		s.others[id] = o
 	}
 	return o
 }
 
-// New makes those of a configuration.
+// New makes those of a configuration. It changes nothing of the running one.
 func New(o Options, version string) (m *Members, err error) {
-	m = &Members{Options: o, ID: StandaloneID, settled: make(chan struct{}), others: make(map[string]*other), release: version}
+	m = &Members{Options: o, release: version}
 	m.ownHost = sync.OnceValue(m.findHost)
+	id := StandaloneID
 	if o.Config.Cluster != nil {
 		if m.joining, err = clusterOptions(o.Config.Cluster, o.Log, version); err != nil {
 			return nil, err
 		}
 		m.joining.Before = o.Past
-		m.ID, _ = m.joining.MemberID() // the start says what is wrong with them
+		id, _ = m.joining.MemberID() // the start says what is wrong with them
 	}
-	if old := o.Previous; old != nil && old.Joined != nil && o.Config.Cluster != nil {
-		m.ID, m.Joined = old.ID, old.Joined
-	}
-	m.Previous = nil
-	m.Table = balance.New(balance.Options{SelfID: m.ID, Even: o.Config.Gateway.RebalanceRate > 0, Logger: o.Log})
-	m.Listing = &listing{log: o.Log, report: o.Report, tasks: o.Tasks, table: m.Table}
-	m.Reach = newReach(o.Dialer, m.Table, o.Panics)
-	m.Own = &Advert{member: m.ID, table: m.Table, listing: m.Listing, off: make(map[[2]string]bool), send: m.advertise}
+	m.State = registry.LookupFunc(o.Scope, nil, func() *State { return newState(id, &o) })
 	return m, nil
 }
 
-// Join starts the membership; it does not wait for other members. kept is what a reload has left; nil: nothing.
-func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
+// Join starts the membership, after Activate; it does not wait for other members. After an upgrade, restore is called before
+// the first event. Otherwise it is nil.
+func (m *Members) Join(ctx context.Context, restore func()) error {
 	c := m.Config.Cluster
 	if c == nil {
 		return nil
 	}
-	m.relay = &eventRelay{to: m}
-	m.joining.Events = m.relay.deliver
+	m.joining.Events = m.State.deliver
 	began := time.Now()
-	if kept != nil { // the process before has been there
+	if restore != nil { // the process before has been there
 		began = began.Add(-time.Hour)
 	}
 	m.newcomers.recordStart(began)
@@ -142,34 +123,26 @@ func (m *Members) Join(ctx context.Context, kept *KeptMembers) error {
 		return m.joinFault(c.Pos, err)
 	}
 	self := m.Joined.Self()
-	watchCluster(m)
-	if kept != nil {
+	m.updateClaims()
+	m.Lifetime.Go(m.Reach.watch)
+	if restore != nil {
 		m.Listing.members(m.Joined.Members())
-		m.Resume(*kept, nil)
+		restore()
 	} else {
 		m.greet(m.Joined.Members())
+		if m.ACME != nil {
+			m.expectChallenges()
+		}
 	}
 	m.Report.Mark("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
 	return nil
 }
 
-// watchCluster starts what a generation does about the cluster that it has joined.
-func watchCluster(m *Members) {
-	if m.Joined.Open() && !m.Config.Cluster.Insecure {
-		m.claims = &claims{log: m.Log, self: m.Joined.Self().Addr.Addr(), found: m.Joined.Found, others: m.others}
-		m.Tasks.Go(m.settle)
-	}
-	m.Tasks.Go(func() { m.addrWatch.watch(m) })
-	if m.ACME != nil {
-		m.expectChallenges()
-	}
-}
-
 // greet prints the first banner. Members in it are no news any more.
-func (m *Members) greet(list []cluster.Member) {
-	m.Listing.members(list)
+func (s *State) greet(list []cluster.Member) {
+	s.Listing.members(list)
 	if len(list) > 1 {
-		m.banner = list
+		s.banner = list
 	}
 }
 
@@ -188,13 +161,8 @@ func (m *Members) news(e cluster.Event) bool {
 	return false
 }
 
+// onEvent handles an event of the cluster. Held lock: mu.
 func (m *Members) onEvent(e cluster.Event) {
-	<-m.settled
-	if m.Joined == nil {
-		return
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.chronicle(e)
 	if m.Heard != nil {
 		m.Heard(e)
@@ -289,15 +257,18 @@ func (m *Members) Leave(ctx context.Context) {
 		m.Log.Debug("leave not confirmed", "err", err)
 	}
 	m.Joined.Shutdown()
+	if m.claims != nil {
+		m.claims.names.End()
+	}
 	m.Table.Drop(m.ID)
 	m.Report.Say("Member Removed")
 	m.Listing.Print()
 }
 
 // advertise tells the others what this member offers.
-func (m *Members) advertise(advert []byte) {
-	if m.Joined != nil {
-		_ = m.Joined.Advertise(advert) // which logs what is too long
+func (s *State) advertise(advert []byte) {
+	if s.Joined != nil {
+		_ = s.Joined.Advertise(advert) // which logs what is too long
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // Who is there when a member comes has been there before.
 func TestNewcomers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Members{ID: "own"}
+		m := &Members{State: &State{ID: "own"}}
 		m.newcomers.recordStart(time.Now())
 		m.newcomers.recordJoin("old", time.Now())
 		for _, c := range []struct {

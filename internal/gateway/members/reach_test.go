@@ -18,7 +18,7 @@ import (
 
 // newDoorkeeper watches members that are only in its table.
 func newDoorkeeper(t *testing.T) *doorWatch {
-	d := &dial.Dialer{Log: slog.New(slog.DiscardHandler), Tasks: tasks.New()}
+	d := &dial.Dialer{Log: slog.New(slog.DiscardHandler), Tasks: tasks.New(), Names: new(dial.Names)}
 	t.Cleanup(d.Tasks.End)
 	k := &doorWatch{reach: newReach(d, balance.New(balance.Options{SelfID: "self"}), new(panics.Catcher)), members: make(map[string]*doorState), answers: make(chan answer)}
 	return k

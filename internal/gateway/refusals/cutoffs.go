@@ -22,7 +22,7 @@ const routinePeriod = time.Minute
 // AddCutoff logs and lists a client that a limit has closed. It is [session.Worker].CutOff. Such a
 // client was let in, so it does not count as refused.
 func (c *Counter) AddCutoff(cut session.Cutoff) {
-	route := c.routes[cut.Route]
+	route := c.routes[cut.Route.Latest()]
 	r := c.ByRoute[route]
 	service := r.Service
 	if service == nil {

@@ -12,11 +12,11 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -28,6 +28,7 @@ type Counter struct {
 	log     *slog.Logger
 	member  string
 	journal *record.Journal
+	scope   *registry.Scope
 	opened  func(*front.Route) uint64                         // conversations that have begun there
 	Closed  func(r *front.Route, page string) []*conf.Service // that a client of r meets and that refuse its page
 
@@ -37,40 +38,40 @@ type Counter struct {
 }
 
 // New makes the counter of one member. opened counts the conversations that have begun at a route.
-func New(member string, log *slog.Logger, journal *record.Journal, opened func(*front.Route) uint64) *Counter {
-	return &Counter{member: member, log: log, journal: journal, opened: opened,
-		ByRoute: map[*front.Route]*OfAccept{nil: new(OfAccept)}, routes: make(map[*session.Route]*front.Route)}
+func New(member string, log *slog.Logger, journal *record.Journal, opened func(*front.Route) uint64, scope *registry.Scope) *Counter {
+	return &Counter{member: member, log: log, journal: journal, opened: opened, scope: scope,
+		ByRoute: map[*front.Route]*OfAccept{nil: {counts: registry.Lookup[counts](scope, nil)}}, routes: make(map[*session.Route]*front.Route)}
 }
 
 // Watch counts the refusals of an accept.
 func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
-	c.ByRoute[r] = &OfAccept{Service: s, Accept: a}
+	c.ByRoute[r] = &OfAccept{Service: s, Accept: a, counts: registry.Lookup[counts](c.scope, r.State)}
 	c.order = append(c.order, r)
 	c.routes[&r.Route] = r
 }
-
-// RouteOf returns the watched route that has the given part, or nil.
-func (c *Counter) RouteOf(r *session.Route) *front.Route { return c.routes[r] }
 
 // OfAccept counts the clients turned away at one accept URI. Each reason has a line in the
 // log and in the journal a second at most. Any goroutine may use it.
 type OfAccept struct {
 	Service *conf.Service // nil for clients that found none
 	Accept  *conf.Accept
-	byWhy   [front.NumReasons]struct {
-		all atomic.Uint64
-	}
-	pages    refusedPages
+	*counts
+}
+
+// counts are the part of an [OfAccept] that outlasts reloads.
+type counts struct {
+	byWhy    [front.NumReasons]atomic.Uint64
 	byOption [clientlimit.NumOptions]atomic.Uint64
 
-	logged    throttle.Throttle // by reason and status, or by limit
+	pages     refusedPages
 	oversized refusedPages      // by the reason of a limit in place of an origin
+	logged    throttle.Throttle // by reason and status, or by limit
 }
 
 // Total is the number of clients that were turned away, whatever the reason.
 func (r *OfAccept) Total() (n uint64) {
 	for i := range r.byWhy {
-		n += r.byWhy[i].all.Load()
+		n += r.byWhy[i].Load()
 	}
 	return n
 }
@@ -79,11 +80,14 @@ func (r *OfAccept) Total() (n uint64) {
 // the configuration that decided it and what to do if he should get in.
 func (c *Counter) Add(f *front.Refusal) {
 	r := c.ByRoute[f.Route]
-	if r == nil {
+	if r == nil { // the request began before a reload
+		latest := *f
+		if latest.Route = c.routes[f.Route.Latest()]; latest.Route != nil {
+			c.Add(&latest)
+		}
 		return
 	}
-	why := &r.byWhy[f.Reason]
-	why.all.Add(1)
+	r.byWhy[f.Reason].Add(1)
 	r.byOption[f.Option].Add(1)
 	page := ""
 	if f.Reason == front.OriginRefused {
@@ -178,11 +182,11 @@ func (c *Counter) Measure(e metrics.Emitter) {
 		service := ""
 		if r.Service != nil {
 			service = r.Service.Name
-			e.Value(metrics.HTTPCORSRejected, float64(r.byWhy[front.OriginRefused].all.Load()), service)
+			e.Value(metrics.HTTPCORSRejected, float64(r.byWhy[front.OriginRefused].Load()), service)
 			r.measureLimits(e)
 		}
 		for why := range r.byWhy {
-			if n := r.byWhy[why].all.Load(); n > 0 {
+			if n := r.byWhy[why].Load(); n > 0 {
 				e.Value(metrics.HandshakeFailures, float64(n), service, failures[why])
 			}
 		}
@@ -195,33 +199,33 @@ type Kept struct {
 	ByWhy []uint64
 }
 
-// Keep implements [kept.Subject].
-func (c *Counter) Keep(routes *kept.Routes) (list []Kept) {
-	for route, r := range c.ByRoute {
+// Snapshot returns the counts of routes, which it names by their index, and those of the clients that found none.
+func (c *Counter) Snapshot(routes []*front.Route) (list []Kept) {
+	for i, route := range append([]*front.Route{nil}, routes...) {
+		r, of := c.ByRoute[route], Kept{Route: i - 1}
 		if r.Total() == 0 {
 			continue
 		}
-		of := Kept{Route: -1}
-		if route != nil {
-			of.Route = routes.Numbers[&route.Route]
-		}
-		for i := range r.byWhy {
-			of.ByWhy = append(of.ByWhy, r.byWhy[i].all.Load())
+		for why := range r.byWhy {
+			of.ByWhy = append(of.ByWhy, r.byWhy[why].Load())
 		}
 		list = append(list, of)
 	}
 	return list
 }
 
-// Resume implements [kept.Subject].
-func (c *Counter) Resume(list []Kept, routes *kept.Routes) {
+// Restore adds the counts of a snapshot. routes replace those of the snapshot, and are nil for services that are gone.
+func (c *Counter) Restore(list []Kept, routes []*front.Route) {
 	for _, of := range list {
-		r := routes.Route(of.Route)
-		if r == nil && of.Route >= 0 || c.ByRoute[r] == nil {
-			continue // of a service that is gone
+		var route *front.Route
+		if of.Route >= 0 {
+			if of.Route >= len(routes) || routes[of.Route] == nil {
+				continue
+			}
+			route = routes[of.Route]
 		}
 		for why, n := range of.ByWhy[:min(len(of.ByWhy), int(front.NumReasons))] {
-			c.ByRoute[r].byWhy[why].all.Add(n)
+			c.ByRoute[route].byWhy[why].Add(n)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -17,18 +18,25 @@ type Traffic struct {
 	Member    string
 	Sessions  []*session.Worker                // by loop index
 	ServiceOf map[*session.Route]*conf.Service // of every route, and nil of those that found none
-	census    census                           // by loop index
+	byState   map[*session.RouteState]*conf.Service
+	census    *census
 }
 
-// Run gives it the loops.
-func (t *Traffic) Run(sessions []*session.Worker) {
-	t.Sessions, t.census = sessions, make(census, len(sessions))
+// Run gives it the loops, once ServiceOf has the routes of its generation.
+func (t *Traffic) Run(sessions []*session.Worker, scope *registry.Scope) {
+	t.Sessions, t.byState = sessions, make(map[*session.RouteState]*conf.Service)
+	t.census = registry.LookupFunc(scope, nil, func() *census { return &census{make([]atomic.Pointer[loopCount], len(sessions))} })
+	for r, s := range t.ServiceOf {
+		if r != nil && r.State != nil {
+			t.byState[r.State] = s
+		}
+	}
 }
 
-// Service returns the service of a route, which may be that of an earlier generation.
+// Service returns the service of a route, which may be that of another generation.
 func (t *Traffic) Service(r *session.Route) (s *conf.Service, known bool) {
 	if s, known = t.ServiceOf[r]; !known {
-		s, known = t.ServiceOf[r.Latest()]
+		s, known = t.byState[r.State]
 	}
 	return s, known
 }
@@ -44,7 +52,7 @@ type loopCount struct {
 }
 
 // A census has the last counts of each loop.
-type census []atomic.Pointer[loopCount]
+type census struct{ loops []atomic.Pointer[loopCount] }
 
 // Take asks every loop for its counts.
 func (t *Traffic) Take() (list []session.Tally, handshakes latency.Times) {
@@ -54,7 +62,7 @@ func (t *Traffic) Take() (list []session.Tally, handshakes latency.Times) {
 		if w.Loop.Post(func() {
 			n := &loopCount{tallies: w.Tallies()}
 			w.Handshakes.Last(time.Now(), &n.handshakes)
-			t.census[i].Store(n)
+			t.census.loops[i].Store(n)
 			done <- struct{}{}
 		}) {
 			asked++
@@ -70,8 +78,8 @@ wait:
 			break wait
 		}
 	}
-	for i := range t.census {
-		if n := t.census[i].Load(); n != nil {
+	for i := range t.census.loops {
+		if n := t.census.loops[i].Load(); n != nil {
 			list = append(list, n.tallies...)
 			handshakes.Add(&n.handshakes)
 		}
@@ -109,20 +117,20 @@ func (t *Traffic) counts() (list []*count, handshakes latency.Times) {
 			sums[k] = c
 			list = append(list, c)
 		}
-		c.Add(&a.Counts)
+		c.Add(a.Counts)
 	}
 	return list, handshakes
 }
 
 // Opened counts the conversations that have begun at a route, as far as loops have told.
 func (t *Traffic) Opened(r *front.Route) (n uint64) {
-	for i := range t.census {
-		c := t.census[i].Load()
+	for i := range t.census.loops {
+		c := t.census.loops[i].Load()
 		if c == nil {
 			continue
 		}
 		for j := range c.tallies {
-			if c.tallies[j].Route.Latest() == &r.Route && !c.tallies[j].Dialed {
+			if at := c.tallies[j].Route; at != nil && at.State == r.State && !c.tallies[j].Dialed {
 				n += c.tallies[j].Opened
 			}
 		}

@@ -46,8 +46,8 @@ func sameAlternatives(old, next *reverse.OuterName) bool {
 	return slices.EqualFunc(old.Alternatives, next.Alternatives, func(a, b *reverse.OuterName) bool { return a.Addr == b.Addr })
 }
 
-// Succeed is Run for a generation that has a predecessor, whose tunnels go on as they are. There must be no Obstacle.
-func (t *Tunnels) Succeed(old *Tunnels) {
+// Activate is Run for a generation that has a predecessor, whose tunnels go on as they are. There must be no Obstacle.
+func (t *Tunnels) Activate(old *Tunnels) {
 	t.changed = old.changed
 	running := make(map[*reverse.OuterName]*reverse.OuterName)
 	for _, o := range t.outers {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -13,17 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// resumeKnowledge takes over what counts before the first client goes on.
-func (g *Gateway) resumeKnowledge(s *wholeState) {
-	g.process.began, g.process.reloads = s.Began, s.Reloads
-	g.clientLimits.Resume(s.seen.Counts.Handshakes, time.Now())
-	g.management.listeners.Resume(s.Doors)
-	g.management.changes.Lock() // until disown has restored all that operators have ordered
-	g.steering().Resume(s.Steering, nil)
-}
-
-// goOn continues what the old process has done, and waits until every loop does.
-func (g *Gateway) goOn() {
+// restoreConnections continues what the old process has done, and waits until every loop does.
+func (g *Gateway) restoreConnections() {
 	s := g.before
 	if s == nil {
 		return
@@ -34,8 +24,8 @@ func (g *Gateway) goOn() {
 	inherit.Close(strangers...)
 	session.SetLastID(s.LastID)
 	g.listeners.Inherit(s.Datagrams)
-	loops := make([]resumption, len(s.loops))
-	each := func(fn func(*engine.Loop, *resumption)) func(*engine.Loop) {
+	loops := make([]restoredLoop, len(s.loops))
+	each := func(fn func(*engine.Loop, *restoredLoop)) func(*engine.Loop) {
 		return func(l *engine.Loop) {
 			for i := l.Index(); i < len(loops); i += len(g.listeners.Workers) {
 				_ = g.panics.Run("reload", func() error { fn(l, &loops[i]); return nil }) // the other connections go on
@@ -46,14 +36,14 @@ func (g *Gateway) goOn() {
 		loops[i].loopState = s.loops[i]
 	}
 	s.loops = nil
-	adopt := func(l *engine.Loop, r *resumption) {
-		if err := resumePoller(l, r, len(loops)); err != nil {
+	adopt := func(l *engine.Loop, r *restoredLoop) {
+		if err := restorePoller(l, r, len(loops)); err != nil {
 			g.log.Warn("sockets are registered anew", "err", err)
 		}
 	}
 	// A request may be for a conversation of another loop.
 	thaw, ok := g.listeners.Engine.Freeze(
-		each(adopt), each(func(l *engine.Loop, r *resumption) { g.resumeConversations(l, r, routes) }), each(g.resumeRequests),
+		each(adopt), each(func(l *engine.Loop, r *restoredLoop) { g.restoreConversations(l, r, routes) }), each(g.restoreRequests),
 		(*engine.Loop).CatchUp, // registers sockets, for which clients wait as well
 	)
 	if !ok {
@@ -95,16 +85,16 @@ func (g *Gateway) NotReloaded(why string) {
 	}, "not reloaded")
 }
 
-// A resumption is what a loop goes on with.
-type resumption struct {
+// A restoredLoop is what a loop goes on with.
+type restoredLoop struct {
 	loopState
 	passage *accept.Passage
 	kept    int // connections
 	lost    int // clients
 }
 
-// resumePoller gives l the poller of r, if each loop continues exactly one of the old process.
-func resumePoller(l *engine.Loop, r *resumption, oldLoops int) error {
+// restorePoller gives l the poller of r, if each loop continues exactly one of the old process.
+func restorePoller(l *engine.Loop, r *restoredLoop, oldLoops int) error {
 	switch {
 	case r.Poller == nil:
 	case oldLoops != l.Engine().NumLoops():
@@ -115,7 +105,7 @@ func resumePoller(l *engine.Loop, r *resumption, oldLoops int) error {
 	return nil
 }
 
-func (g *Gateway) resumeConversations(l *engine.Loop, r *resumption, routes []*successor) {
+func (g *Gateway) restoreConversations(l *engine.Loop, r *restoredLoop, routes []*successor) {
 	w := g.listeners.Workers[l.Index()]
 	p := &accept.Passage{Listeners: g.listeners, Loop: l, Streams: r.streams, Resumed: make([]bool, len(r.streams)), Panics: &g.panics}
 	r.passage = p
@@ -126,15 +116,15 @@ func (g *Gateway) resumeConversations(l *engine.Loop, r *resumption, routes []*s
 		}
 		return routes[number].counts()
 	}
-	w.ContinueTallies(r.Tallies, counts, func() { g.resumeLoop(w, r, routes) })
+	w.ContinueTallies(r.Tallies, counts, func() { g.restoreLoop(w, r, routes) })
 }
 
-func (g *Gateway) resumeLoop(w *front.Worker, r *resumption, routes []*successor) {
+func (g *Gateway) restoreLoop(w *front.Worker, r *restoredLoop, routes []*successor) {
 	p := r.passage
-	g.services.resumeLoop(w.Worker, r.services, p)
+	g.services.restoreLoop(w.Worker, r.services, p)
 	for i := range r.conversations {
 		before := w.Count()
-		if p.Try(func() { g.resumeConversation(w, &r.conversations[i], routes, p) }) {
+		if p.Try(func() { g.restoreConversation(w, &r.conversations[i], routes, p) }) {
 			continue
 		}
 		for c := range w.All() { // the latest first
@@ -145,7 +135,7 @@ func (g *Gateway) resumeLoop(w *front.Worker, r *resumption, routes []*successor
 	}
 }
 
-func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []*successor, p *accept.Passage) {
+func (g *Gateway) restoreConversation(w *front.Worker, k *session.Kept, routes []*successor, p *accept.Passage) {
 	route := nobody
 	if k.Route >= 0 {
 		route = routes[k.Route].of(k)
@@ -153,7 +143,7 @@ func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []
 	if _, relay := k.What.(*front.KeptRelay); relay {
 		if s := g.services.byConf[g.traffic.ServiceOf[&route.Route]]; s != nil {
 			if site, ok := s.run.(session.ClaimHolder); ok {
-				w.GoOn(k, route, reclaiming{p, site})
+				w.GoOn(k, route, claimPassage{p, site})
 				return
 			}
 		}
@@ -161,30 +151,17 @@ func (g *Gateway) resumeConversation(w *front.Worker, k *session.Kept, routes []
 	w.GoOn(k, route, p)
 }
 
-// reclaiming is the passage of an upgrade through http.proxy, which counts it with its back end.
-type reclaiming struct {
+// claimPassage is the passage of an upgrade through http.proxy, which counts it with its back end.
+type claimPassage struct {
 	*accept.Passage
 	session.ClaimHolder
 }
 
-func (g *Gateway) resumeRequests(_ *engine.Loop, r *resumption) {
+func (g *Gateway) restoreRequests(_ *engine.Loop, r *restoredLoop) {
 	if r.passage != nil {
 		kept, lost := r.passage.ResumeRest(r.Requests, r.Arrivals, r.Endings)
-		*r = resumption{kept: kept, lost: lost}
+		*r = restoredLoop{kept: kept, lost: lost}
 	}
-}
-
-// resumeBackground gives what operators saw in the old process; nil: there was none.
-func (g *Gateway) resumeBackground() *admin.Kept {
-	if g.before == nil {
-		return nil
-	}
-	b, routes := &g.before.seen, g.services.heirs(g.before.state)
-	g.refusals.Resume(b.Counts.Refusals, routes)
-	g.balancers.Resume(b.Counts.SentOn, routes)
-	g.members.Table.ResumeSent(b.Counts.Sent)
-	g.logins.Resume(b.Counts.Failures, routes)
-	return b.Operators
 }
 
 // disown closes what the old process has left and nobody needs, and forgets that process.
@@ -193,12 +170,11 @@ func (g *Gateway) disown() {
 	if s == nil {
 		return
 	}
+	g.restore(afterClients)
 	g.before = nil
 	g.management.listeners.Disown()
 	if s.Member != nil {
 		s.Member.Close()
 	}
-	g.drain.restore(s.Steering.Drain)
-	g.drain.restoreEvictions(s.Steering.BackEnds)
 	g.management.changes.Unlock()
 }

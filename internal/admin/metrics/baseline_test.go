@@ -1,9 +1,12 @@
 package metrics
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 // Counters and histograms go on from image to image, whatever each knows of the one before.
-func TestOnward(t *testing.T) {
+func TestBaselineKeepsCountersFromGoingBack(t *testing.T) {
 	image := func(accepted float64, took uint64, before []KeptSeries) []Source {
 		own := []Source{func(e Emitter) {
 			e.Value(ListenerConnectionsTotal, accepted, "a", "tcp")
@@ -13,7 +16,7 @@ func TestOnward(t *testing.T) {
 		if before == nil {
 			return own
 		}
-		return append(own, Onward(before, own...))
+		return append(own, new(Baseline).Next(before, own...).Measure)
 	}
 	value := func(list []Source, m *Metric, labels ...string) *series {
 		v := gather(list).series[m][keyOf(labels)]
@@ -39,5 +42,24 @@ func TestOnward(t *testing.T) {
 		if v := value(list, ListenerConnections, "a", "tcp"); v.value != 7 {
 			t.Errorf("image %d: a gauge of %v", i+2, v.value)
 		}
+	}
+}
+
+func TestBaselineDropsTheOldestSeriesOfRemovedServices(t *testing.T) {
+	const perReload = maxOrphans / 4
+	service := func(reload int) Source {
+		return func(e Emitter) {
+			for i := range perReload {
+				e.Value([]*Metric{ServiceExceptions, SlowConsumers}[i%2], 1, fmt.Sprint(reload, " ", i))
+			}
+		}
+	}
+	var b *Baseline
+	for reload := range 10 {
+		b = b.Next(Read(service(reload), b.Measure), service(reload+1))
+	}
+	left := gather([]Source{b.Measure}).series[ServiceExceptions]
+	if len(b.series) != maxOrphans || left["5 0"] != nil || left["6 0"] == nil || left["9 0"] == nil {
+		t.Errorf("%d series are left; of reloads 5, 6 and 9: %v, %v, %v", len(b.series), left["5 0"], left["6 0"], left["9 0"])
 	}
 }

@@ -25,9 +25,9 @@ type lineage struct {
 	deferring atomic.Bool // no TLS handshake begins; see Handover.HoldClients
 }
 
-// A Succession gives the sockets of one generation to the next, within the process. Its methods are called in the order
+// A Switchover gives the sockets of one generation to the next, within the process. Its methods are called in the order
 // of their declaration.
-type Succession struct {
+type Switchover struct {
 	From, To *Listeners
 
 	kept  map[*socket]*socket // the old socket of each new one that has one
@@ -35,7 +35,7 @@ type Succession struct {
 }
 
 // Obstacle says which change needs a new process, or returns "". Two UDP sockets cannot share a port.
-func (s *Succession) Obstacle() string {
+func (s *Switchover) Obstacle() string {
 	for _, k := range s.To.sockets {
 		overlaps := func(old *socket) bool {
 			return old.udp && old.addr.Port() == k.addr.Port() &&
@@ -61,7 +61,7 @@ func (k *socket) isLike(old *socket) bool {
 
 // Bind opens the addresses that are new, and accepts nobody there yet. If it fails, nothing has changed. Otherwise no old
 // socket opens or closes until Finish.
-func (s *Succession) Bind() error {
+func (s *Switchover) Bind() error {
 	from, to := s.From, s.To
 	from.binding.Lock()
 	to.lineage, to.Workers = from.lineage, from.Workers
@@ -107,7 +107,7 @@ func (k *socket) bind(ls *Listeners, replaces []*engine.Listener) (err error) {
 }
 
 // abandon undoes Bind.
-func (s *Succession) abandon() {
+func (s *Switchover) abandon() {
 	defer s.From.binding.Unlock()
 	for _, k := range s.bound {
 		switch {
@@ -128,7 +128,7 @@ func (s *Succession) abandon() {
 
 // Switch has the new generation serve all new connections, and the next request of every other. The loops are parked
 // meanwhile, and the readers of datagrams held.
-func (s *Succession) Switch() {
+func (s *Switchover) Switch() {
 	for k, old := range s.kept {
 		k.listener, k.datagrams, old.listener, old.datagrams = old.listener, old.datagrams, nil, nil
 		if k.udp {
@@ -172,7 +172,7 @@ func (k *socket) requiresCertificate() bool {
 }
 
 // Finish starts accepting at the new addresses, and closes those that are left over.
-func (s *Succession) Finish() {
+func (s *Switchover) Finish() {
 	from, to := s.From, s.To
 	for _, k := range s.bound {
 		if k.udp {

@@ -6,18 +6,17 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
-	"github.com/kzfast/kzfast/internal/gateway/kept"
 )
 
 // KeptMembers is what this member knows of the others besides what package cluster does.
 type KeptMembers struct {
 	Lives  []keptOther
-	Names  []dial.KeptName // by which clients reach them
+	Names  []dial.KeptName // of backends, and by which clients reach members
 	Claims []dial.KeptName
 	Open   []string // members that let clients in
 }
 
-// A keptOther is a [life].
+// A keptOther is an [other].
 type keptOther struct {
 	ID       string
 	Instance uint64
@@ -27,34 +26,30 @@ type keptOther struct {
 	Unlinked bool
 }
 
-// Keep implements [kept.Subject].
-func (m *Members) Keep(*kept.Routes) KeptMembers {
+// Snapshot fills in all of k but the Names.
+func (m *Members) Snapshot(k *KeptMembers) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	k := KeptMembers{Names: m.Dialer.Names.Keep(), Open: m.Table.Open()}
+	k.Open = m.Table.Open()
 	for id, o := range m.others {
 		k.Lives = append(k.Lives, keptOther{id, o.instance, o.name, o.state, o.since, o.unlinked})
 	}
 	if m.claims != nil {
-		k.Claims = m.claims.names.Keep()
+		k.Claims = m.claims.names.Snapshot()
 	}
-	return k
 }
 
-// Resume implements [kept.Subject]: the first client of a balancer finds the targets of all members.
-func (m *Members) Resume(k KeptMembers, _ *kept.Routes) {
+// Restore takes over what Snapshot has filled in, so that the first client of a balancer finds the targets of all members.
+func (m *Members) Restore(k *KeptMembers) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.Dialer.Names.Resume(k.Names)
 	if m.claims != nil {
-		m.claims.names.Resume(k.Claims)
+		m.claims.names.Restore(k.Claims)
 	}
 	for _, l := range k.Lives {
 		m.others[l.ID] = &other{instance: l.Instance, name: cmp.Or(l.Name, l.ID), state: l.State, since: l.Since, unlinked: l.Unlinked}
 	}
-	for _, e := range m.Joined.Adverts() {
-		m.changed(e)
-	}
+	m.replayAdverts()
 	for _, id := range k.Open {
 		m.Table.SetOpen(id, time.Now().Add(doorProof))
 	}

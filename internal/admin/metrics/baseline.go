@@ -1,0 +1,118 @@
+package metrics
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// A KeptSeries is a counter or histogram in a snapshot.
+type KeptSeries struct {
+	Metric string
+	Labels []string
+	Value  float64
+	Counts []uint64
+	Sum    float64
+}
+
+// Read gives all counters and histograms of the sources.
+func Read(sources ...Source) (list []KeptSeries) {
+	s := gather(sources)
+	for _, m := range All {
+		for _, v := range s.series[m] {
+			if m.Type != Gauge {
+				list = append(list, KeptSeries{m.Name, slices.Clone(v.labels), v.value, v.counts, v.sum})
+			}
+		}
+	}
+	return list
+}
+
+// A Baseline holds what was counted by objects that no longer exist: in the previous process, or for a service that a
+// reload has removed. Beside it, no counter goes back. It is immutable, and nil is empty.
+type Baseline struct {
+	series []baseSeries
+	epoch  int // how many baselines have come before it
+}
+
+type baseSeries struct {
+	KeptSeries
+	metric     *Metric
+	orphanedIn int // the epoch since which no source emits the series; 0 if one does
+}
+
+// maxOrphans bounds the series of a baseline that no source emits any more. The oldest are dropped.
+const maxOrphans = 2000
+
+// Next returns the baseline that makes up for what sources lack of before, which was read from the former sources and b.
+func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
+	b = cmp.Or(b, new(Baseline))
+	next, live := &Baseline{epoch: b.epoch + 1}, gather(sources)
+	metrics, orphanedIn := make(map[string]*Metric), make(map[[2]string]int)
+	for _, m := range All {
+		metrics[m.Name] = m
+	}
+	for _, s := range b.series {
+		orphanedIn[s.key()] = s.orphanedIn
+	}
+	var orphans []baseSeries
+	for _, k := range before {
+		s := baseSeries{KeptSeries: k, metric: metrics[k.Metric]}
+		if s.metric == nil || s.metric.Type == Gauge || len(s.metric.Labels) != len(k.Labels) {
+			continue // of another release
+		}
+		v := live.series[s.metric][keyOf(k.Labels)]
+		if v != nil {
+			s.less(v)
+		}
+		switch {
+		case s.isZero():
+		case v != nil:
+			next.series = append(next.series, s)
+		default:
+			s.orphanedIn = cmp.Or(orphanedIn[s.key()], next.epoch)
+			orphans = append(orphans, s)
+		}
+	}
+	slices.SortFunc(orphans, func(a, b baseSeries) int { return cmp.Compare(b.orphanedIn, a.orphanedIn) })
+	next.series = append(next.series, orphans[:min(len(orphans), maxOrphans)]...)
+	return next
+}
+
+// Measure is a [Source].
+func (b *Baseline) Measure(e Emitter) {
+	if b == nil {
+		return
+	}
+	for _, s := range b.series {
+		if s.Counts != nil {
+			e.Histogram(s.metric, s.Counts, s.Sum, s.Labels...)
+		} else {
+			e.Value(s.metric, s.Value, s.Labels...)
+		}
+	}
+}
+
+func (k *KeptSeries) key() [2]string { return [2]string{k.Metric, keyOf(k.Labels)} }
+
+func (k *KeptSeries) isZero() bool {
+	return k.Value == 0 && k.Sum == 0 && !slices.ContainsFunc(k.Counts, func(n uint64) bool { return n > 0 })
+}
+
+// less takes away what v has.
+func (k *KeptSeries) less(v *series) {
+	k.Value, k.Sum = max(k.Value-v.value, 0), max(k.Sum-v.sum, 0)
+	for i := range min(len(k.Counts), len(v.counts)) {
+		k.Counts[i] -= min(k.Counts[i], v.counts[i])
+	}
+}
+
+func keyOf(labels []string) string { return strings.Join(labels, "\xff") }
+
+func gather(sources []Source) *scrape {
+	s := &scrape{series: make(map[*Metric]map[string]*series)}
+	for _, source := range sources {
+		source(s)
+	}
+	return s
+}

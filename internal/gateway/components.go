@@ -1,0 +1,152 @@
+package gateway
+
+import (
+	"slices"
+	"time"
+)
+
+// A component is a part of the process's state that an upgrade carries to the next process, besides connections. A reload
+// in place has no use for it, since it copies nothing: see [shared].
+type component struct {
+	stage    startStage
+	Snapshot func(*Gateway, *wholeState)
+	Restore  func(*Gateway, *wholeState)
+	// late has the snapshot taken when the loops have stopped. Otherwise they still run, and may be asked for their counts.
+	late bool
+}
+
+// A startStage is the point in the start of the new process at which a component is restored.
+type startStage uint8
+
+const (
+	beforeBuild   startStage = iota // only [shared] exists
+	beforeClients                   // the generation is built, but has neither joined its cluster nor served a client
+	afterJoin                       // before the cluster's first event; never without a cluster
+	afterClients                    // the clients of the old process go on
+)
+
+// components lists them all. A new one also needs a field in [state], and is restored in the order of this list.
+func components() []component {
+	return []component{{
+		stage: beforeBuild, late: true,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Journal = g.report.Journal.Keep() },
+		Restore:  func(g *Gateway, s *wholeState) { g.report.Journal.Continue(&s.Journal) },
+	}, {
+		stage: beforeBuild, Snapshot: snapshotLog, Restore: restoreLog,
+	}, {
+		stage:    beforeBuild,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Secret = g.secret },
+		Restore:  func(g *Gateway, s *wholeState) { g.secret = s.Secret },
+	}, {
+		stage:    beforeBuild,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Members.Names = g.names.Snapshot() },
+		Restore:  func(g *Gateway, s *wholeState) { g.names.Restore(s.Members.Names) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Began, s.Reloads = g.process.began, g.process.reloads+1 },
+		Restore:  func(g *Gateway, s *wholeState) { g.process.began, g.process.reloads = s.Began, s.Reloads },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Doors = g.management.listeners.Keep() },
+		Restore:  func(g *Gateway, s *wholeState) { g.management.listeners.Resume(s.Doors) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Operators = g.management.server.Keep() },
+		Restore:  func(g *Gateway, s *wholeState) { g.management.snapshot = s.seen.Operators },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Handshakes = g.clientLimits.Keep(time.Now()) },
+		Restore:  func(g *Gateway, s *wholeState) { g.clientLimits.Resume(s.seen.Counts.Handshakes, time.Now()) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Failures = g.logins.Snapshot() },
+		Restore:  func(g *Gateway, s *wholeState) { g.logins.Restore(s.seen.Counts.Failures) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Refusals = g.refusals.Snapshot(g.services.routes()) },
+		Restore: func(g *Gateway, s *wholeState) {
+			g.refusals.Restore(s.seen.Counts.Refusals, g.services.nextRoutes(s.Routes))
+		},
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.SentOn = g.balancers.Snapshot() },
+		Restore:  func(g *Gateway, s *wholeState) { g.balancers.Restore(s.seen.Counts.SentOn) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Sent = g.members.Table.KeepSent() },
+		Restore:  func(g *Gateway, s *wholeState) { g.members.Table.ResumeSent(s.seen.Counts.Sent) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Halted = g.services.snapshotHalted() },
+		Restore:  func(g *Gateway, s *wholeState) { g.services.restoreHalted(s.Steering.Halted) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Down = g.services.snapshotHealth() },
+		Restore:  func(g *Gateway, s *wholeState) { g.services.restoreHealth(s.Steering.Down) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.BackEnds = g.drain.snapshotBackEnds() },
+		Restore:  func(g *Gateway, s *wholeState) { g.drain.restoreBackEnds(s.Steering.BackEnds) },
+	}, {
+		stage: beforeClients, Snapshot: snapshotAdvert, Restore: restoreAdvert,
+	}, {
+		stage:    afterJoin,
+		Snapshot: func(g *Gateway, s *wholeState) { g.members.Snapshot(&s.Members) },
+		Restore:  func(g *Gateway, s *wholeState) { g.members.Restore(&s.Members) },
+	}, {
+		stage:    afterClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Drain = g.drain.snapshot() },
+		Restore: func(g *Gateway, s *wholeState) {
+			g.drain.restore(s.Steering.Drain)
+			g.drain.restoreEvictions(s.Steering.BackEnds)
+		},
+	}}
+}
+
+// snapshot puts the components into s, either the late ones or the others.
+func (g handover) snapshot(s *wholeState, late bool) {
+	for _, c := range components() {
+		if c.late == late {
+			c.Snapshot(g.Gateway, s)
+		}
+	}
+}
+
+// restore restores the components of a stage, if the process has begun with an upgrade.
+func (g *Gateway) restore(at startStage) {
+	if g.before == nil {
+		return
+	}
+	for _, c := range components() {
+		if c.stage == at {
+			c.Restore(g, g.before)
+		}
+	}
+}
+
+func snapshotLog(g *Gateway, s *wholeState) {
+	if log := g.given.Log; log != nil {
+		s.Log = log.Keep()
+		log.Flush()
+	}
+}
+
+func restoreLog(g *Gateway, s *wholeState) {
+	if log := g.given.Log; log != nil {
+		s.err = log.Resume(s.Log)
+	}
+}
+
+func snapshotAdvert(g *Gateway, s *wholeState) {
+	k := &s.Steering
+	k.State, k.Since, k.Full, k.Off = g.members.Own.Snapshot()
+}
+
+// restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in meanwhile.
+func restoreAdvert(g *Gateway, s *wholeState) {
+	k := &s.Steering
+	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })
+	if g.members.Own.Restore(k.State, k.Since, k.Full, off) && k.Drain != nil {
+		g.refuseNew(true)
+	}
+}
