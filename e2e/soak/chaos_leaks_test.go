@@ -20,7 +20,7 @@ import (
 var chaosGauges = []string{
 	"gateway_sessions", "gateway_listener_connections", "gateway_http_requests_in_flight", "gateway_session_write_queue_bytes",
 	"gateway_upstream_connections", "gateway_upstream_waiting", "gateway_tunnel_clients", "gateway_tunnel_waiting",
-	"gateway_shutdown_remaining_sessions",
+	"gateway_shutdown_remaining_sessions", "gateway_auth_queue_length", "gateway_tls_queue_length", "gateway_wse_buffered_bytes",
 }
 
 const (
@@ -93,11 +93,14 @@ func (c *chaosRun) baseUsage() chaosUsage {
 	}
 }
 
-// excess lists the series that are above their base, or negative. Less than the base is no fault: that may include
-// the connections by which the inner gateway looks for outer ones.
+// chaosStanding matches the series that need not be 0 without clients: tunnels and the feed keep their connections.
+var chaosStanding = regexp.MustCompile(`gateway_listener_connections|gateway_upstream_connections.*service="feed"|` + chaosDescriptors + "|" + chaosGoroutines)
+
+// excess lists the series that are not 0, and the standing ones that are above their base or negative. Less than the base is
+// no fault: that may include the connections by which the inner gateway looks for outer ones.
 func (u chaosUsage) excess(base chaosUsage) (list []string) {
 	for _, series := range slices.Sorted(maps.Keys(u)) {
-		if u[series] > base[series] || u[series] < 0 {
+		if !chaosStanding.MatchString(series) || u[series] > base[series] || u[series] < 0 {
 			list = append(list, fmt.Sprintf("%s is %v, its base %v", series, u[series], base[series]))
 		}
 	}

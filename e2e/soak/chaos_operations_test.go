@@ -156,6 +156,7 @@ func (c *chaosRun) reload(s chaosStep, kind chaosEventKind, what string, change 
 
 func (c *chaosRun) reloadSame(s chaosStep) {
 	c.reload(s, eventReload, "same file", func(*chaosGateway) {})
+	c.reload(s, eventReload, "proxies renamed", func(g *chaosGateway) { g.renamed = !g.renamed })
 }
 
 func (c *chaosRun) replaceProgram(s chaosStep) {

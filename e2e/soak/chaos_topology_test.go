@@ -45,6 +45,7 @@ type chaosGateway struct {
 	file    sync.Mutex // guards the configuration on disk, what follows, and member.process against a restart
 	loops   int
 	noSpare bool
+	renamed bool // its proxies have other names
 }
 
 // Names of targets other than gateways.
@@ -101,14 +102,23 @@ func (p *chaosTopology) configOf(g *chaosGateway) string {
 		"kz:handshake.timeout", "30", "kz:admin.pprof", "enabled")) +
 		harness.Elements("service-defaults", harness.Elements("connect-options", harness.Elements("http.keepalive.timeout", "1")))
 	if g == p.office {
-		return xml + p.innerServices()
+		return xml + g.rename(p.innerServices())
 	}
 	cluster := harness.Elements("name", p.Cluster, "accept", g.ID())
 	for _, other := range p.Connects(slices.Index(p.outer, g)) {
 		cluster += harness.Elements("connect", other)
 	}
 	// The profile keeps members from declaring each other dead on a busy machine.
-	return xml + harness.Elements("cluster", cluster+harness.Elements("kz:name", g.Name, "kz:profile", "wan")) + p.shared + p.outerServices(g)
+	return xml + harness.Elements("cluster", cluster+harness.Elements("kz:name", g.Name, "kz:profile", "wan")) + p.shared + g.rename(p.outerServices(g))
+}
+
+var chaosRenamer = strings.NewReplacer("chat</name>", "chat 2</name>", "socket</name>", "socket 2</name>", "web</name>", "web 2</name>", "tcp</name>", "tcp 2</name>")
+
+func (g *chaosGateway) rename(services string) string {
+	if g.renamed {
+		return chaosRenamer.Replace(services)
+	}
+	return services
 }
 
 // chaosService renders a service: its URIs stand before the type, its settings after it.
