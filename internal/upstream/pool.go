@@ -72,7 +72,7 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	}
 	p.resolved.Store(new(resolution))
 	if p.active.Load() == nil {
-		p.Activate()
+		p.activate()
 	}
 	return p
 }

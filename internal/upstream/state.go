@@ -41,6 +41,13 @@ func (s *State) backend(uri string, log *slog.Logger) *BackendState {
 // Activate makes p the pool whose backends are probed, and for which clients wait. Until then p has not changed its
 // [State], and may be discarded.
 func (p *Pool) Activate() {
+	for _, b := range p.backends {
+		b.SetLogger(p.log) // it names the service
+	}
+	p.activate()
+}
+
+func (p *Pool) activate() {
 	known, hasNewBackend := new(resolution), false
 	if previous := p.active.Load(); previous != nil {
 		known = previous.resolved.Load()
@@ -48,9 +55,6 @@ func (p *Pool) Activate() {
 	}
 	p.resolved.Store(p.resolve(known))
 	p.removed.SetLogger(p.log)
-	for _, b := range p.backends {
-		b.SetLogger(p.log)
-	}
 	p.active.Store(p)
 	if hasNewBackend || p.o.OnAvailability == nil {
 		p.health.resetAvailability()

@@ -1,14 +1,18 @@
 package broadcast
 
 import (
+	"io"
 	"net"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"weak"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // replace has the service replaced by one with options o, as the gateway does.
@@ -117,4 +121,19 @@ func TestReloadKeepsWaitingDatagrams(t *testing.T) {
 			t.Fatal("a datagram between the two services was lost")
 		}
 	}
+}
+
+func TestDiscardedServiceLeavesOutagesLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log testkit.Log
+		r := newRig(t, 1, Options{Logger: log.Logger()})
+		dryRun := r.s.o
+		dryRun.Logger = nil
+		New(dryRun).Stop()
+		r.s.BackEnds()[0].Failed(io.ErrUnexpectedEOF, 0)
+		time.Sleep(2 * time.Second)
+		if r.s.Stop(); !strings.Contains(log.String(), "back end failed") {
+			t.Errorf("the log has %q", log.String())
+		}
+	})
 }
