@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Stats count the connections and failures of a backend, and log its outages. Connected and GoesOn raise the gauge of
+// Stats count the connections and failures of a backend, and log its outages. Connected and Opened raise the gauge of
 // open connections and Ended lowers it; Refused counts a failed dial, Failed the clients that were lost, Probed a probe,
 // and Works a success, which ends an outage.
 type Stats = outage.BackEnd

@@ -160,7 +160,7 @@ func (l *Lease) Connected(elapsed time.Duration) {
 // Restore counts a connection to a backend at addr that the process has inherited in an upgrade. It ignores health and limits.
 func (l *Lease) Restore(uri string, addr netip.AddrPort) {
 	l.AcquireAt(l.pool.Lookup(uri, addr))
-	l.Backend().GoesOn()
+	l.Backend().Opened()
 	l.holdConn()
 }
 

@@ -56,7 +56,7 @@ func (p *Pool) RestoreAvailability(unavailable bool) {
 	}
 }
 
-// StatsOf returns the statistics of backends, for [outage.Keep] and [outage.Continue].
+// StatsOf returns the statistics of backends, for [outage.Snapshot] and [outage.Restore].
 func StatsOf(backends []*Backend) (list []*outage.BackEnd) {
 	for _, b := range backends {
 		list = append(list, b.Stats)

@@ -97,7 +97,7 @@ func (l *Lease) Migrate(p *Pool) {
 	}
 	l.endpoint = p.Lookup(from.Backend().URI, from.endpoint.Addr)
 	if l.hasConn && l.Backend().BackendState != from.Backend().BackendState {
-		l.Backend().GoesOn()
+		l.Backend().Opened()
 		from.Backend().Ended()
 	}
 	if l.hasSlot && l.endpoint.endpointState != from.endpoint.endpointState {

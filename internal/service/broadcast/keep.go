@@ -98,7 +98,7 @@ func (s *Service) KeepLoop(w *session.Worker, p session.Passage) any {
 		k.Late = append(k.Late, m.Keep())
 	}
 	if w.Index == 0 {
-		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Keep(upstream.StatsOf(s.backends))}
+		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Snapshot(upstream.StatsOf(s.backends))}
 		s.index.snapshot(k.Service)
 		for _, src := range s.sources {
 			src.keep(k.Service, p)
@@ -119,7 +119,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, p session.Passage) b
 	}
 	s.dropped.Add(k.Service.Dropped)
 	s.cut.Add(k.Service.Cut)
-	outage.Continue(upstream.StatsOf(s.backends), k.Service.BackEnds)
+	outage.Restore(upstream.StatsOf(s.backends), k.Service.BackEnds)
 	s.index.restore(k.Service, s.hub(w).late.bursts)
 	if s.index != nil && s.index.restored {
 		s.seedAddedLoops(slices.Clone(s.hub(w).late.bursts))

@@ -100,7 +100,7 @@ func (l *listener) open() (*udp.Socket, error) {
 	l.opening.Lock()
 	defer l.opening.Unlock()
 	if l.socket != nil {
-		l.down.GoesOn()
+		l.down.Opened()
 		return l.socket, nil
 	}
 	addrs := l.addrs()

@@ -53,7 +53,7 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 		}
 	}
 	if w.Index == 0 {
-		k.BackEnds = outage.Keep(upstream.StatsOf(s.upstreams.Backends()))
+		k.BackEnds = outage.Snapshot(upstream.StatsOf(s.upstreams.Backends()))
 		k.Places, k.Gone = s.upstreams.Snapshot()
 		k.Moves = s.failovers.snapshot()
 	}
@@ -72,7 +72,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 	for i := range k.Prepared {
 		s.spare(w, &k.Prepared[i], pass)
 	}
-	outage.Continue(upstream.StatsOf(s.upstreams.Backends()), k.BackEnds)
+	outage.Restore(upstream.StatsOf(s.upstreams.Backends()), k.BackEnds)
 	if k.Places != nil {
 		s.upstreams.Restore(k.Places)
 	}

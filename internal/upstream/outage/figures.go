@@ -65,8 +65,8 @@ func (b *BackEnd) Connected(took time.Duration) {
 	b.Works()
 }
 
-// GoesOn says that a connection stands which the old process has made.
-func (b *BackEnd) GoesOn() { b.open.Add(1) }
+// Opened counts a connection that was made elsewhere: by the previous process, or for another service. Ended follows.
+func (b *BackEnd) Opened() { b.open.Add(1) }
 
 // Ended says that a connection has ended.
 func (b *BackEnd) Ended() { b.open.Add(-1) }

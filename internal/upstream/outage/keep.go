@@ -33,8 +33,8 @@ func (k *KeptBackEnd) results() [numResults]*uint64 {
 	return [...]*uint64{OK: &k.Reached, Refused: &k.Refused, Timeout: &k.TimedOut, TLS: &k.NoTLS, Other: &k.Others}
 }
 
-// Keep describes all of list.
-func Keep(list []*BackEnd) (kept []KeptBackEnd) {
+// Snapshot describes all of list.
+func Snapshot(list []*BackEnd) (kept []KeptBackEnd) {
 	for _, b := range list {
 		kept = append(kept, b.keep())
 	}
@@ -56,8 +56,8 @@ func (b *BackEnd) keep() KeptBackEnd {
 	return k
 }
 
-// Continue has each of list go on with what is known of its URI.
-func Continue(list []*BackEnd, kept []KeptBackEnd) {
+// Restore has each of list go on with what is known of its URI.
+func Restore(list []*BackEnd, kept []KeptBackEnd) {
 	for _, b := range list {
 		if i := slices.IndexFunc(kept, func(k KeptBackEnd) bool { return secrets.Hide(k.URI) == b.uri }); i >= 0 {
 			b.goOn(&kept[i])

@@ -20,13 +20,13 @@ func TestFiguresGoOn(t *testing.T) {
 		before.Refused(syscall.ECONNREFUSED)
 		before.Failed(syscall.ECONNREFUSED, 3)
 		before.Probed(syscall.ECONNREFUSED)
-		kept := Keep([]*BackEnd{before})
+		kept := Snapshot([]*BackEnd{before})
 		before.Close()
 
 		after, lines := recording()
 		defer after.Close()
-		Continue([]*BackEnd{after}, kept)
-		after.GoesOn()
+		Restore([]*BackEnd{after}, kept)
+		after.Opened()
 		if want, got := before.Figures(), after.Figures(); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
