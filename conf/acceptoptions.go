@@ -71,7 +71,7 @@ var acceptBlock = blockOf("accept-options",
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
 	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
 		except("32M", "for an `http.proxy` with `kz:handover`").zeroIsDefault().on(messageLimited, notBalancers),
-	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it. It does not apply to WebSockets that pass through `http.proxy`").needs(NewProcessForTunnels).on(inactivityWatched),
+	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it").needs(NewProcessForTunnels).on(inactivityWatched),
 	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
 	row("tcp.maximum.outbound.rate", Rate, "", "Bandwidth limit per connection. Linux only, except for plain HTTP").unset("unlimited").on(tcpPorts, notBalancers),

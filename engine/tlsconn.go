@@ -161,3 +161,11 @@ func (t *TLS) Move(to *Loop, prefix []byte) {
 		t.flags |= plainNext
 	}
 }
+
+// TLS returns the TLS over c, or nil if there is none or its handshake is still running.
+func (c *Conn) TLS() *TLS {
+	if t, ok := c.handler.(*TLS); ok && t.up != nil {
+		return t
+	}
+	return nil
+}

@@ -104,6 +104,9 @@ func (f *follower) load(now time.Time) error {
 			}
 		}
 		f.s.now.Store(next)
+		if before != nil && changed && f.s.changed != nil {
+			f.s.changed()
+		}
 	}
 	f.warn(now)
 	return errors.Join(faults...)

@@ -17,6 +17,9 @@ import (
 
 // Options names the files of a [Store]. Only File is required.
 type Options struct {
+	// Changed is called on a goroutine of the store after it has taken changed files; nil for nothing.
+	Changed func()
+
 	File         string // a store, or certificates in PEM
 	Key          string // private keys in PEM, when File does not hold them
 	Type         string // as declared, for messages; the content decides
@@ -40,9 +43,10 @@ type Options struct {
 // A Store holds certificates and follows the files they are in. Its methods are
 // safe for any goroutine.
 type Store struct {
-	hosts []string
-	log   *slog.Logger
-	now   atomic.Pointer[snapshot]
+	changed func()
+	hosts   []string
+	log     *slog.Logger
+	now     atomic.Pointer[snapshot]
 
 	refused atomic.Pointer[[]string] // what is wrong with files now
 
@@ -65,7 +69,7 @@ type snapshot struct {
 
 // Open reads the files. The caller closes the Store.
 func Open(o Options) (*Store, error) {
-	s := &Store{hosts: o.Hosts, log: o.Log, done: make(chan struct{}), ended: make(chan struct{})}
+	s := &Store{changed: o.Changed, hosts: o.Hosts, log: o.Log, done: make(chan struct{}), ended: make(chan struct{})}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

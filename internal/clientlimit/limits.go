@@ -13,7 +13,6 @@ import (
 	"hash/fnv"
 	"hash/maphash"
 	"net/netip"
-	"time"
 )
 
 // An Option is one of the limits.
@@ -107,16 +106,4 @@ func (l *Limits) clientAt(addr netip.Addr) (c client, ok bool) {
 func canonical(addr netip.Addr) (_ netip.Addr, isIP bool) {
 	addr = addr.Unmap().WithZone("")
 	return addr, addr.IsValid() && !addr.IsUnspecified()
-}
-
-// Screen applies the networks and the handshake rate to a new connection or request from addr. It returns the option that
-// refuses it, or None, and for the rate how long the client has to wait.
-func (l *Limits) Screen(addr netip.Addr) (exceeded Option, wait time.Duration) {
-	if denied := l.Denies(addr); denied != None || !l.Handshakes.IsSet() {
-		return denied, 0
-	}
-	if wait = l.Handshake(addr, time.Now()); wait > 0 {
-		return HandshakeRate, wait
-	}
-	return None, 0
 }

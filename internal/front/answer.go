@@ -42,7 +42,7 @@ type delivery struct {
 	legacy  bool // a 3.x-style client
 	upgrade bool // the request was one, and a connection that ends is to say so
 	close   bool // the connection ends with the answer
-	head    bool // the request was HEAD
+	isHead  bool // the request was HEAD
 	source  bool // it came from an EventSource
 	relayed bool // by another member, which answers the client
 	carrier session.Carrier
@@ -85,7 +85,7 @@ func (w *Worker) render() {
 	if r.varies {
 		r.Add(nameVary, valueOrigin)
 	}
-	r.Head = r.head
+	r.Head = r.isHead
 	w.Out = httpxe.Append(w.Out, &r.Reply, r.via.ForStatus(r.Status, r.legacy))
 }
 
@@ -101,7 +101,7 @@ var (
 // is closed, so that no part of a body can be parsed as a request (RFC 9112 §9.3).
 func (x *exchange) answer() bool {
 	w, r := x.w, &x.w.res
-	if x.unread && !r.close {
+	if x.bodyUnread && !r.close {
 		r.close, r.upgrade = true, true // and says so
 	}
 	if r.source && !r.relayed && Temporary(r.Status) {
@@ -115,10 +115,10 @@ func (x *exchange) answer() bool {
 	x.t.Send(w.Out)
 	x.served(&r.delivery, r.Status, len(r.Body), r.carrier == session.Emulations && r.Status == 201)
 	x.settled(r.route)
-	x.forWSE = r.carrier == session.Emulations
+	x.lastEmulated = r.carrier == session.Emulations
 	switch {
 	case unneeded:
-		x.done = true
+		x.setState(stateDone)
 		x.release()
 		x.t.CloseFast()
 	case r.close:
@@ -130,9 +130,9 @@ func (x *exchange) answer() bool {
 // settled forgets what was found out for a request of route, which is answered: the next shows anew who
 // sends it.
 func (x *exchange) settled(route *Route) {
-	x.endInquiry()
+	x.cancelBackendHandshake()
 	x.admission.end()
-	x.tried, x.logins, x.again = nil, nil, 0
+	x.tried, x.again = nil, 0
 	if route != nil {
 		x.keep = route.KeepAlive
 	}
@@ -166,21 +166,6 @@ func (x *exchange) nothing() outcome {
 	return x.deny(404)
 }
 
-// withdrawn answers a request for a service that is not offered for now: as if there were none,
-// unless the client would never ask again.
-func (x *exchange) withdrawn(c *call) outcome {
-	if c.identify(c.r); !c.source {
-		c.route = nil
-		x.refused(NothingBound, nil, c.r, nil)
-		return x.nothing()
-	}
-	if then, ok := x.allowed(c); !ok {
-		return then
-	}
-	x.refused(Withdrawn, c.route, c.r, nil)
-	return x.unavailable()
-}
-
 // refuse answers a request that breaks the protocol, and ends the connection.
 func (x *exchange) refuse(err error) outcome {
 	status := &http1.StatusError{Status: 400}
@@ -189,12 +174,6 @@ func (x *exchange) refuse(err error) outcome {
 	r.by, r.close, r.via, r.cors = byParser, true, httpxe.Plain, nil
 	r.Refuse(status)
 	return answered
-}
-
-// later tells a client of route that it may try again, here or elsewhere.
-func (x *exchange) later(route *Route, r *http1.Request) outcome {
-	x.refused(reasonClosed(route), route, r, nil)
-	return x.unavailable()
 }
 
 func (x *exchange) unavailable() outcome {

@@ -2,13 +2,11 @@ package front
 
 import (
 	"net/netip"
-	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/wse"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -69,73 +67,56 @@ type Answer struct {
 	NoneStatus int            // status of a refusal: 503, 404 or 400
 }
 
-// balance answers an upgrade request at a balancer URI (protocol.md
-// §4.3). No session comes into being unless this member serves the client
-// itself.
-func (x *exchange) balance(route *Route, r *http1.Request, cors []http1.Field, p []byte, n int, extended bool) outcome {
-	if err := wsproto.CheckUpgrade(r); err != nil {
-		return x.reject(BadRequest, route, r, err)
-	}
+// balance answers an admitted upgrade request at a balancer URI (protocol.md §4.3). No session comes into being unless
+// this member serves or relays the client itself.
+func (x *exchange) balance(req *request) outcome {
 	kind := ClientPlain
-	if v, _ := r.QueryParam(".kl"); string(v) == "Y" {
+	if v, _ := req.Head.QueryParam(".kl"); string(v) == "Y" {
 		kind = ClientDirective
-	} else if extended {
+	} else if req.form == formOuter {
 		kind = ClientInner
 	}
-	a := x.ask(route, r, kind, nil)
+	a := x.ask(req, kind, nil)
 	switch {
 	case a.Action == ActionServe:
-		return x.serveHere(a, r, p[n:], extended)
+		return x.serveHere(req, a)
 	case a.Action == ActionRelay:
-		return x.relay(route, a, r, p, n)
-	case extended:
-		return x.extend(route, r, cors, a, p[n:])
+		return x.relay(req, a)
+	case req.form == formOuter:
+		return x.extend(req, a)
 	case kind == ClientDirective:
-		return x.directive(route, a, r, cors)
+		return x.directive(req, a)
 	}
 	return x.redirect(nameInUpgrade, a)
 }
 
 // serveHere starts the session on this member, as if the client had come to
 // the service's own accept: that one's rules hold.
-func (x *exchange) serveHere(a *Answer, r *http1.Request, early []byte, extended bool) outcome {
-	extended = extended && !a.Local.NoExtended
-	if a.Local.NoPlain && !extended {
-		return x.nothing()
+func (x *exchange) serveHere(req *request, a *Answer) outcome {
+	req.route, req.purpose, req.cookie = a.Local, forSession, a.SetCookie
+	if a.Local.NoExtended {
+		req.form = formHandshake
 	}
-	x.w.res.route = a.Local
-	if a.Local.Unbound.Load() {
-		return x.unavailable()
+	if then, ok := x.admit(req); !ok {
+		return then
 	}
-	cors, ok := x.origin(a.Local, r)
-	if !ok {
-		return answered
-	}
-	if extended && x.w.closed(a.Local) {
-		return x.later(a.Local, r)
-	}
-	if extended {
-		return x.extend(a.Local, r, cors, a, early)
+	if req.form == formOuter {
+		return x.extend(req, a)
 	}
 	came := session.Balanced
-	if session.Mover(r) != "" || r.HasToken(redirectHeader, "followed") { // to the address it came to
+	if session.Mover(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") { // to the address it came to
 		came = session.Returns
 	}
-	if len(a.Location) > 0 {
-		cors = append(slices.Clip(cors), http1.Field{Name: nameOfMember, Value: a.Location})
-	}
-	return x.accept(a.Local, r, came, cors, a.SetCookie, early)
+	return x.accept(req, came, a.Location)
 }
 
 // balancePlain answers a plain HTTP request at a balancer URI, in the way it
 // came. suffix is what of its path may be sent on.
-func (x *exchange) balancePlain(c *call, kind ClientKind, suffix []byte) outcome {
-	if c.place != placeWSE || c.wse.Kind != wse.Cookies {
-		if l, then := x.authorize(c); l == nil {
-			return then
-		}
+func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) outcome {
+	if then, ok := x.admit(req); !ok {
+		return then
 	}
-	return x.redirect(nameInHTTP, x.ask(c.route, c.r, kind, suffix))
+	return x.redirect(nameInHTTP, x.ask(req, kind, suffix))
 }
 
 // The header's name as KAAZING Gateway writes it (protocol.md §4.4).
@@ -163,20 +144,20 @@ func (x *exchange) redirect(name []byte, a *Answer) outcome {
 	return x.unavailable()
 }
 
-func (x *exchange) ask(route *Route, r *http1.Request, kind ClientKind, suffix []byte) *Answer {
-	w := x.w
-	w.query = Query{Request: r, Client: kind, Secure: x.port.Secure, Suffix: suffix, Transport: x.t, Avoid: x.tried}
-	for other := range x.logins {
-		w.query.Admitted = w.query.Admitted || other != route
+func (x *exchange) ask(req *request, kind ClientKind, suffix []byte) *Answer {
+	w, waitedAt := x.w, x.admission.waitedAt
+	w.query = Query{
+		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Transport: x.t, Avoid: x.tried,
+		Admitted: waitedAt != nil && waitedAt != req.route,
 	}
-	route.Balancer.Balance(&w.query, &w.answer)
+	req.route.Balancer.Balance(&w.query, &w.answer)
 	return &w.answer
 }
 
 // directive lets the handshake succeed and sends the client on inside the
 // WebSocket (protocol.md §3.2); without a member the URI is empty.
-func (x *exchange) directive(route *Route, a *Answer, r *http1.Request, cors []http1.Field) outcome {
-	w := x.w
+func (x *exchange) directive(req *request, a *Answer) outcome {
+	w, route, r := x.w, req.route, req.Head
 	offered := headers.Offered(r)
 	protocol, _ := route.Subprotocols.choose(offered)
 	if a.Action != ActionRedirect {
@@ -184,7 +165,7 @@ func (x *exchange) directive(route *Route, a *Answer, r *http1.Request, cors []h
 	}
 	answer := wsproto.Answer{
 		Protocol: route.Subprotocols.selected(protocol, offered), Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
-		Headers: cors, SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(),
+		Headers: req.cors, SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(),
 	}
 	w.Out = answer.Append(w.Out[:0], r)
 	w.Out = wsx.AppendRedirect(w.Out, a.Location)

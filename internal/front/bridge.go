@@ -15,6 +15,9 @@ type bridge struct {
 	frames         passthrough // to the client
 	conn           session.Transport
 	entry          *session.Entry
+
+	clientFrames *wsproto.Cursor // tracks the frames of the client; nil if their boundaries are unknown
+	liveness     *liveness       // nil without ws.inactivity.timeout
 }
 
 // halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.
@@ -36,9 +39,16 @@ func (b *bridge) join(e *session.Entry, client, server session.Transport, framed
 
 func (b *bridge) fromClient(p []byte) {
 	b.entry.Tunnelled(len(p), 0)
-	if !b.frames.overdue {
-		b.client.Data(p)
+	if b.liveness != nil {
+		b.liveness.heard = true
 	}
+	if b.frames.overdue {
+		return
+	}
+	if b.clientFrames != nil {
+		b.clientFrames.Skip(p)
+	}
+	b.client.Data(p)
 }
 
 func (b *bridge) fromServer(p []byte) {
@@ -54,6 +64,22 @@ func (b *bridge) closeWebSocket(code wsproto.Code, reason string) bool {
 	b.entry.Ends(session.ByServer)
 	b.entry.State = session.StateClosing
 	return true
+}
+
+// cutOffClient drops all that the client of a WebSocket sends from now on. The server gets our Close frame in place of
+// the client's, or in the middle of a frame the end of the stream.
+func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
+	server, open := b.server.Conn.(session.Transport)
+	if b.frames.state == passOpaque || b.frames.overdue || !open {
+		return
+	}
+	b.frames.overdue = true
+	switch at := b.clientFrames; {
+	case at == nil || !at.AtBoundary():
+		closeWrite(server)
+	case !at.SawClose():
+		server.Send(wsproto.AppendMaskedClose(nil, code, []byte(reason), b.entry.Worker().Mask()))
+	}
 }
 
 // clientTimeout handles the timer of the client's connection.

@@ -47,7 +47,7 @@ func TestBalancedHTTP(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w, _ := newTestWorker()
 			route, b := balancerRoute(tt.answer)
-			c := request(w, route, tt.head)
+			c := httpRequest(w, route, tt.head)
 			if got := c.text(); got != tt.want && (strings.HasSuffix(tt.want, "\r\n\r\n") || !strings.HasPrefix(got, tt.want)) {
 				t.Errorf("got  %q\nwant %q", got, tt.want)
 			}
@@ -59,7 +59,7 @@ func TestBalancedHTTP(t *testing.T) {
 	w, _ := newTestWorker()
 	route, b := balancerRoute(member)
 	for _, suffix := range []string{"ub/", "dtm/"} {
-		c := request(w, route, "POST /echo/;e/"+suffix+strings.Repeat("a", 32)+" HTTP/1.1\r\n"+host+"Content-Length: 0\r\n\r\n")
+		c := httpRequest(w, route, "POST /echo/;e/"+suffix+strings.Repeat("a", 32)+" HTTP/1.1\r\n"+host+"Content-Length: 0\r\n\r\n")
 		if got := c.text(); got != gone404 || len(b.asked) != 0 {
 			t.Errorf("data URL answered %q", got)
 		}
@@ -104,7 +104,7 @@ func TestOrigins(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w, _ := newTestWorker()
-			c := request(w, originRoute(), tt.in)
+			c := httpRequest(w, originRoute(), tt.in)
 			if got := c.text(); got != tt.want && (strings.HasSuffix(tt.want, "\r\n\r\n") || strings.HasSuffix(tt.want, "</html>") || !strings.HasPrefix(got, tt.want)) {
 				t.Errorf("got  %q\nwant %q", got, tt.want)
 			}
@@ -162,19 +162,19 @@ func TestCookieHelper(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
 	bad := strings.Replace(plain, "text/plain", "text/html", 1)
-	if got := request(w, route, bad).text(); !strings.HasPrefix(got, "HTTP/1.1 400 Bad Request\r\n") {
+	if got := httpRequest(w, route, bad).text(); !strings.HasPrefix(got, "HTTP/1.1 400 Bad Request\r\n") {
 		t.Errorf("html answered %q", got)
 	}
 	route.NoCookieAPI = true
-	if got := request(w, route, plain).text(); got != gone404 {
+	if got := httpRequest(w, route, plain).text(); got != gone404 {
 		t.Errorf("switched off, answered %q", got)
 	}
 	large := "POST /echo/;api/set-cookies HTTP/1.1\r\n" + host + "Content-Length: 5000\r\n\r\n"
-	c := request(w, route, large)
+	c := httpRequest(w, route, large)
 	if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 413 ") || !c.closed {
 		t.Errorf("large body answered %q", got)
 	}
-	c = request(w, route, "POST /echo/;api/set-cookies HTTP/1.1\r\n"+host+"Transfer-Encoding: chunked\r\n\r\n")
+	c = httpRequest(w, route, "POST /echo/;api/set-cookies HTTP/1.1\r\n"+host+"Transfer-Encoding: chunked\r\n\r\n")
 	for range 500 {
 		c.data([]byte("a\r\n0123456789\r\n"))
 	}
@@ -206,12 +206,12 @@ func TestCookiesOfPages(t *testing.T) {
 			if off {
 				sees, sets = "", ""
 			}
-			got := request(w, route, "GET /echo/;e/cookies HTTP/1.1\r\n"+host+c.lines+"Cookie: sid=1\r\n\r\n").text()
+			got := httpRequest(w, route, "GET /echo/;e/cookies HTTP/1.1\r\n"+host+c.lines+"Cookie: sid=1\r\n\r\n").text()
 			if _, body, _ := strings.Cut(got, "\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 200 ") || strings.Contains(got, "sid") && sees == "" || !strings.HasSuffix(body, sees) {
 				t.Errorf("%s, off: %v: sees %q", c.who, off, got)
 			}
 			const wants = "sid=2; Path=/\r\nnew=3; Path=/echo\r\nfar=4; Path=/shop"
-			got = request(w, route, fmt.Sprintf("POST /echo/;api/set-cookies HTTP/1.1\r\n%s%sCookie: sid=1\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", host, c.lines, len(wants), wants)).text()
+			got = httpRequest(w, route, fmt.Sprintf("POST /echo/;api/set-cookies HTTP/1.1\r\n%s%sCookie: sid=1\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", host, c.lines, len(wants), wants)).text()
 			var set []string
 			for line := range strings.SplitSeq(got, "\r\n") {
 				if v, ok := strings.CutPrefix(line, "Set-Cookie: "); ok {
@@ -230,7 +230,7 @@ func TestEmptyLineBehindContent(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
 	post := "POST /echo/;api/get-cookies HTTP/1.1\r\n" + host + "Content-Length: 1\r\n\r\nx"
-	c := request(w, route, post)
+	c := httpRequest(w, route, post)
 	idle := c.timeout
 	for _, piece := range []string{"\r\n", post, "\r", "\n", post + "\r\n" + post} {
 		c.data([]byte(piece))
@@ -250,7 +250,7 @@ func TestEnvelope(t *testing.T) {
 	}
 	w, l := newTestWorker()
 	route, _ := echoRoute()
-	c := request(w, route, wrap("/echo/;e/cbm", "GET /echo/;e/cbm HTTP/1.1\r\nX-Sequence-No: 4\r\n\r\n"))
+	c := httpRequest(w, route, wrap("/echo/;e/cbm", "GET /echo/;e/cbm HTTP/1.1\r\nX-Sequence-No: 4\r\n\r\n"))
 	_, inner, _ := strings.Cut(c.text(), "\r\n\r\n")
 	if !strings.HasPrefix(inner, "HTTP/1.1 201 Created\r\nContent-Type: text/plain;charset=UTF-8\r\n\r\nhttp://localhost:8001/echo/;e/ubm/") {
 		t.Fatalf("create answered %q", c.text())
@@ -269,7 +269,7 @@ func TestEnvelope(t *testing.T) {
 		"forbidden":    wrap("/echo/;e/cbm", "GET /echo/;e/cbm HTTP/1.1\r\nHost: x\r\n\r\n"),
 		"cut":          wrap("/echo/;e/cbm", "GET /echo/;e/cbm HTTP/1.1\r\n"),
 	} {
-		if c := request(w, route, in); !strings.HasPrefix(c.text(), "HTTP/1.1 400 ") || !c.closed {
+		if c := httpRequest(w, route, in); !strings.HasPrefix(c.text(), "HTTP/1.1 400 ") || !c.closed {
 			t.Errorf("%s: answered %q", name, c.text())
 		}
 	}
@@ -281,14 +281,14 @@ func TestChallengeOfCreate(t *testing.T) {
 	route.Guard = tokenGuard{"Token 1:joe:welcome"}
 	want := "HTTP/1.1 401 Unauthorized\r\nContent-Type: text/html\r\nWWW-Authenticate: Application Token\r\nContent-Length: 64\r\n\r\n" +
 		"<html><head></head><body><h1>401 Unauthorized</h1></body></html>"
-	if got := request(w, route, "GET /echo/;e/cb HTTP/1.1\r\n"+host+"\r\n").text(); got != want {
+	if got := httpRequest(w, route, "GET /echo/;e/cb HTTP/1.1\r\n"+host+"\r\n").text(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	got := request(w, route, "GET /echo/;e/cb?.kl=Y HTTP/1.1\r\n"+host+"\r\n").text()
+	got := httpRequest(w, route, "GET /echo/;e/cb?.kl=Y HTTP/1.1\r\n"+host+"\r\n").text()
 	if !strings.HasPrefix(got, "HTTP/1.1 200 OK\r\n") || !strings.Contains(got, "\r\n\r\nHTTP/1.1 401 Unauthorized\r\n") {
 		t.Errorf("legacy client got %q", got)
 	}
-	if got := request(w, route, "GET /echo/;e/cb HTTP/1.1\r\n"+host+"Authorization: Token 1:joe:welcome\r\n\r\n").text(); !strings.HasPrefix(got, "HTTP/1.1 201 ") {
+	if got := httpRequest(w, route, "GET /echo/;e/cb HTTP/1.1\r\n"+host+"Authorization: Token 1:joe:welcome\r\n\r\n").text(); !strings.HasPrefix(got, "HTTP/1.1 201 ") {
 		t.Errorf("with credentials: %q", got)
 	}
 }
@@ -298,7 +298,7 @@ func TestPersistence(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
 	route.KeepAlive = 7e9
-	c := request(w, route, "GET "+target+" HTTP/1.1\r\n"+host+"\r\n")
+	c := httpRequest(w, route, "GET "+target+" HTTP/1.1\r\n"+host+"\r\n")
 	if c.closed || c.timeout != 7e9 {
 		t.Errorf("closed %v, timeout %v", c.closed, c.timeout)
 	}
@@ -306,16 +306,16 @@ func TestPersistence(t *testing.T) {
 		t.Errorf("idle connection: closed %v, aborted %v", c.closed, c.aborted)
 	}
 	for _, in := range []string{"GET " + target + " HTTP/1.0\r\n" + host + "\r\n", "GET " + target + " HTTP/1.1\r\nConnection: close\r\n" + host + "\r\n"} {
-		if c := request(w, route, in+in); !c.closed || strings.Count(c.text(), "HTTP/1.1 200") != 1 {
+		if c := httpRequest(w, route, in+in); !c.closed || strings.Count(c.text(), "HTTP/1.1 200") != 1 {
 			t.Errorf("got %q, closed %v", c.text(), c.closed)
 		}
 	}
-	head := request(w, route, "HEAD "+target+" HTTP/1.1\r\n"+host+"Cookie: a=b\r\n\r\n")
+	head := httpRequest(w, route, "HEAD "+target+" HTTP/1.1\r\n"+host+"Cookie: a=b\r\n\r\n")
 	if got := head.text(); !strings.HasSuffix(got, "Content-Length: 3\r\n\r\n") {
 		t.Errorf("HEAD answered %q", got)
 	}
 	for _, size := range []string{"7", "70000"} { // curl waits a second for this
-		c := request(w, route, "POST /echo/;e/cbm HTTP/1.1\r\n"+host+"Content-Type: application/x-message-http\r\nExpect: 100-continue\r\nContent-Length: "+size+"\r\n\r\n")
+		c := httpRequest(w, route, "POST /echo/;e/cbm HTTP/1.1\r\n"+host+"Content-Type: application/x-message-http\r\nExpect: 100-continue\r\nContent-Length: "+size+"\r\n\r\n")
 		if got := c.text(); got != "HTTP/1.1 100 Continue\r\n\r\n" {
 			t.Errorf("client expecting to send %s bytes got %q", size, got)
 		}

@@ -41,10 +41,10 @@ func (a *await) reached(p []byte) bool {
 
 var errContent = &http1.StatusError{Status: 413, Reason: "Request Entity Too Large"}
 
-// content collects the whole content of a request whose head is p[:n]. It is nil when
-// there is no content to serve: then says why. Chunks are joined within p, unless a
-// guard may have to be asked: then the request is served from p again.
-func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []byte, then outcome) {
+// content collects the whole content of a request. It is nil when there is no content to serve: then says why. Chunks
+// are joined in place, unless a guard or backend may have to be asked: then the request is parsed again.
+func (x *exchange) content(req *request, limit int) (content []byte, then outcome) {
+	r, p, n := req.Head, req.raw, req.headLen
 	if !r.HasBody() {
 		return p[n:n], answered
 	}
@@ -71,12 +71,12 @@ func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []
 			x.proceed(r)
 		}
 		x.keepBytes(p)
-		x.wait, x.gathers = await{body: b, seen: len(p), room: limit - size}, true
+		x.wait, x.state = await{body: b, seen: len(p), room: limit - size}, stateReadingBody
 		x.t.SetTimeout(contentTimeout)
 		return nil, waits
 	}
 	b, content, x.next = http1.BodyOf(r), p[n:n], n
-	if r.Chunked && x.w.call.route != nil && x.w.call.route.Guard != nil {
+	if r.Chunked && req.route != nil && (req.route.Guard != nil || req.route.Asks != nil) {
 		content = make([]byte, 0, size)
 	}
 	for !b.Done() {
@@ -84,7 +84,7 @@ func (x *exchange) content(r *http1.Request, p []byte, n, limit int) (content []
 		x.next += m
 		content = append(content, data...)
 	}
-	x.unread = false
+	x.bodyUnread = false
 	return content, answered
 }
 

@@ -596,7 +596,7 @@ func (g realmGuard) Native() bool { return !strings.HasPrefix(g.challenge, "Appl
 // A castService says to all of its clients what a conversation wants.
 type castService struct{ channels []session.Channel }
 
-func (c *castService) Open(ch session.Channel, _ *session.Open) session.Receiver {
+func (c *castService) Open(ch session.Channel, _ *session.Request) session.Receiver {
 	c.channels = append(c.channels, ch)
 	return c
 }

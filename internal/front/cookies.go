@@ -9,18 +9,22 @@ import (
 
 // cookies answers the cookie helper below <accept>/;api/ (protocol.md
 // §1.10).
-func (x *exchange) cookies(c *call) outcome {
+func (x *exchange) cookies(req *request) outcome {
+	req.form, req.purpose = formPlain, forMessages
+	if then, ok := x.admit(req); !ok {
+		return then
+	}
 	w := x.w
-	op := cookies.OpOf(c.path)
-	if c.route.NoCookieAPI {
+	op := cookies.OpOf(req.decodedPath)
+	if req.route.NoCookieAPI {
 		op = cookies.Unknown
 	}
-	from := cookies.Sender{Page: cookies.InBrowser(c.r), Foreign: c.page != nil && !ofHost(c.page, c.r.Authority), Path: c.r.RawPath}
-	c.r.Each("Cookie", func(line []byte) bool {
+	from := cookies.Sender{Page: cookies.InBrowser(req.Head), Foreign: req.Origin != nil && !ofHost(req.Origin, req.Head.Authority), Path: req.Head.RawPath}
+	req.Head.Each("Cookie", func(line []byte) bool {
 		from.Cookies = append(from.Cookies, line)
 		return true
 	})
-	cookies.Answer(&w.res.Reply, op, &from, c.contentType(), c.body)
+	cookies.Answer(&w.res.Reply, op, &from, req.contentType(), req.body)
 	return answered
 }
 
@@ -39,12 +43,12 @@ func withoutPort(authority []byte) []byte {
 
 // cookiePreflight tells the vendor's Java client where it has arrived and what
 // cookies it has (protocol.md §5.2). A page does not hear of them: some are HttpOnly.
-func (x *exchange) cookiePreflight(c *call) outcome {
+func (x *exchange) cookiePreflight(req *request) outcome {
 	w := x.w
-	w.url = appendBase(w.url[:0], c)
+	w.url = appendBase(w.url[:0], req)
 	var cookie []byte
-	if !c.route.NoCookieAPI && !cookies.InBrowser(c.r) {
-		cookie = c.header("Cookie")
+	if !req.route.NoCookieAPI && !cookies.InBrowser(req.Head) {
+		cookie = req.header("Cookie")
 	}
 	cookies.Preflight(&w.res.Reply, w.url, cookie)
 	return answered

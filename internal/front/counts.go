@@ -59,6 +59,14 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	x.since, x.record = time.Time{}, nil
 }
 
+// unanswered tells the access log of a request at route whose client has left before the response.
+func (x *exchange) unanswered(route *Route) {
+	if s := x.record; s != nil {
+		s.Route, s.Duration, x.record = route, time.Since(x.since), nil
+		x.w.report(s)
+	}
+}
+
 // report passes s to the access log. A request from the old process has a record even if this one has no log.
 func (w *Worker) report(s *Served) {
 	if w.options.Served != nil {

@@ -1,30 +1,31 @@
-// Package front answers HTTP/1.1 on an event loop: it reads requests, finds the
-// route of each, and has it answered, redirected, tunnelled to another member,
-// or turned into a conversation that package session carries on.
+// Package front is the HTTP/1.1 server on an event loop. Every client takes the same path through it:
 //
-//	bytes ─▶ exchange ──▶ route ──┬─▶ upgrade     ──▶ session.WebSocket
-//	                              ├─▶ inner       ──▶ session.WebSocket  (the vendor's handshake inside one)
-//	                              ├─▶ balancer    ──▶ 302, directive, or
-//	                              │                   relay (a tunnel to a member)
-//	                              ├─▶ call ──┬─▶ emulated     (a WebSocket over HTTP requests)
-//	                              │          └─▶ eventStream  (server-sent events)
-//	                              └─▶ lend        ──▶ net/http (directory, http.proxy)
+//	bytes ─▶ exchange ─▶ request ─▶ route ─▶ admission ─┬─▶ refusal
+//	                                                    ├─▶ site       one response: http.proxy, directory
+//	                                                    ├─▶ session    messages: proxy, echo, broadcast
+//	                                                    └─▶ balancer   a redirect, or a relay to another member
 //
-// Each is in a file of that name; emulated WebSockets are in wse*.go, event streams in
-// events*.go.
+// Read the files in this order:
 //
-// A call is a request without an upgrade after everything that old clients
-// put elsewhere is in its place: a method in the path, an origin in a header of
-// another name, a whole request in an envelope. Emulated WebSockets and event
-// streams outlive the connections that carry them. Each lives on the loop that
-// its id names; a request for it that arrives elsewhere goes there together
-// with its connection ([Worker.MoveTo]).
+//   - exchange.go: one connection, which parses request heads and has a named state while a request waits.
+//   - request.go and dispatch.go: the request, its route, and the carrier that speaks its protocol.
+//   - admission.go, rules.go and refusalresponse.go: the rules that every carrier applies by one call of admit.
+//   - site.go and visit*.go: a request at a [session.Site], and its response. A visit is what net/http calls a
+//     ResponseWriter, together with the request body.
+//   - upgrade.go: a WebSocket handshake, after which package session owns the connection. backendhandshake.go waits for
+//     the backend's 101 first, if the backend has a say.
+//   - balancer.go and relay*.go: clients at a balancer URI.
+//   - revocation.go and reassign.go: what a reload or an expired login does to a client that has been admitted.
 //
-// All methods run on the loop of their connection unless their comment says "safe
-// for any goroutine". What many connections share is either immutable behind an
-// atomic pointer ([Port]) or belongs to the loop's [Worker].
+// The other carriers are for KAAZING's clients and for browsers: inner*.go has the extended handshake inside a WebSocket,
+// wse*.go emulates WebSockets over HTTP requests, and events*.go sends server-sent events. The last two outlive their
+// connections. Each lives on the loop that its ID names, and a connection that arrives elsewhere moves there
+// ([Worker.MoveTo]). keep*.go has the snapshots for an upgrade. HTTP/2 arrives here as one HTTP/1.1 connection for each
+// stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).
 //
-// The package opens no socket, starts no goroutine, and knows neither the
-// configuration nor the cluster: what it needs of them it asks through the
-// interfaces it declares ([Router], [Balancer], [Guard]).
+// All methods run on the loop of their connection unless their comment says "safe for any goroutine". What many
+// connections share is either immutable behind an atomic pointer ([Port]) or belongs to the loop's [Worker].
+//
+// The package opens no socket, starts no goroutine, and knows neither the configuration nor the cluster. It reaches them
+// through the interfaces that it declares: [Router], [Balancer] and [Guard].
 package front

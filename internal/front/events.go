@@ -186,11 +186,11 @@ func (s *eventStream) remove(code, serviceCode wsproto.Code) {
 	s.State, s.code = session.StateEnded, code
 	delete(s.w.streams, s.id)
 	s.w.forget(&s.id)
-	s.w.Remove(s)
 	s.disarm()
 	s.out.Release()
 	s.emptied()
 	s.w.Over(s, code)
+	s.w.Remove(s)
 	s.recv.Closed(s, serviceCode, nil)
 }
 

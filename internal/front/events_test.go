@@ -27,7 +27,7 @@ const eventsHead = "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nConnection: cl
 // under which it is resumed.
 func follow(t *testing.T, w *Worker, route *Route, target string) (*tape, *eventStream, string) {
 	t.Helper()
-	c := request(w, route, "GET "+target+" HTTP/1.1\r\n"+host+"\r\n")
+	c := httpRequest(w, route, "GET "+target+" HTTP/1.1\r\n"+host+"\r\n")
 	head, first, ok := strings.Cut(c.text(), "location:http://localhost:8001")
 	if !ok || head != eventsHead {
 		t.Fatalf("stream began %q", c.text())
@@ -86,11 +86,11 @@ func TestEventsResume(t *testing.T) {
 	c, s, path := follow(t, w, route, "/sse")
 	c.handler.EOF()
 	s.SendFrame(text("missed"))
-	next := request(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n")
+	next := httpRequest(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n")
 	if got := next.text(); got != eventsHead+"data:missed\n\n" {
 		t.Fatalf("resumed with %q", got)
 	}
-	last := request(w, route, "GET "+path+"&.kb=1 HTTP/1.1\r\n"+host+"\r\n")
+	last := httpRequest(w, route, "GET "+path+"&.kb=1 HTTP/1.1\r\n"+host+"\r\n")
 	if !next.closed {
 		t.Fatal("second request leaves the first response open")
 	}
@@ -103,7 +103,7 @@ func TestEventsResume(t *testing.T) {
 	if len(e.closed) != 1 || w.Count() != 0 {
 		t.Fatalf("service saw %v, %d sessions", e.closed, w.Count())
 	}
-	if got := request(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n").text(); !strings.HasPrefix(got, "HTTP/1.1 404 ") {
+	if got := httpRequest(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n").text(); !strings.HasPrefix(got, "HTTP/1.1 404 ") {
 		t.Fatalf("resumed too late: %q", got)
 	}
 }
@@ -130,10 +130,10 @@ func TestEventsOfLostStream(t *testing.T) {
 	_, s, path := follow(t, w, route, "/sse")
 	s.Abort()
 	l.settle()
-	if got := request(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n").text(); !strings.HasPrefix(got, gone404) {
+	if got := httpRequest(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n").text(); !strings.HasPrefix(got, gone404) {
 		t.Errorf("without a place: %q", got)
 	}
-	if got := request(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"Last-Event-ID: there\r\n\r\n").text(); !strings.HasPrefix(got, eventsHead+"location:") {
+	if got := httpRequest(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"Last-Event-ID: there\r\n\r\n").text(); !strings.HasPrefix(got, eventsHead+"location:") {
 		t.Errorf("with its place: %q", got)
 	}
 }
@@ -151,7 +151,7 @@ func TestEventsRequests(t *testing.T) {
 			eventsHead + "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\nlocation:"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := request(w, route, tt.head).text(); !strings.HasPrefix(got, tt.want) {
+			if got := httpRequest(w, route, tt.head).text(); !strings.HasPrefix(got, tt.want) {
 				t.Errorf("got %q, want %q...", got, tt.want)
 			}
 		})
@@ -161,7 +161,7 @@ func TestEventsRequests(t *testing.T) {
 func TestEventsPoll(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := eventsRoute()
-	c := request(w, route, "GET /sse?.ki=p HTTP/1.1\r\n"+host+"\r\n")
+	c := httpRequest(w, route, "GET /sse?.ki=p HTTP/1.1\r\n"+host+"\r\n")
 	if got := c.text(); !strings.HasSuffix(got, "\n\n:\n\n") {
 		t.Fatalf("began %q", got)
 	}
@@ -179,7 +179,7 @@ func TestEventsSibling(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := eventsRoute()
 	route.Sibling = "https://localhost:8443/sse"
-	c := request(w, route, "GET /sse?.ki=p HTTP/1.1\r\n"+host+"\r\n")
+	c := httpRequest(w, route, "GET /sse?.ki=p HTTP/1.1\r\n"+host+"\r\n")
 	_, last, _ := strings.Cut(c.text(), "location:https://localhost:8443/sse;s/")
 	if len(last) != 32+len("\nreconnect\n\n") || !c.closed {
 		t.Fatalf("got %q, closed %v", c.text(), c.closed)

@@ -9,89 +9,82 @@ import (
 )
 
 // events answers the request for an event stream (protocol.md §7).
-func (x *exchange) events(c *call) outcome {
-	if !bytes.Equal(bytes.TrimSuffix(c.events.Service, []byte{'/'}), bytes.TrimSuffix([]byte(c.route.Path), []byte{'/'})) {
-		return x.fail(404, "")
-	}
-	if m := string(c.method); m != "GET" && (m != "POST") || c.head {
-		return x.fail(405, "")
-	}
-	l, then := x.authorize(c)
-	if l == nil {
-		return then
-	}
-	if v := c.header("User-Agent"); v != nil {
-		c.params.ForBrowser(v)
-	}
-	since := lastEventID(c.r, c.header("Last-Event-ID"))
-	if c.events.Session {
-		s := x.w.streams[c.events.ID]
-		switch {
-		case s != nil && s.Route().Name == c.route.Name && s.State == session.StateOpen:
-			if s.t != nil {
-				s.detach()
-			}
-			return x.follow(s, c, nil)
-		case len(since) == 0: // else it begins anew, at that place
-			return x.fail(404, "")
+func (x *exchange) events(req *request) outcome {
+	req.form, req.purpose = formEvents, forSession
+	req.wrongPath = !bytes.Equal(bytes.TrimSuffix(req.events.Service, []byte{'/'}), bytes.TrimSuffix([]byte(req.route.Path), []byte{'/'}))
+	req.Since = lastEventID(req.Head, req.header("Last-Event-ID"))
+	var known *eventStream
+	if req.events.Session {
+		if s := x.w.streams[req.events.ID]; s != nil && s.Route().Name == req.route.Name && s.State == session.StateOpen {
+			known = s
+		}
+		if known != nil || len(req.Since) == 0 { // else it begins anew, at that place
+			req.purpose = forResumption
 		}
 	}
+	if then, ok := x.admit(req); !ok {
+		return then
+	}
+	if v := req.header("User-Agent"); v != nil {
+		req.params.ForBrowser(v)
+	}
 	switch {
-	case c.route.Unbound.Load() && c.source:
-		return x.withdrawn(c)
-	case c.route.Unbound.Load():
+	case req.purpose == forSession:
+		return x.openEvents(req)
+	case known == nil:
 		return x.fail(404, "")
+	case known.t != nil:
+		known.detach()
 	}
-	if x.w.closed(c.route) || !x.w.room(x.t.RemoteAddr()) {
-		return x.later(c.route, c.r)
-	}
-	if admitted := x.reserve(c.route, c.r, l.Principal); !admitted {
-		return answered
-	}
-	agreed, then, _ := x.agree(c.route, l, c.r, &wanted{fields: c.fields(), page: c.page})
+	return x.follow(known, req, nil)
+}
+
+// openEvents begins the stream of an admitted client.
+func (x *exchange) openEvents(req *request) outcome {
+	agreed, then := x.negotiateProtocol(req, nil)
 	if agreed == nil {
 		return then
 	}
 	w := x.w
 	w.res.Cookies = cookiesOf(agreed, w.res.Cookies)
 	s := &eventStream{
-		outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: w.newID(), remote: x.t.RemoteAddr(), source: c.source,
+		outlet: outlet{w: w, bound: eventsBound}, recv: session.Discard{}, id: w.newID(), remote: x.t.RemoteAddr(), source: req.source,
 	}
 	w.streams[s.id] = s
-	w.Add(s, &c.route.Route, session.EventStream)
+	w.Add(s, &req.route.Route, session.EventStream)
 	s.Hold(&x.admission.claim)
 	s.tally, w.text = s.Tally, w.text[:0]
-	if c.source {
+	if req.source {
 		w.text = sse.AppendRetry(w.text, retryTime())
 	}
-	if c.balanced || c.relayed { // it has to come back to the balancer
+	if req.balanced || req.relayed { // it has to come back to the balancer
 		s.Arrival = session.Balanced
 		s.Tally.Balanced++
 	} else {
-		w.url = appendBase(w.url[:0], c)
+		w.url = appendBase(w.url[:0], req)
 		w.url = sse.AppendSessionURL(w.url, nil, &s.id)
 		w.text = sse.AppendLocation(w.text, w.url)
 	}
-	x.follow(s, c, w.text)
-	s.recv = s.Route().Open(s, &session.Open{Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery, Since: since})
+	x.follow(s, req, w.text)
+	s.recv = s.Route().Open(s, &req.Request)
 	return ended
 }
 
 // follow begins a response of the stream, with first before what is queued.
 // The connection carries nothing else from now on.
-func (x *exchange) follow(s *eventStream, c *call, first []byte) outcome {
+func (x *exchange) follow(s *eventStream, req *request, first []byte) outcome {
 	w := x.w
-	p := &c.params
-	if c.source && p.CacheControl == nil {
+	p := &req.params
+	if req.source && p.CacheControl == nil {
 		p.CacheControl = notToBeKept
 	}
 	sse.Head(&w.res.Reply, p)
-	w.res.Fields = c.route.Response.Apply(w.res.Fields, headers.Login{})
-	w.res.Cookies = append(w.res.Cookies, c.cookie)
+	w.res.Fields = req.route.Response.Apply(w.res.Fields, headers.Login{})
+	w.res.Cookies = append(w.res.Cookies, req.cookie)
 	w.Out = w.Out[:0]
 	w.render()
 	head := len(w.Out)
-	sibling := p.Proxy && !p.SameScheme && c.route.Sibling != ""
+	sibling := p.Proxy && !p.SameScheme && req.route.Sibling != ""
 	w.Out = append(w.Out, first...)
 	if p.Proxy && !sibling {
 		w.Out = sse.AppendKeepAlive(w.Out)
@@ -100,14 +93,14 @@ func (x *exchange) follow(s *eventStream, c *call, first []byte) outcome {
 	had := len(s.queued()) > 0
 	switch {
 	case sibling:
-		w.url = sse.AppendSessionURL(append(w.url[:0], c.route.Sibling...), nil, &s.id)
+		w.url = sse.AppendSessionURL(append(w.url[:0], req.route.Sibling...), nil, &s.id)
 		w.Out = sse.AppendReconnect(w.Out, w.url)
 	case !wait:
 		w.Out = append(w.Out, s.queued()...)
 	}
 	w.Out = sse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
 	x.t.Send(w.Out)
-	x.served(c.delivery, w.res.Status, len(w.Out)-head, first != nil)
+	x.served(req.delivery, w.res.Status, len(w.Out)-head, first != nil)
 
 	t := x.t
 	t.SetTimeout(0)

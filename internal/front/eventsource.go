@@ -43,14 +43,14 @@ func lastEventID(r *http1.Request, header []byte) []byte {
 // readerHeaders are the request headers with which libraries built on fetch read an event stream.
 var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position"}
 
-// allowReaderHeaders adds those that the preflight c asks for to its response.
-func (c *call) allowReaderHeaders() {
-	if c.place != placeEvents && c.place != placeBalance || len(c.cors) == 0 {
+// allowReaderHeaders adds those that the preflight req asks for to its response.
+func (req *request) allowReaderHeaders() {
+	if req.place != placeEvents && req.place != placeBalance || len(req.cors) == 0 {
 		return
 	}
 	for _, name := range readerHeaders {
-		if c.r.HasToken("Access-Control-Request-Headers", name) {
-			c.cors = append(c.cors, http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte(name)})
+		if req.Head.HasToken("Access-Control-Request-Headers", name) {
+			req.cors = append(req.cors, http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte(name)})
 		}
 	}
 }
@@ -66,26 +66,24 @@ func IsEventSource(r *http1.Request) bool {
 	return !wrapped && count("?.k")+count("&.k") == count("?.kpos")+count("&.kpos")
 }
 
-// identify notes whether c comes from an EventSource, and whether another member passes it on.
-func (c *call) identify(r *http1.Request) {
-	if c.source = IsEventSource(r); c.source {
-		_, c.relayed = r.Header(RelayedClient)
+// identify notes whether req comes from an EventSource, and whether another member passes it on.
+func (req *request) identify() {
+	if req.source = IsEventSource(req.Head); req.source {
+		_, req.relayed = req.Head.Header(RelayedClient)
 	}
 }
 
-// balanceEvents answers an EventSource at a balancer URI, whose request is p[:n].
-func (x *exchange) balanceEvents(c *call, p []byte, n int) outcome {
-	if then, ok := x.allowed(c); !ok {
+// balanceEvents answers an EventSource at a balancer URI.
+func (x *exchange) balanceEvents(req *request) outcome {
+	req.form, req.purpose = formPlain, forBalancer
+	if then, ok := x.admit(req); !ok {
 		return then
 	}
-	if l, then := x.authorize(c); l == nil {
-		return then
-	}
-	switch a := x.ask(c.route, c.r, ClientEvents, nil); a.Action {
+	switch a := x.ask(req, ClientEvents, nil); a.Action {
 	case ActionServe:
-		return x.eventsHere(c, a)
+		return x.eventsHere(req, a)
 	case ActionRelay:
-		return x.relay(c.route, a, c.r, p, n)
+		return x.relay(req, a)
 	default:
 		return x.redirect(nameInHTTP, a)
 	}
@@ -93,13 +91,13 @@ func (x *exchange) balanceEvents(c *call, p []byte, n int) outcome {
 
 // eventsHere begins the stream on this member, as if the client had come to the service's own
 // accept: that one's rules hold.
-func (x *exchange) eventsHere(c *call, a *Answer) outcome {
+func (x *exchange) eventsHere(req *request, a *Answer) outcome {
 	if !a.Local.Events {
 		return x.nothing()
 	}
-	c.route, c.carrier, c.place = a.Local, session.EventStream, placeEvents
-	c.balanced, c.cookie, c.events = true, a.SetCookie, sse.Path{Service: []byte(a.Local.Path)}
-	return x.dispatch(c)
+	req.route, req.carrier, req.place = a.Local, session.EventStream, placeEvents
+	req.balanced, req.cookie, req.events = true, a.SetCookie, sse.Path{Service: []byte(a.Local.Path)}
+	return x.dispatch(req)
 }
 
 // notToBeKept is the Cache-Control of streams for an EventSource: what lies between must neither

@@ -46,7 +46,7 @@ func TestWhoIsAnEventSource(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w, _ := newTestWorker()
 			route, b := balancedEvents(Answer{Action: ActionRedirect, Location: []byte("http://member/sse")})
-			c := request(w, route, "GET "+tt.target+" HTTP/1.1\r\n"+host+tt.lines+"\r\n")
+			c := httpRequest(w, route, "GET "+tt.target+" HTTP/1.1\r\n"+host+tt.lines+"\r\n")
 			if len(b.asked) != 1 || b.asked[0] != tt.want || !strings.Contains(c.text(), "Location: http://member/sse\r\n") {
 				t.Errorf("balancer asked %v, want %v; answer %q", b.asked, tt.want, c.text())
 			}
@@ -63,7 +63,7 @@ func TestEventSourceServedHere(t *testing.T) {
 	here, e := eventsRoute()
 	here.Accept, here.Path = "sse://member:8002/news", "/news"
 	route, _ := balancedEvents(Answer{Action: ActionServe, Local: here, SetCookie: []byte("gwha-x=1")})
-	c := request(w, route, sourceGet)
+	c := httpRequest(w, route, sourceGet)
 	head, events, _ := strings.Cut(c.text(), "\r\n\r\n")
 	if want := sourceHead + restOfHead + "Set-Cookie: gwha-x=1"; head != want || !retryLine.MatchString(events) {
 		t.Errorf("got %q\nwant %q and retry", c.text(), want)
@@ -77,7 +77,7 @@ func TestEventSourceServedHere(t *testing.T) {
 		}
 	}
 	here.Guard = refusing{Login{Status: 403}}
-	if got := request(w, route, sourceGet).text(); !strings.HasPrefix(got, "HTTP/1.1 403 ") || strings.Contains(got, "Set-Cookie") {
+	if got := httpRequest(w, route, sourceGet).text(); !strings.HasPrefix(got, "HTTP/1.1 403 ") || strings.Contains(got, "Set-Cookie") {
 		t.Errorf("the service's login does not hold: %q", got)
 	}
 }
@@ -102,7 +102,7 @@ func TestEventSourceTunnelled(t *testing.T) {
 	for cut := range len(memberStream) + 1 {
 		w, l := newTestWorker()
 		route := tunnelledEvents()
-		c := request(w, route, sourceGet+"GET /early HTTP/1.1\r\n\r\n")
+		c := httpRequest(w, route, sourceGet+"GET /early HTTP/1.1\r\n\r\n")
 		if got := l.dials[0].text(); !strings.HasPrefix(got, "GET /echo HTTP/1.1\r\nHost: a:8001\r\nAccept: text/event-stream\r\n") || !strings.HasSuffix(got, "\r\nConnection: close\r\n\r\n") {
 			t.Fatalf("member was sent %q", got)
 		}
@@ -133,7 +133,7 @@ func TestEventSourceTunnelled(t *testing.T) {
 
 func TestEventSourceFindsAnotherMember(t *testing.T) {
 	w, l := newTestWorker()
-	c := request(w, tunnelledEvents(), sourceGet)
+	c := httpRequest(w, tunnelledEvents(), sourceGet)
 	l.dials[0].handler.Closed(errors.New("connection refused"))
 	l.dials[1].data([]byte(busy))
 	if len(l.dials) != maxTries {
@@ -195,7 +195,7 @@ func TestEventSourceComesBack(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			ask := func(head string) *tape {
 				w, l := newTestWorker()
-				c := request(w, tt.route(w), head)
+				c := httpRequest(w, tt.route(w), head)
 				l.settle()
 				return c
 			}
@@ -229,7 +229,7 @@ func TestEventSourceOfAnotherPageComesBack(t *testing.T) {
 		w, l := newTestWorker()
 		l.onDial = func(_ netip.AddrPort, t *tape) { l.Post(func() { t.data([]byte(busy)) }) }
 		route.Origins.Constraints = []origin.Constraint{{Origin: "http://page:80", Methods: []string{"GET", "POST"}}}
-		c := request(w, route, strings.Replace(sourceGet, "\r\n\r\n", "\r\nOrigin: http://page\r\n\r\n", 1))
+		c := httpRequest(w, route, strings.Replace(sourceGet, "\r\n\r\n", "\r\nOrigin: http://page\r\n\r\n", 1))
 		l.settle()
 		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200 ") || !strings.Contains(got, "\r\nAccess-Control-Allow-Origin: http://page\r\n") {
 			t.Errorf("%s: got %q", name, got)

@@ -6,58 +6,73 @@ import (
 
 	"github.com/valyala/bytebufferpool"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// An exchange is an HTTP/1.1 connection on its loop: it collects requests, one
-// at a time, and gives each to what the route says. Answers leave in the order
-// of the requests: what arrives behind a request that is not yet answered
-// waits. It ends when the connection is upgraded, lent or closed; the
-// worker reuses it.
+// An exchange is an HTTP/1.1 connection on its loop, or a stream of HTTP/2. It reads one request at a time, and responses
+// leave in the order of their requests: what arrives behind a request that is not yet answered waits. An exchange ends
+// when the connection is upgraded or closed, and the worker reuses it.
 type exchange struct {
-	t       session.Transport
-	w       *Worker
-	port    *Port
-	held    *bytebufferpool.ByteBuffer // bytes that are not served yet; nil when idle
-	up      *upload                    // a request that is served as its content arrives
-	poll    *emulated                  // a request whose answer is to come
-	inquiry *inquiry                   // a request whose back end is asked; nil for most
-	at      *visit                     // of the request that a site answers
+	t     session.Transport
+	w     *Worker
+	port  *Port
+	state exchangeState
+	gen   uint32 // counts the connections that this exchange was used for
 
-	companion session.Companion // of the connection; nil for none
+	held *bytebufferpool.ByteBuffer // has the bytes that are not served yet; nil when there are none
+	seen int                        // is how many of them have been parsed without finding a whole head
+	keep time.Duration              // is the http.keepalive.timeout of the last route; 0 is that of the port
 
-	since  time.Time // when the head of the request at hand was there
-	record *Served   // of that request, when anybody wants one
+	companion    session.Companion // ends with the connection; nil for none
+	halfClosed   bool              // the client sends no more, and may wait for its response
+	lastEmulated bool              // the last response belonged to an emulated WebSocket
 
-	tried  []string         // members that did not let the request at hand in
-	logins map[*Route]Login // what guards that took their time say about it
+	// In stateReady, one of these may have the request at hand. It then gets the events of the connection.
+	at   *visit    // is at a site
+	up   *upload   // brings messages of an emulated WebSocket
+	poll *emulated // waits for messages of one
 
-	admission admission // of the request at hand
+	// Of the request at hand.
+	since        time.Time // is when its head was complete
+	record       *Served   // is its line of the access log; nil without a log
+	next         int       // is where the next request begins in the bytes at hand
+	admission    admission
+	handshake    *backendHandshake // asks its backend; nil for most
+	wait         await             // tracks its body in stateReadingBody
+	tried        []string          // are the members that did not let it in
+	again        uint8             // counts its retries
+	bodyUnread   bool              // its body has not been read to the end; see answer
+	mayHalfClose bool              // in stateAwaitingLogin, a FIN does not mean that its client has left
+}
 
-	wait    await         // while gathers: for the content of the request at the front of held
-	keep    time.Duration // http.keepalive.timeout of the last route; 0 is that of the port
-	next    int           // where in the bytes at hand the next request begins
-	seen    int           // bytes of held that have been parsed and hold no whole head
-	gen     uint32        // counts the connections this was used for
-	gathers bool          // a request is served once all of its content is held
-	asks    bool          // the request at the front of held is served once a guard has answered
-	silent  bool          // no request has come yet
-	unread  bool          // the body of the request at hand has not been read to its end; see answer
-	forPage bool          // while asks: the request is for a page, so its client may half-close
-	done    bool          // no further request is read
-	half    bool          // the client sends no more, and may wait for the answer of its site
-	full    bool          // no further request is served until the answers have drained
-	forWSE  bool          // the last response belonged to an emulated WebSocket
-	behind  bool          // the request at the front of held waits to be served anew
-	again   uint8         // how often the request at hand was served anew
+// An exchangeState is what an exchange waits for. In the states that wait with a request, that stands at the front of
+// held, and is parsed again when the wait is over.
+type exchangeState uint8
+
+const (
+	stateReady           exchangeState = iota // for the next request, or for whoever has the one at hand
+	stateNew                                  // for the first request
+	stateReadingBody                          // for the rest of a body that is collected
+	stateAwaitingLogin                        // for a login server
+	stateAwaitingBackend                      // for the backend's answer to a handshake
+	statePutOff                               // for its timer: an upgrade is under way, or the client is over its rate
+	stateBlocked                              // for the client to read the responses so far
+	stateDone                                 // for the end of the connection
+)
+
+// setState is for changes that may end stateNew, in which the worker counts the connection.
+func (x *exchange) setState(s exchangeState) {
+	if x.state == stateNew {
+		x.w.silent.Add(-1)
+	}
+	x.state = s
 }
 
 // Open starts a session on a new connection. The engine calls it on the
 // connection's loop and uses the handler it returns.
 func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	x := w.takeExchange()
-	x.t, x.w, x.port, x.silent = t, w, p, true
+	x.t, x.w, x.port, x.state = t, w, p, stateNew
 	w.silent.Add(1)
 	t.SetTimeout(x.idleTimeout())
 	return x
@@ -75,13 +90,12 @@ func (w *Worker) takeExchange() *exchange {
 // maxIdleExchanges bounds what a worker keeps for reuse.
 const maxIdleExchanges = 1024
 
-// leave gives the exchange back. The transport has another handler, is
-// detached, or has ended.
+// leave gives the exchange back. The transport has another handler, or has ended.
 func (x *exchange) leave() {
 	w := x.w
-	x.speaks()
+	x.setState(stateDone)
 	x.release()
-	x.endInquiry()
+	x.cancelBackendHandshake()
 	x.admission.end()
 	if x.companion != nil {
 		x.companion.Close()
@@ -92,18 +106,10 @@ func (x *exchange) leave() {
 	}
 }
 
-// speaks notes that the client has asked for something, or will not.
-func (x *exchange) speaks() {
-	if x.silent {
-		x.silent = false
-		x.w.silent.Add(-1)
-	}
-}
-
 // Data implements [session.Handler].
 func (x *exchange) Data(p []byte) {
 	switch {
-	case x.done:
+	case x.state == stateDone:
 		return
 	case x.at != nil:
 		x.at.data(p)
@@ -111,7 +117,7 @@ func (x *exchange) Data(p []byte) {
 	case x.up != nil:
 		x.uploading(p)
 		return
-	case x.poll != nil, x.asks:
+	case x.poll != nil, x.state > stateReadingBody:
 		x.parking(p)
 		return
 	}
@@ -119,11 +125,11 @@ func (x *exchange) Data(p []byte) {
 		x.held.B = append(x.held.B, p...)
 		p = x.held.B
 	}
-	if x.gathers {
+	if x.state == stateReadingBody {
 		if !x.wait.reached(p) {
 			return
 		}
-		x.gathers = false
+		x.state = stateReady
 	}
 	x.requests(p)
 }
@@ -145,26 +151,26 @@ func (x *exchange) requests(p []byte) {
 			x.refuse(err)
 			x.answer()
 			return
-		case n == 0 && !x.silent && string(p) == "\r\n": // belongs to the content before, for old clients
+		case n == 0 && x.state != stateNew && string(p) == "\r\n": // belongs to the content before, for old clients
 			p, x.seen = nil, 0
 			continue
 		case n == 0:
 			x.hold(p)
 			return
 		}
-		x.speaks()
-		x.next, x.seen, x.unread, x.forPage = n, 0, w.req.HasBody(), false
+		x.setState(stateReady)
+		x.next, x.seen, x.bodyUnread = n, 0, w.req.HasBody()
 		if x.port.Forwarded != nil {
 			x.t = x.port.Forwarded(x.t, &w.req)
 		}
 		x.asked(&w.req)
-		switch x.serve(&w.req, p, n) {
+		switch x.serve(x.begin(&w.req, p, n)) {
 		case ended:
 			return
 		case waits:
 			if x.poll != nil {
 				x.park(p[x.next:])
-			} else if x.asks {
+			} else if x.state == stateAwaitingLogin || x.state == stateAwaitingBackend {
 				x.keepBytes(p)
 			}
 			return
@@ -175,13 +181,11 @@ func (x *exchange) requests(p []byte) {
 		p = p[x.next:]
 		if x.t.Over() {
 			x.park(p)
-			x.full = true
-			x.t.Pause()
-			x.t.SetTimeout(0)
+			x.block()
 			return
 		}
 	}
-	if x.half {
+	if x.halfClosed {
 		x.end()
 		return
 	}
@@ -227,21 +231,9 @@ func (x *exchange) release() {
 	}
 }
 
-// serve handles one request, whose head is p[:n].
-func (x *exchange) serve(r *http1.Request, p []byte, n int) outcome {
-	x.w.res.begin(delivery{close: r.Close, head: string(r.Method) == "HEAD"})
-	if _, key := r.Header("Sec-WebSocket-Key"); key || r.IsUpgrade() {
-		x.w.res.upgrade = r.Minor > 0
-		if route, rest := x.port.Routes.Load().Route(r.Authority, r.Path, KindWebSocket); route != nil {
-			return x.upgrade(route, rest, r, p, n)
-		}
-	}
-	return x.plain(r, p, n)
-}
-
 // end closes the connection after what is queued.
 func (x *exchange) end() {
-	x.done = true
+	x.setState(stateDone)
 	x.release()
 	x.t.Close()
 }
@@ -251,8 +243,8 @@ func (x *exchange) EOF() {
 	switch {
 	case x.at != nil:
 		x.at.eof()
-	case x.asks && x.forPage && time.Since(x.since) < halfTime:
-		x.half = true
+	case x.state == stateAwaitingLogin && x.mayHalfClose && time.Since(x.since) < halfTime:
+		x.halfClosed = true
 	default:
 		x.abandon()
 		x.end()
@@ -261,7 +253,10 @@ func (x *exchange) EOF() {
 
 // abandon ends the sessions whose request is cut short.
 func (x *exchange) abandon() {
-	x.endInquiry()
+	if x.handshake != nil {
+		x.unanswered(x.handshake.route)
+		x.cancelBackendHandshake()
+	}
 	if x.at != nil {
 		x.leaves(session.ByClient)
 	}
@@ -285,15 +280,29 @@ func (x *exchange) Drained() {
 		x.at.drained()
 		return
 	}
-	if !x.full {
+	if x.state != stateBlocked {
 		return
 	}
-	x.full = false
+	x.state = stateReady
 	x.t.Resume()
 	if x.held == nil {
 		x.t.SetTimeout(x.idleTimeout())
 		return
 	}
+	x.goOn()
+}
+
+// block stops reading until the client has read its responses.
+func (x *exchange) block() {
+	x.state = stateBlocked
+	x.t.Pause()
+	x.t.SetTimeout(0)
+}
+
+// resume ends the wait of the request at the front of held.
+func (x *exchange) resume() {
+	x.state = stateReady
+	x.t.Resume()
 	x.goOn()
 }
 
@@ -318,10 +327,8 @@ func (x *exchange) Timeout() {
 	case x.up != nil && x.up.throttled:
 		x.wakeUpload()
 		return
-	case x.behind:
-		x.behind = false
-		x.t.Resume()
-		x.goOn()
+	case x.state == statePutOff:
+		x.resume()
 		return
 	}
 	if x.held == nil && x.up == nil {
@@ -330,13 +337,13 @@ func (x *exchange) Timeout() {
 	}
 	x.refused(Late, nil, nil, nil)
 	x.abandon()
-	x.done = true
+	x.setState(stateDone)
 	x.t.Abort()
 }
 
 // Closed implements [session.Handler].
 func (x *exchange) Closed(err error) {
-	if x.at != nil && x.at.tunnels {
+	if x.at != nil && x.at.Tunnels() {
 		x.at.endUpgrade(err)
 	}
 	x.abandon()
@@ -349,7 +356,7 @@ const putOffPoll = 100 * time.Millisecond
 // putOff has the request at the front of p wait, and be served anew.
 func (x *exchange) putOff(p []byte) outcome {
 	x.keepBytes(p)
-	x.behind = true
+	x.state = statePutOff
 	x.t.Pause()
 	x.t.SetTimeout(putOffPoll)
 	return ended

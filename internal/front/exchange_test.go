@@ -313,7 +313,7 @@ func TestRelayIsDrained(t *testing.T) {
 // A panicService shows what is left behind a service that fails at once.
 type panicService struct{}
 
-func (panicService) Open(session.Channel, *session.Open) session.Receiver { panic("no") }
+func (panicService) Open(session.Channel, *session.Request) session.Receiver { panic("no") }
 
 func TestPanicInOpenLeavesNothing(t *testing.T) {
 	echo, _ := echoRoute()

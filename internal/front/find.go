@@ -6,15 +6,14 @@ import "bytes"
 type place uint8
 
 const (
-	placeNone      place = iota
-	placeWithdrawn       // a route that is closed for now
-	placeWeb             // a route with a site
-	placeBalance         // a balancer for HTTP or event streams
-	placeWSE             // below <accept>/;e/
-	placeCookies         // below <accept>/;api/
-	placeEvents          // an event stream
-	placePolicy          // the access policy file
-	placeProof           // what a certificate authority asks for
+	placeNone    place = iota
+	placeWeb           // a route with a site
+	placeBalance       // a balancer for HTTP or event streams
+	placeWSE           // below <accept>/;e/
+	placeCookies       // below <accept>/;api/
+	placeEvents        // an event stream
+	placePolicy        // the access policy file
+	placeProof         // what a certificate authority asks for
 )
 
 const policyPath = "/clientaccesspolicy.xml"
@@ -45,8 +44,6 @@ func (p *Port) find(authority, path, query []byte) (place, *Route) {
 		return placeNone, nil
 	case route.Events && route.Balancer == nil:
 		return placeEvents, route
-	case route.Unbound.Load():
-		return placeWithdrawn, route
 	case route.Balancer != nil:
 		return placeBalance, route
 	case route.Site != nil:

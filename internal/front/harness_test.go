@@ -113,7 +113,7 @@ type echoService struct {
 	closed []wsproto.Code
 }
 
-func (e *echoService) Open(session.Channel, *session.Open) session.Receiver {
+func (e *echoService) Open(session.Channel, *session.Request) session.Receiver {
 	e.opened++
 	return e
 }

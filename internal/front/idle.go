@@ -21,13 +21,13 @@ const (
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
-	case !ok || x.done || x.at != nil && x.at.isUnlisted():
+	case !ok || x.state == stateDone || x.at != nil && x.at.isUnlisted():
 		return ConnOther
 	case x.held != nil || x.at != nil || x.up != nil || x.poll != nil:
 		return ConnActive
-	case x.silent:
+	case x.state == stateNew:
 		return ConnNew
-	case x.forWSE && len(x.w.emulated) > 0:
+	case x.lastEmulated && len(x.w.emulated) > 0:
 		return ConnIdle
 	}
 	x.end()

@@ -13,7 +13,7 @@ func TestEmulatedClientKeepsItsConnectionToAcknowledgeClose(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	c.stream("", "")
 	upstream := c.post("", c.frames("hello"))
-	other := request(c.w, c.route, "GET /unknown HTTP/1.1\r\n"+host+"Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+	other := httpRequest(c.w, c.route, "GET /unknown HTTP/1.1\r\n"+host+"Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 	if string(upstream.take()) != upOK || other.closed {
 		t.Fatal("the connections are not idle")
 	}

@@ -28,9 +28,8 @@ type inner struct {
 	target     []byte                     // where a balancer sends the client; nil without a member
 	challenges int                        // 401s that are out
 	frames     int                        // so far
-	login      Login                      // of the request at the front of held, once known
-	known      bool                       // the guard has said login
-	asks       bool                       // it is about to
+	admission  admission                  // of the request at the front of held
+	asks       bool                       // its guard is about to answer
 	done       bool                       // nothing further is expected
 }
 
@@ -55,19 +54,10 @@ var (
 	innerEnd = &wsproto.CloseError{Code: wsproto.CodeNormal}
 )
 
-// extend answers the outer request and goes on inside. a is the decision of a
+// extend answers the admitted outer request and goes on inside. a is the decision of a
 // balancer, nil for a client that has come to the service itself.
-func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a *Answer, early []byte) outcome {
-	w := x.w
-	if admitted := x.reserve(route, r, ""); !admitted {
-		return answered
-	}
-	if route.Forwards {
-		page, _ := r.Header("Origin")
-		if then, ok := x.sheltered(r, new(Login), page); !ok {
-			return then
-		}
-	}
+func (x *exchange) extend(req *request, a *Answer) outcome {
+	w, route, r, cors, early := x.w, req.route, req.Head, req.cors, req.early()
 	var params wse.Params
 	params.Parse(r.RawQuery)
 	balancer := a != nil && a.Action != ActionServe
@@ -94,14 +84,16 @@ func (x *exchange) extend(route *Route, r *http1.Request, cors []http1.Field, a 
 		return ended
 	}
 	i := &inner{t: x.t, w: w, route: route, outer: outerOf(r, cors, &params)}
+	i.outer.authority, i.outer.secure = bytes.Clone(r.Authority), x.port.Secure
 	i.outer.authorization = bytes.Clone(route.credentials(r))
 	if route.Forwards || route.Hashes {
-		i.outer.request = x.requestFor(route, r, r.Headers()).Clone()
+		target := req.CloneTarget()
+		i.outer.request = &target
 	}
 	if member {
 		i.target = bytes.Clone(a.Location)
 	}
-	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Open: session.Open{Origin: i.outer.page}, Extensions: granted})
+	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page}, Extensions: granted})
 	i.ws.Hold(&x.admission.claim)
 	i.ws.SetHandler(innerConn{i})
 	i.arm()
@@ -134,7 +126,7 @@ func (w *Worker) phase(i *inner) *session.Route {
 }
 
 // Open implements [session.Service].
-func (p *phase) Open(session.Channel, *session.Open) session.Receiver {
+func (p *phase) Open(session.Channel, *session.Request) session.Receiver {
 	i := p.next
 	p.next = nil
 	return i
@@ -178,13 +170,14 @@ func (i *inner) requests() {
 		if err == nil {
 			err = r.CheckPath(i.outer.path, true)
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			i.refuse(err)
 			return
-		case !i.enters(&r):
-		case i.done, i.asks:
+		}
+		switch req, v := i.admit(&r); {
+		case i.done, v == pending:
 			return
+		case v != admitted: // the client has been challenged, and may try again
 		case i.route.Balancer != nil:
 			i.redirect(&r)
 			return
@@ -192,7 +185,7 @@ func (i *inner) requests() {
 			i.fail(errEarlyData)
 			return
 		default:
-			i.serve(&r)
+			i.serve(&r, req)
 			return
 		}
 		i.held.B = append(i.held.B[:0], i.held.B[n:]...)
@@ -233,12 +226,7 @@ func (i *inner) redirect(r *wsx.Request) {
 }
 
 // serve sends the inner 101, behind which the WebSocket is a conversation of the route.
-func (i *inner) serve(r *wsx.Request) {
-	if i.w.closed(i.route) {
-		i.w.refused(reasonClosed(i.route), i.route, i.t, nil, nil)
-		i.refuse(&http1.StatusError{Status: 503})
-		return
-	}
+func (i *inner) serve(r *wsx.Request, req *session.Request) {
 	offered := i.offered(r)
 	protocol, ok := i.route.Subprotocols.choose(offered)
 	if !ok {
@@ -246,10 +234,7 @@ func (i *inner) serve(r *wsx.Request) {
 		i.refuse(errSubprotocol)
 		return
 	}
-	claim, ok := i.reserve()
-	if !ok {
-		return
-	}
+	claim := i.admission.claim.Take()
 	granted := r.Extensions(i.route.extensions())
 	var resp http1.Reply
 	wsx.Upgrade(&resp, i.outer.accept, []byte(i.route.Subprotocols.selected(protocol, offered)), i.outer.upgrade, granted)
@@ -264,10 +249,8 @@ func (i *inner) serve(r *wsx.Request) {
 	i.t.Resume()
 	i.t.SetTimeout(0)
 	i.ws.SetHandler(i.ws)
-	i.ws.Continue(&i.route.Route, &session.Upgrade{
-		Open:       session.Open{Protocol: protocol, Principal: i.login.Principal, Roles: i.login.Roles, Expires: i.login.Expires, Ticket: i.login.Ticket, Origin: i.outer.page, Client: i.t, Vendor: true, Request: i.outer.request},
-		Extensions: granted,
-	})
+	req.Protocol = protocol
+	i.ws.Continue(&i.route.Route, &session.Upgrade{Request: *req, Extensions: granted})
 	i.ws.Hold(&claim)
 }
 
@@ -321,6 +304,7 @@ func (i *inner) Drained(session.Channel) {}
 func (i *inner) Closed(session.Channel, wsproto.Code, []byte) { i.release() }
 
 func (i *inner) release() {
+	i.admission.end()
 	if i.held != nil {
 		bytebufferpool.Put(i.held)
 		i.held = nil
@@ -376,6 +360,8 @@ func (c innerConn) Timeout() {
 // An outerRequest is what of the outer request the inner one inherits.
 type outerRequest struct {
 	path          []byte
+	authority     []byte // nil after an upgrade, which has reviewed the origin
+	secure        bool
 	protocols     []byte
 	authorization []byte
 	accept        []byte // Sec-WebSocket-Accept, inside and outside alike

@@ -1,60 +1,85 @@
 package front
 
 import (
+	"net/http"
+
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// enters checks the credentials of an inner request. It reports false when the client
-// may try again, which it may maxChallenges times.
-func (i *inner) enters(r *wsx.Request) bool {
-	if !i.known {
-		i.login, i.known = i.check(r)
+// An innerRequest is what the admission needs of a request inside a WebSocket.
+type innerRequest struct {
+	ws            *session.WebSocket
+	outer         *outerRequest
+	authorization []byte // its own, or else that of the outer request
+}
+
+// admit has an inner request pass the admission, and sends a refusal. After a challenge the client may try again, which
+// it may maxChallenges times; any other refusal ends the WebSocket.
+func (i *inner) admit(r *wsx.Request) (*session.Request, verdict) {
+	if !i.followReloads() {
+		i.refuse(&http1.StatusError{Status: http.StatusServiceUnavailable})
+		return nil, refused
 	}
-	if i.asks = !i.known; i.asks {
+	req := &request{delivery: &delivery{route: i.route}, form: formInner, admission: &i.admission, waiter: i, inner: innerRequest{i.ws, &i.outer, r.Authorization}}
+	if i.outer.request != nil {
+		req.Request = *i.outer.request
+	}
+	if req.Client, req.Origin, req.Vendor = i.t, i.outer.page, true; r.Authorization == nil {
+		req.inner.authorization = i.outer.authorization
+	}
+	req.setSessionPurpose()
+	v := i.w.admit(req)
+	i.asks = v == pending
+	switch f := &req.refusal; {
+	case v != refused:
+	case f.answerable:
+		i.admission.end()
+		i.challenge(f.challenge)
+	default:
+		i.refuse(&http1.StatusError{Status: f.Answer()})
+	}
+	return &req.Request, v
+}
+
+// followReloads gives the handshake to the route that has replaced its own. It reports false if there is none of the
+// same kind.
+func (i *inner) followReloads() bool {
+	if _, retired := i.route.Retired(); !retired {
 		return true
 	}
-	i.known = false
-	switch i.login.Status {
-	case 0:
-		return true
-	case 401:
-		var resp http1.Reply
-		wsx.Challenge(&resp, []byte(i.login.Challenge))
-		resp.Fields = append(resp.Fields, i.outer.cors...)
-		i.respond(&resp)
-		if i.challenges++; i.challenges == maxChallenges {
-			i.fail(errChallenges)
-			return true
-		}
-		i.arm()
+	next := i.w.options.Successor(i.route)
+	if next == nil || next.Site != nil || next.Events || (next.Balancer == nil) != (i.route.Balancer == nil) {
 		return false
 	}
-	i.w.notAdmitted(&i.login, i.route, i.t, nil)
-	i.refuse(&http1.StatusError{Status: i.login.Status})
+	if (next.Forwards || next.Hashes) && i.outer.request == nil {
+		return false
+	}
+	i.route = next
 	return true
 }
 
-func (i *inner) check(r *wsx.Request) (l Login, now bool) {
-	if i.route.Guard == nil {
-		return Login{}, true
-	}
-	authorization := r.Authorization
-	if authorization == nil {
-		authorization = i.outer.authorization
-	}
-	return i.route.Guard.Check(i.t, authorization, func(l Login) {
-		i.w.Loop.Post(func() { i.answered(l) })
-	})
-}
-
-// answered goes on with the request for which the guard was asked, unless the
-// WebSocket has ended or is about to.
-func (i *inner) answered(l Login) {
-	if i.done || i.held == nil || i.ws.State != session.StateOpen {
+func (i *inner) challenge(text string) {
+	var resp http1.Reply
+	wsx.Challenge(&resp, []byte(text))
+	resp.Fields = append(resp.Fields, i.outer.cors...)
+	i.respond(&resp)
+	if i.challenges++; i.challenges == maxChallenges {
+		i.fail(errChallenges)
 		return
 	}
-	i.login, i.known, i.asks = l, true, false
-	i.requests()
+	i.arm()
+}
+
+// onLogin implements [loginWaiter]: the request goes on, unless the WebSocket has ended or is about to.
+func (i *inner) onLogin(route *Route) func(Login) {
+	return func(l Login) {
+		i.w.Loop.Post(func() {
+			if !i.done && i.held != nil && i.ws.State == session.StateOpen {
+				i.admission.logins = append(i.admission.logins, routeLogin{route, l})
+				i.requests()
+			}
+		})
+	}
 }

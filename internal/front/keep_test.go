@@ -174,7 +174,7 @@ func TestKeepStalledUpload(t *testing.T) {
 	down.take()
 	down.over = true // the service pauses the client after the first message
 	body := append(c.frames("first"), c.frames("second")...)
-	up := request(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", c.up, host, len(body)+4), body[:len(c.frames("first"))]...)
+	up := httpRequest(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", c.up, host, len(body)+4), body[:len(c.frames("first"))]...)
 	up.data(body[len(c.frames("first")):])
 	c.w = renew(t, c.w, c.l, c.route, up)
 	if !up.paused {
@@ -277,7 +277,7 @@ func TestKeepEvents(t *testing.T) {
 	c.handler.EOF()
 	say("three")
 	w = renew(t, w, l, route)
-	again := request(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n")
+	again := httpRequest(w, route, "GET "+path+" HTTP/1.1\r\n"+host+"\r\n")
 	say("four")
 	if got, want := again.text(), eventsHead+"data:three\n\ndata:four\n\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -24,6 +24,8 @@ type KeptRelay struct {
 	EndCode         wsproto.Code // at the end of Life; 0 is 1000
 	EndReason       string
 	Frames          []byte // see passthrough.snapshot
+	ClientFrames    []byte // see [wsproto.Cursor.Append]; nil if unknown
+	CutOff          bool   // the client's bytes are dropped
 	Unframed        bool   // the protocol does not show truncation
 	NearEOF, FarEOF bool   // that side has half-closed
 	BackEnd         string // URI, of an upgrade through a site
@@ -55,11 +57,14 @@ func (y *relay) Keep(p session.Passage) (any, bool) {
 }
 
 // keep adds the state of b and the end of the login to k.
-func (b *bridge) keep(k *KeptRelay, expiry *loginEnd, p session.Passage) (_ any, ok bool) {
+func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
 	if !expiry.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
 	k.Frames, k.Unframed, k.NearEOF, k.FarEOF = b.frames.snapshot(), !b.client.Framed, b.client.SawEOF, b.server.SawEOF
+	if k.CutOff = b.frames.overdue; b.clientFrames != nil {
+		k.ClientFrames = b.clientFrames.Append(nil)
+	}
 	k.Near, k.Far = -1, -1
 	k.Throttle, ok = session.KeepThrottle(b.conn, p)
 	if ok && b.client.Conn != nil {
@@ -94,6 +99,11 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.join(&y.Entry, y.near.t, y.far.t, !k.Unframed)
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
+	y.frames.overdue, y.clientFrames = k.CutOff, new(wsproto.Cursor)
+	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
+		y.clientFrames = nil
+	}
+	y.watchSilence()
 	y.throttle(&y.near, session.Unframed, k.Throttle)
 	upgrade.restoreClaim(k.BackEnd, p)
 	if lost := k.lostEnd(y); lost != nil {
@@ -101,11 +111,11 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		return
 	}
 	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
-		y.Close(f.Farewell())
+		y.Revoke(f.Farewell())
 	} else if r.Balancer == nil && r.Site == nil {
 		y.Close(wsproto.CodeGoingAway, "")
 	} else if k.Life > 0 {
-		y.expiry = loginEnd{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}
+		y.expiry = accessDeadline{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}
 		y.expiry.arm(y, &y.Entry, 0)
 	}
 }

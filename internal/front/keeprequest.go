@@ -29,7 +29,7 @@ type KeptRequest struct {
 // describe describes the request that x has, whose answer d delivers.
 func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok bool) {
 	k = KeptRequest{
-		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.head, Carrier: d.carrier, CORS: linesOf(d.cors),
+		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: linesOf(d.cors),
 		Took: time.Since(x.since),
 	}
 	if x.held != nil {
@@ -70,7 +70,7 @@ func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exch
 
 func (k *KeptRequest) delivery(r *Route) delivery {
 	return delivery{
-		route: r, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, head: k.Head,
+		route: r, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, isHead: k.Head,
 		carrier: k.Carrier, cors: fieldsOf(k.CORS),
 	}
 }

@@ -46,8 +46,8 @@ func (k *KeptVisit) Files() []int {
 // Keep implements [session.Keeper]. A tunnel goes on as a relay does. A request whose visitor has no snapshot begins
 // anew if it can; see [Unanswered].
 func (v *visit) Keep(p session.Passage) (any, bool) {
-	end, endsResponse := v.accessEnd()
-	if v.tunnels {
+	end := &v.expiry
+	if v.Tunnels() {
 		k := &KeptRelay{Client: v.RemoteAddr()}
 		if c, ok := v.visitor.(session.Claim); ok {
 			k.BackEnd = c.BackEnd()
@@ -60,11 +60,11 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	}
 	k := &KeptVisit{
 		Body: v.body.Keep(), Status: v.status, Head: v.kept, Retries: v.x.again,
-		HTTP10: v.old, HalfClosed: v.x.half, Paused: v.paused, Duplex: v.duplex, Unframed: v.unframed,
+		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}
 	if !end.at.IsZero() {
-		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, endsResponse
+		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
 	}
 	if k.Request, ok = v.x.describe(&v.delivery, p); ok {
 		k.Visitor, ok = visitor.Keep(p)
@@ -88,6 +88,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		if visitor != nil {
 			v.visitor = visitor
 			v.limitSilence()
+			v.watchLogin()
 		}
 		return v.x
 	})
@@ -97,7 +98,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		closeFiles(k.Files())
 	case v.x == nil: // the connection has ended already
 	case ends:
-		v.Close(farewell.Farewell())
+		v.Revoke(farewell.Farewell())
 	case visitor == nil:
 		r.Lost.Add(1)
 		v.Close(wsproto.CodeServiceRestart, "")
@@ -110,12 +111,15 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *session.Kept, r *Route) *visit {
 	v := w.takeVisit()
 	x := k.Request.exchange(w, t, port)
-	v.x, v.visitor, v.delivery, v.login.Principal = x, session.NoVisitor{}, k.Request.delivery(r), about.User
+	v.x, v.visitor, v.delivery, v.user = x, session.NoVisitor{}, k.Request.delivery(r), about.User
 	w.Continue(v, about, &r.Route)
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.status, v.kept = k.Body.Body(), k.Status, k.Head
-	v.whole, v.old, v.paused, v.duplex, v.unframed = v.body.Done(), k.HTTP10, k.Paused, k.Duplex, k.Unframed
-	x.at, x.again, x.half, x.unread = v, k.Retries, k.HalfClosed, !v.whole
+	v.whole, v.http10, v.paused, v.duplex = v.body.Done(), k.HTTP10, k.Paused, k.Duplex
+	if k.Unframed {
+		v.framing = unframed
+	}
+	x.at, x.again, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.whole
 	v.startPacing()
 	if port == nil { // there are no routes for a retry or another request
 		x.port, x.again, v.close = new(Port), mostAgain, true

@@ -11,7 +11,7 @@ import (
 // A sinceRecorder notes where each client wants to resume.
 type sinceRecorder struct{ since []string }
 
-func (s *sinceRecorder) Open(_ session.Channel, o *session.Open) session.Receiver {
+func (s *sinceRecorder) Open(_ session.Channel, o *session.Request) session.Receiver {
 	s.since = append(s.since, string(o.Since))
 	return session.Discard{}
 }
@@ -34,7 +34,7 @@ func TestWaysToReturnToAnEventStream(t *testing.T) {
 	} {
 		w, _ := newTestWorker()
 		feed := new(sinceRecorder)
-		got := request(w, feedRoute(feed), "GET /sse"+c.query+" HTTP/1.1\r\n"+host+"Accept: text/event-stream\r\n"+c.lines+"\r\n").text()
+		got := httpRequest(w, feedRoute(feed), "GET /sse"+c.query+" HTTP/1.1\r\n"+host+"Accept: text/event-stream\r\n"+c.lines+"\r\n").text()
 		if len(feed.since) != 1 || feed.since[0] != "abc" || !strings.Contains(got, "retry:") {
 			t.Errorf("%s resumes at %q, and gets %q", name, feed.since, got)
 		}
@@ -45,7 +45,7 @@ func TestWaysToReturnToAnEventStream(t *testing.T) {
 func TestPreflightAllowsLastEventID(t *testing.T) {
 	for page, allowed := range map[string]bool{"http://page.example": true, "http://stranger.example": false} {
 		w, _ := newTestWorker()
-		got := request(w, feedRoute(new(sinceRecorder)), "OPTIONS /sse HTTP/1.1\r\n"+host+"Origin: "+page+
+		got := httpRequest(w, feedRoute(new(sinceRecorder)), "OPTIONS /sse HTTP/1.1\r\n"+host+"Origin: "+page+
 			"\r\nAccess-Control-Request-Method: GET\r\nAccess-Control-Request-Headers: cache-control,last-event-id\r\n\r\n").text()
 		for _, name := range []string{"last-event-id", "cache-control"} {
 			if strings.Contains(got, "Access-Control-Allow-Headers: "+name+"\r\n") != allowed {

@@ -2,6 +2,7 @@ package front
 
 import (
 	"cmp"
+	"net/http"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -27,7 +28,7 @@ type Login struct {
 	Challenge string    // the WWW-Authenticate value of a 401
 	Native    string    // the same for a browser, where that differs
 	Expires   time.Time // when the conversation has to end; zero for never
-	Ticket    any       // what the guard knows of it, for [session.Open]
+	Ticket    any       // what the guard knows of it, for [session.Request]
 }
 
 // Reason is why l admits nobody.
@@ -57,108 +58,29 @@ func (r *Route) credentials(q *http1.Request) []byte {
 	return v
 }
 
-// admit asks the route's guard about an upgrade. It gives nil for a request that is
-// refused or has to wait: then says which.
-func (x *exchange) admit(route *Route, r *http1.Request) (l *Login, then outcome) {
-	if admitted := x.screen(route, r); !admitted {
-		return nil, answered
+// credentials are what the request brings for the guard of its route; nil for nothing.
+func (req *request) credentials() []byte {
+	if req.Head == nil {
+		return req.inner.authorization
 	}
-	if route.Guard == nil {
-		return x.w.admitted(Login{}), answered
+	if enveloped, ok := http1.Find(req.enveloped, "Authorization"); ok {
+		return enveloped
 	}
-	return x.login(route, r, route.credentials(r), handshakes(route.Guard))
+	return req.route.credentials(req.Head)
 }
 
-// authorize is admit for a plain request.
-func (x *exchange) authorize(c *call) (l *Login, then outcome) {
-	if admitted := c.events.Session || x.screen(c.route, c.r); !admitted { // a stream's next request is no handshake
-		return nil, answered
-	}
-	if c.route.Guard == nil {
-		return x.w.admitted(Login{}), answered
-	}
-	credentials, enveloped := http1.Find(c.inner, "Authorization")
-	if !enveloped {
-		credentials = c.route.credentials(c.r)
-	}
-	return x.login(c.route, c.r, credentials, libraryAnswers)
-}
-
-// admitted lends l until the next login.
-func (w *Worker) admitted(l Login) *Login {
-	w.login = l
-	return &w.login
-}
-
-// An answerer is who can answer a challenge.
-type answerer uint8
-
-const (
-	nobodyAnswers answerer = iota
-	browserAnswers
-	libraryAnswers // the vendor's
-)
-
-// handshakes says who can answer a challenge to a WebSocket's handshake.
-func handshakes(g Guard) answerer {
-	if g.Native() {
-		return browserAnswers
-	}
-	return nobodyAnswers
-}
-
-// login judges credentials, nil for none. The first challenge that somebody can answer is no refusal that the
-// operator is told of.
-func (x *exchange) login(route *Route, r *http1.Request, credentials []byte, answers answerer) (*Login, outcome) {
-	l, now := x.logins[route]
-	if !now {
-		l, now = route.Guard.Check(x.t, credentials, x.loginAnswer(route))
-	}
-	if !now {
-		x.asks = true
-		x.t.SetTimeout(loginTimeout)
-		return nil, waits
-	}
-	if l.Status == 0 {
-		if x.record != nil {
-			x.record.User = l.Principal
-		}
-		return x.w.admitted(l), answered
-	}
-	again := l.Status == 401 && answers != nobodyAnswers
-	if credentials != nil || !again {
-		x.w.notAdmitted(&l, route, x.t, r)
-	}
+// challengeOf returns the challenge of a refused login, and whether the client can answer it. The vendor's library
+// answers any, a browser only its own kinds, and a stream none.
+func (req *request) challengeOf(l *Login) (challenge string, answerable bool) {
 	switch {
-	case again:
-		challenge := l.Challenge
-		if answers == browserAnswers {
-			challenge = cmp.Or(l.Native, challenge)
-		}
-		x.w.res.Add([]byte("WWW-Authenticate"), []byte(challenge))
-		return nil, x.deny(401)
-	case l.Status > 403:
-		x.w.res.Add([]byte("Retry-After"), []byte("1"))
-		return nil, x.deny(l.Status)
+	case l.Status != http.StatusUnauthorized, req.form == formStream, req.isHandshake() && !req.route.Guard.Native():
+		return "", false
+	case req.isHandshake(), req.form == formSite:
+		return cmp.Or(l.Native, l.Challenge), true
 	}
-	return nil, x.forbid()
+	return l.Challenge, true
 }
 
-// loginAnswer gives a guard's answer to the request that waits for it, which is then
-// served as if it had just come. The connection may have ended meanwhile.
-func (x *exchange) loginAnswer(route *Route) func(Login) {
-	w, gen := x.w, x.gen
-	return func(l Login) {
-		w.Loop.Post(func() {
-			if x.gen != gen || x.done {
-				return
-			}
-			if x.logins == nil {
-				x.logins = make(map[*Route]Login)
-			}
-			x.logins[route], x.asks = l, false
-			x.t.Resume()
-			x.goOn()
-		})
-	}
+func (req *request) logIn(l *Login) {
+	req.Principal, req.Roles, req.Expires, req.Ticket = l.Principal, l.Roles, l.Expires, l.Ticket
 }

@@ -7,29 +7,29 @@ import (
 
 // nearby answers a plain request that no service accepts but one could have been meant for. It reports
 // false if there is none.
-func (x *exchange) nearby(c *call) (then outcome, ok bool) {
-	if len(c.r.Authority) == 0 && string(c.method) == "OPTIONS" { // a balancer asks whether there is a server
+func (x *exchange) nearby(req *request) (then outcome, ok bool) {
+	if len(req.Head.Authority) == 0 && string(req.Method) == "OPTIONS" { // a balancer asks whether there is a server
 		return x.alive(), true
 	}
-	if then, ok = x.addSlash(c); !ok {
-		then, ok = x.notUpgraded(c)
+	if then, ok = x.addSlash(req); !ok {
+		then, ok = x.notUpgraded(req)
 	}
 	return then, ok
 }
 
 // addSlash leads to the page /app/ who asks for /app.
-func (x *exchange) addSlash(c *call) (then outcome, ok bool) {
-	below := append(append(make([]byte, 0, len(c.path)+1), c.path...), '/')
-	route, rest := x.port.Routes.Load().Route(c.r.Authority, below, KindHTTP)
+func (x *exchange) addSlash(req *request) (then outcome, ok bool) {
+	below := append(append(make([]byte, 0, len(req.decodedPath)+1), req.decodedPath...), '/')
+	route, rest := x.port.Routes.Load().Route(req.Head.Authority, below, KindHTTP)
 	if route == nil || len(rest) > 0 || route.Unbound.Load() {
 		return answered, false
 	}
 	to := "./" + url.PathEscape(path.Base(route.Path)) + "/" // whatever a proxy in front of us has cut off
-	if len(c.r.RawQuery) > 0 {
-		to += "?" + string(c.r.RawQuery)
+	if len(req.Head.RawQuery) > 0 {
+		to += "?" + string(req.Head.RawQuery)
 	}
 	status := 308
-	if string(c.method) == "GET" || string(c.method) == "HEAD" {
+	if string(req.Method) == "GET" || string(req.Method) == "HEAD" {
 		status = 301
 	}
 	then = x.deny(status)
@@ -40,15 +40,15 @@ func (x *exchange) addSlash(c *call) (then outcome, ok bool) {
 // notUpgraded answers a plain request for the address of a WebSocket service, as a person makes it
 // to see whether the gateway is there (RFC 9110 §15.5.22). It reports false if there is no such
 // service.
-func (x *exchange) notUpgraded(c *call) (then outcome, ok bool) {
-	route := exactly(x.port.Routes.Load(), c.r.Authority, c.path, KindWebSocket)
+func (x *exchange) notUpgraded(req *request) (then outcome, ok bool) {
+	route := exactly(x.port.Routes.Load(), req.Head.Authority, req.decodedPath, KindWebSocket)
 	if route == nil || !route.webSocket() || route.Unbound.Load() {
 		return answered, false
 	}
-	x.refused(NotUpgraded, route, c.r, nil)
-	address := "ws://" + string(c.r.Authority) + route.Path
+	x.refused(NotUpgraded, route, req.Head, nil)
+	address := "ws://" + string(req.Head.Authority) + route.Path
 	switch {
-	case len(c.r.Authority) == 0:
+	case len(req.Head.Authority) == 0:
 		address = route.Accept
 	case x.port.Secure:
 		address = "wss" + address[len("ws"):]

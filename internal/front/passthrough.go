@@ -15,7 +15,8 @@ type passthrough struct {
 	closeFrame []byte // to be sent at the next frame boundary
 	state      passState
 	progressed bool // bytes were forwarded since the close timer was set
-	overdue    bool // the close timer has fired: the client's bytes are dropped
+	overdue    bool // the close timer has fired, or access has ended: the client's bytes are dropped
+	pingOwed   bool // a Ping is sent at the next frame boundary
 }
 
 // A passState is how far a passthrough is with closing. The numbers are part of its snapshot.
@@ -34,6 +35,12 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 	case passOpaque:
 		t.Send(p)
 	case passOpen:
+		if f.pingOwed {
+			n := f.cursor.SkipFrame(p)
+			t.Write(p[:n])
+			p = p[n:]
+			f.ping(t)
+		}
 		f.cursor.Skip(p)
 		t.Send(p)
 	case passClosing:
@@ -47,6 +54,13 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 		if f.cursor.Skip(p); f.cursor.SawClose() { // the server has replied to the client's Close frame
 			closeWrite(t)
 		}
+	}
+}
+
+// ping sends a Ping frame, or owes it until the frame under way has ended.
+func (f *passthrough) ping(t session.Transport) {
+	if f.pingOwed = !f.cursor.AtBoundary(); !f.pingOwed && !f.cursor.SawClose() {
+		t.Write(wsproto.AppendFrame(nil, wsproto.OpPing, nil))
 	}
 }
 

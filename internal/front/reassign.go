@@ -11,8 +11,8 @@ func (w *Worker) Reconfigure(o *Options) {
 		session.DropTally(w.Worker, &p.Route, session.WebSockets)
 	}
 	clear(w.phases)
-	w.visits = nil                                                                              // their entries point to old routes
-	w.call, w.res.delivery, w.login, w.upgrade = call{}, delivery{}, Login{}, session.Upgrade{} // scratch that points into the old generation
+	w.visits = nil                                                                                             // their entries point to old routes
+	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{} // scratch that points into the old generation
 }
 
 // Current returns the port that serves the next request of t: p, or its successor after a reload. It returns nil if the
@@ -27,7 +27,7 @@ func (p *Port) Current(t session.Transport) *Port {
 // followReloads moves the connection to the current port before a request is served, and closes it if there is none. A
 // request whose backend has answered already stays with the service that has asked.
 func (x *exchange) followReloads() (open bool) {
-	if x.inquiry != nil {
+	if x.handshake != nil {
 		return true
 	}
 	p := x.port.Current(x.t)
@@ -42,7 +42,7 @@ func (x *exchange) followReloads() (open bool) {
 // UserOf returns the name of whoever has logged in for c, or "".
 func UserOf(w *session.Worker, c session.Conversation) string {
 	if v, ok := c.(*visit); ok {
-		return v.login.Principal
+		return v.user
 	}
 	about, _ := w.About(c)
 	return about.User
@@ -76,6 +76,7 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
 	case *upgradeRelay:
 		session.Reassign(c, &r.Route)
 		c.throttle(&c.near, session.Unframed, nil)
+		c.watchSilence()
 		if c.claim != nil && site != nil {
 			c.claim = site.MigrateClaim(c.claim)
 		}
@@ -108,10 +109,11 @@ func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
 // generation any more.
 func (v *visit) reassign(r *Route, site session.ClaimHolder) {
 	session.Reassign(v, &r.Route)
-	if !v.tunnels {
+	if !v.Tunnels() {
 		return
 	}
 	v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
+	v.watchSilence()
 	if claim, ok := v.visitor.(session.Claim); ok && site != nil {
 		v.visitor = site.MigrateClaim(claim)
 	}

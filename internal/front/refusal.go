@@ -3,6 +3,7 @@ package front
 import (
 	"errors"
 	"net/netip"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -72,15 +73,13 @@ type Refusal struct {
 
 	Option     clientlimit.Option // that refuses the client; None for other reasons
 	Unanswered bool               // the client speaks no HTTP, and is closed
-}
 
-// Limited returns the refusal of a client by a per-client limit.
-func Limited(route *Route, c Client, o clientlimit.Option) Refusal {
-	f := Refusal{Reason: AtClientLimit, Route: route, Client: c, Option: o}
-	if o == clientlimit.Allow || o == clientlimit.Deny {
-		f.Reason = NetworkDenied
-	}
-	return f
+	// For the response.
+	response   *http1.StatusError // nil if the reason decides on it
+	retryAfter time.Duration      // 0 if it is not known
+	challenge  string             // the WWW-Authenticate value,
+	answerable bool               // if the client can answer that
+	quiet      bool               // the operator is not told
 }
 
 // Answer is the status that the client gets, 0 for none.
@@ -106,11 +105,6 @@ func (w *Worker) refused(why Reason, route *Route, t session.Transport, r *http1
 	w.tell(Refusal{Reason: why, Route: route, Client: t, Err: err}, r)
 }
 
-// notAdmitted tells the gateway about a client whose login was refused.
-func (w *Worker) notAdmitted(l *Login, route *Route, t session.Transport, r *http1.Request) {
-	w.tell(Refusal{Reason: l.Reason(), Route: route, Client: t, Status: l.Status}, r)
-}
-
 func (w *Worker) tell(f Refusal, r *http1.Request) {
 	if w.options.Refused == nil {
 		return
@@ -122,12 +116,4 @@ func (w *Worker) tell(f Refusal, r *http1.Request) {
 		}
 	}
 	w.options.Refused(&f)
-}
-
-// reasonClosed is why w.closed holds for r.
-func reasonClosed(r *Route) Reason {
-	if r.Draining.Load() {
-		return Draining
-	}
-	return NoRoom
 }

@@ -11,24 +11,24 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
 // maxTries bounds the members that are asked for one client.
 const maxTries = 3
 
 // relay opens a tunnel to the member of a and sends it the client's request,
-// re-rendered for the member's authority and path. The request is p[:n].
-func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n int) outcome {
-	w := x.w
-	if w.closed(route) {
-		return x.later(route, r)
+// re-rendered for the member's authority and path.
+func (x *exchange) relay(req *request, a *Answer) outcome {
+	req.purpose = forSession // which a redirect does not
+	if then, ok := x.admit(req); !ok {
+		return then
 	}
-	if admitted := x.reserve(route, r, ""); !admitted {
-		return answered
-	}
+	w, route, r := x.w, req.route, req.Head
 	y := w.newRelay()
 	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, bytebufferpool.Get(), bytes.Clone(a.SetCookie)
-	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(p), n
+	y.charged = x.admission.charged
+	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
 	if w.res.source {
 		d := w.res.delivery
 		d.own()
@@ -36,8 +36,7 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 	}
 	w.Out = appendRelayed(w.Out[:0], r, a)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
-	host, secure := x.publicly(route, r)
-	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})
+	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: req.Host, Secure: req.Secure})
 	// If the member refuses, it says so to the client and closes.
 	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)
 	request := bytes.Clone(w.Out)
@@ -46,8 +45,7 @@ func (x *exchange) relay(route *Route, a *Answer, r *http1.Request, p []byte, n 
 	x.t.SetHandler(&y.near)
 	w.Add(y, &route.Route, session.Relays)
 	y.Hold(&x.admission.claim)
-	page, _ := r.Header("Origin")
-	w.ComesFrom(y, page)
+	w.Identify(y, &req.Request)
 	patience := 3 * memberTimeout
 	if a.Patient {
 		patience = 0
@@ -141,13 +139,13 @@ func (y *relay) begin(end int) {
 	}
 	y.near.t.Write(y.answer.B[end : end+2])
 	if y.source == nil {
-		y.frames.state = passOpen
+		y.frames.state, y.clientFrames = passOpen, new(wsproto.Cursor)
 	}
 	if rest := y.answer.B[end+2:]; len(rest) > 0 {
 		y.frames.forward(y.near.t, rest)
 	}
 	if early := y.sent[y.early:]; len(early) > 0 && !y.deaf {
-		y.client.Data(early)
+		y.fromClient(early)
 	}
 	y.near.t.Resume()
 	y.drop()
@@ -181,7 +179,7 @@ func (y *relay) retries() bool {
 // request as if it had just come, with the members that were tried left out.
 func (y *relay) again() {
 	x := y.back()
-	x.tried = y.tried
+	x.tried, x.admission.charged = y.tried, y.charged
 	x.t.Resume()
 	x.Data(y.sent)
 	y.drop()
@@ -204,7 +202,7 @@ func (y *relay) giveUp() {
 func (y *relay) back() *exchange {
 	y.ReleaseLimits()
 	x := y.w.takeExchange()
-	x.t, x.w, x.port = y.near.t, y.w, y.port
+	x.t, x.w, x.port, x.state = y.near.t, y.w, y.port, stateReady
 	y.near.t = nil
 	x.t.SetHandler(x)
 	return x
@@ -236,5 +234,5 @@ func (y *relay) drop() {
 		bytebufferpool.Put(y.answer)
 		y.answer = nil
 	}
-	y.sent, y.cookie, y.tried, y.source = nil, nil, nil, nil
+	y.sent, y.cookie, y.tried, y.source, y.charged = nil, nil, nil, nil, charges{}
 }

@@ -22,14 +22,15 @@ type Meeting interface {
 
 var errCrossOrigin = &http1.StatusError{Status: 403, Err: errors.New("pages of other sites cannot open a tunnel")}
 
+// isCrossOrigin reports whether a page of another site has made the request.
+func isCrossOrigin(r *http1.Request) bool {
+	origin, ok := r.Header("Origin")
+	return ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority)))
+}
+
 // meet completes the handshake at a rendezvous endpoint.
-func (x *exchange) meet(route *Route, r *http1.Request, early []byte) outcome {
-	if err := wsproto.CheckUpgrade(r); err != nil {
-		return x.reject(BadRequest, route, r, err)
-	}
-	if origin, ok := r.Header("Origin"); ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority))) {
-		return x.reject(OriginRefused, route, r, errCrossOrigin)
-	}
+func (x *exchange) meet(req *request) outcome {
+	route, r, early := req.route, req.Head, req.early()
 	w, protocol := x.w, route.Meeting.Subprotocol()
 	a := wsproto.Answer{Protocol: first(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
 	w.Out = a.Append(w.Out[:0], r)

@@ -76,20 +76,22 @@ const (
 // A Route is one bound accept URI. All but its counters is immutable.
 type Route struct {
 	session.Route
-	Direct   string         // Accept as others are told, where that is a wildcard address; empty: Accept
-	Balancer Balancer       // instead of Service
-	Meeting  Meeting        // instead of Service: inner gateways come here
-	Site     session.Site   // instead of all these: answers plain HTTP requests
-	Admin    bool           // Site is the Command Center, whose requests are no sessions
-	Passes   bool           // Site takes what is unusual in a request
-	Events   bool           // Service gets event streams
-	Asks     session.Asker  // Service, where its back end may answer the requests of clients; nil for others
-	Forwards bool           // Asks is asked for every client, whose path may lie below that of the route
-	Hashes   bool           // Service chooses a back end by a part of the request
-	Sibling  string         // the same service over TLS as an https URL; empty for none
-	Guard    Guard          // nil admits everybody
-	Origins  *origin.Policy // which pages may use it; never nil
-	Hosts    headers.Hosts  // that count as a forwarded host
+	Direct   string        // Accept as others are told, where that is a wildcard address; empty: Accept
+	Balancer Balancer      // instead of Service
+	Meeting  Meeting       // instead of Service: inner gateways come here
+	Site     session.Site  // instead of all these: answers plain HTTP requests
+	Admin    bool          // Site is the Command Center, whose requests are no sessions
+	Passes   bool          // Site takes what is unusual in a request
+	Events   bool          // Service gets event streams
+	Asks     session.Asker // Service, where its back end may answer the requests of clients; nil for others
+	Forwards bool          // Asks is asked for every client, whose path may lie below that of the route
+	Hashes   bool          // Service chooses a back end by a part of the request
+	Sibling  string        // the same service over TLS as an https URL; empty for none
+	Guard    Guard         // nil admits everybody
+	// SessionTimeout ends the wait of a handshake for its backend; 0 for never. The service applies it to sessions.
+	SessionTimeout time.Duration
+	Origins        *origin.Policy // which pages may use it; never nil
+	Hosts          headers.Hosts  // that count as a forwarded host
 
 	KeepAlive    time.Duration // http.keepalive.timeout
 	Rate         int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
@@ -126,13 +128,13 @@ func (r *Route) secure() bool {
 	return strings.HasPrefix(r.Accept, "wss:") || strings.HasPrefix(r.Accept, "https:") || strings.HasPrefix(r.Accept, "sse+ssl:")
 }
 
-// appendBase appends the external URL of the route that c is for, as the
+// appendBase appends the external URL of the route that req is for, as the
 // client spells its authority, which is that of the accept URI.
-func appendBase(dst []byte, c *call) []byte {
-	if c.route.secure() {
+func appendBase(dst []byte, req *request) []byte {
+	if req.route.secure() {
 		dst = append(dst, "https://"...)
 	} else {
 		dst = append(dst, "http://"...)
 	}
-	return append(append(dst, c.r.Authority...), c.route.Path...)
+	return append(append(dst, req.Head.Authority...), req.route.Path...)
 }

@@ -72,16 +72,16 @@ func (w *Worker) find(id *wse.ID) int {
 }
 
 // elsewhere reports whether the request is for a session of another loop.
-func (x *exchange) elsewhere(c *call) (loop int, ok bool) {
+func (x *exchange) elsewhere(req *request) (loop int, ok bool) {
 	switch {
-	case c.place == placeWSE && (c.wse.Kind == wse.Upstream || c.wse.Kind == wse.Downstream):
-		loop = x.w.find(&c.wse.ID)
-	case c.place == placeEvents && c.events.Session:
-		loop = x.w.find(&c.events.ID)
+	case req.place == placeWSE && (req.wse.Kind == wse.Upstream || req.wse.Kind == wse.Downstream):
+		loop = x.w.find(&req.wse.ID)
+	case req.place == placeEvents && req.events.Session:
+		loop = x.w.find(&req.events.ID)
 	default:
 		return 0, false
 	}
-	return loop, loop != x.w.Index && x.w.MoveTo != nil && c.route.Balancer == nil
+	return loop, loop != x.w.Index && x.w.MoveTo != nil && req.route.Balancer == nil
 }
 
 // moveTo goes on with the connection, whose unserved bytes are p, on another

@@ -62,7 +62,7 @@ func TestSubprotocolAtEveryDoor(t *testing.T) {
 		route, _ := echoRoute()
 		route.Balancer = tt.balancer
 		route.Subprotocols.Pass, route.Subprotocols.Passed = true, []string{"v10.stomp", "v11.stomp"}
-		if got := request(w, route, tt.in).text(); !strings.Contains(got, tt.want) {
+		if got := httpRequest(w, route, tt.in).text(); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %q lacks %q", tt.name, got, tt.want)
 		}
 	}

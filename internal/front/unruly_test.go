@@ -25,7 +25,7 @@ type unruly struct {
 	depth  int
 }
 
-func (u *unruly) Open(ch session.Channel, _ *session.Open) session.Receiver {
+func (u *unruly) Open(ch session.Channel, _ *session.Request) session.Receiver {
 	u.opened++
 	u.open = append(u.open, ch)
 	u.act()

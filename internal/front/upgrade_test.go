@@ -14,7 +14,7 @@ import (
 // proxies do.
 type borrower struct{ echoService }
 
-func (b *borrower) Open(ch session.Channel, o *session.Open) session.Receiver {
+func (b *borrower) Open(ch session.Channel, o *session.Request) session.Receiver {
 	b.echoService.Open(ch, o)
 	return b
 }

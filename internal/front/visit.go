@@ -9,42 +9,65 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A visit is a request that a site answers in its own time, and a conversation until then. It is
-// the site's view of the exchange, which waits meanwhile. The worker reuses it.
+// A visit is a request at a site, from its admission to the end of its response, or of the upgraded connection. It is the
+// site's view of the exchange, and is listed as a conversation meanwhile. The worker reuses it.
 type visit struct {
 	session.Entry
 	delivery
 	w       *Worker
 	x       *exchange
 	visitor session.Visitor
+	call    callState
 
-	// Until the site knows the request.
-	r            *http1.Request
-	method, path []byte
+	// The request.
+	request      *session.Request // is nil once Site.Visit has returned
+	user         string
+	expiry       accessDeadline
+	body         http1.Body // tracks what has yet to come of the body
+	wholeAt      time.Time  // is when a body that came after the head was complete
+	kept         int        // is the length of the request at the front of what the exchange holds, if it may be retried
+	whole        bool       // the site has the last of the body
+	paused       bool       // the site takes no more of the body for now
+	http10       bool       // the client speaks HTTP/1.0
+	wantsUpgrade bool
 
-	login   Login
-	body    http1.Body // of the request, as far as it has not come
-	status  int        // of the answer, once its head has left
-	old     bool       // the client speaks HTTP/1.0
-	kept    int        // bytes of the request at the front of what the exchange holds, to begin anew
-	whole   bool       // the site has the last of the content
-	tunnels bool       // all bytes pass
-	busy    bool       // the site is being told something
-	over    bool       // and has ended the visit meanwhile
+	// The response.
+	status   int // is 0 until the head has left
+	framing  framing
+	duplex   bool   // see Duplex
+	pacer    *pacer // is nil unless the route has a rate
+	stopWake func() // stops the timer of wakeIn; nil without
+	bridge          // carries the bytes behind a 101
+}
 
-	wholeAt  time.Time // when a body that came after the head was complete
-	paused   bool      // by the site
-	duplex   bool      // see Duplex
-	unframed bool      // see setUnframed
-	bridge             // behind a 101
-	chunked  bool      // the server frames the body; see Stream
-	bodiless bool      // the response has no body, whatever the site writes
-	stopWake func()    // of the timer of wakeIn; nil without
-	pacer    *pacer    // nil unless the route has a rate
-	expiry   loginEnd
-	revoked  *loginEnd // see NoteRevoked; nil for most
+// A callState guards against a site that ends the visit while it is being given the request body.
+type callState uint8
+
+const (
+	callNone   callState = iota
+	callActive           // the site is being called
+	callEnded            // and has called End, which takes effect when it returns
+)
+
+// A framing is how the client finds the end of the response body.
+type framing uint8
+
+const (
+	framedBySite framing = iota // by the length or the chunks that the site has announced
+	framedByUs                  // by chunks that Write makes
+	unframed                    // by the end of the connection
+	bodiless                    // there is none, whatever the site writes
+)
+
+// endCall follows a call of the site in callActive.
+func (v *visit) endCall() {
+	ended := v.call == callEnded
+	if v.call = callNone; ended {
+		v.End()
+	}
 }
 
 var _ session.Visit = (*visit)(nil)
@@ -65,6 +88,7 @@ func (v *visit) forget(why session.End) {
 	v.expiry.disarm()
 	v.Ends(why)
 	v.stopWaking()
+	v.stopWatching()
 	if v.isUnlisted() {
 		v.ReleaseLimits()
 	} else {
@@ -81,17 +105,13 @@ func (v *visit) forget(why session.End) {
 func (v *visit) isUnlisted() bool { return v.route != nil && v.route.Admin }
 
 // Tunnels reports whether all bytes pass, as for a WebSocket, until one side ends it.
-func (v *visit) Tunnels() bool { return v.tunnels }
+func (v *visit) Tunnels() bool { return v.status == 101 }
 
 // Served is for [session.Served].
 func (v *visit) Served() any { return v.visitor }
 
 // Request implements [session.Visit], as the following methods do.
-func (v *visit) Request() *http1.Request { return v.r }
-
-func (v *visit) Method() []byte { return v.method }
-
-func (v *visit) Path() []byte { return v.path }
+func (v *visit) Request() *session.Request { return v.request }
 
 func (v *visit) Worker() *session.Worker { return v.w.Worker }
 
@@ -110,16 +130,10 @@ func (v *visit) LocalAddr() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-func (v *visit) Public() (host []byte, secure bool) { return v.x.publicly(v.route, v.r) }
-
-func (v *visit) User() (name string, roles []string) { return v.login.Principal, v.login.Roles }
-
-func (v *visit) Expires() time.Time { return v.login.Expires }
-
 // Reply begins the answer anew. The worker may be about to answer another request only when the site
 // knows this one already: that response is complete by then.
 func (v *visit) Reply() *http1.Reply {
-	if v.r == nil {
+	if v.request == nil {
 		v.w.res.begin(v.delivery)
 	}
 	return &v.w.res.Reply
@@ -137,10 +151,9 @@ func (v *visit) Answer() {
 // replies ends the visit with the worker's response, which is to be sent.
 func (v *visit) replies() {
 	r := &v.w.res
-	r.source = v.source
-	r.close = v.isLast() || v.old // who is not told that it stays
-	r.upgrade = r.close           // and says so
-	if !r.head {
+	r.close = v.isLast() || v.http10 // who is not told that it stays
+	r.upgrade = r.close              // and says so
+	if !r.isHead {
 		v.Tunnelled(0, len(r.Body))
 	}
 	v.forget(session.ByServer)
@@ -150,13 +163,13 @@ func (v *visit) replies() {
 func (v *visit) isLast() bool {
 	x := v.x
 	pipelined := x.held != nil && len(x.held.B) > v.kept
-	return v.close || x.half && !pipelined || v.Route().Draining.Load()
+	return v.close || x.halfClosed && !pipelined || v.Route().Draining.Load()
 }
 
 func (v *visit) Duplex() { v.duplex = true }
 
 func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
-	if v.old {
+	if v.http10 {
 		return
 	}
 	v.w.Out = appendHead(v.w.Out[:0], status, reason, fields)
@@ -164,9 +177,9 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 	v.limitSilence()
 }
 
-func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframed bool) {
-	v.close = unframed || v.isLast() || v.x.unread && !v.duplex
-	v.setUnframed(unframed)
+func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
+	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
+	v.setUnframed(isUnframed)
 	v.limitStream(fields)
 	status, reason, fields = v.toPage(status, reason, fields)
 	v.answers(status)
@@ -174,7 +187,7 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframe
 	switch {
 	case v.close:
 		out = append(out, "Connection: close\r\n"...)
-	case v.old:
+	case v.http10:
 		out = append(out, "Connection: keep-alive\r\n"...)
 	}
 	v.w.Out = append(out, '\r', '\n')
@@ -184,11 +197,12 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, unframe
 
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	v.answers(101)
-	v.tunnels, v.close = true, true
+	v.close = true
 	protocol, _ := http1.Find(fields, "Upgrade")
-	framing := session.Unframed
+	counted := session.Unframed
 	if http1.EqualFold(protocol, "websocket") {
-		v.frames.state, framing = passOpen, session.Frames
+		v.frames.state, counted = passOpen, session.Frames
+		v.clientFrames = new(wsproto.Cursor)
 	}
 	v.expiry.arm(v, &v.Entry, 0)
 	x, early := v.x, v.x.held
@@ -197,7 +211,8 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	x.t.SetTimeout(0)
 	v.join(&v.Entry, x.t, server, v.frames.state == passOpen)
 	x.t.SetHandler(upgradedClient{x})
-	client := v.throttle(upgradedClient{x}, framing, nil)
+	client := v.throttle(upgradedClient{x}, counted, nil)
+	v.watchSilence()
 	server.SetHandler(bridgedServer{&v.server, &v.bridge})
 	if len(first) > 0 {
 		v.fromServer(first)
@@ -210,7 +225,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		}
 		bytebufferpool.Put(early)
 	}
-	if x.half {
+	if x.halfClosed {
 		client.EOF()
 	}
 }
@@ -269,12 +284,12 @@ func (v *visit) awaits(d time.Duration) {
 }
 
 func (v *visit) End() {
-	if v.busy {
-		v.over = true
+	if v.call != callNone {
+		v.call = callEnded
 		return
 	}
-	x, closes, kept := v.x, v.isLast() || v.x.unread, v.kept
-	if v.chunked {
+	x, closes, kept := v.x, v.isLast() || v.x.bodyUnread, v.kept
+	if v.framing == framedByUs {
 		x.t.Write(lastChunk)
 	}
 	v.setUnframed(false)
@@ -316,7 +331,7 @@ func (v *visit) record() {
 	if s == nil {
 		return
 	}
-	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.login.Principal, v.route, v.status, int(v.Out.Bytes), time.Since(v.x.since)
+	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Bytes), time.Since(v.x.since)
 	v.w.report(s)
 	v.x.record = nil
 }
@@ -340,9 +355,7 @@ func (x *exchange) goesOn(answered int) {
 		x.keepBytes(x.held.B[answered:])
 	}
 	if x.t.Over() {
-		x.full = true
-		x.t.Pause()
-		x.t.SetTimeout(0)
+		x.block()
 		return
 	}
 	x.t.SetTimeout(x.idleTimeout())

@@ -14,9 +14,9 @@ import (
 type prompt struct{ asked []string }
 
 func (s *prompt) Visit(v session.Visit) session.Visitor {
-	user, _ := v.User()
-	s.asked = append(s.asked, user+string(v.Path()))
-	return &prompted{v, fmt.Sprintf("<%s%s>", user, v.Path())}
+	user := v.Request().Principal
+	s.asked = append(s.asked, user+string(v.Request().Path))
+	return &prompted{v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
 }
 
 type prompted struct {

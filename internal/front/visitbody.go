@@ -22,19 +22,21 @@ var (
 func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
-	bodiless := v.head || r.Status == 204 || r.Status == 304
-	switch {
-	case length >= 0:
+	noBody := v.isHead || r.Status == 204 || r.Status == 304
+	if length >= 0 {
 		r.Add(nameContentLength, strconv.AppendInt(nil, length, 10))
-	case bodiless:
-	case v.old:
+	}
+	switch {
+	case noBody:
+		v.framing = bodiless
+	case length >= 0:
+	case v.http10:
 		v.setUnframed(true)
 	default:
-		v.chunked = true
+		v.framing = framedByUs
 		r.Fields = append(r.Fields, chunkedEncoding)
 	}
-	v.close = v.isLast() || v.old || v.x.unread && !v.duplex
-	v.bodiless = bodiless
+	v.close = v.isLast() || v.http10 || v.x.bodyUnread && !v.duplex
 	r.Length, r.Body, r.close, r.upgrade = http1.LengthNone, nil, v.close, v.close
 	v.limitStream(r.Fields)
 	v.answers(r.Status)
@@ -48,9 +50,9 @@ func (v *visit) Stream(length int64) {
 func (v *visit) Write(p []byte) {
 	t := v.x.t
 	switch {
-	case len(p) == 0 || v.bodiless:
+	case len(p) == 0 || v.framing == bodiless:
 		return
-	case v.chunked:
+	case v.framing == framedByUs:
 		var size [20]byte
 		t.Write(append(strconv.AppendInt(size[:0], int64(len(p)), 16), '\r', '\n'))
 		t.Write(p)
@@ -64,7 +66,7 @@ func (v *visit) Write(p []byte) {
 // SendFile implements [session.Visit].
 func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
 	t, ok := v.x.t.(session.FileSender)
-	if !ok || v.chunked || v.bodiless {
+	if !ok || v.framing != framedBySite {
 		return 0, errors.ErrUnsupported
 	}
 	sent, err := t.SendFile(fd, offset, n)

@@ -10,12 +10,12 @@ import (
 
 // data is what comes from the client.
 func (v *visit) data(p []byte) {
-	if v.tunnels {
+	if v.Tunnels() {
 		v.fromClient(p)
 		return
 	}
 	x, wasWhole := v.x, v.whole
-	v.busy = true
+	v.call = callActive
 	rest := v.content(p)
 	if x.at != v {
 		return
@@ -26,9 +26,7 @@ func (v *visit) data(p []byte) {
 	if len(rest) > 0 {
 		x.parking(rest)
 	}
-	if v.busy = false; v.over {
-		v.End()
-	}
+	v.endCall()
 }
 
 // content gives the site what belongs to the request, and returns what does not.
@@ -47,7 +45,7 @@ func (v *visit) content(p []byte) (rest []byte) {
 		}
 	}
 	v.whole = v.body.Done()
-	x.unread = !v.whole
+	x.bodyUnread = !v.whole
 	v.Tunnelled(n, 0)
 	timeout := contentTimeout
 	if v.whole || v.paused {
@@ -70,7 +68,7 @@ func (v *visit) breaks(err error) {
 		v.cancel(session.ByFault)
 		return
 	}
-	x.leaves(session.ByFault)
+	x.leavesUnanswered(session.ByFault)
 	x.w.res.begin(d)
 	x.refuse(err)
 	x.w.res.upgrade = true // and says that it ends
@@ -85,12 +83,12 @@ const halfTime = 250 * time.Millisecond
 func (v *visit) eof() {
 	x := v.x
 	switch {
-	case v.tunnels:
+	case v.Tunnels():
 		v.Ends(session.ByClient)
 		v.client.EOF()
 	case v.whole && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime):
-		x.half = true
-		v.halfClosed()
+		x.halfClosed = true
+		v.onHalfClose()
 	case !v.whole:
 		v.breaks(io.ErrUnexpectedEOF)
 	default:
@@ -98,8 +96,8 @@ func (v *visit) eof() {
 	}
 }
 
-// halfClosed follows the end of the client's direction behind a complete request.
-func (v *visit) halfClosed() {
+// onHalfClose follows the end of the client's direction behind a complete request.
+func (v *visit) onHalfClose() {
 	if site, ok := v.visitor.(session.HalfCloser); ok {
 		site.HalfClosed()
 	}
@@ -112,7 +110,7 @@ func (v *visit) outlastsHalfClose() bool {
 }
 
 // isHalfClosed reports whether the client has ended its direction behind a complete request.
-func (v *visit) isHalfClosed() bool { return v.x.half && v.whole }
+func (v *visit) isHalfClosed() bool { return v.x.halfClosed && v.whole }
 
 // limitSilence restarts the time in which the response to a half-closed client must make progress. The client may have
 // closed its socket altogether, which only a write would show.
@@ -124,7 +122,7 @@ func (v *visit) limitSilence() {
 
 // drained says that the client has read what was queued for it.
 func (v *visit) drained() {
-	if v.tunnels {
+	if v.Tunnels() {
 		v.client.Drained()
 		return
 	}
@@ -144,11 +142,14 @@ func (v *visit) endUpgrade(err error) {
 
 // leaves ends the visit of a client that goes, or has to.
 func (x *exchange) leaves(why session.End) {
-	v := x.at
+	x.at.record()
+	x.leavesUnanswered(why)
+}
+
+// leavesUnanswered is leaves for a request to which the exchange responds itself.
+func (x *exchange) leavesUnanswered(why session.End) {
+	v, visitor := x.at, x.at.visitor
 	x.at = nil
-	visitor := v.visitor
-	v.x = x
-	v.record()
 	v.forget(why)
 	visitor.Left()
 }

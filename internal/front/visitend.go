@@ -2,9 +2,7 @@ package front
 
 import (
 	"net"
-	"time"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -14,7 +12,7 @@ import (
 
 // Cut implements [session.Visit].
 func (v *visit) Cut() {
-	x, reset := v.x, v.unframed
+	x, reset := v.x, v.framing == unframed
 	x.at = nil
 	v.record()
 	v.forget(session.ByFault)
@@ -23,7 +21,7 @@ func (v *visit) Cut() {
 
 // cancel is Cut for a visit whose site has yet to be told.
 func (v *visit) cancel(why session.End) {
-	x, reset := v.x, v.unframed
+	x, reset := v.x, v.framing == unframed
 	x.leaves(why)
 	x.abort(reset)
 }
@@ -33,7 +31,7 @@ func (v *visit) Close(code wsproto.Code, reason string) {
 	if v.closeWebSocket(code, reason) {
 		return
 	}
-	if v.tunnels {
+	if v.Tunnels() {
 		v.endUpgrade(net.ErrClosed)
 	}
 	x, reset := v.x, !v.client.Framed
@@ -45,7 +43,7 @@ func (v *visit) Close(code wsproto.Code, reason string) {
 // to a half-closed client.
 func (v *visit) timeout() {
 	switch {
-	case v.tunnels:
+	case v.Tunnels():
 		v.clientTimeout()
 	case !v.isHalfClosed():
 		v.x.refused(Late, nil, nil, nil)
@@ -63,35 +61,21 @@ func (x *exchange) abort(reset bool) {
 		x.end()
 		return
 	}
-	x.done = true
+	x.setState(stateDone)
 	x.release()
 	x.t.Abort()
 }
 
 // setUnframed notes whether an orderly close would pass for the end of the response. While it would, the socket is set
 // to reset the connection even if the process dies.
-func (v *visit) setUnframed(unframed bool) {
-	if reset := v.w.options.ResetOnExit; reset != nil && unframed != v.unframed {
-		reset(v.x.t, unframed)
-	}
-	v.unframed = unframed
-}
-
-// EndsIn implements [session.Visit].
-func (v *visit) EndsIn(d time.Duration, code wsproto.Code, reason string) {
-	v.expiry = loginEnd{at: time.Now().Add(d), code: code, reason: reason}
-}
-
-// loginGrace is the least time that a response gets from its head on. A page of unknown length whose request came just
-// before the login expired is not a stream.
-const loginGrace = time.Second
-
-// limitStream has a response without a Content-Length end with the client's login.
-func (v *visit) limitStream(fields []http1.Field) {
-	if v.expiry.at.IsZero() {
+func (v *visit) setUnframed(is bool) {
+	if is == (v.framing == unframed) {
 		return
 	}
-	if _, sized := http1.Find(fields, "Content-Length"); !sized {
-		v.expiry.arm(v, &v.Entry, loginGrace)
+	if reset := v.w.options.ResetOnExit; reset != nil {
+		reset(v.x.t, is)
+	}
+	if v.framing = framedBySite; is {
+		v.framing = unframed
 	}
 }

@@ -156,7 +156,7 @@ type eventService struct {
 	open []session.Channel
 }
 
-func (e *eventService) Open(ch session.Channel, _ *session.Open) session.Receiver {
+func (e *eventService) Open(ch session.Channel, _ *session.Request) session.Receiver {
 	e.open = append(e.open, ch)
 	return &e.echoService
 }

@@ -29,6 +29,12 @@ type Options struct {
 	// Full reports that there is no room for another conversation. It is called
 	// on every loop; nil means that there always is.
 	Full func() bool
+	// Trusts reports false for a client whose certificate does not verify any more. It is called on every loop; nil trusts
+	// all.
+	Trusts func(Client) bool
+	// Successor returns the route that has replaced a retired one, or nil. It is called on every loop.
+	Successor func(*Route) *Route
+
 	// Holding reports whether [Worker.Hold] applies to the requests of a connection. It is
 	// called on every loop; nil means that it applies to none.
 	Holding func(t session.Transport) bool
@@ -79,12 +85,12 @@ type Worker struct {
 	answer  Answer
 	cors    []http1.Field
 	upgrade session.Upgrade
-	login   Login
 	agreed  session.Answer // of nobody, where no back end is asked
 	idle    []*exchange    // ended exchanges, reused by the next connection
 	visits  []*visit       // the same for requests at sites
 
-	call    call
+	request request
+	stream  streamScratch
 	res     response
 	url     []byte
 	text    []byte
@@ -137,9 +143,6 @@ func (w *Worker) arrived(c Client, r *http1.Request) {
 		w.options.Arrived(c)
 	}
 }
-
-// closed reports that no new conversation may begin on r for now.
-func (w *Worker) closed(r *Route) bool { return r.Draining.Load() || w.full() }
 
 const dateLen = len("Mon, 02 Jan 2006 15:04:05 GMT")
 

@@ -22,14 +22,14 @@ type wseClient struct {
 	w        *Worker
 	l        *stillLoop
 	route    *Route
-	up, down string // request targets
+	up, down string // httpRequest targets
 	enc      wse.Encoding
 }
 
 const host = "Host: localhost:8001\r\n"
 
-// request sends one request on a new connection and returns its tape.
-func request(w *Worker, route *Route, head string, body ...byte) *tape {
+// httpRequest sends one request on a new connection and returns its tape.
+func httpRequest(w *Worker, route *Route, head string, body ...byte) *tape {
 	c := connect(w, route)
 	c.data(append([]byte(head), body...))
 	return c
@@ -38,7 +38,7 @@ func request(w *Worker, route *Route, head string, body ...byte) *tape {
 // created makes a session; headers are extra lines of the create.
 func created(t *testing.T, w *Worker, l *stillLoop, route *Route, suffix, headers string) *wseClient {
 	t.Helper()
-	c := request(w, route, "GET /echo/;e/"+suffix+" HTTP/1.1\r\n"+host+headers+"\r\n")
+	c := httpRequest(w, route, "GET /echo/;e/"+suffix+" HTTP/1.1\r\n"+host+headers+"\r\n")
 	got := c.text()
 	_, urls, ok := strings.Cut(got, "\r\n\r\n")
 	if !strings.HasPrefix(got, "HTTP/1.1 201 Created\r\n") || !ok {
@@ -74,12 +74,12 @@ func (c *wseClient) body(frames []byte) []byte {
 // post sends frames with RECONNECT upstream.
 func (c *wseClient) post(headers string, frames []byte) *tape {
 	body := c.body(wse.AppendReconnect(frames))
-	return request(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%s%sContent-Length: %d\r\n\r\n", c.up, host, headers, len(body)), body...)
+	return httpRequest(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%s%sContent-Length: %d\r\n\r\n", c.up, host, headers, len(body)), body...)
 }
 
 // stream opens a downstream.
 func (c *wseClient) stream(query, headers string) *tape {
-	return request(c.w, c.route, "GET "+c.down+query+" HTTP/1.1\r\n"+host+headers+"\r\n")
+	return httpRequest(c.w, c.route, "GET "+c.down+query+" HTTP/1.1\r\n"+host+headers+"\r\n")
 }
 
 const downHead = "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nConnection: close\r\nContent-Type: application/octet-stream\r\n" +
@@ -100,7 +100,7 @@ func TestWSECreate(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
 	route.Subprotocols.Own = []string{"x"}
-	c := request(w, route, "POST /echo/;e/cbm?.kn=7&topic=a HTTP/1.1\r\n"+host+"Content-Length: 3\r\nX-WebSocket-Version: wseb-1.0\r\n"+
+	c := httpRequest(w, route, "POST /echo/;e/cbm?.kn=7&topic=a HTTP/1.1\r\n"+host+"Content-Length: 3\r\nX-WebSocket-Version: wseb-1.0\r\n"+
 		"X-WebSocket-Protocol: x\r\nX-Accept-Commands: ping\r\nX-Sequence-No: 5\r\n\r\n>|<")
 	head, body, _ := strings.Cut(c.text(), "\r\n\r\n")
 	size := len("http://localhost:8001/echo/;e/ubm/?topic=a\n") + 32
@@ -134,7 +134,7 @@ func TestWSECreateRefused(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w, _ := newTestWorker()
 			route, e := echoRoute()
-			c := request(w, route, tt.method+" /echo/;e/"+tt.suffix+" HTTP/1.1\r\n"+host+tt.headers+"\r\n")
+			c := httpRequest(w, route, tt.method+" /echo/;e/"+tt.suffix+" HTTP/1.1\r\n"+host+tt.headers+"\r\n")
 			if got := c.text(); got != tt.want || e.opened != 0 || c.closed {
 				t.Errorf("got %q, want %q; opened %d, closed %v", got, tt.want, e.opened, c.closed)
 			}
@@ -217,7 +217,7 @@ func TestWSEUpstreamEverySplit(t *testing.T) {
 func TestWSEReset(t *testing.T) {
 	up := func(frames string, headers ...string) func(c *wseClient) *tape {
 		return func(c *wseClient) *tape {
-			return request(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%s%sContent-Length: %d\r\n\r\n%s", c.up, host, strings.Join(headers, ""), len(frames), frames))
+			return httpRequest(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%s%sContent-Length: %d\r\n\r\n%s", c.up, host, strings.Join(headers, ""), len(frames), frames))
 		}
 	}
 	for _, tt := range []struct {
@@ -232,13 +232,13 @@ func TestWSEReset(t *testing.T) {
 		{"too large", up("\x80\x88\x80\x01")},
 		{"sequence", up(reconnect, "X-Sequence-No: 9\r\n")},
 		{"method", func(c *wseClient) *tape {
-			return request(c.w, c.route, "GET "+c.up+" HTTP/1.1\r\n"+host+"X-Sequence-No: 1\r\n\r\n")
+			return httpRequest(c.w, c.route, "GET "+c.up+" HTTP/1.1\r\n"+host+"X-Sequence-No: 1\r\n\r\n")
 		}},
 		{"downstream method", func(c *wseClient) *tape {
-			return request(c.w, c.route, "PUT "+c.down+" HTTP/1.1\r\n"+host+"X-Sequence-No: 2\r\n\r\n")
+			return httpRequest(c.w, c.route, "PUT "+c.down+" HTTP/1.1\r\n"+host+"X-Sequence-No: 2\r\n\r\n")
 		}},
 		{"downstream sequence", func(c *wseClient) *tape {
-			return request(c.w, c.route, "GET "+c.down+" HTTP/1.1\r\n"+host+"X-Sequence-No: 3\r\n\r\n")
+			return httpRequest(c.w, c.route, "GET "+c.down+" HTTP/1.1\r\n"+host+"X-Sequence-No: 3\r\n\r\n")
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -277,7 +277,7 @@ func TestWSEWithoutUTF8Check(t *testing.T) {
 	down := c.stream("", "")
 	down.take()
 	const message = "\x81\x04\xED\xA0\xBD\xFF"
-	up := request(w, route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 10\r\n\r\n"+message+reconnect)
+	up := httpRequest(w, route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 10\r\n\r\n"+message+reconnect)
 	if up.text() != upOK || down.text() != message {
 		t.Errorf("answered %q, downstream got %q", up.text(), down.text())
 	}
@@ -285,7 +285,7 @@ func TestWSEWithoutUTF8Check(t *testing.T) {
 
 func TestWSESecondUpstream(t *testing.T) {
 	c, e := newWSE(t, "cbm", "")
-	first := request(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 100\r\n\r\n\x81")
+	first := httpRequest(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 100\r\n\r\n\x81")
 	if got := c.post("", nil).text(); got != upBad || len(e.closed) != 1 {
 		t.Fatalf("second upstream answered %q; service saw %v", got, e.closed)
 	}
@@ -298,7 +298,7 @@ func TestWSESecondUpstream(t *testing.T) {
 // TestWSEUpstreamOutlivesSession: a body that was in order when its session ended is accepted.
 func TestWSEUpstreamOutlivesSession(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
-	first := request(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 7\r\n\r\n\x81\x01a")
+	first := httpRequest(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 7\r\n\r\n\x81\x01a")
 	if got := c.post("", nil).text(); got != upBad {
 		t.Fatalf("second upstream answered %q", got)
 	}
@@ -310,7 +310,7 @@ func TestWSEUpstreamOutlivesSession(t *testing.T) {
 
 func TestWSECutUpstream(t *testing.T) {
 	c, e := newWSE(t, "cbm", "")
-	up := request(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 100\r\n\r\n\x81\x01a")
+	up := httpRequest(c.w, c.route, "POST "+c.up+" HTTP/1.1\r\n"+host+"Content-Length: 100\r\n\r\n\x81\x01a")
 	up.handler.Closed(nil)
 	if len(e.closed) != 1 || c.w.Count() != 0 {
 		t.Fatalf("service saw %v, %d sessions", e.closed, c.w.Count())
@@ -511,7 +511,7 @@ func TestWSELongPoll(t *testing.T) {
 		n++
 		return fmt.Sprintf("GET %s?.ki=p HTTP/1.1\r\n%sX-Sequence-No: %d\r\n\r\n", c.down, host, n)
 	}
-	down := request(c.w, c.route, poll())
+	down := httpRequest(c.w, c.route, poll())
 	if got := down.text(); got != "" {
 		t.Fatalf("poll answered %q with nothing to say", got)
 	}
@@ -546,7 +546,7 @@ func TestWSEPollPipelined(t *testing.T) {
 	behind := "GET /echo/;e/cookies HTTP/1.1\r\n" + host + "\r\n"
 	for cut := range len(behind) {
 		c, _ = newWSE(t, "cb", "X-Sequence-No: 0\r\n")
-		down := request(c.w, c.route, poll(1)+behind[:cut])
+		down := httpRequest(c.w, c.route, poll(1)+behind[:cut])
 		down.data([]byte(behind[cut:]))
 		if got := down.text(); got != "" {
 			t.Fatalf("answered out of order: %q", got)
@@ -564,7 +564,7 @@ func TestWSEPollPipelined(t *testing.T) {
 func TestWSEPollPipelinedRace(t *testing.T) {
 	c, _ := newWSE(t, "cb", "X-Sequence-No: 0\r\n")
 	behind := "GET /echo/;e/cookies HTTP/1.1\r\n" + host + "\r\n"
-	down := request(c.w, c.route, fmt.Sprintf("GET %s?.ki=p HTTP/1.1\r\n%sX-Sequence-No: 1\r\n\r\n", c.down, host)+behind+behind[:10])
+	down := httpRequest(c.w, c.route, fmt.Sprintf("GET %s?.ki=p HTTP/1.1\r\n%sX-Sequence-No: 1\r\n\r\n", c.down, host)+behind+behind[:10])
 	c.post("X-Sequence-No: 1\r\n", c.frames("a"))
 	answer := c.l.posts[0]
 	c.l.posts = c.l.posts[1:]
@@ -637,7 +637,7 @@ func TestWSEBackPressure(t *testing.T) {
 	c, e := newWSE(t, "cb", "")
 	part := c.frames(strings.Repeat("x", 70<<10))
 	body := wse.AppendReconnect(append(bytes.Clone(part), part...))
-	up := request(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", c.up, host, len(body)))
+	up := httpRequest(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", c.up, host, len(body)))
 	up.data(bytes.Clone(body[:len(part)]))
 	if !up.paused || up.timeout != 0 {
 		t.Fatalf("paused %v, cut in %v; nobody takes the echo, and that is not this request's fault", up.paused, up.timeout)
@@ -667,7 +667,7 @@ func TestWSEBackPressureForeignPage(t *testing.T) {
 	c.post("", c.frames(strings.Repeat("x", 70<<10)))
 	body := wse.AppendReconnect(c.frames(strings.Repeat("y", 300)))
 	in := fmt.Sprintf("POST %s HTTP/1.1\r\n%s%sContent-Length: %d\r\n\r\n%s", c.up, host, page, len(body), body)
-	up := request(w, route, in[:20])
+	up := httpRequest(w, route, in[:20])
 	up.data([]byte(in[20:]))
 	if up.text() != "" || !up.paused {
 		t.Fatalf("paused %v, answered %q", up.paused, up.text())
@@ -723,7 +723,7 @@ func TestWSEWrapped(t *testing.T) {
 	w, l := newTestWorker()
 	route, _ := echoRoute()
 	origin := "X-Origin: http://localhost:8001\r\n"
-	c := request(w, route, "GET /echo/;e/ct HTTP/1.1\r\n"+host+origin+"\r\n")
+	c := httpRequest(w, route, "GET /echo/;e/ct HTTP/1.1\r\n"+host+origin+"\r\n")
 	want := "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nContent-Length: 196\r\nContent-Type: text/plain;charset=UTF-8\r\nDate: " + testDate +
 		"\r\nServer: Kaazing Gateway\r\n\r\nHTTP/1.1 201 Created\r\nContent-Type: text/plain;charset=UTF-8\r\n\r\nhttp://localhost:8001/echo/;e/ut/"
 	got := c.text()

@@ -103,13 +103,11 @@ func (s *emulated) remove() {
 	s.State = session.StateEnded
 	delete(s.w.emulated, s.id)
 	s.w.forget(&s.id)
-	s.w.Remove(s)
 	s.disarm()
 	s.out.Release()
 	s.emptied()
-	if s.code == 0 {
-		s.finish(wsproto.CodeAbnormal)
-	}
+	s.finish(wsproto.CodeAbnormal)
+	s.w.Remove(s)
 }
 
 // finish tells the service, once, that the conversation is over.

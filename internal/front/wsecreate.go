@@ -11,94 +11,88 @@ import (
 )
 
 // emulation answers a request below <accept>/;e/.
-func (x *exchange) emulation(c *call) outcome {
-	if c.route.Balancer != nil {
-		return x.emulationBalanced(c)
+func (x *exchange) emulation(req *request) outcome {
+	if req.form, req.purpose = formEmulated, forMessages; req.wse.Kind == wse.Create {
+		req.setSessionPurpose()
 	}
-	switch c.wse.Kind {
-	case wse.Create, wse.Cookies:
-		if c.route.Unbound.Load() {
-			break
-		}
-		if c.wse.Kind == wse.Cookies {
-			return x.cookiePreflight(c)
-		}
-		return x.create(c)
-	case wse.Upstream:
-		return x.enveloped(c)
-	case wse.Downstream:
-		return x.downstream(c)
+	if then, ok := x.admit(req); !ok {
+		return then
+	}
+	switch kind := req.wse.Kind; {
+	case req.route.Balancer != nil:
+		return x.emulationBalanced(req)
+	case kind == wse.Create:
+		return x.create(req)
+	case kind == wse.Cookies && !req.route.Unbound.Load():
+		return x.cookiePreflight(req)
+	case kind == wse.Upstream:
+		return x.enveloped(req)
+	case kind == wse.Downstream:
+		return x.downstream(req)
 	}
 	return x.fail(404, "")
 }
 
 // emulationBalanced answers it at a balancer: only creates and the cookie
 // pre-flight are sent on, because a session lives on one member.
-func (x *exchange) emulationBalanced(c *call) outcome {
+func (x *exchange) emulationBalanced(req *request) outcome {
 	w := x.w
-	switch c.wse.Kind {
+	switch req.wse.Kind {
 	case wse.Create:
-		w.url = wse.AppendCreateSuffix(w.url[:0], c.wse.Encoding)
+		w.url = wse.AppendCreateSuffix(w.url[:0], req.wse.Encoding)
 	case wse.Cookies:
 		w.url = append(w.url[:0], "/;e/cookies"...)
 	default:
 		return x.fail(404, "")
 	}
-	return x.balancePlain(c, ClientEmulated, w.url)
+	return x.redirect(nameInHTTP, x.ask(req, ClientEmulated, w.url))
 }
 
-// create starts a session (protocol.md §6.3).
-func (x *exchange) create(c *call) outcome {
-	l, then := x.authorize(c)
-	if l == nil {
-		return then
-	}
-	o := &c.route.Options
-	wish, err := wse.CheckCreate(&wse.CreateRequest{
-		Method: c.method, Version: c.header("X-WebSocket-Version"), AcceptCommands: c.header("X-Accept-Commands"),
-		SequenceNo: c.header("X-Sequence-No"), Params: &c.params, Strict: c.route.Strict,
+// checkCreate reads what a create request asks for (protocol.md §6.3).
+func (req *request) checkCreate() (refusal *http1.StatusError) {
+	var err error
+	req.wish, err = wse.CheckCreate(&wse.CreateRequest{
+		Method: req.Method, Version: req.header("X-WebSocket-Version"), AcceptCommands: req.header("X-Accept-Commands"),
+		SequenceNo: req.header("X-Sequence-No"), Params: &req.params, Strict: req.route.Strict,
 	})
 	if err != nil {
-		return x.refuseWSE(err)
+		refusal = &http1.StatusError{Status: 500}
+		errors.As(err, &refusal)
 	}
-	if x.w.closed(c.route) || !x.w.room(x.t.RemoteAddr()) {
-		return x.later(c.route, c.r)
-	}
-	if admitted := x.reserve(c.route, c.r, l.Principal); !admitted {
-		return answered
-	}
-	agreed, then, known := x.agree(c.route, l, c.r, &wanted{fields: c.fields(), protocols: c.header("X-WebSocket-Protocol"), page: c.page})
-	switch {
-	case !known:
-		x.refused(NoSubprotocol, c.route, c.r, nil)
-		return x.fail(errSubprotocol.Status, errSubprotocol.Reason)
-	case agreed == nil:
+	return refusal
+}
+
+// create starts the session of an admitted client.
+func (x *exchange) create(req *request) outcome {
+	route, offered := req.route, req.header("X-WebSocket-Protocol")
+	agreed, then := x.negotiateProtocol(req, offered)
+	if agreed == nil {
 		return then
 	}
-	protocol := agreed.Protocol
 	var granted wsx.Extensions
-	granted.Grant(wsx.Extensions{Idle: o.Inactivity}, c.header("X-WebSocket-Extensions"))
+	granted.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
 
-	s := x.w.newEmulated(x.t, c, &wish)
+	s := x.w.newEmulated(req)
 	s.Hold(&x.admission.claim)
-	x.created(s, c, c.route.Subprotocols.selected(protocol, c.header("X-WebSocket-Protocol")), granted)
-	x.w.res.Fields = c.route.Response.Apply(x.w.res.Fields, headers.Login{})
+	x.created(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
+	x.w.res.Fields = route.Response.Apply(x.w.res.Fields, headers.Login{})
 	x.w.res.Cookies = cookiesOf(agreed, x.w.res.Cookies)
 	s.set(modePromised, granted.Idle > 0)
 	s.arm()
-	s.recv = c.route.Open(s, &session.Open{Protocol: protocol, Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket, Origin: c.page, Client: x.t, Begun: agreed.Begun, Fields: c.fields(), Query: c.r.RawQuery})
+	s.recv = route.Open(s, &req.Request)
 	return answered
 }
 
-func (w *Worker) newEmulated(t session.Transport, c *call, wish *wse.CreateResult) *emulated {
+func (w *Worker) newEmulated(req *request) *emulated {
+	wish := &req.wish
 	s := &emulated{
-		outlet: outlet{w: w, bound: boundOf(c.route)}, recv: session.Discard{}, route: c.route, id: w.newID(), remote: t.RemoteAddr(),
-		upSeq: wish.Sequence, downSeq: wish.Sequence, enc: c.wse.Encoding, pingTick: w.Ticks(),
+		outlet: outlet{w: w, bound: boundOf(req.route)}, recv: session.Discard{}, route: req.route, id: w.newID(), remote: req.Client.RemoteAddr(),
+		upSeq: wish.Sequence, downSeq: wish.Sequence, enc: req.wse.Encoding, pingTick: w.Ticks(),
 	}
 	s.set(modeSequenced, wish.Sequenced)
 	s.set(modePing, wish.Ping)
 	w.emulated[s.id] = s
-	w.Add(s, &c.route.Route, session.Emulations)
+	w.Add(s, &req.route.Route, session.Emulations)
 	s.tally = s.Tally
 	return s
 }
@@ -112,10 +106,10 @@ func boundOf(r *Route) int32 {
 }
 
 // created sends the answer with the session's URLs.
-func (x *exchange) created(s *emulated, c *call, protocol string, granted wsx.Extensions) {
+func (x *exchange) created(s *emulated, req *request, protocol string, granted wsx.Extensions) {
 	w := x.w
-	w.url = appendBase(w.url[:0], c)
-	w.text = wse.AppendCreateBody(w.text[:0], w.url, s.enc, &s.id, c.r.RawQuery)
+	w.url = appendBase(w.url[:0], req)
+	w.text = wse.AppendCreateBody(w.text[:0], w.url, s.enc, &s.id, req.Head.RawQuery)
 	if idle := granted.AppendIdle(nil); len(idle) > 0 {
 		wse.Created(&w.res.Reply, w.text, []byte(protocol), idle)
 	} else {

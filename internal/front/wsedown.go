@@ -13,36 +13,36 @@ import (
 )
 
 // downstream answers the request for a downstream (protocol.md §6.5).
-func (x *exchange) downstream(c *call) outcome {
-	s, err := x.w.sessionOf(c)
+func (x *exchange) downstream(req *request) outcome {
+	s, err := x.w.sessionOf(req)
 	if err != nil {
 		return x.refuseWSE(err)
 	}
-	polls := c.params.Proxy || strings.EqualFold(string(c.header("X-Kaazing-Proxy-Buffering")), "on")
-	if err = s.startDownstream(c, polls); err != nil {
+	polls := req.params.Proxy || strings.EqualFold(string(req.header("X-Kaazing-Proxy-Buffering")), "on")
+	if err = s.startDownstream(req, polls); err != nil {
 		return x.refuseWSE(err)
 	}
-	if c.params.Proxy && !c.params.SameScheme && c.route.Sibling != "" {
-		return x.toSibling(s, c)
+	if req.params.Proxy && !req.params.SameScheme && req.route.Sibling != "" {
+		return x.toSibling(s, req)
 	}
 	s.supersede()
-	if v := c.header("User-Agent"); v != nil {
-		c.params.ForBrowser(v)
+	if v := req.header("User-Agent"); v != nil {
+		req.params.ForBrowser(v)
 	}
-	s.beatEvery(c.params.Heartbeat)
+	s.beatEvery(req.params.Heartbeat)
 	if polls {
-		return x.longPoll(s, c)
+		return x.longPoll(s, req)
 	}
-	return x.stream(s, c)
+	return x.stream(s, req)
 }
 
 // startDownstream judges a downstream request; a bad one ends the session.
-func (s *emulated) startDownstream(c *call, polls bool) error {
-	err := s.number(c, &s.downSeq)
-	switch m := string(c.method); {
+func (s *emulated) startDownstream(req *request, polls bool) error {
+	err := s.number(req, &s.downSeq)
+	switch m := string(req.Method); {
 	case err != nil:
-	case m != "GET" && m != "POST" || c.head:
-		err = wse.MethodError(c.method)
+	case m != "GET" && m != "POST" || req.isHead:
+		err = wse.MethodError(req.Method)
 	case polls && !s.is(modeSequenced):
 		err = errUpstream
 	}
@@ -71,11 +71,11 @@ func (s *emulated) beatEvery(wish time.Duration) {
 
 // toSibling sends a client behind a buffering proxy to our TLS address. The
 // request has used its number up.
-func (x *exchange) toSibling(s *emulated, c *call) outcome {
+func (x *exchange) toSibling(s *emulated, req *request) outcome {
 	w := x.w
-	w.url = append(w.url[:0], c.route.Sibling...)
+	w.url = append(w.url[:0], req.route.Sibling...)
 	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, s.enc, &s.id)
-	w.url = wse.AppendQuery(w.url, c.r.RawQuery)
+	w.url = wse.AppendQuery(w.url, req.Head.RawQuery)
 	r := &w.res.Reply
 	r.Status = 301
 	r.Add([]byte("Location"), w.url)
@@ -97,14 +97,14 @@ func (s *emulated) supersede() {
 
 // stream begins a response that lasts. The connection carries nothing else
 // from now on.
-func (x *exchange) stream(s *emulated, c *call) outcome {
+func (x *exchange) stream(s *emulated, req *request) outcome {
 	w := x.w
-	p := &c.params
+	p := &req.params
 	r := &w.res.Reply
 	w.Out = w.Out[:0]
 	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
 	var t session.Transport = x.t
-	if p.BlockPadding > 0 && c.via == httpxe.Plain {
+	if p.BlockPadding > 0 && req.via == httpxe.Plain {
 		z := &padded{Transport: x.t, block: p.BlockPadding}
 		r.Add([]byte("Content-Encoding"), []byte("gzip"))
 		w.render()
@@ -123,7 +123,7 @@ func (x *exchange) stream(s *emulated, c *call) outcome {
 	}
 	w.Out = wse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
 	t.Send(w.Out)
-	x.served(c.delivery, r.Status, len(w.Out)-head, false)
+	x.served(req.delivery, r.Status, len(w.Out)-head, false)
 
 	t.SetTimeout(0)
 	t.SetHandler(s)

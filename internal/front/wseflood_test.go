@@ -13,7 +13,7 @@ import (
 
 // endless begins an upstream request that goes on, and returns its tape.
 func (c *wseClient) endless() *tape {
-	return request(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: 1000000000\r\n\r\n", c.up, host))
+	return httpRequest(c.w, c.route, fmt.Sprintf("POST %s HTTP/1.1\r\n%sContent-Length: 1000000000\r\n\r\n", c.up, host))
 }
 
 // TestWSEFlood: a client that says nothing, and much of it, loses its session.

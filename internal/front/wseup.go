@@ -2,7 +2,6 @@ package front
 
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -29,25 +28,22 @@ const maxLate = 32
 
 var errUpstream = &http1.StatusError{Status: 400, Reason: "Bad Request"}
 
-// upstream begins an upstream request whose head is p[:n].
-func (x *exchange) upstream(c *call, p []byte, n int) outcome {
-	switch x.judge(c) {
-	case origin.Refuse:
-		c.close = true
-		return x.forbid()
-	case origin.Preflight:
-		c.close = c.close || c.r.HasBody()
-		return x.preflight()
+// upstream begins an upstream request.
+func (x *exchange) upstream(req *request) outcome {
+	req.form, req.purpose = formEmulated, forMessages
+	if then, ok := x.admit(req); !ok {
+		return then
 	}
-	s, err := x.w.sessionOf(c)
+	p, n := req.raw, req.headLen
+	s, err := x.w.sessionOf(req)
 	if err == nil {
-		err = s.startUpstream(c)
+		err = s.startUpstream(req)
 	}
 	if err != nil {
-		c.close = c.close || c.r.HasBody()
+		req.close = req.close || req.Head.HasBody()
 		return x.refuseWSE(err)
 	}
-	u := x.begin(s, c, http1.BodyOf(c.r))
+	u := x.beginUpload(s, req, http1.BodyOf(req.Head))
 	if s.is(modePaused) {
 		u.own()
 		x.keepBytes(p[n:])
@@ -55,43 +51,43 @@ func (x *exchange) upstream(c *call, p []byte, n int) outcome {
 		return waits
 	}
 	if n == len(p) {
-		x.proceed(c.r)
+		x.proceed(req.Head)
 	}
 	return x.receive(p, n)
 }
 
 // enveloped serves an upstream request that came in an envelope.
-func (x *exchange) enveloped(c *call) outcome {
-	s, err := x.w.sessionOf(c)
+func (x *exchange) enveloped(req *request) outcome {
+	s, err := x.w.sessionOf(req)
 	if err == nil {
-		err = s.startUpstream(c)
+		err = s.startUpstream(req)
 	}
 	if err != nil {
 		return x.refuseWSE(err)
 	}
-	x.begin(s, c, http1.Body{Left: int64(len(c.body))}).enveloped = true
+	x.beginUpload(s, req, http1.Body{Left: int64(len(req.body))}).enveloped = true
 	next := x.next
-	then := x.receive(c.body, 0)
+	then := x.receive(req.body, 0)
 	x.next = next
 	return then
 }
 
 // sessionOf finds the session of a data URL.
-func (w *Worker) sessionOf(c *call) (*emulated, error) {
-	s := w.emulated[c.wse.ID]
-	if s == nil || s.enc != c.wse.Encoding || s.route.Name != c.route.Name {
+func (w *Worker) sessionOf(req *request) (*emulated, error) {
+	s := w.emulated[req.wse.ID]
+	if s == nil || s.enc != req.wse.Encoding || s.route.Name != req.route.Name {
 		return nil, wse.ErrGone
 	}
 	return s, nil
 }
 
 // startUpstream judges an upstream request; a bad one ends the session.
-func (s *emulated) startUpstream(c *call) error {
-	err := s.number(c, &s.upSeq)
+func (s *emulated) startUpstream(req *request) error {
+	err := s.number(req, &s.upSeq)
 	switch {
 	case err != nil:
-	case string(c.method) != "POST":
-		err = wse.MethodError(c.method)
+	case string(req.Method) != "POST":
+		err = wse.MethodError(req.Method)
 	case s.up != nil, s.is(modePeerClosed):
 		err = errUpstream
 	}
@@ -102,16 +98,16 @@ func (s *emulated) startUpstream(c *call) error {
 }
 
 // number checks the sequence number of a request.
-func (s *emulated) number(c *call, q *wse.Sequence) error {
-	n, present, err := wse.RequestSequence(c.header("X-Sequence-No"), &c.params)
+func (s *emulated) number(req *request, q *wse.Sequence) error {
+	n, present, err := wse.RequestSequence(req.header("X-Sequence-No"), &req.params)
 	if err != nil {
 		return err
 	}
 	return q.Advance(n, present)
 }
 
-// begin starts to read the content of an upstream request.
-func (x *exchange) begin(s *emulated, c *call, b http1.Body) *upload {
+// beginUpload starts to read the content of an upstream request.
+func (x *exchange) beginUpload(s *emulated, req *request, b http1.Body) *upload {
 	w := x.w
 	var u *upload
 	if n := len(w.uploads); n > 0 {
@@ -119,8 +115,8 @@ func (x *exchange) begin(s *emulated, c *call, b http1.Body) *upload {
 	} else {
 		u = new(upload)
 	}
-	u.s, u.x, u.body, u.delivery = s, x, b, *c.delivery
-	u.opts = s.uploadOptions(s.enc.Upstream(c.contentType()))
+	u.s, u.x, u.body, u.delivery = s, x, b, *req.delivery
+	u.opts = s.uploadOptions(s.enc.Upstream(req.contentType()))
 	s.up, x.up = u, u
 	return u
 }
@@ -174,7 +170,7 @@ func (x *exchange) receive(p []byte, at int) outcome {
 	if err := u.dec.End(); err != nil {
 		return x.breakUpload(err)
 	}
-	x.next, x.unread = at, false
+	x.next, x.bodyUnread = at, false
 	x.w.res.begin(u.delivery)
 	x.endUpload()
 	wse.Accepted(&x.w.res.Reply)

@@ -67,6 +67,9 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoCookieAPI:  !o.CookieAPI,
 		NoServer:     !o.ServerHeader,
 	}
+	if c.Protected {
+		r.SessionTimeout = c.Realm.SessionTimeout
+	}
 	if c.Proxy != nil {
 		r.Response = responseEdit(&c.Proxy.Headers)
 		r.NoServer = r.NoServer || r.Response.Drops([]byte("Server"))

@@ -44,6 +44,7 @@ func (g *Gateway) Outlook() *Outlook {
 		o.Services = append(o.Services, about)
 	}
 	o.Addresses, o.Meetings = g.listeners.Planned(), g.tunnels.Outlook()
+	o.listeners = g.listeners
 	o.Invalid = make(map[string]string)
 	for _, a := range check.TLSAccepts(g.cfg) {
 		if err := g.stores.Keys.Fault(a.URI.Host); err != nil && g.stores.Keys.Covers(a.URI.Host) {
@@ -113,10 +114,11 @@ type outcome struct {
 
 // A prospect is what the conversations of a route have before them.
 type prospect struct {
-	service  *service
-	next     *ServiceOutlook // nil if the service is removed
-	review   *review
-	networks clientlimit.Networks // of next
+	service   *service
+	next      *ServiceOutlook // nil if the service is removed
+	review    *review
+	networks  clientlimit.Networks // of next
+	listeners *accept.Listeners    // of the next generation; nil for an upgrade
 }
 
 // predict counts the outcomes of all conversations and requests, without holding up any loop.
@@ -124,7 +126,7 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 	prospects := make(map[*session.Route]*prospect)
 	for _, s := range g.services.list {
 		for _, r := range s.routes {
-			p := &prospect{service: s, next: next.successor(s.conf.Name, r.Accept)}
+			p := &prospect{service: s, listeners: next.listeners, next: next.successor(s.conf.Name, r.Accept)}
 			if to := p.next; to != nil && len(to.Rules) == len(to.Accepts) {
 				p.review = newReview(g.services.rulesOf(r), to.Rules[slices.Index(to.Accepts, r.Accept)], realms, next.Realms)
 			}
@@ -185,7 +187,7 @@ func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell 
 	if p.next == nil {
 		return &serviceGone
 	}
-	return cmp.Or(verdictOn(w, c, p.review, p.service.continues()), p.ofAddress(c.RemoteAddr()))
+	return cmp.Or(certificateVerdict(c, p.listeners), p.ofAddress(c.RemoteAddr()), verdictOn(w, c, p.review, p.service.continues()))
 }
 
 // inUpgrade is inPlace for a new process.

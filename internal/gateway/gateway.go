@@ -103,6 +103,7 @@ func New(cfg *conf.Config, o Options) (*Gateway, error) {
 func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, error) {
 	g := &Gateway{cfg: cfg, log: o.Logger, given: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
 	g.migration = &migration{g: g}
+	g.stores.TrustChanged = g.migration.onTrustChanged
 	if err := (builder{g}).build(previous); err != nil {
 		g.discard()
 		if previous == nil {

@@ -1,11 +1,15 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -18,7 +22,8 @@ type retiredRoute struct {
 // A migration brings the conversations of retired routes to the services of one generation, or ends those that its
 // configuration withdraws.
 type migration struct {
-	g *Gateway
+	g       *Gateway
+	serving atomic.Bool // g has the loops
 
 	mu         sync.Mutex // held to make a successor; loops take it for that only
 	realms     map[string]*keptRealm
@@ -56,6 +61,14 @@ func (m *migration) successorOf(r *session.Route) *successor {
 	return s.(*successor)
 }
 
+// currentRoute returns the route of the current generation that has replaced r, or nil.
+func (m *migration) currentRoute(r *front.Route) *front.Route {
+	if s := m.g.current.Load().migration.successorOf(&r.Route); s != nil {
+		return s.route
+	}
+	return nil
+}
+
 // run visits all conversations and requests, and returns how many it ends, by reason.
 func (m *migration) run() map[string]int {
 	g := m.g
@@ -67,6 +80,7 @@ func (m *migration) run() map[string]int {
 	for _, s := range m.successors.Range {
 		all = append(all, s.(*successor))
 	}
+	m.closeUntrusted()
 	closed := make(map[string]int)
 	countEndings(g.log, all, closed)
 	return closed
@@ -83,12 +97,12 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 	}
 	why := &serviceGone
 	if s.route != nil {
-		why = verdictOn(w, c, s.review, s.continues)
+		why = cmp.Or(certificateVerdict(c, m.g.listeners), networkVerdict(c, s.route.Options.Clients), verdictOn(w, c, s.review, s.continues))
 	}
 	switch {
 	case why != nil:
 		s.count(why)
-		m.end(w, c, why)
+		m.end(w, c, s.route, why)
 	case !front.Reassign(c, s.route, s.site):
 		w.Loop.After(migrateInterval, ifOpen(w, c, func() { m.g.current.Load().migration.move(w, c) }))
 	}
@@ -99,7 +113,7 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 func verdictOn(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
 	switch {
 	case session.IsRequest(c):
-		return v.ofRequest(front.UserOf(w, c))
+		return v.ofRequest(front.UserOf(w, c), session.OriginOf(c))
 	case v == nil && !continues:
 		return &notContinued
 	case v == nil:
@@ -114,29 +128,89 @@ func verdictOn(w *session.Worker, c session.Conversation, v *review, continues b
 	return v.of(k)
 }
 
-// end closes a conversation at once, and a request unless it finishes in time.
-func (m *migration) end(w *session.Worker, c session.Conversation, why *farewell) {
-	closeIt := func() {
-		if e, ok := c.(interface{ Ends(session.End) }); ok && why.isAboutAccess() {
-			e.Ends(session.ByLogin)
-		}
-		c.Close(why.code, why.reason)
+// networkVerdict returns nil unless limits, which may be nil, deny the network of the client of c.
+func networkVerdict(c session.Conversation, limits *clientlimit.Limits) *farewell {
+	if limits != nil && limits.Denies(c.RemoteAddr().Addr()) != clientlimit.None {
+		return &addressDenied
 	}
-	if !session.IsRequest(c) {
-		closeIt()
-		return
-	}
-	grace := m.graceOf(why)
-	if why.isAboutAccess() { // a new process sees for itself that a service is gone, but not that the rules have changed
-		front.NoteRevoked(c, grace, why.code, why.reason)
-	}
-	w.Loop.After(grace, ifOpen(w, c, closeIt))
+	return nil
 }
 
-// graceOf returns how long a request has to finish.
-func (m *migration) graceOf(why *farewell) time.Duration {
-	if why == &serviceGone {
-		return max(m.g.cfg.Gateway.DrainTimeout, withdrawnGrace)
+// certificateVerdict returns nil unless the client of c has shown a certificate that ls do not trust.
+func certificateVerdict(c session.Conversation, ls *accept.Listeners) *farewell {
+	if !ls.VerifiesClients() {
+		return nil
 	}
-	return withdrawnGrace
+	if t := front.ConnectionOf(c); t != nil && !ls.Trusts(t) {
+		return &certificateWithdrawn
+	}
+	return nil
+}
+
+// end closes c, which would have gone on with the route next. A request gets some time to finish.
+func (m *migration) end(w *session.Worker, c session.Conversation, next *front.Route, why *farewell) {
+	if why.isAboutAccess() {
+		withdraw(c, &next.Route, why)
+		return
+	}
+	closeNow := ifOpen(w, c, func() { c.Close(why.code, why.reason) })
+	if session.IsInFrame(c) {
+		session.CloseAfterFrame(c, why.code)
+	} else if !session.IsRequest(c) {
+		closeNow()
+		return
+	}
+	w.Loop.After(max(m.g.cfg.Gateway.DrainTimeout, withdrawnGrace), closeNow)
+}
+
+// withdraw ends a conversation whose client the route r does not admit.
+func withdraw(c session.Conversation, r *session.Route, why *farewell) {
+	end := session.ByLogin
+	if why == &addressDenied { // which has a report of its own
+		end = session.ByServer
+		r.Options.Limited(c.RemoteAddr(), r.Options.Clients.Denies(c.RemoteAddr().Addr()), session.Disconnected)
+	}
+	front.Withdraw(c, end, why.code, why.reason, withdrawnGrace)
+}
+
+// reviewRestored ends the conversations of w that an upgrade has brought and that their connection disqualifies, which
+// no snapshot shows. It runs before any of them has had a turn.
+func (m *migration) reviewRestored(w *front.Worker) {
+	for c := range w.All() {
+		r := w.RouteOf(c)
+		if r.Options.Clients == nil && !m.g.listeners.VerifiesClients() {
+			continue
+		}
+		why := cmp.Or(certificateVerdict(c, m.g.listeners), networkVerdict(c, r.Options.Clients))
+		if about, open := w.About(c); why != nil && open && !about.Closing {
+			countAt(r, why)
+			withdraw(c, r, why)
+		}
+	}
+}
+
+// onTrustChanged follows a truststore whose file has changed without a reload.
+func (m *migration) onTrustChanged() {
+	if m.serving.Load() && m.g.current.Load() == m.g {
+		m.closeUntrusted()
+	}
+}
+
+// closeUntrusted ends the conversations of clients whose certificate has lost its authority, and after their grace
+// every other connection with such a certificate: idle ones, HTTP/2 and tunnels. It does not wait.
+func (m *migration) closeUntrusted() {
+	ls := m.g.listeners
+	if !ls.VerifiesClients() {
+		return
+	}
+	for i, w := range ls.Workers {
+		revoke := func(c session.Conversation) bool {
+			if about, open := w.About(c); open && !about.Closing && certificateVerdict(c, ls) != nil {
+				withdraw(c, about.Route, &certificateWithdrawn)
+			}
+			return true
+		}
+		abort := func() { m.g.current.Load().listeners.AbortUntrusted(ls.Engine.Loop(i)) }
+		w.Loop.Post(func() { w.Walk(revoke, func() { w.Loop.After(withdrawnGrace+closeGrace, abort) }) })
+	}
 }

@@ -26,6 +26,8 @@ type Outlook struct {
 	Meetings  []tunnels.Outlook
 	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
 	Reads     byte             // the highest version of [formats.State] that its program reads; 0 means 1
+
+	listeners *accept.Listeners // nil in another process
 }
 
 // isDowngrade reports whether the program of o reads only version 1 of the snapshot. It must then be given nothing that

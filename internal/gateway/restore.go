@@ -50,6 +50,7 @@ func (g *Gateway) restoreConnections() {
 		return
 	}
 	thaw()
+	g.migration.closeUntrusted()
 	pause := time.Since(s.Frozen)
 	if s.Closed == nil {
 		s.Closed = make(map[string]int)
@@ -133,6 +134,7 @@ func (g *Gateway) restoreLoop(w *front.Worker, r *restoredLoop, routes []*succes
 			}
 		}
 	}
+	g.migration.reviewRestored(w)
 }
 
 func (g *Gateway) restoreConversation(w *front.Worker, k *session.Kept, routes []*successor, p *accept.Passage) {

@@ -144,16 +144,17 @@ type farewell struct {
 }
 
 var (
-	originWithdrawn = farewell{wsproto.CodePolicyViolation, "origin not allowed any more"}
-	userWithdrawn   = farewell{wsproto.CodePolicyViolation, "user not admitted any more"}
-	addressDenied   = farewell{wsproto.CodePolicyViolation, session.AddressDenied} // by session.Recount, which knows the address
-	originUnsure    = farewell{wsproto.CodeServiceRestart, "allowed origins have changed"}
-	loginNeeded     = farewell{wsproto.CodeServiceRestart, "login needed"}
-	loginChanged    = farewell{wsproto.CodeServiceRestart, "logins have changed"}
-	certificateAsks = farewell{wsproto.CodeServiceRestart, "certificate needed"}
-	otherType       = farewell{wsproto.CodeServiceRestart, "service has another type"}
-	notContinued    = farewell{wsproto.CodeServiceRestart, "service could not go on"} // known only when it has tried
-	serviceGone     = farewell{wsproto.CodeGoingAway, serviceRemoved}
+	originWithdrawn      = farewell{wsproto.CodePolicyViolation, "origin not allowed any more"}
+	userWithdrawn        = farewell{wsproto.CodePolicyViolation, "user not admitted any more"}
+	addressDenied        = farewell{wsproto.CodePolicyViolation, "address not allowed any more"}
+	certificateWithdrawn = farewell{wsproto.CodePolicyViolation, "certificate not trusted any more"}
+	originUnsure         = farewell{wsproto.CodeServiceRestart, "allowed origins have changed"}
+	loginNeeded          = farewell{wsproto.CodeServiceRestart, "login needed"}
+	loginChanged         = farewell{wsproto.CodeServiceRestart, "logins have changed"}
+	certificateAsks      = farewell{wsproto.CodeServiceRestart, "certificate needed"}
+	otherType            = farewell{wsproto.CodeServiceRestart, "service has another type"}
+	notContinued         = farewell{wsproto.CodeServiceRestart, "service could not go on"} // known only when it has tried
+	serviceGone          = farewell{wsproto.CodeGoingAway, serviceRemoved}
 )
 
 var farewells = []*farewell{&originWithdrawn, &userWithdrawn, &originUnsure, &loginNeeded, &loginChanged, &certificateAsks, &otherType}
@@ -176,12 +177,14 @@ func (v *review) of(k *session.Kept) *farewell {
 }
 
 // ofRequest is of for an HTTP request in flight, which needs nothing of the new service.
-func (v *review) ofRequest(user string) *farewell {
+func (v *review) ofRequest(user, page string) *farewell {
 	switch {
 	case v == nil:
 		return nil
 	case v.now.Certificate && !v.before.Certificate:
 		return &certificateAsks
+	case v.ofOrigin(page) == &originWithdrawn: // a page that is only allowed other methods than GET is "unsure"
+		return &originWithdrawn
 	}
 	return v.ofUser(user)
 }
@@ -248,7 +251,7 @@ type parting struct {
 }
 
 // Open implements [session.Service], for those whose handshake has ended meanwhile.
-func (p parting) Open(ch session.Channel, _ *session.Open) session.Receiver {
+func (p parting) Open(ch session.Channel, _ *session.Request) session.Receiver {
 	ch.Close(p.code, p.reason)
 	return nil
 }
@@ -260,6 +263,9 @@ func (p parting) Continue(ch session.Channel, kept any, pass session.Passage) (r
 	}
 	if p.from != nil {
 		session.Because(ch, session.ByLogin)
+		if held, ok := session.Unwrap(recv).(session.Withholder); ok {
+			held.DropHeld()
+		}
 	}
 	ch.Close(p.code, p.reason)
 	return recv

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
@@ -144,11 +145,12 @@ func TestSessionTimeoutAfterReload(t *testing.T) {
 			l := &looptest.Loop[session.Transport]{Time: time.Now()}
 			w := session.NewWorker(l, 0, 0)
 			p := new(looptest.Passage[session.Transport])
-			o := session.Open{Principal: "joe"}
+			o := session.Request{Principal: "joe"}
 			if c.expires > 0 {
 				o.Expires = time.Now().Add(c.expires)
 			}
-			w.AcceptStream(new(looptest.Conn), &session.Route{Service: (&login.Logins{}).WithTimeout(echo.New(echo.Options{}), c.before)}, session.Raw, o)
+			o.Client = new(looptest.Conn)
+			w.AcceptStream(&o, &session.Route{Service: (&login.Logins{}).WithTimeout(echo.New(echo.Options{}), c.before)}, session.Raw, new(clientlimit.Claim))
 			l.Advance(10 * time.Second)
 			var kept *session.Kept
 			for conversation := range w.All() {

@@ -231,6 +231,7 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 	var cursor wsproto.Cursor
 	cursor.Skip([]byte{0x82, 126, 1, 0, 0}[:g.IntN(6)])
 	k.BackEnd, k.Frames = backEnd, append(cursor.Append(nil), byte(1+g.IntN(3)))
+	k.ClientFrames = cursor.Append(nil)
 	g.busyStream(&k.Near)
 	g.stream(&k.Far, netip.AddrPort{})
 	return k

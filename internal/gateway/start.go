@@ -64,6 +64,7 @@ func (g *Gateway) startServices() {
 }
 
 func (g *Gateway) startTasks() {
+	g.migration.serving.Store(true)
 	if g.acme != nil {
 		g.acme.Start()
 	}
@@ -117,6 +118,8 @@ func (g *Gateway) frontOptions() *front.Options {
 		IdleTimeout:   g.cfg.Gateway.FirstByteTimeout,
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
 		Full:          g.listeners.Full,
+		Trusts:        g.listeners.Trusts,
+		Successor:     g.migration.currentRoute,
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,
 		Refused:       g.refusals.Add,

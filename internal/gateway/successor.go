@@ -153,13 +153,22 @@ func (s *successor) of(k *session.Kept) *front.Route {
 
 // count notes that a client is closed.
 func (s *successor) count(why *farewell) {
+	if e := s.partings[why]; e != nil {
+		e.clients.Add(1)
+	} else {
+		countAt(&s.route.Route, why)
+	}
+}
+
+// countAt notes that a client of r is closed for a reason that no [review] finds.
+func countAt(r *session.Route, why *farewell) {
 	switch why {
 	case &notContinued:
-		s.route.Lost.Add(1)
+		r.Lost.Add(1)
 	case &addressDenied:
-		s.route.Denied.Add(1)
-	default:
-		s.partings[why].clients.Add(1)
+		r.Denied.Add(1)
+	case &certificateWithdrawn:
+		r.Untrusted.Add(1)
 	}
 }
 
@@ -188,6 +197,7 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 		if s.route != nil {
 			count(s.route, &notContinued, s.route.Lost.Swap(0)) // several may have this successor
 			count(s.route, &addressDenied, s.route.Denied.Swap(0))
+			count(s.route, &certificateWithdrawn, s.route.Untrusted.Swap(0))
 		}
 	}
 	return all

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/download"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -23,6 +24,8 @@ type call struct {
 	gone       chan struct{} // closed when the visit is over
 	halfClosed chan struct{}
 	written    chan struct{} // tells the goroutine that its part has left, and that there is room for more
+
+	forwarding atomic.Bool // see BeginForwarding
 
 	// Owned by the loop.
 	visit   session.Visit // nil once it is over
@@ -168,6 +171,9 @@ func (c *call) HalfClosed() {
 		c.cancel()
 	}
 }
+
+// IsWaiting implements [session.Waiter].
+func (c *call) IsWaiting() bool { return c.site.options.Forwards && !c.forwarding.Load() }
 
 // Left implements [session.Visitor].
 func (c *call) Left() {

@@ -29,6 +29,8 @@ type Options struct {
 	// HalfClose keeps the context of a request alive when its client half-closes the connection. The handler learns of
 	// that from [HalfClosed].
 	HalfClose bool
+	// Forwards says that the handler passes requests on to a backend, and calls [BeginForwarding] before it does.
+	Forwards bool
 	// Header reports whether the handler needs a request header. nil gives it all.
 	Header func(name []byte) bool
 	// NoClient says that the handler does not care who its client is, which saves two system calls.
@@ -55,8 +57,7 @@ func New(h http.Handler, o Options) *Site {
 func (s *Site) Visit(v session.Visit) session.Visitor {
 	c := newCall(s, v)
 	if !s.options.NoClient {
-		user, _ := v.User()
-		c.client = Client{v.RemoteAddr(), v.LocalAddr(), user}
+		c.client = Client{v.RemoteAddr(), v.LocalAddr(), v.Request().Principal}
 	}
 	go c.run(s.requestOf(c, v))
 	return c
@@ -64,9 +65,10 @@ func (s *Site) Visit(v session.Visit) session.Visitor {
 
 // requestOf copies the request of v for the goroutine.
 func (s *Site) requestOf(c *call, v session.Visit) *http.Request {
-	head := v.Request()
+	req := v.Request()
+	head := req.Head
 	r := &http.Request{
-		Method: string(v.Method()), URL: urlOf(v.Path(), head.RawQuery), Host: string(head.Authority), Header: make(http.Header),
+		Method: string(req.Method), URL: urlOf(req.Path, req.Query), Host: string(head.Authority), Header: make(http.Header),
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: head.Minor, RemoteAddr: c.client.Addr.String(), Body: http.NoBody,
 	}
 	r.RequestURI = r.URL.RequestURI()
@@ -120,4 +122,12 @@ func HalfClosed(ctx context.Context) <-chan struct{} {
 		return c.halfClosed
 	}
 	return nil
+}
+
+// BeginForwarding says that the request to which ctx belongs has got a backend. Until then the server may refuse it after
+// all, and end ctx.
+func BeginForwarding(ctx context.Context) {
+	if c, ok := ctx.Value(callKey{}).(*call); ok {
+		c.forwarding.Store(true)
+	}
 }

@@ -1,8 +1,6 @@
 package session
 
 import (
-	"bytes"
-
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
@@ -12,19 +10,7 @@ type Asker interface {
 	Service
 	// Ask passes r on. then gets the answer on the loop of w, after Ask has returned, unless
 	// leave is called before: the client has gone, or does not get the conversation after all.
-	Ask(w *Worker, r *Request, o *Open, then func(*Answer)) (leave func())
-}
-
-// A Request is what a client has sent to get a conversation. All of it is borrowed until the
-// call that gets it returns.
-type Request struct {
-	Fields    []http1.Field // header lines
-	Host      []byte        // that the client has come to, as it wrote it
-	Below     []byte        // what of the path lies behind the service's own, as sent
-	Query     []byte        // as sent, without what is for us
-	Protocols []string      // subprotocols that may be agreed on, in the client's order
-	Secure    bool          // the client speaks TLS, with us or somebody in front of us
-	Deflate   bool          // client and service are about to agree on permessage-deflate; see [Open].Deflate
+	Ask(w *Worker, r *Request, then func(*Answer)) (leave func())
 }
 
 // Proto is what X-Forwarded-Proto says of a client that speaks TLS, or does not.
@@ -35,17 +21,6 @@ func Proto(secure bool) string {
 	return "http"
 }
 
-// Clone copies r for later.
-func (r *Request) Clone() *Request {
-	own := *r
-	own.Host, own.Below, own.Query = bytes.Clone(r.Host), bytes.Clone(r.Below), bytes.Clone(r.Query)
-	own.Fields = make([]http1.Field, len(r.Fields))
-	for i, f := range r.Fields {
-		own.Fields[i] = http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)}
-	}
-	return &own
-}
-
 // An Answer is what a back end says to a [Request].
 type Answer struct {
 	Status   int           // 101 begins the conversation
@@ -53,7 +28,7 @@ type Answer struct {
 	Fields   []http1.Field // header lines for the client
 	Body     []byte
 	Protocol string // that the back end has chosen
-	Begun    any    // for [Open].Begun
+	Begun    any    // for [Request].Begun
 }
 
 // A Hearer is a [Connecter] that wants to know how a back end has answered the handshake. What it is

@@ -2,9 +2,7 @@ package session
 
 import (
 	"net/netip"
-	"time"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -56,40 +54,7 @@ type Receiver interface {
 type Service interface {
 	// Open begins a conversation. The service may send at once. A nil
 	// Receiver refuses: the channel was closed by the service.
-	Open(ch Channel, o *Open) Receiver
-}
-
-// An Open says how a conversation came about. It is valid until Service.Open
-// returns.
-type Open struct {
-	Protocol  string // subprotocol agreed on; empty for none
-	Principal string // authenticated user; empty for none
-	// Roles are those of the user.
-	Roles []string
-	// Expires is when what the user has logged in with ends; zero for never.
-	Expires time.Time
-	// Ticket is what the route's guard knows of the login; nil for nothing.
-	Ticket any
-	// Origin is that of the page that the client runs in; nil for none.
-	Origin []byte
-	// Client is the connection on which the client asked for the conversation.
-	Client Transport
-	// Deflate says that the client and we may compress messages; see [PassDeflated].
-	Deflate bool
-	// Fields are the header lines of the client's request, lent; nil for a client that sends none.
-	Fields []http1.Field
-	// Query is that of the client's request as it was sent, lent.
-	Query []byte
-	// Since is what a client that comes back says of its place in a feed; nil for one that does not follow places.
-	// See [Places].
-	Since []byte
-	// Request takes the place of Fields and Query behind an extended handshake, if the service needs it; nil otherwise.
-	Request *Request
-	// Begun is what an [Asker] has given with the answer that begins the conversation.
-	Begun any
-	// Vendor says that the client came by the extended handshake, which only
-	// KAAZING Gateway's do: they expect the close codes that KAAZING Gateway sent.
-	Vendor bool
+	Open(ch Channel, o *Request) Receiver
 }
 
 // A Wrapper is a [Receiver] that stands between a conversation and the receiver of its service.
@@ -97,8 +62,10 @@ type Wrapper interface{ Unwrap() Receiver }
 
 // Served is what a service has made for a conversation: its [Receiver], or its [Visitor]; nil for one that no service
 // has, as those that go on at another member.
-func Served(c Conversation) any {
-	served := outermost(c)
+func Served(c Conversation) any { return Unwrap(outermost(c)) }
+
+// Unwrap returns a [Receiver] or [Visitor] without any [Wrapper] around it.
+func Unwrap(served any) any {
 	for {
 		w, ok := served.(Wrapper)
 		if !ok {

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 // clientLimits is what a worker knows of the conversations whose route limits its clients. Both maps are nil until then.
@@ -13,31 +12,12 @@ type clientLimits struct {
 	meters map[*Entry]*clientlimit.Meter // see [Entry.Meter]
 }
 
-// Admit applies the limits of r to a client that sends no request, and reports one that it refuses. The claim goes to
-// [Entry.Hold].
-func (r *Route) Admit(t Transport, user string) (claim clientlimit.Claim, ok bool) {
-	l := r.Options.Clients
-	if l == nil {
-		return claim, true
-	}
-	client := t.RemoteAddr()
-	exceeded, _ := l.Screen(client.Addr())
-	if exceeded == clientlimit.None {
-		claim, exceeded = l.Reserve(client.Addr(), user)
-	}
-	if exceeded != clientlimit.None {
-		r.Options.Limited(client, exceeded, Refused)
-	}
-	return claim, exceeded == clientlimit.None
-}
-
 // An Effect is what a limit has done to a client.
 type Effect uint8
 
 // The effects.
 const (
-	Refused Effect = iota
-	Paused
+	Paused Effect = iota
 	Disconnected
 )
 
@@ -76,11 +56,8 @@ func (l *clientLimits) release(e *Entry) {
 // WorkerOf returns the worker that lists c.
 func WorkerOf(c Conversation) *Worker { return c.entry().Worker() }
 
-// AddressDenied is the reason with which a reload closes a client whose network is denied.
-const AddressDenied = "address not allowed any more"
-
 // Recount counts an established conversation under the limits of its present route, as after a reload. It stays open even
-// if it exceeds them, unless its network is denied.
+// if it exceeds them.
 func Recount(c Conversation, user string) {
 	e := c.entry()
 	w, r := e.Worker(), e.Route()
@@ -89,22 +66,9 @@ func Recount(c Conversation, user string) {
 		e.ReleaseLimits()
 		return
 	}
-	client := c.RemoteAddr()
-	claim := limits.Recount(w.limits.claims[e], client.Addr(), user)
+	claim := limits.Recount(w.limits.claims[e], c.RemoteAddr().Addr(), user)
 	delete(w.limits.claims, e)
 	e.Hold(&claim)
-	option := limits.Denies(client.Addr())
-	if option == clientlimit.None || e.State != StateOpen {
-		return
-	}
-	r.Denied.Add(1)
-	id := e.id // a request's memory is reused
-	w.Loop.Post(func() {
-		if e.id == id && e.index >= 0 && !e.told && e.State == StateOpen {
-			r.Options.Limited(client, option, Disconnected)
-			c.Close(wsproto.CodePolicyViolation, AddressDenied)
-		}
-	})
 }
 
 // Meter returns the token buckets of a conversation that has no connection of its own to put a [Throttle] on. It returns

@@ -12,7 +12,7 @@ func deflated(compress bool) *tape {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
 	route.Options.Limits.MaxMessage = 1 << 20
-	return accept(w, route, &Upgrade{Deflate: compress})
+	return accept(w, route, &Upgrade{Request: Request{Deflate: compress}})
 }
 
 // rsv1 is a compressed message as the client sends it, in n fragments.

@@ -87,7 +87,7 @@ func (s *WebSocket) control(op wsproto.Opcode, payload []byte) {
 	w := s.Worker()
 	s.Tally.Out.control(op, 1)
 	if s.dials() {
-		w.Out = wsproto.AppendMaskedFrame(w.Out[:0], op, payload, w.mask())
+		w.Out = wsproto.AppendMaskedFrame(w.Out[:0], op, payload, w.Mask())
 	} else {
 		w.Out = wsproto.AppendFrame(w.Out[:0], op, payload)
 		if op == wsproto.OpPing {
@@ -202,7 +202,7 @@ func (s *WebSocket) writeClose(code wsproto.Code, reason []byte) {
 	w := s.Worker()
 	s.Tally.Out.control(wsproto.OpClose, 1)
 	if s.dials() {
-		w.Out = wsproto.AppendMaskedClose(w.Out[:0], code, reason, w.mask())
+		w.Out = wsproto.AppendMaskedClose(w.Out[:0], code, reason, w.Mask())
 	} else {
 		w.Out = wsproto.AppendClose(w.Out[:0], code, reason)
 	}

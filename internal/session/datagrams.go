@@ -3,6 +3,8 @@ package session
 import (
 	"encoding/binary"
 	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/clientlimit"
 )
 
 // A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a [Stream] and
@@ -22,9 +24,12 @@ func asDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	}
 }
 
-// AcceptDatagramStream is [Worker.AcceptStream] for a client whose datagrams arrive over the stream t.
-func (w *Worker) AcceptDatagramStream(t Transport, r *Route, o Open) Handler {
-	return asDatagrams(func(t Transport) Handler { return w.AcceptStream(t, r, Datagrams, o) })(t)
+// AcceptDatagramStream is [Worker.AcceptStream] for a client whose datagrams arrive over the stream req.Client.
+func (w *Worker) AcceptDatagramStream(req *Request, r *Route, claim *clientlimit.Claim) Handler {
+	return asDatagrams(func(t Transport) Handler {
+		req.Client = t
+		return w.AcceptStream(req, r, Datagrams, claim)
+	})(req.Client)
 }
 
 // DialDatagramStream is [DialDatagrams] for an addr that is reached over a stream.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -62,7 +63,7 @@ func FuzzCutDatagrams(f *testing.F) {
 func TestDatagramStreamEchoes(t *testing.T) {
 	w, _ := newTestWorker()
 	c := new(tape)
-	c.handler = w.AcceptDatagramStream(c, &Route{Service: new(echoService)}, Open{})
+	c.handler = w.AcceptDatagramStream(&Request{Client: c}, &Route{Service: new(echoService)}, new(clientlimit.Claim))
 	longest := strings.Repeat("x", MaxDatagram)
 	for piece := range slices.Chunk(streamOf("one", "", longest, "two"), 1000) {
 		c.data(piece)

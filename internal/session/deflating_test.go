@@ -18,7 +18,7 @@ func init() { columns.Register("sayer", new(sayer)) }
 // A sayer is a service, and its side of a conversation in which the test has the word.
 type sayer struct{ ch Channel }
 
-func (s *sayer) Open(ch Channel, _ *Open) Receiver                  { s.ch = ch; return s }
+func (s *sayer) Open(ch Channel, _ *Request) Receiver               { s.ch = ch; return s }
 func (s *sayer) Frame(Channel, *wsproto.Frame)                      {}
 func (s *sayer) Drained(Channel)                                    {}
 func (s *sayer) Closed(Channel, wsproto.Code, []byte)               {}
@@ -79,7 +79,7 @@ func sayers(t *testing.T) (*sayer, *tape) {
 	t.Helper()
 	w, _ := newTestWorker()
 	s := new(sayer)
-	return s, accept(w, &Route{Service: s}, &Upgrade{Deflate: true})
+	return s, accept(w, &Route{Service: s}, &Upgrade{Request: Request{Deflate: true}})
 }
 
 // A message of 100 kB that comes in pieces, as from a back end, leaves as small as one that is there at once.
@@ -178,7 +178,7 @@ func TestCompressedMessageGoesOn(t *testing.T) {
 		s := new(sayer)
 		route := &Route{Service: s}
 		c := &looptest.Conn{}
-		ws := NewWorker(loop, 0, 0).Accept(c, route, &Upgrade{Deflate: true})
+		ws := NewWorker(loop, 0, 0).Accept(c, route, &Upgrade{Request: Request{Deflate: true}})
 		s.ch.SendFrame(&wsproto.Frame{Op: wsproto.OpText, Fin: true, Len: int64(len(text)), Data: text[:said]})
 		sent := bytes.Clone(c.Out.Bytes())
 

@@ -114,8 +114,8 @@ func (w *Worker) key() string {
 	return wsproto.Key(b)
 }
 
-// mask is that of a new frame.
-func (w *Worker) mask() (m [4]byte) {
+// Mask is that of a new frame.
+func (w *Worker) Mask() (m [4]byte) {
 	binary.LittleEndian.PutUint32(m[:], w.Rand.Uint32())
 	return m
 }
@@ -279,7 +279,7 @@ func (s *WebSocket) sendMasked(f *wsproto.Frame) {
 	w := s.Worker()
 	d, out := s.extra.dialed, w.Out[:0]
 	if f.Off == 0 {
-		d.mask = w.mask()
+		d.mask = w.Mask()
 		out = wsproto.AppendMaskedHeader(out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
 	}
 	head := len(out)

@@ -321,3 +321,12 @@ var ids atomic.Uint32
 
 // NewID is the id of a new conversation. They begin again after two billions.
 func NewID() uint32 { return ids.Add(1) & (1<<31 - 1) }
+
+// Uncount takes c off the list as if it had never been added. It does nothing if c is not listed.
+func (w *Worker) Uncount(c Conversation) {
+	if e := c.entry(); !e.told {
+		e.told = true
+		e.Tally.Opened--
+		w.Remove(c)
+	}
+}

@@ -81,7 +81,7 @@ type echoService struct {
 	closed []wsproto.Code
 }
 
-func (e *echoService) Open(Channel, *Open) Receiver {
+func (e *echoService) Open(Channel, *Request) Receiver {
 	e.opened++
 	return e
 }

@@ -13,7 +13,7 @@ type listener struct {
 	heard []string
 }
 
-func (l *listener) Open(ch Channel, _ *Open) Receiver          { l.ch = ch; return l }
+func (l *listener) Open(ch Channel, _ *Request) Receiver       { l.ch = ch; return l }
 func (l *listener) Frame(_ Channel, f *wsproto.Frame)          { l.heard = append(l.heard, string(f.Data)) }
 func (l *listener) Drained(Channel)                            {}
 func (l *listener) Closed(_ Channel, _ wsproto.Code, _ []byte) {}

@@ -82,25 +82,34 @@ func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
 	return err == nil && !other.Load()
 }
 
-// closeForDrain closes c, and reports false if that is under way already. A WebSocket in the middle of a frame gets the
-// rest of it first, because a Close frame cannot go inside another frame.
+// closeForDrain closes c, and reports false if that is under way already.
 func closeForDrain(c Conversation, code wsproto.Code) bool {
 	c.entry().Ends(ByDrain)
-	s, ok := c.(*WebSocket)
-	if !ok || !s.out.inFrame {
+	return CloseAfterFrame(c, code)
+}
+
+// CloseAfterFrame is Close without a reason, but a WebSocket in the middle of a frame gets the rest of that first, because
+// a Close frame cannot go inside another frame. It reports false if that is under way already.
+func CloseAfterFrame(c Conversation, code wsproto.Code) bool {
+	if !IsInFrame(c) {
 		c.Close(code, "")
 		return true
 	}
-	x := s.more()
+	x := c.(*WebSocket).more()
 	first := x.closeCode == 0
 	x.closeCode = code
 	return first
 }
 
+// IsInFrame reports whether c is a WebSocket to which only a part of a frame has been sent.
+func IsInFrame(c Conversation) bool {
+	s, ok := c.(*WebSocket)
+	return ok && s.out.inFrame
+}
+
 // Kill closes c for an operator. The client is told the normal end, after which most stay away.
 func (w *Worker) Kill(c Conversation) {
-	c.entry().Ends(ByOperator)
-	c.Close(wsproto.CodeNormal, "closed by an operator")
+	Revoke(c, ByOperator, wsproto.CodeNormal, "closed by an operator")
 }
 
 // CloseThose closes the open conversations for which which reports true, HTTP requests included. Safe for any goroutine;

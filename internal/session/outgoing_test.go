@@ -16,7 +16,7 @@ type holder struct {
 	closed []wsproto.Code
 }
 
-func (h *holder) Open(ch Channel, _ *Open) Receiver               { h.ch = ch; return h }
+func (h *holder) Open(ch Channel, _ *Request) Receiver            { h.ch = ch; return h }
 func (h *holder) Connected(ch Channel)                            { h.ch = ch }
 func (h *holder) Frame(Channel, *wsproto.Frame)                   {}
 func (h *holder) Drained(Channel)                                 {}

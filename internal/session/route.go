@@ -18,11 +18,12 @@ type Route struct {
 	Options Options
 	State   *RouteState // nil for a route that shares none
 
-	_        [64]byte     // every message reads the cache lines above, and the next ones are written
-	Lost     atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
-	Denied   atomic.Int64 // conversations that a reload closes for their network; safe for any goroutine
-	Draining atomic.Bool  // no new conversations: 503; safe for any goroutine
-	Unbound  atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
+	_         [64]byte     // every message reads the cache lines above, and the next ones are written
+	Lost      atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
+	Denied    atomic.Int64 // conversations that a reload closes for their network; safe for any goroutine
+	Untrusted atomic.Int64 // the same for their certificate
+	Draining  atomic.Bool  // no new conversations: 503; safe for any goroutine
+	Unbound   atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
 
 	ownState     RouteState   // in place of a State that is nil
 	retiredRules atomic.Value // see Retire
@@ -45,13 +46,9 @@ type Options struct {
 
 // Open has the service begin a conversation. What a service that refuses it is told
 // goes nowhere.
-func (r *Route) Open(ch Channel, o *Open) Receiver {
+func (r *Route) Open(ch Channel, o *Request) Receiver {
 	if c, ok := ch.(Conversation); ok {
-		w := ch.Worker()
-		w.ComesFrom(c, o.Origin)
-		if o.Principal != "" {
-			w.users[c.entry()] = o.Principal
-		}
+		ch.Worker().Identify(c, o)
 	}
 	if recv := r.Service.Open(ch, o); recv != nil {
 		return recv
@@ -82,3 +79,11 @@ func (Discard) Keep(Passage) (any, bool) { return nil, true }
 func (Discard) Frame(Channel, *wsproto.Frame)        {}
 func (Discard) Drained(Channel)                      {}
 func (Discard) Closed(Channel, wsproto.Code, []byte) {}
+
+// Identify notes the user and the origin of c, for which req has asked.
+func (w *Worker) Identify(c Conversation, req *Request) {
+	w.ComesFrom(c, req.Origin)
+	if req.Principal != "" {
+		w.users[c.entry()] = req.Principal
+	}
+}

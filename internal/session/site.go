@@ -37,23 +37,12 @@ type HalfCloser interface{ HalfClosed() }
 // Whoever answers in his own time calls Stream or Respond once, then Write, and End behind the last byte.
 // After End, Answer, Cut, Left and an Again that is true the visit belongs to another request.
 type Visit interface {
-	// Request is valid, as all that it refers to, until Site.Visit returns.
-	Request() *http1.Request
-	// Method and Path are those that count: a client may have put the method into the path.
-	// Path is as it was sent, without the query. Both are as short-lived as Request.
-	Method() []byte
-	Path() []byte
+	// Request is valid until Site.Visit returns.
+	Request() *Request
 	Worker() *Worker
 	RemoteAddr() netip.AddrPort
 	// LocalAddr is where the client has connected; zero if that is not known.
 	LocalAddr() netip.AddrPort
-	// Public is the host that the client has asked, as it is spelled, and whether over TLS; no host for some
-	// clients of HTTP/1.0. It is as short-lived as Request.
-	Public() (host []byte, secure bool)
-	// User is who has logged in to send the request, and his roles; "" when nobody has to.
-	User() (name string, roles []string)
-	// Expires is when the login ends; zero for never.
-	Expires() time.Time
 	// EndsIn limits an upgraded connection, or a response without a Content-Length, to d from now. A WebSocket is closed
 	// with code and reason; anything else is aborted. It must be called before Respond or Switch.
 	EndsIn(d time.Duration, code wsproto.Code, reason string)

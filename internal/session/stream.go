@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -22,26 +23,20 @@ type Stream struct {
 // MaxDatagram is what fits into a datagram over IPv4, in bytes. More is cut.
 const MaxDatagram = 65507
 
-// AcceptStream begins the conversation of a client that speaks no protocol of ours:
-// an accepted tcp connection, or the datagrams of one address. o says who it is.
-func (w *Worker) AcceptStream(t Transport, r *Route, by Carrier, o Open) Handler {
-	claim, ok := r.Admit(t, o.Principal)
-	if !ok {
-		t.CloseFast()
-		return Ignore{}
-	}
+// AcceptStream begins the conversation of an admitted client that speaks no protocol of ours: an accepted tcp
+// connection, or the datagrams of one address. It takes over claim.
+func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientlimit.Claim) Handler {
+	t := req.Client
 	s := &Stream{t: t, recv: Discard{}}
 	if by == Datagrams {
 		s.message = new(Assembler)
 	}
 	t.SetHandler(s)
 	w.Add(s, r, by)
-	s.Hold(&claim)
+	s.Hold(claim)
 	r.Tune(t)
 	s.t = s.Throttled(t, s, s.framing())
-	w.open = o
-	w.open.Client = t
-	s.recv = r.Open(s, &w.open)
+	s.recv = r.Open(s, req)
 	return HandlerOf(s.t, s)
 }
 

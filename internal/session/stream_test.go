@@ -3,12 +3,13 @@ package session
 import (
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 type panicService struct{}
 
-func (panicService) Open(Channel, *Open) Receiver { panic("no") }
+func (panicService) Open(Channel, *Request) Receiver { panic("no") }
 
 func TestPanicInOpenLeavesNoStream(t *testing.T) {
 	w, _ := newTestWorker()
@@ -16,7 +17,7 @@ func TestPanicInOpenLeavesNoStream(t *testing.T) {
 	c := &tape{}
 	func() {
 		defer func() { _ = recover() }()
-		w.AcceptStream(c, route, Raw, Open{})
+		w.AcceptStream(&Request{Client: c}, route, Raw, new(clientlimit.Claim))
 	}()
 	if c.handler != nil {
 		c.handler.Closed(nil)

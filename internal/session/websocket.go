@@ -41,8 +41,7 @@ type extra struct {
 
 // An Upgrade is what a handshake with a client agreed on.
 type Upgrade struct {
-	Open                      // for the service
-	Deflate    bool           // permessage-deflate, without context takeover
+	Request                   // for the service
 	Heartbeat  []byte         // by which the client asks whether we live; nil for none. See heartbeat
 	Mover      string         // the word of a client that can move; see [Mover]
 	Extensions wsx.Extensions // of the vendor
@@ -94,8 +93,7 @@ func (s *WebSocket) begin(u *Upgrade) {
 	r.Tune(s.t)
 	s.t = s.Throttled(s.t, s, Frames)
 	s.recv = Discard{}
-	u.Open.Deflate = u.Deflate
-	s.recv = r.Open(s, &u.Open)
+	s.recv = r.Open(s, &u.Request)
 	if u.Heartbeat != nil {
 		s.recv = &heartbeat{Receiver: s.recv, ws: s, text: u.Heartbeat}
 	}

@@ -53,7 +53,6 @@ type Worker struct {
 
 	frame wsproto.Frame
 	reply reply
-	open  Open
 }
 
 // DialTimeout is for each address of a back end.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
@@ -148,7 +149,7 @@ func TestKey(t *testing.T) {
 	client, other := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("::ffff:192.0.2.2")
 	fields := []http1.Field{{Name: []byte("cookie"), Value: []byte("a=1; id=7")}, {Name: []byte("X-User"), Value: []byte("7")}}
 	key := func(s Sticky, addr netip.Addr, fields []http1.Field) uint64 {
-		return s.RequestOf(Client{Addr: addr, Fields: fields}).Key
+		return s.RequestOf(addr, &session.Request{Fields: fields}).Key
 	}
 	if key(Sticky{Cookie: "id"}, client, fields) != key(Sticky{Header: "x-user"}, other, fields) {
 		t.Error("who shows the same is not the same")
@@ -174,13 +175,13 @@ func TestKeyOfPathQueryAndUser(t *testing.T) {
 		{Sticky{User: true}, "joe", "joe"},
 		{Sticky{User: true}, "", ""},
 	} {
-		want := Sticky{}.RequestOf(Client{Addr: addr})
+		want := Sticky{}.RequestOf(addr, &session.Request{})
 		if h := fnv.New64a(); c.value != "" {
 			h.Write([]byte(c.value))
 			want.Key = h.Sum64()
 		}
 		for text := range strings.SplitSeq(c.spellings, "|") {
-			if got := c.sticky.RequestOf(Client{Addr: addr, Path: []byte(text), Query: []byte(text), User: text}); got != want {
+			if got := c.sticky.RequestOf(addr, &session.Request{Below: []byte(text), Query: []byte(text), Principal: text}); got != want {
 				t.Errorf("%+v, %q: got %+v, want %+v", c.sticky, text, got, want)
 			}
 		}
@@ -375,7 +376,7 @@ func TestLeaseDoesNotAllocate(t *testing.T) {
 	for policy := range Hash + 1 {
 		r := newRig(t, 3, Options{Policy: policy, Maximum: 9})
 		if n := testing.AllocsPerRun(100, func() {
-			l := r.NewLease(Sticky{Cookie: "id"}.RequestOf(Client{Addr: netip.IPv6Loopback(), Fields: fields}))
+			l := r.NewLease(Sticky{Cookie: "id"}.RequestOf(netip.IPv6Loopback(), &session.Request{Fields: fields}))
 			if l.Acquire() == nil {
 				l.Connected(0)
 			}

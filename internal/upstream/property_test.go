@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 const (
@@ -146,7 +147,7 @@ func (w *world) arrive(u *user) {
 		for name, value := range u.cookies {
 			pairs = append(pairs, name+"="+value)
 		}
-		request = w.o.Sticky.RequestOf(Client{Addr: netip.IPv6Loopback(), Fields: []http1.Field{{Name: []byte("Cookie"), Value: []byte(strings.Join(pairs, "; "))}}})
+		request = w.o.Sticky.RequestOf(netip.IPv6Loopback(), &session.Request{Fields: []http1.Field{{Name: []byte("Cookie"), Value: []byte(strings.Join(pairs, "; "))}}})
 		c.user, u.busy = u, true
 	}
 	request.HealthyOnly = w.rand.IntN(4) == 0

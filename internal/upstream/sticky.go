@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // Sticky names the one part of a request by which the policy Hash recognizes a client. The zero value uses the client's
@@ -28,15 +29,6 @@ type Sticky struct {
 	Path, User     bool
 }
 
-// A Client is what [Sticky] may look at. Its slices are only borrowed.
-type Client struct {
-	Addr   netip.Addr
-	Fields []http1.Field
-	Path   []byte // below the service's own, as sent
-	Query  []byte // as sent
-	User   string // "" without a login
-}
-
 const (
 	affinitySuffix = "-at"
 	failoverSuffix = "-to"
@@ -51,14 +43,14 @@ type Request struct {
 	HealthyOnly bool
 }
 
-// RequestOf describes a client to the pool.
-func (s Sticky) RequestOf(c Client) (r Request) {
+// RequestOf describes the client at addr, which has sent c, to the pool.
+func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	value, fields := s.valueOf(c), c.Fields
 	h := fnv.New64a()
 	if len(value) > 0 {
 		_, _ = h.Write(value)
 	} else {
-		ip := c.Addr.Unmap().As16()
+		ip := addr.Unmap().As16()
 		_, _ = h.Write(ip[:])
 	}
 	r.Key = h.Sum64()
@@ -75,16 +67,16 @@ func (s Sticky) RequestOf(c Client) (r Request) {
 }
 
 // valueOf returns what identifies c, or nil. Paths and parameters are decoded, because clients differ in what they escape.
-func (s Sticky) valueOf(c Client) []byte {
+func (s Sticky) valueOf(c *session.Request) []byte {
 	switch {
 	case s.Cookie != "":
 		return cookie(c.Fields, s.Cookie, "")
 	case s.Query != "":
 		return parameter(string(c.Query), s.Query)
 	case s.Path: // never empty: the service's own path is a room like any other
-		return []byte(path.Clean("/" + decoded(string(c.Path), url.PathUnescape)))
+		return []byte(path.Clean("/" + decoded(string(c.Below), url.PathUnescape)))
 	case s.User:
-		return []byte(c.User)
+		return []byte(c.Principal)
 	}
 	value, _ := http1.Find(c.Fields, s.Header)
 	return value

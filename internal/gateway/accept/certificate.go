@@ -34,3 +34,37 @@ func verifiedChain(s tls.ConnectionState) []*x509.Certificate {
 	}
 	return s.VerifiedChains[0]
 }
+
+// Trusts reports false if the peer of t has shown a certificate whose authority is not in the truststore any more. Whoever
+// speaks for a client has judged that client's certificate itself.
+func (ls *Listeners) Trusts(t front.Client) bool {
+	authorities := ls.Stores.Authorities.Load()
+	if !ls.verifiesClients || authorities == nil {
+		return true
+	}
+	for {
+		switch wrapper := t.(type) {
+		case proxyClient:
+			t = wrapper.accepted
+		case forwarded:
+			t = wrapper.accepted
+		case stream:
+			t = wrapper.under()
+		default:
+			chain := CertificateOn(t)
+			return chain == nil || authorities.Trusts(chain)
+		}
+	}
+}
+
+// VerifiesClients reports whether any socket asks for client certificates. ls may be nil.
+func (ls *Listeners) VerifiesClients() bool { return ls != nil && ls.verifiesClients }
+
+// AbortUntrusted resets the TLS connections of l for which [Listeners.Trusts] is false. It runs on l, in slices.
+func (ls *Listeners) AbortUntrusted(l *engine.Loop) {
+	l.WalkConns(func(c *engine.Conn, _ engine.Handler) {
+		if t := c.TLS(); t != nil && c.Accepted() && !c.Closing() && !ls.Trusts(t) {
+			c.Abort()
+		}
+	}, func() {})
+}

@@ -96,6 +96,9 @@ func (s stream) LocalAddr() netip.AddrPort { return s.under().LocalAddr() }
 // CheckReset implements [accepted]. The connection of a paused stream is still read, and so notices a reset by itself.
 func (stream) CheckReset() bool { return false }
 
+// HasEOF implements [accepted]. Only byte streams ask, and HTTP/2 carries none.
+func (stream) HasEOF() bool { return false }
+
 // Control implements [accepted]: the socket is not for this request alone.
 func (stream) Control(func(fd int) error) error { return errShared }
 

@@ -85,37 +85,8 @@ const refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nConten
 
 // openOn makes sessions of a socket's connections.
 func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
-	if k.raw != nil && k.raw.Meeting != nil {
-		return func(c accepted) engine.Handler {
-			claim, ok := k.raw.Admit(c, "")
-			if !ok {
-				return nil
-			}
-			claim.Release() // a tunnel is no client's connection
-			return k.raw.Meeting.Meet(c)
-		}
-	}
 	if k.raw != nil {
-		return func(c accepted) engine.Handler {
-			switch {
-			case k.raw.Unbound.Load(), k.raw.Draining.Load():
-				k.counts.Draining.Add(1)
-				return nil
-			case ls.Engine.Full(0):
-				k.counts.Full.Add(1)
-				return nil
-			}
-			l, ok := ls.enters(c, k)
-			if !ok {
-				k.counts.barred.Add(1)
-				return nil
-			}
-			w, o := ls.Workers[c.Loop().Index()], session.Open{Principal: l.Principal, Roles: l.Roles, Expires: l.Expires, Ticket: l.Ticket}
-			if k.accept.URI.Scheme == "udp" { // through a tunnel
-				return w.AcceptDatagramStream(c, &k.raw.Route, o)
-			}
-			return w.AcceptStream(c, &k.raw.Route, session.Raw, o)
-		}
+		return func(c accepted) engine.Handler { return ls.openStream(k, c) }
 	}
 	if len(k.ports) == 1 {
 		for _, p := range k.ports {
@@ -131,19 +102,25 @@ func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 	}
 }
 
-// enters judges a client of a raw accept, which cannot be asked for credentials, by its certificate.
-func (ls *Listeners) enters(c accepted, k *socket) (l front.Login, ok bool) {
-	if k.raw.Guard == nil {
-		return l, true
+// openStream serves a connection of an accept that has no HTTP, if the admission lets it in.
+func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
+	w, client := ls.Workers[c.Loop().Index()], c
+	if trusted := proxies(k.owner.AcceptOptions.TrustedProxies); k.raw.Guard != nil && trusted.trust(c.RemoteAddr().Addr()) {
+		client = forwarded{c, c.RemoteAddr(), nil} // the certificate of a proxy is no login
 	}
-	if at := c.RemoteAddr(); proxies(k.owner.AcceptOptions.TrustedProxies).trust(at.Addr()) {
-		c = forwarded{c, at, nil}
+	req, claim, why := w.AdmitStream(client, k.raw)
+	switch {
+	case req == nil:
+		k.counts.refused(why)
+		c.CloseFast()
+		return session.Ignore{}
+	case k.raw.Meeting != nil:
+		return k.raw.Meeting.Meet(c)
 	}
-	l, _ = k.raw.Guard.Check(c, nil, nil) // at once: there is nothing to ask a login server about
-	if l.Status != 0 {
-		ls.Refused(&front.Refusal{Reason: front.LoginRefused, Route: k.raw, Client: c})
+	if req.Client = c; k.accept.URI.Scheme == "udp" { // through a tunnel
+		return w.AcceptDatagramStream(req, &k.raw.Route, claim)
 	}
-	return l, l.Status == 0
+	return w.AcceptStream(req, &k.raw.Route, session.Raw, claim)
 }
 
 func (ls *Listeners) opener(p *port) func(accepted) engine.Handler {

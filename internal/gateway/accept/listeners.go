@@ -42,11 +42,12 @@ type Listeners struct {
 	Workers []*front.Worker // by loop index
 	*lineage
 
-	sockets []*socket
-	both    map[uint16]bool // ports at which one socket for [::] hears IPv4 too
-	binding sync.Mutex      // guards what sockets listen with, and closed; loops never take it
-	closed  bool            // nothing listens any more
-	holding atomic.Bool     // see Handover.AvoidHTTP2
+	sockets         []*socket
+	both            map[uint16]bool // ports at which one socket for [::] hears IPv4 too
+	verifiesClients bool            // a socket asks for client certificates
+	binding         sync.Mutex      // guards what sockets listen with, and closed; loops never take it
+	closed          bool            // nothing listens any more
+	holding         atomic.Bool     // see Handover.AvoidHTTP2
 }
 
 // Run gives the listeners the loops on which connections live.

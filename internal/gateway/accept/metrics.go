@@ -35,6 +35,18 @@ type socketCounts struct {
 	took          latency.Histogram
 }
 
+// refused counts a stream that the admission has refused. Per-client limits have a metric of their own.
+func (c *socketCounts) refused(why front.Reason) {
+	switch why {
+	case front.Withdrawn, front.Draining:
+		c.Draining.Add(1)
+	case front.NoRoom:
+		c.Full.Add(1)
+	case front.LoginRefused, front.LoginPutOff:
+		c.barred.Add(1)
+	}
+}
+
 func (c *socketCounts) shaken(s *engine.Shaken) {
 	version := 0
 	if s.Version >= tls.VersionTLS10 && s.Version <= tls.VersionTLS13 {

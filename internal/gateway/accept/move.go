@@ -15,12 +15,16 @@ type accepted interface {
 	session.FileSender
 	CloseWrite()
 	Sending() bool
+	HasEOF() bool
 	CheckReset() bool
 	Loop() *engine.Loop
 	LocalAddr() netip.AddrPort
 	Move(to *engine.Loop, prefix []byte)
 	Control(fn func(fd int) error) error // for [session.Route.Tune]
 }
+
+// Each wrapper embeds the interface, so none can turn a feature off by leaving out a method.
+var _ = []accepted{(*engine.Conn)(nil), (*engine.TLS)(nil), stream{}, forwarded{}, proxyClient{}, paired{}}
 
 // Move continues a connection on another loop, where the session lives that
 // its request is for.

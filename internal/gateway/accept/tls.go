@@ -34,6 +34,7 @@ func (ls *Listeners) planTLS() (err error) {
 			continue
 		}
 		if k.clientAuth() != tls.NoClientCert {
+			ls.verifiesClients = true
 			if err = ls.Stores.OpenTrust(); err != nil {
 				return err
 			}

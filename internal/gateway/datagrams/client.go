@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -37,7 +38,16 @@ type Client struct {
 
 func (c *Client) open() {
 	c.last = c.w.Loop.Now()
-	c.handler = c.w.AcceptStream(c, &c.d.Route.Route, session.Datagrams, session.Open{})
+	req, claim, why := c.d.Workers[c.w.Index].AdmitStream(c, c.d.Route)
+	if req == nil {
+		if why == front.NoRoom {
+			c.d.Counts.Full.Add(1)
+		}
+		c.handler = session.Ignore{}
+		c.CloseFast()
+		return
+	}
+	c.handler = c.w.AcceptStream(req, &c.d.Route.Route, session.Datagrams, claim)
 	c.w.Loop.After(c.d.Idle, c.expire)
 }
 

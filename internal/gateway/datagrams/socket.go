@@ -33,7 +33,7 @@ type Options struct {
 	Accept    netip.AddrPort // whose port may be 0
 	Interface string         // that it joins groups on; "" for the system's choice
 	Idle      time.Duration  // of silence, after which a conversation ends
-	Workers   []*session.Worker
+	Workers   []*front.Worker
 	Counts    *Counts
 }
 
@@ -134,7 +134,7 @@ func (d *Socket) client(from netip.AddrPort) *Client {
 		return nil
 	}
 	d.next = (d.next + 1) % len(d.Workers)
-	p := &Client{d: d, addr: from, w: d.Workers[d.next]}
+	p := &Client{d: d, addr: from, w: d.Workers[d.next].Worker}
 	d.clients[from] = p
 	d.Counts.accepted.Add(1)
 	d.Counts.open.Add(1)

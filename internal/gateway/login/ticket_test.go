@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
 	"github.com/kzfast/kzfast/internal/overload"
@@ -83,7 +84,7 @@ func (d *desk) enter(user string) (c *looptest.Conn, l front.Login, atOnce bool)
 		l = <-answer
 	}
 	if l.Status == 0 {
-		d.worker.AcceptStream(c, &session.Route{Service: d.service}, session.Raw, session.Open{Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket})
+		d.worker.AcceptStream(&session.Request{Client: c, Principal: l.Principal, Expires: l.Expires, Ticket: l.Ticket}, &session.Route{Service: d.service}, session.Raw, new(clientlimit.Claim))
 	}
 	return c, l, atOnce
 }

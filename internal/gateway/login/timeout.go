@@ -56,7 +56,7 @@ func closeCode(life, timeout time.Duration) (code wsproto.Code, reason string) {
 }
 
 // Open implements [session.Service].
-func (s *timedService) Open(ch session.Channel, o *session.Open) session.Receiver {
+func (s *timedService) Open(ch session.Channel, o *session.Request) session.Receiver {
 	t, _ := o.Ticket.(*ticket)
 	return s.limit(ch, s.Service.Open(ch, o), o.Principal, 0, o.Expires, t)
 }
@@ -112,8 +112,7 @@ func (s *timedService) limit(ch session.Channel, recv session.Receiver, user str
 	r := &timedReceiver{Receiver: recv, expires: expires, stop: func() {}}
 	if life > 0 {
 		r.stop = ch.Worker().Loop.After(life, func() {
-			session.Because(ch, session.ByLogin)
-			ch.Close(code, reason)
+			session.RevokeChannel(ch, session.ByLogin, code, reason)
 		})
 	}
 	if t != nil {
@@ -191,7 +190,7 @@ func SiteWithTimeout(s session.Site, c *conf.Service) session.Site {
 
 // Visit implements [session.Site].
 func (s *timedSite) Visit(v session.Visit) session.Visitor {
-	if life := Life(s.life, v.Expires()); life > 0 {
+	if life := Life(s.life, v.Request().Expires); life > 0 {
 		code, reason := closeCode(life, s.life)
 		v.EndsIn(life, code, reason)
 	}

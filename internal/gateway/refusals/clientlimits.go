@@ -38,10 +38,6 @@ func (r *OfAccept) explainLimit(o clientlimit.Option) (text, remedy string, at c
 func (c *Counter) Limited(route *front.Route) session.LimitFunc {
 	return func(client netip.AddrPort, o clientlimit.Option, effect session.Effect) {
 		switch effect {
-		case session.Refused:
-			f := front.Limited(route, address(client), o)
-			f.Unanswered = true
-			c.Add(&f)
 		case session.Paused:
 			c.addEffect(route, client, o, "paused: ", "client throttled")
 		case session.Disconnected:

@@ -119,7 +119,6 @@ func (r rule) run(t *testing.T, p path, ballast *ballast) {
 		t.Log("does not apply:", reason)
 		return
 	}
-	skipKnownFault(t)
 	if !r.fillsMemory {
 		t.Parallel()
 	}

@@ -17,7 +17,6 @@ func TestTypeChangeInMidFrameCloses1012(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{100, 100 << 10} {
 		t.Run(fmt.Sprint(size, "-bytes"), func(t *testing.T) {
-			skipKnownFault(t)
 			t.Parallel()
 			c := newCell(t, path{carrier: webSocket, service: echo})
 			c.start()
@@ -40,7 +39,6 @@ func TestTypeChangeInMidFrameCloses1012(t *testing.T) {
 }
 
 func TestInactivityTimeoutThroughHTTPProxy(t *testing.T) {
-	skipKnownFault(t)
 	t.Parallel()
 	c := newCell(t, path{carrier: webSocket, service: httpProxyTo("http", "chat")})
 	c.acceptOptions = element("ws.inactivity.timeout", "2 s")

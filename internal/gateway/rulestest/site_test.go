@@ -20,6 +20,7 @@ type policy struct {
 	users          []string // of the user file
 	sessionTimeout time.Duration
 	clientCAs      []*testkit.Identity // with any, a client certificate is required
+	truststore     string              // the name of its file, if not the default
 }
 
 type loginKind int
@@ -152,7 +153,7 @@ func (s *site) securityXML() string {
 }
 
 func (s *site) writeTruststore() (file string) {
-	return writeFile(s.t, s.dir, "truststore.pem", certificates(serverIdentity)+certificates(s.clientCAs...))
+	return writeFile(s.t, s.dir, cmp.Or(s.truststore, "truststore.pem"), certificates(serverIdentity)+certificates(s.clientCAs...))
 }
 
 func (s *site) realmXML() string {

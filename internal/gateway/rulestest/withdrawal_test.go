@@ -40,7 +40,7 @@ func withdrawsAddress(c *cell) {
 
 func withdrawsOrigin(c *cell) {
 	c.origins = []string{c.bystander.origin, c.subject.origin}
-	c.withdraws(withdrawal{closeCode: 1008, refusal: http.StatusForbidden, spares: []holding{holdsStream, holdsDownload}, byReload: func() { c.origins = c.origins[:1] }})
+	c.withdraws(withdrawal{closeCode: 1008, refusal: http.StatusForbidden, spares: []holding{holdsDownload}, byReload: func() { c.origins = c.origins[:1] }})
 }
 
 func withdrawsUser(c *cell) {
@@ -50,7 +50,10 @@ func withdrawsUser(c *cell) {
 
 func withdrawsCAByReload(c *cell) {
 	c.requireCertificate()
-	c.withdraws(withdrawal{closeCode: 1008, refusal: disconnected, grace: grace, byReload: c.removeCA})
+	c.withdraws(withdrawal{closeCode: 1008, refusal: disconnected, grace: grace, byReload: func() {
+		c.removeCA()
+		c.truststore = "changed.pem" // or the watcher of the old file might be faster than the reload
+	}})
 }
 
 func withdrawsCAByFile(c *cell) {

@@ -20,9 +20,10 @@ type Stores struct {
 	cfg *conf.Config
 	log *slog.Logger
 
-	Keys        *certs.Store                // for TLS accepts and for TLS back ends; nil without
-	Authorities atomic.Pointer[certs.Store] // for certificates of clients and servers; nil: the system's
-	forMembers  atomic.Pointer[memberTrust] // what MemberRoots gave last
+	Keys         *certs.Store                // for TLS accepts and for TLS back ends; nil without
+	Authorities  atomic.Pointer[certs.Store] // for certificates of clients and servers; nil: the system's
+	TrustChanged func()                      // is called when the truststore's file has changed; set before OpenTrust
+	forMembers   atomic.Pointer[memberTrust] // what MemberRoots gave last
 }
 
 // New makes the stores of a configuration. Nothing is read yet.
@@ -49,7 +50,9 @@ func (st *Stores) OpenClientKeys() {
 // open opens a store of the configuration, which may be nil, together with more files.
 func (st *Stores) open(s *conf.Store, serving bool, more ...certs.Options) (*certs.Store, error) {
 	o := check.Joined(append(check.StoreFiles(s, serving), more...))
-	o.Log = st.log
+	if o.Log = st.log; s != nil && s == st.cfg.TrustStore {
+		o.Changed = st.TrustChanged
+	}
 	if serving {
 		for _, a := range check.TLSAccepts(st.cfg) {
 			o.Hosts = append(o.Hosts, a.URI.Host)

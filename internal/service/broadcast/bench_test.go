@@ -27,10 +27,10 @@ func BenchmarkBurst(b *testing.B) {
 		client session.Upgrade
 	}{
 		{"plain", Resume{}, session.Upgrade{}},
-		{"compressed", Resume{}, session.Upgrade{Deflate: true}},
+		{"compressed", Resume{}, session.Upgrade{Request: session.Request{Deflate: true}}},
 		{"resume", resume, session.Upgrade{}},
-		{"resume-marked", resume, session.Upgrade{Open: session.Open{Since: []byte{}}}},
-		{"resume-compressed", resume, session.Upgrade{Deflate: true}},
+		{"resume-marked", resume, session.Upgrade{Request: session.Request{Since: []byte{}}}},
+		{"resume-compressed", resume, session.Upgrade{Request: session.Request{Deflate: true}}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			r := newRig(nil, 1, Options{Resume: c.resume})

@@ -135,7 +135,7 @@ type client struct {
 
 func (r *rig) open(loop int) *client {
 	ch := &recorder{w: r.workers[loop]}
-	return &client{ch, r.s.Open(ch, &session.Open{})}
+	return &client{ch, r.s.Open(ch, &session.Request{})}
 }
 
 func (c *client) ends() { c.recv.Closed(c.recorder, wsproto.CodeAbnormal, nil) }

@@ -42,7 +42,7 @@ func (c *traveller) comes(r *rig, loop int) {
 		since = fmt.Sprintf("%s.%d.%08x", since, len(c.behind), h.Sum32())
 	}
 	c.recorder, c.took, c.greets = &recorder{w: r.workers[loop]}, 0, false
-	c.recv = r.s.Open(c, &session.Open{Since: []byte(since)})
+	c.recv = r.s.Open(c, &session.Request{Since: []byte(since)})
 }
 
 // hears reads what has come, up to most bursts. Of the last one it may miss the mark.

@@ -48,7 +48,7 @@ func TestReloadsDuringAPassLoseAndRepeatNothing(t *testing.T) {
 		old := r.s
 		r.replace(o)
 		late := &recorder{w: r.workers[0]}
-		clients = append(clients, &client{late, old.Open(late, &session.Open{})})
+		clients = append(clients, &client{late, old.Open(late, &session.Request{})})
 		for _, c := range clients {
 			if r.s.Adopt(c.recorder, c.recv) != c.recv {
 				t.Fatal("a subscriber was not adopted")

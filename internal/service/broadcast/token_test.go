@@ -84,7 +84,7 @@ func TestReloadClosesWebSocketsThatDoNotKnowTheToken(t *testing.T) {
 			feed, route := r.start(), &session.Route{Service: r.s}
 			follower, plain := new(looptest.Conn), new(looptest.Conn)
 			sockets := []*session.WebSocket{
-				r.workers[1].Accept(follower, route, &session.Upgrade{Open: session.Open{Since: []byte{}}}),
+				r.workers[1].Accept(follower, route, &session.Upgrade{Request: session.Request{Since: []byte{}}}),
 				r.workers[1].Accept(plain, route, new(session.Upgrade)),
 			}
 			feed.Says("first")
@@ -141,7 +141,7 @@ func TestNoMarkersAfterResumeIsTurnedOff(t *testing.T) {
 
 	r.replace(Options{})
 	follower := new(looptest.Conn)
-	r.workers[1].Accept(follower, &session.Route{Service: r.s}, &session.Upgrade{Open: session.Open{Since: []byte{}}})
+	r.workers[1].Accept(follower, &session.Route{Service: r.s}, &session.Upgrade{Request: session.Request{Since: []byte{}}})
 	r.settle()
 
 	if got, want := follower.Text(), "\x82\x01a\x82\x01b"; got != want {

@@ -18,11 +18,11 @@ const (
 // Visit implements [session.Site]. A file that is in memory, and that has not changed on disk, is served at once. Every
 // other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
 func (h *Handler) Visit(v session.Visit) session.Visitor {
-	r, method := v.Request(), string(v.Method())
+	r, method := v.Request().Head, string(v.Request().Method)
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
 		return h.disk.Visit(v)
 	}
-	k := h.memory.find(h, v.Path())
+	k := h.memory.find(h, v.Request().Path)
 	switch {
 	case k == nil || k.ages():
 		return h.disk.Visit(v)

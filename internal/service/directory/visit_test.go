@@ -26,6 +26,7 @@ type visit struct {
 	loop          *looptest.Loop[session.Transport]
 	worker        *session.Worker
 	r             http1.Request
+	request       session.Request
 	reply         http1.Reply
 
 	status int
@@ -51,9 +52,10 @@ func newVisit(t *testing.T, method, path string, head map[string]string) *visit 
 	return v
 }
 
-func (v *visit) Request() *http1.Request    { return &v.r }
-func (v *visit) Method() []byte             { return v.r.Method }
-func (v *visit) Path() []byte               { return v.r.RawPath }
+func (v *visit) Request() *session.Request {
+	v.request = session.Request{Head: &v.r, Method: v.r.Method, Path: v.r.RawPath, Query: v.r.RawQuery}
+	return &v.request
+}
 func (v *visit) Worker() *session.Worker    { return v.worker }
 func (v *visit) RemoteAddr() netip.AddrPort { return netip.AddrPort{} }
 func (v *visit) Reply() *http1.Reply        { return &v.reply }

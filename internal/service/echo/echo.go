@@ -25,7 +25,7 @@ type Service struct {
 func New(o Options) *Service { return &Service{repeat: o.Repeat} }
 
 // Open implements [session.Service].
-func (s *Service) Open(session.Channel, *session.Open) session.Receiver {
+func (s *Service) Open(session.Channel, *session.Request) session.Receiver {
 	if s.repeat > 1 {
 		return &repeater{times: s.repeat}
 	}

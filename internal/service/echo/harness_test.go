@@ -37,7 +37,7 @@ func (r *recorder) RemoteAddr() netip.AddrPort { return netip.AddrPort{} }
 func open(t *testing.T, o Options) (*recorder, session.Receiver) {
 	t.Helper()
 	r := &recorder{keep: true}
-	recv := New(o).Open(r, &session.Open{})
+	recv := New(o).Open(r, &session.Request{})
 	if recv == nil {
 		t.Fatal("Open refused the conversation")
 	}

@@ -17,7 +17,7 @@ var responseFields = []http1.Field{
 
 // Visit implements [session.Site].
 func (Site) Visit(v session.Visit) session.Visitor {
-	r, reply := v.Request(), v.Reply()
+	r, reply := v.Request().Head, v.Reply()
 	if !r.HasBody() {
 		reply.Status, reply.Fields = http.StatusOK, append(reply.Fields, responseFields...)
 		return nil

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"net/url"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
@@ -49,10 +48,7 @@ func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 func (s *site) newLease(v session.Visit) upstream.Lease {
 	var r upstream.Request
 	if o := &s.h.o.Upstream; o.Policy == upstream.Hash {
-		user, _ := v.User()
-		r = o.Sticky.RequestOf(upstream.Client{
-			Addr: v.RemoteAddr().Addr(), Fields: v.Request().Headers(), Path: http1.Below(v.Path(), s.accept.plain), Query: v.Request().RawQuery, User: user,
-		})
+		r = o.Sticky.RequestOf(v.RemoteAddr().Addr(), v.Request())
 	}
 	return s.h.upstreams.NewLease(r)
 }

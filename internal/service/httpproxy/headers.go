@@ -22,7 +22,7 @@ func (s *site) appendEdited(dst []byte, own int, v session.Visit) []byte {
 	}
 	var login headers.Login
 	if edit.NeedsLogin() {
-		login = headers.LoginOf(v.User())
+		login = headers.LoginOf(v.Request().Principal, v.Request().Roles)
 	}
 	for _, f := range edit.Added(login) {
 		kept = appendField(kept, f.Name, f.Value)

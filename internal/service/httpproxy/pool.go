@@ -53,7 +53,7 @@ func (s *site) take(v session.Visit) (c *connection, err error) {
 		err = lease.AcquireAvoiding(p.avoid)
 	}
 	if err == nil && !attached && !v.Repeated() {
-		c = h.idle(p, lease.Endpoint(), v, !v.Request().CanRetry(v.Method()))
+		c = h.idle(p, lease.Endpoint(), v, !v.Request().CanRetry())
 	}
 	switch {
 	case c != nil:

@@ -26,9 +26,10 @@ type asked struct {
 // appendRequest appends the head of r as the back end of c gets it, and notes in c what the response depends on.
 func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte {
 	h, v, b, a := s.h, c.v, c.back, &c.asked
-	*a = asked{at: v.Worker().Loop.Now(), head: string(v.Method()) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !r.CanRetry(v.Method())}
-	dst = append(append(dst, v.Method()...), ' ')
-	dst = append(append(dst, b.base...), http1.Below(v.Path(), s.accept.plain)...)
+	req := v.Request()
+	*a = asked{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !req.CanRetry()}
+	dst = append(append(dst, req.Method...), ' ')
+	dst = append(append(dst, b.base...), req.Below...)
 	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {
 		dst = append(dst, r.Target[i:]...)
 	}
@@ -37,7 +38,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	if !a.old && http1.ListHas(listed, "upgrade") {
 		a.upgrade = offeredProtocols(r)
 	}
-	public, secure := v.Public()
+	public, secure := req.Host, req.Secure
 	if c.public = c.public[:0]; h.o.PublicHost || h.o.Forwarded == Inject {
 		c.public = append(c.public, public...)
 	}

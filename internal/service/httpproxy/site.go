@@ -27,7 +27,7 @@ func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
 
 // Visit implements [session.Site].
 func (s *site) Visit(v session.Visit) session.Visitor {
-	h, w, r := s.h, v.Worker(), v.Request()
+	h, w, r := s.h, v.Worker(), v.Request().Head
 	if status := s.refuses(v, r); status != 0 {
 		v.Reply().Fail(status, "")
 		return nil
@@ -64,7 +64,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 
 // refuses gives the status for a request that is not for any back end, or 0.
 func (s *site) refuses(v session.Visit, r *http1.Request) int {
-	if string(v.Method()) == http.MethodConnect {
+	if string(v.Request().Method) == http.MethodConnect {
 		return http.StatusMethodNotAllowed
 	}
 	looped := false

@@ -35,18 +35,18 @@ func (s *Service) CanAsk() bool {
 // Ask implements [session.Asker]: each back end is tried until one answers. Where the request is not
 // forwarded, that is only asked for the subprotocol. A refusal is then none for the client, who is
 // let in and told by a close code, as all others are.
-func (s *Service) Ask(w *session.Worker, r *session.Request, o *session.Open, then func(*session.Answer)) (leave func()) {
-	q := &question{clientRequest: s.clientRequestOf(r, o), protocols: r.Protocols, client: o.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
+func (s *Service) Ask(w *session.Worker, r *session.Request, then func(*session.Answer)) (leave func()) {
+	q := &question{clientRequest: s.clientRequestOf(r), protocols: r.Protocols, client: r.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
 	p := &pair{s: s, w: w, deflate: r.Deflate, question: q}
 	if !q.forwards {
 		w.Loop.After(choiceTime, p.letIn)
 	}
-	p.init(q.client, r, o)
+	p.init(q.client, r)
 	if s.o.Head == nil {
 		p.dial()
 		return p.leave
 	}
-	if head := s.o.Head(q.client, o); head != nil {
+	if head := s.o.Head(q.client, r); head != nil {
 		p.head = &head
 		p.dial()
 	} else {
@@ -198,7 +198,7 @@ func (p *pair) unreached(err error) {
 }
 
 // begin gives p its client, whose back end has agreed, has yet to answer, or is gone.
-func (p *pair) begin(ch session.Channel, o *session.Open) {
+func (p *pair) begin(ch session.Channel, o *session.Request) {
 	p.near, p.vendor, p.protocol, p.question = ch, o.Vendor, o.Protocol, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {

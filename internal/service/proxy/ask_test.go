@@ -27,7 +27,7 @@ func asks(t *testing.T, forwards bool) *asker {
 	}})}
 	a.leave = a.s.Ask(a.w, &session.Request{
 		Host: []byte("gw"), Query: []byte("id=7"), Protocols: []string{"a", "b"}, Fields: []http1.Field{{Name: []byte("Cookie"), Value: []byte("x=1")}},
-	}, &session.Open{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(answer *session.Answer) { a.answer = answer })
+		Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(answer *session.Answer) { a.answer = answer })
 	return a
 }
 
@@ -37,7 +37,7 @@ func (a *asker) begins() *client {
 	if a.answer == nil || a.answer.Status != 101 {
 		a.t.Fatalf("the client is told %+v", a.answer)
 	}
-	return a.openFor(&session.Open{Protocol: a.answer.Protocol, Begun: a.answer.Begun})
+	return a.openFor(&session.Request{Protocol: a.answer.Protocol, Begun: a.answer.Begun})
 }
 
 // A back end that cannot be connected has nothing to say; the next one decides.

@@ -29,23 +29,23 @@ type clientRequest struct {
 	login        *headers.Login // nil unless the back end is told of one
 }
 
-// clientRequestOf returns what handshakes with back ends need of a client, or nil. r may be nil.
-func (s *Service) clientRequestOf(r *session.Request, o *session.Open) (q *clientRequest) {
-	if r != nil && s.o.Forwarding.Client {
-		q = s.o.Forwarding.requestOf(r, o)
+// clientRequestOf returns what handshakes with back ends need of a client, or nil.
+func (s *Service) clientRequestOf(r *session.Request) (q *clientRequest) {
+	if r.Fields != nil && s.o.Forwarding.Client {
+		q = s.o.Forwarding.requestOf(r)
 	}
-	if o.Principal != "" && s.o.Request.NeedsLogin() {
+	if r.Principal != "" && s.o.Request.NeedsLogin() {
 		if q == nil {
 			q = new(clientRequest)
 		}
-		login := headers.LoginOf(o.Principal, o.Roles)
+		login := headers.LoginOf(r.Principal, r.Roles)
 		q.login = &login
 	}
 	return q
 }
 
 // requestOf copies what is for the back end of the request r of a client.
-func (f *Forwarding) requestOf(r *session.Request, o *session.Open) *clientRequest {
+func (f *Forwarding) requestOf(r *session.Request) *clientRequest {
 	q := &clientRequest{below: string(r.Below), query: withoutOurs(r.Query)}
 	if f.PublicHost {
 		q.host = string(r.Host)
@@ -71,11 +71,11 @@ func (f *Forwarding) requestOf(r *session.Request, o *session.Open) *clientReque
 			add(string(field.Name), bytes.Clone(field.Value))
 		}
 	}
-	if !hasOrigin && len(o.Origin) > 0 { // of a page that cannot say so in a header
-		add("Origin", bytes.Clone(o.Origin))
+	if !hasOrigin && len(r.Origin) > 0 { // of a page that cannot say so in a header
+		add("Origin", bytes.Clone(r.Origin))
 	}
 	q.fields = headers.InHandshake.AppendFields(q.fields, &headers.Client{
-		Addr: o.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields,
+		Addr: r.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields,
 	})
 	return q
 }

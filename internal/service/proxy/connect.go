@@ -25,21 +25,17 @@ const (
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
 // requestOf describes a client to the pool. A proxy sets no cookies, so a client without a session is known by its address.
-func (s *Service) requestOf(c upstream.Client) (r upstream.Request) {
+func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	if s.o.Upstream.Policy == upstream.Hash {
-		r = s.o.Upstream.Sticky.RequestOf(c)
+		r = s.o.Upstream.Sticky.RequestOf(client, req)
 		r.NewSession = false
 	}
 	return r
 }
 
-// init prepares the lease and the failover for a new client. request is nil unless the front has described it.
-func (p *pair) init(client netip.AddrPort, request *session.Request, o *session.Open) {
-	c := upstream.Client{Addr: client.Addr(), Fields: o.Fields, Query: o.Query, User: o.Principal}
-	if request != nil {
-		c.Fields, c.Path, c.Query = request.Fields, request.Below, request.Query
-	}
-	r := p.s.requestOf(c)
+// init prepares the lease and the failover for a new client.
+func (p *pair) init(client netip.AddrPort, req *session.Request) {
+	r := p.s.requestOf(client.Addr(), req)
 	r.HealthyOnly = p.s.o.Handover != NoHandover
 	p.lease = p.s.upstreams.NewLease(r)
 	if p.s.o.Handover == NoHandover {

@@ -45,7 +45,7 @@ func TestOutageCodes(t *testing.T) {
 				t.Run(fmt.Sprint(tt.name, ", outage ", o, ", vendor ", vendor), func(t *testing.T) {
 					r := newRig(t, Options{Outage: Outage(o), Targets: []Target{{Addrs: addrs(backEnd), WebSocket: tt.dialing}}})
 					defer r.s.Stop()
-					c := r.openFor(&session.Open{Vendor: vendor})
+					c := r.openFor(&session.Request{Vendor: vendor})
 					tt.end(r.last(1))
 					if vendor {
 						want = normal

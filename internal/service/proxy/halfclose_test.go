@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
@@ -32,7 +33,7 @@ func TestSilentClientOfHalfClosedBackendIsClosed(t *testing.T) {
 	r := newRig(t, Options{})
 	r.w.Loop = endedLoop{r.l}
 	near := new(looptest.Conn)
-	r.w.AcceptStream(near, &session.Route{Service: r.s}, session.Raw, session.Open{})
+	r.w.AcceptStream(&session.Request{Client: near}, &session.Route{Service: r.s}, session.Raw, new(clientlimit.Claim))
 	far := r.last(1)
 	far.Connect()
 	far.Handler.EOF()

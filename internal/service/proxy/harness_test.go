@@ -111,10 +111,10 @@ type client struct {
 }
 
 func (r *rig) open(protocol string) *client {
-	return r.openFor(&session.Open{Protocol: protocol})
+	return r.openFor(&session.Request{Protocol: protocol})
 }
 
-func (r *rig) openFor(o *session.Open) *client {
+func (r *rig) openFor(o *session.Request) *client {
 	r.t.Helper()
 	ch := &recorder{w: r.w}
 	recv := r.s.Open(ch, o)

@@ -13,7 +13,7 @@ import (
 
 // Every connection for a client begins with the head that is the client's.
 func TestHead(t *testing.T) {
-	head := func(_ netip.AddrPort, o *session.Open) []byte {
+	head := func(_ netip.AddrPort, o *session.Request) []byte {
 		if o.Principal == "" {
 			return nil
 		}
@@ -23,7 +23,7 @@ func TestHead(t *testing.T) {
 		for _, strategy := range []Strategy{Immediate, Deferred} {
 			r := newRig(t, Options{Head: head, Strategy: strategy, Targets: []Target{target, target}})
 			for i, user := range []string{"joe", "ann"} {
-				c := r.openFor(&session.Open{Principal: user})
+				c := r.openFor(&session.Request{Principal: user})
 				c.text("hi")
 				r.last(2*i + 1).Refuse()
 				far := r.last(2*i + 2)
@@ -32,7 +32,7 @@ func TestHead(t *testing.T) {
 				}
 			}
 			ch := &recorder{w: r.w}
-			if r.s.Open(ch, &session.Open{}) != nil || len(ch.closes) != 1 || ch.closes[0] != wsproto.CodePolicyViolation {
+			if r.s.Open(ch, &session.Request{}) != nil || len(ch.closes) != 1 || ch.closes[0] != wsproto.CodePolicyViolation {
 				t.Errorf("a client without a head: closed with %v", ch.closes)
 			}
 			r.last(4)
@@ -40,7 +40,7 @@ func TestHead(t *testing.T) {
 	}
 }
 
-func addressHead(client netip.AddrPort, _ *session.Open) []byte {
+func addressHead(client netip.AddrPort, _ *session.Request) []byte {
 	return []byte("<" + client.String() + ">")
 }
 
@@ -101,7 +101,7 @@ func TestReloadEnablesHeadForDepartedClient(t *testing.T) {
 }
 
 func TestReloadClosesClientWithoutHead(t *testing.T) {
-	o := Options{Strategy: Deferred, Head: func(netip.AddrPort, *session.Open) []byte { return nil }}
+	o := Options{Strategy: Deferred, Head: func(netip.AddrPort, *session.Request) []byte { return nil }}
 	r := newRig(t, Options{Strategy: Deferred})
 	adopted, continued := r.open(""), r.open("")
 	New(o).Adopt(adopted.recorder, adopted.recv)

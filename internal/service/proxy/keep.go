@@ -97,7 +97,7 @@ func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) s
 	k, ok := kept.(*KeptPair)
 	if !ok { // its service had no back end
 		user, _ := session.LoginOf(ch)
-		return s.Open(ch, &session.Open{Principal: user})
+		return s.Open(ch, &session.Request{Principal: user})
 	}
 	p := s.pairOf(ch.Worker(), k)
 	p.near = ch

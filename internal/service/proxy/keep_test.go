@@ -162,9 +162,9 @@ func TestReloadWhileDialling(t *testing.T) {
 func TestReloadWhileAsking(t *testing.T) {
 	o := Options{Forwarding: Forwarding{Client: true}, Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/chat"}}}}
 	r := newRig(t, o)
-	c := r.openFor(&session.Open{Client: &looptest.Conn{}, Request: &session.Request{
+	c := r.openFor(&session.Request{Client: &looptest.Conn{},
 		Host: []byte("gw"), Query: []byte("id=7"), Fields: []http1.Field{{Name: []byte("Cookie"), Value: []byte("x=1")}},
-	}})
+	})
 	r.last(1).Connect()
 	r, _ = r.reload(o, c)
 	far := r.last(1)

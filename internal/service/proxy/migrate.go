@@ -100,7 +100,7 @@ func (p *pair) updateHead(ch session.Channel) bool {
 			client = p.question.client
 		}
 		user, _ := session.LoginOf(ch)
-		head := p.s.o.Head(client, &session.Open{Principal: user})
+		head := p.s.o.Head(client, &session.Request{Principal: user})
 		if head == nil {
 			return false
 		}

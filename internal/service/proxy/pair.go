@@ -266,14 +266,22 @@ func (p *pair) nearClosed(code wsproto.Code, reason []byte) {
 
 // end closes the client and drops what it sent that no back end has taken.
 func (p *pair) end(code wsproto.Code, reason string) {
-	p.closing = true
-	p.dropEarly()
-	if p.state == stateQueued {
-		p.state = stateIdle
-		p.lease.Release()
-	}
+	p.DropHeld()
 	if p.near != nil {
 		p.near.Resume()
 		p.near.Close(code, reason)
+	}
+}
+
+// DropHeld implements [session.Withholder].
+func (p *pair) DropHeld() {
+	p.closing = true
+	p.dropEarly()
+	switch {
+	case p.state == stateQueued:
+		p.state = stateIdle
+		p.lease.Release()
+	case p.far != nil && !p.isConnected():
+		p.far.Abort()
 	}
 }

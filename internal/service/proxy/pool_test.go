@@ -78,7 +78,7 @@ func TestPreparedGreetingFills(t *testing.T) {
 	far := r.last(1)
 	far.Says("220 ready")
 	ch := &recorder{w: r.w, over: true}
-	c := &client{ch, r.s.Open(ch, &session.Open{})}
+	c := &client{ch, r.s.Open(ch, &session.Request{})}
 	if !far.Paused {
 		t.Error("back end read above the limit")
 	}

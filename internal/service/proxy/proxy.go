@@ -63,7 +63,7 @@ type Options struct {
 	MaxMessage int
 	// Head gives the bytes with which the connection for a client begins, before TLS, such as
 	// its address; nil from it refuses the client. It does not go with Prepared.
-	Head func(client netip.AddrPort, o *session.Open) []byte
+	Head func(client netip.AddrPort, o *session.Request) []byte
 	// Forwarding is for back ends that speak WebSocket.
 	Forwarding Forwarding
 	// Request changes the headers of each handshake with such a back end; nil changes none.
@@ -145,16 +145,16 @@ func (s *Service) Waiting() (n int, prepares bool) {
 }
 
 // Open implements [session.Service].
-func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
+func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver {
 	if p, ok := o.Begun.(*pair); ok {
 		p.begin(ch, o)
 		return p
 	}
 	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
-	if q := s.clientRequestOf(o.Request, o); q != nil {
+	if q := s.clientRequestOf(o); q != nil {
 		p.question = &question{clientRequest: q}
 	}
-	p.init(ch.RemoteAddr(), o.Request, o)
+	p.init(ch.RemoteAddr(), o)
 	ch.SetHighWater(s.o.MaxPending)
 	if s.o.Head != nil {
 		head := s.o.Head(ch.RemoteAddr(), o)

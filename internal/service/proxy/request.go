@@ -27,7 +27,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Site returns what serves the HTTP requests of s.
 func (s *Service) Site() session.Site {
-	return httpadapter.New(s, httpadapter.Options{HalfClose: true})
+	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true})
 }
 
 // serveDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.
@@ -41,6 +41,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 		go body.cancelIfGone(ctx, cancel, halfClosed)
 	}
 	lease, c, err := s.reach(r, user)
+	httpadapter.BeginForwarding(ctx)
 	if err != nil {
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return
@@ -73,7 +74,7 @@ func abortIf(err error) {
 func (s *Service) reach(r *http.Request, user string) (upstream.Lease, net.Conn, error) {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
-	lease := s.upstreams.NewLease(s.requestOf(upstream.Client{Addr: client.Addr(), Fields: fieldsOf(r.Header), Query: []byte(r.URL.RawQuery), User: user}))
+	lease := s.upstreams.NewLease(s.requestOf(client.Addr(), &session.Request{Fields: fieldsOf(r.Header), Query: []byte(r.URL.RawQuery), Principal: user}))
 	for {
 		if err := lease.AcquireContext(ctx, deadline); err != nil {
 			return lease, nil, err

@@ -36,7 +36,7 @@ func tunnelRig(t *testing.T, o Options) (*rig, *tunnelLoop) {
 
 // A tunnel is told who the client is, whatever it carries, and also when it is the second choice.
 func TestTunnelIsToldTheClient(t *testing.T) {
-	head := func(netip.AddrPort, *session.Open) []byte { return []byte("head") }
+	head := func(netip.AddrPort, *session.Request) []byte { return []byte("head") }
 	for name, target := range map[string]Target{
 		"bytes":     {},
 		"WebSocket": {WebSocket: &session.Dialing{Host: "office", Target: "/"}},
@@ -63,7 +63,7 @@ func TestTunnelIsToldWhoAsks(t *testing.T) {
 	r, l := tunnelRig(t, Options{Forwarding: Forwarding{Client: true}, Targets: []Target{
 		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "office", Target: "/"}, Reversed: true},
 	}})
-	r.s.Ask(r.w, new(session.Request), &session.Open{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(*session.Answer) {})
+	r.s.Ask(r.w, &session.Request{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(*session.Answer) {})
 	if !slices.Equal(l.told, []string{"192.0.2.1:5"}) {
 		t.Errorf("told %q", l.told)
 	}

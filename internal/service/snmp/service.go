@@ -135,7 +135,7 @@ func (s *Service) safely(task string, fn func()) {
 }
 
 // Open implements [session.Service].
-func (s *Service) Open(ch session.Channel, o *session.Open) session.Receiver {
+func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver {
 	if s.operators.Add(1) > maxOperators {
 		s.operators.Add(-1)
 		ch.Close(wsproto.CodeTryAgainLater, "")

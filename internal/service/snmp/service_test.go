@@ -53,7 +53,7 @@ func TestSlowClient(t *testing.T) {
 	s.Start()
 	defer s.Stop()
 	c := newClient()
-	recv := s.Open(c, &session.Open{Principal: "ann"})
+	recv := s.Open(c, &session.Request{Principal: "ann"})
 	const requests = 2 * maxWaiting
 	for i := range requests {
 		c.ask(recv, vendorclient.EncodeSNMP(vendorclient.SNMPGet, i, 0, root+"2.1.1.1"))
@@ -85,7 +85,7 @@ func TestSubscription(t *testing.T) {
 	s.Start()
 	defer s.Stop()
 	c := newClient()
-	recv := s.Open(c, &session.Open{})
+	recv := s.Open(c, &session.Request{})
 	c.ask(recv, []byte("nonsense")) // is dropped
 	c.ask(recv, vendorclient.EncodeSNMP(vendorclient.SNMPSubscribe, 0, 0))
 	for len(c.sent) == 0 {
@@ -110,7 +110,7 @@ func TestPanic(t *testing.T) {
 	s.Start()
 	defer s.Stop()
 	c := newClient()
-	recv := s.Open(c, &session.Open{})
+	recv := s.Open(c, &session.Request{})
 	for i, name := range []string{"3.1.2.1.3", "5.30.0"} {
 		c.ask(recv, vendorclient.EncodeSNMP(vendorclient.SNMPGet, i, 0, root+name))
 		(<-c.loop.Posted)()
@@ -129,11 +129,11 @@ func TestCrowd(t *testing.T) {
 	c := newClient()
 	var all []session.Receiver
 	for range maxOperators {
-		recv := s.Open(c, &session.Open{})
+		recv := s.Open(c, &session.Request{})
 		c.ask(recv, vendorclient.EncodeSNMP(vendorclient.SNMPGet, 1, 0, root+"2.1.1.1"))
 		all = append(all, recv)
 	}
-	if recv := s.Open(c, &session.Open{}); recv != nil || c.closed != wsproto.CodeTryAgainLater {
+	if recv := s.Open(c, &session.Request{}); recv != nil || c.closed != wsproto.CodeTryAgainLater {
 		t.Errorf("one more was let in: %v", c.closed)
 	}
 	for _, recv := range all {
@@ -149,7 +149,7 @@ func TestCrowd(t *testing.T) {
 			runtime.Gosched()
 		}
 	}
-	if s.Open(c, &session.Open{}) == nil {
+	if s.Open(c, &session.Request{}) == nil {
 		t.Error("nobody is let in any more")
 	}
 }

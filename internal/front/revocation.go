@@ -1,0 +1,136 @@
+package front
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the ways in which a request or an upgraded connection loses its access after the admission.
+
+// An accessDeadline closes a request or a relay when its client's access ends.
+type accessDeadline struct {
+	at     time.Time // zero for never
+	code   wsproto.Code
+	reason string
+	stop   func() // of the timer; nil without
+	firm   bool   // the timer ends a response too, and not only the wait for a backend
+}
+
+// arm starts the timer for c, which gets at least grace from now. A timer that is running stays as it is.
+func (l *accessDeadline) arm(c session.Conversation, e *session.Entry, grace time.Duration) {
+	if l.at.IsZero() || l.firm {
+		return
+	}
+	if earliest := time.Now().Add(grace); l.at.Before(earliest) {
+		l.at = earliest // for the snapshot, so that an upgrade does not renew the grace
+	}
+	l.disarm()
+	l.firm, l.stop = true, e.Worker().Loop.After(min(time.Until(l.at), longestLogin), func() { session.Revoke(c, session.ByLogin, l.code, l.reason) })
+}
+
+// longestLogin is what a loop's timer can hold with certainty; tokens may name any year.
+const longestLogin = 365 * 24 * time.Hour
+
+func (l *accessDeadline) disarm() {
+	if l.stop != nil {
+		l.stop()
+	}
+}
+
+// EndsIn implements [session.Visit].
+func (v *visit) EndsIn(d time.Duration, code wsproto.Code, reason string) {
+	v.expiry = accessDeadline{at: time.Now().Add(d), code: code, reason: reason}
+}
+
+// watchLogin keeps a request from its backend if its login expires while it waits for one.
+func (v *visit) watchLogin() {
+	l := &v.expiry
+	if l.at.IsZero() || l.stop != nil || !session.IsWaiting(v.visitor) {
+		return
+	}
+	l.stop = v.w.Loop.After(time.Until(l.at), func() {
+		if session.IsWaiting(v.visitor) {
+			session.Revoke(v, session.ByLogin, wsproto.CodePolicyViolation, l.reason)
+		}
+	})
+}
+
+// loginGrace is the least time that a response gets from its head on. A page of unknown length whose request came just
+// before the login expired is not a stream.
+const loginGrace = time.Second
+
+// limitStream has a response without a Content-Length end with the client's login. One with a length may finish, also if
+// a reload withdraws its origin.
+func (v *visit) limitStream(fields []http1.Field) {
+	if v.expiry.at.IsZero() && session.OriginOf(v) == "" {
+		return
+	}
+	if _, sized := http1.Find(fields, "Content-Length"); sized {
+		v.w.ComesFrom(v, nil)
+	} else {
+		v.expiry.arm(v, &v.Entry, loginGrace)
+	}
+}
+
+// Withdraw is [session.Revoke] for a client that a reload does not admit any more. A request that is under way gets grace
+// to finish, also across an upgrade, unless more of it could reach the backend.
+func Withdraw(c session.Conversation, why session.End, code wsproto.Code, reason string, grace time.Duration) {
+	v, ok := c.(*visit)
+	if !ok || v.wantsUpgrade || v.Tunnels() || session.IsWaiting(v.visitor) || !v.whole && code == wsproto.CodePolicyViolation {
+		session.Revoke(c, why, code, reason)
+		return
+	}
+	if deadline := time.Now().Add(grace); !v.expiry.firm || deadline.Before(v.expiry.at) {
+		v.expiry.disarm()
+		v.expiry = accessDeadline{at: deadline, code: code, reason: reason}
+		v.expiry.arm(v, &v.Entry, 0)
+	}
+}
+
+// Revoke implements [session.Revoker]. A request that no backend has acted on gets a response.
+func (v *visit) Revoke(code wsproto.Code, reason string) {
+	if v.status != 0 || !v.wantsUpgrade && !session.IsWaiting(v.visitor) {
+		v.cutOffClient(code, reason)
+		v.Close(code, reason)
+		return
+	}
+	x, d := v.x, v.delivery
+	x.leavesUnanswered(session.ByServer)
+	x.dismiss(d, code)
+}
+
+// Revoke implements [session.Revoker].
+func (y *relay) Revoke(code wsproto.Code, reason string) {
+	y.cutOffClient(code, reason)
+	y.Close(code, reason)
+}
+
+// ConnectionOf returns the connection of the client of c, or nil while it has none.
+func ConnectionOf(c session.Conversation) session.Transport {
+	var t session.Transport
+	switch c := c.(type) {
+	case *visit:
+		t = c.x.t
+	case *backendHandshake:
+		t = c.x.t
+	case *relay:
+		t = c.near.t
+	case *upgradeRelay:
+		t = c.near.t
+	case *eventStream:
+		t = c.t
+	case *emulated:
+		if t = c.t; c.poll != nil {
+			t = c.poll.t
+		}
+	default:
+		t = session.ConnectionOf(c)
+	}
+	if z, ok := t.(*padded); ok {
+		return z.Transport
+	}
+	return session.Unthrottled(t)
+}

@@ -1,0 +1,275 @@
+package front
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the check of each rule of the admission. admission.go says when they apply, and refusalresponse.go what the
+// client gets.
+
+// checkCertificate refuses a client whose certificate has lost its authority since the TLS handshake.
+func checkCertificate(w *Worker, req *request) verdict {
+	if trusts := w.options.Trusts; trusts != nil && !trusts(req.Client) {
+		return req.refuse(Refusal{Reason: NoTLS, Status: http.StatusForbidden, Err: errUntrusted})
+	}
+	return admitted
+}
+
+var errUntrusted = errors.New("the authority of the client's certificate is not in the truststore any more")
+
+// checkNetwork applies kz:client.allow and kz:client.deny.
+func checkNetwork(_ *Worker, req *request) verdict {
+	if limits := req.route.Options.Clients; limits != nil {
+		if option := limits.Denies(req.Client.RemoteAddr().Addr()); option != clientlimit.None {
+			return req.refuse(Refusal{Reason: NetworkDenied, Option: option})
+		}
+	}
+	return admitted
+}
+
+// checkRate applies kz:client.handshake.rate, once for each request. The outer handshake has paid for the inner one.
+func checkRate(_ *Worker, req *request) verdict {
+	limits, charged := req.route.Options.Clients, req.admission.charged[:]
+	if limits == nil || !limits.Handshakes.IsSet() || req.form == formInner || slices.Contains(charged, limits.Service) {
+		return admitted
+	}
+	if wait := limits.Handshake(req.Client.RemoteAddr().Addr(), time.Now()); wait > 0 {
+		return req.refuse(Refusal{Reason: AtClientLimit, Option: clientlimit.HandshakeRate, retryAfter: wait})
+	}
+	charged[max(slices.Index(charged, ""), 0)] = limits.Service
+	return admitted
+}
+
+// checkPath refuses what the route does not serve at this path, by this method or in this form.
+func checkPath(_ *Worker, req *request) verdict {
+	switch {
+	case req.form == formHandshake && req.route.NoPlain && req.purpose != forTunnel:
+		return req.refuse(Refusal{Reason: NothingBound, quiet: true})
+	case req.wrongPath && req.form == formEvents:
+		return req.refuseQuietly(&http1.StatusError{Status: http.StatusNotFound})
+	case req.wrongPath && req.form == formSite: // it begins with a method that the client has no right to
+		return req.refuseQuietly(&http1.StatusError{Status: http.StatusForbidden})
+	case req.wrongPath:
+		return req.reject(PathBeyond, errPath)
+	case req.form == formEvents && (req.isHead || string(req.Method) != "GET" && string(req.Method) != "POST"):
+		return req.refuseQuietly(&http1.StatusError{Status: http.StatusMethodNotAllowed})
+	}
+	return admitted
+}
+
+// checkAvailable refuses the clients of a service that is withdrawn for now. A client that would never ask again is told to
+// come back; for others the service is not there.
+func checkAvailable(w *Worker, req *request) verdict {
+	switch {
+	case !req.route.Unbound.Load():
+		return admitted
+	case req.source:
+		if v := checkOrigin(w, req); v != admitted { // its page has to read the response
+			return v
+		}
+	case req.form == formSite, req.form == formPlain:
+		return req.refuse(Refusal{Reason: NothingBound})
+	case req.form == formEmulated, req.form == formEvents:
+		return req.refuseQuietly(&http1.StatusError{Status: http.StatusNotFound})
+	}
+	return req.refuse(Refusal{Reason: Withdrawn})
+}
+
+// enclosingRules are those that protect a path, whichever accept it is reached by.
+const enclosingRules = ruleSet(1<<ruleNetwork | 1<<ruleRate | 1<<ruleOrigin | 1<<ruleLogin)
+
+// checkEnclosing applies the rules of another accept too, if the backend may take the path for one below that: see
+// [Router].Guards. The login at the request's own route follows, and prevails.
+func checkEnclosing(w *Worker, req *request) verdict {
+	own, kind := req.route, req.routedAs
+	if req.Head == nil || own.Site == nil && !own.Forwards {
+		return admitted
+	}
+	if own.Site == nil {
+		kind = KindWebSocket
+	}
+	other := req.port.Routes.Load().Guards(req.Head.Authority, req.decodedPath, kind)
+	if other == nil || other == own {
+		return admitted
+	}
+	req.route, req.atEnclosing = other, true
+	v := w.apply(req, enclosingRules)
+	if v == admitted {
+		req.route, req.atEnclosing = own, false
+	}
+	return v
+}
+
+// checkOrigin asks the route's policy about the page that the request comes from, and notes the CORS lines of the
+// response (protocol.md §1.8).
+func checkOrigin(w *Worker, req *request) verdict {
+	switch req.form {
+	case formStream: // which has no page
+		return admitted
+	case formInner:
+		return checkOuterOrigin(req)
+	}
+	head, route := req.Head, req.route
+	req.varies = req.varies || !route.Origins.Open && req.form == formSite // no cache keeps other responses
+	page, _ := head.Header("Origin")
+	if page == nil && req.xOrigin == nil && req.params.Origin == nil {
+		return admitted // most requests: spare them the search for other headers
+	}
+	_, asksMethod := head.Header("Access-Control-Request-Method")
+	_, asksHeaders := head.Header("Access-Control-Request-Headers")
+	d := origin.Decide(route.Origins, &origin.Request{
+		Method: req.Method, Host: head.Authority, Secure: req.port.Secure, Origin: page, XOrigin: req.xOrigin, Param: req.params.Origin,
+		ControlRequest: (asksMethod || asksHeaders) && !req.isHandshake(),
+		AlwaysCORS:     req.params.AlwaysCORS || req.source, // a browser may have been redirected from a balancer's host
+	})
+	w.cors = d.Fields(w.cors[:0])
+	req.cors, req.Origin = w.cors, d.Page
+	switch {
+	case d.Verdict == origin.Refuse:
+		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page}) // which may have come as X-Origin
+	case d.Verdict != origin.Preflight:
+	case !route.Passes || route.Guard != nil || len(req.cors) == 0: // else the backend has a say too, see [origin.Narrow]
+		return preflight
+	}
+	return admitted
+}
+
+// checkOuterOrigin checks the page of an extended handshake again, since a reload may have changed the policy.
+func checkOuterOrigin(req *request) verdict {
+	outer := req.inner.outer
+	if outer.page == nil || outer.authority == nil {
+		return admitted
+	}
+	d := origin.Decide(req.route.Origins, &origin.Request{Method: methods["GET"], Host: outer.authority, Secure: outer.secure, Origin: outer.page})
+	if d.Verdict == origin.Refuse {
+		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page})
+	}
+	return admitted
+}
+
+// checkLogin has the route's guard judge the credentials. Those of an extended handshake come inside.
+func checkLogin(_ *Worker, req *request) verdict {
+	route, a := req.route, req.admission
+	if route.Guard == nil || req.form == formOuter && !req.atEnclosing {
+		return admitted
+	}
+	credentials := req.credentials()
+	i := slices.IndexFunc(a.logins, func(l routeLogin) bool { return l.route == route })
+	if i < 0 {
+		var later func(Login)
+		if req.waiter != nil {
+			later = req.waiter.onLogin(route)
+		}
+		l, now := route.Guard.Check(req.Client, credentials, later)
+		if !now {
+			a.waitedAt = route
+			return pending
+		}
+		i, a.logins = len(a.logins), append(a.logins, routeLogin{route, l})
+	}
+	l := &a.logins[i].Login
+	if l.Status != 0 {
+		challenge, answerable := req.challengeOf(l)
+		// The first challenge that the client can answer is no refusal that the operator has to know of.
+		return req.refuse(Refusal{Reason: l.Reason(), Status: l.Status, challenge: challenge, answerable: answerable, quiet: answerable && credentials == nil})
+	}
+	if l.Principal != "" || req.Principal == "" {
+		req.logIn(l)
+	}
+	return admitted
+}
+
+// checkProtocol refuses a malformed handshake.
+func checkProtocol(_ *Worker, req *request) verdict {
+	switch {
+	case req.isHandshake():
+		if err := wsproto.CheckUpgrade(req.Head); err != nil {
+			return req.reject(BadRequest, err)
+		}
+		if req.purpose == forTunnel && isCrossOrigin(req.Head) {
+			return req.reject(OriginRefused, errCrossOrigin)
+		}
+	case req.form == formEmulated && req.purpose == forSession:
+		if err := req.checkCreate(); err != nil {
+			return req.refuseQuietly(err)
+		}
+	}
+	return admitted
+}
+
+// checkDrain refuses new sessions at a member that is draining.
+func checkDrain(_ *Worker, req *request) verdict {
+	if req.route.Draining.Load() {
+		return req.refuse(Refusal{Reason: Draining})
+	}
+	return admitted
+}
+
+// checkMemory refuses new clients at a member that is full, by its memory or by kz:maximum.connections. Operators have to
+// get in all the more.
+func checkMemory(w *Worker, req *request) verdict {
+	outlivesConnection := req.form == formEmulated || req.form == formEvents
+	if !req.route.Admin && w.full() || outlivesConnection && !w.room(req.Client.RemoteAddr()) {
+		return req.refuse(Refusal{Reason: NoRoom})
+	}
+	return admitted
+}
+
+// checkConnections counts the request as a connection of its client and its user. A balancer holds no connection, except
+// for an extended handshake.
+func checkConnections(_ *Worker, req *request) verdict {
+	limits, claim := req.route.Options.Clients, &req.admission.claim
+	if limits == nil || req.purpose == forBalancer && req.form != formOuter {
+		return admitted
+	}
+	client := req.Client.RemoteAddr().Addr()
+	if !claim.IsZero() { // the request has waited, and keeps its place
+		*claim = limits.Recount(*claim, client, req.Principal)
+		return admitted
+	}
+	if req.form == formInner {
+		req.inner.ws.ReleaseLimits() // of the outer handshake, which had no user
+	}
+	var exceeded clientlimit.Option
+	if *claim, exceeded = limits.Reserve(client, req.Principal); exceeded != clientlimit.None {
+		return req.refuse(Refusal{Reason: AtClientLimit, Option: exceeded})
+	}
+	return admitted
+}
+
+func (req *request) isHandshake() bool { return req.form == formHandshake || req.form == formOuter }
+
+// refuse completes f, and makes it the refusal of req.
+func (req *request) refuse(f Refusal) verdict {
+	if f.Reason != NothingBound {
+		f.Route = req.route
+	}
+	f.Client, f.Unanswered = req.Client, req.form == formStream
+	req.refusal = f
+	return refused
+}
+
+// reject refuses a handshake with the response that err stands for.
+func (req *request) reject(why Reason, err *http1.StatusError) verdict {
+	f := Refusal{Reason: why, response: err}
+	if err.Err != nil { // else the reason says it all
+		f.Err = err
+	}
+	if err.Status == http.StatusUpgradeRequired {
+		f.Reason = BadVersion
+	}
+	return req.refuse(f)
+}
+
+// refuseQuietly is for an ordinary error response, of which the operator is not told.
+func (req *request) refuseQuietly(err *http1.StatusError) verdict {
+	return req.refuse(Refusal{Reason: BadRequest, response: err, quiet: true})
+}

@@ -1,0 +1,118 @@
+package front
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// serveSite serves a request at a site.
+func (x *exchange) serveSite(req *request) outcome {
+	if req.Head.Odd != nil && !req.route.Passes {
+		return x.odd(req.Head)
+	}
+	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {
+		return x.putOff(req.raw)
+	}
+	req.form, req.purpose = formSite, forResponse
+	if req.Head.IsUpgrade() && !req.Head.HasToken("Upgrade", "h2c") { // which is served as an ordinary request
+		req.purpose = forSession
+	}
+	req.Method, req.Path = req.Head.Method, req.Head.RawPath
+	if !req.route.Admin { // whose requests mean what they say
+		req.wrongPath = !req.restoreMethod()
+		req.identify()
+	}
+	if then, ok := x.admit(req); !ok {
+		return then
+	}
+	return x.visit(req)
+}
+
+// restoreMethod gives the request the method that its client has put into the query or the path. It reports false for
+// one in the path that the client has no right to.
+func (req *request) restoreMethod() (proven bool) {
+	_ = req.params.Parse(req.Query) // of a page's own parameters none is wrong
+	xOrigin, has := req.Head.Header("X-Origin")
+	inFront := bytes.HasPrefix(req.Path, []byte("/;"))
+	if !has && !inFront || req.route.Origins.Open && req.isForeign() { // the back end has been asked whether that page may use the method it says
+		return true
+	}
+	if has {
+		req.xOrigin = xOrigin
+		if req.params.Method != "" {
+			req.Method = methods[req.params.Method]
+		}
+	}
+	inPath, rest, found := origin.ParseMethodPath(req.Path)
+	if !found {
+		return true
+	}
+	req.Method, req.Path = methods[inPath], rest
+	return origin.Proven(req.Head.Headers(), xOrigin)
+}
+
+// visit has the site of the route answer an admitted request. It gives ended for an answer to come: when it returns, the
+// connection may have gone on to a later request already, which waits for something else.
+func (x *exchange) visit(req *request) outcome {
+	v := x.beginVisit(req)
+	v.visitor = req.route.Site.Visit(v)
+	v.request = nil
+	if v.visitor == nil {
+		v.replies()
+		return answered
+	}
+	v.own()
+	v.watchLogin()
+	raw, headLen, canRetry := req.raw, req.headLen, req.CanRetry()
+	x.at, v.call = v, callActive
+	rest := v.content(raw[headLen:])
+	if x.at != v {
+		return ended
+	}
+	if canRetry {
+		v.kept, rest = headLen, raw
+	}
+	x.park(rest)
+	if x.halfClosed && v.whole {
+		v.onHalfClose()
+	}
+	v.endCall()
+	return ended
+}
+
+func (x *exchange) beginVisit(req *request) *visit {
+	w, route, head := x.w, req.route, req.Head
+	v := w.takeVisit()
+	v.x, v.request, v.user, v.delivery = x, &req.Request, req.Principal, *req.delivery
+	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
+	v.close = head.Close && !(v.http10 && head.HasToken("Connection", "keep-alive"))
+	if route.Admin { // operators who look on do not hold up a drain
+		v.Entry = w.Unlisted(&route.Route)
+	} else {
+		w.Add(v, &route.Route, session.Requests)
+	}
+	if req.Origin != nil && req.isForeign() { // a reload may withdraw it
+		w.ComesFrom(v, req.Origin)
+	}
+	v.Hold(&x.admission.claim)
+	v.startPacing()
+	if route.Options.Tune != nil {
+		route.Tune(x.t)
+	}
+	return v
+}
+
+// signed puts the lines that let a foreign page read an answer in the place of those that it has.
+func signed(fields, cors []http1.Field) []http1.Field {
+	if len(cors) == 0 {
+		return fields
+	}
+	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
+		return slices.ContainsFunc(cors, func(own http1.Field) bool { return http1.EqualFold(f.Name, own.Name) })
+	})
+	return append(fields, cors...)
+}

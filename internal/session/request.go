@@ -1,0 +1,58 @@
+package session
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// A Request is what a client has asked for, whatever carried it: an HTTP request, a WebSocket handshake, the request
+// inside an envelope of an emulation, or a bare TCP connection. The carrier fills it in, the admission adds the login,
+// and the service and its pool of backends read it.
+//
+// A Request and its slices are borrowed until the call that gets it returns.
+type Request struct {
+	// Client is the connection on which the request came. Its RemoteAddr is the client's own, also behind a trusted
+	// proxy or another member.
+	Client Transport
+	// Head is the request as it was parsed. It is nil for a TCP or UDP client and for an inner handshake, and then only
+	// those of the following fields are set that the carrier has.
+	Head *http1.Request
+
+	Method []byte        // that the client means, even if it had to send another one
+	Host   []byte        // that the client has asked for, as it wrote it; empty for some clients of HTTP/1.0
+	Secure bool          // the client speaks TLS, with us or with a proxy in front of us
+	Path   []byte        // as sent, without the query and without a method in front
+	Below  []byte        // what of Path lies below the accept URI
+	Query  []byte        // as sent
+	Fields []http1.Field // the header
+	Origin []byte        // of the page that the client runs in; nil for none
+
+	// The login, which is empty where nobody has to log in.
+	Principal string
+	Roles     []string
+	Expires   time.Time // zero for never
+	Ticket    any       // what the route's guard knows of it
+
+	// Of a request for a conversation.
+	Protocols []string // the subprotocols that a backend may choose from, in the client's order
+	Protocol  string   // the one that was agreed on; empty for none
+	Deflate   bool     // the client and we may compress messages; see [PassDeflated]
+	Since     []byte   // a returning client's place in a feed; nil for one that does not follow places, see [Places]
+	Begun     any      // what an [Asker] has given with the answer that begins the conversation
+	Vendor    bool     // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
+}
+
+// CloneTarget returns a request with copies of what a backend may be told of r: its host, path, query and header.
+func (r *Request) CloneTarget() Request {
+	own := Request{Host: bytes.Clone(r.Host), Secure: r.Secure, Below: bytes.Clone(r.Below), Query: bytes.Clone(r.Query)}
+	own.Fields = make([]http1.Field, len(r.Fields))
+	for i, f := range r.Fields {
+		own.Fields[i] = http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)}
+	}
+	return own
+}
+
+// CanRetry reports whether an HTTP request may be sent to a backend twice.
+func (r *Request) CanRetry() bool { return r.Head.CanRetry(r.Method) }
