@@ -31,3 +31,22 @@ func TestMustRun(t *testing.T) {
 		}
 	}
 }
+
+// A run in CI fails when a test has passed only on a rerun.
+func TestRerunFailsCI(t *testing.T) {
+	t.Parallel()
+	for report, want := range map[string]string{
+		"": "",
+		"engine.TestBroken: 3 runs, 3 failures\n":                                      "", // has failed .ci/test already
+		"engine.TestBroken: 3 runs, 3 failures\nengine.TestRacy: 2 runs, 1 failures\n": "flaky: engine.TestRacy failed, ",
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "unit.rerun"), []byte(report), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.Command("../.ci/flaky", filepath.Join(dir, "unit.rerun"), filepath.Join(dir, "missing.rerun")).CombinedOutput()
+		if (err == nil) != (want == "") || !strings.HasPrefix(string(out), want) {
+			t.Errorf("for\n%sgot %q, %v; want %q", report, out, err, want)
+		}
+	}
+}
