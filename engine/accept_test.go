@@ -185,7 +185,7 @@ func TestMaxConns(t *testing.T) {
 	ncs[0].Close()
 	testkit.Eventually(t, "room for one more", func() bool { return e.Stats().Conns == 2 })
 	roundTrip(t, dial(t, ln.Addr()), []byte("ping"))
-	if s := e.Stats(); s.Refused != 1 {
+	if s := exactStats(e); s.Refused != 1 {
 		t.Errorf("refused %d, want 1", s.Refused)
 	}
 }

@@ -18,7 +18,7 @@ func onBothPaths(t *testing.T, test func(t *testing.T, e *Engine)) {
 			e := start(t, Options{Sends: mode, KernelBuffer: 32 << 10})
 			hasRing := e.loop[0].batch.ring != nil
 			test(t, e)
-			if n := e.Stats().RingSends; hasRing != (n > 0) {
+			if n := exactStats(e).RingSends; hasRing != (n > 0) {
 				t.Errorf("%d sends through io_uring; the loops have a ring: %v", n, hasRing)
 			}
 		})
@@ -78,7 +78,7 @@ func TestBatchWithFullSocketBuffers(t *testing.T) {
 		for _, nc := range clients[1:] {
 			wantRead(t, nc, want)
 		}
-		if s := e.Stats(); s.Pending != 0 || s.BytesOut != int64(len(want)*len(clients)) {
+		if s := exactStats(e); s.Pending != 0 || s.BytesOut != int64(len(want)*len(clients)) {
 			t.Errorf("got %d bytes pending and %d sent, want 0 and %d", s.Pending, s.BytesOut, len(want)*len(clients))
 		}
 	})

@@ -49,7 +49,7 @@ func runChild() {
 		return
 	}
 	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
-		_ = json.NewEncoder(os.Stdout).Encode(e.Stats())
+		_ = json.NewEncoder(os.Stdout).Encode(exactStats(e))
 	}
 	_ = e.Stop(context.Background())
 }

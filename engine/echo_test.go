@@ -48,7 +48,7 @@ func TestManyConns(t *testing.T) {
 		}()
 	}
 	wg.Wait()
-	s := e.Stats()
+	s := exactStats(e)
 	if s.Conns != conns || s.Accepted != conns || s.BytesIn != s.BytesOut || s.BytesIn == 0 {
 		t.Errorf("stats %+v, want %d conns and as many bytes out as in", s, conns)
 	}

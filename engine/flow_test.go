@@ -59,7 +59,7 @@ func TestSlowPeerIsResetAtLimit(t *testing.T) {
 			t.Errorf("queue had %d bytes, limit %d", most, limit)
 		}
 	})
-	s := e.Stats()
+	s := exactStats(e)
 	if s.Pending != 0 || s.SlowConsumers != 1 {
 		t.Errorf("stats %+v: want nothing pending and 1 slow consumer", s)
 	}

@@ -51,7 +51,7 @@ func TestAttachWithPrefix(t *testing.T) {
 	}
 	wantRead(t, client, []byte("read before, "))
 	roundTrip(t, client, []byte("read after"))
-	if s := e.Stats(); s.Attached != 1 || s.Conns != 1 {
+	if s := exactStats(e); s.Attached != 1 || s.Conns != 1 {
 		t.Errorf("stats %+v", s)
 	}
 }
@@ -144,7 +144,7 @@ func TestDetachToHTTP(t *testing.T) {
 		t.Error(err)
 	}
 	testkit.Eventually(t, "the lingering close ends", func() bool { return e.held() == 0 })
-	s := e.Stats()
+	s := exactStats(e)
 	if len(callbacks) > 0 || s.Detached != 1 {
 		t.Errorf("%d callbacks after Detach, stats %+v", len(callbacks), s)
 	}
@@ -216,7 +216,7 @@ func TestMove(t *testing.T) {
 	if i := receiveLater(t, e, "timer", fired); i != last {
 		t.Errorf("timer fired on loop %d, conn is on %d", i, last)
 	}
-	s := e.Stats()
+	s := exactStats(e)
 	if s.Conns != 1 || s.ConnsPerLoop[last] != 1 {
 		t.Errorf("stats %+v, want the conn on loop %d", s, last)
 	}

@@ -181,6 +181,12 @@ func receive[T any](t testing.TB, what string, ch <-chan T) T {
 	}
 }
 
+// exactStats is Stats without its fallback to the earlier counters of a slow loop, which any loop is on a busy machine.
+func exactStats(e *Engine) Stats {
+	e.askLoops(len(e.ports.stats()), patience)
+	return e.Stats()
+}
+
 // receiveLater turns the clock tick by tick until ch has a value.
 func receiveLater[T any](t testing.TB, e *Engine, what string, ch <-chan T) T {
 	t.Helper()

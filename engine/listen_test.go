@@ -78,7 +78,7 @@ func TestReusePortIsShared(t *testing.T) {
 	for range 64 {
 		roundTrip(t, dial(t, ln.Addr()), []byte("ping"))
 	}
-	here, there := e.Stats().Accepted, second.stats().Accepted
+	here, there := exactStats(e).Accepted, second.stats().Accepted
 	if here == 0 || there == 0 || here+there != 64 {
 		t.Errorf("accepted %d here and %d there of 64", here, there)
 	}

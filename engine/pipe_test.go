@@ -61,7 +61,7 @@ func TestPipe(t *testing.T) {
 	if err := receive(t, "the end", closed); err != nil {
 		t.Errorf("Closed(%v)", err)
 	}
-	if n := e.Stats().Ports[1]; n.Addr != ln.Addr() || n.Accepted != 1 || n.BytesIn != 10 {
+	if n := exactStats(e).Ports[1]; n.Addr != ln.Addr() || n.Accepted != 1 || n.BytesIn != 10 {
 		t.Errorf("counted %+v", n)
 	}
 	ln.Close()

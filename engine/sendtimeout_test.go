@@ -147,7 +147,7 @@ func TestReaderThatStopsIsReset(t *testing.T) {
 			if _, err := io.ReadAll(p); !errors.Is(err, syscall.ECONNRESET) {
 				t.Errorf("the peer sees %v, want a reset", err)
 			}
-			if s := p.e.Stats(); s.SendTimeouts != 1 || s.Pending != 0 {
+			if s := exactStats(p.e); s.SendTimeouts != 1 || s.Pending != 0 {
 				t.Errorf("%d send timeouts and %d bytes pending, want 1 and 0", s.SendTimeouts, s.Pending)
 			}
 		})

@@ -61,7 +61,7 @@ const statsPatience = 100 * time.Millisecond
 // are not shared between loops, so that counting costs next to nothing.
 func (e *Engine) Stats() Stats {
 	ports := e.ports.stats()
-	s := Stats{Lag: e.askLoops(len(ports)), Conns: int(e.live.Load()), Pending: e.pending.Load(), ConnsPerLoop: make([]int, len(e.loop)), Ports: ports}
+	s := Stats{Lag: e.askLoops(len(ports), statsPatience), Conns: int(e.live.Load()), Pending: e.pending.Load(), ConnsPerLoop: make([]int, len(e.loop)), Ports: ports}
 	for i, l := range e.loop {
 		if n := l.published.Load(); n != nil {
 			s.add(i, n)
@@ -70,8 +70,8 @@ func (e *Engine) Stats() Stats {
 	return s
 }
 
-// askLoops has every loop publish its counters, and returns how long that took.
-func (e *Engine) askLoops(ports int) time.Duration {
+// askLoops has every loop publish its counters, and returns how long that took, at most timeout.
+func (e *Engine) askLoops(ports int, timeout time.Duration) time.Duration {
 	began := time.Now()
 	done := make(chan struct{}, len(e.loop))
 	asked := 0
@@ -80,13 +80,13 @@ func (e *Engine) askLoops(ports int) time.Duration {
 			asked++
 		}
 	}
-	patience := time.NewTimer(statsPatience)
+	patience := time.NewTimer(timeout)
 	defer patience.Stop()
 	for range asked {
 		select {
 		case <-done:
 		case <-patience.C:
-			return statsPatience
+			return timeout
 		}
 	}
 	return time.Since(began)

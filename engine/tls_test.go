@@ -132,7 +132,7 @@ func (c *cutter) Write(p []byte) (int, error) {
 		pieces = [][]byte{p[:c.cut], p[c.cut:]}
 	}
 	for _, q := range pieces {
-		want := c.e.Stats().BytesIn + int64(len(q))
+		want := exactStats(c.e).BytesIn + int64(len(q))
 		if _, err := c.Conn.Write(q); err != nil {
 			return 0, err
 		}
@@ -165,7 +165,7 @@ func TestTLSEchoEverySplit(t *testing.T) {
 			if err := client.Close(); err != nil {
 				t.Error(err)
 			}
-			if s := e.Stats(); s.Handshakes != 1 || s.HandshakeErrs != 0 || s.Panics != 0 {
+			if s := exactStats(e); s.Handshakes != 1 || s.HandshakeErrs != 0 || s.Panics != 0 {
 				t.Errorf("stats %+v", s)
 			}
 		})
@@ -280,7 +280,7 @@ func TestTLSHandshakesAreBounded(t *testing.T) {
 		client := tls.Client(dial(t, ln.Addr()), &tls.Config{RootCAs: pool, ServerName: "localhost"})
 		return client.Handshake() == nil
 	})
-	if s := e.Stats(); s.HandshakeErrs < silent {
+	if s := exactStats(e); s.HandshakeErrs < silent {
 		t.Errorf("stats %+v", s)
 	}
 }

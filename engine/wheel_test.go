@@ -93,7 +93,7 @@ func TestAfter(t *testing.T) {
 	if want := []int{1, 1, 3}; !slices.Equal(got, want) || early {
 		t.Errorf("fired %v, want %v; early %v", got, want, early)
 	}
-	if s := e.Stats(); s.Panics != 1 {
+	if s := exactStats(e); s.Panics != 1 {
 		t.Errorf("%d panics counted, want 1", s.Panics)
 	}
 	onLoop(t, l, func() {
@@ -195,7 +195,7 @@ func TestDialTimeoutAndRefusal(t *testing.T) {
 	if err := receiveLater(t, e, "Closed", closed); !errors.Is(err, ErrDialTimeout) {
 		t.Errorf("full backlog: %v, want ErrDialTimeout", err)
 	}
-	if s := e.Stats(); s.Conns != 0 || s.Pending != 0 || s.Dialed != 1 {
+	if s := exactStats(e); s.Conns != 0 || s.Pending != 0 || s.Dialed != 1 {
 		t.Errorf("stats %+v", s)
 	}
 }
