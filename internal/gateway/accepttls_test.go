@@ -489,6 +489,18 @@ func TestStopWithSilentHTTP2Client(t *testing.T) {
 	}
 }
 
+// A member that is too busy to complete a TLS handshake and a request within the timeout of a probe still takes clients.
+func TestSlowTLSPortPassesItsProbe(t *testing.T) {
+	t.Parallel()
+	ip := freeport.Loopback("127.0.0.88")
+	g := start(t, echoAt("echo", "ws://"+freeport.At(t, ip)+"/echo", ""))
+	slow := testkit.Must(tls.Listen("tcp", hostPort(ip, 0), &tls.Config{Certificates: []tls.Certificate{testkit.NewIdentity(ip).Cert}}))
+	handle(t, slow, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
+	eventually(t, "a probe to pass", func() bool {
+		return g.members.Reach.Try(balance.Door{Host: ip, Port: uint16(slow.Addr().(*net.TCPAddr).Port), Secure: true}) == nil
+	})
+}
+
 // A member whose clients come over TLS takes them as long as it answers, even if it wants a
 // certificate; one whose process is stopped does not.
 func TestDoorOverTLS(t *testing.T) {

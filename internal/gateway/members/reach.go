@@ -233,7 +233,8 @@ func (r *reach) tryDoors(doors []balance.Door) answer {
 const question = "OPTIONS * HTTP/1.1\r\nHost: door\r\n\r\n"
 
 // Try connects to a door and waits for an answer, because the kernel goes on
-// accepting for a process that is stopped. Over TLS a refusal will do as well: the
+// accepting for a process that is stopped. Over TLS the first byte of the handshake will do: a busy
+// member takes longer for the rest, and still serves its clients. So will a refusal: the
 // member may want a certificate, and nothing is said that needs one of its own.
 func (r *reach) Try(d balance.Door) error {
 	addr, ok := r.dial.Address(d.Host, d.Port)
@@ -245,17 +246,33 @@ func (r *reach) Try(d balance.Door) error {
 		return err
 	}
 	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(doorTimeout))
-	if d.Secure {
+	probe := &probeConn{Conn: c}
+	if c = probe; d.Secure {
 		c = tls.Client(c, &tls.Config{ServerName: d.Host, InsecureSkipVerify: true, ClientSessionCache: r.tickets})
 	}
 	if _, err = io.WriteString(c, question); err == nil {
 		_, err = io.ReadFull(c, make([]byte, 1))
 	}
-	if d.Secure && !errors.Is(err, os.ErrDeadlineExceeded) {
+	if probe.responded || d.Secure && !errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil
 	}
 	return err
+}
+
+// A probeConn notes whether the member has sent anything. Its timeout starts with the first read, so that the time
+// which this member takes for its own part is not held against the other.
+type probeConn struct {
+	net.Conn
+	responded bool
+}
+
+func (c *probeConn) Read(p []byte) (int, error) {
+	if !c.responded {
+		_ = c.SetDeadline(time.Now().Add(doorTimeout))
+	}
+	n, err := c.Conn.Read(p)
+	c.responded = c.responded || n > 0
+	return n, err
 }
 
 // Check connects to where clients of the other members arrive, for [admin.Doctor].
