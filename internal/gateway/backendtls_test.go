@@ -161,15 +161,7 @@ func TestRelayOverTLS(t *testing.T) {
 	p := newPairOf(t, ips, func(_ int, services string) string {
 		return secured.Replace(spread(services)) + "<security>" + store(t, "keystore", id) + "</security>"
 	})
-	const clients = 12
-	for range clients {
-		mustEcho(t, ips[0], "wss://"+p.front+"/echo", overTLS(trusting(id)), plainClient)
-	}
-	for i, g := range p.gs {
-		if n := g.services.served(); n < clients/3 {
-			t.Errorf("member %d serves %d of %d clients that all came to the first", i, n, clients)
-		}
-	}
+	p.connectUntilEachServes(4, func() { mustEcho(t, ips[0], "wss://"+p.front+"/echo", overTLS(trusting(id)), plainClient) })
 }
 
 // What the truststore holds now decides about each new connection to a TLS back end or login

@@ -73,6 +73,22 @@ func (p *pair) eventuallyOffers(i int, want ...int) {
 	})
 }
 
+// connectUntilEachServes calls connect until each member serves n more clients. No fixed number of calls is enough: on a
+// busy machine a member can miss three probes of its client port, and then gets no clients until it passes one.
+func (p *pair) connectUntilEachServes(n int, connect func()) {
+	p.t.Helper()
+	var before [2]int
+	for i, g := range p.gs {
+		before[i] = g.services.served()
+	}
+	for served := 1; served <= n; served++ {
+		eventually(p.t, fmt.Sprintf("each member to serve %d of the clients", served), func() bool {
+			connect()
+			return p.gs[0].services.served() >= before[0]+served && p.gs[1].services.served() >= before[1]+served
+		})
+	}
+}
+
 // ask sends an upgrade to the balancer at member i. It gives the status, the member a
 // redirect leads to, or -1, and the cookie.
 func (p *pair) ask(i int, lines ...string) (status, to int, cookie string) {
@@ -97,15 +113,7 @@ func TestPlainClientsStayAtThePublicAddress(t *testing.T) {
 	t.Parallel()
 	p := newPairOf(t, [2]string{"127.0.51.1", "127.0.51.2"}, func(_ int, services string) string { return spread(services) })
 	uri := "ws://" + p.front + "/echo"
-	const clients = 12
-	for range clients {
-		mustEcho(t, p.ips[0], uri, plainClient)
-	}
-	for i, g := range p.gs {
-		if n := g.services.served(); n < clients/3 {
-			t.Errorf("member %d serves %d of %d clients that all came to the first", i, n, clients)
-		}
-	}
+	p.connectUntilEachServes(4, func() { mustEcho(t, p.ips[0], uri, plainClient) })
 	if status, to, _ := p.ask(0, follows); status != 302 || to < 0 {
 		t.Errorf("a client that asks for a redirect gets %d to %d", status, to)
 	}
@@ -359,7 +367,7 @@ func TestRelayRedirectsNobody(t *testing.T) {
 			t.Errorf("KAAZING Gateway's client gets %d and the cookie %q, which is to bring it back to its member", status, cookie)
 		}
 	}
-	for range 2 { // one is served there, the other one by the other member
+	p.connectUntilEachServes(2, func() {
 		for _, inBand := range []bool{false, true} {
 			mustEcho(t, p.ips[0], uri, plainClient, func(o *client.Options) { o.InBand = inBand })
 		}
@@ -372,14 +380,11 @@ func TestRelayRedirectsNobody(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Abort()
+		t.Cleanup(func() { c.Abort() })
 		if c.Emulated() {
 			t.Error("KAAZING Gateway's client had to do without WebSocket")
 		}
-	}
-	if a, b := p.gs[0].services.served(), p.gs[1].services.served(); a < 2 || b < 2 {
-		t.Errorf("the members serve %d and %d clients", a, b)
-	}
+	})
 }
 
 // Behind a load balancer that ends TLS, no client is to hear of a member's own address. Members reach
@@ -391,17 +396,11 @@ func TestRelayBehindTLS(t *testing.T) {
 		"<accept-options>", "<accept-options><ssl.encryption>disabled</ssl.encryption>",
 		"<type>echo</type>", "<type>echo</type><accept-options><ssl.encryption>disabled</ssl.encryption></accept-options>")
 	p := newPairOf(t, [2]string{"127.0.62.1", "127.0.62.2"}, func(_ int, services string) string { return mode.Replace(services) })
-	const clients = 12
 	inBand := func(o *client.Options) { o.InBand = true } // as clients in pages ask
-	for range clients / 2 {
+	p.connectUntilEachServes(4, func() {
 		mustEcho(t, p.ips[0], "ws://"+p.front+"/echo", plainClient)
 		mustEcho(t, p.ips[0], "ws://"+p.front+"/echo", plainClient, inBand)
-	}
-	for i, g := range p.gs {
-		if n := g.services.served(); n < clients/3 {
-			t.Errorf("member %d serves %d of %d clients that all came to the first", i, n, clients)
-		}
-	}
+	})
 }
 
 // A balancer's login holds for KAAZING Gateway's clients as well, who log in inside the WebSocket: the

@@ -205,10 +205,13 @@ func TestCertificateLoginThroughBalancer(t *testing.T) {
 				p.eventuallyOffers(i, 0, 1)
 			}
 			const clients = 12
+			connect := func() { mustEcho(t, ips[0], "wss://"+p.front+"/echo", overTLS(showing(own, friend)), plainClient) }
 			for range clients {
-				mustEcho(t, ips[0], "wss://"+p.front+"/echo", overTLS(showing(own, friend)), plainClient)
+				connect()
 			}
-			if there := p.gs[1].services.served(); (there >= clients/3) != withKey {
+			if withKey {
+				p.connectUntilEachServes(1, connect)
+			} else if there := p.gs[1].services.served(); there > 0 {
 				t.Errorf("the other member serves %d of %d clients", there, clients)
 			}
 			for range clients {

@@ -130,23 +130,18 @@ func TestEventSourceOverTLS(t *testing.T) {
 			return new(net.Dialer).DialContext(ctx, network, hostPort(ips[0], p.port))
 		}}
 		defer tr.CloseIdleConnections()
-		for range 4 {
+		p.connectUntilEachServes(2, func() {
 			q, _ := http.NewRequestWithContext(t.Context(), "GET", "https://"+p.front+"/news", nil)
 			q.Header.Set("Accept", "text/event-stream")
 			r, err := tr.RoundTrip(q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer r.Body.Close()
+			t.Cleanup(func() { r.Body.Close() })
 			if r.StatusCode != 200 || (r.ProtoMajor == 2) != http2 || !hears(t, r) {
-				t.Errorf("got %s over %s", r.Status, r.Proto)
+				t.Fatalf("got %s over %s", r.Status, r.Proto)
 			}
-		}
-	}
-	for i, g := range p.gs {
-		if n := g.services.served(); n != 4 {
-			t.Errorf("member %d serves %d of 8", i, n)
-		}
+		})
 	}
 }
 

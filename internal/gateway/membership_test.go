@@ -37,16 +37,11 @@ func TestRelayToVerifyingMember(t *testing.T) {
 	for i := range p.gs {
 		p.eventuallyOffers(i, 0, 1)
 	}
-	for range 12 {
+	p.connectUntilEachServes(1, func() {
 		config := showing(own, friend)
 		config.ServerName = "balancer.example.com"
 		mustEcho(t, ips[0], "wss://"+hostPort("balancer.example.com", port)+"/echo", plainClient, func(o *client.Options) { o.TLS = config })
-	}
-	for i, g := range p.gs {
-		if n := g.services.served(); n == 0 {
-			t.Errorf("member %d serves none of the clients, which all came to the first", i)
-		}
-	}
+	})
 	// Saying that one is a member opens nothing.
 	for _, as := range []string{"http/1.1", trust.MemberProtocol} {
 		config := showing(own, friend)
