@@ -5,28 +5,41 @@ import (
 	"strings"
 )
 
-// relocateConnectOptions lets each kz:connect option of a service stand in its properties or in its connect-options:
-// the names do not tell which block they belong to.
-func (l *loader) relocateConnectOptions() {
+// relocateOptions lets our options stand in the properties of a service or in its accept-options, and the kz:connect
+// options in its properties or its connect-options: the names do not tell which block they belong to.
+func (l *loader) relocateOptions() {
 	for _, n := range l.root.all("service") {
 		t := l.typeOf(n)
-		if t == nil || t.properties == nil || !t.may("connect-options") {
+		if t == nil || t.properties == nil {
 			continue
 		}
-		n.relocate("connect-options", connectBlock, "properties", t.properties)
-		n.relocate("properties", t.properties, "connect-options", connectBlock)
+		if t.may("connect-options") {
+			n.relocate(isConnectOption, "connect-options", connectBlock, "properties", t.properties)
+			n.relocate(isConnectOption, "properties", t.properties, "connect-options", connectBlock)
+		}
+		if t.may("accept-options") {
+			n.relocate(hasOneSide, "accept-options", acceptBlock, "properties", t.properties)
+			n.relocate(hasOneSide, "properties", t.properties, "accept-options", acceptBlock)
+		}
 	}
 }
 
-// relocate moves the kz:connect options that only the other block knows from one child of a service to the other.
-func (n *node) relocate(from string, fromBlock *block, to string, toBlock *block) {
+func isConnectOption(tag string) bool { return strings.HasPrefix(tag, "kz:connect.") }
+
+// hasOneSide reports whether an option of ours cannot be meant for backend connections.
+func hasOneSide(tag string) bool {
+	return strings.HasPrefix(tag, "kz:") && connectBlock.row(tag) == nil
+}
+
+// relocate moves the options that may move, and that only the other block knows, from one child of a service to the other.
+func (n *node) relocate(mayMove func(tag string) bool, from string, fromBlock *block, to string, toBlock *block) {
 	source := n.one(from)
 	if source == nil {
 		return
 	}
 	var staying []*node
 	for _, c := range source.children {
-		if tag := c.tag(); !strings.HasPrefix(tag, "kz:connect.") || fromBlock.row(tag) != nil || toBlock.row(tag) == nil {
+		if tag := c.tag(); !mayMove(tag) || fromBlock.row(tag) != nil || toBlock.row(tag) == nil {
 			staying = append(staying, c)
 			continue
 		}
