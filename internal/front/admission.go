@@ -1,68 +1,15 @@
 package front
 
 import (
+	"net/http"
+
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Every request passes [Worker.admit] before a service, a balancer or a backend sees it, whatever carries it. A rule is
-// a constant below, a row in admission's table, and a function in rules.go.
-
-// A rule is one check of the admission. The rules apply in the order of their constants, but see checkedFirst.
-type rule uint8
-
-const (
-	ruleCertificate rule = iota
-	ruleNetwork          // before the login, so that a denied or flooding client costs no password check
-	ruleRate
-	rulePath
-	ruleAvailable
-	ruleEnclosing
-	ruleOrigin
-	ruleLogin
-	ruleProtocol
-	ruleDrain
-	ruleMemory
-	ruleConnections // last, because it takes a slot
-	numRules
-)
-
-// rules has the check of each rule, and the requests to which it applies. init fills it, because checkEnclosing reads it.
-var rules [numRules]struct {
-	check   func(*Worker, *request) verdict
-	applies purpose
-}
-
-func init() {
-	const newClients = forSession | forResponse | forBalancer
-	set := func(r rule, check func(*Worker, *request) verdict, applies purpose) {
-		rules[r].check, rules[r].applies = check, applies
-	}
-	set(ruleCertificate, checkCertificate, anyPurpose)
-	set(ruleNetwork, checkNetwork, anyPurpose)
-	set(ruleRate, checkRate, newClients|forTunnel)
-	set(rulePath, checkPath, anyPurpose)
-	set(ruleAvailable, checkAvailable, newClients)
-	set(ruleEnclosing, checkEnclosing, forSession|forResponse)
-	set(ruleOrigin, checkOrigin, anyPurpose&^forTunnel) // checkProtocol keeps pages from opening a tunnel
-	set(ruleLogin, checkLogin, newClients|forResumption)
-	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel)
-	// A balancer sends clients on while its member drains or is full, and existing clients depend on tunnels. A drain lets
-	// requests pass, because a load balancer in front of us may send some more.
-	set(ruleDrain, checkDrain, forSession)
-	set(ruleMemory, checkMemory, forSession|forResponse)
-	set(ruleConnections, checkConnections, newClients)
-}
-
-// checkedFirst lists the rules that a form checks ahead of their turn, since clients know its refusals in this order
-// (protocol.md §1.7). Plain HTTP begins with the origin, so that the page can read the other refusals.
-var checkedFirst = [numForms][]rule{
-	formEmulated: {ruleCertificate, ruleEnclosing, ruleOrigin, ruleAvailable},
-	formEvents:   {ruleCertificate, ruleEnclosing, ruleOrigin, rulePath, ruleNetwork, ruleRate, ruleLogin},
-	formSite:     {ruleCertificate, ruleAvailable, ruleDrain, rulePath, ruleEnclosing, ruleOrigin},
-	formPlain:    {ruleCertificate, ruleAvailable, ruleOrigin},
-	formStream:   {ruleAvailable, ruleDrain, ruleMemory, ruleLogin},
-}
+// Every request passes [Worker.admit] before a service, a balancer or a backend sees it, whatever carries it. rules.go
+// has the rules, and refusalresponse.go the response to a client that breaks one.
 
 // A ruleSet has a bit for each rule.
 type ruleSet uint32
@@ -192,4 +139,33 @@ type streamScratch struct {
 	request   request
 	delivery  delivery
 	admission admission
+}
+
+func (req *request) isHandshake() bool { return req.form == formHandshake || req.form == formOuter }
+
+// refuse completes f, and makes it the refusal of req.
+func (req *request) refuse(f Refusal) verdict {
+	if f.Reason != NothingBound {
+		f.Route = req.route
+	}
+	f.Client, f.Unanswered = req.Client, req.form == formStream
+	req.refusal = f
+	return refused
+}
+
+// reject refuses a handshake with the response that err stands for.
+func (req *request) reject(why Reason, err *http1.StatusError) verdict {
+	f := Refusal{Reason: why, response: err}
+	if err.Err != nil { // else the reason says it all
+		f.Err = err
+	}
+	if err.Status == http.StatusUpgradeRequired {
+		f.Reason = BadVersion
+	}
+	return req.refuse(f)
+}
+
+// refuseQuietly is for an ordinary error response, of which the operator is not told.
+func (req *request) refuseQuietly(err *http1.StatusError) verdict {
+	return req.refuse(Refusal{Reason: BadRequest, response: err, quiet: true})
 }
