@@ -26,6 +26,7 @@ type AcceptOptions struct {
 	TrustedProxies      []netip.Prefix `conf:"kz:trusted.proxies"` // masked
 	ProxyProtocol       bool           `conf:"kz:proxy.protocol"`
 	HeaderMax           int64          `conf:"kz:http.header.max"`
+	BodyMax             int64          `conf:"kz:request.body.max"` // 0 unlimited
 	ObsFold             bool           `conf:"kz:http.obs-fold"`
 	UTF8                bool           `conf:"kz:ws.utf8"`
 	Compression         bool           `conf:"kz:ws.compression"`
@@ -49,6 +50,8 @@ var (
 		return sendingMessages.or(innerGateways).includes(s) ||
 			httpAccepts.includes(s) && o.KeepaliveTimeout == wholeSeconds(o.InactivityTimeout)
 	}}
+
+	siteAccepts = acceptsWith("`http` and `https` accepts", func(a *Accept) bool { return slices.Contains(httpSchemes, a.URI.Scheme) })
 
 	secureAccepts = scope{name: "secure accepts", includes: func(s *Service) bool {
 		return slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return a.URI.Secure() }) || s.AcceptOptions.Transports != nil
@@ -88,6 +91,7 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none").on(proxiedAccepts),
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`").on(streamAccepts),
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
+	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M`; larger requests get 413. 0 is unlimited").on(siteAccepts, notBalancers),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
 	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`").on(webSocketMessages, notBalancers),

@@ -17,6 +17,7 @@ func init() { columns.Register("visit", new(KeptVisit)) }
 type KeptVisit struct {
 	Request KeptRequest
 	Body    http1.KeptBody // of the request
+	Size    int64          // of that body so far
 	Status  int            // of the response; 0 before its head
 	Head    int            // length of the request at the front of Request.Held, if it may be retried
 	Retries uint8
@@ -59,7 +60,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
-		Body: v.body.Keep(), Status: v.status, Head: v.kept, Retries: v.x.again,
+		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.kept, Retries: v.x.again,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}
@@ -114,7 +115,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 	v.x, v.visitor, v.delivery, v.user = x, session.NoVisitor{}, k.Request.delivery(r), about.User
 	w.Continue(v, about, &r.Route)
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
-	v.body, v.status, v.kept = k.Body.Body(), k.Status, k.Head
+	v.body, v.bodySize, v.status, v.kept = k.Body.Body(), k.Size, k.Status, k.Head
 	v.whole, v.http10, v.paused, v.duplex = v.body.Done(), k.HTTP10, k.Paused, k.Duplex
 	if k.Unframed {
 		v.framing = unframed

@@ -94,6 +94,7 @@ type Route struct {
 	Hosts          headers.Hosts  // that count as a forwarded host
 
 	KeepAlive    time.Duration // http.keepalive.timeout
+	MaxBody      int64         // kz:request.body.max in bytes; 0 for none
 	Rate         int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
 	Subprotocols Subprotocols
 	Response     *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none

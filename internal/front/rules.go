@@ -25,6 +25,7 @@ const (
 	ruleAvailable
 	ruleEnclosing
 	ruleOrigin
+	ruleBody // after the origin, so that the page can read the refusal
 	ruleLogin
 	ruleProtocol
 	ruleDrain
@@ -51,6 +52,7 @@ func init() {
 	set(ruleAvailable, checkAvailable, newClients)
 	set(ruleEnclosing, checkEnclosing, forSession|forResponse)
 	set(ruleOrigin, checkOrigin, anyPurpose&^forTunnel) // checkProtocol keeps pages from opening a tunnel
+	set(ruleBody, checkBody, forSession|forResponse)
 	set(ruleLogin, checkLogin, newClients|forResumption)
 	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel)
 	// A balancer sends clients on while its member drains or is full, and existing clients depend on tunnels. A drain lets
@@ -209,6 +211,20 @@ func checkOuterOrigin(req *request) verdict {
 	}
 	return admitted
 }
+
+// ErrBodyTooLarge is the refusal of a request whose body exceeds [Route].MaxBody.
+var ErrBodyTooLarge = &http1.StatusError{Status: http.StatusRequestEntityTooLarge, Reason: "Request Entity Too Large", Err: errors.New("request body over the limit")}
+
+// checkBody applies kz:request.body.max to a declared length. A chunked body is measured as it arrives, by the same
+// predicate.
+func checkBody(_ *Worker, req *request) verdict {
+	if req.form == formSite && req.route.refusesBody(req.Head.ContentLength) {
+		return req.reject(BadRequest, ErrBodyTooLarge)
+	}
+	return admitted
+}
+
+func (r *Route) refusesBody(size int64) bool { return r.MaxBody > 0 && size > r.MaxBody }
 
 // checkLogin has the route's guard judge the credentials. Those of an extended handshake come inside.
 func checkLogin(_ *Worker, req *request) verdict {

@@ -27,6 +27,7 @@ type visit struct {
 	user         string
 	expiry       accessDeadline
 	body         http1.Body // tracks what has yet to come of the body
+	bodySize     int64      // counts the bytes of the body so far, without its framing
 	wholeAt      time.Time  // is when a body that came after the head was complete
 	kept         int        // is the length of the request at the front of what the exchange holds, if it may be retried
 	whole        bool       // the site has the last of the body

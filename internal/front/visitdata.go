@@ -37,8 +37,11 @@ func (v *visit) content(p []byte) (rest []byte) {
 	}
 	n := 0
 	for n < len(p) && !v.body.Done() {
-		_, m, err := v.body.Next(p[n:])
-		n += m
+		data, m, err := v.body.Next(p[n:])
+		n, v.bodySize = n+m, v.bodySize+int64(len(data))
+		if err == nil && v.route.refusesBody(v.bodySize) {
+			err = ErrBodyTooLarge
+		}
 		if err != nil {
 			v.breaks(err)
 			return nil
@@ -57,7 +60,7 @@ func (v *visit) content(p []byte) (rest []byte) {
 	return p[n:]
 }
 
-// breaks ends the visit of a client whose content breaks the protocol.
+// breaks ends the visit of a client whose request body breaks the protocol or the limit.
 func (v *visit) breaks(err error) {
 	x, d := v.x, v.delivery
 	x.port.Faults.count(err)
@@ -70,8 +73,12 @@ func (v *visit) breaks(err error) {
 	}
 	x.leavesUnanswered(session.ByFault)
 	x.w.res.begin(d)
-	x.refuse(err)
-	x.w.res.upgrade = true // and says that it ends
+	if errors.Is(err, ErrBodyTooLarge) { // with the CORS lines, as from the admission
+		x.w.res.Refuse(ErrBodyTooLarge)
+	} else {
+		x.refuse(err)
+	}
+	x.w.res.close, x.w.res.upgrade = true, true // and says that it ends
 	x.answer()
 }
 

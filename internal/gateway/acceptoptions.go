@@ -57,6 +57,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		Hosts:        accept.HostsOf(c),
+		MaxBody:      o.BodyMax,
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
 		Compression:  o.Compression,

@@ -2,6 +2,7 @@ package refusals
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/kzfast/kzfast/conf"
@@ -44,6 +45,9 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 		case http.StatusRequestURITooLong:
 			return "the request target is too long", "the limit of 8 KiB is fixed: move data from the URL into a header or the body", at
 		case http.StatusRequestEntityTooLarge:
+			if errors.Is(f.Err, front.ErrBodyTooLarge) {
+				return "the request body is too large (kz:request.body.max)", fmt.Sprintf("send at most %d bytes, or raise kz:request.body.max", f.Route.MaxBody), at
+			}
 			return "the request body is too large for a service that takes no uploads", "the limit is fixed: send uploads to an http.proxy service", at
 		}
 		text, remedy = explainViolation(f.Err)

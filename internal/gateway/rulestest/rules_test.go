@@ -21,6 +21,11 @@ var rules = []rule{
 	{name: "login", clauses: []clause{noLoginOnUDP, pastAdmission, atAdmission.check(refusesStranger)}},
 	{name: "certificate", clauses: []clause{noTLSOnUDP, noTLSInTunnel, pastAdmission, atAdmission.check(refusesCertificate)}},
 
+	{name: "body-size", clauses: []clause{
+		pastAdmission,
+		in(served, idle, queued, awaitingLogin).and(over(shortRequest, streamRequest, streamPost, download)).check(limitsBody),
+		always.exempt("a session has messages, which ws.maximum.message.size limits"),
+	}},
 	{name: "client-connections", clauses: []clause{
 		in(awaitingLogin).exempt("a client counts once it has logged in"),
 		always.check(limitsClientConnections),
