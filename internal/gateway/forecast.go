@@ -187,7 +187,7 @@ func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell 
 	if p.next == nil {
 		return &serviceGone
 	}
-	return cmp.Or(certificateVerdict(c, p.listeners), p.ofAddress(c.RemoteAddr()), verdictOn(w, c, p.review, p.service.continues()))
+	return cmp.Or(certificateCloseReason(c, p.listeners), p.ofAddress(c.RemoteAddr()), closeReason(w, c, p.review, p.service.continues()))
 }
 
 // inUpgrade is inPlace for a new process.

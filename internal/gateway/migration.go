@@ -13,21 +13,21 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A retiredRoute says under which rules its clients were admitted.
+// A retiredRoute describes a route that a reload has replaced, with the rules under which its clients were admitted.
 type retiredRoute struct {
 	route  keptRoute
 	realms map[string]*keptRealm
 }
 
-// A migration brings the conversations of retired routes to the services of one generation, or ends those that its
-// configuration withdraws.
+// A migration moves the conversations of retired routes to the services of one generation, and closes those that its
+// configuration does not admit. No connection changes its loop or its backend.
 type migration struct {
 	g       *Gateway
-	serving atomic.Bool // g has the loops
+	serving atomic.Bool // the loops run with g, or have done so
 
-	mu         sync.Mutex // held to make a successor; loops take it for that only
+	mu         sync.Mutex // serializes the creation of successors, which loops do on first use
 	realms     map[string]*keptRealm
-	successors sync.Map // of *successor, by *retiredRoute
+	successors sync.Map // maps a *retiredRoute to its *successor
 }
 
 const (
@@ -41,7 +41,7 @@ const (
 func (m *migration) prepare(before map[string]*keptRealm) {
 	m.realms = realmsOf(m.g.cfg)
 	for name, was := range before {
-		was.equal(m.realms[name])
+		was.equal(m.realms[name]) // caches its result
 	}
 }
 
@@ -69,7 +69,7 @@ func (m *migration) currentRoute(r *front.Route) *front.Route {
 	return nil
 }
 
-// run visits all conversations and requests, and returns how many it ends, by reason.
+// run calls move for all conversations and requests, a few in each turn of a loop, and returns how many it closes, by reason.
 func (m *migration) run() map[string]int {
 	g := m.g
 	_ = session.WalkAll(context.Background(), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
@@ -86,7 +86,8 @@ func (m *migration) run() map[string]int {
 	return closed
 }
 
-// move brings c to its new route, if its present one is retired. It runs on the loop of w.
+// move reassigns c to its new route or closes it, if its present route is retired. It tries again later if c is connecting to
+// a backend. It runs on the loop of w.
 func (m *migration) move(w *session.Worker, c session.Conversation) {
 	s := m.successorOf(w.RouteOf(c))
 	if s == nil {
@@ -97,20 +98,20 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 	}
 	why := &serviceGone
 	if s.route != nil {
-		why = cmp.Or(certificateVerdict(c, m.g.listeners), networkVerdict(c, s.route.Options.Clients), verdictOn(w, c, s.review, s.continues))
+		why = cmp.Or(certificateCloseReason(c, m.g.listeners), networkCloseReason(c, s.route.Options.Clients), closeReason(w, c, s.review, s.continues))
 	}
 	switch {
 	case why != nil:
-		s.count(why)
+		s.countClosed(why)
 		m.end(w, c, s.route, why)
 	case !front.Reassign(c, s.route, s.site):
 		w.Loop.After(migrateInterval, ifOpen(w, c, func() { m.g.current.Load().migration.move(w, c) }))
 	}
 }
 
-// verdictOn returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
+// closeReason returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
 // continues says whether its service takes over conversations. A reload and its dry run both decide by it.
-func verdictOn(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
+func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
 	switch {
 	case session.IsRequest(c):
 		return v.ofRequest(front.UserOf(w, c), session.OriginOf(c))
@@ -128,16 +129,16 @@ func verdictOn(w *session.Worker, c session.Conversation, v *review, continues b
 	return v.of(k)
 }
 
-// networkVerdict returns nil unless limits, which may be nil, deny the network of the client of c.
-func networkVerdict(c session.Conversation, limits *clientlimit.Limits) *farewell {
+// networkCloseReason returns nil unless limits, which may be nil, deny the network of the client of c.
+func networkCloseReason(c session.Conversation, limits *clientlimit.Limits) *farewell {
 	if limits != nil && limits.Denies(c.RemoteAddr().Addr()) != clientlimit.None {
 		return &addressDenied
 	}
 	return nil
 }
 
-// certificateVerdict returns nil unless the client of c has shown a certificate that ls do not trust.
-func certificateVerdict(c session.Conversation, ls *accept.Listeners) *farewell {
+// certificateCloseReason returns nil unless the client of c has shown a certificate that ls do not trust.
+func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *farewell {
 	if !ls.VerifiesClients() {
 		return nil
 	}
@@ -181,7 +182,7 @@ func (m *migration) reviewRestored(w *front.Worker) {
 		if r.Options.Clients == nil && !m.g.listeners.VerifiesClients() {
 			continue
 		}
-		why := cmp.Or(certificateVerdict(c, m.g.listeners), networkVerdict(c, r.Options.Clients))
+		why := cmp.Or(certificateCloseReason(c, m.g.listeners), networkCloseReason(c, r.Options.Clients))
 		if about, open := w.About(c); why != nil && open && !about.Closing {
 			countAt(r, why)
 			withdraw(c, r, why)
@@ -205,7 +206,7 @@ func (m *migration) closeUntrusted() {
 	}
 	for i, w := range ls.Workers {
 		revoke := func(c session.Conversation) bool {
-			if about, open := w.About(c); open && !about.Closing && certificateVerdict(c, ls) != nil {
+			if about, open := w.About(c); open && !about.Closing && certificateCloseReason(c, ls) != nil {
 				withdraw(c, about.Route, &certificateWithdrawn)
 			}
 			return true

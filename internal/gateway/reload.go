@@ -17,9 +17,13 @@ import (
 //
 //  1. Prepare builds the new generation beside the old one. It looks up counters and health in [shared], and changes nothing.
 //  2. Commit binds the new addresses. Nothing can fail after that.
-//  3. With all loops parked, it activates the new generation. That takes time for each route, and none for a connection.
-//  4. It stops the old generation, and starts the new one's health checks, feeds and tunnels.
-//  5. Conversations move to the new services in slices: see [migration]. Requests finish with the old ones.
+//  3. With all loops parked, it activates the new generation. From then on new connections, and the next request of every
+//     open one, use the new routes. The pause grows with the number of routes, but not of connections.
+//  4. It stops the old generation's health checks, feeds and tunnels, and starts those of the new one.
+//  5. Conversations move to the new services, a few in each turn of a loop: see [migration]. Requests in flight finish
+//     with the old ones.
+//
+// A generation is a [Gateway]: all that is built from one configuration. Package run calls these methods.
 type Reload struct{ old, next *Gateway }
 
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may
@@ -56,7 +60,7 @@ func (r *Reload) sockets() *accept.Switchover {
 	return &accept.Switchover{From: r.old.listeners, To: r.next.listeners}
 }
 
-// Foresee tells what Commit would do to whom, or why it would fail.
+// Foresee is the dry run: it reports which clients Commit would close, or why it would fail.
 func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
 	next := r.next.Outlook()
 	next.Blocked = r.next.BlockedAddresses()
@@ -66,8 +70,9 @@ func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
 	return foresee(ctx, r.old, next, api.InPlace)
 }
 
-// Commit puts the new generation into service, and returns it when the conversations have moved. If it fails, nothing has
-// changed, and the new generation has been discarded. number is that of the reload.
+// Commit puts the new generation into service, and returns it when the conversations have moved, except those that are
+// connecting to a backend. If it fails, nothing has changed, and the new generation has been discarded. number identifies
+// the reload to operators.
 func (r *Reload) Commit(number int64) (*Gateway, error) {
 	g := r.next
 	g.management.changes.Lock() // operators' commands wait, and then go to the new generation
@@ -104,13 +109,14 @@ func (r *Reload) switchGenerations() (pause time.Duration, err error) {
 	g.process.began, g.process.loaded, g.process.reloads = old.process.began, time.Now(), old.process.reloads+1
 	g.runOn(old.listeners.Engine, old.traffic.Sessions)
 	routes, realms := old.services.describeRoutes(), realmsOf(old.cfg)
-	g.services.unpace(routes)
+	g.services.clearPacing(routes)
 	g.migration.prepare(realms)
 
 	g.availability.Lock()
 	defer g.availability.Unlock()
 	g.services.markRoutes()
-	defer old.services.hold()()
+	resumeInput := old.services.hold() // feeds and UDP readers post nothing to the loops meanwhile
+	defer resumeInput()
 	if err := sockets.Bind(); err != nil {
 		return 0, err
 	}
@@ -129,8 +135,8 @@ func (r *Reload) switchGenerations() (pause time.Duration, err error) {
 			w.Reconfigure(o)
 			g.configure(w)
 		}
-		sockets.Switch()
-		g.scope.Commit()
+		sockets.Switch() // clients get the new routes from here on
+		g.scope.Commit() // frees the counters and health of what is not configured any more
 		g.current.Store(g)
 	})
 	pause = time.Since(began)
@@ -148,7 +154,7 @@ func (r *Reload) retireRoutes(described []keptRoute, realms map[string]*keptReal
 	}
 }
 
-// stopOld ends what the old generation does on its own. Its requests in flight need none of that.
+// stopOld ends the background work of the old generation. Its requests in flight need none of that.
 func (r *Reload) stopOld() {
 	for _, s := range r.old.services.list {
 		s.stop()
@@ -157,7 +163,7 @@ func (r *Reload) stopOld() {
 	r.old.lifetime.Go(r.old.stores.Close) // a folder on a network may not answer
 }
 
-// startNext starts what the new generation does on its own, and shows it to operators.
+// startNext starts the background work of the new generation, and points the admin API at it.
 func (r *Reload) startNext() {
 	g := r.next
 	g.services.reconsiderAll()

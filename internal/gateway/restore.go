@@ -115,7 +115,7 @@ func (g *Gateway) restoreConversations(l *engine.Loop, r *restoredLoop, routes [
 		if number < 0 {
 			return nil
 		}
-		return routes[number].counts()
+		return routes[number].routeForCounters()
 	}
 	w.ContinueTallies(r.Tallies, counts, func() { g.restoreLoop(w, r, routes) })
 }
@@ -138,9 +138,9 @@ func (g *Gateway) restoreLoop(w *front.Worker, r *restoredLoop, routes []*succes
 }
 
 func (g *Gateway) restoreConversation(w *front.Worker, k *session.Kept, routes []*successor, p *accept.Passage) {
-	route := nobody
+	route := removedRoute
 	if k.Route >= 0 {
-		route = routes[k.Route].of(k)
+		route = routes[k.Route].assignRoute(k)
 	}
 	if _, relay := k.What.(*front.KeptRelay); relay {
 		if s := g.services.byConf[g.traffic.ServiceOf[&route.Route]]; s != nil {

@@ -183,7 +183,7 @@ func TestRateWithdrawn(t *testing.T) {
 	if next := g.services.successors(&state{Routes: []keptRoute{r}})[0]; next.route.Options.Tune == nil {
 		t.Error("the rate stays")
 	}
-	if next := g.services.successorOf(&keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}, nil, nil); next.of(new(session.Kept)).Service != (parting{farewell: serviceGone}) {
+	if next := g.services.successorOf(&keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}, nil, nil); next.assignRoute(new(session.Kept)).Service != (parting{farewell: serviceGone}) {
 		t.Error("a service that is gone says nothing")
 	}
 }

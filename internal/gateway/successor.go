@@ -11,16 +11,17 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A successor is where the conversations of a route of the old process go on.
+// A successor says what becomes of the conversations of one old route, after a reload or an upgrade.
 type successor struct {
-	route     *front.Route // nil: nowhere
-	review    *review
+	route     *front.Route          // the new route; nil if the configuration has none for them
+	review    *review               // finds the clients that the new route does not admit; nil if no change concerns them
 	continues bool                  // the service of route takes over conversations, if it has any
 	site      session.ClaimHolder   // that service, if it counts requests with their backends
-	partings  map[*farewell]*ending // for those that do not go on
+	endings   map[*farewell]*ending // the routes of the conversations that are closed, by close code and reason
 }
 
-// An ending is the route of conversations that end for one reason.
+// An ending counts the conversations that are closed for one reason. An upgrade restores them on its route, whose service
+// closes them at once.
 type ending struct {
 	front.Route
 	clients atomic.Int64
@@ -72,14 +73,14 @@ func (l *services) nextRoutes(old []keptRoute) (list []*front.Route) {
 	return list
 }
 
-// successors are where the conversations of each route of s go on, by its number.
+// successors returns the successor of each route in the snapshot s, by its number.
 func (l *services) successors(s *state) []*successor {
-	l.unpace(s.Routes)
+	l.clearPacing(s.Routes)
 	list, realms := make([]*successor, len(s.Routes)), realmsOf(l.cfg)
 	for i := range s.Routes {
 		list[i] = l.successorOf(&s.Routes[i], s.Realms, realms)
 		if now := list[i].route; now != nil {
-			for _, e := range list[i].partings {
+			for _, e := range list[i].endings {
 				l.traffic.ServiceOf[&e.Route.Route] = l.traffic.ServiceOf[&now.Route]
 			}
 		}
@@ -88,10 +89,10 @@ func (l *services) successors(s *state) []*successor {
 }
 
 func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptRealm) *successor {
-	s := &successor{partings: make(map[*farewell]*ending)}
+	s := &successor{endings: make(map[*farewell]*ending)}
 	now := l.nextRoute(r)
 	if now == nil {
-		s.end(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
+		s.addEnding(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
 		return s
 	}
 	service := l.byConf[l.traffic.ServiceOf[&now.Route]]
@@ -99,14 +100,14 @@ func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptR
 	s.site, _ = service.run.(session.ClaimHolder)
 	if s.review = newReview(r.Rules, l.rulesOf(now), realms, realmsNow); s.review != nil {
 		for _, f := range farewells {
-			s.end(f, now)
+			s.addEnding(f, now)
 		}
 	}
 	return s
 }
 
-// unpace has the new routes remove a rate that the old ones have set on their sockets. No client may use them yet.
-func (l *services) unpace(old []keptRoute) {
+// clearPacing has the new routes remove a rate that the old ones have set on their sockets. No client may use them yet.
+func (l *services) clearPacing(old []keptRoute) {
 	for i, now := range l.nextRoutes(old) {
 		if now != nil && old[i].Paced && now.Options.Tune == nil {
 			now.Options.Tune = accept.Pace(accept.Unpaced)
@@ -125,7 +126,7 @@ func (l *services) nextRoute(r *keptRoute) *front.Route {
 	return l.routeOf[r.Accept]
 }
 
-func (s *successor) end(f *farewell, r *front.Route) {
+func (s *successor) addEnding(f *farewell, r *front.Route) {
 	from := r.Service
 	if s.review != nil && !s.review.sameType() {
 		from = nil // it would begin with the client
@@ -134,11 +135,11 @@ func (s *successor) end(f *farewell, r *front.Route) {
 		Route:  session.Route{Accept: r.Accept, Name: r.Name, Path: r.Path, Options: r.Options, Service: parting{*f, from}},
 		Events: r.Events, Guard: r.Guard, Origins: r.Origins, Strict: r.Strict,
 	}}
-	s.partings[f] = e
+	s.endings[f] = e
 }
 
-// of returns the route of a conversation. That of one that does not go on says goodbye.
-func (s *successor) of(k *session.Kept) *front.Route {
+// assignRoute returns the route on which an upgrade restores a conversation: the new one, or an [ending], which counts it.
+func (s *successor) assignRoute(k *session.Kept) *front.Route {
 	f := &serviceGone
 	if s.route != nil {
 		f = s.review.of(k)
@@ -146,14 +147,14 @@ func (s *successor) of(k *session.Kept) *front.Route {
 	if f == nil {
 		return s.route
 	}
-	e := s.partings[f]
+	e := s.endings[f]
 	e.clients.Add(1)
 	return &e.Route
 }
 
-// count notes that a client is closed.
-func (s *successor) count(why *farewell) {
-	if e := s.partings[why]; e != nil {
+// countClosed notes that a client is closed.
+func (s *successor) countClosed(why *farewell) {
+	if e := s.endings[why]; e != nil {
 		e.clients.Add(1)
 	} else {
 		countAt(&s.route.Route, why)
@@ -172,10 +173,10 @@ func countAt(r *session.Route, why *farewell) {
 	}
 }
 
-// counts is the route to which belongs what was counted before.
-func (s *successor) counts() *session.Route {
+// routeForCounters returns the route that takes over the traffic counters of the old one.
+func (s *successor) routeForCounters() *session.Route {
 	if s.route == nil {
-		return &s.partings[&serviceGone].Route.Route
+		return &s.endings[&serviceGone].Route.Route
 	}
 	return &s.route.Route
 }
@@ -191,7 +192,7 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 		}
 	}
 	for _, s := range list {
-		for f, e := range s.partings {
+		for f, e := range s.endings {
 			count(&e.Route, f, e.clients.Load())
 		}
 		if s.route != nil {
@@ -206,4 +207,5 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 // Farewell is for relays, which have no receiver that a service could close.
 func (p parting) Farewell() (wsproto.Code, string) { return p.code, p.reason }
 
-var nobody = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}
+// removedRoute closes the restored conversations whose route an earlier reload had removed.
+var removedRoute = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}
