@@ -11,9 +11,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// negotiateProtocol settles the subprotocol of an admitted request for a conversation, which offers that list. If the backend has a
-// say, the request waits for it and is then served as if it had just come. It returns nil while the request waits, and
-// for a refusal: then says which.
+// negotiateProtocol chooses among the subprotocols that an admitted handshake offers. The backend is dialed first if the
+// route forwards handshakes, or if there are several to choose from. The request then waits, and is parsed, admitted and
+// brought here again. The result is nil while it waits and after a refusal; the outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.Answer, then outcome) {
 	route, known := req.route, true
 	if route.Forwards || route.Asks != nil && bytes.IndexByte(offered, ',') >= 0 {
@@ -35,16 +35,16 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.A
 	return a, then
 }
 
-// backendResponse returns the backend's answer if that has come and begins a conversation. Otherwise it asks the backend, or
+// backendResponse returns the backend's response if that has come and begins a conversation. Otherwise it asks the backend, or
 // passes its refusal on.
 func (x *exchange) backendResponse(req *request) (a *session.Answer, then outcome) {
-	i, route := x.handshake, req.route
-	if i == nil || i.route != route {
+	h, route := x.handshake, req.route
+	if h == nil || h.route != route {
 		x.startBackendHandshake(req)
 		return nil, waits
 	}
 	x.handshake = nil
-	if a = i.answer; a.Status == 101 {
+	if a = h.response; a.Status == 101 {
 		a.Fields = route.Response.Filter(a.Fields)
 		return a, answered
 	}
@@ -53,41 +53,41 @@ func (x *exchange) backendResponse(req *request) (a *session.Answer, then outcom
 		return nil, x.fail(a.Status, a.Reason)
 	}
 	res.Status, res.Reason, res.Body = a.Status, a.Reason, a.Body
-	res.Fields = signed(route.Response.Apply(append(res.Fields, a.Fields...), headers.Login{}), res.cors)
+	res.Fields = overrideFields(route.Response.Apply(append(res.Fields, a.Fields...), headers.Login{}), res.cors)
 	res.cors = nil
 	return nil, answered
 }
 
-// A backendHandshake is a request for a conversation that waits for its backend's answer. Until that comes it is listed like a
+// A backendHandshake is a request for a conversation that waits for its backend's response. Until that comes it is listed like a
 // request at a site, so that reloads, drains and operators reach it.
 type backendHandshake struct {
 	session.Entry
 	delivery
-	x      *exchange
-	expiry accessDeadline
-	answer *session.Answer // nil until it has come
-	leave  func()          // tells the service that the client does not get the conversation
+	x        *exchange
+	expiry   accessDeadline
+	response *session.Answer // is nil until the backend has responded
+	cancel   func()          // tells the service that the client does not get the conversation
 }
 
 // startBackendHandshake passes the request on. The backend has all the time that the service gives it.
 func (x *exchange) startBackendHandshake(req *request) {
 	x.cancelBackendHandshake()
 	w, route := x.w, req.route
-	i := &backendHandshake{delivery: *req.delivery, x: x}
-	i.own()
-	x.handshake, x.state, x.admission.waitedAt = i, stateAwaitingBackend, route
+	h := &backendHandshake{delivery: *req.delivery, x: x}
+	h.own()
+	x.handshake, x.state, x.admission.waitedAt = h, stateAwaitingBackend, route
 	x.t.SetTimeout(0)
-	w.Add(i, &route.Route, session.Requests)
-	w.Identify(i, &req.Request)
-	i.expiry = accessDeadline{at: req.Expires, code: wsproto.CodePolicyViolation}
+	w.Add(h, &route.Route, session.Requests)
+	w.Identify(h, &req.Request)
+	h.expiry = accessDeadline{at: req.Expires, code: wsproto.CodePolicyViolation}
 	if end := time.Now().Add(route.SessionTimeout); route.SessionTimeout > 0 && (req.Expires.IsZero() || end.Before(req.Expires)) {
-		i.expiry.at = end
+		h.expiry.at = end
 	}
-	i.expiry.arm(i, &i.Entry, 0)
-	i.leave = route.Asks.Ask(w.Worker, &req.Request, func(a *session.Answer) {
-		if x.handshake == i {
-			i.unlist()
-			i.answer = a
+	h.expiry.arm(h, &h.Entry, 0)
+	h.cancel = route.Asks.Ask(w.Worker, &req.Request, func(a *session.Answer) {
+		if x.handshake == h {
+			h.unlist()
+			h.response = a
 			x.resume()
 		}
 	})
@@ -95,45 +95,45 @@ func (x *exchange) startBackendHandshake(req *request) {
 
 // cancelBackendHandshake ends what the backend has begun for a client that does not get it.
 func (x *exchange) cancelBackendHandshake() {
-	if i := x.handshake; i != nil {
+	if h := x.handshake; h != nil {
 		x.handshake = nil
-		i.unlist()
-		i.leave()
+		h.unlist()
+		h.cancel()
 	}
 }
 
-func (i *backendHandshake) unlist() {
-	i.expiry.disarm()
-	i.Worker().Uncount(i)
+func (h *backendHandshake) unlist() {
+	h.expiry.disarm()
+	h.Worker().Uncount(h)
 }
 
 // Close implements [session.Conversation].
-func (i *backendHandshake) Close(code wsproto.Code, _ string) {
-	if x := i.x; x.handshake == i && i.answer == nil {
+func (h *backendHandshake) Close(code wsproto.Code, _ string) {
+	if x := h.x; x.handshake == h && h.response == nil {
 		x.cancelBackendHandshake()
-		x.dismiss(i.delivery, code)
+		x.dismiss(h.delivery, code)
 	}
 }
 
 // RemoteAddr implements [session.Conversation].
-func (i *backendHandshake) RemoteAddr() netip.AddrPort {
-	if i.x.handshake != i {
+func (h *backendHandshake) RemoteAddr() netip.AddrPort {
+	if h.x.handshake != h {
 		return netip.AddrPort{}
 	}
-	return i.x.t.RemoteAddr()
+	return h.x.t.RemoteAddr()
 }
 
 // Tunnels is for [session.IsRequest].
-func (i *backendHandshake) Tunnels() bool { return false }
+func (h *backendHandshake) Tunnels() bool { return false }
 
 // Served is for [session.Served].
-func (i *backendHandshake) Served() any { return i }
+func (h *backendHandshake) Served() any { return h }
 
 // IsWaiting implements [session.Waiter]: the request stays with the service that has asked.
-func (i *backendHandshake) IsWaiting() bool { return true }
+func (h *backendHandshake) IsWaiting() bool { return true }
 
 // Keep implements [session.Keeper]: the new process serves the request from its beginning.
-func (i *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(i.x, p) }
+func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
 // cookiesOf adds the cookies that a back end gives to those of an answer which is no 101.
 func cookiesOf(a *session.Answer, to [][]byte) [][]byte {

@@ -8,8 +8,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// serve finds the route of a request and gives the request to the carrier that speaks its form. Every carrier calls
-// [exchange.admit] before a service sees anything.
+// serve finds the route of a request and gives the request to the carrier that speaks its form: upgrade for a WebSocket
+// handshake, serveSite for a site, and collect for the rest. Every carrier calls [exchange.admit] before a service sees
+// anything.
 func (x *exchange) serve(req *request) outcome {
 	head := req.Head
 	if _, key := head.Header("Sec-WebSocket-Key"); key || head.IsUpgrade() {

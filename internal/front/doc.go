@@ -10,6 +10,7 @@
 //   - exchange.go: one connection, which parses request heads and has a named state while a request waits.
 //   - request.go and dispatch.go: the request, its route, and the carrier that speaks its protocol.
 //   - admission.go, rules.go and refusalresponse.go: the rules that every carrier applies by one call of admit.
+//   - answer.go: the responses that the gateway generates itself, and the outcome that every step returns.
 //   - site.go and visit*.go: a request at a [session.Site], and its response. A visit is what net/http calls a
 //     ResponseWriter, together with the request body.
 //   - upgrade.go: a WebSocket handshake, after which package session owns the connection. backendhandshake.go waits for
@@ -17,11 +18,16 @@
 //   - balancer.go and relay*.go: clients at a balancer URI.
 //   - revocation.go and reassign.go: what a reload or an expired login does to a client that has been admitted.
 //
-// The other carriers are for KAAZING's clients and for browsers: inner*.go has the extended handshake inside a WebSocket,
-// wse*.go emulates WebSockets over HTTP requests, and events*.go sends server-sent events. The last two outlive their
-// connections. Each lives on the loop that its ID names, and a connection that arrives elsewhere moves there
-// ([Worker.MoveTo]). keep*.go has the snapshots for an upgrade. HTTP/2 arrives here as one HTTP/1.1 connection for each
+// A request that has to wait, for a login server or a backend's handshake, keeps no call stack. Its bytes stay in the
+// exchange, and it is parsed, routed and admitted again afterwards. So every step may run twice for one request.
+//
+// A carrier is the code for one protocol that clients speak. Three more are for KAAZING's clients and for browsers:
+// inner*.go has the extended handshake inside a WebSocket, wse*.go emulates WebSockets over HTTP requests, and events*.go
+// sends server-sent events. The last two outlive their connections. Each lives on the loop that its ID names, and a
+// connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for each
 // stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).
+//
+// keep*.go has the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
 //
 // All methods run on the loop of their connection unless their comment says "safe for any goroutine". What many
 // connections share is either immutable behind an atomic pointer ([Port]) or belongs to the loop's [Worker].

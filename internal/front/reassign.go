@@ -11,8 +11,9 @@ func (w *Worker) Reconfigure(o *Options) {
 		session.DropTally(w.Worker, &p.Route, session.WebSockets)
 	}
 	clear(w.phases)
-	w.visits = nil                                                                                             // their entries point to old routes
-	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{} // scratch that points into the old generation
+	// Pooled visits and scratch memory would keep the old generation from being collected.
+	w.visits = nil
+	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{}
 }
 
 // Current returns the port that serves the next request of t: p, or its successor after a reload. It returns nil if the

@@ -27,21 +27,21 @@ type request struct {
 	form        form
 	purpose     purpose
 	port        *Port       // nil for an inner handshake or a stream
-	admission   *admission  // which outlasts the waits of the request
+	admission   *admission  // is kept while the request waits
 	waiter      loginWaiter // nil if the request cannot wait
 	inner       innerRequest
-	refusal     Refusal // after the verdict refused
+	refusal     Refusal // says why, if the verdict is refused
 	wrongPath   bool    // the route does not serve the path, although it covers it
-	atEnclosing bool    // route is not the request's own: see checkEnclosing
+	atEnclosing bool    // checkEnclosing is applying the rules of another route
 
 	// Of a request on an HTTP connection.
-	raw         []byte // its head, and all that has been read behind that
+	raw         []byte // has the head, and all that has been read behind it
 	headLen     int
-	routedAs    Kind
-	place       place
-	decodedPath []byte // without a method in front
+	routedAs    Kind   // is the kind that the router was asked for
+	place       place  // is what a plain request has found; placeWeb is a site
+	decodedPath []byte // is the decoded path, without a method in front
 	xOrigin     []byte
-	body        []byte // if it has been collected
+	body        []byte // is nil unless collect has read the body; sites stream it
 	balanced    bool   // a balancer of this member has chosen route, which the request does not name
 	cookie      []byte // that balancer's Set-Cookie value for the client that gets in
 

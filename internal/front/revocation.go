@@ -15,11 +15,11 @@ type accessDeadline struct {
 	at     time.Time // zero for never
 	code   wsproto.Code
 	reason string
-	stop   func() // of the timer; nil without
+	stop   func() // stops the timer; nil without one
 	firm   bool   // the timer ends a response too, and not only the wait for a backend
 }
 
-// arm starts the timer for c, which gets at least grace from now. A timer that is running stays as it is.
+// arm starts the timer for c, which gets at least grace from now. It replaces the timer of watchLogin, but not a firm one.
 func (l *accessDeadline) arm(c session.Conversation, e *session.Entry, grace time.Duration) {
 	if l.at.IsZero() || l.firm {
 		return

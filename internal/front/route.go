@@ -73,7 +73,8 @@ const (
 	KindWebSocket             // an upgrade request of RFC 6455
 )
 
-// A Route is one bound accept URI. All but its counters is immutable.
+// A Route is one accept URI of a service, like a location of nginx. It is immutable but for the counters and flags of
+// [session.Route]. One of Service, Balancer, Meeting and Site serves its clients.
 type Route struct {
 	session.Route
 	Direct   string        // Accept as others are told, where that is a wildcard address; empty: Accept
@@ -81,10 +82,10 @@ type Route struct {
 	Meeting  Meeting       // instead of Service: inner gateways come here
 	Site     session.Site  // instead of all these: answers plain HTTP requests
 	Admin    bool          // Site is the Command Center, whose requests are no sessions
-	Passes   bool          // Site takes what is unusual in a request
+	Passes   bool          // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
 	Events   bool          // Service gets event streams
-	Asks     session.Asker // Service, where its back end may answer the requests of clients; nil for others
-	Forwards bool          // Asks is asked for every client, whose path may lie below that of the route
+	Asks     session.Asker // Service, if a handshake can wait for its backend's response; else nil
+	Forwards bool          // kz:connect.request: every handshake goes to Asks, also for a path below the route's
 	Hashes   bool          // Service chooses a back end by a part of the request
 	Sibling  string        // the same service over TLS as an https URL; empty for none
 	Guard    Guard         // nil admits everybody
@@ -118,7 +119,7 @@ func (r *Route) handshakeFields(fromBackend, own []http1.Field) []http1.Field {
 	if len(fields) == 0 {
 		return own
 	}
-	return signed(fields, own)
+	return overrideFields(fields, own)
 }
 
 // webSocket reports whether the accept URI is one for WebSockets.

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// serveSite serves a request at a site.
+// serveSite admits a request for a site and passes it on. That includes upgrade requests, which a site proxies as bytes.
 func (x *exchange) serveSite(req *request) outcome {
 	if req.Head.Odd != nil && !req.route.Passes {
 		return x.odd(req.Head)
@@ -55,8 +55,8 @@ func (req *request) restoreMethod() (proven bool) {
 	return origin.Proven(req.Head.Headers(), xOrigin)
 }
 
-// visit has the site of the route answer an admitted request. It gives ended for an answer to come: when it returns, the
-// connection may have gone on to a later request already, which waits for something else.
+// visit passes an admitted request to the site of its route. If the site responds later, the outcome is ended rather than
+// waits, although the connection stays open: the visit resumes the exchange itself, perhaps before this call returns.
 func (x *exchange) visit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.visitor = req.route.Site.Visit(v)
@@ -106,13 +106,14 @@ func (x *exchange) beginVisit(req *request) *visit {
 	return v
 }
 
-// signed puts the lines that let a foreign page read an answer in the place of those that it has.
-func signed(fields, cors []http1.Field) []http1.Field {
-	if len(cors) == 0 {
+// overrideFields adds the gateway's own header fields, such as those of CORS, to a backend's, and drops the backend's of the
+// same names.
+func overrideFields(fields, own []http1.Field) []http1.Field {
+	if len(own) == 0 {
 		return fields
 	}
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
-		return slices.ContainsFunc(cors, func(own http1.Field) bool { return http1.EqualFold(f.Name, own.Name) })
+		return slices.ContainsFunc(own, func(o http1.Field) bool { return http1.EqualFold(f.Name, o.Name) })
 	})
-	return append(fields, cors...)
+	return append(fields, own...)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// upgrade answers an upgrade request that has found a route. rest is what of its path lies behind the route's own.
+// upgrade serves an HTTP Upgrade request that has found a route. rest is the part of its path below the route's.
 func (x *exchange) upgrade(req *request, rest []byte) outcome {
 	route, head := req.route, req.Head
 	switch {
@@ -101,7 +101,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)
 	}
 	x.served(req.delivery, 101, 0, true)
-	x.t.Write(w.Out) // leaves when the service knows the client, who would miss messages that come meanwhile
+	x.t.Write(w.Out) // sent at the end of the turn, when the service knows the client, which so misses no message
 
 	req.Since = session.Position(head)
 	w.upgrade = session.Upgrade{Request: req.Request, Heartbeat: beat, Mover: session.Mover(head), Extensions: granted, Arrival: came}
