@@ -244,32 +244,3 @@ func TestOpenMayRefuse(t *testing.T) {
 		t.Errorf("stats %+v", s)
 	}
 }
-
-// A conn that was given away counts until its new owner closes it.
-func TestMaxConnsCountsDetached(t *testing.T) {
-	e := start(t, Options{Loops: 1, MaxConns: 1, Spare: -1})
-	given := make(chan net.Conn, 1)
-	ln, err := e.Listen(anyPort, ListenOptions{Refusal: []byte("503"), Open: (&funcs{data: func(c *Conn, _ []byte) {
-		nc, err := c.Detach()
-		if err != nil {
-			t.Error(err)
-		}
-		given <- nc
-	}}).on})
-	if err != nil {
-		t.Fatal(err)
-	}
-	first := dial(t, ln.Addr())
-	first.Write([]byte("x"))
-	nc := receive(t, "detached", given)
-	if all, err := io.ReadAll(dial(t, ln.Addr())); err != nil || string(all) != "503" {
-		t.Errorf("got %q, %v; want the refusal", all, err)
-	}
-	nc.Close()
-	nc.Close()
-	_, _ = io.ReadAll(first)
-	first.Close()
-	testkit.Eventually(t, "no connection held", func() bool { return e.held() == 0 })
-	dial(t, ln.Addr()).Write([]byte("x"))
-	receive(t, "detached after the first was closed", given).Close()
-}

@@ -87,7 +87,7 @@ func TestBatchWithFullSocketBuffers(t *testing.T) {
 func TestConnsEndInTheMiddleOfABatch(t *testing.T) {
 	onBothPaths(t, func(t *testing.T, e *Engine) {
 		var conns []*Conn
-		detached := make(chan net.Conn, 1)
+		bridged := make(chan net.Conn, 1)
 		h := funcs{moved: func(c *Conn, _ *Loop) { c.Write([]byte("moved")) }, data: func(c *Conn, p []byte) {
 			c.Send(p)
 			if string(p) != "last" {
@@ -98,17 +98,17 @@ func TestConnsEndInTheMiddleOfABatch(t *testing.T) {
 			conns[2].Abort()
 			conns[3].Move(e.loop[1], nil)
 			conns[4].Send(pattern(3 * maxBatchedCopy))
-			nc, err := conns[5].Detach()
+			nc, err := conns[5].Bridge()
 			if err != nil {
 				t.Error(err)
 			}
-			detached <- nc
+			bridged <- nc
 		}}
 		clients, all := crowdOn(t, e, 8, h)
 		onLoop(t, e.loop[0], func() { conns = all })
 		message := func(i int) string { return []string{"a", "b", "c", "d", "e", "f", "g", "last"}[i] }
 		inOnePoll(t, e.loop[0], clients, message)
-		defer receive(t, "detached conn", detached).Close()
+		defer receive(t, "bridged conn", bridged).Close()
 
 		for i, nc := range clients {
 			wantRead(t, nc, []byte(message(i)))

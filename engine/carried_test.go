@@ -186,8 +186,8 @@ func TestCarriedLeavesItsLoop(t *testing.T) {
 			c.SetHandler(echo(c))
 			c.Move(e.Loop(1), nil)
 		},
-		"detached": func(t *testing.T, _ *Engine, c *Conn) {
-			nc, err := c.Detach()
+		"bridged": func(t *testing.T, _ *Engine, c *Conn) {
+			nc, err := c.Bridge()
 			if err != nil {
 				t.Error(err)
 				return
@@ -220,12 +220,12 @@ func TestCarriedLeavesItsLoop(t *testing.T) {
 	}
 }
 
-// Whoever has detached a conn answers and closes it, while more is written to him.
+// The goroutine at a bridge responds and closes its end, while more is written to it.
 func TestCarriedAnswerSurvivesWhatIsNotRead(t *testing.T) {
 	e := start(t, Options{Loops: 1})
 	l := e.Loop(0)
 	var nc net.Conn
-	k, _ := carry(t, l, 100, (&funcs{data: func(c *Conn, _ []byte) { nc, _ = c.Detach() }}).on)
+	k, _ := carry(t, l, 100, (&funcs{data: func(c *Conn, _ []byte) { nc, _ = c.Bridge() }}).on)
 	turn(t, l, func() { k.x.Receive([]byte("request")) })
 	turn(t, l, func() {
 		nc.Write([]byte("no"))

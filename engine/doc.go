@@ -1,7 +1,7 @@
 //go:build darwin || dragonfly || freebsd || linux || openbsd
 
-// Package engine owns sockets and event loops: bytes in, bytes out, timers,
-// back-pressure, and connections that come from elsewhere or are given away.
+// Package engine owns sockets and event loops: bytes in, bytes out, timers and
+// back-pressure.
 //
 // It knows nothing of HTTP or WebSocket, never blocks a loop, never starts a
 // goroutine per connection, and never lets one connection's fault reach another.
@@ -29,9 +29,8 @@
 // # Life of a conn
 //
 //	accepted ─┐                     ┌─ Close ─▶ flushing ─▶ FIN sent ─▶ peer's FIN or deadline ─┐
-//	attached ─┼─▶ open ◀─▶ paused ──┼─ Abort, error, limit, panic ──────── RST ──────────────────┼─▶ Closed
-//	dialled ──┘   (connecting)      ├─ Detach ─▶ a net.Conn, no Closed                            │
-//	                                └─ Move ──▶ open on another loop            peer's FIN ─▶ EOF ┘
+//	          ├─▶ open ◀─▶ paused ──┼─ Abort, error, limit, panic ──────── RST ──────────────────┼─▶ Closed
+//	dialled ──┘   (connecting)      └─ Move ──▶ open on another loop            peer's FIN ─▶ EOF ┘
 //
 // # Back-pressure
 //
@@ -58,7 +57,7 @@
 // # Conns without a socket
 //
 // A [Carrier], such as a tunnel, can take the place of the kernel. Its conns have queues, timers and TLS as all others,
-// and go on in a new process. One that is moved or detached gets a socket then.
+// and go on in a new process. One that is moved gets a socket then.
 //
 // # TLS
 //

@@ -31,7 +31,6 @@ type Engine struct {
 	carried atomic.Int64 // those of them that have no socket
 	shaking atomic.Int64 // TLS handshakes
 	running atomic.Int64 // those of them that have a goroutine
-	away    atomic.Int64 // detached ones that their new owners have not closed
 	pending atomic.Int64 // queued bytes of blocked conns
 	nextRR  atomic.Uint32
 	limits  limits

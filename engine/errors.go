@@ -17,7 +17,6 @@ var (
 	ErrDialTimeout  = fmt.Errorf("engine: dial timed out: %w", os.ErrDeadlineExceeded)
 	ErrStopped      = errors.New("engine: stopped")
 	ErrClosed       = errors.New("engine: conn is closed")
-	ErrPending      = errors.New("engine: output is still queued")
 	ErrFileLimit    = errors.New("engine: fd above the hard RLIMIT_NOFILE at start")
 )
 

@@ -5,7 +5,6 @@ package engine
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"net"
 	"net/netip"
 	"slices"
 	"syscall"
@@ -16,7 +15,7 @@ import (
 // descriptors.
 type Kept struct {
 	FD      int
-	Port    netip.AddrPort // that it came to; zero if it was dialled or attached
+	Port    netip.AddrPort // that it came to; zero if it was dialled
 	State   uint32         // bit i stands for lasting[i]
 	Timer   time.Duration  // until it fires; 0: it is not set
 	Limit   int            // see SetLimit
@@ -129,23 +128,6 @@ func (l *Loop) CatchUp() {
 		if l.settle(); l.catchUp() == 0 {
 			return
 		}
-	}
-}
-
-// AbortDetached resets a connection that Detach has returned, without a close_notify. Its owner still has to close it.
-func AbortDetached(nc net.Conn) {
-	switch c := nc.(type) {
-	case *tls.Conn:
-		AbortDetached(c.NetConn())
-	case *memConn:
-		AbortDetached(c.real)
-	case *detachedTLS:
-		AbortDetached(c.Conn)
-	case *detached:
-		if tcp, ok := c.stdSocket.(*net.TCPConn); ok {
-			_ = tcp.SetLinger(0) // fails if it is closed already
-		}
-		_ = c.stdSocket.Close()
 	}
 }
 

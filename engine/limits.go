@@ -16,9 +16,9 @@ type limits struct {
 	byFiles atomic.Bool  // no number is configured, so conns without a socket do not count
 
 	// By memory; see memoryWatcher.
-	stay       atomic.Int64 // of allConns: above it the engine is full
-	accept     atomic.Int64 // of allConns: from there on clients are refused at once
-	resample   atomic.Int64 // of allConns: from there on the last sample is too old
+	stay       atomic.Int64 // of Engine.live: above it the engine is full
+	accept     atomic.Int64 // of Engine.live: from there on clients are refused at once
+	resample   atomic.Int64 // of Engine.live: from there on the last sample is too old
 	handshakes atomic.Int64 // TLS handshakes at a time
 	pending    atomic.Int64 // queued bytes of all conns, at most Options.MaxPending
 

@@ -32,8 +32,8 @@ func streamSocket(family int) (int, error) {
 	return fd, nil
 }
 
-// SocketPair returns the two ends of a connection inside the process.
-func SocketPair() (ends [2]int, err error) {
+// socketPair returns the two ends of a connection inside the process.
+func socketPair() (ends [2]int, err error) {
 	syscall.ForkLock.RLock()
 	ends, err = unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err == nil {

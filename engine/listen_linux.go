@@ -14,8 +14,8 @@ func streamSocket(family int) (int, error) {
 	return unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 }
 
-// SocketPair returns the two ends of a connection inside the process.
-func SocketPair() ([2]int, error) {
+// socketPair returns the two ends of a connection inside the process.
+func socketPair() ([2]int, error) {
 	return unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 }
 

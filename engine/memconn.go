@@ -23,8 +23,7 @@ func (wouldBlock) Temporary() bool { return true }
 
 // A memConn is the net.Conn that crypto/tls reads and writes. During the handshake
 // its Read blocks the handshake's goroutine until the loop feeds it. Then it is
-// used on the loop alone, reads what the loop has received, and never blocks. After
-// Detach it passes everything to a real connection.
+// used on the loop alone, reads what the loop has received, and never blocks.
 type memConn struct {
 	c    *Conn
 	conn *tls.Conn
@@ -32,7 +31,6 @@ type memConn struct {
 	in   []byte             // ciphertext that crypto/tls has not read
 	eof  bool               // no more ciphertext will come
 	meet *meeting
-	real net.Conn
 
 	tickets bool // see learn
 
@@ -166,10 +164,7 @@ func (m *memConn) Read(p []byte) (int, error) {
 		m.in = m.in[n:]
 		return n, nil
 	}
-	switch {
-	case m.real != nil:
-		return m.real.Read(p)
-	case m.eof:
+	if m.eof {
 		return 0, io.EOF
 	}
 	return 0, wouldBlock{}
@@ -185,8 +180,6 @@ func (m *memConn) Write(p []byte) (int, error) {
 		if !m.c.Loop().Post(func() { m.c.Write(own) }) {
 			return 0, ErrStopped
 		}
-	case m.real != nil:
-		return m.real.Write(p)
 	case m.tickets: // our record layer answers
 	default:
 		m.c.Write(p)
@@ -212,18 +205,10 @@ func (m *memConn) own() {
 }
 
 // Close implements net.Conn; on the loop the conn is closed by its TLS.
-func (m *memConn) Close() error {
-	if m.real != nil {
-		return m.real.Close()
-	}
-	return nil
-}
+func (m *memConn) Close() error { return nil }
 
 // LocalAddr implements net.Conn.
 func (m *memConn) LocalAddr() net.Addr {
-	if m.real != nil {
-		return m.real.LocalAddr()
-	}
 	if m.meet != nil {
 		return m.meet.local
 	}
@@ -232,9 +217,6 @@ func (m *memConn) LocalAddr() net.Addr {
 
 // RemoteAddr implements net.Conn.
 func (m *memConn) RemoteAddr() net.Addr {
-	if m.real != nil {
-		return m.real.RemoteAddr()
-	}
 	if m.meet != nil {
 		return m.meet.remote
 	}
@@ -242,25 +224,10 @@ func (m *memConn) RemoteAddr() net.Addr {
 }
 
 // SetDeadline implements net.Conn; on the loop the wheel holds all deadlines.
-func (m *memConn) SetDeadline(t time.Time) error {
-	if m.real != nil {
-		return m.real.SetDeadline(t)
-	}
-	return nil
-}
+func (m *memConn) SetDeadline(time.Time) error { return nil }
 
 // SetReadDeadline implements net.Conn.
-func (m *memConn) SetReadDeadline(t time.Time) error {
-	if m.real != nil {
-		return m.real.SetReadDeadline(t)
-	}
-	return nil
-}
+func (m *memConn) SetReadDeadline(time.Time) error { return nil }
 
 // SetWriteDeadline implements net.Conn.
-func (m *memConn) SetWriteDeadline(t time.Time) error {
-	if m.real != nil {
-		return m.real.SetWriteDeadline(t)
-	}
-	return nil
-}
+func (m *memConn) SetWriteDeadline(time.Time) error { return nil }

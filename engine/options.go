@@ -44,8 +44,8 @@ type Options struct {
 	// 1 MiB allows 5 MB/s over a path of 100 ms. 0 leaves it to the kernel,
 	// and a net.core.rmem_max below half of it leaves the receiving side to the kernel.
 	KernelBuffer int
-	// MaxConns is the number of conns that may stay open; detached ones count until
-	// they are closed. Above it [Engine.Full] reports true. 0 means 80 % of
+	// MaxConns is the number of conns that may stay open.
+	// Above it [Engine.Full] reports true. 0 means 80 % of
 	// RLIMIT_NOFILE. Whatever the number, the engine is also full when four fifths
 	// of the process's memory limit are in use; see [Engine.Memory].
 	MaxConns int

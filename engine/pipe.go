@@ -3,7 +3,6 @@
 package engine
 
 import (
-	"io"
 	"net"
 	"net/netip"
 	"syscall"
@@ -47,7 +46,7 @@ func (e *Engine) connectPipe(addr netip.AddrPort, l *Loop) (int, error) {
 	if !ok {
 		return -1, syscall.ECONNREFUSED
 	}
-	ends, err := SocketPair()
+	ends, err := socketPair()
 	if err != nil {
 		return -1, err
 	}
@@ -69,12 +68,11 @@ func (a *acceptor) take(fd int) {
 // DialPipe connects to the pipe at addr for an owner that blocks, such as net/http. Safe for
 // any goroutine.
 func (e *Engine) DialPipe(addr netip.AddrPort) (net.Conn, error) {
-	fd, err := e.connectPipe(addr, e.nextLoop())
+	fd, err := e.connectPipe(addr, e.loop[int(e.nextRR.Add(1))%len(e.loop)])
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "pipe", Err: err}
 	}
-	defer sysClose(fd)
-	return stdConn(fd, addr)
+	return newBlockingEnd(fd, addr)
 }
 
 // orPipe is addr, or where the kernel knows none the address of the pipe that c was accepted
@@ -87,21 +85,4 @@ func (c *Conn) orPipe(addr netip.AddrPort) netip.AddrPort {
 		return pipe
 	}
 	return addr
-}
-
-// A pipeEnd gives one end of a pair the methods that detached expects of a tcp connection.
-type pipeEnd struct {
-	*net.UnixConn
-	addr netip.AddrPort
-}
-
-func (p pipeEnd) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(p.addr) }
-func (p pipeEnd) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(p.addr) }
-
-func (p pipeEnd) ReadFrom(r io.Reader) (int64, error) {
-	return io.Copy(struct{ io.Writer }{p.UnixConn}, r)
-}
-
-func (p pipeEnd) WriteTo(w io.Writer) (int64, error) {
-	return io.Copy(w, struct{ io.Reader }{p.UnixConn})
 }

@@ -3,9 +3,7 @@
 package engine
 
 import (
-	"bytes"
 	"errors"
-	"io"
 	"syscall"
 	"testing"
 )
@@ -72,38 +70,18 @@ func TestPipe(t *testing.T) {
 	listenAt(t, e, "vhost1", echoWrite.on) // it is free again
 }
 
-// TestDetachedPipe: both ends of a pipe can be had as connections that block, as net/http needs them.
-func TestDetachedPipe(t *testing.T) {
+func TestDialPipeGivesABlockingConn(t *testing.T) {
 	e := start(t, Options{})
-	accepted := make(chan io.ReadWriteCloser, 1)
-	listenAt(t, e, "web", func(c *Conn) Handler {
-		return (&funcs{data: func(c *Conn, p []byte) {
-			first := bytes.Clone(p)
-			nc, err := c.Detach()
-			if err != nil || nc.RemoteAddr().String() != "[::%web]:0" {
-				t.Errorf("detached %v, %v", nc, err)
-			}
-			go func() {
-				_, _ = nc.Write(first)
-				accepted <- nc
-			}()
-		}}).on(c)
-	})
+	listenAt(t, e, "web", echoWrite.on)
 	near, err := e.DialPipe(PipeAddr("web"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer near.Close()
-	roundTrip(t, near, []byte("hello"))
-	far := receive(t, "the detached end", accepted)
-	big := bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
-	go func() {
-		_, _ = io.Copy(far, bytes.NewReader(big))
-		far.Close()
-	}()
-	if all, err := io.ReadAll(near); err != nil || !bytes.Equal(all, big) {
-		t.Errorf("read %d bytes, %v; want %d", len(all), err, len(big))
+	if got := near.RemoteAddr().String(); got != "[::%web]:0" {
+		t.Errorf("the remote address is %s, want that of the pipe", got)
 	}
+	roundTrip(t, near, pattern(1<<20))
 	if _, err := e.DialPipe(PipeAddr("nobody")); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("DialPipe at nobody's: %v", err)
 	}

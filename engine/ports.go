@@ -6,16 +6,15 @@ import (
 	"cmp"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"syscall"
 )
 
 // PortStats are sums over all loops since New for one listening address.
 type PortStats struct {
-	Addr netip.AddrPort // zero for conns that were dialled or attached
+	Addr netip.AddrPort // zero for conns that were dialled
 	Kind string         // of [ListenOptions]
 
-	Conns    int64 // gauge: conns that came to it, those included that were detached
+	Conns    int64 // gauge: conns that came to it
 	Accepted int64
 	Refused  int64 // clients turned away above Spare or for want of fds
 	BytesIn  int64 // on the wire
@@ -49,8 +48,6 @@ func (p *portCounters) failed(errno syscall.Errno) {
 type ports struct {
 	mu    sync.Mutex // a leaf; loops take it for a moment, to tell where a conn came to
 	known []PortStats
-
-	away [maxPorts]struct{ conns, bytesIn, bytesOut atomic.Int64 } // of detached conns
 
 	system Sources // of dialled conns that have none of their own
 }
@@ -87,17 +84,13 @@ func (p *ports) address(number uint8) (a netip.AddrPort) {
 	return a
 }
 
-// stats are all ports, with what detached conns have added.
+// stats are all ports, with nothing counted yet.
 func (p *ports) stats() []PortStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	list := append(make([]PortStats, 0, len(p.known)+1), p.known...)
 	if len(list) == 0 {
 		list = list[:1]
-	}
-	for i := range list {
-		away := &p.away[i]
-		list[i].Conns, list[i].BytesIn, list[i].BytesOut = away.conns.Load(), away.bytesIn.Load(), away.bytesOut.Load()
 	}
 	return list
 }

@@ -3,31 +3,20 @@
 package engine
 
 import (
-	"io"
-	"net"
 	"net/netip"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// What a conn transfers counts for the address that it came to, also on another loop, while
-// net/http has it, and when it is back.
+// What a conn transfers counts for the address that it came to, also on another loop.
 func TestPortStats(t *testing.T) {
 	e := start(t, Options{Loops: 2})
-	detached := make(chan net.Conn, 1)
 	var steps funcs
 	steps.data = func(c *Conn, p []byte) {
 		c.Write(p)
 		if p[0] == 'm' {
 			c.Move(e.Loop(1-c.Loop().Index()), nil)
-		}
-		if p[0] == 'd' {
-			nc, err := c.Detach()
-			if err != nil {
-				t.Error(err)
-			}
-			detached <- nc
 		}
 	}
 	ln, err := e.Listen(anyPort, ListenOptions{Open: steps.on, Kind: "tcp"})
@@ -51,19 +40,10 @@ func TestPortStats(t *testing.T) {
 	}
 	roundTrip(t, client, []byte("move"))
 	wants("after a move", 1, 4, 4)
-	roundTrip(t, client, []byte("detach"))
-	nc := receive(t, "detached conn", detached)
-	wants("detached", 1, 10, 10)
-	go func() { _, _ = io.CopyN(nc, nc, 5) }()
-	roundTrip(t, client, []byte("blocks"[:5]))
-	wants("after blocking calls", 1, 15, 15)
-	if err := e.Attach(nc, nil, steps.on); err != nil {
-		t.Fatal(err)
-	}
-	roundTrip(t, client, []byte("back"))
-	wants("attached", 1, 19, 19)
+	roundTrip(t, client, []byte("again"))
+	wants("on the other loop", 1, 9, 9)
 	client.Close()
-	wants("closed", 0, 19, 19)
+	wants("closed", 0, 9, 9)
 }
 
 // Addresses have a bounded number of counters; those beyond share the last.

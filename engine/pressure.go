@@ -125,7 +125,7 @@ func (w *memoryWatcher) isTight() bool {
 // sample reads the free memory and sets the limits.
 func (w *memoryWatcher) sample() error {
 	e := w.engine
-	conns, pending := e.allConns(), e.pending.Load()
+	conns, pending := e.live.Load(), e.pending.Load()
 	u, err := w.read(e.Sockets())
 	if err != nil {
 		return err
@@ -193,7 +193,7 @@ func (w *memoryWatcher) shouldCollect() bool {
 	if since < max(samplePeriod, collectShare*w.collectTook) {
 		return false
 	}
-	change := w.engine.allConns() - w.collectedConns
+	change := w.engine.live.Load() - w.collectedConns
 	changed := max(change, -change) > w.collectedConns/16
 	if s.Full {
 		return changed || since > idleCollectPeriod
@@ -203,7 +203,7 @@ func (w *memoryWatcher) shouldCollect() bool {
 
 func (w *memoryWatcher) collect() {
 	began := time.Now()
-	w.collectedConns = w.engine.allConns()
+	w.collectedConns = w.engine.live.Load()
 	debug.FreeOSMemory()
 	w.collected = time.Now()
 	w.collectTook = w.collected.Sub(began)

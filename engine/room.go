@@ -4,23 +4,20 @@ package engine
 
 import "golang.org/x/sys/unix"
 
-// allConns is the number of connections that take memory.
-func (e *Engine) allConns() int64 { return e.live.Load() + e.away.Load() }
-
-// Sockets is the number of connections that have a file descriptor, detached ones included.
-func (e *Engine) Sockets() int { return int(e.allConns() - e.carried.Load()) }
+// Sockets is the number of connections that have a file descriptor.
+func (e *Engine) Sockets() int { return int(e.live.Load() - e.carried.Load()) }
 
 // held is the number of connections that count for Options.MaxConns.
 func (e *Engine) held() int64 {
 	if e.limits.byFiles.Load() {
 		return int64(e.Sockets())
 	}
-	return e.allConns()
+	return e.live.Load()
 }
 
 // vacancies is the number of further conns that may stay, by their number and by memory.
 func (e *Engine) vacancies(passing int) int64 {
-	conns := e.allConns()
+	conns := e.live.Load()
 	if conns >= e.limits.resample.Load() {
 		e.limits.watcher.wake()
 	}
@@ -30,17 +27,6 @@ func (e *Engine) vacancies(passing int) int64 {
 // Full reports that more conns are held than MaxConns or memory allows, not counting some that are
 // only passing: a new conn should be answered and closed.
 func (e *Engine) Full(passing int) bool { return e.vacancies(passing) < 0 }
-
-// Away is the number of detached conns that their new owners have not closed.
-func (e *Engine) Away() int { return int(e.away.Load()) }
-
-// AwayClients is [Engine.Away] without the conns that were dialed.
-func (e *Engine) AwayClients() (n int) {
-	for port := 1; port < len(e.ports.away); port++ {
-		n += int(e.ports.away[port].conns.Load())
-	}
-	return n
-}
 
 // Shaking is the number of TLS handshakes under way.
 func (e *Engine) Shaking() int { return int(e.shaking.Load()) }
@@ -66,7 +52,7 @@ func (e *Engine) HasRoom(passing int) bool {
 
 // exceeded names the limit that forbids accepting another conn, even to send it away; "" for none.
 func (e *Engine) exceeded() string {
-	conns := e.allConns()
+	conns := e.live.Load()
 	if conns >= e.limits.resample.Load() {
 		e.limits.watcher.wake()
 	}

@@ -74,27 +74,11 @@ func (p *slowPeer) pass(d time.Duration) {
 	}
 }
 
-// detach has a goroutine go on with c.
-func detach(t *testing.T, c *Conn, serve func(net.Conn)) {
-	nc, err := c.Detach()
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	go serve(nc)
-}
-
 // endings are the ways to send a response and end the connection.
-func endings(t *testing.T, response []byte) map[string]func(*Conn) {
+func endings(response []byte) map[string]func(*Conn) {
 	return map[string]func(*Conn){
 		"Close":     func(c *Conn) { c.Write(response); c.Close() },
 		"CloseFast": func(c *Conn) { c.Write(response); c.CloseFast() },
-		"detached": func(c *Conn) {
-			detach(t, c, func(nc net.Conn) {
-				_, _ = nc.Write(response)
-				_ = nc.Close()
-			})
-		},
 	}
 }
 
@@ -103,7 +87,7 @@ func endings(t *testing.T, response []byte) map[string]func(*Conn) {
 func TestSlowReaderGetsEverything(t *testing.T) {
 	t.Parallel()
 	response := pattern(400 << 10)
-	for name, serve := range endings(t, response) {
+	for name, serve := range endings(response) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newSlowPeer(t, serve)
@@ -122,7 +106,7 @@ func TestSlowReaderGetsEverything(t *testing.T) {
 func TestReaderThatStopsIsReset(t *testing.T) {
 	t.Parallel()
 	large, small := pattern(8<<20), pattern(40<<10)
-	cases := endings(t, large)
+	cases := endings(large)
 	cases["open"] = func(c *Conn) { c.Write(large) }
 	cases["closing, with the rest in the kernel"] = func(c *Conn) { c.Write(small); c.Close() }
 	cases["open, with the rest in the kernel and awaited"] = func(c *Conn) { c.Send(small); c.Sending() }
@@ -138,10 +122,8 @@ func TestReaderThatStopsIsReset(t *testing.T) {
 			if got := receive(t, "report", p.cut); got.String() != p.LocalAddr().String() {
 				t.Errorf("reported %v, want %v", got, p.LocalAddr())
 			}
-			if name != "detached" {
-				if err := receive(t, "Closed", p.closed); !errors.Is(err, ErrSendTimeout) {
-					t.Errorf("Closed(%v), want ErrSendTimeout", err)
-				}
+			if err := receive(t, "Closed", p.closed); !errors.Is(err, ErrSendTimeout) {
+				t.Errorf("Closed(%v), want ErrSendTimeout", err)
 			}
 			testkit.Eventually(t, "the conn is gone", func() bool { return p.e.held() == 0 })
 			if _, err := io.ReadAll(p); !errors.Is(err, syscall.ECONNRESET) {
@@ -170,7 +152,7 @@ func TestConnThatHasCaughtUpIsNotTracked(t *testing.T) {
 
 func TestEarlyResponseReachesClientThatSendsFirst(t *testing.T) {
 	t.Parallel()
-	for name, serve := range endings(t, []byte("413")) {
+	for name, serve := range endings([]byte("413")) {
 		if name == "CloseFast" {
 			continue
 		}

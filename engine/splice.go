@@ -8,12 +8,12 @@ import (
 	"github.com/kzfast/kzfast/internal/splice"
 )
 
-// A carried conn cannot leave its carrier's loop. When Move or Detach needs it elsewhere, it gets one end of a socket pair,
+// A carried conn cannot leave its carrier's loop. When Move needs it elsewhere, it gets one end of a socket pair,
 // and a splice stays behind to copy bytes between the other end and the carrier.
 
 // attachSocket gives a carried conn a socket of its own.
 func (c *Conn) attachSocket(l *Loop) error {
-	ends, err := SocketPair()
+	ends, err := socketPair()
 	if err != nil {
 		return fmt.Errorf("engine: socket for a carried conn: %w", err)
 	}
@@ -24,8 +24,8 @@ func (c *Conn) attachSocket(l *Loop) error {
 	carried, socket := newSplice()
 	outer := l.current
 	l.admit(x.c, carried.open)
-	l.admit(l.newConn(ends[1], 0), socket.open)
 	l.current = outer
+	l.openSocket(ends[1], socket.open)
 	if !l.engine.table.put(ends[0], c) {
 		c.fail(ErrFileLimit)
 		return ErrFileLimit

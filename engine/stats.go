@@ -19,8 +19,6 @@ type Stats struct {
 	Refused       int64 // clients turned away above Spare or for want of fds
 	AcceptErrors  int64 // times that accept met EMFILE, ENFILE, ENOMEM and the like
 	Dialed        int64 // Dial calls
-	Attached      int64 // conns taken over by Attach
-	Detached      int64 // conns given away by Detach
 	BytesIn       int64
 	BytesOut      int64
 	SlowConsumers int64 // conns reset by Limit or MaxPending
@@ -35,7 +33,7 @@ type Stats struct {
 
 // counters are a loop's own, plain integers.
 type counters struct {
-	dialed, attached, detached, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends int64
+	dialed, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends int64
 }
 
 // A snapshot is what a loop had counted at some time.
@@ -105,8 +103,6 @@ func (s *Stats) add(i int, n *snapshot) {
 		s.BytesOut += p.bytesOut
 	}
 	s.Dialed += n.dialed
-	s.Attached += n.attached
-	s.Detached += n.detached
 	s.SlowConsumers += n.slowConsumers
 	s.SendTimeouts += n.sendTimeouts
 	s.Panics += n.panics

@@ -78,9 +78,6 @@ func (v *iovecs) send(fd, k int) (int, syscall.Errno) {
 // sysUnsent returns the number of bytes that may not have been sent: these systems do not tell them from those in flight.
 func sysUnsent(fd int) int { return sysUnacked(fd) }
 
-// sysAcked returns 0: these systems do not count acknowledged bytes.
-func sysAcked(int) uint64 { return 0 }
-
 // unanswered is always false: the kernel counts the probes alone.
 func unanswered(int) bool { return false }
 

@@ -65,9 +65,7 @@ func (t *TLS) open(p []byte) {
 	switch {
 	case err == io.EOF:
 		t.flags |= endOwed
-	case err != nil:
-		t.part = &part{b: []byte{0}} // no record: a conn that the handler detaches now fails too
-	case len(rest) > 0:
+	case err == nil && len(rest) > 0:
 		t.part = l.keepPart(rest)
 	}
 	if len(plain) > 0 {

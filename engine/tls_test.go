@@ -45,7 +45,6 @@ type transport interface {
 	LocalAddr() netip.AddrPort
 	RemoteAddr() netip.AddrPort
 	Control(func(int) error) error
-	Detach() (net.Conn, error)
 	Move(*Loop, []byte)
 }
 
@@ -689,77 +688,32 @@ func TestTLSHandshakeIsForgotten(t *testing.T) {
 	}
 }
 
-// A conn that is detached for the data in front of a forged record ends with it.
-func TestTLSDetachBeforeForgedRecord(t *testing.T) {
-	cert, pool := selfSigned(t)
-	e := start(t, Options{Loops: 1})
-	conns := make(chan net.Conn, 1)
-	ln := listen(t, e, NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}}, HandshakeOptions{}).Open(func(c *TLS) Handler {
-		return &tlsFuncs{c: c, data: func(c *TLS, _ []byte) {
-			nc, err := c.Detach()
-			if err != nil {
-				t.Error(err)
-			}
-			conns <- nc
-		}}
-	}))
-	wire := &gatherer{Conn: dial(t, ln.Addr())}
-	tls.Client(wire, &tls.Config{RootCAs: pool, ServerName: "localhost"}).Write([]byte("true"))
-	forged := append([]byte{recordData, 3, 3, 0, 32}, make([]byte, 32)...)
-	wire.Conn.Write(append(wire.kept, forged...))
-	nc := receive(t, "detached conn", conns)
-	defer nc.Close()
-	wire.Conn.Close()
-	if n, err := nc.Read(make([]byte, 1)); n > 0 || err == io.EOF {
-		t.Errorf("read %d bytes, %v", n, err)
-	}
-}
-
 // What a client sends together with the end of its handshake waits for a handler that
-// gives the conn away at once, or pauses it.
+// pauses the conn.
 func TestTLSEarlyData(t *testing.T) {
 	cert, pool := selfSigned(t)
-	for _, detach := range []bool{false, true} {
-		t.Run(fmt.Sprintf("detached %v", detach), func(t *testing.T) {
-			e := start(t, Options{Loops: 1})
-			got := make(chan string, 1)
-			conns := make(chan net.Conn, 1)
-			paused := make(chan *TLS, 1)
-			h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}}, HandshakeOptions{})
-			ln := listen(t, e, h.Open(func(c *TLS) Handler {
-				if detach {
-					nc, err := c.Detach()
-					if err != nil {
-						t.Error(err)
-					}
-					conns <- nc
-					return nil
-				}
-				c.Pause()
-				paused <- c
-				return &tlsFuncs{c: c, data: func(_ *TLS, p []byte) { got <- string(p) }}
-			}))
-			wire := &gatherer{Conn: dial(t, ln.Addr())}
-			client := tls.Client(wire, &tls.Config{RootCAs: pool, ServerName: "localhost"})
-			client.Write([]byte("early"))
-			wire.Conn.Write(wire.kept)
-			if detach {
-				nc := receive(t, "detached conn", conns)
-				defer nc.Close()
-				wantRead(t, nc, []byte("early"))
-				return
-			}
-			c := receive(t, "pause", paused)
-			onLoop(t, e.Loop(0), func() {
-				if len(got) > 0 {
-					t.Error("data while paused")
-				}
-				c.Resume()
-			})
-			if s := receive(t, "data", got); s != "early" {
-				t.Errorf("got %q", s)
-			}
-		})
+	e := start(t, Options{Loops: 1})
+	got := make(chan string, 1)
+	paused := make(chan *TLS, 1)
+	h := NewHandshaker(&tls.Config{Certificates: []tls.Certificate{cert}}, HandshakeOptions{})
+	ln := listen(t, e, h.Open(func(c *TLS) Handler {
+		c.Pause()
+		paused <- c
+		return &tlsFuncs{c: c, data: func(_ *TLS, p []byte) { got <- string(p) }}
+	}))
+	wire := &gatherer{Conn: dial(t, ln.Addr())}
+	client := tls.Client(wire, &tls.Config{RootCAs: pool, ServerName: "localhost"})
+	client.Write([]byte("early"))
+	wire.Conn.Write(wire.kept)
+	c := receive(t, "pause", paused)
+	onLoop(t, e.Loop(0), func() {
+		if len(got) > 0 {
+			t.Error("data while paused")
+		}
+		c.Resume()
+	})
+	if s := receive(t, "data", got); s != "early" {
+		t.Errorf("got %q", s)
 	}
 }
 

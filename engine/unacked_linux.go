@@ -17,12 +17,3 @@ func sysUnsent(fd int) int {
 	}
 	return n
 }
-
-// sysAcked returns the number of bytes that the peer has acknowledged since the connection began.
-func sysAcked(fd int) uint64 {
-	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	if err != nil {
-		return 0
-	}
-	return info.Bytes_acked
-}

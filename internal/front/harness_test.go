@@ -2,7 +2,6 @@ package front
 
 import (
 	"bytes"
-	"net"
 	"net/netip"
 	"testing"
 	"time"
@@ -26,7 +25,6 @@ type tape struct {
 	timeout  time.Duration
 	limit    int
 	pending  int
-	socket   net.Conn // what Detach gives, once nothing is pending
 }
 
 func (t *tape) Write(p []byte)               { t.out.Write(p) }
@@ -47,13 +45,6 @@ func (t *tape) RemoteAddr() netip.AddrPort   { return netip.MustParseAddrPort("1
 func (t *tape) data(p []byte)                { t.handler.Data(p) }
 func (t *tape) text() string                 { return t.out.String() }
 func (t *tape) take() (b []byte)             { b = bytes.Clone(t.out.Bytes()); t.out.Reset(); return b }
-
-func (t *tape) Detach() (net.Conn, error) {
-	if t.pending > 0 || t.socket == nil {
-		return nil, net.ErrClosed
-	}
-	return t.socket, nil
-}
 
 // A stillLoop is a Loop whose time the test moves.
 type stillLoop struct {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // http2Client starts a gateway before a back end, and returns a client with one connection over HTTP/2
@@ -176,4 +177,36 @@ func TestNoContentWithALengthOverHTTP2(t *testing.T) {
 	if _, err := io.ReadAll(r.Body); err != nil || r.ProtoMajor != 2 || r.StatusCode != 204 || r.Header.Get("Content-Length") != "" {
 		t.Errorf("got %s %s %v, %v", r.Proto, r.Status, r.Header, err)
 	}
+}
+
+// A stream cannot leave its loop, but an emulated WebSocket may live on another. Each request has a connection of its own
+// here, so that about half of them come to the other loop.
+func TestHTTP2ReachesEmulatedWebSocketOnAnotherLoop(t *testing.T) {
+	overBoth(t, emulationConfig, func(t *testing.T, running func(*testing.T, int) string) {
+		noLeaks(t)
+		url := running(t, 9)
+		send := func(method, target, body string) *http.Response {
+			tr := browser()
+			tr.ForceAttemptHTTP2, tr.DisableKeepAlives = true, true
+			t.Cleanup(tr.CloseIdleConnections)
+			res, err := tr.RoundTrip(testkit.Must(http.NewRequest(method, target, strings.NewReader(body))))
+			if err != nil {
+				t.Fatalf("%s %s: %v", method, target, err)
+			}
+			return res
+		}
+		for range 12 {
+			urls := strings.Split(content(t, send("POST", url+"/echo/;e/cbm", ">|<")), "\n")
+			down := send("GET", urls[1], "")
+			expect(t, down.Body, "\x0100\xff")
+			for _, text := range []string{"short", strings.Repeat("long", 30_000)} {
+				up := send("POST", urls[0], string(wse.AppendReconnect(message(text))))
+				if content(t, up); up.StatusCode != http.StatusOK {
+					t.Fatalf("the upstream request got %s, want 200", up.Status)
+				}
+				expect(t, down.Body, string(message(text)))
+			}
+			down.Body.Close()
+		}
+	})
 }

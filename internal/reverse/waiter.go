@@ -151,7 +151,7 @@ func (o *Outer) DialContext(ctx context.Context, n *OuterName, client netip.Addr
 	}
 }
 
-// A blockingDial detaches a conn from its loop once it is connected, and passes it to DialContext.
+// A blockingDial bridges a conn once it is connected, and passes the other end to DialContext.
 type blockingDial struct {
 	session.Ignore
 	ctx    context.Context
@@ -166,7 +166,7 @@ type dialResult struct {
 
 // Connected implements [engine.Connected].
 func (d *blockingDial) Connected() {
-	c, err := d.conn.Detach()
+	c, err := d.conn.Bridge()
 	if err != nil {
 		d.conn.SetHandler(session.Ignore{})
 		d.conn.Abort()

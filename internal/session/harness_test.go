@@ -2,7 +2,6 @@ package session
 
 import (
 	"bytes"
-	"net"
 	"net/netip"
 	"time"
 
@@ -41,8 +40,6 @@ func (t *tape) SetHandler(h Handler)       { t.handler = h }
 func (t *tape) RemoteAddr() netip.AddrPort { return netip.MustParseAddrPort("127.0.0.9:5000") }
 func (t *tape) data(p []byte)              { t.handler.Data(p) }
 func (t *tape) take() (b []byte)           { b = bytes.Clone(t.out.Bytes()); t.out.Reset(); return b }
-
-func (t *tape) Detach() (net.Conn, error) { return nil, net.ErrClosed }
 
 // A stillLoop is a Loop whose time the test moves.
 type stillLoop struct {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -26,13 +27,14 @@ func TestNobodyWaitsForEver(t *testing.T) {
 	var peers []net.Conn
 	var streams []KeptStream
 	for _, port := range []netip.AddrPort{port, {}, port, port} {
-		ends := testkit.Must(socketPair())
-		peers = append(peers, ends[0])
-		raw := testkit.Must(ends[1].(syscall.Conn).SyscallConn())
-		_ = raw.Control(func(fd uintptr) {
-			streams = append(streams, KeptStream{Conn: engine.Kept{FD: testkit.Must(syscall.Dup(int(fd))), Port: port}})
-		})
-		ends[1].Close()
+		ends := testkit.Must(syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0))
+		if err := syscall.SetNonblock(ends[1], true); err != nil {
+			t.Fatal(err)
+		}
+		peer := os.NewFile(uintptr(ends[0]), "peer")
+		peers = append(peers, testkit.Must(net.FileConn(peer)))
+		peer.Close()
+		streams = append(streams, KeptStream{Conn: engine.Kept{FD: ends[1], Port: port}})
 	}
 	client, backEnd, stays := 0, 1, 3
 	thaw, _ := e.Freeze(func(l *engine.Loop) {

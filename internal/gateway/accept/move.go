@@ -29,12 +29,15 @@ var _ = []accepted{(*engine.Conn)(nil), (*engine.TLS)(nil), stream{}, forwarded{
 // Move continues a connection on another loop, where the session lives that
 // its request is for.
 func (ls *Listeners) Move(t session.Transport, p *front.Port, loop int, prefix []byte) {
-	if s, ok := streamOf(t); ok {
-		s.moveTo(ls.Engine.Loop(loop), ls.Workers[loop], p, prefix)
-		return
-	}
 	m := t.(accepted)
-	m.SetHandler(&arrival{ls: ls, t: t, port: p})
+	if s, ok := streamOf(t); ok {
+		var err error
+		if m, err = s.pair(); err != nil {
+			s.Abort()
+			return
+		}
+	}
+	m.SetHandler(&arrival{ls: ls, t: m, port: p})
 	m.Move(ls.Engine.Loop(loop), prefix)
 }
 

@@ -128,7 +128,7 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	}
 	if how == front.ActionRedirect {
 		b.all.Sent(t)
-		if client != front.ClientHTTP && b.class != balance.HTTP { // net/http does not tell who arrives
+		if client != front.ClientHTTP && b.class != balance.HTTP { // sites do not report who arrives
 			b.all.Table.Redirected(q.Visitor, t)
 		}
 	}
@@ -170,7 +170,7 @@ func (b *balancer) through(q *balance.Query, sq *front.Query, a *front.Answer) (
 		if !ok || slices.Contains(q.Avoid, t.Member) {
 			return nil, false
 		}
-		// What net/http serves is asked for by its own name, also on this member.
+		// What a site serves is asked for by its own name, also on this member.
 		if r := b.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) {
 			if r != nil && b.mayServe(r, shown) {
 				a.Action, a.Local = front.ActionServe, r

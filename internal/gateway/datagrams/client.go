@@ -1,7 +1,6 @@
 package datagrams
 
 import (
-	"errors"
 	"net/netip"
 	"strconv"
 	"sync/atomic"
@@ -172,5 +171,3 @@ func (unqueued) Over() bool   { return false }
 func (unqueued) SetHighWater(int)         {}
 func (unqueued) SetLimit(int)             {}
 func (unqueued) SetTimeout(time.Duration) {}
-
-var errNoStream = errors.New("datagrams cannot be detached")

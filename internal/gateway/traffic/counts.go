@@ -1,5 +1,5 @@
-// Package traffic knows what goes through a gateway: conversations one by one, and counts of all that the loops and
-// net/http have carried.
+// Package traffic knows what goes through a gateway: conversations one by one, and counts of all that the loops
+// have carried.
 package traffic
 
 import (
