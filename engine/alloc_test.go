@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
+	"github.com/kzfast/kzfast/internal/buffers"
 )
 
 // An echoed message allocates nothing, by Send, by Write, with the inactivity
@@ -160,14 +160,14 @@ func TestOutbound(t *testing.T) {
 // What stays queued costs about what is counted, and oversized chunks are dropped.
 func TestQueuedMemory(t *testing.T) {
 	l := &Loop{engine: new(Engine)}
-	big := &bytebufferpool.ByteBuffer{B: make([]byte, 0, chunkMax)}
+	big := buffers.Get(maxSpareChunk)
 	o := &outbound{chunks: []chunk{{pooled: big}}}
 	o.add(l, []byte("a few bytes"))
 	o.fit(l)
 	if c := cap(o.chunks[0].pooled.B); c > 64 || string(o.head()) != "a few bytes" || len(l.chunks) != 1 {
 		t.Errorf("capacity %d, head %q, %d spare", c, o.head(), len(l.chunks))
 	}
-	l.giveChunk(&bytebufferpool.ByteBuffer{B: make([]byte, 0, chunkDrop+1)})
+	l.giveChunk(buffers.Get(maxSpareChunk + 1))
 	if len(l.chunks) != 1 {
 		t.Error("an oversized chunk was kept")
 	}

@@ -11,7 +11,8 @@ import (
 
 	"github.com/panjf2000/gnet/v2/pkg/errors"
 	"github.com/panjf2000/gnet/v2/pkg/netpoll"
-	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/buffers"
 )
 
 // A Loop is one event loop: one goroutine, one poller, many conns. Only Index,
@@ -49,7 +50,7 @@ type Loop struct {
 	timers     wheel[Timer, *Timer]
 	attachment netpoll.PollAttachment
 	iov        iovecs
-	chunks     []*bytebufferpool.ByteBuffer
+	chunks     []*buffers.Buffer
 	outs       []*outbound
 	moves      []move
 	carried    []*Carried // see noFile

@@ -2,14 +2,15 @@
 
 package engine
 
-import "github.com/valyala/bytebufferpool"
+import "github.com/kzfast/kzfast/internal/buffers"
 
 const (
 	// chunkMax is the most bytes that one pooled chunk is filled with, and the
 	// most that a turn gathers before it writes.
 	chunkMax = 64 << 10
-	// chunkDrop is the capacity above which a chunk is left to the collector.
-	chunkDrop = 2 * chunkMax
+	// maxSpareChunk is the capacity up to which a loop keeps chunks for itself, so that small messages touch no memory
+	// that loops share.
+	maxSpareChunk = 4 << 10
 	// spareChunks and spareOuts bound what a loop keeps for its next turns. All loops together keep no more than
 	// allSpareChunks; the rest goes to a pool that the collector empties.
 	spareChunks    = 32
@@ -29,7 +30,7 @@ type outbound struct {
 // A chunk is a part of an outbound: a pooled buffer, or bytes that were lent and
 // that many conns may refer to.
 type chunk struct {
-	pooled *bytebufferpool.ByteBuffer
+	pooled *buffers.Buffer
 	lent   []byte // without pooled
 }
 
@@ -50,9 +51,9 @@ func (o *outbound) head() []byte { return o.chunks[0].bytes()[o.off:] }
 func (o *outbound) add(l *Loop, p []byte) {
 	o.n += len(p)
 	for len(p) > 0 {
-		b := o.tail(l)
+		b := o.tail(l, len(p))
 		k := min(len(p), chunkMax-len(b.B))
-		b.B = append(b.B, p[:k]...)
+		buffers.Append(b, p[:k])
 		p = p[k:]
 	}
 }
@@ -64,14 +65,14 @@ func (o *outbound) lend(p []byte) {
 	o.chunks = append(o.chunks, chunk{lent: p})
 }
 
-// tail returns a last chunk that has room.
-func (o *outbound) tail(l *Loop) *bytebufferpool.ByteBuffer {
+// tail returns a last chunk that is not full. A new one has room for n bytes, or as many as a chunk takes.
+func (o *outbound) tail(l *Loop, n int) *buffers.Buffer {
 	if k := len(o.chunks); k > 0 {
 		if b := o.chunks[k-1].pooled; b != nil && len(b.B) < chunkMax {
 			return b
 		}
 	}
-	b := l.takeChunk()
+	b := l.takeChunk(min(n, chunkMax))
 	o.chunks = append(o.chunks, chunk{pooled: b})
 	return b
 }
@@ -108,7 +109,7 @@ func (o *outbound) fit(l *Loop) {
 	if len(o.chunks) != 1 || o.lent > 0 || cap(o.chunks[0].pooled.B) <= 4*o.n {
 		return
 	}
-	b := &bytebufferpool.ByteBuffer{B: append([]byte(nil), o.head()...)}
+	b := buffers.Clone(o.head())
 	l.giveChunk(o.chunks[0].pooled)
 	o.chunks[0].pooled, o.off = b, 0
 }
@@ -119,24 +120,22 @@ func (l *Loop) dropChunk(k *chunk) {
 	}
 }
 
-func (l *Loop) takeChunk() *bytebufferpool.ByteBuffer {
-	if k := len(l.chunks); k > 0 {
+func (l *Loop) takeChunk(size int) *buffers.Buffer {
+	if k := len(l.chunks); k > 0 && size <= maxSpareChunk {
 		b := l.chunks[k-1]
 		l.chunks = l.chunks[:k-1]
 		return b
 	}
-	return bytebufferpool.Get()
+	return buffers.Get(size)
 }
 
-func (l *Loop) giveChunk(b *bytebufferpool.ByteBuffer) {
-	switch {
-	case cap(b.B) > chunkDrop:
-	case len(l.chunks) < spareChunks && len(l.chunks)*len(l.engine.loop) < allSpareChunks:
-		b.Reset()
-		l.chunks = append(l.chunks, b)
-	default:
-		bytebufferpool.Put(b)
+func (l *Loop) giveChunk(b *buffers.Buffer) {
+	if cap(b.B) > maxSpareChunk || len(l.chunks) >= spareChunks || len(l.chunks)*len(l.engine.loop) >= allSpareChunks {
+		buffers.Put(b)
+		return
 	}
+	b.Reset()
+	l.chunks = append(l.chunks, b)
 }
 
 func (l *Loop) takeOut() *outbound {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/flate"
@@ -70,11 +71,17 @@ const (
 // grows with the content, never to what a header claims. Text is still to be
 // checked. It is safe for any goroutine.
 func Inflate(dst, src []byte, maxOut int64) ([]byte, error) {
+	return InflateGrowing(dst, src, maxOut, slices.Grow)
+}
+
+// InflateGrowing is [Inflate] for a caller who pools its memory. grow is called with the content so far whenever that
+// fills its capacity, and does what [slices.Grow] does.
+func InflateGrowing(dst, src []byte, maxOut int64, grow func(b []byte, n int) []byte) ([]byte, error) {
 	limit := inflateLimit(len(src), maxOut)
 	in := inflaters.Get().(*inflater)
 	in.buf = append(append(in.buf[:0], src...), inflateTail...)
 	in.src.Reset(in.buf)
-	out, err := in.inflate(dst, int(limit))
+	out, err := in.inflate(dst, int(limit), grow)
 	if cap(in.buf) > keepBuffer {
 		in.buf = nil
 	}
@@ -104,7 +111,7 @@ type inflater struct {
 
 const (
 	inflateTail = flushTail + "\x01\x00\x00\xff\xff"
-	keepBuffer  = 64 << 10 // bytes an idle inflater may hold
+	keepBuffer  = 1 << 20 // bytes an idle inflater may hold, until the collector empties the pool
 )
 
 var inflaters = sync.Pool{New: func() any { return &inflater{r: flate.NewReader(bytes.NewReader(nil))} }}
@@ -117,7 +124,7 @@ var errStreams = errors.New("message of many deflate streams")
 
 const window = 32 << 10
 
-func (in *inflater) inflate(dst []byte, limit int) ([]byte, error) {
+func (in *inflater) inflate(dst []byte, limit int, grow func([]byte, int) []byte) ([]byte, error) {
 	base := len(dst)
 	for range maxStreams {
 		dict := dst[max(base, len(dst)-window):]
@@ -125,7 +132,7 @@ func (in *inflater) inflate(dst []byte, limit int) ([]byte, error) {
 			return dst, &CloseError{CodeInvalidPayload, err}
 		}
 		var err error
-		if dst, err = in.stream(dst, base, base+limit); err != nil {
+		if dst, err = in.stream(dst, base, base+limit, grow); err != nil {
 			return dst, err
 		}
 		if in.src.Len() <= len(inflateTail) {
@@ -136,16 +143,14 @@ func (in *inflater) inflate(dst []byte, limit int) ([]byte, error) {
 }
 
 // stream inflates up to a final block, and to no more than end bytes in dst.
-func (in *inflater) stream(dst []byte, base, end int) ([]byte, error) {
+func (in *inflater) stream(dst []byte, base, end int, grow func([]byte, int) []byte) ([]byte, error) {
 	for {
 		room := dst[len(dst):min(cap(dst), end)]
 		switch {
 		case len(dst) == end:
 			room = in.extra[:]
 		case len(room) == 0:
-			grown := make([]byte, len(dst), min(end, max(2*cap(dst), len(dst)+3*len(in.buf), 512)))
-			copy(grown, dst)
-			dst = grown
+			dst = grow(dst, min(end-len(dst), max(len(dst), 3*len(in.buf), 512)))
 			continue
 		}
 		n, err := in.r.Read(room)

@@ -107,7 +107,7 @@ func allowed(list []string, name string) bool {
 }
 
 // basics are the packages that any other may import.
-var basics = []string{"backoff", "memory", "reload/registry", "throttle"}
+var basics = []string{"backoff", "buffers", "memory", "reload/registry", "throttle"}
 
 func TestImports(t *testing.T) {
 	rules := table(t)
@@ -131,6 +131,15 @@ func TestImports(t *testing.T) {
 			if slices.ContainsFunc(p.Deps, func(d string) bool { return strings.HasPrefix(d, lib) }) && !allowed(who, name) && !strings.HasPrefix(name, "bench/") {
 				t.Errorf("%s depends on %s; only %v may", name, lib, who)
 			}
+		}
+	}
+}
+
+// The shared pool of bytebufferpool discards large buffers once it has seen many small ones.
+func TestOnlyBuffersImportsBytebufferpool(t *testing.T) {
+	for _, p := range list(t) {
+		if p.ImportPath != module+"internal/buffers" && slices.Contains(p.Imports, "github.com/valyala/bytebufferpool") {
+			t.Errorf("%s imports bytebufferpool: use internal/buffers, which has a pool for each size", p.ImportPath)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -54,12 +55,13 @@ func (s *eventStream) SendFrame(f *wsproto.Frame) {
 		return
 	}
 	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
-	w := s.w
 	message := s.characters(payload, op)
-	w.Out = sse.AppendData(w.Out[:0], message)
+	out := encodingBuffer(message)
+	defer buffers.Put(out)
+	out.B = sse.AppendData(out.B, message)
 	s.out.Release()
 	if len(message) > 0 || len(payload) == 0 {
-		s.afterWrite(s.put(w.Out))
+		s.afterWrite(s.put(out.B))
 	}
 }
 

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -19,9 +18,9 @@ type exchange struct {
 	state exchangeState
 	gen   uint32 // counts the connections that this exchange was used for
 
-	held *bytebufferpool.ByteBuffer // has the bytes that are not served yet; nil when there are none
-	seen int                        // is how many of them have been parsed without finding a whole head
-	keep time.Duration              // is the http.keepalive.timeout of the last route; 0 is that of the port
+	held *buffers.Buffer // has the bytes that are not served yet; nil when there are none
+	seen int             // is how many of them have been parsed without finding a whole head
+	keep time.Duration   // is the http.keepalive.timeout of the last route; 0 is that of the port
 
 	companion    session.Companion // ends with the connection; nil for none
 	halfClosed   bool              // the client sends no more, and may wait for its response
@@ -122,8 +121,7 @@ func (x *exchange) Data(p []byte) {
 		return
 	}
 	if x.held != nil {
-		x.held.B = append(x.held.B, p...)
-		p = x.held.B
+		p = buffers.Append(x.held, p).B
 	}
 	if x.state == stateReadingBody {
 		if !x.wait.reached(p) {
@@ -218,15 +216,12 @@ func (x *exchange) park(p []byte) {
 
 // keepBytes makes p, which may be the end of what is held, all that is held.
 func (x *exchange) keepBytes(p []byte) {
-	if x.held == nil {
-		x.held = bytebufferpool.Get()
-	}
-	x.held.B = append(x.held.B[:0], p...)
+	x.held = buffers.Set(x.held, p)
 }
 
 func (x *exchange) release() {
 	if x.held != nil {
-		bytebufferpool.Put(x.held)
+		buffers.Put(x.held)
 		x.held = nil
 	}
 }
@@ -311,7 +306,7 @@ func (x *exchange) goOn() {
 	rest := x.held
 	x.held = nil
 	x.requests(rest.B)
-	bytebufferpool.Put(rest)
+	buffers.Put(rest)
 }
 
 // Timeout implements [session.Handler]: no request came, or it took too long, or the

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -24,13 +23,13 @@ type inner struct {
 	w          *Worker
 	route      *Route
 	outer      outerRequest
-	held       *bytebufferpool.ByteBuffer // an unfinished request
-	target     []byte                     // where a balancer sends the client; nil without a member
-	challenges int                        // 401s that are out
-	frames     int                        // so far
-	admission  admission                  // of the request at the front of held
-	asks       bool                       // its guard is about to answer
-	done       bool                       // nothing further is expected
+	held       *buffers.Buffer // an unfinished request
+	target     []byte          // where a balancer sends the client; nil without a member
+	challenges int             // 401s that are out
+	frames     int             // so far
+	admission  admission       // of the request at the front of held
+	asks       bool            // its guard is about to answer
+	done       bool            // nothing further is expected
 }
 
 const (
@@ -138,10 +137,7 @@ func (i *inner) Frame(_ session.Channel, f *wsproto.Frame) {
 	if f.Start() {
 		i.frames++
 	}
-	if i.held == nil {
-		i.held = bytebufferpool.Get()
-	}
-	i.held.B = append(i.held.B, f.Data...)
+	i.held = buffers.Append(i.held, f.Data)
 	switch {
 	case i.frames > maxInnerFrames:
 		i.fail(errInnerFrames)
@@ -306,7 +302,7 @@ func (i *inner) Closed(session.Channel, wsproto.Code, []byte) { i.release() }
 func (i *inner) release() {
 	i.admission.end()
 	if i.held != nil {
-		bytebufferpool.Put(i.held)
+		buffers.Put(i.held)
 		i.held = nil
 	}
 }

@@ -3,8 +3,7 @@ package front
 import (
 	"slices"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -53,8 +52,7 @@ func (k *KeptInner) goOn(w *Worker, about *session.Kept, ws *session.KeptWebSock
 		i.outer.request = &session.Request{Fields: fieldsOf(k.Fields), Host: k.Host, Below: k.Below, Query: k.Query, Secure: k.Secure}
 	}
 	if len(k.Held) > 0 {
-		i.held = bytebufferpool.Get()
-		i.held.B = append(i.held.B, k.Held...)
+		i.held = buffers.Clone(k.Held)
 	}
 	ws.Continue(w.Worker, about, w.phase(i), &innerPassage{p, i})
 	if i.asks && i.ws != nil {

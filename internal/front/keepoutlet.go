@@ -5,8 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -50,8 +49,7 @@ func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *Route, p
 	o.limit, o.sent, o.high, o.wasOver = k.Limit, k.Sent, int32(k.High), k.WasOver
 	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
 	if len(k.Queue) > 0 {
-		o.queue = bytebufferpool.Get()
-		o.queue.B = append(o.queue.B, k.Queue...)
+		o.queue = buffers.Clone(k.Queue)
 		o.w.queued += len(k.Queue)
 		o.tally.Buffered += int64(len(k.Queue))
 	}

@@ -4,8 +4,7 @@ import (
 	"container/list"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -13,22 +12,22 @@ import (
 // body of the response that is under way, or a queue until the next one.
 type outlet struct {
 	w         *Worker
-	t         session.Transport          // of the streaming response; nil while there is none
-	previous  session.Transport          // of the response that has ended, while the client may still be reading it
-	queue     *bytebufferpool.ByteBuffer // what no response has carried yet
-	sent      int64                      // bytes of the body under way
-	limit     int64                      // bytes at which the body ends (.kb); 0 is never
-	bound     int32                      // bytes that may be queued
-	high      int32                      // high-water mark in bytes; 0 is queueHigh
-	lastWrite uint32                     // ticks
-	held      bool                       // nothing is written yet (.kf)
-	listed    *list.Element              // in Worker.waiting, while there is no response
-	stop      func()                     // of the timer, while there is no response
-	due       uint32                     // ticks at which that fires
-	expected  bool                       // the client was told to come back
-	lagged    bool                       // the client had not received the previous response at the last timeout
-	wasOver   bool                       // Over was true without a transport that will tell its end
-	tally     *session.Tally             // where what is queued is counted
+	t         session.Transport // of the streaming response; nil while there is none
+	previous  session.Transport // of the response that has ended, while the client may still be reading it
+	queue     *buffers.Buffer   // what no response has carried yet
+	sent      int64             // bytes of the body under way
+	limit     int64             // bytes at which the body ends (.kb); 0 is never
+	bound     int32             // bytes that may be queued
+	high      int32             // high-water mark in bytes; 0 is queueHigh
+	lastWrite uint32            // ticks
+	held      bool              // nothing is written yet (.kf)
+	listed    *list.Element     // in Worker.waiting, while there is no response
+	stop      func()            // of the timer, while there is no response
+	due       uint32            // ticks at which that fires
+	expected  bool              // the client was told to come back
+	lagged    bool              // the client had not received the previous response at the last timeout
+	wasOver   bool              // Over was true without a transport that will tell its end
+	tally     *session.Tally    // where what is queued is counted
 }
 
 const (
@@ -36,6 +35,10 @@ const (
 	queueBound = 1 << 20  // of one server-sent event
 	maxQueued  = 64 << 20 // by all sessions of a loop together
 )
+
+// encodingBuffer returns a buffer to frame and escape payload in, which seldom more than doubles its size. The worker's
+// scratch buffer would keep the size of the largest message.
+func encodingBuffer(payload []byte) *buffers.Buffer { return buffers.Get(2*len(payload) + 32) }
 
 // put sends p as part of the body, or queues a copy of it. It reports false
 // when that is more than may be queued.
@@ -64,15 +67,12 @@ func (o *outlet) wrote(n int) {
 }
 
 func (o *outlet) enqueue(p []byte) bool {
-	if o.queue == nil {
-		o.queue = bytebufferpool.Get()
-	}
-	if len(o.queue.B)+len(p) > int(o.bound) || o.w.queued+len(p) > maxQueued {
+	if len(o.queued())+len(p) > int(o.bound) || o.w.queued+len(p) > maxQueued {
 		return false
 	}
 	o.w.queued += len(p)
 	o.tally.Buffered += int64(len(p))
-	o.queue.B = append(o.queue.B, p...)
+	o.queue = buffers.Append(o.queue, p)
 	o.wasOver = o.wasOver || len(o.queue.B) > o.highWater()
 	return true
 }
@@ -98,7 +98,7 @@ func (o *outlet) emptied() (drained bool) {
 	if o.queue != nil {
 		o.w.queued -= len(o.queue.B)
 		o.tally.Buffered -= int64(len(o.queue.B))
-		bytebufferpool.Put(o.queue)
+		buffers.Put(o.queue)
 		o.queue = nil
 	}
 	drained, o.wasOver = o.wasOver, false

@@ -3,8 +3,7 @@ package front
 import (
 	"net/netip"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/splice"
 	"github.com/kzfast/kzfast/wsproto"
@@ -24,17 +23,17 @@ type relay struct {
 	member  string         // that is asked or has agreed
 	near    relayEnd
 	far     relayEnd
-	tried   []string                   // members asked for this client, the present one last
-	charged charges                    // for the admission of the next try
-	answer  *bytebufferpool.ByteBuffer // the member's response head until it is whole
-	cookie  []byte                     // Set-Cookie value for the response
-	sent    []byte                     // by the client so far: its request and what came early
-	early   int                        // where in sent the request ends
-	source  *delivery                  // of an EventSource's request; nil for a WebSocket, and once open
-	open    bool                       // the member's answer is on its way to the client
-	deaf    bool                       // the client has nothing to say: it was refused, or reads events
-	bridge                             // once open
-	expiry  accessDeadline             // of an upgrade through a site that a reload has turned into a relay
+	tried   []string        // members asked for this client, the present one last
+	charged charges         // for the admission of the next try
+	answer  *buffers.Buffer // the member's response head until it is whole
+	cookie  []byte          // Set-Cookie value for the response
+	sent    []byte          // by the client so far: its request and what came early
+	early   int             // where in sent the request ends
+	source  *delivery       // of an EventSource's request; nil for a WebSocket, and once open
+	open    bool            // the member's answer is on its way to the client
+	deaf    bool            // the client has nothing to say: it was refused, or reads events
+	bridge                  // once open
+	expiry  accessDeadline  // of an upgrade through a site that a reload has turned into a relay
 }
 
 // A relayEnd is one of the two streams; it receives that stream's events.

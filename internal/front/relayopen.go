@@ -6,8 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -26,7 +25,7 @@ func (x *exchange) relay(req *request, a *Answer) outcome {
 	}
 	w, route, r := x.w, req.route, req.Head
 	y := w.newRelay()
-	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, bytebufferpool.Get(), bytes.Clone(a.SetCookie)
+	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, buffers.Get(0), bytes.Clone(a.SetCookie)
 	y.charged = x.admission.charged
 	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
 	if w.res.source {
@@ -92,7 +91,7 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 
 // readResponse waits for the member's response head.
 func (y *relay) readResponse(p []byte) {
-	y.answer.B = append(y.answer.B, p...)
+	y.answer = buffers.Append(y.answer, p)
 	end := headEnd(y.answer.B)
 	for end >= 0 && interim(statusOf(y.answer.B[:end])) {
 		y.answer.B = append(y.answer.B[:0], y.answer.B[end+2:]...)
@@ -231,7 +230,7 @@ func headEnd(b []byte) int {
 // drop releases what was kept until the member's answer.
 func (y *relay) drop() {
 	if y.answer != nil {
-		bytebufferpool.Put(y.answer)
+		buffers.Put(y.answer)
 		y.answer = nil
 	}
 	y.sent, y.cookie, y.tried, y.source, y.charged = nil, nil, nil, nil, charges{}

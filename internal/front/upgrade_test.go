@@ -4,8 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -20,9 +19,11 @@ func (b *borrower) Open(ch session.Channel, o *session.Request) session.Receiver
 }
 
 func (b *borrower) Frame(ch session.Channel, f *wsproto.Frame) {
-	borrowed := bytebufferpool.Get()
-	defer bytebufferpool.Put(borrowed)
-	clear(borrowed.B[:cap(borrowed.B)])
+	for size := 64; size <= 4096; size *= 2 {
+		borrowed := buffers.Get(size)
+		defer buffers.Put(borrowed)
+		clear(borrowed.B[:cap(borrowed.B)])
+	}
 	b.echoService.Frame(ch, f)
 }
 

@@ -5,8 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -224,7 +223,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		if p := early.B[v.kept:]; len(p) > 0 { // the client has been quick
 			client.Data(p)
 		}
-		bytebufferpool.Put(early)
+		buffers.Put(early)
 	}
 	if x.halfClosed {
 		client.EOF()

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -81,10 +82,11 @@ func (s *emulated) SendFrame(f *wsproto.Frame) {
 		return
 	}
 	s.Sent(&wsproto.Frame{Op: op, Len: int64(len(payload)), Data: payload})
-	w := s.w
-	w.Out = wse.AppendMessage(w.Out[:0], s.enc, op == wsproto.OpText, payload)
+	out := encodingBuffer(payload)
+	defer buffers.Put(out)
+	out.B = wse.AppendMessage(out.B, s.enc, op == wsproto.OpText, payload)
 	s.out.Release()
-	s.afterWrite(s.put(w.Out))
+	s.afterWrite(s.put(out.B))
 }
 
 // SendShared implements [session.Channel].

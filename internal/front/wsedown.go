@@ -5,8 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -211,8 +210,8 @@ func (t *padded) Close() {
 func (t *padded) Sending() bool { return session.Sending(t.Transport) }
 
 func (t *padded) pass(p []byte, write func([]byte)) {
-	b := bytebufferpool.Get()
+	b := buffers.Get(2*len(p) + t.block) // ample room for the headers of the blocks
 	b.B = t.gzip.Append(b.B, p, t.block)
 	write(b.B)
-	bytebufferpool.Put(b)
+	buffers.Put(b)
 }

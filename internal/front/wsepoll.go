@@ -3,6 +3,7 @@ package front
 import (
 	"bytes"
 
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -77,11 +78,7 @@ const maxParked = 64 << 10
 
 // parking keeps what has arrived behind a request whose answer is to come.
 func (x *exchange) parking(p []byte) {
-	if x.held == nil {
-		x.keepBytes(p)
-	} else {
-		x.held.B = append(x.held.B, p...)
-	}
+	x.held = buffers.Append(x.held, p)
 	if len(x.held.B) >= maxParked {
 		x.t.Pause()
 	}

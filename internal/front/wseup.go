@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -276,8 +277,7 @@ const (
 // uploading handles what arrives while an upload is under way.
 func (x *exchange) uploading(p []byte) {
 	if x.held != nil {
-		x.held.B = append(x.held.B, p...)
-		p = x.held.B
+		p = buffers.Append(x.held, p).B
 	}
 	if s := x.up.s; s != nil && s.is(modePaused) {
 		x.keepBytes(p)

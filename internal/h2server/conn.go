@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -21,7 +21,7 @@ type Conn struct {
 	options *Options
 	remote  netip.AddrPort
 	fields  *hpack.Decoder
-	in      *bytebufferpool.ByteBuffer // the beginning of a frame; nil without
+	in      *buffers.Buffer // the beginning of a frame; nil without
 
 	heading http2.Header // of the header block under way, whose end is to come; Stream 0: there is none
 	block   []byte       // of it so far
@@ -68,8 +68,7 @@ func (c *Conn) Data(p []byte) {
 	c.w.busy = c
 	defer c.settle()
 	if c.in != nil {
-		c.in.B = append(c.in.B, p...)
-		p = c.in.B
+		p = buffers.Append(c.in, p).B
 	}
 	n, err := c.read(p)
 	switch rest := p[n:]; {
@@ -77,10 +76,7 @@ func (c *Conn) Data(p []byte) {
 		c.fail(err)
 	case c.ended:
 	case len(rest) > 0:
-		if c.in == nil {
-			c.in = bytebufferpool.Get()
-		}
-		c.in.B = append(c.in.B[:0], rest...)
+		c.in = buffers.Set(c.in, rest)
 		return
 	}
 	c.release()
@@ -88,7 +84,7 @@ func (c *Conn) Data(p []byte) {
 
 func (c *Conn) release() {
 	if c.in != nil {
-		bytebufferpool.Put(c.in)
+		buffers.Put(c.in)
 		c.in = nil
 	}
 }

@@ -1,11 +1,11 @@
 package h2server
 
-import "github.com/valyala/bytebufferpool"
+import "github.com/kzfast/kzfast/internal/buffers"
 
 // A queue has bytes that are to be sent.
 type queue struct {
-	b   *bytebufferpool.ByteBuffer // nil when empty
-	off int                        // bytes of b that are gone
+	b   *buffers.Buffer // nil when empty
+	off int             // bytes of b that are gone
 }
 
 func (q *queue) len() int {
@@ -20,14 +20,10 @@ func (q *queue) add(p []byte) {
 	if len(p) == 0 {
 		return
 	}
-	if q.b == nil {
-		q.b = bytebufferpool.Get()
+	if q.off > q.len() {
+		q.b, q.off = buffers.Set(q.b, q.head()), 0
 	}
-	if q.off > len(q.b.B)/2 {
-		q.b.B = append(q.b.B[:0], q.b.B[q.off:]...)
-		q.off = 0
-	}
-	q.b.B = append(q.b.B, p...)
+	q.b = buffers.Append(q.b, p)
 }
 
 // head is what is there.
@@ -49,8 +45,6 @@ func (q *queue) consume(n int) {
 }
 
 func (q *queue) drop() {
-	if q.b != nil {
-		bytebufferpool.Put(q.b)
-	}
+	buffers.Put(q.b)
 	*q = queue{}
 }

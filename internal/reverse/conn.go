@@ -5,9 +5,8 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 
-	"github.com/valyala/bytebufferpool"
-
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -117,7 +116,7 @@ func (c *tunnelConn) writeFrame(op wsproto.Opcode, p []byte, send func([]byte)) 
 	if c.writeClosed {
 		return
 	}
-	b := bytebufferpool.Get()
+	b := buffers.Get(wsproto.MaxHeader + len(p))
 	switch {
 	case !c.webSocket:
 		b.B = append(b.B, p...)
@@ -129,7 +128,7 @@ func (c *tunnelConn) writeFrame(op wsproto.Opcode, p []byte, send func([]byte)) 
 		b.B = wsproto.AppendFrame(b.B, op, p)
 	}
 	send(b.B)
-	bytebufferpool.Put(b)
+	buffers.Put(b)
 }
 
 // halfClose ends the sending direction.

@@ -3,8 +3,7 @@ package session
 import (
 	"slices"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -12,7 +11,7 @@ import (
 // An Assembler makes whole messages of frames, fragments and chunks, for receivers that
 // know no others. The zero value is between messages and holds nothing.
 type Assembler struct {
-	held *bytebufferpool.ByteBuffer // a message of which something is missing
+	held *buffers.Buffer // a message of which something is missing
 	op   wsproto.Opcode
 }
 
@@ -22,14 +21,20 @@ func (a *Assembler) Add(f *wsproto.Frame) (payload []byte, op wsproto.Opcode, ok
 	if f.Op != wsproto.OpContinuation && f.Start() {
 		a.op = f.Op
 	}
-	if a.held == nil {
-		if f.Whole() && f.Fin {
-			return f.Data, a.op, true
-		}
-		a.held = bytebufferpool.Get()
+	if a.held == nil && f.Whole() && f.Fin {
+		return f.Data, a.op, true
 	}
-	a.held.B = append(a.held.B, f.Data...)
+	a.held = appendChunk(a.held, f)
 	return a.held.B, a.op, f.Last()
+}
+
+// appendChunk appends the data of f to b, which may be nil. It makes room for the rest of the frame too, so that the data
+// need not move again, but for no more than has arrived: a header alone must not cost memory.
+func appendChunk(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
+	arrived := f.Off + int64(len(f.Data))
+	b = buffers.Grow(b, len(f.Data)+int(min(f.Len-arrived, arrived)))
+	b.B = append(b.B, f.Data...)
+	return b
 }
 
 // Len is the number of bytes that are held.
@@ -60,14 +65,14 @@ func (a *Assembler) Keep() any {
 // Continue goes on with what Keep has returned; anything else is nothing.
 func (a *Assembler) Continue(kept any) {
 	if k, ok := kept.(*KeptMessage); ok {
-		a.op, a.held = k.Op, bufferOf(k.Held)
+		a.op, a.held = k.Op, buffers.Clone(k.Held)
 	}
 }
 
 // Release drops what is held.
 func (a *Assembler) Release() {
 	if a.held != nil {
-		bytebufferpool.Put(a.held)
+		buffers.Put(a.held)
 		a.held = nil
 	}
 }

@@ -1,16 +1,15 @@
 package session
 
 import (
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A compression is permessage-deflate on one session (RFC 7692), without
 // context takeover: between messages it holds nothing.
 type compression struct {
-	limits  wsproto.Limits             // the route's, with RSV1 allowed
-	message *bytebufferpool.ByteBuffer // a compressed message that is not complete
+	limits  wsproto.Limits  // the route's, with RSV1 allowed
+	message *buffers.Buffer // a compressed message that is not complete
 	op      wsproto.Opcode
 	out     deflating
 	passes  bool // the receiver takes compressed messages
@@ -32,9 +31,9 @@ func (c *compression) receive(s *WebSocket, f *wsproto.Frame) {
 	op, deflated := f.Op, f.Data
 	if c.message != nil || !f.Last() {
 		if c.message == nil {
-			c.message, c.op = bytebufferpool.Get(), f.Op
+			c.op = f.Op
 		}
-		c.message.B = append(c.message.B, f.Data...)
+		c.message = appendChunk(c.message, f)
 		if !f.Last() {
 			return
 		}
@@ -48,10 +47,8 @@ func (c *compression) receive(s *WebSocket, f *wsproto.Frame) {
 		s.recv.Frame(s, f)
 		return
 	}
-	out := bytebufferpool.Get()
-	defer bytebufferpool.Put(out)
-	var err error
-	out.B, err = wsproto.Inflate(out.B[:0], deflated, c.limits.MaxMessage)
+	out, err := c.inflate(deflated)
+	defer buffers.Put(out)
 	if err == nil && op == wsproto.OpText && !c.limits.NoUTF8 && !wsproto.ValidText(out.B) {
 		err = &wsproto.CloseError{Code: wsproto.CodeInvalidPayload}
 	}
@@ -65,6 +62,19 @@ func (c *compression) receive(s *WebSocket, f *wsproto.Frame) {
 	}
 	*f = wsproto.Frame{Op: op, Fin: true, RSV1: passes, Len: int64(len(data)), Data: data}
 	s.recv.Frame(s, f)
+}
+
+// inflate returns the content of a message in a buffer, which the caller gives back even after an error.
+func (c *compression) inflate(deflated []byte) (*buffers.Buffer, error) {
+	out := buffers.Get(3 * len(deflated)) // the usual ratio
+	content, err := wsproto.InflateGrowing(out.B, deflated, c.limits.MaxMessage, func(content []byte, n int) []byte {
+		out.B = content
+		return buffers.Grow(out, n).B
+	})
+	if err == nil {
+		out.B = content
+	}
+	return out, err
 }
 
 // harmless reports whether a compressed message may pass, as far as that can be told without inflating it.
@@ -86,7 +96,7 @@ func PassDeflated(near, far Channel) {
 
 func (c *compression) release() {
 	if c.message != nil {
-		bytebufferpool.Put(c.message)
+		buffers.Put(c.message)
 		c.message = nil
 	}
 }

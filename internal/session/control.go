@@ -6,8 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -101,10 +100,7 @@ func (s *WebSocket) control(op wsproto.Opcode, payload []byte) {
 // one.
 func (s *WebSocket) owePong(payload []byte) {
 	x := s.more()
-	if x.pong == nil {
-		x.pong = bytebufferpool.Get()
-	}
-	x.pong.B = append(x.pong.B[:0], payload...)
+	x.pong = buffers.Set(x.pong, payload)
 }
 
 // payControl sends the control frames that waited for the end of a frame. A peer
@@ -128,7 +124,7 @@ func (s *WebSocket) payControl() {
 func (x *extra) settle() {
 	x.ping = false
 	if x.pong != nil {
-		bytebufferpool.Put(x.pong)
+		buffers.Put(x.pong)
 		x.pong = nil
 	}
 }

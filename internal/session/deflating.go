@@ -1,8 +1,7 @@
 package session
 
 import (
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -10,9 +9,9 @@ import (
 // fragments leaves in parts, each compressed by itself: what has left is not
 // needed for the next. So no more than a part is held, and nothing between messages.
 type deflating struct {
-	off   bool                       // see Options.Plain
-	begun bool                       // the message under way is compressed, as far as it has left
-	part  *bytebufferpool.ByteBuffer // beginning of its next part; nil for none
+	off   bool            // see Options.Plain
+	begun bool            // the message under way is compressed, as far as it has left
+	part  *buffers.Buffer // beginning of its next part; nil for none
 }
 
 const (
@@ -32,10 +31,7 @@ func (d *deflating) send(s *WebSocket, f *wsproto.Frame) {
 	}
 	p := f.Data
 	if d.part != nil || !f.End() && len(p) < maxPart {
-		if d.part == nil {
-			d.part = bytebufferpool.Get()
-		}
-		d.part.B = append(d.part.B, p...)
+		d.part = buffers.Append(d.part, p)
 		if p = d.part.B; !f.End() && len(p) < maxPart {
 			return
 		}
@@ -46,8 +42,8 @@ func (d *deflating) send(s *WebSocket, f *wsproto.Frame) {
 
 // leave sends the part p, which ends where f does.
 func (d *deflating) leave(s *WebSocket, f *wsproto.Frame, p []byte) {
-	out := bytebufferpool.Get()
-	defer bytebufferpool.Put(out)
+	out := deflateBuffer(p)
+	defer buffers.Put(out)
 	first, deflate := !s.out.inMessage, wsproto.DeflatePart
 	if f.Last() {
 		deflate = wsproto.Deflate
@@ -66,17 +62,20 @@ func (d *deflating) leave(s *WebSocket, f *wsproto.Frame, p []byte) {
 
 func (d *deflating) release() {
 	if d.part != nil {
-		bytebufferpool.Put(d.part)
+		buffers.Put(d.part)
 		d.part = nil
 	}
 }
+
+// deflateBuffer returns a buffer with room for p compressed. Random bytes grow a little by that.
+func deflateBuffer(p []byte) *buffers.Buffer { return buffers.Get(len(p) + len(p)/256 + 64) }
 
 // appendDeflated appends m as one frame, compressed if that makes it smaller.
 func appendDeflated(dst []byte, m *SharedMessage) []byte {
 	p, smaller := m.Payload, false
 	if len(p) >= minDeflate {
-		out := bytebufferpool.Get()
-		defer bytebufferpool.Put(out)
+		out := deflateBuffer(p)
+		defer buffers.Put(out)
 		if out.B = wsproto.Deflate(out.B[:0], p); len(out.B) < len(p) {
 			p, smaller = out.B, true
 		}

@@ -6,8 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -135,10 +134,7 @@ type handshake struct{ *WebSocket }
 // Data implements [Handler]: it collects and checks the response head.
 func (h handshake) Data(p []byte) {
 	s, d := h.WebSocket, h.extra.dialed
-	if s.held == nil {
-		s.held = bytebufferpool.Get()
-	}
-	s.held.B = append(s.held.B, p...)
+	s.held = buffers.Append(s.held, p)
 	var r http1.Response
 	n, err := r.ParseFinal(&s.held.B, http1.Limits{})
 	if err == nil && n == 0 {
@@ -181,7 +177,7 @@ func (h handshake) Data(p []byte) {
 	if n < len(rest.B) {
 		s.Data(rest.B[n:])
 	}
-	bytebufferpool.Put(rest)
+	buffers.Put(rest)
 }
 
 // refused gives an answer that opens no WebSocket to the receiver, and reports whether that waits
@@ -278,6 +274,11 @@ func (s *WebSocket) sendMasked(f *wsproto.Frame) {
 	s.Sent(f)
 	w := s.Worker()
 	d, out := s.extra.dialed, w.Out[:0]
+	if size := wsproto.MaxHeader + len(f.Data); size > cap(out) { // w.Out would keep the size of the largest message
+		b := buffers.Get(size)
+		defer buffers.Put(b)
+		out = b.B
+	}
 	if f.Off == 0 {
 		d.mask = w.Mask()
 		out = wsproto.AppendMaskedHeader(out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
@@ -285,6 +286,5 @@ func (s *WebSocket) sendMasked(f *wsproto.Frame) {
 	head := len(out)
 	out = append(out, f.Data...)
 	wsproto.Mask(out[head:], d.mask, f.Off)
-	w.Out = out
 	s.t.Write(out)
 }

@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -42,12 +41,12 @@ type Emulated struct {
 	silence silence       // of the downstream
 	idle    time.Duration // that the back end has promised to end before; 0 for none
 
-	message Assembler                  // for the back end, without its end
-	out     *bytebufferpool.ByteBuffer // frames for the next upstream request; nil for none
-	sending int                        // bytes of the upstream request under way
-	high    int                        // see SetHighWater
-	full    bool                       // Drained is owed
-	posted  bool                       // flush is about to run
+	message Assembler       // for the back end, without its end
+	out     *buffers.Buffer // frames for the next upstream request; nil for none
+	sending int             // bytes of the upstream request under way
+	high    int             // see SetHighWater
+	full    bool            // Drained is owed
+	posted  bool            // flush is about to run
 
 	stopTimer func() // of the close timeout; nil before the end
 }
@@ -164,7 +163,7 @@ func (e *Emulated) Close(wsproto.Code, string) {
 
 // sayClose sends CLOSE behind what waits, and gives the back end the close timeout to answer.
 func (e *Emulated) sayClose() {
-	out := e.queue()
+	out := e.queue(0)
 	out.B = wse.AppendClose(out.B)
 	e.awaitClose()
 }
@@ -254,7 +253,7 @@ func (e *Emulated) leave(how func(Transport)) {
 	e.up, e.down, e.next = nil, nil, nil
 	e.message.Release()
 	if e.out != nil {
-		bytebufferpool.Put(e.out)
+		buffers.Put(e.out)
 		e.out = nil
 	}
 	if e.stopTimer != nil {

@@ -6,8 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -124,7 +123,7 @@ func (e *Emulated) frame(f *wse.Frame) {
 	switch f.Op {
 	case wse.OpPing:
 		if !e.Over() {
-			out := e.queue()
+			out := e.queue(0)
 			out.B = wse.AppendPong(out.B, wse.BinaryMixed)
 		}
 	case wse.OpClose:
@@ -173,7 +172,7 @@ func (e *Emulated) SendFrame(f *wsproto.Frame) {
 	e.Sent(f)
 	payload, op, whole := e.message.Add(f)
 	if whole {
-		out := e.queue()
+		out := e.queue(len(payload))
 		out.B = wse.AppendMessage(out.B, wse.BinaryMixed, op == wsproto.OpText, payload)
 		e.message.Release()
 	}
@@ -191,12 +190,13 @@ func (e *Emulated) SendShared(m *Shared) {
 	}
 }
 
-// queue gives the buffer for what is said next. What is said in one turn of the loop leaves in one
-// request.
-func (e *Emulated) queue() *bytebufferpool.ByteBuffer {
-	if e.out == nil {
-		e.out = bytebufferpool.Get()
-	}
+// framingBytes is room for the header of a frame, and for the command that ends a request.
+const framingBytes = 16
+
+// queue gives the buffer for what is said next, with room for a payload of n bytes. What is said in one turn of the
+// loop leaves in one request.
+func (e *Emulated) queue(n int) *buffers.Buffer {
+	e.out = buffers.Grow(e.out, n+framingBytes)
 	if !e.posted {
 		e.posted = true
 		e.Worker().Loop.Post(func() {
@@ -223,7 +223,7 @@ func (e *Emulated) flush() {
 	e.up = e.ask(e.up, sends, e.head("POST", e.upTarget, e.ups, "Content-Type", "application/octet-stream", "Content-Length", strconv.Itoa(len(frames))))
 	e.up.t.Write(frames)
 	e.out.B = frames
-	bytebufferpool.Put(e.out)
+	buffers.Put(e.out)
 	e.out = nil
 }
 

@@ -99,7 +99,7 @@ func (k *KeptEmulated) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p Pa
 		e.down.t.Pause()
 	}
 	if k.Out != nil {
-		out := e.queue()
+		out := e.queue(len(k.Out))
 		out.B = append(out.B, k.Out...)
 	}
 	if e.State = k.State; e.State == StateClosing {

@@ -4,8 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -150,11 +149,11 @@ func (k *KeptWebSocket) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 			c := newCompression(&r.Options)
 			c.op = k.Deflate.Op
 			if k.Deflate.Open {
-				c.message = bufferOf(k.Deflate.Message)
+				c.message = buffers.Clone(k.Deflate.Message)
 			}
 			c.out.begun = k.Deflate.Begun
 			if k.Deflate.Part != nil {
-				c.out.part = bufferOf(k.Deflate.Part)
+				c.out.part = buffers.Clone(k.Deflate.Part)
 			}
 			s.more().deflate = c
 		}
@@ -190,7 +189,7 @@ func (k *KeptWebSocket) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p P
 func (k *KeptWebSocket) restore(s *WebSocket) {
 	s.dec.Continue(k.Decoder)
 	if k.Held != nil {
-		s.held = bufferOf(k.Held)
+		s.held = buffers.Clone(k.Held)
 	}
 	s.silence = silence((s.Worker().Ticks() - TicksOf(k.Silent)) << 2)
 	if k.Pinged {
@@ -207,14 +206,8 @@ func (k *KeptWebSocket) restore(s *WebSocket) {
 		s.more().marks = true
 	}
 	if k.PongOwed {
-		s.more().pong = bufferOf(k.Pong)
+		s.more().pong = buffers.Clone(k.Pong)
 	}
-}
-
-func bufferOf(p []byte) *bytebufferpool.ByteBuffer {
-	b := bytebufferpool.Get()
-	b.B = append(b.B, p...)
-	return b
 }
 
 // A KeptStream is a [Stream] on its way into the new process.

@@ -4,8 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -106,7 +105,7 @@ const messageSize = 32
 // is allocated once, when it is complete; until then it is borrowed from a
 // pool. The zero value is empty. It belongs to one goroutine.
 type Gathering struct {
-	frames *bytebufferpool.ByteBuffer // nil when empty
+	frames *buffers.Buffer // nil when empty
 	marks  []mark
 }
 
@@ -117,18 +116,12 @@ type mark struct {
 	end  int
 }
 
-// gatherBuffers has the buffers of gatherings, which are as large as a burst at most. The default pool of bytebufferpool would
-// drop them whenever most of its other users need less, and every burst would grow a new one.
-var gatherBuffers = sync.Pool{New: func() any { return new(bytebufferpool.ByteBuffer) }}
-
 // maxMarks bounds the list that an empty gathering keeps.
 const maxMarks = 1024
 
 // Add appends a message. payload is copied.
 func (g *Gathering) Add(op wsproto.Opcode, payload []byte) {
-	if g.frames == nil {
-		g.frames = gatherBuffers.Get().(*bytebufferpool.ByteBuffer)
-	}
+	g.frames = buffers.Grow(g.frames, wsproto.MaxHeader+len(payload))
 	g.frames.B = wsproto.AppendHeader(g.frames.B, op, true, false, int64(len(payload)))
 	g.frames.B = append(g.frames.B, payload...)
 	g.marks = append(g.marks, mark{op, len(payload), len(g.frames.B)})
@@ -156,8 +149,7 @@ func (g *Gathering) Move(m *Shared) {
 		m.Messages[i] = SharedMessage{k.op, m.frames[k.end-k.size : k.end : k.end]}
 		m.count(k.op, k.size)
 	}
-	g.frames.Reset()
-	gatherBuffers.Put(g.frames)
+	buffers.Put(g.frames)
 	g.frames, g.marks = nil, g.marks[:0]
 	if cap(g.marks) > maxMarks {
 		g.marks = nil

@@ -3,8 +3,7 @@ package session
 import (
 	"net/netip"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
@@ -17,8 +16,8 @@ type WebSocket struct {
 	t       Transport
 	recv    Receiver
 	dec     wsproto.Decoder
-	held    *bytebufferpool.ByteBuffer // a frame that has not arrived whole; nil when idle
-	extra   *extra                     // nil for most
+	held    *buffers.Buffer // a frame that has not arrived whole; nil when idle
+	extra   *extra          // nil for most
 	silence silence
 	rate    controlRate // of the peer; after our Close, of its reads
 	out     outgoing
@@ -26,12 +25,12 @@ type WebSocket struct {
 
 // An extra is what few WebSockets have. Its zero value is that of all others.
 type extra struct {
-	dialed  *dialed                    // we are the client
-	ext     *extension                 // agreed on with a client of the vendor
-	deflate *compression               // permessage-deflate
-	pong    *bytebufferpool.ByteBuffer // payload of the Pong that is owed; nil when none is
-	ping    bool                       // a Ping is owed
-	marks   bool                       // the client is told its places; see Places
+	dialed  *dialed         // we are the client
+	ext     *extension      // agreed on with a client of the vendor
+	deflate *compression    // permessage-deflate
+	pong    *buffers.Buffer // payload of the Pong that is owed; nil when none is
+	ping    bool            // a Ping is owed
+	marks   bool            // the client is told its places; see Places
 
 	closeWaits bool         // our Close frame had not reached the peer at the last timeout
 	tooBig     bool         // the peer was failed with 1009
@@ -215,10 +214,7 @@ func (s *WebSocket) gather(f *wsproto.Frame, limit int64) bool {
 	if f.Whole() || f.Len > limit {
 		return true
 	}
-	if s.held == nil {
-		s.held = bytebufferpool.Get()
-	}
-	s.held.B = append(s.held.B, f.Data...)
+	s.held = appendChunk(s.held, f)
 	if !f.End() {
 		return false
 	}
@@ -229,7 +225,7 @@ func (s *WebSocket) gather(f *wsproto.Frame, limit int64) bool {
 
 func (s *WebSocket) release() {
 	if s.held != nil {
-		bytebufferpool.Put(s.held)
+		buffers.Put(s.held)
 		s.held = nil
 	}
 }

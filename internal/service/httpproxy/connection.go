@@ -8,8 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -39,15 +38,15 @@ type connection struct {
 	host        []byte // as the client calls us
 	public      []byte // the public host, if the back end has been told it
 	asked       asked
-	requestSent bool                       // all of it has been sent
-	stalled     bool                       // the back end takes no more of its body
-	early       *bytebufferpool.ByteBuffer // what is sent once the connection stands
-	kept        []byte                     // the head, if redirects are followed
-	ends        *trailers                  // of chunks in which a client could say what it may not; nil for others
-	redirect    *redirect                  // the last one that was followed; nil without
+	requestSent bool            // all of it has been sent
+	stalled     bool            // the back end takes no more of its body
+	early       *buffers.Buffer // what is sent once the connection stands
+	kept        []byte          // the head, if redirects are followed
+	ends        *trailers       // of chunks in which a client could say what it may not; nil for others
+	redirect    *redirect       // the last one that was followed; nil without
 
 	// Of the answer.
-	held       *bytebufferpool.ByteBuffer // an unfinished head
+	held       *buffers.Buffer // an unfinished head
 	body       http1.Body
 	responding bool // its head has left
 	keepAlive  bool // another request can follow
@@ -81,7 +80,7 @@ func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 // sendBuffered gives the back end what there is of the request.
 func (c *connection) sendBuffered() {
 	c.t.Write(c.early.B)
-	bytebufferpool.Put(c.early)
+	buffers.Put(c.early)
 	c.early = nil
 	c.v.Resume()
 	c.armTimeout()
@@ -117,9 +116,8 @@ func (c *connection) Data(in []byte) {
 func (c *connection) heads(in []byte) {
 	held := c.held
 	if c.held = nil; held != nil {
-		defer bytebufferpool.Put(held)
-		held.B = append(held.B, in...)
-		in = held.B
+		defer buffers.Put(held)
+		in = buffers.Append(held, in).B
 	}
 	r := &c.pool.answer
 	for len(in) > 0 {
@@ -132,8 +130,7 @@ func (c *connection) heads(in []byte) {
 			return
 		}
 		if n == 0 {
-			c.held = bytebufferpool.Get()
-			c.held.B = append(c.held.B, in...)
+			c.held = buffers.Clone(in)
 			return
 		}
 		in = in[n:]
@@ -262,12 +259,9 @@ func (c *connection) gone() {
 	c.lease.Release()
 	c.connected = false
 	c.pool.remove(c)
-	for _, b := range []**bytebufferpool.ByteBuffer{&c.early, &c.held} {
-		if *b != nil {
-			bytebufferpool.Put(*b)
-			*b = nil
-		}
-	}
+	buffers.Put(c.early)
+	buffers.Put(c.held)
+	c.early, c.held = nil, nil
 }
 
 // ReadsToEnd has the transport deliver an early response even if the back end has closed without reading the request body.

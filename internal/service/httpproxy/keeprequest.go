@@ -6,8 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
@@ -96,7 +95,7 @@ func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passa
 		return nil
 	}
 	if k.Stream < 0 {
-		c.early = bufferOf(k.Unsent)
+		c.early = buffers.Clone(k.Unsent)
 		c.w.Loop.Post(c.restart) // when all loops have restored their leases, which count against the limits
 	} else if !c.reconnect(k, p) {
 		return nil
@@ -129,7 +128,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 		c.asked.queued = time.Now().Add(-k.Queued)
 	}
 	if len(k.Held) > 0 {
-		c.held = bufferOf(k.Held)
+		c.held = buffers.Clone(k.Held)
 	}
 	if t := k.Trailers; t != nil {
 		c.ends = &trailers{s: s, body: t.Body.Body(), line: t.Line}
@@ -175,15 +174,9 @@ func (c *connection) restart() {
 	}
 }
 
-func bytesOf(b *bytebufferpool.ByteBuffer) []byte {
+func bytesOf(b *buffers.Buffer) []byte {
 	if b == nil {
 		return nil
 	}
 	return slices.Clone(b.B)
-}
-
-func bufferOf(p []byte) *bytebufferpool.ByteBuffer {
-	b := bytebufferpool.Get()
-	b.B = append(b.B, p...)
-	return b
 }

@@ -6,8 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -48,7 +47,7 @@ func (c *connection) follow(r *http1.Response) bool {
 	to.Scheme, to.Fragment = schemes[to.Scheme], ""
 	next := &connection{
 		h: c.h, pool: c.pool, w: c.w, back: c.back, v: c.v, site: c.site, host: c.host, public: c.public, asked: c.asked, requestSent: c.requestSent,
-		redirect: &redirect{to: to, count: count + 1}, kept: c.redirected(to), early: bytebufferpool.Get(),
+		redirect: &redirect{to: to, count: count + 1}, kept: c.redirected(to), early: buffers.Get(0),
 		lease: c.h.upstreams.NewLease(upstream.Request{}),
 	}
 	c.v = nil
@@ -70,7 +69,7 @@ func (c *connection) resolveRedirect() {
 			c.fail(err)
 		default:
 			c.redirect.addrs, c.redirect.over = addrs, over
-			c.early.B = append(c.early.B[:0], c.kept...)
+			c.early = buffers.Set(c.early, c.kept)
 			c.dial()
 		}
 	})

@@ -6,8 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -52,8 +51,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 		c.armTimeout()
 		return visitor{c}
 	}
-	c.early = bytebufferpool.Get()
-	c.early.B = append(c.early.B, w.Out...)
+	c.early = buffers.Clone(w.Out)
 	if err == nil {
 		c.dial()
 	} else {

@@ -1,6 +1,9 @@
 package httpproxy
 
-import "github.com/kzfast/kzfast/internal/session"
+import (
+	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/session"
+)
 
 // A visitor is the connection as the request's client sees it.
 type visitor struct{ *connection }
@@ -40,7 +43,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 		p = c.ends.pass(p)
 	}
 	if c.early != nil {
-		if c.early.B = append(c.early.B, p...); len(c.early.B) > maxEarly {
+		if c.early = buffers.Append(c.early, p); len(c.early.B) > maxEarly {
 			c.v.Pause()
 		}
 	} else if len(p) > 0 {

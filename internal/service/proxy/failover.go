@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -134,9 +133,7 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 		p.enqueue() // even if an endpoint is free: the queue paces the clients that all come at once
 		return true
 	}
-	if replay != nil {
-		bytebufferpool.Put(replay)
-	}
+	buffers.Put(replay)
 	return false
 }
 

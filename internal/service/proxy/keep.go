@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
@@ -142,8 +141,7 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 	}
 	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.failover != nil})
 	if k.Early != nil {
-		p.early = bytebufferpool.Get()
-		p.early.B = append(p.early.B, k.Early...)
+		p.early = buffers.Clone(k.Early)
 	}
 	return p
 }

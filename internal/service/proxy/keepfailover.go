@@ -4,8 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -60,8 +59,7 @@ func (k *FailoverSnapshot) restore(s *Service) *failover {
 		f.request = k.Request.clientRequest()
 	}
 	if k.Records != nil {
-		f.records = bytebufferpool.Get()
-		f.records.B = append(f.records.B, k.Records...)
+		f.records = buffers.Clone(k.Records)
 	}
 	return f
 }

@@ -5,8 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -17,9 +16,9 @@ import (
 type pair struct {
 	s          *Service
 	w          *session.Worker
-	near       session.Channel            // the client; nil once it ended
-	far        session.Dialed             // the back end; nil before and after
-	early      *bytebufferpool.ByteBuffer // what the client sent before far was connected
+	near       session.Channel // the client; nil once it ended
+	far        session.Dialed  // the back end; nil before and after
+	early      *buffers.Buffer // what the client sent before far was connected
 	protocol   string
 	head       *[]byte   // see [Options.Head]; nil without, as most are
 	question   *question // for a client whose request is passed on, until the back end has agreed; else nil
@@ -146,7 +145,7 @@ const maxEarly = 1 << 20
 // that has a handover is read from for longer: its pings are answered while it waits.
 func (p *pair) keep(f *wsproto.Frame) {
 	if p.early == nil {
-		p.early = bytebufferpool.Get()
+		p.early = buffers.Get(0)
 	}
 	most := maxEarly + p.s.o.MaxMessage
 	if p.failover != nil {
@@ -157,7 +156,7 @@ func (p *pair) keep(f *wsproto.Frame) {
 		p.end(wsproto.CodeTooBig, "")
 		return
 	}
-	p.early.B = appendRecord(p.early.B, f)
+	p.early = addRecord(p.early, f)
 	if !p.nearPaused && (p.failover == nil || len(p.early.B) > p.s.o.MaxPending) {
 		p.nearPaused = true
 		p.near.Pause()
@@ -182,7 +181,7 @@ func (p *pair) forwardEarly() {
 
 func (p *pair) dropEarly() {
 	if p.early != nil {
-		bytebufferpool.Put(p.early)
+		buffers.Put(p.early)
 		p.early = nil
 	}
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"encoding/binary"
 
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -12,6 +13,13 @@ import (
 const recordHead = 1 + 8 + 8 + 4
 
 const recordFin = 0x80
+
+// addRecord appends f to b, which may be nil.
+func addRecord(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
+	b = buffers.Grow(b, recordHead+len(f.Data))
+	b.B = appendRecord(b.B, f)
+	return b
+}
 
 func appendRecord(dst []byte, f *wsproto.Frame) []byte {
 	first := byte(f.Op)

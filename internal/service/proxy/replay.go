@@ -4,8 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/valyala/bytebufferpool"
-
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -14,7 +13,7 @@ import (
 type replayBuffer struct {
 	sent      uint64 // complete messages
 	dropped   uint64 // how many of them came before records
-	records   *bytebufferpool.ByteBuffer
+	records   *buffers.Buffer
 	stale     int  // bytes of records that were there at the last sweep
 	partial   bool // a message is under way
 	truncated bool // and its beginning was dropped
@@ -34,11 +33,15 @@ func (b *replayBuffer) add(f *wsproto.Frame, limit int) {
 	}
 	if !b.truncated {
 		if b.records == nil {
-			b.records, b.dropped, b.stale = bytebufferpool.Get(), b.sent, 0
+			b.records, b.dropped, b.stale = buffers.Get(recordHead+len(f.Data)), b.sent, 0
 		}
-		b.records.B = appendRecord(b.records.B, f)
-		if n := len(b.records.B); n > 2*limit {
-			b.dropOldest(n - limit)
+		excess := b.excess(f, limit)
+		if excess > 0 { // first, or the buffer would double for the sake of one record
+			excess -= b.dropOldest(excess)
+		}
+		b.records = addRecord(b.records, f)
+		if excess > 0 {
+			b.dropOldest(excess)
 			b.truncated = len(b.records.B) > 2*limit // the message under way alone is too large
 			if b.truncated {
 				b.records.B = b.records.B[:0]
@@ -54,8 +57,16 @@ func (b *replayBuffer) add(f *wsproto.Frame, limit int) {
 	}
 }
 
-// dropOldest drops complete messages until n bytes are gone.
-func (b *replayBuffer) dropOldest(n int) {
+// excess returns the number of bytes to drop when f is added.
+func (b *replayBuffer) excess(f *wsproto.Frame, limit int) int {
+	if n := len(b.records.B) + recordHead + len(f.Data); n > 2*limit {
+		return n - limit
+	}
+	return 0
+}
+
+// dropOldest drops complete messages until n bytes are gone, and returns how many are.
+func (b *replayBuffer) dropOldest(n int) int {
 	at := 0
 	for at < n {
 		size, complete := messageSize(b.records.B[at:])
@@ -67,11 +78,12 @@ func (b *replayBuffer) dropOldest(n int) {
 	}
 	b.records.B = append(b.records.B[:0], b.records.B[at:]...)
 	b.stale = max(b.stale-at, 0)
+	return at
 }
 
 // after returns a copy of the records that follow the first n messages, and the number of messages in it. complete is
 // false if some of them were dropped.
-func (b *replayBuffer) after(n uint64) (records *bytebufferpool.ByteBuffer, messages uint64, complete bool) {
+func (b *replayBuffer) after(n uint64) (records *buffers.Buffer, messages uint64, complete bool) {
 	if n == b.sent && !b.partial {
 		return nil, 0, true
 	}
@@ -83,9 +95,7 @@ func (b *replayBuffer) after(n uint64) (records *bytebufferpool.ByteBuffer, mess
 		size, _ := messageSize(rest)
 		rest = rest[size:]
 	}
-	records = bytebufferpool.Get()
-	records.B = append(records.B, rest...)
-	return records, b.sent - n, true
+	return buffers.Clone(rest), b.sent - n, true
 }
 
 // sweep drops what was there at the last sweep, and reports whether anything is left.
@@ -103,7 +113,7 @@ func (b *replayBuffer) sweep() bool {
 
 func (b *replayBuffer) free() {
 	if b.records != nil {
-		bytebufferpool.Put(b.records)
+		buffers.Put(b.records)
 		b.records = nil
 	}
 }
