@@ -87,7 +87,7 @@ func (w *Worker) room(addr netip.AddrPort) bool {
 		}
 	}
 	if e == nil {
-		w.respondToRefusal()
+		w.turnAway()
 		return false
 	}
 	ch := e.Value.(session.Channel)
@@ -96,8 +96,8 @@ func (w *Worker) room(addr netip.AddrPort) bool {
 	return true
 }
 
-// respondToRefusal logs the first client of an episode that is turned away.
-func (w *Worker) respondToRefusal() {
+// turnAway logs the first client of an episode that is turned away.
+func (w *Worker) turnAway() {
 	l := &w.waiting
 	l.refused = w.Loop.Now()
 	if l.refusing {
