@@ -238,7 +238,7 @@ func (x *exchange) EOF() {
 	switch {
 	case x.at != nil:
 		x.at.eof()
-	case x.state == stateAwaitingLogin && x.mayHalfClose && time.Since(x.since) < halfTime:
+	case x.state == stateAwaitingLogin && x.mayHalfClose && time.Since(x.since) < halfCloseWindow:
 		x.halfClosed = true
 	default:
 		x.abandon()
@@ -253,7 +253,7 @@ func (x *exchange) abandon() {
 		x.cancelBackendHandshake()
 	}
 	if x.at != nil {
-		x.leaves(session.ByClient)
+		x.abandonVisit(session.ByClient)
 	}
 	if s := x.poll; s != nil {
 		s.poll, s.late, x.poll = nil, nil, nil

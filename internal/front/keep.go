@@ -50,7 +50,7 @@ func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	switch h := h.(type) {
 	case *exchange:
-		if h.state == stateDone || h.up != nil || h.poll != nil || h.at != nil && (h.at.kept == 0 || h.at.status != 0) {
+		if h.state == stateDone || h.up != nil || h.poll != nil || h.at != nil && (h.at.retryLen == 0 || h.at.status != 0) {
 			return nil, nil, false
 		}
 		if h.held != nil {

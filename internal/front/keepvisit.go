@@ -60,7 +60,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
-		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.kept, Retries: v.x.again,
+		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.again,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}
@@ -115,15 +115,15 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 	v.x, v.visitor, v.delivery, v.user = x, session.NoVisitor{}, k.Request.delivery(r), about.User
 	w.Continue(v, about, &r.Route)
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
-	v.body, v.bodySize, v.status, v.kept = k.Body.Body(), k.Size, k.Status, k.Head
-	v.whole, v.http10, v.paused, v.duplex = v.body.Done(), k.HTTP10, k.Paused, k.Duplex
+	v.body, v.bodySize, v.status, v.retryLen = k.Body.Body(), k.Size, k.Status, k.Head
+	v.bodyDone, v.http10, v.paused, v.duplex = v.body.Done(), k.HTTP10, k.Paused, k.Duplex
 	if k.Unframed {
 		v.framing = unframed
 	}
-	x.at, x.again, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.whole
+	x.at, x.again, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()
 	if port == nil { // there are no routes for a retry or another request
-		x.port, x.again, v.close = new(Port), mostAgain, true
+		x.port, x.again, v.close = new(Port), maxRetries, true
 	}
 	if r.Options.Tune != nil {
 		r.Tune(t)

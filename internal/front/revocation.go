@@ -79,7 +79,7 @@ func (v *visit) limitStream(fields []http1.Field) {
 // to finish, also across an upgrade, unless more of it could reach the backend.
 func Withdraw(c session.Conversation, why session.End, code wsproto.Code, reason string, grace time.Duration) {
 	v, ok := c.(*visit)
-	if !ok || v.wantsUpgrade || v.Tunnels() || session.IsWaiting(v.visitor) || !v.whole && code == wsproto.CodePolicyViolation {
+	if !ok || v.wantsUpgrade || v.Tunnels() || session.IsWaiting(v.visitor) || !v.bodyDone && code == wsproto.CodePolicyViolation {
 		session.Revoke(c, why, code, reason)
 		return
 	}
@@ -98,7 +98,7 @@ func (v *visit) Revoke(code wsproto.Code, reason string) {
 		return
 	}
 	x, d := v.x, v.delivery
-	x.leavesUnanswered(session.ByServer)
+	x.abandonVisitUnlogged(session.ByServer)
 	x.dismiss(d, code)
 }
 

@@ -62,22 +62,22 @@ func (x *exchange) visit(req *request) outcome {
 	v.visitor = req.route.Site.Visit(v)
 	v.request = nil
 	if v.visitor == nil {
-		v.replies()
+		v.finishWithReply()
 		return answered
 	}
 	v.own()
 	v.watchLogin()
 	raw, headLen, canRetry := req.raw, req.headLen, req.CanRetry()
 	x.at, v.call = v, callActive
-	rest := v.content(raw[headLen:])
+	rest := v.forwardBody(raw[headLen:])
 	if x.at != v {
 		return ended
 	}
 	if canRetry {
-		v.kept, rest = headLen, raw
+		v.retryLen, rest = headLen, raw
 	}
 	x.park(rest)
-	if x.halfClosed && v.whole {
+	if x.halfClosed && v.bodyDone {
 		v.onHalfClose()
 	}
 	v.endCall()

@@ -27,9 +27,9 @@ type visit struct {
 	expiry       accessDeadline
 	body         http1.Body // tracks what has yet to come of the body
 	bodySize     int64      // counts the bytes of the body so far, without its framing
-	wholeAt      time.Time  // is when a body that came after the head was complete
-	kept         int        // is the length of the request at the front of what the exchange holds, if it may be retried
-	whole        bool       // the site has the last of the body
+	bodyDoneAt   time.Time  // is when a body that came after the head was complete
+	retryLen     int        // is the length of the request at the front of exchange.held if it may be retried, else 0
+	bodyDone     bool       // the site has the last of the body
 	paused       bool       // the site takes no more of the body for now
 	http10       bool       // the client speaks HTTP/1.0
 	wantsUpgrade bool
@@ -82,8 +82,8 @@ func (w *Worker) takeVisit() *visit {
 	return &visit{w: w}
 }
 
-// forget takes the visit off the lists. It is another's from now on.
-func (v *visit) forget(why session.End) {
+// recycle takes the visit off the worker's lists and frees it for reuse. The caller must not touch it afterwards.
+func (v *visit) recycle(why session.End) {
 	w := v.w
 	v.expiry.disarm()
 	v.Ends(why)
@@ -104,7 +104,7 @@ func (v *visit) forget(why session.End) {
 // isUnlisted reports whether v is an operator's request, which is no session.
 func (v *visit) isUnlisted() bool { return v.route != nil && v.route.Admin }
 
-// Tunnels reports whether all bytes pass, as for a WebSocket, until one side ends it.
+// Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
 func (v *visit) Tunnels() bool { return v.status == 101 }
 
 // Served is for [session.Served].
@@ -130,8 +130,8 @@ func (v *visit) LocalAddr() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// Reply begins the answer anew. The worker may be about to answer another request only when the site
-// knows this one already: that response is complete by then.
+// Reply returns the worker's only response. During Site.Visit the exchange has prepared it for this request. Later, other
+// requests have used it, so each call resets it.
 func (v *visit) Reply() *http1.Reply {
 	if v.request == nil {
 		v.w.res.begin(v.delivery)
@@ -140,29 +140,29 @@ func (v *visit) Reply() *http1.Reply {
 }
 
 func (v *visit) Answer() {
-	x, kept := v.x, v.kept
+	x, retryLen := v.x, v.retryLen
 	x.at = nil
-	v.replies()
+	v.finishWithReply()
 	if x.answer() {
-		x.goesOn(kept)
+		x.nextRequest(retryLen)
 	}
 }
 
-// replies ends the visit with the worker's response, which is to be sent.
-func (v *visit) replies() {
+// finishWithReply ends the visit with the response that the site has put into Reply. The caller sends it.
+func (v *visit) finishWithReply() {
 	r := &v.w.res
-	r.close = v.isLast() || v.http10 // who is not told that it stays
-	r.upgrade = r.close              // and says so
+	r.close = v.isLast() || v.http10 // an HTTP/1.0 client gets no keep-alive header here
+	r.upgrade = r.close              // adds Connection: close
 	if !r.isHead {
 		v.Tunnelled(0, len(r.Body))
 	}
-	v.forget(session.ByServer)
+	v.recycle(session.ByServer)
 }
 
 // isLast reports whether the connection ends with this response, whatever becomes of the request body.
 func (v *visit) isLast() bool {
 	x := v.x
-	pipelined := x.held != nil && len(x.held.B) > v.kept
+	pipelined := x.held != nil && len(x.held.B) > v.retryLen
 	return v.close || x.halfClosed && !pipelined || v.Route().Draining.Load()
 }
 
@@ -182,7 +182,7 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnfra
 	v.setUnframed(isUnframed)
 	v.limitStream(fields)
 	status, reason, fields = v.toPage(status, reason, fields)
-	v.answers(status)
+	v.countResponse(status)
 	out := appendHead(v.w.Out[:0], status, reason, fields)
 	switch {
 	case v.close:
@@ -196,7 +196,7 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnfra
 }
 
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
-	v.answers(101)
+	v.countResponse(101)
 	v.close = true
 	protocol, _ := http1.Find(fields, "Upgrade")
 	counted := session.Unframed
@@ -220,7 +220,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	if early != nil {
 		x.held = nil
 		x.t.Resume()
-		if p := early.B[v.kept:]; len(p) > 0 { // the client has been quick
+		if p := early.B[v.retryLen:]; len(p) > 0 { // the client has been quick
 			client.Data(p)
 		}
 		buffers.Put(early)
@@ -250,8 +250,8 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 	return dst
 }
 
-// answers counts the answer, whose head leaves now.
-func (v *visit) answers(status int) {
+// countResponse notes the status of the response whose head is being sent, and counts it with its latency.
+func (v *visit) countResponse(status int) {
 	v.status = status
 	v.Tally.Statuses.Count(status, 1)
 	v.Tally.Answers.Observe(time.Since(v.x.since))
@@ -263,22 +263,22 @@ func (v *visit) CloseWrite() {
 	closeWrite(v.x.t)
 }
 
-// Pause stops the time for the content too: the client cannot send any.
+// Pause also stops the timeout of the request body, since the client cannot send any.
 func (v *visit) Pause() {
 	v.paused = true
 	v.x.t.Pause()
-	v.awaits(0)
+	v.setBodyTimeout(0)
 }
 
 func (v *visit) Resume() {
 	v.paused = false
 	v.x.t.Resume()
-	v.awaits(contentTimeout)
+	v.setBodyTimeout(contentTimeout)
 }
 
-// awaits bounds the wait for more of the content, if there is more.
-func (v *visit) awaits(d time.Duration) {
-	if !v.whole {
+// setBodyTimeout bounds the wait for more of the request body, unless that is complete. 0 stops the timer.
+func (v *visit) setBodyTimeout(d time.Duration) {
+	if !v.bodyDone {
 		v.x.t.SetTimeout(d)
 	}
 }
@@ -288,35 +288,34 @@ func (v *visit) End() {
 		v.call = callEnded
 		return
 	}
-	x, closes, kept := v.x, v.isLast() || v.x.bodyUnread, v.kept
+	x, closes, retryLen := v.x, v.isLast() || v.x.bodyUnread, v.retryLen
 	if v.framing == framedByUs {
 		x.t.Write(lastChunk)
 	}
 	v.setUnframed(false)
 	x.settled(v.route)
-	v.record()
-	v.forget(session.ByServer)
+	v.logAccess()
+	v.recycle(session.ByServer)
 	x.at, x.since = nil, time.Time{}
 	if closes {
 		x.end()
 		return
 	}
-	x.goesOn(kept)
+	x.nextRequest(retryLen)
 }
 
 func (v *visit) Instead(other session.Visitor) { v.visitor = other }
 
-// mostAgain is how often a request is served anew: a server may end a connection that has waited, and the next one as it
-// stops.
-const mostAgain = 2
+// maxRetries allows for a backend that closes an idle connection, and then the next one as it shuts down.
+const maxRetries = 2
 
 // Again is for a request that nobody has answered, and that may be sent twice.
 func (v *visit) Again() bool {
 	x := v.x
-	if v.kept == 0 || v.status != 0 || x.again == mostAgain {
+	if v.retryLen == 0 || v.status != 0 || x.again == maxRetries {
 		return false
 	}
-	v.forget(session.ByServer)
+	v.recycle(session.ByServer)
 	x.at = nil
 	x.again++
 	x.goOn()
@@ -325,8 +324,8 @@ func (v *visit) Again() bool {
 
 func (v *visit) Repeated() bool { return v.x.again > 0 }
 
-// record tells of the request whose answer is complete.
-func (v *visit) record() {
+// logAccess writes the request's line of the access log.
+func (v *visit) logAccess() {
 	s := v.x.record
 	if s == nil {
 		return
@@ -345,9 +344,9 @@ func (v *visit) Attach(c session.Companion) {
 
 func (v *visit) Attached() session.Companion { return v.x.companion }
 
-// goesOn serves what the client has asked for behind a request that is answered, and that is still
-// at the front of held with that many bytes.
-func (x *exchange) goesOn(answered int) {
+// nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
+// that was kept for a retry, and serves pipelined requests.
+func (x *exchange) nextRequest(answered int) {
 	x.again = 0
 	if x.held != nil && len(x.held.B) == answered {
 		x.release()

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// This file has the way of a response body from a site to the client: its framing and its pace.
+// This file frames and paces the response body. visitdata.go has the request body.
 
 var (
 	nameContentLength = []byte("Content-Length")
@@ -39,7 +39,7 @@ func (v *visit) Stream(length int64) {
 	v.close = v.isLast() || v.http10 || v.x.bodyUnread && !v.duplex
 	r.Length, r.Body, r.close, r.upgrade = http1.LengthNone, nil, v.close, v.close
 	v.limitStream(r.Fields)
-	v.answers(r.Status)
+	v.countResponse(r.Status)
 	w.Out = w.Out[:0]
 	w.render()
 	v.x.t.Write(w.Out)
@@ -84,7 +84,7 @@ func (v *visit) wrote(n int) {
 	}
 	v.limitSilence()
 	if !v.paused {
-		v.awaits(contentTimeout) // in full duplex, the client may be waiting for these bytes
+		v.setBodyTimeout(contentTimeout) // in full duplex, the client may be waiting for these bytes
 	}
 }
 

@@ -8,20 +8,20 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// data is what comes from the client.
+// data handles bytes from the client: the request body, pipelined requests, or those of an upgraded connection.
 func (v *visit) data(p []byte) {
 	if v.Tunnels() {
 		v.fromClient(p)
 		return
 	}
-	x, wasWhole := v.x, v.whole
+	x, wasDone := v.x, v.bodyDone
 	v.call = callActive
-	rest := v.content(p)
+	rest := v.forwardBody(p)
 	if x.at != v {
 		return
 	}
-	if v.whole && !wasWhole {
-		v.wholeAt = time.Now()
+	if v.bodyDone && !wasDone {
+		v.bodyDoneAt = time.Now()
 	}
 	if len(rest) > 0 {
 		x.parking(rest)
@@ -29,10 +29,10 @@ func (v *visit) data(p []byte) {
 	v.endCall()
 }
 
-// content gives the site what belongs to the request, and returns what does not.
-func (v *visit) content(p []byte) (rest []byte) {
+// forwardBody gives the site the part of p that is request body, and returns the rest.
+func (v *visit) forwardBody(p []byte) (rest []byte) {
 	x := v.x
-	if v.whole {
+	if v.bodyDone {
 		return p
 	}
 	n := 0
@@ -43,25 +43,25 @@ func (v *visit) content(p []byte) (rest []byte) {
 			err = ErrBodyTooLarge
 		}
 		if err != nil {
-			v.breaks(err)
+			v.failBody(err)
 			return nil
 		}
 	}
-	v.whole = v.body.Done()
-	x.bodyUnread = !v.whole
+	v.bodyDone = v.body.Done()
+	x.bodyUnread = !v.bodyDone
 	v.Tunnelled(n, 0)
 	timeout := contentTimeout
-	if v.whole || v.paused {
+	if v.bodyDone || v.paused {
 		timeout = 0
 	}
 	x.t.SetTimeout(timeout)
 	v.limitSilence()
-	v.visitor.Content(p[:n], v.whole)
+	v.visitor.Content(p[:n], v.bodyDone)
 	return p[n:]
 }
 
-// breaks ends the visit of a client whose request body breaks the protocol or the limit.
-func (v *visit) breaks(err error) {
+// failBody ends the visit of a client whose request body breaks the protocol or the limit.
+func (v *visit) failBody(err error) {
 	x, d := v.x, v.delivery
 	x.port.Faults.count(err)
 	if !errors.Is(err, io.ErrUnexpectedEOF) { // else the client has left
@@ -71,7 +71,7 @@ func (v *visit) breaks(err error) {
 		v.cancel(session.ByFault)
 		return
 	}
-	x.leavesUnanswered(session.ByFault)
+	x.abandonVisitUnlogged(session.ByFault)
 	x.w.res.begin(d)
 	if errors.Is(err, ErrBodyTooLarge) { // with the CORS lines, as from the admission
 		x.w.res.Refuse(ErrBodyTooLarge)
@@ -82,22 +82,22 @@ func (v *visit) breaks(err error) {
 	x.answer()
 }
 
-// halfTime is how long after the end of its request a client may end its direction and still wait for the answer
+// halfCloseWindow is how long after the end of its request a client may end its direction and still wait for the answer
 // (RFC 9112 §9.6). One that does so later has gone: the two look alike.
-const halfTime = 250 * time.Millisecond
+const halfCloseWindow = 250 * time.Millisecond
 
-// eof is the end of what the client sends.
+// eof handles the client's FIN.
 func (v *visit) eof() {
 	x := v.x
 	switch {
 	case v.Tunnels():
 		v.Ends(session.ByClient)
 		v.client.EOF()
-	case v.whole && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.wholeAt)) < halfTime):
+	case v.bodyDone && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.bodyDoneAt)) < halfCloseWindow):
 		x.halfClosed = true
 		v.onHalfClose()
-	case !v.whole:
-		v.breaks(io.ErrUnexpectedEOF)
+	case !v.bodyDone:
+		v.failBody(io.ErrUnexpectedEOF)
 	default:
 		v.cancel(session.ByClient)
 	}
@@ -117,7 +117,7 @@ func (v *visit) outlastsHalfClose() bool {
 }
 
 // isHalfClosed reports whether the client has ended its direction behind a complete request.
-func (v *visit) isHalfClosed() bool { return v.x.halfClosed && v.whole }
+func (v *visit) isHalfClosed() bool { return v.x.halfClosed && v.bodyDone }
 
 // limitSilence restarts the time in which the response to a half-closed client must make progress. The client may have
 // closed its socket altogether, which only a write would show.
@@ -147,16 +147,16 @@ func (v *visit) endUpgrade(err error) {
 	v.client.Closed(err)
 }
 
-// leaves ends the visit of a client that goes, or has to.
-func (x *exchange) leaves(why session.End) {
-	x.at.record()
-	x.leavesUnanswered(why)
+// abandonVisit ends the visit of a client that has left or is being closed. It writes the access log, and tells the site.
+func (x *exchange) abandonVisit(why session.End) {
+	x.at.logAccess()
+	x.abandonVisitUnlogged(why)
 }
 
-// leavesUnanswered is leaves for a request to which the exchange responds itself.
-func (x *exchange) leavesUnanswered(why session.End) {
+// abandonVisitUnlogged is abandonVisit for a request that the exchange responds to itself, and logs then.
+func (x *exchange) abandonVisitUnlogged(why session.End) {
 	v, visitor := x.at, x.at.visitor
 	x.at = nil
-	v.forget(why)
+	v.recycle(why)
 	visitor.Left()
 }

@@ -14,15 +14,15 @@ import (
 func (v *visit) Cut() {
 	x, reset := v.x, v.framing == unframed
 	x.at = nil
-	v.record()
-	v.forget(session.ByFault)
+	v.logAccess()
+	v.recycle(session.ByFault)
 	x.abort(reset)
 }
 
 // cancel is Cut for a visit whose site has yet to be told.
 func (v *visit) cancel(why session.End) {
 	x, reset := v.x, v.framing == unframed
-	x.leaves(why)
+	x.abandonVisit(why)
 	x.abort(reset)
 }
 
@@ -35,7 +35,7 @@ func (v *visit) Close(code wsproto.Code, reason string) {
 		v.endUpgrade(net.ErrClosed)
 	}
 	x, reset := v.x, !v.client.Framed
-	x.leaves(session.ByServer)
+	x.abandonVisit(session.ByServer)
 	x.abort(reset)
 }
 
