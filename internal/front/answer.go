@@ -119,7 +119,7 @@ func (x *exchange) answer() bool {
 	switch {
 	case unneeded:
 		x.setState(stateDone)
-		x.release()
+		x.releaseHeld()
 		x.t.CloseFast()
 	case r.close:
 		x.end()
@@ -132,7 +132,7 @@ func (x *exchange) answer() bool {
 func (x *exchange) settled(route *Route) {
 	x.cancelBackendHandshake()
 	x.admission.end()
-	x.tried, x.again = nil, 0
+	x.tried, x.retries = nil, 0
 	if route != nil {
 		x.keep = route.KeepAlive
 	}

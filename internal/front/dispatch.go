@@ -71,7 +71,7 @@ func (x *exchange) collect(req *request) outcome {
 	case isUpload && req.via != httpxe.Enveloped && req.route.Balancer == nil:
 		return x.upstream(req)
 	case isUpload && x.w.isBeyondLimit(req):
-		return x.putOff(req.raw)
+		return x.delay(req.raw)
 	}
 	limit := maxContent
 	if req.via == httpxe.Enveloped {

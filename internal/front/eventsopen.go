@@ -109,7 +109,7 @@ func (x *exchange) follow(s *eventStream, req *request, first []byte) outcome {
 	s.disarm()
 	s.attach(t, len(w.Out)-head, p.Buffer)
 	s.once, s.block = p.Proxy, p.BlockPadding > 0
-	x.leave()
+	x.recycle()
 	switch {
 	case sibling:
 		s.detach()

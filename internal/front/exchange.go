@@ -26,21 +26,21 @@ type exchange struct {
 	halfClosed   bool              // the client sends no more, and may wait for its response
 	lastEmulated bool              // the last response belonged to an emulated WebSocket
 
-	// In stateReady, one of these may have the request at hand. It then gets the events of the connection.
-	at   *visit    // is at a site
-	up   *upload   // brings messages of an emulated WebSocket
-	poll *emulated // waits for messages of one
+	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
+	visit *visit    // is a request at a site
+	up    *upload   // is a request that brings messages of an emulated WebSocket
+	poll  *emulated // is the emulated WebSocket whose long poll waits here
 
-	// Of the request at hand.
+	// The current request.
 	since        time.Time // is when its head was complete
 	record       *Served   // is its line of the access log; nil without a log
 	next         int       // is where the next request begins in the bytes at hand
 	admission    admission
 	handshake    *backendHandshake // asks its backend; nil for most
 	wait         await             // tracks its body in stateReadingBody
-	tried        []string          // are the members that did not let it in
-	again        uint8             // counts its retries
-	bodyUnread   bool              // its body has not been read to the end; see answer
+	tried        []string          // are the members to which it was relayed in vain
+	retries      uint8             // counts how often a site has had it served again
+	bodyUnread   bool              // its body has not been read to the end; see [exchange.answer]
 	mayHalfClose bool              // in stateAwaitingLogin, a FIN does not mean that its client has left
 }
 
@@ -49,12 +49,12 @@ type exchange struct {
 type exchangeState uint8
 
 const (
-	stateReady           exchangeState = iota // for the next request, or for whoever has the one at hand
+	stateReady           exchangeState = iota // for the next request, or for the owner of the current one
 	stateNew                                  // for the first request
 	stateReadingBody                          // for the rest of a body that is collected
 	stateAwaitingLogin                        // for a login server
-	stateAwaitingBackend                      // for the backend's answer to a handshake
-	statePutOff                               // for its timer: an upgrade is under way, or the client is over its rate
+	stateAwaitingBackend                      // for the backend's response to a handshake
+	stateDelayed                              // for its timer: a binary upgrade is under way, or the client is over its rate
 	stateBlocked                              // for the client to read the responses so far
 	stateDone                                 // for the end of the connection
 )
@@ -67,8 +67,8 @@ func (x *exchange) setState(s exchangeState) {
 	x.state = s
 }
 
-// Open starts a session on a new connection. The engine calls it on the
-// connection's loop and uses the handler it returns.
+// Open starts an exchange on a new connection or HTTP/2 stream, and returns it as the handler of its events. Package
+// gateway/accept calls it on the connection's loop.
 func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.state = t, w, p, stateNew
@@ -89,11 +89,11 @@ func (w *Worker) takeExchange() *exchange {
 // maxIdleExchanges bounds what a worker keeps for reuse.
 const maxIdleExchanges = 1024
 
-// leave gives the exchange back. The transport has another handler, or has ended.
-func (x *exchange) leave() {
+// recycle frees the exchange for reuse. The transport has another handler, or has ended.
+func (x *exchange) recycle() {
 	w := x.w
 	x.setState(stateDone)
-	x.release()
+	x.releaseHeld()
 	x.cancelBackendHandshake()
 	x.admission.end()
 	if x.companion != nil {
@@ -110,8 +110,8 @@ func (x *exchange) Data(p []byte) {
 	switch {
 	case x.state == stateDone:
 		return
-	case x.at != nil:
-		x.at.data(p)
+	case x.visit != nil:
+		x.visit.data(p)
 		return
 	case x.up != nil:
 		x.uploading(p)
@@ -129,12 +129,12 @@ func (x *exchange) Data(p []byte) {
 		}
 		x.state = stateReady
 	}
-	x.requests(p)
+	x.serveRequests(p)
 }
 
-// requests serves the requests at the front of p until one is unfinished or
+// serveRequests serves the requests at the front of p until one is unfinished or
 // takes the connection over.
-func (x *exchange) requests(p []byte) {
+func (x *exchange) serveRequests(p []byte) {
 	w := x.w
 	for len(p) > 0 {
 		if x.port.Retired.Load() && !x.followReloads() {
@@ -153,7 +153,7 @@ func (x *exchange) requests(p []byte) {
 			p, x.seen = nil, 0
 			continue
 		case n == 0:
-			x.hold(p)
+			x.holdPartialHead(p)
 			return
 		}
 		x.setState(stateReady)
@@ -187,7 +187,7 @@ func (x *exchange) requests(p []byte) {
 		x.end()
 		return
 	}
-	x.release()
+	x.releaseHeld()
 	x.t.SetTimeout(x.idleTimeout())
 }
 
@@ -196,8 +196,8 @@ func (x *exchange) idleTimeout() time.Duration {
 	return cmp.Or(x.keep, x.port.Idle, x.w.options.IdleTimeout)
 }
 
-// hold keeps an unfinished head; the time for it starts with its first byte.
-func (x *exchange) hold(p []byte) {
+// holdPartialHead keeps an unfinished head. Its timeout starts with its first byte.
+func (x *exchange) holdPartialHead(p []byte) {
 	if x.seen == 0 {
 		x.t.SetTimeout(x.w.options.HeadTimeout)
 	}
@@ -205,10 +205,10 @@ func (x *exchange) hold(p []byte) {
 	x.seen = len(p)
 }
 
-// park keeps what stands behind a request whose answer is to come.
+// park replaces held by p, the bytes to be served after the pending response. parking appends to them.
 func (x *exchange) park(p []byte) {
 	if len(p) == 0 {
-		x.release()
+		x.releaseHeld()
 		return
 	}
 	x.keepBytes(p)
@@ -219,7 +219,7 @@ func (x *exchange) keepBytes(p []byte) {
 	x.held = buffers.Set(x.held, p)
 }
 
-func (x *exchange) release() {
+func (x *exchange) releaseHeld() {
 	if x.held != nil {
 		buffers.Put(x.held)
 		x.held = nil
@@ -229,15 +229,15 @@ func (x *exchange) release() {
 // end closes the connection after what is queued.
 func (x *exchange) end() {
 	x.setState(stateDone)
-	x.release()
+	x.releaseHeld()
 	x.t.Close()
 }
 
 // EOF implements [session.Handler].
 func (x *exchange) EOF() {
 	switch {
-	case x.at != nil:
-		x.at.eof()
+	case x.visit != nil:
+		x.visit.eof()
 	case x.state == stateAwaitingLogin && x.mayHalfClose && time.Since(x.since) < halfCloseWindow:
 		x.halfClosed = true
 	default:
@@ -252,7 +252,7 @@ func (x *exchange) abandon() {
 		x.unanswered(x.handshake.route)
 		x.cancelBackendHandshake()
 	}
-	if x.at != nil {
+	if x.visit != nil {
 		x.abandonVisit(session.ByClient)
 	}
 	if s := x.poll; s != nil {
@@ -271,8 +271,8 @@ func (x *exchange) abandon() {
 // Drained implements [session.Handler]: the client has read its answers and may have
 // more of them.
 func (x *exchange) Drained() {
-	if x.at != nil {
-		x.at.drained()
+	if x.visit != nil {
+		x.visit.drained()
 		return
 	}
 	if x.state != stateBlocked {
@@ -284,7 +284,7 @@ func (x *exchange) Drained() {
 		x.t.SetTimeout(x.idleTimeout())
 		return
 	}
-	x.goOn()
+	x.serveHeld()
 }
 
 // block stops reading until the client has read its responses.
@@ -298,14 +298,14 @@ func (x *exchange) block() {
 func (x *exchange) resume() {
 	x.state = stateReady
 	x.t.Resume()
-	x.goOn()
+	x.serveHeld()
 }
 
-// goOn serves what is held.
-func (x *exchange) goOn() {
+// serveHeld serves the requests in held.
+func (x *exchange) serveHeld() {
 	rest := x.held
 	x.held = nil
-	x.requests(rest.B)
+	x.serveRequests(rest.B)
 	buffers.Put(rest)
 }
 
@@ -313,8 +313,8 @@ func (x *exchange) goOn() {
 // session whose poll waits here has something to do.
 func (x *exchange) Timeout() {
 	switch {
-	case x.at != nil:
-		x.at.timeout()
+	case x.visit != nil:
+		x.visit.timeout()
 		return
 	case x.poll != nil:
 		x.poll.Timeout()
@@ -322,7 +322,7 @@ func (x *exchange) Timeout() {
 	case x.up != nil && x.up.throttled:
 		x.wakeUpload()
 		return
-	case x.state == statePutOff:
+	case x.state == stateDelayed:
 		x.resume()
 		return
 	}
@@ -338,21 +338,21 @@ func (x *exchange) Timeout() {
 
 // Closed implements [session.Handler].
 func (x *exchange) Closed(err error) {
-	if x.at != nil && x.at.Tunnels() {
-		x.at.endUpgrade(err)
+	if x.visit != nil && x.visit.Tunnels() {
+		x.visit.endUpgrade(err)
 	}
 	x.abandon()
-	x.leave()
+	x.recycle()
 }
 
-// putOffPoll is how often a request is looked at that waits for the new process, or for its client's rate limit.
-const putOffPoll = 100 * time.Millisecond
+// delayPoll is how often a delayed request is tried again.
+const delayPoll = 100 * time.Millisecond
 
-// putOff has the request at the front of p wait, and be served anew.
-func (x *exchange) putOff(p []byte) outcome {
+// delay has the request at the front of p wait for the new process or for its client's rate limit, and be served anew.
+func (x *exchange) delay(p []byte) outcome {
 	x.keepBytes(p)
-	x.state = statePutOff
+	x.state = stateDelayed
 	x.t.Pause()
-	x.t.SetTimeout(putOffPoll)
+	x.t.SetTimeout(delayPoll)
 	return ended
 }

@@ -21,9 +21,9 @@ const (
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
-	case !ok || x.state == stateDone || x.at != nil && x.at.isUnlisted():
+	case !ok || x.state == stateDone || x.visit != nil && x.visit.isUnlisted():
 		return ConnOther
-	case x.held != nil || x.at != nil || x.up != nil || x.poll != nil:
+	case x.held != nil || x.visit != nil || x.up != nil || x.poll != nil:
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew

@@ -99,7 +99,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	if len(early) > 0 {
 		i.ws.HandlerFor(innerConn{i}).Data(early)
 	}
-	x.leave() // early may stand in a buffer of x
+	x.recycle() // early may stand in a buffer of x
 	return ended
 }
 

@@ -50,7 +50,7 @@ func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	switch h := h.(type) {
 	case *exchange:
-		if h.state == stateDone || h.up != nil || h.poll != nil || h.at != nil && (h.at.retryLen == 0 || h.at.status != 0) {
+		if h.state == stateDone || h.up != nil || h.poll != nil || h.visit != nil && (h.visit.retryLen == 0 || h.visit.status != 0) {
 			return nil, nil, false
 		}
 		if h.held != nil {
@@ -69,7 +69,7 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 func IsClosing(h session.Handler) bool {
 	switch h := h.(type) {
 	case *exchange:
-		return h.at != nil && h.at.IsClosing()
+		return h.visit != nil && h.visit.IsClosing()
 	case *relayEnd:
 		return h.r.IsClosing()
 	case interface{ IsClosing() bool }:

@@ -60,7 +60,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
-		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.again,
+		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.retries,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
 	}
@@ -120,10 +120,10 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 	if k.Unframed {
 		v.framing = unframed
 	}
-	x.at, x.again, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
+	x.visit, x.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()
 	if port == nil { // there are no routes for a retry or another request
-		x.port, x.again, v.close = new(Port), maxRetries, true
+		x.port, x.retries, v.close = new(Port), maxRetries, true
 	}
 	if r.Options.Tune != nil {
 		r.Tune(t)

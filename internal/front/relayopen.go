@@ -55,7 +55,7 @@ func (x *exchange) relay(req *request, a *Answer) outcome {
 		t.SetTimeout(patience)
 		return &y.far
 	}))
-	x.leave()
+	x.recycle()
 	return ended
 }
 

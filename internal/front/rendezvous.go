@@ -45,7 +45,7 @@ func (x *exchange) meet(req *request) outcome {
 	if len(early) > 0 {
 		h.Data(early)
 	}
-	x.leave() // last, because early may point into a buffer of x
+	x.recycle() // last, because early may point into a buffer of x
 	return ended
 }
 

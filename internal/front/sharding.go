@@ -88,6 +88,6 @@ func (x *exchange) elsewhere(req *request) (loop int, ok bool) {
 // loop.
 func (x *exchange) moveTo(loop int, p []byte) outcome {
 	x.w.MoveTo(x.t, x.port, loop, p)
-	x.leave()
+	x.recycle()
 	return ended
 }

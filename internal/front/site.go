@@ -15,7 +15,7 @@ func (x *exchange) serveSite(req *request) outcome {
 		return x.odd(req.Head)
 	}
 	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {
-		return x.putOff(req.raw)
+		return x.delay(req.raw)
 	}
 	req.form, req.purpose = formSite, forResponse
 	if req.Head.IsUpgrade() && !req.Head.HasToken("Upgrade", "h2c") { // which is served as an ordinary request
@@ -29,7 +29,7 @@ func (x *exchange) serveSite(req *request) outcome {
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
-	return x.visit(req)
+	return x.startVisit(req)
 }
 
 // restoreMethod gives the request the method that its client has put into the query or the path. It reports false for
@@ -55,9 +55,9 @@ func (req *request) restoreMethod() (proven bool) {
 	return origin.Proven(req.Head.Headers(), xOrigin)
 }
 
-// visit passes an admitted request to the site of its route. If the site responds later, the outcome is ended rather than
+// startVisit passes an admitted request to the site of its route. If the site responds later, the outcome is ended rather than
 // waits, although the connection stays open: the visit resumes the exchange itself, perhaps before this call returns.
-func (x *exchange) visit(req *request) outcome {
+func (x *exchange) startVisit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.visitor = req.route.Site.Visit(v)
 	v.request = nil
@@ -68,9 +68,9 @@ func (x *exchange) visit(req *request) outcome {
 	v.own()
 	v.watchLogin()
 	raw, headLen, canRetry := req.raw, req.headLen, req.CanRetry()
-	x.at, v.call = v, callActive
+	x.visit, v.call = v, callActive
 	rest := v.forwardBody(raw[headLen:])
-	if x.at != v {
+	if x.visit != v {
 		return ended
 	}
 	if canRetry {

@@ -111,6 +111,6 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	if len(early) > 0 {
 		s.HandlerFor(s).Data(early)
 	}
-	x.leave() // early may stand in a buffer of x
+	x.recycle() // early may stand in a buffer of x
 	return ended
 }

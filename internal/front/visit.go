@@ -141,7 +141,7 @@ func (v *visit) Reply() *http1.Reply {
 
 func (v *visit) Answer() {
 	x, retryLen := v.x, v.retryLen
-	x.at = nil
+	x.visit = nil
 	v.finishWithReply()
 	if x.answer() {
 		x.nextRequest(retryLen)
@@ -296,7 +296,7 @@ func (v *visit) End() {
 	x.settled(v.route)
 	v.logAccess()
 	v.recycle(session.ByServer)
-	x.at, x.since = nil, time.Time{}
+	x.visit, x.since = nil, time.Time{}
 	if closes {
 		x.end()
 		return
@@ -312,17 +312,17 @@ const maxRetries = 2
 // Again is for a request that nobody has answered, and that may be sent twice.
 func (v *visit) Again() bool {
 	x := v.x
-	if v.retryLen == 0 || v.status != 0 || x.again == maxRetries {
+	if v.retryLen == 0 || v.status != 0 || x.retries == maxRetries {
 		return false
 	}
 	v.recycle(session.ByServer)
-	x.at = nil
-	x.again++
-	x.goOn()
+	x.visit = nil
+	x.retries++
+	x.serveHeld()
 	return true
 }
 
-func (v *visit) Repeated() bool { return v.x.again > 0 }
+func (v *visit) Repeated() bool { return v.x.retries > 0 }
 
 // logAccess writes the request's line of the access log.
 func (v *visit) logAccess() {
@@ -347,9 +347,9 @@ func (v *visit) Attached() session.Companion { return v.x.companion }
 // nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
 // that was kept for a retry, and serves pipelined requests.
 func (x *exchange) nextRequest(answered int) {
-	x.again = 0
+	x.retries = 0
 	if x.held != nil && len(x.held.B) == answered {
-		x.release()
+		x.releaseHeld()
 	} else if x.held != nil {
 		x.keepBytes(x.held.B[answered:])
 	}
@@ -360,6 +360,6 @@ func (x *exchange) nextRequest(answered int) {
 	x.t.SetTimeout(x.idleTimeout())
 	x.t.Resume()
 	if x.held != nil {
-		x.goOn()
+		x.serveHeld()
 	}
 }

@@ -17,7 +17,7 @@ func (v *visit) data(p []byte) {
 	x, wasDone := v.x, v.bodyDone
 	v.call = callActive
 	rest := v.forwardBody(p)
-	if x.at != v {
+	if x.visit != v {
 		return
 	}
 	if v.bodyDone && !wasDone {
@@ -149,14 +149,14 @@ func (v *visit) endUpgrade(err error) {
 
 // abandonVisit ends the visit of a client that has left or is being closed. It writes the access log, and tells the site.
 func (x *exchange) abandonVisit(why session.End) {
-	x.at.logAccess()
+	x.visit.logAccess()
 	x.abandonVisitUnlogged(why)
 }
 
 // abandonVisitUnlogged is abandonVisit for a request that the exchange responds to itself, and logs then.
 func (x *exchange) abandonVisitUnlogged(why session.End) {
-	v, visitor := x.at, x.at.visitor
-	x.at = nil
+	v, visitor := x.visit, x.visit.visitor
+	x.visit = nil
 	v.recycle(why)
 	visitor.Left()
 }

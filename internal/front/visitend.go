@@ -13,7 +13,7 @@ import (
 // Cut implements [session.Visit].
 func (v *visit) Cut() {
 	x, reset := v.x, v.framing == unframed
-	x.at = nil
+	x.visit = nil
 	v.logAccess()
 	v.recycle(session.ByFault)
 	x.abort(reset)
@@ -62,7 +62,7 @@ func (x *exchange) abort(reset bool) {
 		return
 	}
 	x.setState(stateDone)
-	x.release()
+	x.releaseHeld()
 	x.t.Abort()
 }
 

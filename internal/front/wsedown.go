@@ -128,7 +128,7 @@ func (x *exchange) stream(s *emulated, req *request) outcome {
 	t.SetHandler(s)
 	s.Route().Tune(x.t)
 	s.attach(t, len(w.Out)-head, p.Buffer)
-	x.leave()
+	x.recycle()
 	if wait {
 		s.held = true
 		t.SetTimeout(min(p.FirstFlush, s.period))

@@ -160,7 +160,7 @@ func (x *exchange) receive(p []byte, at int) outcome {
 	x.unthrottleUpload()
 	if !u.body.Done() {
 		u.own()
-		x.release()
+		x.releaseHeld()
 		if u.s != nil && u.s.is(modePaused) {
 			x.stall()
 		} else {
@@ -285,7 +285,7 @@ func (x *exchange) uploading(p []byte) {
 		return
 	}
 	if x.receive(p, 0) == answered && x.answer() {
-		x.requests(p[x.next:])
+		x.serveRequests(p[x.next:])
 	}
 }
 
