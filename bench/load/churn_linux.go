@@ -111,14 +111,21 @@ func (u *churner) redirected(c *conn, p []byte) error {
 	if err != nil || !ok {
 		return err
 	}
-	if r.Status != 302 || !strings.HasPrefix(r.Header("Location"), u.g.o.Location) || r.Header("Location") == "" {
-		return fmt.Errorf("redirect: got status %d, location %q; want 302, %q", r.Status, r.Header("Location"), u.g.o.Location)
+	if err := u.g.checkRedirect(&r); err != nil {
+		return err
 	}
 	if len(rest) < r.ContentLength() {
 		c.head = whole
 		return nil
 	}
 	return u.finish(c)
+}
+
+func (g *generator) checkRedirect(r *wire.Response) error {
+	if r.Status != 302 || !strings.HasPrefix(r.Header("Location"), g.o.Location) || r.Header("Location") == "" {
+		return fmt.Errorf("redirect: got status %d, location %q; want 302, %q", r.Status, r.Header("Location"), g.o.Location)
+	}
+	return nil
 }
 
 func (u *churner) gone(c *conn, err error) error {

@@ -26,6 +26,9 @@ type echoer struct {
 	record *hdrhistogram.Histogram // of messages that were due at or after from
 	from   time.Time
 	flood  *flood // nil for none
+
+	// Open loop in rounds only.
+	schedule *schedule
 }
 
 func (e *echoer) data(c *conn, p []byte) error {
@@ -64,18 +67,25 @@ func (e *echoer) send(c *conn, n int) {
 	if n == 0 {
 		return
 	}
-	b := e.g.scratch[:0]
+	b, begun := e.g.scratch[:0], c.sent > 0
 	for range n {
 		b = e.g.pat.appendFrame(b, c.v.id, c.sent)
 		c.sent++
 	}
 	e.g.scratch = b
 	e.sent += int64(n)
+	if e.g.o.Split { // the first half of a frame leaves with the frame before it
+		half := e.g.o.Size / 2
+		e.g.scratch = e.g.pat.appendFrame(b, c.v.id, c.sent)
+		if b = e.g.scratch[:len(b)+half]; begun {
+			b = b[half:]
+		}
+	}
 	e.g.write(c, b)
 }
 
 func (g *generator) echo() error {
-	e := &echoer{g: g}
+	e := &echoer{g: g, touch: g.o.Touch}
 	if g.o.Extra > 0 {
 		if _, err := g.open(g.o.Extra, e, g.request); err != nil {
 			return err
@@ -83,6 +93,9 @@ func (g *generator) echo() error {
 	}
 	var err error
 	if e.conns, err = g.open(g.o.Conns, e, g.request); err != nil {
+		return err
+	}
+	if err := e.drain(); err != nil {
 		return err
 	}
 	if g.o.Next != nil {
@@ -146,6 +159,9 @@ func (g *generator) steady(what string, count *int64, also func(now time.Time)) 
 		return g.until(what, func() int64 { return *count }, func() bool {
 			now := time.Now()
 			also(now)
+			if g.o.Count > 0 {
+				return *count >= int64(g.o.Count)
+			}
 			return !now.Before(end)
 		})
 	}
@@ -167,6 +183,9 @@ func (g *generator) steady(what string, count *int64, also func(now time.Time)) 
 // e.conns) is sent: the messages of all connections follow one another evenly.
 func (e *echoer) due(i int, seq uint32) time.Time {
 	k := float64(seq)*float64(len(e.conns)) + float64(i)
+	if e.schedule != nil {
+		return e.schedule.due(int64(k))
+	}
 	return e.start.Add(time.Duration(k * e.every))
 }
 

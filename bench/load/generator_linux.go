@@ -105,6 +105,9 @@ func (g *generator) run() (err error) {
 		if err := g.hold(g.o.Conns); err != nil {
 			return err
 		}
+		if g.o.Next != nil {
+			return g.rounds(g.idleRound)
+		}
 		s, err := g.begin()
 		if err != nil {
 			return err

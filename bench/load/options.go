@@ -43,19 +43,22 @@ type Options struct {
 	Letter  int  `json:"letter"`  // bytes of each letter: 1 = ASCII, 2 = Cyrillic, 3 = Chinese, 4 = emoji; 0 = 1
 	Deflate bool `json:"deflate"` // echo, broadcast: records in JSON, for clients that compress
 	Stream  bool `json:"stream"`  // a stream lies in between: message boundaries may change
+	Split   bool `json:"split"`   // echo: each write ends inside a frame, so that the server needs a buffer for every message
+	Count   int  `json:"count"`   // closed loop of echo or page: responses after which the run ends; 0 = after Duration
 	Rate    int  `json:"rate"`    // messages, or connections of redirect and handshake, a second in all, open loop; 0 = closed loop
 	Extra   int  `json:"extra"`   // further connections that stay idle (echo, stay)
 	Flood   int  `json:"flood"`   // strangers that come after a first measured interval and never finish a TLS handshake (open loop)
 
 	Kind  string `json:"kind"`  // echo, idle, hold, stay: "ws" (empty), "wse", or but for echo "sse"; page: "h2" for HTTP/2
-	Touch bool   `json:"touch"` // idle, hold: one echo on each connection before it is held
+	Touch bool   `json:"touch"` // idle, hold, echo in rounds: one echo on each connection first
 	Churn int    `json:"churn"` // idle: connections opened and closed while the others are held
 	Brief bool   `json:"brief"` // idle: no reading when all are closed
 
 	Publish string `json:"publish"` // broadcast: "ws", or ADDR:PORT on which the server's back end connection is awaited
 	Burst   int    `json:"burst"`   // broadcast: messages per write of the publisher; 0 = 1
 
-	Location string `json:"location"` // redirect: what the Location must start with
+	Location string `json:"location"` // redirect: what the Location must start with; page: the same, of a 302 in place of the page
+	Gzip     bool   `json:"gzip"`     // page: ask for gzip, and accept nothing else
 	Page     string `json:"page"`     // page: file with what the server must answer
 
 	Warmup   time.Duration `json:"warmup"`             // before the measured interval
@@ -67,7 +70,7 @@ type Options struct {
 
 	Ready func() `json:"-"` // stay: called when all connections are open
 
-	// Next, if set, turns a run of echo, redirect or handshake into rounds on the same connections: one of
+	// Next, if set, turns a run of echo, page, hold, redirect or handshake into rounds on the same connections: one of
 	// Warmup, then one of Duration each time it returns true. It gets the result of each.
 	Next func(*Result) bool `json:"-"`
 }
@@ -77,8 +80,8 @@ func (o *Options) waiting() int { return int(o.Patience.Seconds() * float64(o.Ra
 
 // hasRounds reports whether the run can be divided into rounds.
 func (o *Options) hasRounds() bool {
-	if o.Mode == Echo {
-		return o.Kind == "ws" && !o.Deflate && o.Flood == 0
+	if o.Mode == Echo || o.Mode == Page || o.Mode == Hold {
+		return o.Kind == "ws" && !o.Deflate
 	}
 	return (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
 }
@@ -141,7 +144,7 @@ func (o *Options) complete() (target, error) {
 	case o.Mode == Overload && (o.waiting() < 1 || o.waiting() > maxConns):
 		return t, fmt.Errorf("rate %d, patience %v: want 1 to %d clients waiting at once", o.Rate, o.Patience, maxConns)
 	case o.Next != nil && !o.hasRounds():
-		return t, fmt.Errorf("mode %q: rounds need plain WebSocket echoes, or redirects or handshakes without a rate", o.Mode)
+		return t, fmt.Errorf("mode %q: rounds need plain WebSockets, pages over HTTP/1.1, or redirects or handshakes without a rate", o.Mode)
 	case o.Size < tagBytes:
 		return t, fmt.Errorf("size %d: a message needs %d bytes for its tag", o.Size, tagBytes)
 	case o.Letter < 1 || o.Letter > 4 || (o.Size-tagBytes)%o.Letter != 0:

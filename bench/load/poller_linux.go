@@ -41,6 +41,12 @@ func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
 	return p.events[:n]
 }
 
+// await sleeps until an event is ready, or for timeout, which epoll would round to milliseconds.
+func (p *poller) await(timeout time.Duration) {
+	t := unix.NsecToTimespec(max(timeout, 0).Nanoseconds())
+	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}}, &t, nil)
+}
+
 // yield lets other processes that are ready run on this core.
 func yield() { _, _, _ = syscall.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 

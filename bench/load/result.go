@@ -20,6 +20,7 @@ type Result struct {
 	LoadCPU   time.Duration `json:"loadCPU"`   // the generator's own
 
 	Arrived     int64  `json:"arrived,omitempty"`     // overload: clients that came in the interval
+	Wakeups     int64  `json:"wakeups,omitempty"`     // hold, in rounds: how often a thread of the server woke in the interval
 	KeyExchange string `json:"keyExchange,omitempty"` // of the last TLS handshake
 
 	Latency *Latency `json:"latency,omitempty"` // open loop only

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -44,6 +45,57 @@ func TestRoundsOfHandshakesReportTheKeyExchange(t *testing.T) {
 			t.Errorf("got %d handshakes with %q, want %q", r.Messages, r.KeyExchange, want)
 		}
 	}
+}
+
+func TestFloodComesAgainInEveryRound(t *testing.T) {
+	addr, cert := listenTLS(t, &tls.Config{}, liar{honest, wire.Accept}.serve)
+	o := secure(Echo, addr, cert)
+	o.Rate, o.Flood, o.Touch = 500, 60, true
+	g := &generator{o: o, buf: make([]byte, readBuffer), result: &Result{}}
+	var dialled []int
+	g.o.Next = func(*Result) bool { dialled = append(dialled, g.dialled); return len(dialled) < 3 }
+	if err := g.run(); err != nil || dialled[2] <= dialled[1] || len(g.conns) != o.Conns || g.result.Latency.P99 == 0 {
+		t.Errorf("%v; dialled %v, kept %d connections, latency %v", err, dialled, len(g.conns), g.result.Latency)
+	}
+}
+
+func TestScheduleIsIrregularAndTheSameForEveryServer(t *testing.T) {
+	a, b := newSchedule(7, 200, time.Second-time.Microsecond), newSchedule(7, 200, time.Second-time.Millisecond)
+	if len(a.offsets) != 200 || !slices.Equal(a.offsets, b.offsets) || a.offsets[199] >= time.Second || a.offsets[1]-a.offsets[0] == a.offsets[2]-a.offsets[1] {
+		t.Errorf("got %v and %v", a.offsets, b.offsets)
+	}
+}
+
+func TestSplitMessagesArriveInTwoReads(t *testing.T) {
+	var reads, atBoundary atomic.Int64
+	o := short(Echo, listen(t, func(c net.Conn) {
+		liar{honest, wire.Accept}.serve(&frameWatcher{Conn: c, reads: &reads, atBoundary: &atBoundary})
+	}))
+	o.Depth, o.Split, o.Count, o.Duration = 1, true, 500, time.Hour
+	verify(t, o, "")
+	if reads.Load() < 500 || atBoundary.Load() > 0 {
+		t.Errorf("%d of %d reads ended with a frame", atBoundary.Load(), reads.Load())
+	}
+}
+
+// A frameWatcher counts the reads of 125-byte messages, and those that end where a frame ends.
+type frameWatcher struct {
+	net.Conn
+	reads, atBoundary *atomic.Int64
+	upgraded          bool
+	total             int
+}
+
+func (w *frameWatcher) Read(p []byte) (int, error) {
+	n, err := w.Conn.Read(p)
+	if w.upgraded && n > 0 {
+		w.reads.Add(1)
+		if w.total += n; w.total%(2+4+125) == 0 {
+			w.atBoundary.Add(1)
+		}
+	}
+	w.upgraded = true
+	return n, err
 }
 
 func TestOverloadCountsOnlyClientsThatGetIn(t *testing.T) {

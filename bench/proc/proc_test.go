@@ -55,4 +55,7 @@ func TestSelf(t *testing.T) {
 	if _, err := CPU(pids[:1]); err != nil {
 		t.Errorf("CPU: %v", err)
 	}
+	if n, err := Wakeups(pids[:1]); err != nil || n == 0 {
+		t.Errorf("Wakeups: %d, %v", n, err)
+	}
 }
