@@ -4,6 +4,8 @@ FUZZTIME  ?= 30s
 TOOL      := tool -modfile=$(CURDIR)/.ci/tools.mod
 BASE      ?= main
 BENCHFLAGS ?=
+ROW       ?=
+ROWFLAGS   = $(if $(ROW),-workloads $(ROW) -rounds 6)
 DRILL     ?= all
 SOAKFLAGS ?=
 SCALEFLAGS ?=
@@ -113,19 +115,20 @@ record: ## write what this release writes, for the tests of later ones: make rec
 	@test -n "$(RELEASE)" || { echo "record: say RELEASE=1.0.0"; exit 1; }
 	RECORD=$(RELEASE) $(GO) test ./... -run '^TestRecorded' -count=1
 
-bench: ## beside the gateways people know, into BENCHMARKS.md: ratios and goals, then rates and memory (13 minutes; BENCHFLAGS=-headline: the ratios, in 7)
-	$(GO) -C bench run ./cmd/bench -summary -out ../BENCHMARKS.md $(BENCHFLAGS)
+bench: ## the table of BENCHMARKS.md, beside nginx and HAProxy (20 minutes); make bench ROW=file-300k only prints that row (half a minute)
+	$(GO) -C bench run ./cmd/bench -headline $(if $(ROW)$(filter -workloads% -only% -quick,$(BENCHFLAGS)),,-out ../BENCHMARKS.md) $(ROWFLAGS) $(BENCHFLAGS)
 
 benchall: ## every workload against floors and all peers, into bench/out/benchall.md (an hour; the machine must be quiet)
 	$(GO) -C bench run ./cmd/bench -out out/benchall.md $(BENCHFLAGS)
 
 benchquick: ## does every benchmark work? (minutes)
 	$(GO) -C bench run ./cmd/bench -quick $(BENCHFLAGS)
+	$(GO) -C bench run ./cmd/bench -quick -headline $(BENCHFLAGS)
 
-benchcmp: ## this commit against BASE (main): both take turns in each of 10 rounds; refuses a dirty tree
+benchcmp: ## this commit against BASE (main): the rows of make bench, or ROW, with both taking turns; refuses a dirty tree
 	@test -z "$$(git status --porcelain)" || { echo "benchcmp: commit or remove your changes first"; exit 1; }
 	rm -rf bin/base && git clone -q . bin/base && git -C bin/base checkout -q $(BASE)
-	$(GO) -C bench run ./cmd/bench -base ../bin/base -only base,kzfast -rounds 10 -json ../bin/benchcmp.json $(BENCHFLAGS)
+	$(GO) -C bench run ./cmd/bench -headline -base ../bin/base -only base,kzfast -rounds 12 -json ../bin/benchcmp.json $(ROWFLAGS) $(BENCHFLAGS)
 	$(GO) $(TOOL) benchstat -col '/server@(base kzfast-plain kzfast)' bin/benchcmp.txt
 
 soak: build ## the slow drills, with a table of figures and goals: make soak DRILL=kill SOAKFLAGS='-scale 0.1' (docs/dev/drills.md)

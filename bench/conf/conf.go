@@ -22,7 +22,15 @@ const (
 	BackTCP  = "127.0.0.1:21091" // tcp echo behind a proxy
 	Source   = "127.0.0.1:21092" // publisher of a broadcast, in the load generator
 	BackHTTP = "127.0.0.1:21093" // web server behind a proxy
+	Origin   = "127.0.0.1:21094" // web server with large files behind a proxy
 	Turn     = "127.0.0.1:21079" // held by the benchmark that runs, so that a second one is refused
+)
+
+// Further addresses of the server measured, in mixed.xml.
+const (
+	FrontTLS = Member
+	FrontTCP = "127.0.0.3:21080" // passes bytes to Origin
+	Balancee = "127.0.0.4:21080" // where its redirects lead
 )
 
 // TunnelPorts is the first of the ports of tunnels, which have two each.

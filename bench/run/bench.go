@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -43,7 +42,6 @@ type Bench struct {
 
 	HandshakeNginx string // program for the new TLS clients of the headline table; empty: the system's
 
-	Brief bool          // what the summary needs and no more
 	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
 
 	pin     bool
@@ -63,6 +61,8 @@ type Sample struct {
 	GCAll    *Collection   `json:"gcAll,omitempty"` // since the process started, the opening of the connections included
 	Back     time.Duration `json:"back,omitempty"`  // from the beginning of a restart until a new client is served
 	Error    string        `json:"error,omitempty"`
+	LeftOut  string        `json:"leftOut,omitempty"` // why the server did not take part
+	Note     string        `json:"note,omitempty"`    // a condition of the measurement, for the reader of the table
 }
 
 // otherCheckout is the server that [Bench.Base] makes.
@@ -98,12 +98,6 @@ func (b *Bench) Run(ctx context.Context) ([]Sample, error) {
 	start := time.Now()
 	b.port, b.asleep = javaPort, map[Role]*process{}
 	defer b.wake()
-	warmedUp := func() {}
-	if b.Brief {
-		slices.SortStableFunc(work, func(x, y Workload) int { return cmp.Compare(b.rounds(x), b.rounds(y)) })
-		warmedUp = sync.OnceFunc(b.warmUp(ctx, work, servers))
-	}
-	defer warmedUp()
 	var all []Sample
 	for round := range b.Rounds {
 		for _, w := range work {
@@ -118,9 +112,6 @@ func (b *Bench) Run(ctx context.Context) ([]Sample, error) {
 				}
 				if b.Limit > 0 && round > 0 && time.Since(start) > b.Limit {
 					return all, nil
-				}
-				if w.Metric == CPU {
-					warmedUp()
 				}
 				sample := b.cell(ctx, w, s)
 				sample.Round = round + 1
@@ -147,31 +138,42 @@ func (b *Bench) setUp() error {
 
 // rounds is how many of them w takes part in.
 func (b *Bench) rounds(w Workload) int {
-	switch {
-	case w.Once && b.Brief:
-		return 1
-	case w.Once:
+	if w.Once {
 		return min(b.Rounds, onceRounds)
 	}
 	return b.Rounds
 }
 
-// selected resolves the names and drops servers that are not there.
-func (b *Bench) selected() (work []Workload, servers []Server, err error) {
-	work, servers = Workloads(), Servers()
-	if b.Base != "" {
-		servers = append(servers, Server{Name: otherCheckout, Go: true, command: kzfast(otherCheckout, b.Base, roles)})
+// servers lists all, with the other checkout if there is one.
+func (b *Bench) servers() []Server {
+	if b.Base == "" {
+		return Servers()
 	}
+	return append(Servers(), Server{Name: otherCheckout, Go: true, command: kzfast(otherCheckout, b.Base, roles)})
+}
+
+// CheckNames reports a workload or server that was asked for and that [Bench.Run] does not have.
+func (b *Bench) CheckNames() error {
+	work, servers := Workloads(), b.servers()
 	for _, name := range b.Workloads {
 		if !slices.ContainsFunc(work, func(w Workload) bool { return w.Name == name }) {
-			return nil, nil, fmt.Errorf("no workload %q", name)
+			return fmt.Errorf("no workload %q", name)
 		}
 	}
 	for _, name := range b.Servers {
 		if !slices.ContainsFunc(servers, func(s Server) bool { return s.Name == name }) {
-			return nil, nil, fmt.Errorf("no server %q", name)
+			return fmt.Errorf("no server %q", name)
 		}
 	}
+	return nil
+}
+
+// selected resolves the names and drops servers that are not there.
+func (b *Bench) selected() (work []Workload, servers []Server, err error) {
+	if err := b.CheckNames(); err != nil {
+		return nil, nil, err
+	}
+	work, servers = Workloads(), b.servers()
 	if len(b.Workloads) > 0 {
 		work = slices.DeleteFunc(work, func(w Workload) bool { return !slices.Contains(b.Workloads, w.Name) })
 	}
@@ -191,7 +193,7 @@ func (b *Bench) selected() (work []Workload, servers []Server, err error) {
 // cast lists the servers that take part in w.
 func (b *Bench) cast(w Workload, servers []Server) (list []Server) {
 	for _, s := range servers {
-		if s.command(b, w.Role) == nil || w.Metric == GC && !s.Go || s.Plain && s.Name != w.Base || b.Brief && !answers(w, s.Name) {
+		if s.command(b, w.Role) == nil || w.Metric == GC && !s.Go || s.Plain && s.Name != w.Base {
 			continue
 		}
 		list = append(list, s)
@@ -283,9 +285,6 @@ func (b *Bench) options(w Workload, s Server, p *process) load.Options {
 	if s.Java && w.Metric == CPU {
 		o.Warmup = max(o.Warmup, javaWake)
 	}
-	if b.Brief {
-		o.Churn, o.Brief = 0, true
-	}
 	if o.URL == "" {
 		o.URL = "ws://" + cmp.Or(s.At, conf.Front) + "/echo"
 	}
@@ -331,8 +330,13 @@ func (b *Bench) loadCommand(ctx context.Context, o load.Options, more ...string)
 	if o.Also != 0 {
 		args = append(args, "-also", strconv.Itoa(o.Also))
 	}
-	if o.Hybrid {
-		args = append(args, "-hybrid")
+	for flag, on := range map[string]bool{"-hybrid": o.Hybrid, "-split": o.Split, "-gzip": o.Gzip} {
+		if on {
+			args = append(args, flag)
+		}
+	}
+	if o.Count != 0 {
+		args = append(args, "-count", strconv.Itoa(o.Count))
 	}
 	if o.Patience != 0 {
 		args = append(args, "-patience", o.Patience.String())

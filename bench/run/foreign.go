@@ -14,14 +14,14 @@ import (
 // or thread and the limits a fair comparison needs; everything else is as people write it. Their
 // configurations are written to the output directory.
 
-const nginxConf = `daemon off;
-worker_processes 1;
+// nginxFrame takes the output directory, the number of workers and the rest of the http block.
+const nginxFrame = `daemon off;
+worker_processes %[2]d;
 worker_rlimit_nofile 20000;
 pid %[1]s/nginx.pid;
 error_log %[1]s/nginx.error.log;
 events { worker_connections 19000; }
 http {
-	access_log off;
 	client_body_temp_path %[1]s/nginx.body;
 	proxy_temp_path %[1]s/nginx.proxy;
 	fastcgi_temp_path %[1]s/nginx.fastcgi;
@@ -30,14 +30,17 @@ http {
 	sendfile on;
 	tcp_nopush on;
 	types { text/html html; }
-%[5]s
+%[3]s}
+`
+
+const nginxConf = `	access_log off;
+%[4]s
 	server {
-		listen %[2]s backlog=4096%[4]s;
+		listen %[1]s backlog=4096%[3]s;
 		location / {
-%[3]s
+%[2]s
 		}
 	}
-}
 `
 
 // nginxTLS ends TLS as the other servers do: version 1.3, the suite they share.
@@ -80,7 +83,12 @@ func nginx(b *Bench, r Role) []string {
 	default:
 		return nil
 	}
-	file := b.write("nginx."+string(r)+".conf", fmt.Sprintf(nginxConf, b.Out, conf.Front, does, secure, group))
+	return b.nginxWith("nginx."+string(r), 1, fmt.Sprintf(nginxConf, conf.Front, does, secure, group))
+}
+
+// nginxWith writes a configuration around the directives of its http block, and returns the command.
+func (b *Bench) nginxWith(name string, workers int, http string) []string {
+	file := b.write(name+".conf", fmt.Sprintf(nginxFrame, b.Out, workers, http))
 	return []string{"nginx", "-e", filepath.Join(b.Out, "nginx.error.log"), "-p", b.Out, "-c", file}
 }
 
@@ -100,10 +108,12 @@ frontend front
 backend back
 %s`
 
+const haproxyTLS = " ssl crt %s ssl-min-ver TLSv1.3 ciphersuites TLS_AES_128_GCM_SHA256"
+
 func haproxy(b *Bench, r Role) []string {
 	does, secure, servers := "default_backend back", "", ""
 	if r.secure() {
-		secure = " ssl crt " + b.store() + " ssl-min-ver TLSv1.3 ciphersuites TLS_AES_128_GCM_SHA256"
+		secure = fmt.Sprintf(haproxyTLS, b.store())
 	}
 	switch r {
 	case Redirect, RedirectTLS:

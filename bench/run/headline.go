@@ -2,85 +2,64 @@ package run
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
-	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/bench/conf"
 	"github.com/kzfast/kzfast/bench/load"
 )
 
-// A contest is a workload of the headline table. All its servers run at once, each on its own port and with its
-// own load generator, and take turns in short rounds. Processes and connections last through several rounds.
-type contest struct {
-	name    string
-	role    Role
-	load    load.Options
-	servers []string // kzfast, the base of the ratios, then others
-}
+// roundsPerProcess is less than all because a process keeps its luck: with one for 20 rounds, runs differed by 15%.
+// Six rounds are the fewest that bound a median with 95% confidence.
+const roundsPerProcess = 6
 
-const (
-	headlinePort   = 21040 // and those after it
-	headlineWarmup = time.Second
-	// roundsPerProcess is less than all because a process keeps its luck: with one for 20 rounds, runs differed by 15%.
-	roundsPerProcess = 5
-
-	overloadFactor   = 2.5 // arrivals over capacity
-	overloadPatience = time.Second
-	overloadRounds   = 10 // at most: each takes seconds, and the differences are large
-	// overloadWarmup outlasts the 1.7 s for which a first-in, first-out queue still serves clients in time.
-	overloadWarmup = 2 * time.Second
-
-	// capacityWorkload names the samples that the rate of an overload is derived from.
-	capacityWorkload = "capacity"
-)
-
-func contests() []contest {
-	proxies := []string{"kzfast-ws", "nginx", "haproxy"}
-	busy := load.Options{Mode: load.Echo, Conns: 1000}
-	full := load.Options{Mode: load.Handshake, Conns: 64}
-	calm, resumed := busy, full
-	calm.Rate, resumed.Resume = 5000, true
-	return []contest{
-		{"busy", Proxy, busy, append(proxies, noRing)},
-		{"busy-tls", EchoTLS, busy, proxies},
-		{"echo", Echo, busy, []string{"kzfast", "uwebsockets"}},
-		{"tls-resumed", EchoTLS, resumed, proxies},
-		{"tls-full", EchoTLS, full, proxies},
-		{"overload", EchoTLS, load.Options{Mode: load.Overload, Conns: 16}, proxies},
-		{"calm", Proxy, calm, proxies},
-		{"control", Proxy, busy, []string{"kzfast-ws", twin}},
-		{"public", PublicEcho, busy, []string{"kzfast-cluster", "kzfast-direct"}},
+// CheckHeadline reports a workload or server that was asked for and that the headline table does not have.
+func (b *Bench) CheckHeadline() error {
+	for _, name := range b.Workloads {
+		if !slices.ContainsFunc(contests(), func(c contest) bool { return c.isNamed(name) }) {
+			return fmt.Errorf("no row %q in the table of make bench; -list names them", name)
+		}
 	}
+	for _, name := range b.Servers {
+		if !strings.HasPrefix(name, own) && !slices.Contains(headlineServers, name) {
+			return fmt.Errorf("no server %q in the table of make bench; it has %s", name, strings.Join(headlineServers, ", "))
+		}
+	}
+	return nil
 }
 
-// These servers are further processes of a contest's kzfast.
-const (
-	twin   = "kzfast-twin"    // identical: the ratio of the two is the method's own error
-	noRing = "kzfast-no-ring" // without io_uring, as in a container
-)
+// BuildHeadline compiles what [Bench.RunHeadline] needs.
+func (b *Bench) BuildHeadline(ctx context.Context) error {
+	asked := b.Servers
+	defer func() { b.Servers = asked }()
+	var needed []string
+	for _, c := range b.contests() {
+		needed = append(needed, b.serversOf(c)...)
+	}
+	b.Servers = needed
+	return b.Build(ctx)
+}
 
-// HeadlineServers lists the servers that [Bench.RunHeadline] needs built.
-func HeadlineServers() (names []string) {
-	for _, c := range contests() {
-		names = append(names, c.servers...)
+// serversOf lists the servers that were asked for in c. kzfast comes first, and always takes part.
+func (b *Bench) serversOf(c contest) []string {
+	names := []string{own}
+	if b.Base != "" && b.wanted(otherCheckout) && c.setup != cluster { // two clusters would need the same ports
+		names = append(names, otherCheckout)
+	}
+	for _, name := range c.peers {
+		if strings.HasPrefix(name, own) || b.wanted(name) {
+			names = append(names, name)
+		}
 	}
 	return names
 }
 
 // RunHeadline measures what [Report.WriteHeadline] needs. A server that fails has samples with an error; the run goes on.
 func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
-	list := contests()
-	for _, name := range b.Workloads {
-		if !slices.ContainsFunc(list, func(c contest) bool { return c.name == name }) {
-			return nil, fmt.Errorf("no workload %q in the headline table", name)
-		}
-	}
-	if err := b.setUp(); err != nil {
+	if err := errors.Join(b.CheckHeadline(), b.setUp(), b.makeFiles()); err != nil {
 		return nil, err
 	}
 	end, err := b.backEnds(ctx)
@@ -88,160 +67,148 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 		return nil, err
 	}
 	defer end()
+	origin, err := b.start(ctx, "origin", b.LoadCPU, conf.Origin, []string{b.bin("origin"), conf.Origin, b.pages()}, false)
+	if err != nil {
+		return nil, err
+	}
+	defer origin.kill()
+
 	var all []Sample
+	start := time.Now()
+	for first := 0; first < b.Rounds && (first == 0 || b.Limit == 0 || time.Since(start) < b.Limit); first += roundsPerProcess {
+		for s := range setups {
+			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || first >= b.roundsOf(c) })
+			if len(list) == 0 {
+				continue
+			}
+			samples, err := b.runStage(ctx, s, list, first)
+			all = append(all, samples...)
+			if err := errors.Join(err, ctx.Err()); err != nil {
+				return all, err
+			}
+		}
+	}
+	return all, nil
+}
+
+func (b *Bench) roundsOf(c contest) int {
+	if c.rounds > 0 {
+		return min(c.rounds, b.Rounds)
+	}
+	return b.Rounds
+}
+
+// runStage starts the servers of one setup, ages them, and plays roundsPerProcess rounds of each contest.
+func (b *Bench) runStage(ctx context.Context, s setup, list []contest, first int) (all []Sample, err error) {
+	st, err := b.newStage(ctx, s, list)
+	if err != nil {
+		return nil, err
+	}
+	defer st.close()
 	for _, c := range list {
-		if len(b.Workloads) > 0 && !slices.Contains(b.Workloads, c.name) {
+		if why := st.entrant(own).leftOut; why != "" {
+			all = append(all, Sample{Workload: c.name, Server: own, LeftOut: why})
 			continue
 		}
-		samples, err := b.runContest(ctx, c)
-		all = append(all, samples...)
-		if err := errors.Join(err, ctx.Err()); err != nil {
-			return all, err
+		var present []*entrant
+		for _, name := range b.serversOf(c) {
+			if e := st.entrant(name); e.leftOut == "" {
+				present = append(present, e)
+			} else {
+				all = append(all, Sample{Workload: c.name, Server: name, LeftOut: e.leftOut})
+			}
 		}
+		c.load.Hybrid = st.hybrid
+		all = append(all, b.runContest(ctx, c, present, first)...)
 	}
 	return all, nil
 }
 
-func (b *Bench) runContest(ctx context.Context, c contest) ([]Sample, error) {
-	makeStore := b.makeStore
-	if c.load.Mode == load.Overload {
-		makeStore = b.makeRSAStore // with ECDSA, a client costs the generator as much as the server
+// runContest has the entrants take turns, from the round numbered first.
+func (b *Bench) runContest(ctx context.Context, c contest, entrants []*entrant, first int) (all []Sample) {
+	options := make([]load.Options, len(entrants))
+	for i, e := range entrants {
+		options[i] = b.contestOptions(c, e)
 	}
-	if err := makeStore(); err != nil {
-		return nil, err
+	var note string
+	if c.setup == compression {
+		note = matchCompression(ctx, entrants, options)
 	}
-	entrants := b.entrants(c)
-	if c.load.Mode != load.Echo {
-		c.load.Hybrid = b.hasHybrid(ctx, c, entrants)
+	turns := make([]turn, len(entrants))
+	for i, e := range entrants {
+		var stop func()
+		turns[i], stop = b.turnOf(ctx, e, options[i])
+		defer stop()
 	}
-	if c.load.Mode == load.Overload {
-		return b.overloadRounds(ctx, c, entrants), nil
+	for round := first; round < min(first+roundsPerProcess, b.roundsOf(c)) && ctx.Err() == nil; round++ {
+		for _, i := range turnOrder(round, len(entrants)) {
+			s := Sample{Workload: c.name, Server: entrants[i].name, Round: round + 1, Note: note}
+			if err := turns[i](&s); err != nil {
+				s.Error = err.Error()
+			}
+			b.say("%s", c.progress(s))
+			all = append(all, s)
+		}
 	}
-	var all []Sample
-	for first := 0; first < b.Rounds && ctx.Err() == nil; first += roundsPerProcess {
-		all = append(all, b.keptRounds(ctx, c, entrants, first)...)
+	if c.setup == accessLog {
+		b.checkAccessLogs(ctx, entrants, all)
 	}
-	return all, nil
+	return all
 }
 
-// An entrant is a server in a contest.
-type entrant struct {
-	Server
-	port int // 0 for three members, which keep the shared one
-	args []string
+// A turn measures one server once.
+type turn func(*Sample) error
+
+// turnOf prepares the turns of e. Most loads keep their connections until stop.
+func (b *Bench) turnOf(ctx context.Context, e *entrant, o load.Options) (t turn, stop func()) {
+	stop = func() {}
+	switch {
+	case e.err != nil:
+		return func(*Sample) error { return e.err }, stop
+	case o.Mode == load.Overload:
+		return b.inNewProcess(ctx, e, o, b.overload), stop
+	case o.Mode == load.Idle:
+		return b.inNewProcess(ctx, e, o, b.measureOnce), stop
+	case o.Mode == load.Stays:
+		return func(s *Sample) error { return b.upgrade(ctx, e, o, s) }, stop
+	}
+	p := b.startPlayer(ctx, o)
+	return func(s *Sample) (err error) {
+		s.Result, err = p.play()
+		return err
+	}, p.stop
 }
 
-// entrants lists the servers of c that are installed.
-func (b *Bench) entrants(c contest) (list []entrant) {
-	servers := Servers()
-	for i, name := range c.servers {
-		e := entrant{Server: servers[slices.IndexFunc(servers, func(s Server) bool {
-			return s.Name == name || (name == twin || name == noRing) && s.Name == c.servers[0]
-		})]}
-		e.Name = name
-		if name == "nginx" && c.load.Mode != load.Echo && b.HandshakeNginx != "" {
-			e.command = nginxForHandshakes
+// inNewProcess gives each turn a process of its own.
+func (b *Bench) inNewProcess(ctx context.Context, e *entrant, o load.Options, measure func(context.Context, load.Options, *Sample) error) turn {
+	return func(s *Sample) error {
+		if err := b.enter(ctx, e); err != nil {
+			return err
 		}
-		if !b.wanted(name) {
-			continue
-		}
-		if why := b.missing(e.Server); why != "" {
-			b.say("%s: left out: %s", name, why)
-			continue
-		}
-		if e.At == "" {
-			e.port = headlinePort + i
-			e.args = b.movedTo(e.port, e.command(b, c.role))
-		} else {
-			e.args = threeMembers(e.command(b, c.role))
-		}
-		if name == noRing {
-			e.args = append([]string{"env", "KZFAST_SENDS=no-ring"}, e.args...)
-		}
-		list = append(list, e)
-	}
-	return list
-}
-
-// movedTo changes the port in a command line, and in a copy of its configuration file.
-func (b *Bench) movedTo(port int, args []string) (moved []string) {
-	for _, arg := range args {
-		if slices.Contains([]string{".xml", ".conf", ".cfg"}, filepath.Ext(arg)) {
-			arg = b.write(fmt.Sprintf("%d.%s", port, filepath.Base(arg)), atPort(port, file(arg))+"\n")
-		}
-		moved = append(moved, atPort(port, arg))
-	}
-	return moved
-}
-
-func (b *Bench) enter(ctx context.Context, c contest, e entrant) (*process, error) {
-	awaitFree(atPort(e.port, conf.Front))
-	p, err := b.start(ctx, e.Name+"."+c.name, b.ServerCPU, atPort(e.port, conf.Front), e.args, false)
-	if err != nil {
-		return nil, err
-	}
-	p.port = e.port
-	if e.At != "" {
-		if err := p.formed(ctx); err != nil {
-			p.killMembers()
-			return nil, err
-		}
-	}
-	return p, nil
-}
-
-// awaitFree waits up to two seconds for the workers of a killed server to release addr.
-func awaitFree(addr string) {
-	for range 100 {
-		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			return
-		}
-		_ = conn.Close()
-		time.Sleep(20 * time.Millisecond)
+		defer e.kill()
+		o.PID = e.process.cmd.Process.Pid
+		return measure(ctx, o, s)
 	}
 }
 
-// kill ends a server without the seconds of a graceful shutdown.
-func (e entrant) kill(p *process) {
-	if e.At != "" {
-		p.killMembers()
-		return
-	}
-	p.kill()
+func (b *Bench) measureOnce(ctx context.Context, o load.Options, s *Sample) (err error) {
+	s.Result, err = b.drive(ctx, o)
+	return err
 }
 
-// hasHybrid reports whether the base of c accepts ML-KEM. If not, it is offered to no server, so that
-// kzfast and the base do the same work.
-func (b *Bench) hasHybrid(ctx context.Context, c contest, entrants []entrant) bool {
-	i := slices.IndexFunc(entrants, func(e entrant) bool { return e.Name == c.servers[1] })
-	if i < 0 {
-		return true
+func (b *Bench) contestOptions(c contest, e *entrant) load.Options {
+	o := c.load
+	if e.name == secondLoad {
+		o = c.second
 	}
-	p, err := b.enter(ctx, c, entrants[i])
-	if err != nil {
-		return true // its rounds report the error
+	o.Warmup, o.Duration = b.Warmup, max(o.Duration, b.Duration)
+	if e.isKzfast() { // the others give no memory back
+		o.Settle = b.Settle
 	}
-	defer p.kill()
-	dialer := tls.Dialer{
-		NetDialer: &net.Dialer{Timeout: 10 * time.Second},
-		Config:    &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519MLKEM768}}, // the generator checks the certificate
+	if o.Mode == load.Idle {
+		o.Conns /= max(b.Scale, 1)
 	}
-	conn, err := dialer.DialContext(ctx, "tcp", atPort(p.port, conf.Front))
-	if err != nil {
-		return false
-	}
-	_ = conn.Close()
-	return true
-}
-
-func (b *Bench) contestOptions(c contest, e entrant, p *process) load.Options {
-	o := b.options(Workload{Role: c.role, Load: c.load, Metric: CPU}, e.Server, p)
-	o.Warmup, o.Conns = headlineWarmup, c.load.Conns
-	if e.At != "" {
-		o.Doors = conf.Front
-	}
-	return o
+	return b.aimedAt(e, o)
 }
 
 // turnOrder is the order of n servers in a round. It rotates and changes direction, so that none
@@ -255,74 +222,4 @@ func turnOrder(round, n int) []int {
 		slices.Reverse(order)
 	}
 	return order
-}
-
-// keptRounds starts the servers and plays roundsPerProcess rounds, from the one numbered first.
-func (b *Bench) keptRounds(ctx context.Context, c contest, entrants []entrant, first int) (all []Sample) {
-	players := make([]*player, len(entrants))
-	var p *process
-	for i, e := range entrants {
-		if e.At == "" || p == nil { // both names of a cluster are served by the same members
-			var err error
-			if p, err = b.enter(ctx, c, e); err != nil {
-				players[i] = &player{err: err}
-				continue
-			}
-			defer e.kill(p)
-		}
-		players[i] = b.startPlayer(ctx, b.contestOptions(c, e, p))
-		defer players[i].stop()
-	}
-	for round := first; round < min(first+roundsPerProcess, b.Rounds) && ctx.Err() == nil; round++ {
-		for _, i := range turnOrder(round, len(entrants)) {
-			r, err := players[i].play()
-			all = append(all, b.sample(c.name, entrants[i].Name, round, r, err))
-		}
-	}
-	return all
-}
-
-// overloadRounds starts a new process for each turn, because a server that has collapsed takes seconds to recover.
-func (b *Bench) overloadRounds(ctx context.Context, c contest, entrants []entrant) (all []Sample) {
-	for round := 0; round < min(b.Rounds, overloadRounds) && ctx.Err() == nil; round++ {
-		for _, i := range turnOrder(round, len(entrants)) {
-			all = append(all, b.overload(ctx, c, entrants[i], round)...)
-		}
-	}
-	return all
-}
-
-// overload measures the capacity of a server, then lets a multiple of it arrive.
-func (b *Bench) overload(ctx context.Context, c contest, e entrant, round int) []Sample {
-	p, err := b.enter(ctx, c, e)
-	if err != nil {
-		return []Sample{b.sample(c.name, e.Name, round, nil, err)}
-	}
-	defer p.kill()
-	o := b.contestOptions(c, e, p)
-	o.Mode, o.Warmup = load.Handshake, b.Duration/2
-	probe := b.startPlayer(ctx, o)
-	r, err := probe.play()
-	probe.stop()
-	if err != nil {
-		return []Sample{b.sample(c.name, e.Name, round, nil, err)}
-	}
-	first := b.sample(capacityWorkload, e.Name, round, r, nil)
-	o.Mode, o.Rate, o.Patience = load.Overload, int(overloadFactor*capacity(r)), overloadPatience
-	o.Warmup, o.Duration = overloadWarmup, time.Second
-	r, err = b.drive(ctx, o)
-	return []Sample{first, b.sample(c.name, e.Name, round, r, err)}
-}
-
-// capacity is the rate of a core that does nothing else.
-func capacity(r *load.Result) float64 { return 1e6 / r.PerMillion() }
-
-// sample makes a sample and logs it.
-func (b *Bench) sample(workload, server string, round int, r *load.Result, err error) Sample {
-	s := Sample{Workload: workload, Server: server, Round: round + 1, Result: r}
-	if err != nil {
-		s.Error = err.Error()
-	}
-	b.say("%s", line(Workload{Metric: CPU}, s))
-	return s
 }

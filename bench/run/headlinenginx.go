@@ -5,12 +5,14 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 )
 
 // FindHandshakeNginx sets b.HandshakeNginx, unless it is set, to conda-forge's nginx, whose OpenSSL has ML-KEM.
 // With install, micromamba puts it into the output directory if it is missing.
 func (b *Bench) FindHandshakeNginx(ctx context.Context, install bool) {
-	if b.HandshakeNginx != "" || !b.wanted("nginx") {
+	needed := slices.ContainsFunc(b.contests(), func(c contest) bool { return c.setup.hasNewTLSClients() })
+	if b.HandshakeNginx != "" || !needed || !b.wanted("nginx") {
 		return
 	}
 	prefix := filepath.Join(b.Out, "conda")
@@ -26,12 +28,8 @@ func (b *Bench) FindHandshakeNginx(ctx context.Context, install bool) {
 	b.say("handshakes use the system's nginx: %v (install micromamba, or pass -handshake-nginx)", err)
 }
 
-// nginxForHandshakes is the command of nginx with that program.
-func nginxForHandshakes(b *Bench, r Role) []string {
-	args := nginx(b, r)
-	if args == nil {
-		return nil
-	}
+// nginxForHandshakes turns a command of nginx into one with that program.
+func (b *Bench) nginxForHandshakes(args []string) []string {
 	args[0] = b.HandshakeNginx
 	if os.Geteuid() == 0 {
 		args = append(args, "-g", "user nobody "+groupOfNobody()+";")

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"maps"
-	"math"
+	"os"
 	"slices"
 	"strings"
 
@@ -14,229 +13,211 @@ import (
 
 var headlineMarks = marks{"<!-- headline:begin, written by make bench -->", "<!-- headline:end -->"}
 
-// A headlineRow is a figure of a contest, with kzfast's goal for its ratio to the base.
-type headlineRow struct {
-	title   string
-	contest string
-	figure  func(*load.Result) float64 // in microseconds; nil for goodput
-	goal    float64                    // 0 for a check of the method, whose true ratio is 1
-	server  string                     // empty for the first of the contest
+// serverTitles are what a reader calls the servers.
+var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets",
+	"nginx": "nginx", tunedNginx: "tuned nginx", "haproxy": "HAProxy", tunedHAProxy: "tuned HAProxy"}
+
+// peerColumns are the servers with a column of their own. The remaining peer of a contest is in the column "other".
+var peerColumns = append([]string{otherCheckout}, allPeers...)
+
+func (c contest) titleOf(server string) string {
+	switch {
+	case server != secondLoad:
+		return serverTitles[server]
+	case c.setup == cluster:
+		return "the member's address"
+	}
+	return "the 2 kB file"
 }
 
-func headlineRows() []headlineRow {
-	cpu := (*load.Result).PerMillion
-	return []headlineRow{
-		{"busy proxied message", "busy", cpu, 0.85, ""},
-		{"the same without io_uring", "busy", cpu, 0.95, noRing},
-		{"busy proxied message over `wss`", "busy-tls", cpu, 0.75, ""},
-		{"echo", "echo", cpu, 0.95, ""},
-		{"new TLS client, resumed", "tls-resumed", cpu, 1, ""},
-		{"new TLS client, full", "tls-full", cpu, 1.05, ""},
-		{"goodput under overload", "overload", nil, 0.8, ""},
-		{"calm message, CPU time", "calm", cpu, 1.05, ""},
-		{"calm message, p99", "calm", func(r *load.Result) float64 { return r.Latency.P99 }, 1.05, ""},
-		{"check: kzfast to itself", "control", cpu, 0, ""},
-		{"check: public address", "public", cpu, 0, ""},
+// progress is a sample as a line of the log.
+func (c contest) progress(s Sample) string {
+	text := "FAILED: " + s.Error
+	if figure := c.lines[0].figure; s.Error == "" {
+		text = fmt.Sprintf("%.5g%s", figure.of(s.Result), figure.unit)
 	}
+	return fmt.Sprintf("%-14s round %-2d  %-14s %s", c.name, s.Round, s.Server, text)
 }
 
-// A series is a figure by round.
-type series map[int]float64
+func formatRatio(f float64) string { return fmt.Sprintf("%.2f", f) }
 
-func (r *Report) series(workload, server string, figure func(*load.Result) float64) series {
-	s := series{}
-	for _, x := range r.Samples {
-		if x.Workload == workload && x.Server == server && x.Error == "" {
-			s[x.Round] = figure(x.Result)
-		}
+// formatFigure keeps the third digit of hundreds, which the goals for memory have.
+func formatFigure(f float64) string {
+	if f <= 0 || 100 <= f && f < 999 {
+		return fmt.Sprintf("%.0f", f)
 	}
-	return s
+	return twoDigits(f)
 }
 
-func (s series) sorted() []float64 { return slices.Sorted(maps.Values(s)) }
-
-// over divides s by base in the rounds that both have.
-func (s series) over(base series) series {
-	ratios := series{}
-	for round, f := range s {
-		if base[round] > 0 {
-			ratios[round] = f / base[round]
-		}
-	}
-	return ratios
-}
-
-// quantile interpolates in a sorted list that is not empty.
-func quantile(sorted []float64, q float64) float64 {
-	at := q * float64(len(sorted)-1)
-	low, high := sorted[int(at)], sorted[int(math.Ceil(at))]
-	return low + (high-low)*(at-math.Floor(at))
-}
-
-// spread formats the median and the quartiles.
-func (s series) spread(scale float64, format string) string {
-	v := s.sorted()
-	if len(v) == 0 {
-		return "-"
-	}
-	return fmt.Sprintf(format, scale*quantile(v, 0.5), scale*quantile(v, 0.25), scale*quantile(v, 0.75))
-}
-
-// interval returns bounds that contain the true median with a probability of at least 95%, whatever the
-// distribution (the sign test). Fewer than six rounds have none.
-func (s series) interval() (low, high float64) {
-	v := s.sorted()
-	n := len(v)
-	low, high = math.Inf(-1), math.Inf(1)
-	term := math.Pow(0.5, float64(n)) // probability that exactly k values are below the median
-	for k, tail := 0, term; k < n/2 && tail <= 0.025; k++ {
-		low, high = v[k], v[n-1-k]
-		term *= float64(n-k) / float64(k+1)
-		tail += term
-	}
-	return low, high
-}
-
-// verdict judges the median of s, and says if another run may well judge otherwise.
-func (s series) verdict(goal float64, atLeast bool) string {
-	if len(s) == 0 {
-		return "not measured"
-	}
-	m := median(s.sorted())
-	text := "**missed**"
-	if m == goal || m > goal == atLeast {
-		text = "met"
-	}
-	if low, high := s.interval(); low <= goal && goal <= high {
-		text += ", within noise"
-	}
-	return text
-}
-
-const (
-	ratioFormat   = "%.2f (%.2f-%.2f)"
-	percentFormat = "%.0f%% (%.0f-%.0f)"
-)
-
-func (r *Report) ratioCells(row headlineRow, c contest) []string {
-	own := r.series(c.name, cmp.Or(row.server, c.servers[0]), row.figure)
-	toBase, toHAProxy := own.over(r.series(c.name, c.servers[1], row.figure)), own.over(r.series(c.name, "haproxy", row.figure))
-	base := toBase.spread(1, ratioFormat)
-	if c.servers[1] == "uwebsockets" {
-		base += " to uWebSockets"
-	}
-	goal, verdict := fmt.Sprintf("≤ %.2f", row.goal), toBase.verdict(row.goal, false)
-	if row.goal == 0 {
-		goal, verdict = "1.00 ± 0.05", "met"
-		if math.Abs(median(toBase.sorted())-1) > 0.05 {
-			verdict = "**missed**"
-		}
-		if len(toBase) == 0 {
-			verdict = "not measured"
-		}
-	}
-	return []string{row.title, twoDigits(median(own.sorted())) + " µs", base, toHAProxy.spread(1, ratioFormat), goal, verdict, fmt.Sprint(len(toBase))}
-}
-
-// overloadShare is a rate of the overload rounds as a share of the server's own capacity.
-func (r *Report) overloadShare(c contest, server string, rate func(*load.Result) float64) series {
-	return r.series(c.name, server, rate).over(r.series(capacityWorkload, server, capacity))
-}
-
-func arrivalRate(r *load.Result) float64 { return float64(r.Arrived) / r.Elapsed.Seconds() }
-
-func (r *Report) goodputCells(row headlineRow, c contest) []string {
-	cells := []string{row.title}
-	for _, server := range c.servers {
-		cells = append(cells, r.overloadShare(c, server, (*load.Result).PerSecond).spread(100, percentFormat))
-	}
-	own := r.overloadShare(c, c.servers[0], (*load.Result).PerSecond)
-	verdict := own.verdict(row.goal, true)
-	if len(own) > 0 && median(r.overloadShare(c, c.servers[0], arrivalRate).sorted()) < 0.95*overloadFactor {
-		verdict = "load too low"
-	}
-	return append(cells, fmt.Sprintf("≥ %.0f%%", 100*row.goal), verdict, fmt.Sprint(len(own)))
-}
-
-// WriteHeadline writes the table of ratios and goals, and its legend.
-func (r *Report) WriteHeadline(w io.Writer) {
-	byName := map[string]contest{}
-	for _, c := range contests() {
-		byName[c.name] = c
-	}
-	lines := [][]string{{"median (quartiles)", "**kzfast**", "ratio to nginx", "ratio to HAProxy", "goal", "result", "rounds"}}
-	for _, row := range headlineRows() {
-		c := byName[row.contest]
-		switch {
-		case !slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Workload == c.name && (row.server == "" || s.Server == row.server) }):
-		case row.figure == nil:
-			lines = append(lines, r.goodputCells(row, c))
-		default:
-			lines = append(lines, r.ratioCells(row, c))
-		}
-	}
-	fmt.Fprint(w, "kzfast's CPU time as a ratio to that of another server in the same round; lower is better.\n\n")
-	align(w, lines)
-	fmt.Fprintf(w, `
-- **busy**, **echo**: 1,000 clients with one 125-byte message in flight each. **calm**: the same clients send %s messages per second in total.
-- **new TLS client**: TLS 1.3 handshake with an ECDSA certificate, upgrade through the proxy, close.
-- **goodput**: not a ratio to kzfast, but the clients that each server admits as a share of its own capacity; higher is better. New clients arrive at %v times
-  that capacity and give up after %v. The certificate is RSA-2048.
-- **check**: two identical proxies; and an echo at a cluster's public address to one at the member's own. Both show the error of the method.
-- **within noise**: the goal lies inside the 95%% confidence interval of the median.
-`, twoDigits(float64(byName["calm"].load.Rate)), overloadFactor, overloadPatience)
-	r.writeConditions(w, byName["overload"])
-}
-
-// writeConditions writes what the run found out about itself: key exchanges, the load reached, and failures.
-func (r *Report) writeConditions(w io.Writer, overload contest) {
-	exchange, failed := map[string]string{}, map[string]string{}
-	hybrid := false
+// cell is what a server did in a line; it is empty if the server had no part in it.
+func (r *Report) cell(c contest, figure gauge, server string) string {
 	for _, s := range r.Samples {
-		if s.Error != "" {
-			failed[s.Workload+", "+s.Server] = s.Error
-		} else if s.Result.Options.Mode == load.Handshake {
-			exchange[s.Server], hybrid = s.Result.KeyExchange, s.Result.Options.Hybrid
+		switch {
+		case s.Workload != c.name || s.Server != server:
+		case s.Error != "":
+			return "FAILED"
+		case s.LeftOut != "":
+			return "left out"
 		}
 	}
-	var exchanges, loads []string
-	for i, title := range []string{"kzfast", "nginx", "HAProxy"} {
-		server := overload.servers[i]
-		if exchange[server] != "" {
-			exchanges = append(exchanges, title+" "+exchange[server])
-		}
-		if arrived := r.overloadShare(overload, server, arrivalRate); len(arrived) > 0 {
-			loads = append(loads, fmt.Sprintf("%s %s (%.1f times as many arrived)", title,
-				twoDigits(median(r.series(capacityWorkload, server, capacity).sorted())), median(arrived.sorted())))
+	s, format, unit := r.series(c.name, server, figure.of), formatFigure, figure.unit
+	if server != own && figure.hasRatios() {
+		s, format, unit = r.series(c.name, own, figure.of).over(s), formatRatio, "×"
+	}
+	if len(s) == 0 {
+		return ""
+	}
+	return s.spread(format, unit)
+}
+
+// goalCells are the goal of a line and the verdict.
+func (r *Report) goalCells(c contest, l headlineLine) []string {
+	if l.goal.limit == 0 {
+		return []string{"", ""}
+	}
+	s, unit := r.series(c.name, own, l.figure.of), l.figure.unit
+	if l.goal.peer != "" {
+		s, unit = s.over(r.series(c.name, l.goal.peer, l.figure.of)), "× "+c.titleOf(l.goal.peer)
+	}
+	text, verdict := fmt.Sprintf("≤ %v%s", l.goal.limit, unit), s.verdict(l.goal.limit, l.figure.kind)
+	switch l.figure.kind {
+	case equal:
+		text = fmt.Sprintf("%v× ± %v", l.goal.limit, equalWithin)
+	case share:
+		text = fmt.Sprintf("≥ %v%s", l.goal.limit, unit)
+		if len(s) > 0 && median(r.series(c.name, own, overloadReached).sorted()) < 0.95*overloadFactor {
+			verdict = "load too low"
 		}
 	}
-	if len(exchanges) > 0 {
-		which := "the system's nginx"
-		if v := r.Machine.releaseOf(handshakeNginx); v != "" {
-			which = "nginx " + v
+	if r.cell(c, l.figure, own) == "FAILED" {
+		verdict = "FAILED"
+	}
+	return []string{text, verdict}
+}
+
+func (r *Report) tableLine(c contest, l headlineLine) []string {
+	cells := []string{l.title, "`" + c.name + "`", r.cell(c, l.figure, own)}
+	for _, server := range peerColumns {
+		cells = append(cells, r.cell(c, l.figure, server))
+	}
+	var other string
+	for _, server := range c.peers {
+		if text := r.cell(c, l.figure, server); text != "" && !slices.Contains(peerColumns, server) {
+			other = c.titleOf(server) + ": " + text
 		}
-		fmt.Fprintf(w, "\nNew clients were measured against %s. Key exchange negotiated: %s.\n", which, strings.Join(exchanges, ", "))
-		if hybrid {
-			fmt.Fprintln(w, "Clients offered ML-KEM, as browsers do; a server that chose X25519 did less work.")
-		} else {
-			fmt.Fprintln(w, "**Fallback**: this nginx lacks ML-KEM, which browsers use, so clients offered it to no server.")
+	}
+	return slices.Concat(cells, []string{other}, r.goalCells(c, l))
+}
+
+// WriteHeadline writes the table, without the columns that are empty, and the conditions of the run.
+func (r *Report) WriteHeadline(w io.Writer) {
+	head := []string{"CPU time, unless named", "row", "**kzfast**"}
+	for _, server := range peerColumns {
+		head = append(head, serverTitles[server])
+	}
+	lines := [][]string{append(head, "other", "goal", "result")}
+	for _, c := range contests() {
+		if slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Workload == c.name }) {
+			for _, l := range c.lines {
+				lines = append(lines, r.tableLine(c, l))
+			}
 		}
 	}
-	if len(loads) > 0 {
-		fmt.Fprintf(w, "Capacity in RSA clients per second: %s.\n", strings.Join(loads, ", "))
+	for column := len(lines[0]) - 1; column > 0; column-- {
+		if !slices.ContainsFunc(lines[1:], func(cells []string) bool { return cells[column] != "" }) {
+			for i := range lines {
+				lines[i] = slices.Delete(lines[i], column, column+1)
+			}
+		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(failed)) {
-		fmt.Fprintf(w, "\nFAILED: %s: %s\n", name, failed[name])
+	fmt.Fprint(w, "A figure with × is kzfast's cost divided by that server's, so below 1 kzfast is ahead. Other figures are the server's own.\n"+
+		"All are medians of the rounds, with the quartiles in parentheses.\n\n")
+	align(w, lines)
+	if notes := r.conditions(); len(notes) > 0 {
+		fmt.Fprintf(w, "\n- %s\n", strings.Join(notes, "\n- "))
 	}
+}
+
+// conditions is what the run found out about itself: key exchanges, the load reached, absences and failures.
+func (r *Report) conditions() []string {
+	notes := slices.Concat(r.keyExchanges(), r.capacities())
+	for _, s := range r.Samples {
+		note := s.Note
+		switch {
+		case s.Error != "":
+			note = fmt.Sprintf("FAILED: %s, %s: %s", s.Workload, s.Server, strings.ReplaceAll(s.Error, "\n", "; "))
+		case s.LeftOut != "":
+			note = fmt.Sprintf("Left out: %s: %s", s.Server, s.LeftOut)
+		}
+		if note != "" && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
+
+func (r *Report) keyExchanges() []string {
+	var chosen []string
+	var offered bool
+	for _, server := range headlineServers {
+		i := slices.IndexFunc(r.Samples, func(s Sample) bool {
+			return s.Server == server && s.Error == "" && s.Result != nil && (s.Result.Options.Mode == load.Handshake || s.Result.Options.Mode == load.Overload)
+		})
+		if i < 0 {
+			continue
+		}
+		title := serverTitles[server]
+		if server == "nginx" {
+			title = strings.TrimSpace(title + " " + r.Machine.releaseOf(handshakeNginx))
+		}
+		chosen, offered = append(chosen, title+" "+r.Samples[i].Result.KeyExchange), r.Samples[i].Result.Options.Hybrid
+	}
+	switch {
+	case len(chosen) == 0:
+		return nil
+	case offered:
+		return []string{"Key exchange of new TLS clients: " + strings.Join(chosen, ", ") + ". X25519 alone is less work."}
+	}
+	return []string{"**Fallback**: this nginx lacks ML-KEM, which browsers use, so clients offered it to no server."}
+}
+
+func (r *Report) capacities() []string {
+	var parts []string
+	for _, server := range headlineServers {
+		if rates := r.series("overload", server, capacity); len(rates) > 0 {
+			parts = append(parts, fmt.Sprintf("%s %s (%.1f times as many arrived)", serverTitles[server],
+				twoDigits(median(rates.sorted())), median(r.series("overload", server, overloadReached).sorted())))
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return []string{"Capacity in RSA clients a second: " + strings.Join(parts, ", ") + "."}
 }
 
 // WriteHeadlineMarkdown replaces the headline table in the file at path, or appends it.
 func (r *Report) WriteHeadlineMarkdown(path string) error {
 	var s strings.Builder
 	r.WriteHeadline(&s)
-	m := r.Machine
+	m, rounds := r.Machine, 0
+	for _, sample := range r.Samples {
+		rounds = max(rounds, sample.Round)
+	}
 	busy, _, _ := strings.Cut(m.Busy, " ")
-	fmt.Fprintf(&s, "\nMeasured %s on %d x %s, Linux %s, commit %s, nginx %s, HAProxy %s. Load average before: %s.\n",
-		m.When.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, m.Kernel, m.Commit, cmp.Or(m.releaseOf("nginx"), "missing"), cmp.Or(m.releaseOf("haproxy"), "missing"), busy)
+	fmt.Fprintf(&s, "\nMeasured %s in %d rounds on %d x %s, Linux %s, commit %s, nginx %s, HAProxy %s. Load average before: %s.\n", m.When.Format("2006-01-02 15:04 MST"),
+		rounds, m.CPUs, m.CPU, m.Kernel, m.Commit, cmp.Or(m.releaseOf("nginx"), "missing"), cmp.Or(m.releaseOf("haproxy"), "missing"), busy)
 	return headlineMarks.write(path, s.String())
+}
+
+// WriteHeadlineStat stores the first figure of each sample as [Report.WriteStat] does.
+func (r *Report) WriteHeadlineStat(path string) error {
+	var out strings.Builder
+	for _, c := range contests() {
+		for _, s := range r.Samples {
+			if figure := c.lines[0].figure; s.Workload == c.name && s.Error == "" && s.Result != nil {
+				fmt.Fprintf(&out, "Benchmark/workload=%s/server=%s 1 %.4g %s\n", c.name, s.Server, figure.of(s.Result)*figure.stat.scale, figure.stat.unit)
+			}
+		}
+	}
+	return os.WriteFile(path, []byte(out.String()), 0o644)
 }

@@ -6,12 +6,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/bench/conf"
-	"github.com/kzfast/kzfast/bench/load"
 )
 
 // The original is the gateway that kzfast succeeds, KAAZING Gateway 5.6.2. Java compiles what has run often: a process of
@@ -23,14 +21,10 @@ const originalStart = "e2e/predecessor/original/start"
 
 const (
 	javaPort   = 21100            // and those after it
-	javaWarmup = 12 * time.Second // when there was none beside the memory workloads
+	javaWarmup = 12 * time.Second // of a new process
 	javaIdle   = 1000             // connections, which it opens slowly
 	javaRest   = 300 * time.Millisecond
 	javaWake   = 500 * time.Millisecond // least warm-up of a cell: timers of a process that slept are all due at once
-
-	// javaRedirects is how many a second it can bear for long: it keeps each connection for 30 s, though the client has
-	// closed it, and 20,000 files are open at most.
-	javaRedirects = 400
 )
 
 // original reads the configurations of kzfast. It writes a converted one beside each, so it gets copies.
@@ -62,11 +56,6 @@ func (b *Bench) serve(ctx context.Context, w Workload, s Server) (*process, erro
 		p.signal(syscall.SIGCONT)
 		return p, nil
 	}
-	return b.prepare(w, s)(ctx)
-}
-
-// prepare gives s its port and configuration; what it returns starts it.
-func (b *Bench) prepare(w Workload, s Server) func(context.Context) (*process, error) {
 	args, port := s.command(b, w.Role), 0
 	if s.Java {
 		port, b.port = b.port, b.port+1
@@ -74,20 +63,18 @@ func (b *Bench) prepare(w Workload, s Server) func(context.Context) (*process, e
 	if s.At != "" {
 		args = threeMembers(args)
 	}
-	return func(ctx context.Context) (*process, error) {
-		p, err := b.start(ctx, s.Name+"."+w.Name, b.ServerCPU, atPort(port, conf.Front), args, w.Metric == GC)
-		if err != nil {
+	p, err := b.start(ctx, s.Name+"."+w.Name, b.ServerCPU, atPort(port, conf.Front), args, w.Metric == GC)
+	if err != nil {
+		return nil, err
+	}
+	p.port = port
+	if s.At != "" {
+		if err := p.formed(ctx); err != nil {
+			p.killMembers()
 			return nil, err
 		}
-		p.port = port
-		if s.At != "" {
-			if err := p.formed(ctx); err != nil {
-				p.killMembers()
-				return nil, err
-			}
-		}
-		return p, nil
 	}
+	return p, nil
 }
 
 // leave stops a server, or lets it sleep until its next turn.
@@ -111,48 +98,5 @@ func (b *Bench) wake() {
 	for _, p := range b.asleep {
 		p.signal(syscall.SIGCONT)
 		p.stop()
-	}
-}
-
-// warmUp puts load on the servers on Java until end is called, which lets them sleep. Memory can be measured meanwhile, but
-// no CPU time.
-func (b *Bench) warmUp(ctx context.Context, work []Workload, servers []Server) (end func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var all sync.WaitGroup
-	var ends []func()
-	seen := map[Role]bool{}
-	for _, w := range work {
-		for _, s := range b.cast(w, servers) {
-			if !s.Java || w.Metric != CPU || seen[w.Role] {
-				continue
-			}
-			seen[w.Role] = true
-			start := b.prepare(w, s)
-			var p *process
-			all.Go(func() {
-				var err error
-				if p, err = start(ctx); err != nil {
-					return
-				}
-				o := b.options(w, s, p)
-				o.Duration = time.Hour
-				if w.Load.Mode == load.Redirect {
-					o.Rate = javaRedirects
-				}
-				_, _ = b.drive(ctx, o)
-			})
-			ends = append(ends, func() {
-				if p != nil {
-					b.leave(p, w, s, false)
-				}
-			})
-		}
-	}
-	return func() {
-		cancel()
-		all.Wait()
-		for _, end := range ends {
-			end()
-		}
 	}
 }

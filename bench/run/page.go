@@ -13,7 +13,7 @@ const pageBytes = 2000
 func (b *Bench) pages() string { return filepath.Join(b.Out, "file") }
 
 // page is the file that clients ask for.
-func (b *Bench) page() string { return filepath.Join(b.pages(), "small.html") }
+func (b *Bench) page() string { return filepath.Join(b.pages(), smallPage) }
 
 func (b *Bench) makePage() error {
 	if err := os.MkdirAll(b.pages(), 0o755); err != nil {

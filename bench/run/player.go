@@ -55,7 +55,7 @@ func (p *player) result() (*load.Result, error) {
 	switch {
 	case r.Error != "":
 		return r, errors.New(r.Error)
-	case r.Messages == 0 || r.ServerCPU == 0:
+	case r.Options.Mode != load.Hold && (r.Messages == 0 || r.ServerCPU == 0):
 		return r, errors.New("no response, or none from the process that was measured")
 	}
 	return r, nil

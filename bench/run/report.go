@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"strings"
 )
@@ -22,10 +23,7 @@ type Report struct {
 // outside is left alone.
 type marks struct{ begin, end string }
 
-var (
-	summaryMarks = marks{"<!-- summary:begin, written by make bench -->", "<!-- summary:end -->"}
-	tableMarks   = marks{"<!-- bench:begin, written by make benchall -->", "<!-- bench:end -->"}
-)
+var tableMarks = marks{"<!-- bench:begin, written by make benchall -->", "<!-- bench:end -->"}
 
 // WriteJSON stores the whole report.
 func (r *Report) WriteJSON(path string) error {
@@ -57,11 +55,8 @@ func (r *Report) WriteStat(path string) error {
 	return os.WriteFile(path, []byte(s.String()), 0o644)
 }
 
-// WriteMarkdown replaces the summary or the long table in the file at path, or appends it.
-func (r *Report) WriteMarkdown(path string, summary bool) error {
-	if summary {
-		return summaryMarks.write(path, r.summary())
-	}
+// WriteMarkdown replaces the long table in the file at path, or appends it.
+func (r *Report) WriteMarkdown(path string) error {
 	return tableMarks.write(path, r.section())
 }
 
@@ -85,22 +80,6 @@ func (m marks) splice(text, section string) string {
 		}
 	}
 	return strings.TrimRight(text, "\n") + "\n\n" + section + "\n"
-}
-
-func (r *Report) summary() string {
-	var s strings.Builder
-	r.WriteSummary(&s)
-	m := r.Machine
-	busy, _, _ := strings.Cut(m.Busy, " ")
-	var beside string
-	for _, c := range contenders {
-		if v := m.releaseOf(c.server); v != "" {
-			beside += ", " + c.title + " " + v
-		}
-	}
-	fmt.Fprintf(&s, "\nMeasured %s by `make bench` on %d x %s, Linux %s, commit %s%s. Load average before: %s.\n",
-		m.When.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, m.Kernel, m.Commit, beside, busy)
-	return s.String()
 }
 
 func (r *Report) section() string {
@@ -186,4 +165,21 @@ func align(w io.Writer, lines [][]string) {
 			fmt.Fprintln(w, "|")
 		}
 	}
+}
+
+// twoDigits rounds to what the measurement can tell: 0.97, 4.2, 47,000.
+func twoDigits(f float64) string {
+	if f <= 0 {
+		return "-"
+	}
+	unit := math.Pow(10, math.Floor(math.Log10(f))-1)
+	f = math.Round(f/unit) * unit
+	if f < 10 {
+		return fmt.Sprintf("%.*f", int(math.Round(-math.Log10(unit))), f)
+	}
+	text := fmt.Sprintf("%.0f", f)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
 }

@@ -118,7 +118,7 @@ func TestTableMemory(t *testing.T) {
 func TestMarkdown(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "B.md")
 	r := &Report{Rows: Table([]Sample{cpu("floor-c", 1, 5), {Workload: "echo", Server: "gws", Round: 1, Error: "wrong | echo"}})}
-	if err := r.WriteMarkdown(path, false); err != nil {
+	if err := r.WriteMarkdown(path); err != nil {
 		t.Fatal(err)
 	}
 	first, _ := os.ReadFile(path)
@@ -129,7 +129,7 @@ func TestMarkdown(t *testing.T) {
 	if err := os.WriteFile(path, []byte(around), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.WriteMarkdown(path, false); err != nil {
+	if err := r.WriteMarkdown(path); err != nil {
 		t.Fatal(err)
 	}
 	if again, _ := os.ReadFile(path); string(again) != around {
@@ -197,6 +197,17 @@ func TestMissing(t *testing.T) {
 	for _, want := range []string{"nginx: left out: nginx is not installed (apt-get install nginx)\n", "original: left out: ", "maven)\n"} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("no %q in\n%s", want, said.String())
+		}
+	}
+}
+
+func TestTwoDigits(t *testing.T) {
+	for _, c := range []struct {
+		f    float64
+		want string
+	}{{0, "-"}, {0.0512, "0.051"}, {0.969, "0.97"}, {0.996, "1.00"}, {4.24, "4.2"}, {9.96, "10"}, {36.2, "36"}, {651, "650"}, {46_700, "47,000"}, {1_049_000, "1,000,000"}} {
+		if got := twoDigits(c.f); got != c.want {
+			t.Errorf("%v: got %q, want %q", c.f, got, c.want)
 		}
 	}
 }

@@ -204,11 +204,12 @@ func (b *Bench) restart(ctx context.Context, e *ends, kill bool) error {
 
 // reload waits until the log of a gateway says that it goes on as a new program.
 func (p *process) reload(ctx context.Context) error {
+	before := strings.Count(file(p.log), "reloaded")
 	if err := p.cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		return err
 	}
 	for end := time.Now().Add(20 * time.Second); ctx.Err() == nil && time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if log := file(p.log); strings.Contains(log, "reloaded") && !strings.Contains(log, "not reloaded") {
+		if log := file(p.log); strings.Count(log, "reloaded") > before && !strings.Contains(log, "not reloaded") {
 			return nil
 		}
 	}

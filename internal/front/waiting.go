@@ -87,7 +87,7 @@ func (w *Worker) room(addr netip.AddrPort) bool {
 		}
 	}
 	if e == nil {
-		w.turnAway()
+		w.respondToRefusal()
 		return false
 	}
 	ch := e.Value.(session.Channel)
@@ -96,8 +96,8 @@ func (w *Worker) room(addr netip.AddrPort) bool {
 	return true
 }
 
-// turnAway logs the first client of an episode that is turned away.
-func (w *Worker) turnAway() {
+// respondToRefusal logs the first client of an episode that is turned away.
+func (w *Worker) respondToRefusal() {
 	l := &w.waiting
 	l.refused = w.Loop.Now()
 	if l.refusing {

@@ -1,8 +1,8 @@
 // Command bench measures kzfast against floors and peers and prints one table of
 // ratios. Run it in the folder bench:
 //
-//	go run ./cmd/bench -summary -out ../BENCHMARKS.md
-//	go run ./cmd/bench -headline -rounds 2
+//	go run ./cmd/bench -headline -out ../BENCHMARKS.md
+//	go run ./cmd/bench -headline -workloads file-300k -rounds 6
 //	go run ./cmd/bench -tunnels
 //	go run ./cmd/bench -quick -only kzfast,floor-c -workloads echo,echo-16k
 //
@@ -12,6 +12,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -40,8 +41,8 @@ func command() error {
 	flag.StringVar(&b.Base, "base", "", "another checkout, whose kzfast takes turns as the server base")
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
-	flag.BoolVar(&summary, "summary", false, "the headline table, then five minutes for a table of rates and memory")
-	flag.BoolVar(&headline, "headline", false, "only the headline table of ratios and goals, from 20 short rounds: seven minutes")
+	flag.BoolVar(&summary, "summary", false, "the same as -headline")
+	flag.BoolVar(&headline, "headline", false, "the table of make bench, with aged servers and tuned peers: 20 minutes")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: conda-forge's, by micromamba")
 	flag.BoolVar(&tunnels, "tunnels", false, "reverse connectivity beside frp and chisel, instead of all else: three minutes")
 	flag.BoolVar(&quick, "quick", false, "one round, short cells, a tenth of the idle connections: does it work?")
@@ -65,31 +66,28 @@ func command() error {
 		show()
 		return nil
 	}
-	var err error
-	// The headline has its own defaults, also when it precedes the summary.
-	rounds, duration := headlineRounds, headlineDuration
-	if quick {
-		rounds = 1
-	}
-	flag.Visit(func(f *flag.Flag) {
-		switch f.Name {
-		case "rounds":
-			rounds = b.Rounds
-		case "duration":
-			duration = b.Duration
+	b.Servers, b.Workloads = names(only), names(workloads)
+	headline = (headline || summary) && !tunnels
+	if err := b.CheckHeadline(); headline && err != nil {
+		if b.CheckNames() != nil {
+			return err
 		}
-	})
-	switch {
-	case headline && !tunnels:
-		b.Servers = run.HeadlineServers()
-	case tunnels && !quick:
-		err = preset(map[string]string{"rounds": "5", "duration": "1200ms", "warmup": "200ms"})
-	case summary && !tunnels:
-		b.Summarize()
-		err = preset(map[string]string{"limit": "5m20s", "rounds": "1000", "duration": "800ms", "warmup": "200ms", "settle": "2s"})
-	case quick:
+		fmt.Fprintln(os.Stderr, "bench: only the long table of make benchall has these names, so it runs instead")
+		headline, out = false, ""
+	}
+	if quick {
 		b.Scale = 10
+	}
+	var err error
+	switch {
+	case headline && quick:
+		err = preset(map[string]string{"rounds": "1", "duration": "300ms", "warmup": "100ms", "settle": "300ms"})
+	case headline: // kzfast returns the memory of a burst within two periods of 5 s
+		err = preset(map[string]string{"rounds": "18", "duration": "300ms", "warmup": "200ms", "settle": "11s"})
+	case quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "1s", "warmup": "200ms", "settle": "300ms"})
+	case tunnels:
+		err = preset(map[string]string{"rounds": "5", "duration": "1200ms", "warmup": "200ms"})
 	}
 	if err != nil {
 		return err
@@ -103,12 +101,6 @@ func command() error {
 		}
 	}
 	b.Out = filepath.Join(b.Root, "bench", "out")
-	if only != "" {
-		b.Servers = names(only)
-	}
-	if workloads != "" {
-		b.Workloads = names(workloads)
-	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	turn, err := run.TakeTurn()
@@ -119,46 +111,39 @@ func command() error {
 	if tunnels {
 		return measureTunnels(ctx, b, build, out, stored)
 	}
+	if headline {
+		return measureHeadline(ctx, b, build, out, stored)
+	}
 	if build {
 		if err := b.Build(ctx); err != nil {
 			return err
 		}
 	}
-	if headline || summary && only == "" && workloads == "" {
-		h := *b
-		h.Rounds, h.Duration = rounds, duration
-		h.FindHandshakeNginx(ctx, build)
-		if headline {
-			return measureHeadline(ctx, &h, out, stored)
-		}
-		h.Servers, h.Workloads, h.Brief = nil, nil, false
-		if err := measureHeadline(ctx, &h, out, ""); err != nil {
+	return measure(ctx, b, out, stored)
+}
+
+func measureHeadline(ctx context.Context, b *run.Bench, build bool, out, stored string) error {
+	b.FindHandshakeNginx(ctx, build)
+	r := &run.Report{Machine: b.Describe(ctx), Command: "go run ./cmd/bench " + strings.Join(os.Args[1:], " ")}
+	if build {
+		if err := b.BuildHeadline(ctx); err != nil {
 			return err
 		}
 	}
-	return measure(ctx, b, summary, out, stored)
-}
-
-const (
-	headlineRounds   = 20
-	headlineDuration = 400 * time.Millisecond
-)
-
-func measureHeadline(ctx context.Context, b *run.Bench, out, stored string) error {
-	r := &run.Report{Machine: b.Describe(ctx), Command: "go run ./cmd/bench " + strings.Join(os.Args[1:], " ")}
 	var err error
-	if r.Samples, err = b.RunHeadline(ctx); err != nil {
+	if r.Samples, err = b.RunHeadline(ctx); len(r.Samples) == 0 {
 		return err
 	}
 	fmt.Println()
 	r.WriteHeadline(os.Stdout)
-	if err := r.WriteJSON(cmp.Or(stored, filepath.Join(b.Out, "headline.json"))); err != nil || out == "" {
+	stored = cmp.Or(stored, filepath.Join(b.Out, "headline.json"))
+	if err := errors.Join(err, r.WriteJSON(stored), r.WriteHeadlineStat(strings.TrimSuffix(stored, ".json")+".txt")); err != nil || out == "" {
 		return err
 	}
 	return r.WriteHeadlineMarkdown(out)
 }
 
-func measure(ctx context.Context, b *run.Bench, summary bool, out, stored string) error {
+func measure(ctx context.Context, b *run.Bench, out, stored string) error {
 	r := &run.Report{Machine: b.Describe(ctx), Command: "go run ./cmd/bench " + strings.Join(os.Args[1:], " ")}
 	samples, err := b.Run(ctx)
 	if len(samples) == 0 {
@@ -166,11 +151,7 @@ func measure(ctx context.Context, b *run.Bench, summary bool, out, stored string
 	}
 	r.Samples, r.Rows = samples, run.Table(samples)
 	fmt.Println()
-	if summary {
-		r.WriteSummary(os.Stdout)
-	} else {
-		r.WriteTable(os.Stdout)
-	}
+	r.WriteTable(os.Stdout)
 	if stored == "" {
 		stored = filepath.Join(b.Out, "results.json")
 	}
@@ -181,7 +162,7 @@ func measure(ctx context.Context, b *run.Bench, summary bool, out, stored string
 		return err
 	}
 	if out != "" && err == nil {
-		return r.WriteMarkdown(out, summary)
+		return r.WriteMarkdown(out)
 	}
 	return err
 }
@@ -227,5 +208,9 @@ func show() {
 	fmt.Println()
 	for _, s := range run.Servers() {
 		fmt.Println(s.Name)
+	}
+	fmt.Print("\nrows of -headline:\n")
+	for _, row := range run.HeadlineRows() {
+		fmt.Printf("%-18s %s\n", row[0], row[1])
 	}
 }

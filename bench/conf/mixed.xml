@@ -1,0 +1,72 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- Every service of the table of make bench, in one gateway that mixed traffic can age. Give the certificate and the
+     directory of files: -D store=FILE.pem -D pages=DIR. The runner removes the comment marks around an option that a row needs. -->
+<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1">
+  <!-- <kz:gateway><kz:access.log>${log}</kz:access.log></kz:gateway> -->
+  <service>
+    <name>proxy</name>
+    <accept>ws://127.0.0.1:21080/echo</accept>
+    <accept>wss://127.0.0.2:21080/echo</accept>
+    <connect>ws://127.0.0.1:21090/echo</connect>
+    <type>proxy</type>
+  </service>
+  <service>
+    <name>echo</name>
+    <accept>ws://127.0.0.1:21080/self</accept>
+    <accept>wss://127.0.0.2:21080/self</accept>
+    <type>echo</type>
+  </service>
+  <service>
+    <name>balancer</name>
+    <accept>ws://127.0.0.1:21080/member</accept>
+    <type>balancer</type>
+  </service>
+  <service>
+    <name>member</name>
+    <accept>ws://127.0.0.4:21080/member</accept>
+    <balance>ws://127.0.0.1:21080/member</balance>
+    <type>echo</type>
+  </service>
+  <service>
+    <name>page</name>
+    <accept>http://127.0.0.1:21080/page/</accept>
+    <connect>http://127.0.0.1:21093/page/</connect>
+    <type>http.proxy</type>
+  </service>
+  <service>
+    <name>origin</name>
+    <accept>http://127.0.0.1:21080/origin/</accept>
+    <connect>http://127.0.0.1:21094/origin/</connect>
+    <type>http.proxy</type>
+    <!-- <properties><kz:compression>on</kz:compression></properties> -->
+  </service>
+  <service>
+    <name>tcp</name>
+    <accept>tcp://127.0.0.3:21080</accept>
+    <connect>tcp://127.0.0.1:21094</connect>
+    <type>proxy</type>
+  </service>
+  <service>
+    <name>file</name>
+    <accept>http://127.0.0.1:21080/file/</accept>
+    <type>directory</type>
+    <properties>
+      <directory>file://${pages}</directory>
+    </properties>
+  </service>
+  <service>
+    <name>moved</name>
+    <accept>http://127.0.0.1:21080/moved/</accept>
+    <type>http.redirect</type>
+    <properties>
+      <location>http://127.0.0.4:21080/member</location>
+      <status-code>302</status-code>
+    </properties>
+  </service>
+  <security>
+    <keystore>
+      <type>PEM</type>
+      <file>${store}</file>
+    </keystore>
+  </security>
+</gateway-config>

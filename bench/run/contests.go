@@ -1,0 +1,194 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/bench/conf"
+	"github.com/kzfast/kzfast/bench/load"
+)
+
+// A contest is a workload of the headline table: one load, played against kzfast and its peers in turn.
+type contest struct {
+	name   string
+	setup  setup
+	load   load.Options // Page is the name of a file in [Bench.pages]; a Duration is the shortest turn that will do
+	peers  []string
+	second load.Options // for the peer secondLoad
+	rounds int          // at most; 0 is no limit
+	lines  []headlineLine
+}
+
+// A headlineLine is a figure of a contest, with kzfast's goal.
+type headlineLine struct {
+	title  string
+	figure gauge
+	goal   goal
+}
+
+// A goal limits kzfast's figure or, with a peer, the ratio to that peer's. The zero value is none.
+type goal struct {
+	limit float64
+	peer  string
+}
+
+// The servers of contests.
+const (
+	own          = "kzfast"
+	twin         = "kzfast-twin"   // an identical process: the ratio of the two is the method's own error
+	secondLoad   = "kzfast-second" // the process of own, under the contest's second load
+	tunedNginx   = "nginx-tuned"
+	tunedHAProxy = "haproxy-tuned"
+)
+
+// redirectTarget is the Location of every redirect in mixed.xml.
+const redirectTarget = "http://" + conf.Balancee + "/member"
+
+func messages(url string, conns, size int) load.Options {
+	return load.Options{Mode: load.Echo, URL: url, Conns: conns, Size: size}
+}
+
+func requests(addr, folder, name string, conns int) load.Options {
+	return load.Options{Mode: load.Page, URL: "http://" + addr + "/" + folder + "/" + name, Page: name, Conns: conns}
+}
+
+// URLs of WebSockets that are proxied, and that the server echoes itself.
+const (
+	proxiedWS  = "ws://" + conf.Front + "/echo"
+	proxiedWSS = "wss://" + conf.FrontTLS + "/echo"
+	echoedWS   = "ws://" + conf.Front + "/self"
+	echoedWSS  = "wss://" + conf.FrontTLS + "/self"
+)
+
+var (
+	defaultPeers = []string{"nginx", "haproxy"}
+	allPeers     = []string{"nginx", tunedNginx, "haproxy", tunedHAProxy}
+	nginxPeers   = []string{"nginx", tunedNginx}
+)
+
+func cpuLine(title string, limit float64, peer string) []headlineLine {
+	return []headlineLine{{title, cpuTime, goal{limit, peer}}}
+}
+
+// contests lists all, in the order of the table.
+func contests() []contest {
+	return slices.Concat(messageContests(), calmContests(), httpContests(), newClientContests(), idleContests(), checkContests())
+}
+
+func messageContests() []contest {
+	busy := messages(proxiedWS, 1000, 125)
+	return []contest{
+		{name: "busy", load: busy, peers: allPeers, lines: cpuLine("message under load", 0.85, "nginx")},
+		{name: "busy-no-ring", setup: withoutRing, load: busy, peers: defaultPeers, lines: cpuLine("message under load, without io_uring", 0.95, "nginx")},
+		{name: "busy-tls", load: messages(proxiedWSS, 1000, 125), peers: allPeers, lines: cpuLine("message under load, over TLS", 0.75, "nginx")},
+		{name: "message-64k", load: messages(proxiedWS, 20, 64<<10), peers: allPeers, lines: cpuLine("message of 64 KiB", 1.1, tunedNginx)},
+		{name: "echo", load: messages(echoedWS, 1000, 125), peers: []string{"uwebsockets"}, lines: cpuLine("message echoed without a backend", 0.95, "uwebsockets")},
+	}
+}
+
+func calmContests() (list []contest) {
+	for _, loops := range []struct {
+		setup         setup
+		suffix, title string
+	}{{oneLoop, "", "one loop"}, {twoLoops, "-two", "two loops"}} {
+		for _, rate := range []struct {
+			perSecond int
+			limit     float64
+		}{{200, 1.3}, {1000, 1.2}, {5000, 1.1}} {
+			o := messages(proxiedWS, 200, 125)
+			o.Rate, o.Touch, o.Duration = rate.perSecond, true, 200*time.Second/time.Duration(rate.perSecond) // a message for each client
+			title := fmt.Sprintf("message at %s a second, %s", twoDigits(float64(o.Rate)), loops.title)
+			c := contest{name: fmt.Sprint("calm-", o.Rate, loops.suffix), setup: loops.setup, load: o, peers: defaultPeers, lines: cpuLine(title, rate.limit, "nginx")}
+			if c.name == "calm-5000" {
+				c.lines = append(c.lines, headlineLine{"p99 latency of a " + title, p99Ratio, goal{1.05, "nginx"}})
+			}
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+func httpContests() []contest {
+	page, cached := requests(conf.Front, "page", smallPage, 50), requests(conf.Front, "file", smallPage, 50)
+	compressed := requests(conf.Front, "origin", textPage, 50)
+	compressed.Gzip = true
+	moved := requests(conf.Front, "moved", smallPage, 50)
+	moved.Location = redirectTarget
+	nginxOnly := []string{"nginx"} // files and redirects do not use the buffers that are tuned
+	return []contest{
+		{name: "page", load: page, peers: allPeers, lines: cpuLine("page of 2 kB", 0, "")},
+		{name: "page-log", setup: accessLog, load: page, peers: allPeers, lines: cpuLine("page of 2 kB, with an access log", 1, "nginx")},
+		{name: "page-gzip", setup: compression, load: compressed, peers: nginxPeers, lines: cpuLine("page of 50 kB, compressed by the proxy", 1, "nginx")},
+		{name: "download-http", load: requests(conf.Front, "origin", largeFile, 4), peers: allPeers, lines: cpuLine("download of 10 MB by HTTP", 1.2, tunedHAProxy)},
+		{name: "download-tcp", load: requests(conf.FrontTCP, "origin", largeFile, 4), peers: []string{"haproxy", tunedHAProxy}, lines: cpuLine("download of 10 MB by TCP", 1.2, tunedHAProxy)},
+		{name: "file", load: cached, peers: nginxOnly, lines: cpuLine("static file of 2 kB", 0, "")},
+		{name: "file-300k", load: requests(conf.Front, "file", mediumFile, 20), peers: nginxOnly, lines: cpuLine("static file of 300 kB", 1.1, "nginx")},
+		{name: "file-10m", load: requests(conf.Front, "file", largeFile, 4), peers: nginxOnly, lines: cpuLine("static file of 10 MB", 1.1, "nginx")},
+		{name: "http-redirect", load: moved, second: cached, peers: []string{"nginx", secondLoad}, lines: cpuLine("response of `http.redirect`", 1, secondLoad)},
+	}
+}
+
+func newClientContests() []contest {
+	full := load.Options{Mode: load.Handshake, URL: proxiedWSS, Conns: 64}
+	resumed := full
+	resumed.Resume = true
+	redirect := load.Options{Mode: load.Redirect, URL: "ws://" + conf.Front + "/member", Conns: 64, Location: redirectTarget}
+	storm := messages(proxiedWSS, 100, 125)
+	storm.Rate, storm.Flood, storm.Duration = 5000, 3000, time.Second // the strangers of a flood arrive within a second
+	return []contest{
+		{name: "redirect", load: redirect, peers: defaultPeers, lines: cpuLine("new client, redirected to a member", 0, "")},
+		{name: "tls-full", setup: handshakes, load: full, peers: defaultPeers, lines: cpuLine("new TLS client, full handshake", 1.05, "nginx")},
+		{name: "tls-resumed", setup: handshakes, load: resumed, peers: defaultPeers, lines: cpuLine("new TLS client, resumed session", 1, "nginx")},
+		{name: "storm", load: storm, peers: defaultPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99, goal{limit: 0.3}}}},
+		{name: "overload", setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: roundsPerProcess,
+			lines: []headlineLine{{"clients admitted under overload, as a share of capacity", goodput, goal{limit: 80}}}},
+	}
+}
+
+func idleContests() []contest {
+	idle := func(url string, conns int) load.Options {
+		return load.Options{Mode: load.Idle, URL: url, Conns: conns, Touch: true, Brief: true}
+	}
+	held := load.Options{Mode: load.Hold, URL: proxiedWS, Conns: 200, Touch: true, Duration: time.Second}
+	upgrade := load.Options{Mode: load.Stays, URL: echoedWS, Conns: 10, Extra: 14990, Rate: 1000}
+	return []contest{
+		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: roundsPerProcess, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
+		{name: "idle", setup: fresh, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, rounds: 1, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{limit: 262}}}},
+		{name: "idle-tls", setup: fresh, load: idle(echoedWSS, 10000), rounds: 1, lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
+		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
+		{name: "upgrade", setup: upgrading, load: upgrade, rounds: roundsPerProcess, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
+	}
+}
+
+// checkContests have a true ratio of 1.
+func checkContests() []contest {
+	public, direct := messages("ws://"+conf.Public+"/echo", 1000, 125), messages("ws://"+conf.Direct+"/echo", 1000, 125)
+	public.Doors, direct.Doors = conf.Front, conf.Front
+	return []contest{
+		{name: "control", load: messages(proxiedWS, 1000, 125), peers: []string{twin}, lines: []headlineLine{{"check of the method: message under load", sameCPUTime, goal{1, twin}}}},
+		{name: "public", setup: cluster, load: public, second: direct, peers: []string{secondLoad}, lines: []headlineLine{{"echo at a cluster's public address", sameCPUTime, goal{1, secondLoad}}}},
+	}
+}
+
+// isNamed reports whether name is that of c, or of a family such as "calm" that is no contest itself.
+func (c contest) isNamed(name string) bool {
+	isContest := func(c contest) bool { return c.name == name }
+	return isContest(c) || strings.HasPrefix(c.name, name+"-") && !slices.ContainsFunc(contests(), isContest)
+}
+
+// contests lists those that were asked for.
+func (b *Bench) contests() []contest {
+	return slices.DeleteFunc(contests(), func(c contest) bool {
+		return len(b.Workloads) > 0 && !slices.ContainsFunc(b.Workloads, c.isNamed)
+	})
+}
+
+// HeadlineRows lists the names that [Bench.Workloads] may have for [Bench.RunHeadline], each with its title.
+func HeadlineRows() (rows [][2]string) {
+	for _, c := range contests() {
+		rows = append(rows, [2]string{c.name, c.lines[0].title})
+	}
+	return rows
+}

@@ -1,0 +1,164 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/bench/conf"
+	"github.com/kzfast/kzfast/bench/load"
+)
+
+// headlineServers listen on headlinePort and the ports after it, in this order.
+var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets"}
+
+const headlinePort = 21040
+
+// An entrant is a server on a stage.
+type entrant struct {
+	name    string
+	setup   setup
+	port    int // 0 for three members, which keep the shared one
+	args    []string
+	leftOut string // why it cannot run
+
+	process *process // nil unless it runs
+	err     error    // of starting and ageing it
+}
+
+func (e *entrant) isKzfast() bool { return strings.HasPrefix(e.name, own) || e.name == otherCheckout }
+
+// program is the name of the binary that e runs.
+func (e *entrant) program() string {
+	name, _, _ := strings.Cut(e.name, "-")
+	return name
+}
+
+// newEntrant writes the configuration of a server, unless the server is missing.
+func (b *Bench) newEntrant(ctx context.Context, name string, s setup) *entrant {
+	e := &entrant{name: name, setup: s, port: headlinePort + slices.Index(headlineServers, name)}
+	servers := b.servers()
+	e.leftOut = b.missing(servers[slices.IndexFunc(servers, func(s Server) bool { return s.Name == e.program() })])
+	switch {
+	case e.leftOut != "":
+	case s == cluster:
+		e.port, e.args = 0, threeMembers(kzfast(own, "", map[Role]string{PublicEcho: "public"})(b, PublicEcho))
+	case e.isKzfast():
+		e.args, e.leftOut = b.mixedKzfast(ctx, e)
+	case e.program() == "nginx":
+		e.args = b.mixedNginx(e)
+	case e.program() == "haproxy":
+		e.args = b.mixedHAProxy(e)
+	default:
+		e.args = []string{b.bin(name), "-addr", atPort(e.port, conf.Front)}
+	}
+	if e.leftOut != "" {
+		b.say("%s: left out: %s", name, e.leftOut)
+	}
+	return e
+}
+
+// mixedKzfast returns the command for mixed.xml, or why kzfast rejects that file.
+func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rejected string) {
+	text, err := conf.Files.ReadFile("mixed.xml")
+	if err != nil {
+		panic(err) // a file of ours
+	}
+	if option, ok := map[setup]string{accessLog: "kz:access.log", compression: "kz:compression"}[e.setup]; ok {
+		text = regexp.MustCompile(`<!-- (<.*`+option+`.*>) -->`).ReplaceAll(text, []byte("$1"))
+	}
+	config := b.write(e.name+".mixed.xml", atPort(e.port, string(text)))
+	defines := []string{"-D", "store=" + b.store(), "-D", "pages=" + b.pages(), "-D", "log=" + b.accessLog(e)}
+	program := b.bin(e.program())
+	if out, err := exec.CommandContext(ctx, program, slices.Concat([]string{"check", config}, defines)...).CombinedOutput(); err != nil {
+		first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+		first, _, _ = strings.Cut(first, ";") // a list of all options may follow
+		return nil, "`kzfast check` rejects the configuration: " + strings.ReplaceAll(first, b.Out+"/", "")
+	}
+	if e.setup == upgrading {
+		if err := b.replaceCopy(e); err != nil {
+			return nil, err.Error()
+		}
+		program = b.copyOf(e)
+	}
+	args = slices.Concat([]string{program, "-config", config}, defines)
+	if e.setup == withoutRing {
+		args = append([]string{"env", "KZFAST_SENDS=no-ring"}, args...)
+	}
+	return args, ""
+}
+
+// enter starts e.
+func (b *Bench) enter(ctx context.Context, e *entrant) (err error) {
+	args, front := e.args, atPort(e.port, conf.Front)
+	if e.setup == twoLoops {
+		args = append([]string{"env", "GOMAXPROCS=2"}, args...)
+		if b.pin {
+			args = append([]string{"taskset", "-c", fmt.Sprint(b.ServerCPU, ",", b.LoadCPU)}, args...)
+		}
+	}
+	for _, log := range b.accessLogs(e) {
+		_ = os.Remove(log) // lines of an earlier process would hide missing ones
+	}
+	awaitFree(front)
+	if e.process, err = b.start(ctx, e.name+".mixed", b.ServerCPU, front, args, false); err != nil {
+		return err
+	}
+	switch {
+	case e.setup == cluster:
+		err = e.process.formed(ctx)
+	case e.isKzfast(): // it binds its addresses one by one
+		for _, addr := range []string{conf.FrontTLS, conf.FrontTCP, conf.Balancee} {
+			if err == nil {
+				err = e.process.ready(ctx, atPort(e.port, addr))
+			}
+		}
+	}
+	if err != nil {
+		e.kill()
+	}
+	return err
+}
+
+// awaitFree waits up to two seconds for the workers of a killed server to release addr.
+func awaitFree(addr string) {
+	for range 100 {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			return
+		}
+		_ = conn.Close()
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// kill ends e without the seconds of a graceful shutdown.
+func (e *entrant) kill() {
+	if e.setup == cluster && e.process != nil {
+		e.process.killMembers()
+	}
+	e.process.kill()
+	e.process = nil
+}
+
+// aimedAt completes the options of a load with what depends on the server.
+func (b *Bench) aimedAt(e *entrant, o load.Options) load.Options {
+	o.URL, o.Location = atPort(e.port, o.URL), atPort(e.port, o.Location)
+	if strings.HasPrefix(o.URL, "wss:") {
+		o.Cert = b.store()
+	}
+	if o.Page != "" {
+		o.Page = filepath.Join(b.pages(), o.Page)
+	}
+	if e.process != nil {
+		o.PID = e.process.cmd.Process.Pid
+	}
+	return o
+}

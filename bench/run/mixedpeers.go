@@ -1,0 +1,122 @@
+package run
+
+import (
+	"fmt"
+	"strings"
+	"text/template"
+
+	"github.com/kzfast/kzfast/bench/conf"
+)
+
+// These are the configurations of nginx and HAProxy that correspond to mixed.xml. A tuned server has buffers of 64 kB;
+// nginx then buffers no bodies, and HAProxy splices.
+
+var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Log}}{{.Log}}{{else}}off{{end}};
+{{- if .Tuned}}
+	proxy_buffering off;
+	proxy_request_buffering off;
+	proxy_buffer_size 64k;
+	proxy_buffers 8 64k;
+{{- end}}
+{{- if .Levels}}
+	gzip on;
+{{- end}}
+	proxy_http_version 1.1;
+	proxy_set_header Connection "";
+	upstream page { server ` + conf.BackHTTP + `; keepalive 50; }
+	upstream origin { server ` + conf.Origin + `; keepalive 50; }
+	server {
+		listen ` + conf.Front + ` backlog=4096{{if gt .Loops 1}} reuseport{{end}};
+		listen ` + conf.FrontTLS + ` backlog=4096{{.TLS}};
+		location /echo { proxy_pass http://` + conf.BackWS + nginxUpgrade + ` }
+		location /page/ { proxy_pass http://page; }
+		location /origin/ { proxy_pass http://origin; }
+{{- range .Levels}}
+		location /origin/{{.}}/ { proxy_pass http://origin; gzip_comp_level {{.}}; }
+{{- end}}
+		location /file/ { root {{.Out}}; }
+		location / { return 302 ` + redirectTarget + `; }
+	}
+`))
+
+// HAProxy serves no files, so it proxies those of the traffic that ages it.
+var mixedHAProxy = template.Must(template.New("haproxy").Parse(`global
+	nbthread {{.Loops}}
+	maxconn 9500
+{{- if .Tuned}}
+	maxpipes 200
+	tune.bufsize 65536
+{{- end}}
+defaults
+	mode http
+	maxconn 9500
+	timeout connect 5s
+	timeout client 1h
+	timeout server 1h
+	timeout tunnel 1h
+{{- if .Tuned}}
+	option splice-auto
+{{- end}}
+frontend front
+	bind ` + conf.Front + ` backlog 4096
+	bind ` + conf.FrontTLS + ` backlog 4096{{.TLS}}
+{{- if .Log}}
+	log stdout format raw local0
+	option httplog
+{{- end}}
+	http-request redirect code 302 location ` + redirectTarget + ` if { path /member }
+	use_backend echo if { path /echo }
+	use_backend page if { path_beg /page/ }
+	default_backend origin
+backend echo
+	server echo ` + conf.BackWS + `
+backend page
+	server page ` + conf.BackHTTP + `
+backend origin
+	server origin ` + conf.Origin + `
+listen tcp
+	mode tcp
+	bind ` + conf.FrontTCP + `
+	server origin ` + conf.Origin + `
+`))
+
+// peerSettings fill in those templates.
+type peerSettings struct {
+	Tuned  bool
+	Loops  int
+	Log    string // file of the access log; empty for none
+	Levels []int  // of gzip; empty for no compression
+	TLS    string
+	Out    string
+}
+
+func (b *Bench) peerConfig(e *entrant, t *template.Template, tls string) (text string, loops int) {
+	s := peerSettings{Tuned: e.name != e.program(), Loops: 1, TLS: fmt.Sprintf(tls, b.store()), Out: b.Out}
+	switch e.setup {
+	case twoLoops:
+		s.Loops = 2
+	case accessLog:
+		s.Log = b.accessLog(e)
+	case compression:
+		s.Levels = gzipLevels
+	}
+	var out strings.Builder
+	if err := t.Execute(&out, s); err != nil {
+		panic(err) // a template of ours
+	}
+	return atPort(e.port, out.String()), s.Loops
+}
+
+func (b *Bench) mixedNginx(e *entrant) []string {
+	text, workers := b.peerConfig(e, mixedNginx, nginxTLS)
+	args := b.nginxWith(e.name+".mixed", workers, text)
+	if e.setup.hasNewTLSClients() && b.HandshakeNginx != "" {
+		return b.nginxForHandshakes(args)
+	}
+	return args
+}
+
+func (b *Bench) mixedHAProxy(e *entrant) []string {
+	text, _ := b.peerConfig(e, mixedHAProxy, haproxyTLS)
+	return []string{"haproxy", "-db", "-f", b.write(e.name+".mixed.cfg", text)}
+}

@@ -1,0 +1,130 @@
+package run
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/kzfast/kzfast/bench/load"
+)
+
+// A gauge turns results into the figures of a line.
+type gauge struct {
+	of   func(*load.Result) float64
+	unit string // follows a figure
+	kind gaugeKind
+	stat statUnit
+}
+
+// A statUnit is the unit of a figure in Go's benchmark format, and the factor that converts to it.
+type statUnit struct {
+	unit  string
+	scale float64
+}
+
+type gaugeKind int
+
+const (
+	relative gaugeKind = iota // peers appear as the ratio of kzfast's figure to theirs
+	equal                     // the same, and the ratio should be 1
+	absolute                  // peers appear with their own figures
+	share                     // the same, and more is better
+)
+
+// equalWithin is how far from 1 the ratio of two equal costs may be on a quiet machine.
+const equalWithin = 0.05
+
+var (
+	cpuTime     = gauge{(*load.Result).PerMillion, " µs", relative, statUnit{"cpu-ns/op", 1e3}}
+	sameCPUTime = gauge{(*load.Result).PerMillion, " µs", equal, cpuTime.stat}
+	p99         = gauge{func(r *load.Result) float64 { return r.Latency.P99 / 1000 }, " ms", absolute, statUnit{"p99-ns", 1e6}}
+	p99Ratio    = gauge{p99.of, " ms", relative, p99.stat}
+	memory      = gauge{(*load.Result).PerConn, " B", absolute, statUnit{"B/conn", 1}}
+	wakeups     = gauge{func(r *load.Result) float64 { return float64(r.Wakeups) / r.Elapsed.Seconds() }, "", absolute, statUnit{"wakeups/s", 1}}
+	stall       = gauge{func(r *load.Result) float64 { return r.Latency.Max / float64(r.Options.Conns+r.Options.Extra) }, " µs", absolute, statUnit{"stall-ns/conn", 1e3}}
+	goodput     = gauge{func(r *load.Result) float64 { return 100 * r.PerSecond() / capacity(r) }, "%", share, statUnit{"admitted-%", 1}}
+)
+
+func (g gauge) hasRatios() bool { return g.kind == relative || g.kind == equal }
+
+// A series is a figure by round.
+type series map[int]float64
+
+func (r *Report) series(workload, server string, figure func(*load.Result) float64) series {
+	s := series{}
+	for _, x := range r.Samples {
+		if x.Workload == workload && x.Server == server && x.Error == "" && x.Result != nil {
+			s[x.Round] = figure(x.Result)
+		}
+	}
+	return s
+}
+
+func (s series) sorted() []float64 { return slices.Sorted(maps.Values(s)) }
+
+// over divides s by base in the rounds that both have.
+func (s series) over(base series) series {
+	ratios := series{}
+	for round, f := range s {
+		if base[round] > 0 {
+			ratios[round] = f / base[round]
+		}
+	}
+	return ratios
+}
+
+// quantile interpolates in a sorted list that is not empty.
+func quantile(sorted []float64, q float64) float64 {
+	at := q * float64(len(sorted)-1)
+	low, high := sorted[int(at)], sorted[int(math.Ceil(at))]
+	return low + (high-low)*(at-math.Floor(at))
+}
+
+// spread formats the median with its unit and, if there are several rounds, the quartiles. s must not be empty.
+func (s series) spread(format func(float64) string, unit string) string {
+	v := s.sorted()
+	text := format(quantile(v, 0.5)) + unit
+	if len(v) > 1 {
+		text += fmt.Sprintf(" (%s–%s)", format(quantile(v, 0.25)), format(quantile(v, 0.75)))
+	}
+	return text
+}
+
+// interval returns bounds that contain the true median with a probability of at least 95%, whatever the
+// distribution (the sign test). Fewer than six rounds have none.
+func (s series) interval() (low, high float64) {
+	v := s.sorted()
+	n := len(v)
+	low, high = math.Inf(-1), math.Inf(1)
+	term := math.Pow(0.5, float64(n)) // probability that exactly k values are below the median
+	for k, tail := 0, term; k < n/2 && tail <= 0.025; k++ {
+		low, high = v[k], v[n-1-k]
+		term *= float64(n-k) / float64(k+1)
+		tail += term
+	}
+	return low, high
+}
+
+// verdict judges the median of s, and says if another run may well judge otherwise.
+func (s series) verdict(limit float64, kind gaugeKind) string {
+	if len(s) == 0 {
+		return "not measured"
+	}
+	m := median(s.sorted())
+	met := m <= limit
+	switch kind {
+	case equal:
+		met = math.Abs(m-limit) <= equalWithin
+	case share:
+		met = m >= limit
+	}
+	text := "**missed**"
+	if met {
+		text = "met"
+	}
+	if low, high := s.interval(); kind != equal && len(s) > 1 && low <= limit && limit <= high {
+		text += ", within noise"
+	}
+	return text
+}
