@@ -42,7 +42,7 @@ func TestWrittenValueReplacesBothDefaults(t *testing.T) {
 		element("kz:drain.linger", "3") + element("kz:handshake.timeout", "7"): {3 * time.Second, 3 * time.Second, 7 * time.Second, 7 * time.Second},
 	} {
 		g := mustParse(t, "a.xml", element("kz:gateway", text)).Gateway
-		if got := [4]time.Duration{g.DrainLinger, g.DrainLingerAlone, g.HeadTimeout, g.FirstByteTimeout}; got != want {
+		if got := [4]time.Duration{g.DrainLinger, g.DrainLingerAlone, g.HandshakeTimeout, g.FirstByteTimeout}; got != want {
 			t.Errorf("%q: got %v, want %v", text, got, want)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // dump prints a model for golden files: one field per line, zero fields left
@@ -20,7 +22,7 @@ func dump(v any) string {
 }
 
 func dumpValue(b *strings.Builder, v reflect.Value, path string) {
-	if !v.IsValid() || v.IsZero() {
+	if !v.IsValid() || v.IsZero() && v.Type() != reflect.TypeFor[Upstream]() && v.Type() != reflect.TypeFor[TLSOptions]() {
 		return
 	}
 	if list, ok := v.Interface().([]Setting); ok {
@@ -51,7 +53,11 @@ func dumpValue(b *strings.Builder, v reflect.Value, path string) {
 			if f := v.Type().Field(i); !f.Anonymous {
 				name = strings.TrimPrefix(path+"."+f.Name, ".")
 			}
-			dumpValue(b, v.Field(i), name)
+			if word := wordOf(v, i); word != "" {
+				fmt.Fprintf(b, "%s = %s\n", name, word)
+			} else {
+				dumpValue(b, v.Field(i), name)
+			}
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
@@ -70,6 +76,38 @@ func dumpValue(b *strings.Builder, v reflect.Value, path string) {
 	default:
 		fmt.Fprintf(b, "%s = %v\n", path, v.Interface())
 	}
+}
+
+// wordOf returns field i of a struct as it is written, if it is an enumeration or a hash key. e2e/compatibility looks for the
+// lines of released versions, which had the words.
+func wordOf(in reflect.Value, i int) string {
+	f, value := in.Type().Field(i), in.Field(i).Interface()
+	if by, ok := value.(upstream.Sticky); ok && in.Interface().(Upstream).Policy == upstream.Hash {
+		return hashKeyOf(by)
+	}
+	if f.Type.PkgPath() == "" {
+		return ""
+	}
+	name, _ := optionOf(f.Tag)
+	for _, b := range blocks {
+		if e := b.row(name); e != nil && slices.Contains(e.meanings, value) {
+			return e.Values[slices.Index(e.meanings, value)]
+		}
+	}
+	if in.Field(i).IsZero() {
+		return ""
+	}
+	return Word(value)
+}
+
+func hashKeyOf(by upstream.Sticky) string {
+	switch {
+	case by == upstream.Sticky{}:
+		return "address"
+	case by == upstream.Sticky{Cookie: by.Cookie}:
+		return "cookie:" + by.Cookie
+	}
+	return fmt.Sprintf("%+v", by)
 }
 
 // plain prints what fits on one line.
@@ -96,9 +134,5 @@ func plain(v reflect.Value) (string, bool) {
 	case string:
 		return x, true
 	}
-	if v.Type().PkgPath() == "" { // no enumeration
-		return "", false
-	}
-	word := Word(v.Interface())
-	return word, word != ""
+	return "", false
 }

@@ -12,7 +12,7 @@ type Gateway struct {
 	DrainLingerAlone   time.Duration `conf:"kz:drain.linger,except"`
 	Loops              int           `conf:"kz:loops"`         // 0: one per CPU
 	KernelBuffer       int64         `conf:"kz:kernel.buffer"` // 0 leaves it to the kernel
-	HeadTimeout        time.Duration `conf:"kz:handshake.timeout"`
+	HandshakeTimeout   time.Duration `conf:"kz:handshake.timeout"`
 	FirstByteTimeout   time.Duration `conf:"kz:handshake.timeout,derived"` // 0: the port's http.keepalive.timeout
 	CloseTimeout       time.Duration `conf:"kz:ws.close.timeout"`
 	SendTimeout        time.Duration `conf:"kz:send.timeout"`
@@ -60,7 +60,7 @@ func (l *loader) resolveGateway() {
 	g := &l.cfg.Gateway
 	s.fill(g)
 	if s.overrides("kz:handshake.timeout") {
-		g.FirstByteTimeout = g.HeadTimeout
+		g.FirstByteTimeout = g.HandshakeTimeout
 	}
 	if g.ServerHeader == "" {
 		g.ServerHeader = l.cfg.Product()

@@ -3,7 +3,7 @@ package conf
 import (
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 var (
@@ -17,7 +17,7 @@ var (
 
 var handoverRows = []Entry{
 	oneOf("kz:handover", "never", "Which disconnects of a WebSocket backend trigger a [handover](../zero-downtime.md#backend-handover). `resume`: close code 1012 with a count or token. `restart`: any 1012. `any-end`: also 1001 and lost connections",
-		means("never", proxy.NoHandover), means("resume", proxy.OnResume), means("restart", proxy.OnRestart), means("any-end", proxy.OnAnyEnd)),
+		means("never", mode.NoHandover), means("resume", mode.OnResume), means("restart", mode.OnRestart), means("any-end", mode.OnAnyEnd)),
 	row("kz:handover.wait", Interval, "30 s", "How long a client waits for a backend, after a handover or because of `kz:connect.maximum` or `kz:connect.rate`, failed attempts included. It is then closed with 1013").on(queuingClients),
 	row("kz:handover.memory", Size, "64k", "Replay buffer per client, for messages that the next backend must receive again").on(handingOver),
 }

@@ -5,8 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/httpproxy"
-	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // HTTPProxyProperties of type http.proxy.
@@ -17,17 +16,17 @@ type HTTPProxyProperties struct {
 	CookieDomains       []Mapping
 	CookiePaths         []Mapping
 	Locations           []Mapping
-	UseForwarded        httpproxy.Forwarded `conf:"use-forwarded"`
-	CompatErrors        bool                `conf:"kz:errors"` // 504 for every connect failure
-	ConnectTimeout      time.Duration       `conf:"kz:connect.timeout"`
-	ResponseTimeout     time.Duration       `conf:"kz:response.timeout"` // until the response head; 0 none
-	Handover            proxy.Handover      `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
+	UseForwarded        mode.Forwarded `conf:"use-forwarded"`
+	CompatErrors        bool           `conf:"kz:errors"` // 504 for every connect failure
+	ConnectTimeout      time.Duration  `conf:"kz:connect.timeout"`
+	ResponseTimeout     time.Duration  `conf:"kz:response.timeout"` // until the response head; 0 none
+	Handover            mode.Handover  `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
 	Headers             HeaderOptions
 	Upstream            Upstream
 }
 
 // InjectsForwarded reports whether backends get Forwarded and X-Forwarded-* headers from this gateway.
-func (p *HTTPProxyProperties) InjectsForwarded() bool { return p.UseForwarded == httpproxy.Inject }
+func (p *HTTPProxyProperties) InjectsForwarded() bool { return p.UseForwarded == mode.Inject }
 
 // A Mapping is one from/to pair of http.proxy.
 type Mapping struct{ From, To string }
@@ -46,7 +45,7 @@ var httpProxyType = &serviceType{
 		holder("location-mapping", mappingBlock, "A [mapping](#mapping) for a prefix of `Location`").times(0, Many).
 			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
 		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them",
-			means("inject", httpproxy.Inject), means("ignore", httpproxy.Ignore), means("exclude", httpproxy.Exclude)).breaking("S-9", "S-9"),
+			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9"),
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),

@@ -4,25 +4,25 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // ProxyProperties of types proxy and amqp.proxy.
 type ProxyProperties struct {
-	MaximumPendingBytes     int64          `conf:"maximum.pending.bytes"` // reading from the source stops above it
-	MaximumRecoveryInterval time.Duration  // 0: stays published while the back end is gone
-	PreparedConnections     int            `conf:"prepared.connection.count"` // opened ahead of clients; 0 with strategy prepared: one per loop
-	ConnectStrategy         proxy.Strategy `conf:"connect.strategy"`
-	Outage                  proxy.Outage   `conf:"kz:outage"`
-	Handover                proxy.Handover `conf:"kz:handover"`
-	HandoverWait            time.Duration  `conf:"kz:handover.wait"`   // of a client without a back end
-	HandoverMemory          int64          `conf:"kz:handover.memory"` // bytes of a client's latest messages
+	MaximumPendingBytes     int64         `conf:"maximum.pending.bytes"` // reading from the source stops above it
+	MaximumRecoveryInterval time.Duration // 0: stays published while the back end is gone
+	PreparedConnections     int           `conf:"prepared.connection.count"` // opened ahead of clients; 0 with strategy prepared: one per loop
+	ConnectStrategy         mode.Strategy `conf:"connect.strategy"`
+	Outage                  mode.Outage   `conf:"kz:outage"`
+	Handover                mode.Handover `conf:"kz:handover"`
+	HandoverWait            time.Duration `conf:"kz:handover.wait"`   // of a client without a back end
+	HandoverMemory          int64         `conf:"kz:handover.memory"` // bytes of a client's latest messages
 	Headers                 HeaderOptions
 	Upstream                Upstream
 }
 
 // HandsOver reports whether clients move to another backend when theirs ends.
-func (p *ProxyProperties) HandsOver() bool { return p.Handover != proxy.NoHandover }
+func (p *ProxyProperties) HandsOver() bool { return p.Handover != mode.NoHandover }
 
 var proxyType = &serviceType{
 	name: "proxy", needs: "accept", takes: "connect connect-options balance notify" + usual,
@@ -49,7 +49,7 @@ var preparable = scope{name: "a first backend that is `tcp`, `ssl` or `pipe` and
 	return first.Raw() && first.Scheme != "udp" && !s.reverses(first) && sessionAccepts.includes(s)
 }}
 
-var strategyWords = []word[proxy.Strategy]{means("immediate", proxy.Immediate), means("prepared", proxy.Prepared), means("deferred", proxy.Deferred)}
+var strategyWords = []word[mode.Strategy]{means("immediate", mode.Immediate), means("prepared", mode.Prepared), means("deferred", mode.Deferred)}
 
 var proxyRows = slices.Concat([]Entry{
 	row("connect", URIValue, "", "Old form of the service's `connect`").perHost(),
@@ -58,7 +58,7 @@ var proxyRows = slices.Concat([]Entry{
 	row("prepared.connection.count", Integer, "0", "Backend connections opened in advance, in total, and at least one per event loop").within(0, 1<<20).breaking("S-13", "").needs(NewProcessForTunnels).on(preparable.or(innerGateways)),
 	oneOf("connect.strategy", "immediate", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", strategyWords...).unset("`prepared` if a count is set, else `immediate`").breaking("S-12", "").on(sessionAccepts),
 	oneOf("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000",
-		means("any-end", proxy.AnyEnd), means("failure", proxy.Failure), means("never", proxy.Never)).on(sessionAccepts),
+		means("any-end", mode.AnyEnd), means("failure", mode.Failure), means("never", mode.Never)).on(sessionAccepts),
 	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
 }, headerRows, handoverRows, upstreamRows)
 
@@ -105,7 +105,7 @@ func (l *loader) checkClientRequest(n *node, s *Service) {
 		o.ClientRequest = false // it may stand in service-defaults for others
 	case i >= 0:
 		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client cannot be used with %s, which cannot receive a WebSocket client's request; remove one of the two", l.service(n), s.Connects[i])
-	case s.Proxy.ConnectStrategy != proxy.Immediate:
+	case s.Proxy.ConnectStrategy != mode.Immediate:
 		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client cannot be used with <connect.strategy> %s: the backend responds to the client's request, so it is only connected when that arrives; remove one of the two", l.service(n), wordFor(strategyWords, s.Proxy.ConnectStrategy))
 	}
 }
@@ -122,19 +122,19 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 	l.suggestHTTPProxy(n, s)
 	x := s.Proxy
 	if slices.ContainsFunc(s.Connects, s.reverses) { // tunnels are what waits for clients
-		if x.PreparedConnections = 0; x.ConnectStrategy == proxy.Prepared {
-			x.ConnectStrategy = proxy.Immediate
+		if x.PreparedConnections = 0; x.ConnectStrategy == mode.Prepared {
+			x.ConnectStrategy = mode.Immediate
 		}
 	}
 	x.MaximumRecoveryInterval = time.Duration(p.integer("maximum.recovery.interval")) * time.Second
-	if s.ConnectOptions.ProxyProtocol && (x.ConnectStrategy == proxy.Prepared || x.PreparedConnections > 0) {
+	if s.ConnectOptions.ProxyProtocol && (x.ConnectStrategy == mode.Prepared || x.PreparedConnections > 0) {
 		l.errorf(n.pos, "S-12", "%s: prepared connections are opened before the client is known, so <kz:proxy.protocol> cannot send its address; remove one of the two", l.service(n))
 	}
 	switch {
 	case x.PreparedConnections == 0:
 	case !p.has("connect.strategy"):
-		x.ConnectStrategy = proxy.Prepared
-	case x.ConnectStrategy != proxy.Prepared:
+		x.ConnectStrategy = mode.Prepared
+	case x.ConnectStrategy != mode.Prepared:
 		l.errorf(p.pos("connect.strategy"), "S-12", "%s: <connect.strategy> %s contradicts <prepared.connection.count> %d; use prepared, or remove the count", l.service(n), p.text("connect.strategy"), x.PreparedConnections)
 	}
 	l.checkClientRequest(n, s)
@@ -147,7 +147,7 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 
 // checkPrepared finds choices among back ends that come too late.
 func (l *loader) checkPrepared(n *node, s *Service, p settings) {
-	if s.Proxy.ConnectStrategy != proxy.Prepared {
+	if s.Proxy.ConnectStrategy != mode.Prepared {
 		return
 	}
 	for _, tag := range []string{"kz:connect.policy", "kz:connect.weights", "kz:connect.maximum", "kz:connect.rate"} {

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // The scopes that several options share. One that only a few neighbors need stands in the file of their rows.
@@ -26,7 +26,7 @@ var (
 
 	// An http.proxy relays the bytes of a WebSocket, unless a handover makes it read the messages.
 	handoverSites = scope{name: "`http.proxy` with `kz:handover`", includes: func(s *Service) bool {
-		return s.HTTPProxy != nil && s.HTTPProxy.Handover != proxy.NoHandover
+		return s.HTTPProxy != nil && s.HTTPProxy.Handover != mode.NoHandover
 	}}
 	sendingMessages   = webSocketAccepts.or(udpAccepts, httpProxies)
 	webSocketMessages = webSocketAccepts.or(handoverSites)

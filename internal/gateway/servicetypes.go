@@ -23,6 +23,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/service/httpredirect"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -161,7 +162,7 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
-	if (o.Forwarding.Client || o.Strategy == proxy.Immediate && o.Head == nil) && p.CanAsk() {
+	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanAsk() {
 		s.asks = p
 	}
 	return nil

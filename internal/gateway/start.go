@@ -114,7 +114,7 @@ func (g *Gateway) frontOptions() *front.Options {
 	return &front.Options{
 		Server:        g.cfg.Gateway.ServerHeader,
 		Head:          http1.Limits{},
-		HeadTimeout:   g.cfg.Gateway.HeadTimeout,
+		HeadTimeout:   g.cfg.Gateway.HandshakeTimeout,
 		IdleTimeout:   g.cfg.Gateway.FirstByteTimeout,
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
 		Full:          g.listeners.Full,

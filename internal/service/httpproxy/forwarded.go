@@ -3,15 +3,16 @@ package httpproxy
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
 // forwards reports whether use-forwarded lets a field of the client pass as it is.
 func (s *site) forwards(name []byte) bool {
 	switch s.h.o.Forwarded {
-	case Exclude:
+	case mode.Exclude:
 		return !headers.ResemblesForwarding(name)
-	case Inject:
+	case mode.Inject:
 		return !headers.ResemblesForwarding(name) || headers.IsForwarding(name) && !headers.Injected.Replaces(name)
 	}
 	return true
@@ -21,7 +22,7 @@ func (s *site) forwards(name []byte) bool {
 // in forwarding headers: they are from a proxy that it has not been told of, and pass unchanged as use-forwarded promises.
 func (s *site) checksHosts(r *http1.Request) bool {
 	o := &s.h.o
-	return !o.Hosts.Any && (o.Forwarded == Inject || o.BehindProxies || s.relayed(r))
+	return !o.Hosts.Any && (o.Forwarded == mode.Inject || o.BehindProxies || s.relayed(r))
 }
 
 // receivedFields returns the fields of r, without the forwarded hosts that do not count.
@@ -35,7 +36,7 @@ func (s *site) receivedFields(r *http1.Request, public []byte) []http1.Field {
 
 // appendForwarded tells the backend who the client is, if use-forwarded says so. c lacks the addresses.
 func (s *site) appendForwarded(dst []byte, v session.Visit, c headers.Client) []byte {
-	if s.h.o.Forwarded != Inject {
+	if s.h.o.Forwarded != mode.Inject {
 		return dst
 	}
 	c.Addr, c.Local = v.RemoteAddr().Addr(), v.LocalAddr().Addr()

@@ -27,19 +27,10 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/throttle"
 	"github.com/kzfast/kzfast/internal/upstream"
-)
-
-// Forwarded says what becomes of the client's X-Forwarded-* and Forwarded
-// headers (use-forwarded).
-type Forwarded string
-
-const (
-	Ignore  Forwarded = "ignore"  // passed through
-	Exclude Forwarded = "exclude" // removed
-	Inject  Forwarded = "inject"  // passed through with our own values appended
 )
 
 // A Mapping replaces From by To in a Location, cookie domain or cookie path.
@@ -60,7 +51,7 @@ type Options struct {
 	// PublicHost passes the Host header on as the client wrote it; otherwise a back end is
 	// called by the name in its Connect.
 	PublicHost bool
-	Forwarded  Forwarded
+	Forwarded  mode.Forwarded
 	// Hosts are the forwarded hosts that a backend may be told of. They are checked if Forwarded is Inject, if BehindProxies
 	// says that the service has trusted proxies, and in a request from another member.
 	Hosts         headers.Hosts

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // asked is what an answer has to know of its request.
@@ -39,7 +40,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 		a.upgrade = offeredProtocols(r)
 	}
 	public, secure := req.Host, req.Secure
-	if c.public = c.public[:0]; h.o.PublicHost || h.o.Forwarded == Inject {
+	if c.public = c.public[:0]; h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = append(c.public, public...)
 	}
 	named, trailers, relayed := false, false, s.relayed(r)

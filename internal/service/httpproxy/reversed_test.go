@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -65,7 +66,7 @@ func TestTunnelIsForOneClient(t *testing.T) {
 func TestForwardedThroughATunnel(t *testing.T) {
 	r, _ := serve(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, r.Header.Get("Forwarded")+" "+r.Header.Get("X-Forwarded-Server"))
-	}), Options{Forwarded: Inject})
+	}), Options{Forwarded: mode.Inject})
 	if got, want := r.asksFrom(t, "192.0.2.1:1"), `for=192.0.2.1;by=unknown;proto=http;host="gateway.test:8110" unknown`; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

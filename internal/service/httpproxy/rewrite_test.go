@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 func TestMapLocation(t *testing.T) {
@@ -119,19 +120,18 @@ func TestForwarded(t *testing.T) {
 	strip := "Connection: X-Forwarded-For, X-Forwarded-Server, X-Forwarded-Proto, X-Forwarded-Host, Forwarded, Via, X-Forwarded-Port"
 	tests := []struct {
 		name  string
-		mode  Forwarded
+		mode  mode.Forwarded
 		lines []string
 		want  []string // "*" stands for the client's address
 	}{
-		{"default", "", lines, sent},
-		{"ignore", Ignore, lines, sent},
-		{"ignore, none sent", Ignore, nil, []string{"", "", "", "", "", ""}},
-		{"ignore, named in Connection", Ignore, append([]string{strip}, lines...), sent},
-		{"exclude", Exclude, append([]string{"X_Forwarded_For: 6.6.6.6", "x_forwarded_Host: evil"}, lines...), []string{"", "", "", "", "", ""}},
-		{"inject", Inject, nil, []string{"*", "127.0.0.1", "http", "gateway.test:8110", `for=*;by=127.0.0.1;proto=http;host="gateway.test:8110"`, ""}},
-		{"inject, appended", Inject, lines, []string{old + ", *", "s, 127.0.0.1", "http", "gateway.test:8110",
+		{"ignore", mode.Ignore, lines, sent},
+		{"ignore, none sent", mode.Ignore, nil, []string{"", "", "", "", "", ""}},
+		{"ignore, named in Connection", mode.Ignore, append([]string{strip}, lines...), sent},
+		{"exclude", mode.Exclude, append([]string{"X_Forwarded_For: 6.6.6.6", "x_forwarded_Host: evil"}, lines...), []string{"", "", "", "", "", ""}},
+		{"inject", mode.Inject, nil, []string{"*", "127.0.0.1", "http", "gateway.test:8110", `for=*;by=127.0.0.1;proto=http;host="gateway.test:8110"`, ""}},
+		{"inject, appended", mode.Inject, lines, []string{old + ", *", "s, 127.0.0.1", "http", "gateway.test:8110",
 			"for=" + old + `, for=*;by=127.0.0.1;proto=http;host="gateway.test:8110"`, "9"}},
-		{"inject, named in Connection", Inject, []string{strip}, []string{"*", "127.0.0.1", "http", "gateway.test:8110", `for=*;by=127.0.0.1;proto=http;host="gateway.test:8110"`, ""}},
+		{"inject, named in Connection", mode.Inject, []string{strip}, []string{"*", "127.0.0.1", "http", "gateway.test:8110", `for=*;by=127.0.0.1;proto=http;host="gateway.test:8110"`, ""}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestForwarded(t *testing.T) {
 			check(t, err)
 			head := next(t, seen)
 			for name := range head {
-				if tt.mode == Exclude && headers.Alike(name, "X-Forwarded-For") {
+				if tt.mode == mode.Exclude && headers.Alike(name, "X-Forwarded-For") {
 					t.Errorf("%s: %q is left", name, head[name])
 				}
 			}

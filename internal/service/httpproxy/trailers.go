@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // Trailers are lines that a back end may add to those of the head: what no client may say there may
@@ -15,7 +16,7 @@ import (
 // guards reports whether there is anything that the client of r may not say.
 func (s *site) guards(r *http1.Request) bool {
 	o := &s.h.o
-	return o.Request != nil || o.Forwarded == Exclude || o.Forwarded == Inject || s.checksHosts(r)
+	return o.Request != nil || o.Forwarded == mode.Exclude || o.Forwarded == mode.Inject || s.checksHosts(r)
 }
 
 // trailers are the end of a request whose content comes in chunks.

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -26,7 +27,7 @@ import (
 func TestEchoedCloseCodeMarksNoServerDown(t *testing.T) {
 	for _, code := range []wsproto.Code{wsproto.CodeGoingAway, wsproto.CodeServiceRestart} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newCrew(t, 1, Options{Handover: OnAnyEnd})
+			r := newCrew(t, 1, Options{Handover: mode.OnAnyEnd})
 			c := r.open("")
 			r.pass(2 * time.Second)
 			c.text("hello")
@@ -43,7 +44,7 @@ func TestEchoedCloseCodeMarksNoServerDown(t *testing.T) {
 // Servers close an idle client with 1001. Only one that does so again at once is shutting down.
 func TestIdleTimeoutMarksNoServerDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 2, Options{Handover: OnAnyEnd})
+		r := newCrew(t, 2, Options{Handover: mode.OnAnyEnd})
 		r.open("")
 		r.pass(2 * time.Second)
 		for _, want := range []uint16{1, 2} {
@@ -58,7 +59,7 @@ func TestIdleTimeoutMarksNoServerDown(t *testing.T) {
 
 func TestErrorThatAClientProvokesMarksNoServerDown(t *testing.T) {
 	for status, healthy := range map[string]bool{"500 Internal Server Error": true, "426 Upgrade Required": true, "503 Service Unavailable": false} {
-		r := newRig(t, Options{Handover: OnRestart, Wait: time.Hour, Forwarding: Forwarding{Client: true}, Targets: []Target{
+		r := newRig(t, Options{Handover: mode.OnRestart, Wait: time.Hour, Forwarding: Forwarding{Client: true}, Targets: []Target{
 			{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}},
 		}})
 		leave := r.s.Ask(r.w, &session.Request{Query: []byte("crash"), Client: new(looptest.Conn)}, func(*session.Answer) {})

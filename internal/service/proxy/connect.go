@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -36,9 +37,9 @@ func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream
 // init prepares the lease and the failover for a new client.
 func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	r := p.s.requestOf(client.Addr(), req)
-	r.HealthyOnly = p.s.o.Handover != NoHandover
+	r.HealthyOnly = p.s.o.Handover != mode.NoHandover
 	p.lease = p.s.upstreams.NewLease(r)
-	if p.s.o.Handover == NoHandover {
+	if p.s.o.Handover == mode.NoHandover {
 		return
 	}
 	p.failover = &failover{waitingSince: clock()}

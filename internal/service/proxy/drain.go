@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -8,7 +9,7 @@ import (
 
 // CloseIdle replaces the prepared connections to backends that are drained. Safe for any goroutine.
 func (s *Service) CloseIdle() {
-	if s.o.Strategy != Prepared || s.o.Workers == nil {
+	if s.o.Strategy != mode.Prepared || s.o.Workers == nil {
 		return
 	}
 	for _, w := range s.o.Workers() {

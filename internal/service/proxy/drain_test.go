@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
@@ -29,7 +30,7 @@ func TestDrainedGetsNoNewClients(t *testing.T) {
 
 // Connections that wait for a client of a drained back end are closed, those being made too, and others take their place.
 func TestDrainedIsNotPrepared(t *testing.T) {
-	r := newRig(t, Options{Strategy: Prepared, Prepared: 2, Targets: []Target{{Addrs: addrs("127.0.0.1:1")}, {Addrs: addrs("127.0.0.1:2")}}})
+	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: 2, Targets: []Target{{Addrs: addrs("127.0.0.1:1")}, {Addrs: addrs("127.0.0.1:2")}}})
 	r.s.Start()
 	r.l.Settle()
 	r.last(2)

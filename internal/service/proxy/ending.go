@@ -5,31 +5,10 @@ import (
 	"io"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
-)
-
-// An Outage says which close code a WebSocket client gets when its back end
-// ends: 1000, the normal end of a conversation, after which clients stay away,
-// or a code for an outage, after which they connect again:
-//
-//	1011  the back end broke the protocol
-//	1012  the connection to it was lost, or closed in order
-//	1013  it was not reached, did not answer in time, or there is no port or file
-//	      descriptor free for a connection to it
-//	1000  none of these, or the client is KAAZING Gateway's
-//
-// The reasons are in docs/dev/decisions.md, "A lost backend is not a normal closure".
-// 1014 would fit too, but some libraries take it for a fault of ours. The code
-// and reason of a WebSocket back end's own Close frame are passed on.
-type Outage uint8
-
-// The ends that count as outages.
-const (
-	AnyEnd  Outage = iota // also that a tcp back end closes in order, as it does when it is stopped
-	Failure               // a tcp back end that closes in order has ended the conversation
-	Never                 // always 1000
 )
 
 // An ending is the code and reason that a client's conversation ends with.
@@ -38,16 +17,18 @@ type ending struct {
 	reason string
 }
 
-// failure reports whether an end for that cause means that something is wrong,
+// isFailure reports whether an end for that cause means that something is wrong,
 // whatever the client is told.
-func (o Outage) failure(cause error) bool { return o == AnyEnd || !errors.Is(cause, io.EOF) }
+func (s *Service) isFailure(cause error) bool {
+	return s.o.Outage == mode.AnyEnd || !errors.Is(cause, io.EOF)
+}
 
 // endingFor returns what a client is told when its back end ends. connected says
 // whether the back end had been reached.
 func (s *Service) endingFor(cause error, connected, vendor bool) ending {
 	var fault *wsproto.CloseError
 	switch {
-	case vendor || s.o.Outage == Never || !s.o.Outage.failure(cause):
+	case vendor || s.o.Outage == mode.Never || !s.isFailure(cause):
 		return ending{code: wsproto.CodeNormal}
 	case outage.Exhausted(cause):
 		return ending{wsproto.CodeTryAgainLater, "no connection to the back end is free"}
@@ -69,7 +50,7 @@ func (p *pair) lost(cause error, connected bool) {
 
 // countLoss counts such an end against the back end, if it is a failure.
 func (p *pair) countLoss(cause error, connected bool) {
-	if p.near != nil && !p.closing && p.s.o.Outage.failure(cause) {
+	if p.near != nil && !p.closing && p.s.isFailure(cause) {
 		switch {
 		case !connected:
 			p.countUnserved(cause)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
@@ -43,7 +44,7 @@ func TestOutageCodes(t *testing.T) {
 		for _, vendor := range []bool{false, true} {
 			for o, want := range tt.want {
 				t.Run(fmt.Sprint(tt.name, ", outage ", o, ", vendor ", vendor), func(t *testing.T) {
-					r := newRig(t, Options{Outage: Outage(o), Targets: []Target{{Addrs: addrs(backEnd), WebSocket: tt.dialing}}})
+					r := newRig(t, Options{mode.Outage: Outage(o), Targets: []Target{{Addrs: addrs(backEnd), WebSocket: tt.dialing}}})
 					defer r.s.Stop()
 					c := r.openFor(&session.Request{Vendor: vendor})
 					tt.end(r.last(1))
@@ -60,12 +61,12 @@ func TestOutageCodes(t *testing.T) {
 // The operator reads of each back end why it failed and how many clients that cost,
 // and that it works again.
 func TestOutageIsLogged(t *testing.T) {
-	for _, o := range []Outage{AnyEnd, Failure, Never} {
+	for _, o := range []mode.Outage{mode.AnyEnd, mode.Failure, mode.Never} {
 		synctest.Test(t, func(t *testing.T) { testOutageLog(t, o) })
 	}
 }
 
-func testOutageLog(t *testing.T, o Outage) {
+func testOutageLog(t *testing.T, o mode.Outage) {
 	var log bytes.Buffer
 	r := newRig(t, Options{
 		Outage:  o,

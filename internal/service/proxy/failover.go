@@ -10,19 +10,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/wsproto"
-)
-
-// A Handover says which ends of its WebSocket backend a client survives. It then fails over to another backend, which
-// gets the same handshake and the resume token that the last one has left (docs/zero-downtime.md).
-type Handover uint8
-
-// The values of kz:handover.
-const (
-	NoHandover Handover = iota
-	OnResume            // the backend closes with 1012, and has given a message count or a token
-	OnRestart           // it closes with 1012
-	OnAnyEnd            // it closes with 1012 or 1001, or is lost
 )
 
 // resumeHeader carries the token, in the response of one backend and in the request to the next.
@@ -72,11 +61,11 @@ func parseCloseInfo(code wsproto.Code, reason []byte, cause error) closeInfo {
 }
 
 // covers reports whether the mode calls for a failover after such an end.
-func (h Handover) covers(code wsproto.Code, info *closeInfo, hasToken bool, cause error) bool {
+func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, cause error) bool {
 	switch {
 	case code == wsproto.CodeServiceRestart && info.graceful:
-		return h > OnResume || info.hasCount || hasToken
-	case h != OnAnyEnd:
+		return h > mode.OnResume || info.hasCount || hasToken
+	case h != mode.OnAnyEnd:
 		return false
 	}
 	var protocolError *wsproto.CloseError
@@ -95,7 +84,7 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 	if p.near == nil && (p.bye == nil || code == p.bye.code || !info.hasCount) {
 		return false
 	}
-	if !s.o.Handover.covers(code, &info, f.token != nil, cause) {
+	if !covers(s.o.Handover, code, &info, f.token != nil, cause) {
 		return false
 	}
 	now := clock()

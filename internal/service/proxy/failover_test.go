@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -139,7 +140,7 @@ func TestHandover(t *testing.T) {
 	for seed := range uint64(300) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			c := newCrew(t, 2, Options{Handover: OnResume, Upstream: upstream.Options{Policy: upstream.LeastConnections}})
+			c := newCrew(t, 2, Options{Handover: mode.OnResume, Upstream: upstream.Options{Policy: upstream.LeastConnections}})
 			client, sent := c.open(""), 0
 			says := func() {
 				text := fmt.Sprint(sent, strings.Repeat("x", r.IntN(40)))
@@ -195,7 +196,7 @@ func TestHandover(t *testing.T) {
 func TestClientsWaitForRestart(t *testing.T) {
 	for down := 100 * time.Millisecond; down < 20*time.Second; down += 1700 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCrew(t, 2, Options{Handover: OnResume})
+			c := newCrew(t, 2, Options{Handover: mode.OnResume})
 			c.open("")
 			for i := range 7 {
 				c.pass(time.Second)
@@ -241,7 +242,7 @@ func TestWhoSurvives(t *testing.T) {
 		{"broken", func(far *looptest.Conn) { far.Says("\xff\xff") }, false, false, false, ""},
 		{"line break in the token", closes(1012, "#0 a\r\nHost: x"), false, false, false, ""},
 	} {
-		for how, stays := range map[Handover]bool{NoHandover: false, OnResume: c.resume, OnRestart: c.restarts, OnAnyEnd: c.anyEnd} {
+		for how, stays := range map[mode.Handover]bool{mode.NoHandover: false, mode.OnResume: c.resume, mode.OnRestart: c.restarts, mode.OnAnyEnd: c.anyEnd} {
 			synctest.Test(t, func(t *testing.T) {
 				r := newCrew(t, 2, Options{Handover: how})
 				client := r.open("")
@@ -262,7 +263,7 @@ func TestWhoSurvives(t *testing.T) {
 // A back end that writes no reason gives its token before.
 func TestTokenOfHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 2, Options{Handover: OnResume})
+		r := newCrew(t, 2, Options{Handover: mode.OnResume})
 		r.header = "Kz-Resume: early\r\n"
 		client := r.open("")
 		r.pass(2 * time.Second)
@@ -277,7 +278,7 @@ func TestTokenOfHandshake(t *testing.T) {
 // A client whose answer is half there cannot go on, nor one that all back ends send on, nor one that waits for too long.
 func TestWhoCannotGoOn(t *testing.T) {
 	start := func(t *testing.T) (*crew, *client) {
-		r := newCrew(t, 2, Options{Handover: OnResume, Wait: 5 * time.Second})
+		r := newCrew(t, 2, Options{Handover: mode.OnResume, Wait: 5 * time.Second})
 		c := r.open("")
 		r.pass(2 * time.Second)
 		return r, c
@@ -325,7 +326,7 @@ func TestWhoCannotGoOn(t *testing.T) {
 // A message is forgotten after a while, a client that says nothing costs nothing.
 func TestMessagesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 1, Options{Handover: OnResume})
+		r := newCrew(t, 1, Options{Handover: mode.OnResume})
 		c := r.open("")
 		r.pass(time.Second)
 		c.text("hello")
@@ -343,7 +344,7 @@ func TestMessagesAreForgotten(t *testing.T) {
 // The wait ends even if the client never queues, because each backend passes its probe while the other is being tried.
 func TestWaitLimitsRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 2, Options{Handover: OnRestart, Wait: 5 * time.Second})
+		r := newCrew(t, 2, Options{Handover: mode.OnRestart, Wait: 5 * time.Second})
 		c := r.open("")
 		r.pass(2 * time.Second)
 		leaves(r.now(), wsproto.CodeServiceRestart, "")
@@ -368,7 +369,7 @@ func TestWaitLimitsRetries(t *testing.T) {
 // The wait of a deferred client begins with its first message.
 func TestQuietDeferredClientWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 1, Options{Handover: OnRestart, Strategy: Deferred})
+		r := newCrew(t, 1, Options{Handover: mode.OnRestart, Strategy: mode.Deferred})
 		c := r.open("")
 		time.Sleep(2 * r.o.Wait)
 		r.down[0].Store(true)
@@ -389,7 +390,7 @@ func TestQuietDeferredClientWaits(t *testing.T) {
 func TestWaitingClientIsPausedAtMaxPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		message := strings.Repeat("x", 64<<10)
-		r := newCrew(t, 1, Options{Handover: OnResume, MaxPending: 2 * maxEarly, MaxMessage: len(message)})
+		r := newCrew(t, 1, Options{Handover: mode.OnResume, MaxPending: 2 * maxEarly, MaxMessage: len(message)})
 		c := r.open("")
 		r.pass(2 * time.Second)
 		leaves(r.now(), wsproto.CodeServiceRestart, "#0")
@@ -405,7 +406,7 @@ func TestWaitingClientIsPausedAtMaxPending(t *testing.T) {
 // A half-delivered message from the backend does not prevent the replay for a client that has left.
 func TestClientLeavesDuringBackendMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 2, Options{Handover: OnResume})
+		r := newCrew(t, 2, Options{Handover: mode.OnResume})
 		c := r.open("")
 		r.pass(2 * time.Second)
 		far := r.now()
@@ -424,7 +425,7 @@ func TestClientLeavesDuringBackendMessage(t *testing.T) {
 // A handover that has timed out stays over when a reload interrupts the client's closing handshake.
 func TestFailedHandoverIsNotRetriedAfterReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 1, Options{Handover: OnResume, Wait: time.Second})
+		r := newCrew(t, 1, Options{Handover: mode.OnResume, Wait: time.Second})
 		c := r.open("")
 		r.pass(2 * time.Second)
 		r.down[0].Store(true)
@@ -442,7 +443,7 @@ func TestFailedHandoverIsNotRetriedAfterReload(t *testing.T) {
 // The replay buffer of a quiet client is freed after a reload too.
 func TestReplayBufferIsSweptAfterReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newCrew(t, 1, Options{Handover: OnResume})
+		r := newCrew(t, 1, Options{Handover: mode.OnResume})
 		c := r.open("")
 		r.pass(time.Second)
 		c.text("hello")

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -20,7 +21,7 @@ func TestHead(t *testing.T) {
 		return []byte("<" + o.Principal + ">")
 	}
 	for _, target := range []Target{{Addrs: addrs(backEnd)}, {Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: backEnd, Target: "/"}}} {
-		for _, strategy := range []Strategy{Immediate, Deferred} {
+		for _, strategy := range []mode.Strategy{mode.Immediate, mode.Deferred} {
 			r := newRig(t, Options{Head: head, Strategy: strategy, Targets: []Target{target, target}})
 			for i, user := range []string{"joe", "ann"} {
 				c := r.openFor(&session.Request{Principal: user})
@@ -56,10 +57,10 @@ func TestReloadTogglesHead(t *testing.T) {
 		old.Stop()
 	}
 	for name, reload := range map[string]func(*crew, *client){"Adopt": adopts, "Continue": (*crew).reloads} {
-		for _, strategy := range []Strategy{Immediate, Deferred} {
+		for _, strategy := range []mode.Strategy{mode.Immediate, mode.Deferred} {
 			for _, enable := range []bool{true, false} {
 				synctest.Test(t, func(t *testing.T) {
-					o, want := Options{Handover: OnRestart, Strategy: strategy}, "<127.0.0.9:5000>GET "
+					o, want := Options{Handover: mode.OnRestart, Strategy: strategy}, "<127.0.0.9:5000>GET "
 					if !enable {
 						o.Head, want = addressHead, "GET "
 					}
@@ -70,7 +71,7 @@ func TestReloadTogglesHead(t *testing.T) {
 						r.o.Head = addressHead
 					}
 					reload(r, c)
-					if strategy == Deferred {
+					if strategy == mode.Deferred {
 						c.text("hello")
 					} else {
 						leaves(r.now(), wsproto.CodeServiceRestart, "")
@@ -101,8 +102,8 @@ func TestReloadEnablesHeadForDepartedClient(t *testing.T) {
 }
 
 func TestReloadClosesClientWithoutHead(t *testing.T) {
-	o := Options{Strategy: Deferred, Head: func(netip.AddrPort, *session.Request) []byte { return nil }}
-	r := newRig(t, Options{Strategy: Deferred})
+	o := Options{Strategy: mode.Deferred, Head: func(netip.AddrPort, *session.Request) []byte { return nil }}
+	r := newRig(t, Options{Strategy: mode.Deferred})
 	adopted, continued := r.open(""), r.open("")
 	New(o).Adopt(adopted.recorder, adopted.recv)
 	adopted.closedWith(t, wsproto.CodePolicyViolation)

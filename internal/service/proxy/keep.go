@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -133,7 +134,7 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 	if q := k.Request; q != nil {
 		p.question = &question{clientRequest: q.clientRequest()}
 	}
-	if s.o.Handover != NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
+	if s.o.Handover != mode.NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
 		p.failover = k.Trip.restore(s)
 		if p.failover.records != nil {
 			p.listForSweep()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -212,7 +213,7 @@ func TestReloadEnding(t *testing.T) {
 func TestReloadPrepared(t *testing.T) {
 	r := prepared(t, 2)
 	r.l.Dials[1].Says("hi")
-	o := Options{Strategy: Prepared, Prepared: 2}
+	o := Options{Strategy: mode.Prepared, Prepared: 2}
 	r, _ = r.reload(o)
 	r.last(0)
 	r.connections(2)

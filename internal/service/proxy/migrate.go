@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -50,7 +51,7 @@ func (p *pair) moveTo(s *Service) bool {
 	p.s = s
 	switch f := p.failover; {
 	case f == nil:
-	case s.o.Handover != NoHandover:
+	case s.o.Handover != mode.NoHandover:
 		if f.listed && changesState {
 			p.listForSweep()
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
@@ -36,10 +37,10 @@ func TestPairing(t *testing.T) {
 // What comes before the back end stands is kept in order, and stops the
 // client's reading.
 func TestEarlyData(t *testing.T) {
-	for _, strategy := range []Strategy{Immediate, Deferred} {
+	for _, strategy := range []mode.Strategy{mode.Immediate, mode.Deferred} {
 		r := newRig(t, Options{Strategy: strategy})
 		c := r.open("")
-		if want := map[Strategy]int{Immediate: 1, Deferred: 0}[strategy]; len(r.l.Dials) != want {
+		if want := map[mode.Strategy]int{mode.Immediate: 1, mode.Deferred: 0}[strategy]; len(r.l.Dials) != want {
 			t.Fatalf("strategy %d: %d connects before the first message, want %d", strategy, len(r.l.Dials), want)
 		}
 		c.says(wsproto.OpText, false, "one ")
@@ -111,14 +112,14 @@ func TestConnectFailure(t *testing.T) {
 	tests := []struct {
 		name     string
 		addrs    func() []netip.AddrPort
-		strategy Strategy
+		strategy mode.Strategy
 		dials    int
 	}{
-		{"refused", addrs(backEnd), Immediate, 1},
-		{"all refused", addrs("127.0.0.1:1", "127.0.0.1:2"), Immediate, 2},
-		{"name not known", addrs(), Immediate, 0},
-		{"deferred refused", addrs(backEnd), Deferred, 1},
-		{"deferred, name not known", addrs(), Deferred, 0},
+		{"refused", addrs(backEnd), mode.Immediate, 1},
+		{"all refused", addrs("127.0.0.1:1", "127.0.0.1:2"), mode.Immediate, 2},
+		{"name not known", addrs(), mode.Immediate, 0},
+		{"deferred refused", addrs(backEnd), mode.Deferred, 1},
+		{"deferred, name not known", addrs(), mode.Deferred, 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -160,7 +161,7 @@ func TestClientLeavesEarly(t *testing.T) {
 // What a client said before the connect has ended reaches the back end though
 // the client is gone, by whichever target; then that side is closed in order.
 func TestClientSpeaksAndLeaves(t *testing.T) {
-	for _, strategy := range []Strategy{Immediate, Deferred, Prepared} {
+	for _, strategy := range []mode.Strategy{mode.Immediate, mode.Deferred, mode.Prepared} {
 		for _, code := range []wsproto.Code{wsproto.CodeNormal, wsproto.CodeNoStatus, wsproto.CodeAbnormal} {
 			r := newRig(t, Options{Strategy: strategy, Targets: []Target{{Addrs: addrs("127.0.0.1:1", backEnd)}}})
 			c := r.open("")
@@ -193,7 +194,7 @@ func TestClientSpeaksAndLeaves(t *testing.T) {
 // be connected all ends quietly.
 func TestWebSocketSpeaksAndLeaves(t *testing.T) {
 	ws := &session.Dialing{Host: backEnd, Target: "/"}
-	r := newRig(t, Options{Strategy: Deferred, Targets: []Target{{Addrs: addrs(backEnd), WebSocket: ws}}})
+	r := newRig(t, Options{Strategy: mode.Deferred, Targets: []Target{{Addrs: addrs(backEnd), WebSocket: ws}}})
 	c := r.open("")
 	c.text("last words")
 	c.ends(4001)

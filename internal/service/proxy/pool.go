@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -55,7 +56,7 @@ func (s *Service) share(loop int) int {
 // prepares reports whether q is to hold connections to the backends of s.
 func (s *Service) prepares(q *pool) bool {
 	first := &s.o.Targets[0]
-	return s.o.Strategy == Prepared && first.WebSocket == nil && first.Datagrams == nil && !q.stopped && s.active.Load() == s
+	return s.o.Strategy == mode.Prepared && first.WebSocket == nil && first.Datagrams == nil && !q.stopped && s.active.Load() == s
 }
 
 func (s *Service) refill(w *session.Worker) {

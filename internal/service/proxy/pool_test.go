@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -12,7 +13,7 @@ import (
 // prepared is a rig with n connections ready.
 func prepared(t *testing.T, n int) *rig {
 	t.Helper()
-	r := newRig(t, Options{Strategy: Prepared, Prepared: n, MaxPending: 10})
+	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: n, MaxPending: 10})
 	r.s.Start()
 	r.l.Settle()
 	r.last(n)
@@ -43,7 +44,7 @@ func TestPreparedTake(t *testing.T) {
 
 // Without a ready connection the client's own is dialled.
 func TestPreparedEmpty(t *testing.T) {
-	r := newRig(t, Options{Strategy: Prepared, Prepared: 1})
+	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: 1})
 	c := r.open("")
 	r.last(2)
 	far := r.l.Dials[0]
@@ -121,7 +122,7 @@ func TestSpareDies(t *testing.T) {
 // A back end that refuses is tried again once per delay, however many
 // connections are wanted.
 func TestSparesRefused(t *testing.T) {
-	r := newRig(t, Options{Strategy: Prepared, Prepared: 2})
+	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: 2})
 	r.s.Start()
 	r.l.Settle()
 	for i := range 3 {
@@ -160,7 +161,7 @@ func TestPreparedShare(t *testing.T) {
 
 // WebSockets are not prepared: the handshake names the client's subprotocol.
 func TestPreparedWebSocket(t *testing.T) {
-	r := newRig(t, Options{Strategy: Prepared, Prepared: 2, Targets: []Target{
+	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: 2, Targets: []Target{
 		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: backEnd, Target: "/"}}}})
 	r.s.Start()
 	r.l.Settle()

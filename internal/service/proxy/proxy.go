@@ -9,19 +9,10 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
-)
-
-// Strategy says when the back end is connected.
-type Strategy uint8
-
-// The strategies of property connect.strategy.
-const (
-	Immediate Strategy = iota // when the client arrives
-	Prepared                  // before clients arrive, Options.Prepared at a time
-	Deferred                  // with the client's first message
 )
 
 // A Target is one back end.
@@ -68,10 +59,10 @@ type Options struct {
 	Forwarding Forwarding
 	// Request changes the headers of each handshake with such a back end; nil changes none.
 	Request  *headers.Edit
-	Strategy Strategy
+	Strategy mode.Strategy
 	Prepared int // connections held ready, of all loops together; for Prepared
-	Outage   Outage
-	Handover Handover      // for back ends that speak WebSocket
+	Outage   mode.Outage
+	Handover mode.Handover // for back ends that speak WebSocket
 	Memory   int           // bytes of its latest messages that are kept for each client, for a handover
 	Wait     time.Duration // how long a client waits for a back end that takes nobody now
 	Logger   *slog.Logger  // nil discards
@@ -109,7 +100,7 @@ func New(o Options) *Service {
 
 // Start begins to look after the back ends, and fills the pools of prepared connections.
 func (s *Service) Start() {
-	if s.o.Strategy == Prepared && s.o.Workers != nil {
+	if s.o.Strategy == mode.Prepared && s.o.Workers != nil {
 		for _, w := range s.o.Workers() {
 			w.Loop.Post(func() { s.refill(w) })
 		}
@@ -124,7 +115,7 @@ func (s *Service) Stop() {
 	if s.active.Load() != s {
 		return
 	}
-	if s.o.Strategy == Prepared && s.o.Workers != nil {
+	if s.o.Strategy == mode.Prepared && s.o.Workers != nil {
 		for _, w := range s.o.Workers() {
 			w.Loop.Post(func() { s.empty(w) })
 		}
@@ -141,7 +132,7 @@ func (s *Service) Failovers() *FailoverStats { return &s.failovers }
 // Waiting is the number of prepared connections that wait for a client, if the service has
 // such. Safe for any goroutine.
 func (s *Service) Waiting() (n int, prepares bool) {
-	return int(s.prepared.Load()), s.o.Strategy == Prepared
+	return int(s.prepared.Load()), s.o.Strategy == mode.Prepared
 }
 
 // Open implements [session.Service].
@@ -165,8 +156,8 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 		p.head = &head
 	}
 	switch {
-	case s.o.Strategy == Deferred:
-	case s.o.Strategy == Prepared:
+	case s.o.Strategy == mode.Deferred:
+	case s.o.Strategy == mode.Prepared:
 		s.take(p)
 	default:
 		p.dial()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
@@ -43,7 +44,7 @@ func TestTunnelIsToldTheClient(t *testing.T) {
 		"emulated":  {WebSocket: &session.Dialing{Host: "office", Target: "/", Emulated: true}},
 		"datagrams": {Datagrams: session.DialDatagramStream},
 	} {
-		for _, o := range []Options{{}, {Strategy: Deferred}, {Head: head}} {
+		for _, o := range []Options{{}, {Strategy: mode.Deferred}, {Head: head}} {
 			target.Addrs = addrs(backEnd)
 			tunnel := target
 			tunnel.Addrs, tunnel.Reversed = addrs("127.0.0.1:7000"), true

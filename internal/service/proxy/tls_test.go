@@ -3,6 +3,7 @@ package proxy
 import (
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -20,7 +21,7 @@ func TestTargetOverTLS(t *testing.T) {
 		want int
 	}{
 		{"immediate", Options{Targets: []Target{{Addrs: addrs(backEnd), TLS: tls}}}, 1},
-		{"prepared", Options{Strategy: Prepared, Prepared: 2, Targets: []Target{{Addrs: addrs(backEnd), TLS: tls}}}, 3},
+		{"prepared", Options{Strategy: mode.Prepared, Prepared: 2, Targets: []Target{{Addrs: addrs(backEnd), TLS: tls}}}, 3},
 		{"WebSocket", Options{Targets: []Target{{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: backEnd, Target: "/", TLS: tls}}}}, 1},
 	} {
 		over = 0

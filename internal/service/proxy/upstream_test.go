@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -58,7 +59,7 @@ func TestSilentBackEndIsTriedLast(t *testing.T) {
 
 // Prepared connections are made to the address that can be connected.
 func TestPreparedByNextAddress(t *testing.T) {
-	r := newRig(t, Options{Strategy: Prepared, Prepared: 1, Targets: []Target{{Addrs: addrs("127.0.0.1:1", backEnd)}}})
+	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: 1, Targets: []Target{{Addrs: addrs("127.0.0.1:1", backEnd)}}})
 	r.s.Start()
 	r.l.Settle()
 	r.last(1).Refuse()
