@@ -33,6 +33,9 @@ var modified = time.Date(2020, time.March, 4, 5, 6, 7, 0, time.UTC)
 // largeText is too large for the memory of a directory service, and for one piece of a body.
 var largeText = strings.Repeat("0123456789abcdef\n", 70_000)
 
+// mediumText fits into that memory, but not into one piece.
+var mediumText = largeText[:100_000]
+
 // startHTTPServices runs the latest release and this tree with the same files, backends and services.
 func startHTTPServices(t *testing.T, constraint string) (old, now *harness.Member) {
 	t.Helper()
@@ -40,6 +43,7 @@ func startHTTPServices(t *testing.T, constraint string) (old, now *harness.Membe
 	root := r.Dir
 	writeFiles(t, root, map[string]string{
 		"files/index.html": "<p>welcome", "files/small.txt": "0123456789", "files/large.txt": largeText, "files/empty.txt": "", "files/untyped": "<html>",
+		"files/medium.txt":     mediumText,
 		"files/list/a <b>.txt": "a", "files/list/folder/b.txt": "b", "errors/404.html": "<p>not here", "errors/405.html": "<p>not so",
 		"bridge/xs.html": "<p>bridge", "bridge/xsc.html": "<p>cached bridge",
 		"staff.xml": `<jaas-config xmlns="http://xmlns.kaazing.com/jaas-config/centurion"><role><name>ADMINISTRATOR</name></role>
@@ -162,6 +166,7 @@ func httpRequests() []httpRequest {
 	list := []httpRequest{
 		request(302, "GET /away"), request(302, "HEAD /away"), request(302, "GET /away/below?x=1"), request(302, "DELETE /away"),
 		request(302, "POST /away").with("body"), request(302, "POST /away").chunked("body"), request(302, "POST /away").with(largeText),
+		request(302, "POST /away").with(mediumText),
 		request(302, "PUT /away", expectContinue).with("body"), request(302, "OPTIONS /away", preflight),
 		request(300, "GET /choices"), request(300, "HEAD /choices"), request(304, "GET /unchanged"), request(304, "HEAD /unchanged"),
 
@@ -177,7 +182,7 @@ func httpRequests() []httpRequest {
 		request(100, "POST /line", expectContinue).with("line\n"),
 		request(200, "GET /mirror?x=1", "X-Client: 1"), request(200, "HEAD /mirror"), request(200, "POST /mirror").with("body"),
 		request(200, "PUT /mirror").chunked("body"), request(200, "DELETE /mirror"), request(200, "POST /mirror").with(largeText),
-		request(200, "GET /large"), request(200, "GET /empty"), request(204, "GET /no-content"), request(200, "GET /untyped"),
+		request(200, "GET /large"), request(200, "GET /empty"), request(200, "HEAD /empty"), request(204, "GET /no-content"), request(200, "GET /untyped"),
 		request(599, "GET /unusual"), request(302, "GET /moved"), request(200, "GET /cut"),
 	}
 	for _, down := range []string{"/tcp-down", "/http-down"} {
@@ -208,6 +213,7 @@ func directoryRequests(dir string) []httpRequest {
 	list := []httpRequest{
 		request(302, "GET "+dir), request(302, "HEAD "+dir), request(302, "GET "+dir+"/list?x=1"), request(200, "GET "+dir+"/"),
 		request(200, "GET "+dir+"/list/"), request(200, "HEAD "+dir+"/list/"), request(200, "GET "+dir+"/empty.txt"), request(200, "GET "+dir+"/untyped"),
+		request(200, "GET "+dir+"/medium.txt"), request(405, "POST "+dir+"/").with(mediumText),
 		request(404, "GET "+dir+"/missing"), request(404, "HEAD "+dir+"/missing"), request(400, "GET "+dir+"/a%00b"),
 		request(405, "DELETE "+dir+"/"), request(405, "POST "+dir+"/").with("body"), request(405, "PUT "+dir+"/").chunked("body"),
 		request(405, "PUT "+dir+"/", expectContinue).with("body"), request(405, "OPTIONS "+dir+"/", preflight),

@@ -79,7 +79,7 @@ func (w *Worker) render() {
 		r.Server = w.server(r.route)
 	}
 	if r.upgrade && r.close {
-		r.Add(nameConnection, valueClose)
+		r.AddClose()
 	}
 	r.Fields = append(r.Fields, r.cors...)
 	if r.varies {

@@ -112,7 +112,9 @@ func Temporary(status int) bool {
 // ComeBack makes r the answer after which an EventSource asks again: a stream that ends at once.
 // The connection is to end with it.
 func ComeBack(r *http1.Reply) {
+	layout, http10 := r.Layout, r.HTTP10
 	r.Reset()
+	r.Layout, r.HTTP10 = layout, http10
 	sse.Head(r, &wse.Params{CacheControl: notToBeKept})
 	r.Body, r.Length = sse.AppendRetry(nil, retryTime()), http1.LengthLast
 }

@@ -153,6 +153,7 @@ func (v *visit) finishWithReply() {
 	r := &v.w.res
 	r.close = v.isLast() || v.http10 // an HTTP/1.0 client gets no keep-alive header here
 	r.upgrade = r.close              // adds Connection: close
+	r.HTTP10 = v.http10
 	if !r.isHead {
 		v.Tunnelled(0, len(r.Body))
 	}

@@ -15,6 +15,7 @@ import (
 var (
 	nameContentLength = []byte("Content-Length")
 	chunkedEncoding   = http1.Field{Name: []byte("Transfer-Encoding"), Value: []byte("chunked")}
+	keepAlive         = http1.Field{Name: nameConnection, Value: []byte("keep-alive")}
 	lastChunk         = []byte("0\r\n\r\n")
 )
 
@@ -22,28 +23,62 @@ var (
 func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
-	noBody := v.isHead || r.Status == 204 || r.Status == 304
-	if length >= 0 {
-		r.Add(nameContentLength, strconv.AppendInt(nil, length, 10))
-	}
 	switch {
-	case noBody:
+	case v.isHead || r.Status == 204 || r.Status == 304:
 		v.framing = bodiless
 	case length >= 0:
 	case v.http10:
 		v.setUnframed(true)
 	default:
 		v.framing = framedByUs
-		r.Fields = append(r.Fields, chunkedEncoding)
 	}
-	v.close = v.isLast() || v.http10 || v.x.bodyUnread && !v.duplex
-	r.Length, r.Body, r.close, r.upgrade = http1.LengthNone, nil, v.close, v.close
+	keepsHTTP10 := length >= 0 && r.Layout == http1.LayoutSorted
+	v.close = v.isLast() || v.http10 && !keepsHTTP10 || v.x.bodyUnread && !v.duplex
+	v.addFraming(length)
 	v.limitStream(r.Fields)
 	v.countResponse(r.Status)
 	w.Out = w.Out[:0]
 	w.render()
 	v.x.t.Write(w.Out)
 	v.limitSilence()
+}
+
+// addFraming adds the fields that tell the client where a streamed body and the connection end.
+func (v *visit) addFraming(length int64) {
+	r := &v.w.res
+	if length >= 0 {
+		f := http1.Field{Name: nameContentLength, Value: strconv.AppendInt(nil, length, 10)}
+		if r.Length == http1.LengthLast {
+			r.Last = append(r.Last, f)
+		} else {
+			r.Fields = append(r.Fields, f)
+		}
+	}
+	r.Length, r.Body, r.HTTP10, r.upgrade = http1.LengthNone, nil, v.http10, false
+	if r.Layout == http1.LayoutSorted {
+		v.addOwnFieldsLast()
+	} else if v.close {
+		r.AddClose()
+	}
+	if v.framing == framedByUs {
+		r.Last = append(r.Last, chunkedEncoding)
+	}
+}
+
+// addOwnFieldsLast puts the gateway's fields behind the site's, where [visit.Respond] has them.
+func (v *visit) addOwnFieldsLast() {
+	r := &v.w.res
+	r.Last = append(r.Last, r.cors...)
+	if r.varies {
+		r.Last = append(r.Last, http1.Field{Name: nameVary, Value: valueOrigin})
+	}
+	r.cors, r.varies = nil, false
+	switch {
+	case v.close:
+		r.Last = append(r.Last, http1.Field{Name: nameConnection, Value: valueClose})
+	case v.http10:
+		r.Last = append(r.Last, keepAlive)
+	}
 }
 
 // Write implements [session.Visit].

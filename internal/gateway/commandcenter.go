@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -68,7 +69,7 @@ func (l *services) makeCenter(s *service, at *visits) {
 	s.site = func(a *conf.Accept) (session.Site, error) {
 		c := &center{accept: a, visits: at}
 		l.centers = append(l.centers, c)
-		return httpadapter.New(c, httpadapter.Options{}), nil
+		return httpadapter.New(c, httpadapter.Options{Layout: http1.LayoutDateLast}), nil
 	}
 }
 

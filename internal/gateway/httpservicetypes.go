@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -148,6 +149,9 @@ func makeDirectory(g *Gateway, s *service) error {
 		g.services.files = directory.NewMemory(min(mostInMemory, memory.Share(16)))
 	}
 	o.Memory = g.services.files
+	if accept.Limited(s.conf.AcceptOptions.MaximumOutboundRate) > 0 {
+		o.Layout = http1.LayoutCloseLast
+	}
 	byPath := make(map[string]*directory.Handler) // accepts that differ in scheme or host share one
 	s.site = func(a *conf.Accept) (session.Site, error) {
 		o := o

@@ -11,9 +11,17 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
+const (
+	// maxSkipBytes is the longest request body that is discarded to keep the connection, as in net/http.
+	maxSkipBytes = 256 << 10
+	// skipTimeout is how long a response waits for a request body that nobody reads.
+	skipTimeout = 5 * time.Second
+)
+
 // A body is the body of a request. The loop adds to it, and the handler reads it.
 type body struct {
 	call    *call
+	length  int64         // Content-Length; -1 for chunks
 	framing http1.Body    // owned by the loop
 	arrived chan struct{} // has a value when a reader should look again
 
@@ -26,7 +34,7 @@ type body struct {
 }
 
 func newBody(c *call, r *http1.Request) *body {
-	return &body{call: c, framing: http1.BodyOf(r), arrived: make(chan struct{}, 1), expect100: r.Expect100}
+	return &body{call: c, length: r.ContentLength, framing: http1.BodyOf(r), arrived: make(chan struct{}, 1), expect100: r.Expect100}
 }
 
 // add decodes p, whose framing the server has checked, and reports whether the client has to be paused.
@@ -96,6 +104,18 @@ func (b *body) take(p []byte) (n int, deadline time.Time, err error) {
 		b.call.post(func(v session.Visit) { v.Inform(100, []byte("Continue"), nil) })
 	}
 	return n, b.deadline, err
+}
+
+// skip discards the rest of a short body, so that the connection can serve another request.
+func (b *body) skip() {
+	b.mu.Lock()
+	unasked := b.expect100
+	b.mu.Unlock()
+	if unasked || b.length > maxSkipBytes {
+		return
+	}
+	b.setDeadline(time.Now().Add(skipTimeout))
+	_, _ = io.CopyN(io.Discard, b, maxSkipBytes+1) // without the end of the body, the server closes the connection
 }
 
 // Close implements [io.Closer]. The server closes a connection whose request body has not been read to its end.

@@ -19,6 +19,7 @@ type call struct {
 	site       *Site
 	loop       session.Loop
 	client     Client
+	layout     http1.Layout
 	body       *body // nil if the request has none
 	cancel     context.CancelFunc
 	gone       chan struct{} // closed when the visit is over
@@ -55,6 +56,7 @@ type head struct {
 	status int
 	fields []http1.Field
 	length int64 // Content-Length, which is not among the fields; -1 if the handler has not set it
+	isHead bool  // the request was HEAD
 	duplex bool  // the handler reads the request body while it responds
 }
 
@@ -68,14 +70,6 @@ func newCall(s *Site, v session.Visit) *call {
 // run is the goroutine of the handler.
 func (c *call) run(r *http.Request) {
 	defer c.cancel()
-	if slots := c.site.slots; slots != nil {
-		select {
-		case slots <- struct{}{}:
-			defer func() { <-slots }()
-		case <-c.gone:
-			return
-		}
-	}
 	w := &responseWriter{call: c, header: make(http.Header), isHead: r.Method == http.MethodHead}
 	defer func() {
 		cause := recover()
@@ -85,6 +79,14 @@ func (c *call) run(r *http.Request) {
 			c.loop.Post(func() { panic(fmt.Sprintf("%v, in the handler of %s:\n%s", cause, r.URL.Path, stack)) }) // the loop logs and counts it
 		}
 	}()
+	if slots := c.site.slots; slots != nil {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }() // before finish, which may wait for the client
+		case <-c.gone:
+			return
+		}
+	}
 	c.site.handler.ServeHTTP(w, r)
 }
 
@@ -107,11 +109,17 @@ func (c *call) respond(p *part) bool {
 	v, h := c.visit, p.head
 	reply := v.Reply()
 	reply.Status, reply.Fields = h.status, append(reply.Fields, h.fields...)
-	reply.Reason = cmp.Or(http1.ReasonPhrase(h.status), http.StatusText(h.status))
+	reply.Reason, reply.Layout = ReasonPhrase(h.status), c.layout
+	if p.end == endFile && c.layout == http1.LayoutSorted { // the layout of downloads
+		reply.Layout = http1.LayoutCloseLast
+	}
 	if p.end == endComplete && len(p.data) <= min(v.Room(), bufferBytes) {
-		if reply.Body = p.data; h.length >= 0 {
-			reply.Length = http1.LengthNone
+		reply.Body = p.data
+		if h.length >= 0 {
 			reply.Add([]byte("Content-Length"), fmt.Append(nil, h.length))
+		}
+		if h.length >= 0 || h.isHead && len(p.data) == 0 { // the length of a GET is not known
+			reply.Length = http1.LengthNone
 		}
 		c.Left()
 		v.Answer()
@@ -120,11 +128,21 @@ func (c *call) respond(p *part) bool {
 	if h.duplex {
 		v.Duplex()
 	}
-	if p.end == endComplete && h.length < 0 {
+	if h.length >= 0 {
+		reply.Length = http1.LengthSorted
+	} else if p.end == endComplete {
 		h.length = int64(len(p.data))
 	}
 	v.Stream(h.length)
 	return true
+}
+
+// ReasonPhrase returns the phrase of any status. Some clients cannot parse a status line without one.
+func ReasonPhrase(status int) string {
+	if reason := cmp.Or(http1.ReasonPhrase(status), http.StatusText(status)); reason != "" {
+		return reason
+	}
+	return fmt.Sprint("status code ", status)
 }
 
 // Drained implements [session.Visitor]: it writes as much of the pending part as the client has room for.

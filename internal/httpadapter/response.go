@@ -41,7 +41,7 @@ func (w *responseWriter) WriteHeader(status int) {
 	if n, err := strconv.ParseInt(w.header.Get("Content-Length"), 10, 64); err == nil {
 		w.length = n
 	}
-	h := &head{status: status, length: w.length, duplex: w.duplex}
+	h := &head{status: status, length: w.length, isHead: w.isHead, duplex: w.duplex}
 	for name, values := range w.header {
 		if name == "Date" || name == "Content-Length" || name == "Transfer-Encoding" {
 			continue
@@ -159,6 +159,9 @@ func (w *responseWriter) handOver(end ending) bool {
 	p.end, w.next = end, part{}
 	if _, typed := w.header["Content-Type"]; !typed && p.head != nil && len(p.data) > 0 {
 		p.head.fields = append(p.head.fields, http1.Field{Name: []byte("Content-Type"), Value: []byte(http.DetectContentType(p.data))})
+	}
+	if b := w.call.body; b != nil && p.head != nil && !w.duplex && end != endAborted {
+		b.skip()
 	}
 	posted := w.call.loop.Post(func() { w.call.send(&p) })
 	if !posted {

@@ -33,6 +33,8 @@ type Options struct {
 	Forwards bool
 	// Header reports whether the handler needs a request header. nil gives it all.
 	Header func(name []byte) bool
+	// Layout is that of the response heads.
+	Layout http1.Layout
 	// NoClient says that the handler does not care who its client is, which saves two system calls.
 	NoClient bool
 }
@@ -54,8 +56,12 @@ func New(h http.Handler, o Options) *Site {
 }
 
 // Visit implements [session.Site].
-func (s *Site) Visit(v session.Visit) session.Visitor {
+func (s *Site) Visit(v session.Visit) session.Visitor { return s.VisitWithLayout(v, s.options.Layout) }
+
+// VisitWithLayout is Visit for a response whose layout is not that of the options.
+func (s *Site) VisitWithLayout(v session.Visit, layout http1.Layout) session.Visitor {
 	c := newCall(s, v)
+	c.layout = layout
 	if !s.options.NoClient {
 		c.client = Client{v.RemoteAddr(), v.LocalAddr(), v.Request().Principal}
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
@@ -27,7 +28,8 @@ func serve(t *testing.T, o httpadapter.Options, h http.HandlerFunc) *sitetest.Se
 const (
 	get  = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 	ours = "Date: " + sitetest.Date + "\r\nServer: Kaazing Gateway\r\n"
-	head = "HTTP/1.1 200 OK\r\nConnection: close\r\n"
+	head = "HTTP/1.1 200 OK\r\n"
+	last = "Connection: close\r\n"
 	text = "Content-Type: text/plain; charset=utf-8\r\n"
 )
 
@@ -41,22 +43,47 @@ func TestFraming(t *testing.T) {
 		handler       http.HandlerFunc
 		request, want string
 	}{
-		"empty":            {func(http.ResponseWriter, *http.Request) {}, get, head + ours + "Content-Length: 0\r\n\r\n"},
-		"whole":            {func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "one") }, get, head + text + ours + "Content-Length: 3\r\n\r\none"},
-		"flushed":          {flushed, get, head + text + ours + "Transfer-Encoding: chunked\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n"},
-		"flushed HTTP/1.0": {flushed, "GET / HTTP/1.0\r\n\r\n", head + text + ours + "\r\nonetwo"},
-		"flushed HEAD":     {flushed, "HEAD" + get[3:], head + text + ours + "\r\n"},
+		"empty":            {func(http.ResponseWriter, *http.Request) {}, get, head + ours + "Content-Length: 0\r\n" + last + "\r\n"},
+		"whole":            {func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "one") }, get, head + text + ours + "Content-Length: 3\r\n" + last + "\r\none"},
+		"flushed":          {flushed, get, head + text + ours + last + "Transfer-Encoding: chunked\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n"},
+		"flushed HTTP/1.0": {flushed, "GET / HTTP/1.0\r\n\r\n", "HTTP/1.0 200 OK\r\n" + last + text + ours + "\r\nonetwo"},
+		"flushed HEAD":     {flushed, "HEAD" + get[3:], head + text + ours + last + "\r\n"},
 		"aborted": {func(w http.ResponseWriter, r *http.Request) {
 			flushed(w, r)
 			panic(http.ErrAbortHandler)
-		}, get, head + text + ours + "Transfer-Encoding: chunked\r\n\r\n3\r\none\r\n3\r\ntwo\r\n"},
+		}, get, head + text + ours + last + "Transfer-Encoding: chunked\r\n\r\n3\r\none\r\n3\r\ntwo\r\n"},
 		"shorter than announced": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "4")
 			io.WriteString(w, "one")
 		}, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n" + text + ours + "\r\none"},
 	} {
-		if got := serve(t, httpadapter.Options{}, c.handler).Raw(t, c.request); got != c.want {
+		if got := serve(t, httpadapter.Options{Layout: http1.LayoutCloseLast}, c.handler).Raw(t, c.request); got != c.want {
 			t.Errorf("%s: got\n%q, want\n%q", name, got, c.want)
+		}
+	}
+}
+
+func TestUnreadBodyKeepsTheConnectionIfItIsShort(t *testing.T) {
+	responded := make(chan struct{})
+	s := serve(t, httpadapter.Options{MaxConcurrent: 1}, func(_ http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			responded <- struct{}{}
+		}
+	})
+	for size, wantClose := range map[int]bool{4: false, 200_000: false, 300_000: true} {
+		c := s.Dial(t, fmt.Sprintf("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n", size))
+		<-responded
+		if got := s.Raw(t, get); !strings.HasPrefix(got, head) {
+			t.Errorf("while a body of %d bytes is awaited, another client gets %q", size, got)
+		}
+		go c.Write(make([]byte, size))
+		res, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		res.Body.Close()
+		if res.Close != wantClose {
+			t.Errorf("a body of %d bytes closes the connection: %t, want %t", size, res.Close, wantClose)
 		}
 	}
 }

@@ -27,6 +27,9 @@ type Reply struct {
 	Server  []byte   // empty leaves the line out
 	Body    []byte
 	Length  Length
+	Last    []Field // written behind all others, in this order
+	Layout  Layout
+	HTTP10  bool // the request was HTTP/1.0
 	Head    bool // the request was HEAD: Body is counted but not written
 
 	page []byte // buffer of Fail
@@ -35,7 +38,7 @@ type Reply struct {
 // Reset empties r and keeps its memory.
 func (r *Reply) Reset() {
 	fields, cookies, page := r.Fields[:0], r.Cookies[:0], r.page
-	*r = Reply{Fields: fields, Cookies: cookies, page: page}
+	*r = Reply{Fields: fields, Cookies: cookies, Last: r.Last[:0], page: page}
 }
 
 // Add appends a header line.
@@ -71,28 +74,28 @@ func (r *Reply) Append(dst []byte) []byte {
 	if bodiless {
 		length = LengthNone
 	}
-	dst = appendStatus(append(dst, "HTTP/1.1 "...), r.Status, r.Reason)
+	dst = appendStatus(append(dst, r.version()...), r.Status, r.Reason)
 	dst = append(dst, '\r', '\n')
-	h := r.Fields
-	if !InOrder(h) {
-		var buf [24]Field
-		h = Sort(append(buf[:0], h...))
-	}
+	var buf [24]Field
+	h := r.sortedFields(buf[:0])
 	if length == LengthSorted {
 		dst, h = appendUpTo(dst, h, "Content-Length")
 		dst = appendLength(dst, len(r.Body))
 	}
-	if len(r.Date) > 0 {
+	if len(r.Date) > 0 && r.Layout != LayoutDateLast {
 		dst, h = Merge(dst, h, "Date", r.Date)
 	}
 	if len(r.Server) > 0 {
 		dst, h = Merge(dst, h, "Server", r.Server)
 	}
 	dst = MergeRest(dst, h, r.Cookies...)
+	if len(r.Date) > 0 && r.Layout == LayoutDateLast {
+		dst = AppendField(dst, "Date", r.Date)
+	}
 	if length == LengthLast {
 		dst = appendLength(dst, len(r.Body))
 	}
-	dst = append(dst, '\r', '\n')
+	dst = append(MergeRest(dst, r.Last), '\r', '\n')
 	if r.Head || bodiless {
 		return dst
 	}

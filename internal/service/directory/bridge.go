@@ -6,21 +6,43 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
 // BridgePages returns the site that serves NAME.html of the directory for `/?.kr=NAME` (protocol.md §1.9).
 func (h *Handler) BridgePages() session.Site {
-	return httpadapter.New(bridgePages{h}, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
+	b := &bridgePages{files: h}
+	b.disk = httpadapter.New(b, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
+	return b
 }
 
-type bridgePages struct{ files *Handler }
+type bridgePages struct {
+	files *Handler
+	disk  *httpadapter.Site // runs ServeHTTP
+}
+
+// Visit implements [session.Site].
+func (b *bridgePages) Visit(v session.Visit) session.Visitor {
+	if _, ok := pageName(&url.URL{RawQuery: string(v.Request().Query)}); !ok {
+		return b.disk.VisitWithLayout(v, http1.LayoutDateLast)
+	}
+	return b.disk.VisitWithLayout(v, http1.LayoutCloseLast)
+}
+
+// pageName returns the NAME of `?.kr=NAME`, and whether a page can have that name.
+func pageName(u *url.URL) (name string, ok bool) {
+	name = u.Query().Get(".kr")
+	return name, name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789") == ""
+}
 
 // ServeHTTP implements [http.Handler].
-func (b bridgePages) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
-	name := r.URL.Query().Get(".kr")
-	if name == "" || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789") != "" {
-		b.files.fail(rw, r, http.StatusNotFound)
+func (b *bridgePages) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
+	name, ok := pageName(r.URL)
+	if !ok {
+		rw.Header().Set("Content-Type", "text/html")
+		rw.WriteHeader(http.StatusNotFound)
+		_, _ = rw.Write(http1.AppendPage(nil, http.StatusNotFound, ""))
 		return
 	}
 	if name == "xsc" || name == "xsp" {

@@ -32,6 +32,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // Options says what a [Handler] serves and how. Dir is required, all
@@ -80,6 +81,9 @@ type Options struct {
 	// Memory keeps small files for [Handler.Visit]; without one it leaves all requests to ServeHTTP.
 	Memory *Memory
 
+	// Layout is that of the response heads.
+	Layout http1.Layout
+
 	// now is the clock for Expires and cache lifetimes; nil = time.Now.
 	now func() time.Time
 }
@@ -99,6 +103,7 @@ type Handler struct {
 	dropQuery  bool
 	rules      []rule
 	mime       map[string]string
+	layout     http1.Layout
 	now        func() time.Time
 	disk       *httpadapter.Site // runs ServeHTTP
 }
@@ -110,9 +115,9 @@ func New(o Options) (*Handler, error) {
 	h := &Handler{
 		welcome: o.Welcome, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
-		mime: o.MIME, memory: o.Memory, now: o.now,
+		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now,
 	}
-	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
+	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true, Layout: o.Layout})
 	if h.now == nil {
 		h.now = time.Now
 	}

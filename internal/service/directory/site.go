@@ -20,7 +20,7 @@ const (
 func (h *Handler) Visit(v session.Visit) session.Visitor {
 	r, method := v.Request().Head, string(v.Request().Method)
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
-		return h.disk.Visit(v)
+		return h.disk.VisitWithLayout(v, http1.LayoutCloseLast)
 	}
 	k := h.memory.find(h, v.Request().Path)
 	switch {
@@ -41,9 +41,10 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 		if !k.join() {
 			return h.disk.Visit(v)
 		}
-		return &sending{k: k, visit: v, status: status, head: slices.Clone(head), content: k.content, offset: int(part.start), left: len(content)}
+		return &sending{k: k, visit: v, status: status, layout: h.layout, head: slices.Clone(head), content: k.content, offset: int(part.start), left: len(content)}
 	}
 	reply.Status, reply.Fields, reply.Length, reply.Body = status, head, http1.LengthSorted, content
+	reply.Layout = h.layout
 	return nil
 }
 
@@ -52,6 +53,7 @@ type sending struct {
 	k      *kept // nil after an upgrade
 	visit  session.Visit
 	status int
+	layout http1.Layout
 	head   []http1.Field
 
 	content      []byte // of the whole file
@@ -62,6 +64,7 @@ type sending struct {
 func (s *sending) Content([]byte, bool) {
 	reply := s.visit.Reply()
 	reply.Status, reply.Fields = s.status, append(reply.Fields, s.head...)
+	reply.Length, reply.Layout = http1.LengthSorted, s.layout
 	s.visit.Stream(int64(s.left))
 	s.Drained()
 }

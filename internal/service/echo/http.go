@@ -10,6 +10,9 @@ import (
 // Site responds to each HTTP request with its own body, as that arrives. Browsers never take the response for a page.
 type Site struct{}
 
+// maxUnchunked is the longest request, in bytes of its body, whose response has a Content-Length, as with net/http.
+const maxUnchunked = 2048
+
 var responseFields = []http1.Field{
 	{Name: []byte("Content-Type"), Value: []byte("application/octet-stream")},
 	{Name: []byte("X-Content-Type-Options"), Value: []byte("nosniff")},
@@ -17,19 +20,26 @@ var responseFields = []http1.Field{
 
 // Visit implements [session.Site].
 func (Site) Visit(v session.Visit) session.Visitor {
-	r, reply := v.Request().Head, v.Reply()
-	if !r.HasBody() {
-		reply.Status, reply.Fields = http.StatusOK, append(reply.Fields, responseFields...)
-		return nil
+	r := v.Request().Head
+	if r.HasBody() {
+		return &bodyEcho{visit: v, body: http1.BodyOf(r), expect100: r.Expect100}
 	}
-	return &bodyEcho{visit: v, body: http1.BodyOf(r), length: r.ContentLength, expect100: r.Expect100}
+	if reply := beginResponse(v); string(r.Method) == http.MethodHead {
+		reply.Length = http1.LengthNone
+	}
+	return nil
+}
+
+func beginResponse(v session.Visit) *http1.Reply {
+	reply := v.Reply()
+	reply.Status, reply.Fields, reply.Layout = http.StatusOK, append(reply.Fields, responseFields...), http1.LayoutDateLast
+	return reply
 }
 
 // A bodyEcho is the [session.Visitor] that sends a request body back.
 type bodyEcho struct {
 	visit      session.Visit
 	body       http1.Body
-	length     int64 // of the body; -1 if it comes in chunks
 	expect100  bool
 	responding bool
 }
@@ -43,10 +53,10 @@ func (e *bodyEcho) Content(p []byte, whole bool) {
 		return
 	}
 	if !e.responding {
-		reply := v.Reply()
-		reply.Status, reply.Fields, e.responding = http.StatusOK, append(reply.Fields, responseFields...), true
+		e.responding = true
+		beginResponse(v)
 		v.Duplex()
-		v.Stream(e.length)
+		v.Stream(e.responseLength(p, whole))
 	}
 	for data := range e.body.Decode(p) {
 		v.Write(data)
@@ -56,6 +66,18 @@ func (e *bodyEcho) Content(p []byte, whole bool) {
 	} else if v.Over() {
 		v.Pause()
 	}
+}
+
+// responseLength is the length of the body if p has all of a short one, else -1.
+func (e *bodyEcho) responseLength(p []byte, whole bool) (n int64) {
+	body := e.body
+	for data := range body.Decode(p) {
+		n += int64(len(data))
+	}
+	if !whole || n > maxUnchunked {
+		return -1
+	}
+	return n
 }
 
 func (e *bodyEcho) Drained() { e.visit.Resume() }

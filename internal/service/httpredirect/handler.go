@@ -9,9 +9,11 @@ package httpredirect
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -32,13 +34,15 @@ type Options struct {
 // A Handler gives one answer to all methods and paths. It is immutable and
 // safe for any goroutine.
 type Handler struct {
-	fields []http1.Field
-	status int
+	fields   []http1.Field
+	status   int
+	reason   string
+	withBody *httpadapter.Site // discards a request body before the response
 }
 
 // New checks o and returns its handler. The error names the faulty option.
 func New(o Options) (*Handler, error) {
-	h, cacheControl := &Handler{status: o.Status}, strings.TrimSpace(o.CacheControl)
+	h, cacheControl := &Handler{status: o.Status, reason: httpadapter.ReasonPhrase(o.Status)}, strings.TrimSpace(o.CacheControl)
 	if h.status < 300 || h.status > 399 {
 		return nil, fmt.Errorf("httpredirect: status-code %d: must be 300 to 399", h.status)
 	}
@@ -55,6 +59,7 @@ func New(o Options) (*Handler, error) {
 		h.fields = append(h.fields, http1.Field{Name: []byte("Cache-Control"), Value: []byte(cacheControl)})
 	}
 	h.fields = append(h.fields, http1.Field{Name: []byte("Location"), Value: []byte(o.Location)})
+	h.withBody = httpadapter.New(h, httpadapter.Options{Layout: http1.LayoutCloseLast, NoClient: true})
 	return h, nil
 }
 
@@ -65,7 +70,23 @@ func printable(s string) bool {
 
 // Visit implements [session.Site].
 func (h *Handler) Visit(v session.Visit) session.Visitor {
+	r := v.Request().Head
+	if r.HasBody() {
+		return h.withBody.Visit(v)
+	}
 	reply := v.Reply()
-	reply.Status, reply.Fields = h.status, append(reply.Fields, h.fields...)
+	reply.Status, reply.Reason, reply.Layout = h.status, h.reason, http1.LayoutCloseLast
+	reply.Fields = append(reply.Fields, h.fields...)
+	if string(r.Method) == http.MethodHead {
+		reply.Length = http1.LengthSorted
+	}
 	return nil
+}
+
+// ServeHTTP is Visit for a request with a body.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	for _, f := range h.fields {
+		w.Header().Set(string(f.Name), string(f.Value))
+	}
+	w.WriteHeader(h.status)
 }

@@ -9,19 +9,20 @@ import (
 
 func TestAnswersByteExact(t *testing.T) {
 	const host = " HTTP/1.1\r\nHost: evil.test\r\nConnection: close\r\n\r\n"
-	const common = "Connection: close\r\nDate: " + sitetest.Date + "\r\nLocation: https://www.example.com/a?b=c\r\nServer: Kaazing Gateway\r\n"
+	const common = "Date: " + sitetest.Date + "\r\nLocation: https://www.example.com/a?b=c\r\nServer: Kaazing Gateway\r\n"
+	const last = "Connection: close\r\n\r\n"
 	tests := []struct {
 		name    string
 		o       Options
 		request string
 		want    string
 	}{
-		{"300", Options{Status: 300}, "GET /x?y" + host, "HTTP/1.1 300 Multiple Choices\r\n" + common + "Content-Length: 0\r\n\r\n"},
-		{"302", Options{Status: 302}, "GET //other.test/%0d%0aX:%20y" + host, "HTTP/1.1 302 Found\r\n" + common + "Content-Length: 0\r\n\r\n"},
-		{"cached", Options{Status: 301, CacheControl: "max-age=60, public"}, "POST /" + host, "HTTP/1.1 301 Moved Permanently\r\nCache-Control: max-age=60, public\r\n" + common + "Content-Length: 0\r\n\r\n"},
-		{"HEAD", Options{Status: 308}, "HEAD /" + host, "HTTP/1.1 308 Permanent Redirect\r\n" + common + "Content-Length: 0\r\n\r\n"},
-		{"304", Options{Status: 304}, "GET /" + host, "HTTP/1.1 304 Not Modified\r\n" + common + "\r\n"},
-		{"unassigned", Options{Status: 399}, "GET /" + host, "HTTP/1.1 399 \r\n" + common + "Content-Length: 0\r\n\r\n"},
+		{"300", Options{Status: 300}, "GET /x?y" + host, "HTTP/1.1 300 Multiple Choices\r\n" + common + "Content-Length: 0\r\n" + last},
+		{"302", Options{Status: 302}, "GET //other.test/%0d%0aX:%20y" + host, "HTTP/1.1 302 Found\r\n" + common + "Content-Length: 0\r\n" + last},
+		{"cached", Options{Status: 301, CacheControl: "max-age=60, public"}, "POST /" + host, "HTTP/1.1 301 Moved Permanently\r\nCache-Control: max-age=60, public\r\n" + common + "Content-Length: 0\r\n" + last},
+		{"HEAD", Options{Status: 308}, "HEAD /" + host, "HTTP/1.1 308 Permanent Redirect\r\nContent-Length: 0\r\n" + common + last},
+		{"304", Options{Status: 304}, "GET /" + host, "HTTP/1.1 304 Not Modified\r\n" + common + last},
+		{"unassigned", Options{Status: 399}, "GET /" + host, "HTTP/1.1 399 status code 399\r\n" + common + "Content-Length: 0\r\n" + last},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

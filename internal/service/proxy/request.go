@@ -27,7 +27,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Site returns what serves the HTTP requests of s.
 func (s *Service) Site() session.Site {
-	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true})
+	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true, Layout: http1.LayoutDateLast})
 }
 
 // serveDuplex is ServeHTTP for a client that may end its direction behind the request, which closes halfClosed.

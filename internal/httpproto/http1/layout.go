@@ -1,0 +1,50 @@
+package http1
+
+import "slices"
+
+// A Layout is the form of a response head. HTTP gives the order of header fields no meaning, but scripts compare heads
+// as text, so each service keeps the layout that it was released with.
+type Layout uint8
+
+const (
+	// LayoutSorted is KAAZING Gateway's (protocol.md §1.4): HTTP/1.1, and all fields sorted by name.
+	LayoutSorted Layout = iota
+	// LayoutCloseLast repeats the client's version in the status line. Connection is the last field, except for HTTP/1.0.
+	LayoutCloseLast
+	// LayoutDateLast is net/http's: like LayoutCloseLast, but Date follows the sorted fields, and Set-Cookie is among them.
+	LayoutDateLast
+)
+
+var fieldClose = Field{Name: []byte("Connection"), Value: []byte("close")}
+
+// AddClose adds "Connection: close" where the layout has it.
+func (r *Reply) AddClose() {
+	_, announced := Find(r.Fields, "Connection")
+	switch {
+	case r.Layout == LayoutSorted, r.HTTP10 && !announced:
+		r.Fields = append(r.Fields, fieldClose)
+	case !announced:
+		r.Last = append(r.Last, fieldClose)
+	}
+}
+
+// version is the beginning of the status line.
+func (r *Reply) version() string {
+	if r.HTTP10 && r.Layout != LayoutSorted {
+		return "HTTP/1.0 "
+	}
+	return "HTTP/1.1 "
+}
+
+// sortedFields returns the fields in the order of the layout, in buf unless they have that order already.
+func (r *Reply) sortedFields(buf []Field) []Field {
+	switch {
+	case r.Layout == LayoutDateLast:
+		buf = append(buf, r.Fields...)
+		slices.SortStableFunc(buf, func(a, b Field) int { return compareFold(a.Name, b.Name) })
+		return buf
+	case InOrder(r.Fields):
+		return r.Fields
+	}
+	return Sort(append(buf, r.Fields...))
+}
