@@ -92,16 +92,18 @@ func (b *Bench) nginxWith(name string, workers int, http string) []string {
 	return []string{"nginx", "-e", filepath.Join(b.Out, "nginx.error.log"), "-p", b.Out, "-c", file}
 }
 
-const haproxyConf = `global
-	nbthread 1
-	maxconn 9500
-defaults
+const haproxyDefaults = `defaults
 	mode http
 	maxconn 9500
 	timeout connect 5s
 	timeout client 1h
 	timeout server 1h
-	timeout tunnel 1h
+	timeout tunnel 1h`
+
+const haproxyConf = `global
+	nbthread 1
+	maxconn 9500
+` + haproxyDefaults + `
 frontend front
 	bind %s backlog 4096%s
 	%s

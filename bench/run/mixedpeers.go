@@ -39,7 +39,7 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 	}
 `))
 
-// HAProxy serves no files, so it proxies those of the traffic that ages it.
+// With these buffers, splice-auto never splices a download. HAProxy serves no files, so it proxies those of the traffic that ages it.
 var mixedHAProxy = template.Must(template.New("haproxy").Parse(`global
 	nbthread {{.Loops}}
 	maxconn 9500
@@ -47,15 +47,10 @@ var mixedHAProxy = template.Must(template.New("haproxy").Parse(`global
 	maxpipes 200
 	tune.bufsize 65536
 {{- end}}
-defaults
-	mode http
-	maxconn 9500
-	timeout connect 5s
-	timeout client 1h
-	timeout server 1h
-	timeout tunnel 1h
+` + haproxyDefaults + `
 {{- if .Tuned}}
-	option splice-auto
+	option splice-request
+	option splice-response
 {{- end}}
 frontend front
 	bind ` + conf.Front + ` backlog 4096
