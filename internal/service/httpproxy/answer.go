@@ -83,7 +83,10 @@ func (h *Handler) patienceOf(r *http1.Response) time.Duration {
 	line, _ := r.Header("Keep-Alive")
 	for param := range bytes.SplitSeq(line, []byte{','}) {
 		name, value, _ := bytes.Cut(bytes.TrimSpace(param), []byte{'='})
-		if seconds, err := strconv.Atoi(string(value)); err == nil && http1.EqualFold(name, "timeout") {
+		if !http1.EqualFold(name, "timeout") {
+			continue
+		}
+		if seconds, err := strconv.Atoi(string(value)); err == nil {
 			return max(min(h.o.KeepAliveTimeout, time.Duration(seconds)*time.Second-time.Second), time.Second/2)
 		}
 	}

@@ -26,7 +26,12 @@ type Target struct {
 type backEnd struct {
 	Target
 	rewriter
-	upstream *upstream.Backend
+	upstream  *upstream.Backend
+	authority []byte // Connect.Host, which would otherwise be copied for each request
+}
+
+func newBackEnd(o *Options, t Target, b *upstream.Backend) *backEnd {
+	return &backEnd{t, newRewriter(o, t.Connect), b, []byte(t.Connect.Host)}
 }
 
 // addBackends creates the backends of o and their pool.
@@ -35,7 +40,7 @@ func (h *Handler) addBackends(o *Options) {
 	for _, t := range o.Targets {
 		b := &upstream.Backend{URI: t.Connect.String(), Addrs: t.Addrs, Probe: t.Probe, HTTP: true}
 		list = append(list, b)
-		h.backEnds = append(h.backEnds, backEnd{t, newRewriter(o, t.Connect), b})
+		h.backEnds = append(h.backEnds, *newBackEnd(o, t, b))
 	}
 	o.Upstream.Owner = h
 	h.upstreams = upstream.New(list, o.Upstream, o.Logger)

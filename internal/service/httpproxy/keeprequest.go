@@ -150,7 +150,7 @@ func (h *Handler) backEndOf(uri string) (*backEnd, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &backEnd{Target{Connect: connect}, newRewriter(&h.o, connect), b}, nil
+	return newBackEnd(&h.o, Target{Connect: connect}, b), nil
 }
 
 // reconnect takes over the connection to the backend, and reports whether that is still there.

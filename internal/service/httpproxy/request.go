@@ -59,7 +59,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 			if http1.EqualFold(f.Name, "Host") {
 				named = true
 				if f.Value = public; !h.o.PublicHost {
-					f.Value = []byte(b.Connect.Host)
+					f.Value = b.authority
 				}
 			}
 		case len("Cookie"):
