@@ -2,24 +2,12 @@ package front
 
 import (
 	"errors"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
-
-// A Served is a request that has got the head of its answer.
-type Served struct {
-	Method, Path, Agent string
-	User                string // who has logged in with the request; "" for nobody
-	Client              Client
-	Route               *Route // nil when none was found
-	Status              int
-	Bytes               int // of content that left with the head
-	Duration            time.Duration
-}
 
 // asked notes that the head of r has arrived, unless r was put off and is served again.
 func (x *exchange) asked(r *http1.Request) {
@@ -29,7 +17,7 @@ func (x *exchange) asked(r *http1.Request) {
 	x.since = time.Now()
 	if x.w.options.Served != nil {
 		agent, _ := r.Header("User-Agent")
-		x.record = &Served{Method: string(r.Method), Path: string(r.Path), Agent: string(agent), Client: addressOf(x.t)}
+		x.beginRecord(r.Method, r.Path, agent)
 	}
 }
 
@@ -54,23 +42,16 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	}
 	if s := x.record; s != nil {
 		s.Route, s.Status, s.Bytes, s.Duration = d.route, status, bytes, took
-		x.w.report(s)
+		x.endRecord()
 	}
-	x.since, x.record = time.Time{}, nil
+	x.since = time.Time{}
 }
 
 // unanswered tells the access log of a request at route whose client has left before the response.
 func (x *exchange) unanswered(route *Route) {
 	if s := x.record; s != nil {
-		s.Route, s.Duration, x.record = route, time.Since(x.since), nil
-		x.w.report(s)
-	}
-}
-
-// report passes s to the access log. A request from the old process has a record even if this one has no log.
-func (w *Worker) report(s *Served) {
-	if w.options.Served != nil {
-		w.options.Served(s)
+		s.Route, s.Duration = route, time.Since(x.since)
+		x.endRecord()
 	}
 }
 
@@ -89,11 +70,3 @@ func (f *Faults) count(err error) {
 		f.Malformed.Add(1)
 	}
 }
-
-// An address is a [Client] that outlasts its connection, whose peer the kernel forgets at a reset.
-type address netip.AddrPort
-
-func addressOf(c Client) address { return address(c.RemoteAddr()) }
-
-// RemoteAddr implements [Client].
-func (a address) RemoteAddr() netip.AddrPort { return netip.AddrPort(a) }

@@ -2,6 +2,7 @@ package front
 
 import (
 	"cmp"
+	"net/netip"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/buffers"
@@ -16,15 +17,18 @@ type exchange struct {
 	w     *Worker
 	port  *Port
 	state exchangeState
-	gen   uint32 // counts the connections that this exchange was used for
+
+	halfClosed   bool // the client sends no more, and may wait for its response
+	lastEmulated bool // the last response belonged to an emulated WebSocket
+
+	gen    uint32         // counts the connections that this exchange was used for
+	client netip.AddrPort // see [exchange.remoteAddr]
 
 	held *buffers.Buffer // has the bytes that are not served yet; nil when there are none
 	seen int             // is how many of them have been parsed without finding a whole head
 	keep time.Duration   // is the http.keepalive.timeout of the last route; 0 is that of the port
 
-	companion    session.Companion // ends with the connection; nil for none
-	halfClosed   bool              // the client sends no more, and may wait for its response
-	lastEmulated bool              // the last response belonged to an emulated WebSocket
+	companion session.Companion // ends with the connection; nil for none
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
 	visit *visit    // is a request at a site
@@ -159,7 +163,7 @@ func (x *exchange) serveRequests(p []byte) {
 		x.setState(stateReady)
 		x.next, x.seen, x.bodyUnread = n, 0, w.req.HasBody()
 		if x.port.Forwarded != nil {
-			x.t = x.port.Forwarded(x.t, &w.req)
+			x.t, x.client = x.port.Forwarded(x.t, &w.req), netip.AddrPort{}
 		}
 		x.asked(&w.req)
 		switch x.serve(x.begin(&w.req, p, n)) {
@@ -189,6 +193,14 @@ func (x *exchange) serveRequests(p []byte) {
 	}
 	x.releaseHeld()
 	x.t.SetTimeout(x.idleTimeout())
+}
+
+// remoteAddr returns the client's address. Asking the transport takes a system call, so that is done only once.
+func (x *exchange) remoteAddr() netip.AddrPort {
+	if !x.client.IsValid() {
+		x.client = x.t.RemoteAddr()
+	}
+	return x.client
 }
 
 // idleTimeout bounds the wait for the next request.

@@ -36,7 +36,7 @@ func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok b
 		k.Held = slices.Clone(x.held.B)
 	}
 	if r := x.record; r != nil {
-		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, r.Method, r.Path, r.Agent, r.User
+		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, string(r.Method), string(r.Path), string(r.Agent), r.User
 	}
 	k.Stream, ok = p.Keep(x.t)
 	return k, ok
@@ -60,7 +60,8 @@ func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exch
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.since = t, w, port, time.Now().Add(-k.Took)
 	if k.Recorded {
-		x.record = &Served{Method: k.Method, Path: k.Path, Agent: k.Agent, User: k.User, Client: addressOf(t)}
+		x.beginRecord([]byte(k.Method), []byte(k.Path), []byte(k.Agent))
+		x.record.User = k.User
 	}
 	if len(k.Held) > 0 {
 		x.keepBytes(k.Held)

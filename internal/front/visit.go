@@ -120,7 +120,7 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 	if v.x == nil {
 		return netip.AddrPort{}
 	}
-	return v.x.t.RemoteAddr()
+	return v.x.remoteAddr()
 }
 
 func (v *visit) LocalAddr() netip.AddrPort {
@@ -332,8 +332,7 @@ func (v *visit) logAccess() {
 		return
 	}
 	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Bytes), time.Since(v.x.since)
-	v.w.report(s)
-	v.x.record = nil
+	v.x.endRecord()
 }
 
 func (v *visit) Attach(c session.Companion) {

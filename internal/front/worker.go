@@ -88,6 +88,7 @@ type Worker struct {
 	agreed  session.Answer // of nobody, where no back end is asked
 	idle    []*exchange    // ended exchanges, reused by the next connection
 	visits  []*visit       // the same for requests at sites
+	records []*Served      // and for the access log
 
 	request request
 	stream  streamScratch

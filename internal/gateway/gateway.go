@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 
 	"github.com/kzfast/kzfast/cluster"
@@ -39,7 +40,7 @@ import (
 type Options struct {
 	Logger  *slog.Logger     // nil discards
 	Version string           // software version told to other members
-	Access  *slog.Logger     // gets a record of every HTTP request and every session that ends; nil for none
+	Access  *logs.AccessLog  // gets a record of every HTTP request and every session that ends; nil for none
 	Log     Log              // what operators see of the log, and change; nil: nothing
 	Metrics []metrics.Source // of the process around the gateway
 	Before  []byte           // state of the old process, which has called Upgrade; nil: there was none

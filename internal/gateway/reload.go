@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -28,7 +29,7 @@ type Reload struct{ old, next *Gateway }
 
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may
 // not prepare another or stop g before that.
-func (g *Gateway) Prepare(cfg *conf.Config, log, access *slog.Logger) (*Reload, error) {
+func (g *Gateway) Prepare(cfg *conf.Config, log *slog.Logger, access *logs.AccessLog) (*Reload, error) {
 	o := g.given
 	o.Logger, o.Access, o.Returned = log, access, ""
 	next, err := newGeneration(cfg, o, g)

@@ -123,7 +123,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,
 		Refused:       g.refusals.Add,
-		Served:        report.AccessLog{Logger: g.given.Access}.Served(),
+		Served:        report.AccessLog{Log: g.given.Access}.Served(),
 		Arrived:       g.members.Arrived,
 		Logger:        g.log,
 	}
@@ -131,7 +131,7 @@ func (g *Gateway) frontOptions() *front.Options {
 
 // configure has a worker report to this generation.
 func (g *Gateway) configure(w *front.Worker) {
-	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Logger: g.given.Access}.Ended(), g.refusals.AddCutoff
+	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Log: g.given.Access}.Ended(), g.refusals.AddCutoff
 	w.CloseTimeout = g.cfg.Gateway.CloseTimeout
 }
 

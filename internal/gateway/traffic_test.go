@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/logs"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/client"
@@ -230,7 +230,7 @@ func TestAccessLog(t *testing.T) {
 	var book testkit.Log
 	g, err := New(load(t, s.realm("Basic", "")+s.directory("http://"+pages+"/", "", "")+
 		"<service><name>closed</name><accept>ws://"+at+"/closed</accept><type>echo</type>"+protected+"</service>"),
-		Options{Access: slog.New(slog.NewJSONHandler(&book, nil))})
+		Options{Access: logs.NewAccessLog(&book, true)})
 	if err != nil {
 		t.Fatal(err)
 	}

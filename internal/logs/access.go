@@ -1,11 +1,12 @@
 package logs
 
 import (
+	"bytes"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"slices"
+	"time"
 
 	"gopkg.in/natefinch/lumberjack.v2"
 )
@@ -39,13 +40,9 @@ func (f rotatingFile) Write(p []byte) (int, error) {
 
 // Access opens an access log, which has a line for each HTTP request and for each
 // conversation that ended, as text or JSON: at a path, or on "stdout" with the log itself.
-func (l *Log) Access(target string, json bool) (*slog.Logger, error) {
-	handler := accessText
-	if json {
-		handler = accessJSON
-	}
+func (l *Log) Access(target string, json bool) (*AccessLog, error) {
 	if target == "stdout" {
-		return slog.New(handler(l.queue)), nil
+		return NewAccessLog(batched{l.queue}, json), nil
 	}
 	f, err := os.OpenFile(target, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 	if err != nil {
@@ -53,18 +50,18 @@ func (l *Log) Access(target string, json bool) (*slog.Logger, error) {
 	}
 	if a := l.findAccess(target, json); a != nil { // that of the generation before, which may have been moved away
 		f.Close()
-		return slog.New(handler(a.queue)), l.Reopen()
+		return NewAccessLog(batched{a.queue}, json), l.Reopen()
 	}
 	a := &accessFile{path: target, json: json, file: f}
 	if info, err := f.Stat(); err != nil || info.Mode().IsRegular() {
 		f.Close()
 		a.file = rotatingFile{&lumberjack.Logger{Filename: target, MaxSize: accessMegabytes, MaxBackups: accessFiles}}
 	}
-	a.queue = newQueue(a.file, notice(handler))
+	a.queue = newQueue(a.file, accessNotice(json))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.files = append(l.files, a)
-	return slog.New(handler(a.queue)), nil
+	return NewAccessLog(batched{a.queue}, json), nil
 }
 
 func (l *Log) findAccess(path string, json bool) *accessFile {
@@ -108,22 +105,11 @@ func (l *Log) Reopen() error {
 	return nil
 }
 
-func accessText(w io.Writer) slog.Handler {
-	return slog.NewTextHandler(w, &slog.HandlerOptions{ReplaceAttr: accessAttr})
-}
-
-func accessJSON(w io.Writer) slog.Handler {
-	return slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: accessAttr})
-}
-
-// accessAttr leaves the level out, which is always the same.
-func accessAttr(groups []string, a slog.Attr) slog.Attr {
-	switch {
-	case len(groups) > 0:
-	case a.Key == slog.LevelKey:
-		return slog.Attr{}
-	case a.Key == slog.TimeKey && a.Value.Kind() == slog.KindTime:
-		return slog.String("ts", a.Value.Time().UTC().Format(stamp))
+// accessNotice makes the line that tells of lost ones.
+func accessNotice(json bool) func(dropped int) []byte {
+	return func(dropped int) []byte {
+		var line bytes.Buffer
+		NewAccessLog(&line, json).Begin(time.Now(), droppedText(dropped)).End()
+		return line.Bytes()
 	}
-	return a
 }

@@ -2,6 +2,7 @@
 //
 //	slog ─▶ parts (levels) ─▶ console or JSON ─┬▶ queue ─▶ standard output, or a file
 //	                                           └▶ tail  ─▶ operators
+//	AccessLog ─▶ Record ─▶ queue, in batches ─▶ standard output, or a file
 //
 // Event loops log too: all locks here are held for a copy only.
 package logs
@@ -60,11 +61,13 @@ func New(out io.Writer, format string, level slog.Level) (*Log, error) {
 func notice(handler func(io.Writer) slog.Handler) func(dropped int) []byte {
 	return func(dropped int) []byte {
 		var b bytes.Buffer
-		r := slog.NewRecord(time.Now(), slog.LevelWarn, fmt.Sprintf("%d log lines dropped", dropped), 0)
+		r := slog.NewRecord(time.Now(), slog.LevelWarn, droppedText(dropped), 0)
 		_ = handler(&b).Handle(context.Background(), r)
 		return b.Bytes()
 	}
 }
+
+func droppedText(lines int) string { return fmt.Sprintf("%d log lines dropped", lines) }
 
 // Logger is where to log.
 func (l *Log) Logger() *slog.Logger { return l.logger }

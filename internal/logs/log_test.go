@@ -190,7 +190,7 @@ func TestAccessLogOfPipe(t *testing.T) {
 	if _, rotated := l.files[0].file.(rotatingFile); rotated {
 		t.Error("it will be renamed")
 	}
-	access.Info("request")
+	access.Begin(time.Now(), "request").End()
 	l.Close()
 	l.files[0].file.Close()
 	if got := <-heard; !strings.Contains(got, "msg=request") {
@@ -206,7 +206,9 @@ func TestAccessLogIsReopened(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	access.Info("request", "status", 200)
+	r := access.Begin(time.Now(), "request")
+	r.Int("status", 200)
+	r.End()
 	testkit.Eventually(t, "the first line", func() bool { return strings.Contains(read(file), "msg=request status=200\n") })
 	if text := read(file); !strings.HasPrefix(text, "ts=") || strings.Contains(text, "level") {
 		t.Errorf("got %q", text)
@@ -217,7 +219,9 @@ func TestAccessLogIsReopened(t *testing.T) {
 	if err := l.Reopen(); err != nil {
 		t.Fatal(err)
 	}
-	access.Info("session", "bytes", 5)
+	r = access.Begin(time.Now(), "session")
+	r.Int("bytes", 5)
+	r.End()
 	l.Close()
 	if got := read(file); !strings.HasSuffix(got, "msg=session bytes=5\n") || strings.Contains(got, "request") {
 		t.Errorf("got %q", got)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/buffers"
 )
 
 // A queue stands between those who log, event loops among them, and an
@@ -16,6 +18,7 @@ type queue struct {
 	out    io.Writer
 	notice func(dropped int) []byte // the line that tells of dropped ones
 	wake   chan struct{}            // closed by Close
+	delay  *time.Timer              // runs while a batch waits
 	ended  chan struct{}
 	gone   atomic.Uint64 // lines dropped, or not taken by the output
 
@@ -24,10 +27,11 @@ type queue struct {
 	cut  bool // the output took the last line in part
 
 	mu      sync.Mutex
-	waiting []byte
-	lines   int // waiting or being written
-	bytes   int // waiting or being written
-	dropped int // behind what waits
+	waiting *buffers.Buffer // nil when nothing does
+	due     bool            // the writer is to take it now
+	lines   int             // waiting or being written
+	bytes   int             // waiting or being written
+	dropped int             // behind what waits
 	closed  bool
 }
 
@@ -38,7 +42,8 @@ const (
 )
 
 func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
-	q := &queue{out: out, notice: notice, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+	q := &queue{out: out, notice: notice, wake: make(chan struct{}, 1), delay: time.NewTimer(batchDelay), ended: make(chan struct{})}
+	q.delay.Stop()
 	go q.run()
 	return q
 }
@@ -46,6 +51,25 @@ func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
 // Write takes p, which holds whole lines, or drops it. It neither blocks nor
 // fails. It is safe for any goroutine.
 func (q *queue) Write(p []byte) (int, error) {
+	q.add(p, true)
+	return len(p), nil
+}
+
+// A batched is a queue whose lines may wait for others. Waking the writer and its system call cost more than making a line.
+type batched struct{ *queue }
+
+// A batch is written after batchDelay, which is what a process that is killed can lose, or when it has batchBytes.
+const (
+	batchDelay = 20 * time.Millisecond
+	batchBytes = 32 << 10
+)
+
+func (b batched) Write(p []byte) (int, error) {
+	b.add(p, false)
+	return len(p), nil
+}
+
+func (q *queue) add(p []byte, urgent bool) {
 	n := countLines(p)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -54,16 +78,37 @@ func (q *queue) Write(p []byte) (int, error) {
 	case q.dropped > 0 || q.lines+n > maxLines || q.bytes+len(p) > maxBytes:
 		q.dropped += n
 		q.gone.Add(uint64(n))
+		q.makeDue()
 	default:
-		q.waiting = append(q.waiting, p...)
+		first := q.waiting == nil
+		q.waiting = buffers.Append(q.waiting, p)
 		q.lines += n
 		q.bytes += len(p)
-		select {
-		case q.wake <- struct{}{}:
-		default:
+		if urgent || len(q.waiting.B) >= batchBytes {
+			q.makeDue()
+		} else if first {
+			q.delay.Reset(batchDelay)
 		}
 	}
-	return len(p), nil
+}
+
+// makeDue has the writer take what waits. The caller holds q.mu.
+func (q *queue) makeDue() {
+	if q.due || q.closed {
+		return
+	}
+	q.due = true
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// hurry is makeDue for a caller that does not hold q.mu.
+func (q *queue) hurry() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.makeDue()
 }
 
 // Close writes what waits, for as long as patience at most. What is written
@@ -71,7 +116,7 @@ func (q *queue) Write(p []byte) (int, error) {
 func (q *queue) Close(patience time.Duration) {
 	q.mu.Lock()
 	if !q.closed {
-		q.closed = true
+		q.closed, q.due = true, true
 		close(q.wake)
 	}
 	q.mu.Unlock()
@@ -86,6 +131,7 @@ func (q *queue) Close(patience time.Duration) {
 // Flush waits until all lines are written, for as long as patience at most.
 func (q *queue) Flush(patience time.Duration) {
 	for end := time.Now().Add(patience); q.busy() && time.Now().Before(end); {
+		q.hurry()
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -100,20 +146,31 @@ func (q *queue) busy() bool {
 // holds it until the process ends.
 func (q *queue) run() {
 	defer close(q.ended)
-	var spare []byte
-	for range q.wake {
-		for {
-			batch, dropped := q.take(spare)
-			if len(batch) == 0 && dropped == 0 {
-				break
-			}
-			q.put(batch, dropped)
-			q.done(batch)
-			if spare = batch[:0]; cap(spare) > maxSpare {
-				spare = nil
-			}
+	for open := true; open; {
+		select {
+		case _, open = <-q.wake:
+		case <-q.delay.C:
+			q.hurry()
+		}
+		for q.writeNext() {
 		}
 	}
+}
+
+// writeNext writes what is due, and reports whether there was anything.
+func (q *queue) writeNext() bool {
+	batch, dropped := q.take()
+	switch {
+	case batch != nil:
+		q.put(batch.B, 0)
+		q.done(batch.B)
+		buffers.Put(batch)
+	case dropped > 0:
+		q.put(nil, dropped)
+	default:
+		return false
+	}
+	return true
 }
 
 // put writes a batch, or tells how many lines are missing where it stands.
@@ -147,19 +204,19 @@ func (q *queue) fails(p []byte) (lines int) {
 	return countLines(p[n:])
 }
 
-// maxSpare is how many bytes of buffer are kept for the next batch.
-const maxSpare = 64 << 10
-
-// take gives what waits or, when nothing does, how many lines were dropped.
-func (q *queue) take(spare []byte) (batch []byte, dropped int) {
+// take gives what waits or, when nothing does, how many lines were dropped. It gives neither until they are due.
+func (q *queue) take() (batch *buffers.Buffer, dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.waiting) > 0 {
-		batch, q.waiting = q.waiting, spare
-		return batch, 0
+	switch {
+	case !q.due:
+	case q.waiting != nil:
+		batch, q.waiting, q.due = q.waiting, nil, q.dropped > 0
+		q.delay.Stop()
+	default:
+		dropped, q.dropped, q.due = q.dropped, 0, false
 	}
-	dropped, q.dropped = q.dropped, 0
-	return spare, dropped
+	return batch, dropped
 }
 
 func (q *queue) done(batch []byte) {

@@ -8,7 +8,9 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -87,6 +89,48 @@ func TestQueueLosesNothingInOrder(t *testing.T) {
 	}
 	q.Close(patience)
 	io.WriteString(q, "too late\n")
+}
+
+// A writes counts the calls that reach an output.
+type writes struct {
+	testkit.Log
+	calls atomic.Int32
+}
+
+func (w *writes) Write(p []byte) (int, error) {
+	w.calls.Add(1)
+	return w.Log.Write(p)
+}
+
+func TestBatchedLinesLeaveTogether(t *testing.T) {
+	large := strings.Repeat("x", batchBytes) + "\n"
+	for name, tt := range map[string]struct {
+		release func(*queue)
+		last    string
+	}{
+		"after the delay":        {func(*queue) { <-time.After(batchDelay) }, ""},
+		"when the batch is full": {func(q *queue) { _, _ = io.WriteString(batched{q}, large) }, large},
+		"with a line of the log": {func(q *queue) { _, _ = io.WriteString(q, "urgent\n") }, "urgent\n"},
+		"before an upgrade":      {func(q *queue) { q.Flush(batchDelay / 2) }, ""},
+		"at the end":             {func(q *queue) { q.Close(batchDelay / 2) }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var out writes
+				q := newQueue(&out, testNotice)
+				defer q.Close(patience)
+				for range 100 {
+					_, _ = io.WriteString(batched{q}, "line\n")
+					synctest.Wait()
+				}
+				tt.release(q)
+				synctest.Wait()
+				if got, want := out.String(), strings.Repeat("line\n", 100)+tt.last; got != want || out.calls.Load() != 1 {
+					t.Errorf("%d bytes in %d writes, want %d in one", len(got), out.calls.Load(), len(want))
+				}
+			})
+		})
+	}
 }
 
 func TestQueueCloseDoesNotWaitForAStalledReader(t *testing.T) {

@@ -81,7 +81,7 @@ func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err er
 	reading.Files = make(conf.Files)
 	p.cfg, p.warnings = load(r.options.Config, reading)
 	p.files = reading.Files
-	log, access := slog.New(slog.DiscardHandler), (*slog.Logger)(nil)
+	log, access := slog.New(slog.DiscardHandler), (*logs.AccessLog)(nil)
 	if p.cfg != nil && !dryRun {
 		log = r.log
 		if access, err = openAccessLog(r.logs, p.cfg); err != nil {
@@ -119,7 +119,7 @@ func faultsOf(file string, o conf.Options, err error) string {
 }
 
 // openAccessLog returns nil if cfg wants none.
-func openAccessLog(log *logs.Log, cfg *conf.Config) (*slog.Logger, error) {
+func openAccessLog(log *logs.Log, cfg *conf.Config) (*logs.AccessLog, error) {
 	if cfg.Gateway.AccessLog == "" {
 		return nil, nil
 	}

@@ -1,30 +1,30 @@
 package report
 
 import (
-	"context"
-	"log/slog"
+	"net/netip"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // An AccessLog has a record of each request that is answered and each session that
-// ends. Without a logger nothing is computed for it.
-type AccessLog struct{ *slog.Logger }
+// ends. Without a log nothing is computed for it.
+type AccessLog struct{ Log *logs.AccessLog }
 
-// Served is what loops tell of requests, nil without a logger.
+// Served is what loops tell of requests, nil without a log.
 func (l AccessLog) Served() func(*front.Served) {
-	if l.Logger == nil {
+	if l.Log == nil {
 		return nil
 	}
 	return l.Request
 }
 
-// Ended is what loops tell of sessions, nil without a logger.
+// Ended is what loops tell of sessions, nil without a log.
 func (l AccessLog) Ended() func(session.About, session.End, wsproto.Code) {
-	if l.Logger == nil {
+	if l.Log == nil {
 		return nil
 	}
 	return l.session
@@ -36,22 +36,42 @@ func (l AccessLog) Request(s *front.Served) {
 	if s.Route != nil {
 		service = s.Route.Name
 	}
-	l.LogAttrs(context.Background(), slog.LevelInfo, "request",
-		slog.String("method", s.Method), slog.String("path", Path(s.Path)), slog.Int("status", s.Status),
-		slog.Int("bytes", s.Bytes), slog.Float64("seconds", s.Duration.Seconds()), slog.String("client", Address(s.Client.RemoteAddr())),
-		slog.String("user", s.User), slog.String("service", service), slog.String("agent", Excerpt([]byte(s.Agent))))
+	r := l.Log.Begin(time.Now(), "request")
+	r.Bytes("method", s.Method)
+	r.Bytes("path", publicPath(s.Path))
+	r.Int("status", s.Status)
+	r.Int("bytes", s.Bytes)
+	r.Seconds("seconds", s.Duration)
+	addClient(r, s.Client)
+	r.String("user", s.User)
+	r.String("service", service)
+	r.Bytes("agent", excerpt(s.Agent))
+	r.End()
 }
 
 func (l AccessLog) session(a session.About, why session.End, code wsproto.Code) {
 	if a.Route.Name == "" {
 		return // its handshake inside a WebSocket has not ended
 	}
-	l.LogAttrs(context.Background(), slog.LevelInfo, "session",
-		slog.Uint64("id", uint64(a.ID)), slog.String("transport", a.Carrier.String()), slog.String("service", a.Route.Name),
-		slog.String("client", Address(a.Client)), slog.String("user", a.User), slog.Float64("seconds", a.Age.Round(time.Millisecond).Seconds()),
-		slog.Uint64("bytesIn", a.In.Bytes), slog.Uint64("bytesOut", a.Out.Bytes),
-		slog.Uint64("messagesIn", a.In.Messages), slog.Uint64("messagesOut", a.Out.Messages),
-		slog.Int("code", int(code)), slog.String("reason", Ends[why]))
+	r := l.Log.Begin(time.Now(), "session")
+	r.Uint("id", uint64(a.ID))
+	r.String("transport", a.Carrier.String())
+	r.String("service", a.Route.Name)
+	addClient(r, a.Client)
+	r.String("user", a.User)
+	r.Seconds("seconds", a.Age.Round(time.Millisecond))
+	r.Uint("bytesIn", a.In.Bytes)
+	r.Uint("bytesOut", a.Out.Bytes)
+	r.Uint("messagesIn", a.In.Messages)
+	r.Uint("messagesOut", a.Out.Messages)
+	r.Int("code", int(code))
+	r.String("reason", Ends[why])
+	r.End()
+}
+
+func addClient(r logs.Record, client netip.AddrPort) {
+	var space [addressBytes]byte
+	r.Bytes("client", appendAddress(space[:0], client))
 }
 
 // Ends are what operators read of the reasons for which sessions end.

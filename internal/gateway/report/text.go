@@ -1,10 +1,10 @@
 package report
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -19,29 +19,40 @@ import (
 const MishapTime = 5 * time.Second
 
 // Excerpt is the beginning of what a client sent, as much as belongs in a log.
-func Excerpt(b []byte) string { return string(b[:min(len(b), 256)]) }
+func Excerpt(b []byte) string { return string(excerpt(b)) }
+
+func excerpt(b []byte) []byte { return b[:min(len(b), 256)] }
 
 // Place is where something stands in the configuration, as editors take it.
 func Place(at conf.Pos) string { return fmt.Sprintf("%s:%d", at.File, at.Line) }
 
 // Address is an address for people: a pipe has a URI instead. That of a connection that has ended may be unknown.
 func Address(addr netip.AddrPort) string {
+	return string(appendAddress(make([]byte, 0, addressBytes), addr))
+}
+
+// addressBytes has room for an IPv6 address with a zone and a port.
+const addressBytes = 64
+
+func appendAddress(dst []byte, addr netip.AddrPort) []byte {
 	if !addr.IsValid() {
-		return "unknown"
+		return append(dst, "unknown"...)
 	}
 	if name := engine.PipeName(addr); name != "" {
-		return conf.Bind{Pipe: name}.Socket()
+		return append(dst, conf.Bind{Pipe: name}.Socket()...)
 	}
-	return addr.String()
+	return addr.AppendTo(dst)
 }
 
 // Path is path as far as others may read it: what stands behind "/;e/" or ";s/" is the
 // key to a session.
-func Path(path string) string {
-	if i := strings.IndexByte(path, ';'); i >= 0 {
+func Path(path string) string { return string(publicPath([]byte(path))) }
+
+func publicPath(path []byte) []byte {
+	if i := bytes.IndexByte(path, ';'); i >= 0 {
 		path = path[:min(len(path), i+len(";e/"))]
 	}
-	return Excerpt([]byte(path))
+	return excerpt(path)
 }
 
 // RemedyAt says what to do about a reason for which something fails that stands in the configuration.

@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway"
+	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -51,8 +52,8 @@ func startMember(t testing.TB, body string) *member {
 
 func (m *member) socket() string { return filepath.Join(m.dir, "admin.sock") }
 
-func (m *member) loggers() (log, access *slog.Logger) {
-	return slog.New(slog.NewJSONHandler(&m.log, nil)), slog.New(slog.NewJSONHandler(&m.accessLog, nil))
+func (m *member) loggers() (log *slog.Logger, access *logs.AccessLog) {
+	return slog.New(slog.NewJSONHandler(&m.log, nil)), logs.NewAccessLog(&m.accessLog, true)
 }
 
 func (m *member) load(body string) *conf.Config {

@@ -1,0 +1,78 @@
+package logs
+
+import (
+	"strconv"
+	"unicode"
+	"unicode/utf8"
+)
+
+// appendTextString appends s as slog's text handler does: bare, or as a Go string literal if it could be misread.
+func appendTextString(dst, s []byte) []byte {
+	if isBare(s) {
+		return append(dst, s...)
+	}
+	return appendQuoted(dst, s, appendGoChar)
+}
+
+// appendJSONString appends s as slog's JSON handler does.
+func appendJSONString(dst, s []byte) []byte { return appendQuoted(dst, s, appendJSONChar) }
+
+// isBare reports whether s can stand in a text line without quotes.
+func isBare(s []byte) bool {
+	for i := 0; i < len(s); {
+		c, size := rune(s[i]), 1
+		if c >= utf8.RuneSelf {
+			if c, size = utf8.DecodeRune(s[i:]); c == utf8.RuneError || !unicode.IsPrint(c) {
+				return false
+			}
+		} else if c <= ' ' || c == '"' || c == '=' {
+			return false
+		}
+		i += size
+	}
+	return len(s) > 0
+}
+
+// appendQuoted appends s in double quotes. It copies what no format escapes, and passes every other character, or byte
+// that begins none, to appendChar.
+func appendQuoted(dst, s []byte, appendChar func(dst []byte, c rune, first byte, valid bool) []byte) []byte {
+	dst = append(dst, '"')
+	for {
+		n := 0
+		for n < len(s) && ' ' <= s[n] && s[n] <= '~' && s[n] != '"' && s[n] != '\\' {
+			n++
+		}
+		if dst, s = append(dst, s[:n]...), s[n:]; len(s) == 0 {
+			return append(dst, '"')
+		}
+		c, size := utf8.DecodeRune(s)
+		dst, s = appendChar(dst, c, s[0], c != utf8.RuneError || size > 1), s[size:]
+	}
+}
+
+const hexDigits = "0123456789abcdef"
+
+func appendGoChar(dst []byte, c rune, first byte, valid bool) []byte {
+	if !valid {
+		return append(dst, '\\', 'x', hexDigits[first>>4], hexDigits[first&15])
+	}
+	var space [len(`"\U0010ffff"`)]byte
+	literal := strconv.AppendQuote(space[:0], string(c))
+	return append(dst, literal[1:len(literal)-1]...)
+}
+
+func appendJSONChar(dst []byte, c rune, first byte, valid bool) []byte {
+	switch {
+	case c == '"', c == '\\':
+		return append(dst, '\\', first)
+	case c == '\n':
+		return append(dst, `\n`...)
+	case c == '\r':
+		return append(dst, `\r`...)
+	case c == '\t':
+		return append(dst, `\t`...)
+	case c < ' ', c == '\u2028', c == '\u2029', !valid: // JavaScript takes those two for line ends
+		return append(dst, '\\', 'u', hexDigits[c>>12], hexDigits[c>>8&15], hexDigits[c>>4&15], hexDigits[c&15])
+	}
+	return utf8.AppendRune(dst, c)
+}
