@@ -26,6 +26,18 @@ type Carrier interface {
 	Lasts() bool
 }
 
+// The optional methods of a [Carrier].
+type (
+	// A SendingCarrier knows whether the peer has yet to receive bytes; see [Conn.Sending].
+	SendingCarrier interface{ Sending() bool }
+	// A RetiringCarrier may stop taking new conns; see [Conn.Retired].
+	RetiringCarrier interface{ Retired() bool }
+	// A NamingCarrier tells the peer for which client a conn is dialed; see [Conn.For].
+	NamingCarrier interface{ For(client netip.AddrPort) }
+	// An ExtendedCarrier depends on a socket that may need version 2 of the snapshot; see [Kept.IsExtended].
+	ExtendedCarrier interface{ IsExtended() bool }
+)
+
 // A Carried is a conn without a socket as its [Carrier] sees it. Its methods run on the conn's loop, and do nothing after
 // Release.
 type Carried struct {
@@ -100,7 +112,7 @@ func (c *Conn) For(client netip.AddrPort) {
 	if !c.isCarried() {
 		return
 	}
-	if by, ok := c.Loop().carriedOf(c).by.(interface{ For(netip.AddrPort) }); ok {
+	if by, ok := c.Loop().carriedOf(c).by.(NamingCarrier); ok {
 		by.For(client)
 	}
 }
@@ -110,7 +122,7 @@ func (c *Conn) Retired() bool {
 	if !c.isCarried() {
 		return false
 	}
-	by, ok := c.Loop().carriedOf(c).by.(interface{ Retired() bool })
+	by, ok := c.Loop().carriedOf(c).by.(RetiringCarrier)
 	return ok && by.Retired()
 }
 

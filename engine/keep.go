@@ -67,7 +67,7 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 	}
 	k = Kept{FD: int(c.fd), Port: l.engine.ports.address(c.port()), Limit: int(c.limit) * limitUnit, High: int(c.high) * highUnit}
 	if c.isCarried() {
-		by, ok := l.carriedOf(c).by.(interface{ IsExtended() bool })
+		by, ok := l.carriedOf(c).by.(ExtendedCarrier)
 		k.overExtended = ok && by.IsExtended()
 	}
 	for i, f := range lasting {

@@ -45,7 +45,7 @@ func (c *Conn) Sending() bool {
 // tells whether there are any, if it has a method Sending.
 func (c *Conn) unacked() int {
 	if c.isCarried() {
-		by, ok := c.Loop().carriedOf(c).by.(interface{ Sending() bool })
+		by, ok := c.Loop().carriedOf(c).by.(SendingCarrier)
 		return boolInt(ok && by.Sending())
 	}
 	if c.fd < 0 {

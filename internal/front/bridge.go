@@ -76,7 +76,7 @@ func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	b.frames.overdue = true
 	switch at := b.clientFrames; {
 	case at == nil || !at.AtBoundary():
-		closeWrite(server)
+		session.CloseWrite(server)
 	case !at.SawClose():
 		server.Send(wsproto.AppendMaskedClose(nil, code, []byte(reason), b.entry.Worker().Mask()))
 	}
@@ -98,13 +98,15 @@ type bridgedClient struct {
 	frames *passthrough
 }
 
+var _ session.CloseWriter = bridgedClient{}
+
 func (c bridgedClient) Send(p []byte) { c.frames.forward(c.Transport, p) }
 
 // Close does not wait for the client's FIN: a client that notices only failed writes must not be read from any more.
 func (c bridgedClient) Close() { c.CloseFast() }
 
 func (c bridgedClient) CloseWrite() {
-	if !closeWrite(c.Transport) {
+	if !session.CloseWrite(c.Transport) {
 		c.Close()
 	}
 }

@@ -52,7 +52,7 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 		}
 	case passCloseSent:
 		if f.cursor.Skip(p); f.cursor.SawClose() { // the server has replied to the client's Close frame
-			closeWrite(t)
+			session.CloseWrite(t)
 		}
 	}
 }
@@ -112,13 +112,4 @@ func (f *passthrough) restore(snapshot []byte) {
 	if rest, ok := f.cursor.Restore(snapshot); ok && len(rest) > 0 && passState(rest[0]) <= passCloseSent {
 		f.state, f.closeFrame, f.progressed = passState(rest[0]), rest[1:], true
 	}
-}
-
-// closeWrite half-closes t, and reports whether t supports that.
-func closeWrite(t session.Transport) bool {
-	half, ok := t.(interface{ CloseWrite() })
-	if ok {
-		half.CloseWrite()
-	}
-	return ok
 }

@@ -99,9 +99,7 @@ func (o *outlet) reassign(c session.Conversation, e *session.Entry, r *Route) {
 	session.Reassign(c, &r.Route)
 	o.tally = e.Tally
 	o.tally.Buffered += queued
-	if z, ok := o.t.(*padded); ok {
-		r.Tune(z.Transport)
-	} else if o.t != nil {
+	if o.t != nil {
 		r.Tune(o.t)
 	}
 }

@@ -131,7 +131,7 @@ func (w *Worker) VerifyTunnels(member string) {
 		if !ok || y.member != member || y.far.t == nil {
 			return true
 		}
-		if t, ok := y.far.t.(interface{ Verify() }); ok && y.open {
+		if t, ok := y.far.t.(session.Verifier); ok && y.open {
 			t.Verify()
 		} else if !y.open {
 			y.far.t.Abort() // another member is asked

@@ -123,12 +123,7 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 	return v.x.remoteAddr()
 }
 
-func (v *visit) LocalAddr() netip.AddrPort {
-	if t, ok := v.x.t.(interface{ LocalAddr() netip.AddrPort }); ok {
-		return t.LocalAddr()
-	}
-	return netip.AddrPort{}
-}
+func (v *visit) LocalAddr() netip.AddrPort { return session.LocalAddr(v.x.t) }
 
 // Reply returns the worker's only response. During Site.Visit the exchange has prepared it for this request. Later, other
 // requests have used it, so each call resets it.
@@ -261,7 +256,7 @@ func (v *visit) countResponse(status int) {
 func (v *visit) CloseWrite() {
 	v.close = true
 	v.setUnframed(false)
-	closeWrite(v.x.t)
+	session.CloseWrite(v.x.t)
 }
 
 // Pause also stops the timeout of the request body, since the client cannot send any.

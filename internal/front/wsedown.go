@@ -104,7 +104,7 @@ func (x *exchange) stream(s *emulated, req *request) outcome {
 	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
 	var t session.Transport = x.t
 	if p.BlockPadding > 0 && req.via == httpxe.Plain {
-		z := &padded{Transport: x.t, block: p.BlockPadding}
+		z := &padded{Layer: session.Layer{Transport: x.t}, block: p.BlockPadding}
 		r.Add([]byte("Content-Encoding"), []byte("gzip"))
 		w.render()
 		x.t.Write(z.gzip.AppendHead(w.Out))
@@ -186,10 +186,12 @@ func (s *emulated) responded() {
 // block of some kilobytes has come: gzip, and padding behind each write
 // (protocol.md §6.5, ".kbp").
 type padded struct {
-	session.Transport
+	session.Layer
 	gzip  wse.Gzip
 	block int // bytes of padding
 }
+
+var _ session.Accepted = (*padded)(nil)
 
 // Write implements [session.Transport].
 func (t *padded) Write(p []byte) { t.pass(p, t.Transport.Write) }
@@ -205,9 +207,6 @@ func (t *padded) Close() {
 	t.Transport.Write(t.gzip.AppendEnd(nil))
 	t.Transport.Close()
 }
-
-// Sending is for [session.Sending].
-func (t *padded) Sending() bool { return session.Sending(t.Transport) }
 
 func (t *padded) pass(p []byte, write func([]byte)) {
 	b := buffers.Get(2*len(p) + t.block) // ample room for the headers of the blocks

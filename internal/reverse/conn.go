@@ -14,8 +14,10 @@ import (
 // A Socket is the connection under a tunnel: an [engine.Conn], or TLS over one.
 type Socket interface {
 	session.Transport
-	CloseWrite()
-	Verify()
+	session.CloseWriter
+	session.SendReporter
+	session.Verifier
+	Keep() (engine.Kept, bool)
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)
 }

@@ -24,6 +24,14 @@ type dedicatedTunnel struct {
 	in, out []byte // incomplete datagrams
 }
 
+// The optional methods of the carriers. A stream is no ExtendedCarrier, because it can outlive the socket of its link.
+var (
+	_ = []engine.SendingCarrier{(*dedicatedTunnel)(nil), (*stream)(nil)}
+	_ = []engine.ExtendedCarrier{(*dedicatedTunnel)(nil)}
+	_ = []engine.RetiringCarrier{(*stream)(nil)}
+	_ = []engine.NamingCarrier{(*waiter)(nil)}
+)
+
 // A shard has what [outerShard] and [innerShard] have in common. Only its loop may use it.
 type shard struct {
 	loop       *engine.Loop
@@ -125,7 +133,7 @@ func (t *dedicatedTunnel) Addr() netip.AddrPort { return t.name.Addr }
 func (t *dedicatedTunnel) Lasts() bool          { return t.conn.survivesReload() }
 
 // Sending reports whether the peer has yet to receive something.
-func (t *dedicatedTunnel) Sending() bool { return session.Sending(t.conn.Socket) }
+func (t *dedicatedTunnel) Sending() bool { return t.conn.Sending() }
 
 // A pinger pings a WebSocket that has been silent for half of its timeout, and fails it after the other half.
 type pinger struct {

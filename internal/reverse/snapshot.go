@@ -106,13 +106,13 @@ func (s *peerSnapshot) restore() Peer {
 
 // survivesReload reports whether the connection can be transferred. One with a CBC cipher cannot.
 func (c *tunnelConn) survivesReload() bool {
-	_, ok := c.Socket.(interface{ Keep() (engine.Kept, bool) }).Keep()
+	_, ok := c.Socket.Keep()
 	return ok
 }
 
 // IsExtended is for [engine.Kept.IsExtended].
 func (t *dedicatedTunnel) IsExtended() bool {
-	k, _ := t.conn.Socket.(interface{ Keep() (engine.Kept, bool) }).Keep()
+	k, _ := t.conn.Socket.Keep()
 	return k.IsExtended()
 }
 

@@ -1,12 +1,5 @@
 package session
 
-// Sending reports whether the peer of t has yet to receive bytes that were written. The send timeout of t bounds how
-// long that lasts without progress, so nobody above needs a timer for it.
-func Sending(t Transport) bool {
-	s, ok := t.(interface{ Sending() bool })
-	return ok && s.Sending()
-}
-
 // closeTimedOut is called when the peer has not answered our Close frame within the close timeout. That time counts
 // from when the peer has received the frame.
 func (s *WebSocket) closeTimedOut() {

@@ -10,7 +10,7 @@ import (
 // A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a [Stream] and
 // the handler of the underlying transport.
 type datagramStream struct {
-	Transport
+	Layer
 	Handler
 	partial []byte // an incomplete datagram
 }
@@ -18,7 +18,7 @@ type datagramStream struct {
 // asDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
 func asDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	return func(t Transport) Handler {
-		d := &datagramStream{Transport: t}
+		d := &datagramStream{Layer: Layer{t}}
 		d.Handler = open(d)
 		return d
 	}
@@ -36,9 +36,6 @@ func (w *Worker) AcceptDatagramStream(req *Request, r *Route, claim *clientlimit
 func DialDatagramStream(w *Worker, addr netip.AddrPort, open func(Transport) Handler) {
 	w.Loop.Dial(addr, DialTimeout, asDatagrams(open))
 }
-
-// For passes the client's address to the underlying transport; see [TLS.For].
-func (d *datagramStream) For(client netip.AddrPort) { tellFor(d.Transport, client) }
 
 // CutDatagrams appends p to partial, calls each for every complete datagram, and returns the remainder.
 func CutDatagrams(partial, p []byte, each func([]byte)) (rest []byte) {

@@ -63,9 +63,7 @@ func (r *Route) Tune(t Transport) {
 	if r.Options.Tune == nil {
 		return
 	}
-	if c, ok := Unthrottled(t).(interface {
-		Control(func(fd int) error) error
-	}); ok {
+	if c, ok := t.(Controller); ok {
 		_ = c.Control(r.Options.Tune)
 	}
 }

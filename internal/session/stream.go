@@ -128,7 +128,7 @@ func (s *Stream) Timeout() {
 
 // HasEOF reports whether the peer has ended its direction.
 func (s *Stream) HasEOF() bool {
-	t, ok := s.t.(interface{ HasEOF() bool })
+	t, ok := s.t.(EOFReporter)
 	return ok && t.HasEOF()
 }
 
@@ -188,13 +188,7 @@ func (s *Stream) SendShared(m *Shared) {
 
 // CloseWrite tells the peer, behind what is queued, that we have said all. It reports false
 // when there is no way to.
-func (s *Stream) CloseWrite() bool {
-	t, ok := s.t.(interface{ CloseWrite() })
-	if ok = ok && s.message == nil; ok {
-		t.CloseWrite()
-	}
-	return ok
-}
+func (s *Stream) CloseWrite() bool { return s.message == nil && CloseWrite(s.t) }
 
 // Close implements [Channel].
 func (s *Stream) Close(wsproto.Code, string) {

@@ -19,7 +19,7 @@ import (
 // The connection is read only while neither the throttle nor the handler wants a pause. A FIN takes effect behind
 // the backlog; a reset drops it.
 type Throttle struct {
-	Transport
+	Layer
 	Handler
 	w       *Worker
 	route   *Route
@@ -61,7 +61,7 @@ func (e *Entry) Throttled(t Transport, h Handler, f Framing) Transport {
 }
 
 func newThrottle(t Transport, h Handler, f Framing) *Throttle {
-	th := &Throttle{Transport: t, Handler: h, framing: f}
+	th := &Throttle{Layer: Layer{t}, Handler: h, framing: f}
 	th.ws, _ = h.(*WebSocket)
 	return th
 }
@@ -178,13 +178,6 @@ func (t *Throttle) wakeIn(wait time.Duration) (stop func()) {
 	return t.w.Loop.After(min(wait, resetPoll), t.wake)
 }
 
-// CheckReset ends t if its peer has reset the connection, which a paused transport does not notice. If it reports true,
-// Handler.Closed follows.
-func CheckReset(t Transport) bool {
-	c, ok := t.(interface{ CheckReset() bool })
-	return ok && c.CheckReset()
-}
-
 func (t *Throttle) disarm() {
 	if t.stop != nil {
 		t.stop()
@@ -226,15 +219,10 @@ func (t *Throttle) Abort()     { t.drop(); t.Transport.Abort() }
 
 // CloseWrite half-closes the connection, or closes one that cannot.
 func (t *Throttle) CloseWrite() {
-	if half, ok := t.Transport.(interface{ CloseWrite() }); ok {
-		half.CloseWrite()
-	} else {
+	if !CloseWrite(t.Transport) {
 		t.Close()
 	}
 }
-
-// Sending is [Sending] for the connection.
-func (t *Throttle) Sending() bool { return Sending(t.Transport) }
 
 // Discarded tells the handler of bytes that have come after Close, and reports whether the connection may stay.
 func (t *Throttle) Discarded(n int) bool {
@@ -243,10 +231,7 @@ func (t *Throttle) Discarded(n int) bool {
 }
 
 // HasEOF reports whether the handler has been told that the client sends no more.
-func (t *Throttle) HasEOF() bool {
-	c, ok := t.Transport.(interface{ HasEOF() bool })
-	return ok && c.HasEOF() && !t.eof
-}
+func (t *Throttle) HasEOF() bool { return t.Layer.HasEOF() && !t.eof }
 
 // Pause implements [Transport].
 func (t *Throttle) Pause() {

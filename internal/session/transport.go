@@ -7,6 +7,7 @@ import (
 
 // A Transport is the byte stream under a session: a socket, or TLS over one.
 // All its methods are called on the stream's loop. The engine's Conn is one.
+// optional.go has the methods that only some have.
 type Transport interface {
 	// Write queues a copy of p; everything queued in one turn of the loop
 	// leaves in one system call at its end.
@@ -43,13 +44,6 @@ type Transport interface {
 	// SetHandler makes h receive all further events.
 	SetHandler(h Handler)
 	RemoteAddr() netip.AddrPort
-}
-
-// A FileSender is a [Transport] that may be able to send a file without copying it.
-type FileSender interface {
-	// SendFile sends up to n bytes of the file fd from offset, and queues nothing: if it sends none, Handler.Drained or
-	// Handler.Closed follows. After [errors.ErrUnsupported] the caller has to read and Write the bytes.
-	SendFile(fd int, offset int64, n int) (sent int, err error)
 }
 
 // A Handler receives the events of one stream, on the stream's loop.
@@ -108,12 +102,6 @@ func (t TLS) For(client netip.AddrPort) TLS {
 			tellFor(s, client)
 			return next(s)
 		}
-	}
-}
-
-func tellFor(t Transport, client netip.AddrPort) {
-	if t, ok := t.(interface{ For(netip.AddrPort) }); ok {
-		t.For(client)
 	}
 }
 

@@ -9,7 +9,7 @@ package splice
 
 import "time"
 
-// A Conn is a connection on an event loop; see session.Transport. One that can half-close also has a method CloseWrite().
+// A Conn is a connection on an event loop; see session.Transport.
 type Conn interface {
 	Send(p []byte)
 	Over() bool
@@ -19,6 +19,9 @@ type Conn interface {
 	Abort()
 	SetTimeout(d time.Duration)
 }
+
+// A closeWriter is a [Conn] that can half-close.
+type closeWriter interface{ CloseWrite() }
 
 // An End is one side of a splice.
 type End struct {
@@ -62,7 +65,7 @@ func (e *End) Drained() {
 // EOF forwards a half-close. When both sides have half-closed, or the other cannot, both are closed.
 func (e *End) EOF() {
 	e.SawEOF = true
-	to, ok := e.peer.Conn.(interface{ CloseWrite() })
+	to, ok := e.peer.Conn.(closeWriter)
 	if !ok || e.peer.SawEOF {
 		e.Close()
 		return

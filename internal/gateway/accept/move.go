@@ -11,16 +11,11 @@ import (
 
 // An accepted is a client's connection: a socket, or TLS over one.
 type accepted interface {
-	session.Transport
+	session.Accepted
+	session.CloseWriter
 	session.FileSender
-	CloseWrite()
-	Sending() bool
-	HasEOF() bool
-	CheckReset() bool
 	Loop() *engine.Loop
-	LocalAddr() netip.AddrPort
 	Move(to *engine.Loop, prefix []byte)
-	Control(fn func(fd int) error) error // for [session.Route.Tune]
 }
 
 // Each wrapper embeds the interface, so none can turn a feature off by leaving out a method.

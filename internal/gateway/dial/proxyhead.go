@@ -16,11 +16,7 @@ const userTLV proxyproto.PP2Type = 0xE1
 
 // ProxyHead is the head that tells a back end who the client is; nil when the name does not fit.
 func ProxyHead(client netip.AddrPort, o *session.Request) []byte {
-	var local netip.AddrPort
-	if c, ok := o.Client.(interface{ LocalAddr() netip.AddrPort }); ok {
-		local = c.LocalAddr()
-	}
-	return headFor(client, local, o.Principal)
+	return headFor(client, session.LocalAddr(o.Client), o.Principal)
 }
 
 func headFor(client, local netip.AddrPort, user string) []byte {

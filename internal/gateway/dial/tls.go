@@ -25,7 +25,7 @@ func holding(h *engine.Handshaker, ended func(error)) session.TLS {
 	return func(open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
 		return func(t session.Transport) session.Handler {
 			s := &shaking{Conn: t.(*engine.Conn), shaker: h, ended: ended}
-			s.out = &OverTLS{Transport: s, socket: s.Conn}
+			s.out = &OverTLS{session.Layer{Transport: s}}
 			s.above = open(s.out)
 			return s
 		}
@@ -34,12 +34,19 @@ func holding(h *engine.Handshaker, ended func(error)) session.TLS {
 
 // An OverTLS is the transport of a connection that was dialled over TLS.
 type OverTLS struct {
-	session.Transport // the shaking, then the TLS
-	socket            *engine.Conn
+	session.Layer // of the shaking, then of the TLS
 }
 
-// Verify is that of the socket.
-func (o *OverTLS) Verify() { o.socket.Verify() }
+var (
+	_ = []session.Outgoing{(*engine.Conn)(nil), (*engine.TLS)(nil), (*shaking)(nil), (*OverTLS)(nil)}
+	_ = []session.CloseWriter{(*engine.Conn)(nil), (*engine.TLS)(nil), (*shaking)(nil), (*OverTLS)(nil)}
+	_ = []session.ClientNamer{(*engine.Conn)(nil), (*shaking)(nil), (*OverTLS)(nil)} // only while it connects
+
+	_ session.Placeholder = (*OverTLS)(nil)
+)
+
+// CloseWrite ends our direction with a close_notify. It is for a connection that is established.
+func (o *OverTLS) CloseWrite() { session.CloseWrite(o.Transport) }
 
 // Socket is what it stands for once it is connected.
 func (o *OverTLS) Socket() session.Transport { return o.Transport }

@@ -78,7 +78,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once boo
 		c := p.idle[i]
 		switch {
 		case c.lease.Endpoint() != at || c.client != client:
-		case h.o.Trust != nil && c.trust != h.o.Trust(), client.IsValid() && isRetired(c.t):
+		case h.o.Trust != nil && c.trust != h.o.Trust(), client.IsValid() && session.Retired(c.t):
 			c.leave()
 		case once && c.w.Loop.Now().Sub(c.since) > freshTime:
 			return nil
@@ -88,15 +88,6 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once boo
 		}
 	}
 	return nil
-}
-
-// isRetired reports whether t leads to an inner gateway that takes no new clients.
-func isRetired(t session.Transport) bool {
-	if wrapper, ok := t.(interface{ Socket() session.Transport }); ok {
-		t = wrapper.Socket()
-	}
-	r, ok := t.(interface{ Retired() bool })
-	return ok && r.Retired()
 }
 
 // put keeps c for the next request. One that is for a single client takes the place of the oldest, whose client is less

@@ -1,0 +1,158 @@
+package session
+
+import (
+	"errors"
+	"net/netip"
+)
+
+// The optional methods of a [Transport]. A transport that lacks one turns a feature off silently, so each type asserts at
+// compile time which it has, and one that stands on another transport embeds a [Layer].
+
+// A CloseWriter can half-close its connection, behind what is queued.
+type CloseWriter interface{ CloseWrite() }
+
+// An EOFReporter knows whether its peer has half-closed the connection.
+type EOFReporter interface{ HasEOF() bool }
+
+// A SendReporter knows whether its peer has yet to receive bytes; see [Sending].
+type SendReporter interface{ Sending() bool }
+
+// A ResetChecker can notice a reset while it is paused; see [CheckReset].
+type ResetChecker interface{ CheckReset() bool }
+
+// An Addresser knows the address to which its client has connected.
+type Addresser interface{ LocalAddr() netip.AddrPort }
+
+// A Controller gives access to its socket, to set options.
+type Controller interface {
+	Control(fn func(fd int) error) error
+}
+
+// A Verifier can probe its peer, and fails soon if that is gone.
+type Verifier interface{ Verify() }
+
+// A Retirer knows when it should not be reused, because its tunnel takes no new clients.
+type Retirer interface{ Retired() bool }
+
+// A ClientNamer tells the other end of a tunnel for which client it was dialed; see [TLS.For].
+type ClientNamer interface{ For(client netip.AddrPort) }
+
+// A FileSender may be able to send a file without copying it.
+type FileSender interface {
+	// SendFile sends up to n bytes of the file fd from offset, and queues nothing: if it sends none, Handler.Drained or
+	// Handler.Closed follows. After [errors.ErrUnsupported] the caller has to read and Write the bytes.
+	SendFile(fd int, offset int64, n int) (sent int, err error)
+}
+
+// A Placeholder stands for a connection whose TLS handshake may still be running. Once it is connected, Socket returns
+// the real one.
+type Placeholder interface{ Socket() Transport }
+
+// An Accepted transport has the optional methods that are asked of a client's connection.
+type Accepted interface {
+	Transport
+	EOFReporter
+	SendReporter
+	ResetChecker
+	Addresser
+	Controller
+}
+
+// An Outgoing transport has those that are asked of a connection to a backend or another member.
+type Outgoing interface {
+	Transport
+	EOFReporter
+	SendReporter
+	Verifier
+	Retirer
+}
+
+// A Layer passes the optional methods on to the transport below, or does nothing if that lacks them. It leaves out
+// CloseWrite and SendFile, which would bypass whatever the embedding type does to the bytes.
+type Layer struct{ Transport }
+
+var (
+	_ = []Accepted{Layer{}, (*Throttle)(nil), (*datagramStream)(nil)}
+	_ = []Outgoing{Layer{}, (*datagramStream)(nil)}
+	_ = []ClientNamer{Layer{}, (*datagramStream)(nil)}
+	_ = []CloseWriter{(*Throttle)(nil)}
+)
+
+// HasEOF implements [EOFReporter].
+func (w Layer) HasEOF() bool {
+	t, ok := w.Transport.(EOFReporter)
+	return ok && t.HasEOF()
+}
+
+// Sending implements [SendReporter].
+func (w Layer) Sending() bool { return Sending(w.Transport) }
+
+// CheckReset implements [ResetChecker].
+func (w Layer) CheckReset() bool { return CheckReset(w.Transport) }
+
+// LocalAddr implements [Addresser].
+func (w Layer) LocalAddr() netip.AddrPort { return LocalAddr(w.Transport) }
+
+// Control implements [Controller].
+func (w Layer) Control(fn func(fd int) error) error {
+	if t, ok := w.Transport.(Controller); ok {
+		return t.Control(fn)
+	}
+	return errors.ErrUnsupported
+}
+
+// Verify implements [Verifier].
+func (w Layer) Verify() {
+	if t, ok := w.Transport.(Verifier); ok {
+		t.Verify()
+	}
+}
+
+// Retired implements [Retirer].
+func (w Layer) Retired() bool { return Retired(w.Transport) }
+
+// For implements [ClientNamer].
+func (w Layer) For(client netip.AddrPort) { tellFor(w.Transport, client) }
+
+// Sending reports whether the peer of t has yet to receive bytes that were written. The send timeout of t bounds how
+// long that lasts without progress, so nobody above needs a timer for it.
+func Sending(t Transport) bool {
+	s, ok := t.(SendReporter)
+	return ok && s.Sending()
+}
+
+// CheckReset ends t if its peer has reset the connection, which a paused transport does not notice. If it reports true,
+// Handler.Closed follows.
+func CheckReset(t Transport) bool {
+	c, ok := t.(ResetChecker)
+	return ok && c.CheckReset()
+}
+
+// LocalAddr returns the address to which the client of t has connected, or the zero address if that is not known.
+func LocalAddr(t Transport) netip.AddrPort {
+	if t, ok := t.(Addresser); ok {
+		return t.LocalAddr()
+	}
+	return netip.AddrPort{}
+}
+
+// Retired reports whether t leads to an inner gateway that takes no new clients.
+func Retired(t Transport) bool {
+	r, ok := t.(Retirer)
+	return ok && r.Retired()
+}
+
+// CloseWrite half-closes t, and reports whether t supports that.
+func CloseWrite(t Transport) bool {
+	half, ok := t.(CloseWriter)
+	if ok {
+		half.CloseWrite()
+	}
+	return ok
+}
+
+func tellFor(t Transport, client netip.AddrPort) {
+	if t, ok := t.(ClientNamer); ok {
+		t.For(client)
+	}
+}
