@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientaddr"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -37,7 +37,7 @@ const (
 )
 
 // ClientOf is what counts as one client.
-func ClientOf(a netip.AddrPort) netip.Addr { return clientaddr.Of(a.Addr()) }
+func ClientOf(a netip.AddrPort) netip.Addr { return clientlimit.Subscriber(a.Addr()) }
 
 func (l *waitingList) len() int { return l.lost.Len() + l.expected.Len() }
 

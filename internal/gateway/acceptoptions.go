@@ -7,7 +7,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/limits"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -75,7 +74,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		r.Response = responseEdit(&c.Proxy.Headers)
 		r.NoServer = r.NoServer || r.Response.Drops([]byte("Server"))
 	}
-	if r.Options.Clients = g.clientLimits.Limits(limits.RulesOf(c)); r.Options.Clients != nil {
+	if r.Options.Clients = g.clientLimits.Limits(accept.ClientRulesOf(c)); r.Options.Clients != nil {
 		r.Options.Limited = g.refusals.Limited(r)
 	}
 	if r.Rate = accept.Limited(o.MaximumOutboundRate); r.Rate > 0 {

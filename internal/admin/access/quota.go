@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/kzfast/kzfast/internal/clientaddr"
+	"github.com/kzfast/kzfast/internal/clientlimit"
 )
 
 // A quota limits how many connections or logins there are at a time, in all and of one client.
@@ -22,7 +22,7 @@ func newQuota(most, mostOfClient int) *quota {
 
 // take reports whether there may be one more of a client, which ends with a call of leave.
 func (c *quota) take(client netip.Addr) (leave func(), ok bool) {
-	client = clientaddr.Of(client)
+	client = clientlimit.Subscriber(client)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.all >= c.most || c.of[client] >= c.mostOfClient {

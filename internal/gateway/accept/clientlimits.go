@@ -1,5 +1,4 @@
-// Package limits turns the per-client options of a service into the rules of package clientlimit.
-package limits
+package accept
 
 import (
 	"cmp"
@@ -8,8 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/clientlimit"
 )
 
-// RulesOf returns the limits for one client of s.
-func RulesOf(s *conf.Service) clientlimit.Rules {
+// ClientRulesOf returns the limits for one client of s.
+func ClientRulesOf(s *conf.Service) clientlimit.Rules {
 	o := &s.AcceptOptions.Clients
 	r := clientlimit.Rules{
 		Service: cmp.Or(o.Service, s.Name, s.Pos.String()), Allow: o.Allow, Deny: o.Deny, IPv6Prefix: o.IPv6Prefix,
