@@ -44,7 +44,7 @@ func TestOutageCodes(t *testing.T) {
 		for _, vendor := range []bool{false, true} {
 			for o, want := range tt.want {
 				t.Run(fmt.Sprint(tt.name, ", outage ", o, ", vendor ", vendor), func(t *testing.T) {
-					r := newRig(t, Options{mode.Outage: Outage(o), Targets: []Target{{Addrs: addrs(backEnd), WebSocket: tt.dialing}}})
+					r := newRig(t, Options{Outage: mode.Outage(o), Targets: []Target{{Addrs: addrs(backEnd), WebSocket: tt.dialing}}})
 					defer r.s.Stop()
 					c := r.openFor(&session.Request{Vendor: vendor})
 					tt.end(r.last(1))
