@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -32,7 +33,9 @@ func TestOrigins(t *testing.T) {
 		}
 	}
 	for i := range 2 * maxOrigins {
-		w.origins.number(fmt.Appendf(nil, "http://made-up-%d", i))
+		s := new(Stream)
+		w.Add(s, r, Raw)
+		w.ComesFrom(s, fmt.Appendf(nil, "http://made-up-%d", i))
 	}
 	w.origins.set(list[1].index, w.origins.number([]byte("http://late")))
 	if got := w.origins.name(list[1].index); got != OtherOrigin || len(w.origins.names) > maxOrigins {
@@ -43,5 +46,24 @@ func TestOrigins(t *testing.T) {
 	w.Add(s, r, Raw)
 	if got := w.origins.name(s.index); got != "" {
 		t.Errorf("a new conversation has the origin %q", got)
+	}
+}
+
+// A reload has to close a client whose origin is unknown, so an old process must know origins as well as a new one.
+func TestOriginsOfEndedConversationsMakeRoom(t *testing.T) {
+	w, _ := newTestWorker()
+	r, random := &Route{}, rand.New(rand.NewPCG(1, 2))
+	streams, names := make([]*Stream, maxOrigins/2), make([]string, maxOrigins/2)
+	for range 20 * maxOrigins {
+		i := random.IntN(len(streams))
+		if s := streams[i]; s != nil {
+			if got := w.origins.name(s.index); got != names[i] {
+				t.Fatalf("origin %q, want %q", got, names[i])
+			}
+			w.Remove(s)
+		}
+		streams[i], names[i] = new(Stream), fmt.Sprintf("http://%d", random.IntN(3*maxOrigins))
+		w.Add(streams[i], r, Raw)
+		w.ComesFrom(streams[i], []byte(names[i]))
 	}
 }
