@@ -42,7 +42,7 @@ const (
 	nameRetry = 2 * time.Second
 )
 
-// maxNames bounds the cache; beyond it nothing new is remembered.
+// maxNames bounds the cache; beyond it a new name replaces one that has expired, or is not remembered.
 const maxNames = 4096
 
 // get gives the next address of host, in turn when there are several.
@@ -140,10 +140,25 @@ func (c *Names) refresh(n *name) {
 
 // entry finds or makes the one of host, nil when there is no room. Held lock: mu.
 func (c *Names) entry(host string) *name {
-	if n := c.byHost[host]; n != nil || len(c.byHost) >= maxNames {
+	if n := c.byHost[host]; n != nil || len(c.byHost) >= maxNames && !c.evict() {
 		return n
 	}
 	return c.add(host)
+}
+
+// evict forgets the name that expired longest ago and is no backend's, and reports whether there was one. Held lock: mu.
+func (c *Names) evict() bool {
+	var oldest *name
+	before := time.Now()
+	for _, n := range c.byHost {
+		if n.holders == 0 && n.pending == nil && n.until.Before(before) {
+			oldest, before = n, n.until
+		}
+	}
+	if oldest != nil {
+		delete(c.byHost, oldest.host)
+	}
+	return oldest != nil
 }
 
 func (c *Names) add(host string) *name {

@@ -4,7 +4,10 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // A name is known before the first client asks for it.
@@ -52,4 +55,25 @@ func TestBackendNameIsLookedUpByEachGenerationAndForgottenWithTheLast(t *testing
 	if known := c.Snapshot(); len(known) != 0 || !slices.Equal(c.addresses(first), answer) {
 		t.Errorf("the cache has %v, and a request in flight gets %v", known, c.addresses(first))
 	}
+}
+
+func TestFullCacheReplacesExpiredNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Names{Resolve: func(context.Context, string, string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr("192.0.2.1")}, nil
+		}}
+		defer c.End()
+		backend := c.hold("backend")
+		<-time.After(time.Second)
+		for i := range maxNames - 1 {
+			c.Prime(strconv.Itoa(i))
+		}
+		if got := c.Prime("new"); got != nil {
+			t.Errorf("a name beyond %d fresh ones has the addresses %v", maxNames, got)
+		}
+		<-time.After(2 * nameTTL)
+		if c.Prime("new") == nil || len(c.byHost) != maxNames || c.byHost["backend"] != backend {
+			t.Errorf("the new name is %v and the backend's %v, among %d", c.byHost["new"], c.byHost["backend"], len(c.byHost))
+		}
+	})
 }
