@@ -123,7 +123,7 @@ func (l *Loop) dropChunk(k *chunk) {
 func (l *Loop) takeChunk(size int) *buffers.Buffer {
 	if k := len(l.chunks); k > 0 && size <= maxSpareChunk {
 		b := l.chunks[k-1]
-		l.chunks = l.chunks[:k-1]
+		l.chunks[k-1], l.chunks = nil, l.chunks[:k-1] // or the loop would hold on to it after it has grown
 		return b
 	}
 	return buffers.Get(size)

@@ -98,12 +98,21 @@ func (o *outlet) emptied() (drained bool) {
 	if o.queue != nil {
 		o.w.queued -= len(o.queue.B)
 		o.tally.Buffered -= int64(len(o.queue.B))
+		if len(o.queue.B) > maxScratch {
+			o.w.Loop.Post(o.w.dropScratch)
+		}
 		buffers.Put(o.queue)
 		o.queue = nil
 	}
 	drained, o.wasOver = o.wasOver, false
 	return drained && (o.t == nil || !o.t.Over())
 }
+
+// maxScratch is the size of a queue from which the worker does not keep the memory that it was copied to.
+const maxScratch = 256 << 10
+
+// dropScratch runs in a turn of its own, when nothing uses the scratch buffers.
+func (w *Worker) dropScratch() { w.Out, w.text, w.res.Body = nil, nil, nil }
 
 // attach makes t, whose head has been sent, the response under way; sent bytes
 // of its body are out.

@@ -537,6 +537,23 @@ func TestWSELongPoll(t *testing.T) {
 	}
 }
 
+func TestWorkerDoesNotKeepTheMemoryOfALongQueue(t *testing.T) {
+	for _, query := range []string{"", "?.ki=p"} {
+		c, _ := newWSE(t, "cb", "X-Sequence-No: 0\r\n")
+		message := strings.Repeat("x", 60_000)
+		for range 10 {
+			for _, s := range c.w.emulated {
+				s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(message)), Data: []byte(message)})
+			}
+		}
+		down := httpRequest(c.w, c.route, fmt.Sprintf("GET %s%s HTTP/1.1\r\n%sX-Sequence-No: 1\r\n\r\n", c.down, query, host))
+		c.l.settle()
+		if got, kept := strings.Count(down.text(), message), cap(c.w.Out)+cap(c.w.text); got != 10 || kept > maxScratch {
+			t.Errorf("query %q: %d of 10 messages have arrived, and the worker keeps %d bytes", query, got, kept)
+		}
+	}
+}
+
 // TestWSEPollPipelined: requests behind a parked poll wait for its answer.
 func TestWSEPollPipelined(t *testing.T) {
 	c, _ := newWSE(t, "cb", "X-Sequence-No: 0\r\n")
