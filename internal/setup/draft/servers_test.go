@@ -96,7 +96,7 @@ func TestFirstExamplesOfTheGuidesSuitAnOrdinaryApp(t *testing.T) {
 		if s.Proxy != nil {
 			passes, policy = s.ConnectOptions.ClientRequest && s.AcceptOptions.MaximumMessageSize > 16<<20, conf.Word(s.Proxy.Upstream.Policy)
 		} else {
-			passes, policy = s.HTTPProxy.UseForwarded == "inject", conf.Word(s.HTTPProxy.Upstream.Policy)
+			passes, policy = s.HTTPProxy.InjectsForwarded(), conf.Word(s.HTTPProxy.Upstream.Policy)
 		}
 		if !passes || len(s.Connects) > 1 && policy == "in-order" {
 			t.Errorf("%s begins with a service that 'kzfast new' would not write:\n%s", page, service)
