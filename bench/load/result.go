@@ -82,10 +82,12 @@ type Memory struct {
 	IdleCPU time.Duration `json:"idleCPU"` // server CPU while held, for Settle
 }
 
-// PerConn is the resident memory each held connection costs, in bytes.
+// PerConn is the resident memory each held connection costs, in bytes. Pages of the program
+// that the kernel evicts meanwhile do not offset it.
 func (r *Result) PerConn() float64 {
 	if r.Memory == nil || r.Options.Conns == 0 {
 		return 0
 	}
-	return float64(r.Memory.Held.RSS-r.Memory.Before.RSS) / float64(r.Options.Conns)
+	held, before := r.Memory.Held, r.Memory.Before
+	return float64(max(held.RSS-before.RSS, held.Anonymous-before.Anonymous)) / float64(r.Options.Conns)
 }

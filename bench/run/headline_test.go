@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/bench/load"
+	"github.com/kzfast/kzfast/bench/proc"
 )
 
 func headlineOf(samples []Sample) string {
@@ -66,6 +67,12 @@ func TestHeadlineShowsFiguresThatAreNoRatios(t *testing.T) {
 	upgraded := &load.Result{Options: load.Options{Conns: 10, Extra: 990}, Latency: &load.Latency{Max: 12000}}
 	wantAll(t, headlineOf([]Sample{woken(own, 1210), woken("nginx", 0), {Workload: "upgrade", Server: own, Round: 1, Result: upgraded}}),
 		"| `wakeups` | 605 | 0 | ≤ 30 | **missed** |", "| `upgrade` | 12 µs | | ≤ 14 µs | met |")
+}
+
+func TestEvictedProgramPagesDoNotHideMemory(t *testing.T) {
+	m := &load.Memory{Before: proc.Memory{RSS: 9e6, Anonymous: 1e6}, Held: proc.Memory{RSS: 9.2e6, Anonymous: 1.6e6}}
+	r := &load.Result{Options: load.Options{Conns: 1000}, Memory: m}
+	wantAll(t, headlineOf([]Sample{{Workload: "idle-tls", Server: own, Round: 1, Result: r}}), "| 600 B | ≤ 550 B | **missed** |")
 }
 
 func TestHeadlineComparesWithAnotherCheckout(t *testing.T) {
@@ -159,7 +166,7 @@ func TestMedianIntervalFollowsTheSignTest(t *testing.T) {
 			t.Errorf("%d rounds: got ranks %v to %v, want %v", rounds, low, high, want)
 		}
 	}
-	if got := (series{1: 0.1, 2: 0.1}).verdict(1, relative); got != "met, within noise" {
+	if got := (series{1: 0.1, 2: 0.1}).verdict(1, relative); got != "met" {
 		t.Errorf("two rounds: got %q", got)
 	}
 }

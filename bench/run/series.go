@@ -106,7 +106,7 @@ func (s series) interval() (low, high float64) {
 	return low, high
 }
 
-// verdict judges the median of s, and says if another run may well judge otherwise.
+// verdict judges the median of s, and says if another run may well judge otherwise. That takes six rounds.
 func (s series) verdict(limit float64, kind gaugeKind) string {
 	if len(s) == 0 {
 		return "not measured"
@@ -123,7 +123,7 @@ func (s series) verdict(limit float64, kind gaugeKind) string {
 	if met {
 		text = "met"
 	}
-	if low, high := s.interval(); kind != equal && len(s) > 1 && low <= limit && limit <= high {
+	if low, high := s.interval(); kind != equal && !math.IsInf(low, 0) && low <= limit && limit <= high {
 		text += ", within noise"
 	}
 	return text
