@@ -3,7 +3,6 @@ package front
 import (
 	"time"
 
-	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -64,11 +63,11 @@ const loginGrace = time.Second
 
 // limitStream has a response without a Content-Length end with the client's login. One with a length may finish, also if
 // a reload withdraws its origin.
-func (v *visit) limitStream(fields []http1.Field) {
+func (v *visit) limitStream(sized bool) {
 	if v.expiry.at.IsZero() && session.OriginOf(v) == "" {
 		return
 	}
-	if _, sized := http1.Find(fields, "Content-Length"); sized {
+	if sized {
 		v.w.ComesFrom(v, nil)
 	} else {
 		v.expiry.arm(v, &v.Entry, loginGrace)

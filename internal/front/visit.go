@@ -176,7 +176,8 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
 	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
 	v.setUnframed(isUnframed)
-	v.limitStream(fields)
+	_, sized := http1.Find(fields, "Content-Length")
+	v.limitStream(sized)
 	status, reason, fields = v.toPage(status, reason, fields)
 	v.countResponse(status)
 	out := appendHead(v.w.Out[:0], status, reason, fields)

@@ -35,7 +35,7 @@ func (v *visit) Stream(length int64) {
 	keepsHTTP10 := length >= 0 && r.Layout == http1.LayoutSorted
 	v.close = v.isLast() || v.http10 && !keepsHTTP10 || v.x.bodyUnread && !v.duplex
 	v.addFraming(length)
-	v.limitStream(r.Fields)
+	v.limitStream(length >= 0)
 	v.countResponse(r.Status)
 	w.Out = w.Out[:0]
 	w.render()

@@ -118,7 +118,7 @@ func (c *call) respond(p *part) bool {
 		if h.length >= 0 {
 			reply.Add([]byte("Content-Length"), fmt.Append(nil, h.length))
 		}
-		if h.length >= 0 || h.isHead && len(p.data) == 0 { // the length of a GET is not known
+		if h.length >= 0 || h.isHead && len(p.data) == 0 { // HEAD must not claim that a GET would be empty
 			reply.Length = http1.LengthNone
 		}
 		c.Left()

@@ -36,15 +36,11 @@ func (r *Reply) version() string {
 	return "HTTP/1.1 "
 }
 
-// sortedFields returns the fields in the order of the layout, in buf unless they have that order already.
-func (r *Reply) sortedFields(buf []Field) []Field {
-	switch {
-	case r.Layout == LayoutDateLast:
-		buf = append(buf, r.Fields...)
-		slices.SortStableFunc(buf, func(a, b Field) int { return compareFold(a.Name, b.Name) })
-		return buf
-	case InOrder(r.Fields):
-		return r.Fields
+// sort puts h in the order of the layout, and returns it.
+func (l Layout) sort(h []Field) []Field {
+	if l != LayoutDateLast {
+		return Sort(h)
 	}
-	return Sort(append(buf, r.Fields...))
+	slices.SortStableFunc(h, func(a, b Field) int { return compareFold(a.Name, b.Name) })
+	return h
 }

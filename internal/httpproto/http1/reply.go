@@ -76,8 +76,11 @@ func (r *Reply) Append(dst []byte) []byte {
 	}
 	dst = appendStatus(append(dst, r.version()...), r.Status, r.Reason)
 	dst = append(dst, '\r', '\n')
-	var buf [24]Field
-	h := r.sortedFields(buf[:0])
+	h := r.Fields
+	if r.Layout == LayoutDateLast || !InOrder(h) {
+		var buf [24]Field
+		h = r.Layout.sort(append(buf[:0], h...))
+	}
 	if length == LengthSorted {
 		dst, h = appendUpTo(dst, h, "Content-Length")
 		dst = appendLength(dst, len(r.Body))

@@ -10,7 +10,7 @@ import (
 // Site responds to each HTTP request with its own body, as that arrives. Browsers never take the response for a page.
 type Site struct{}
 
-// maxUnchunked is the longest request, in bytes of its body, whose response has a Content-Length, as with net/http.
+// maxUnchunked is the longest body, in bytes, that is echoed with a Content-Length, as with net/http.
 const maxUnchunked = 2048
 
 var responseFields = []http1.Field{
