@@ -92,7 +92,8 @@ func (d *DMZ) UpAgain(m *harness.Member, args ...string) {
 	if d.Around != nil {
 		argv = d.Around(m, argv...)
 	}
-	m.Process = harness.Start(d.T, d.Dir, m.Name, []string{"HTTP_PROXY=", "HTTPS_PROXY=", "http_proxy=", "https_proxy="}, argv...)
+	env := append([]string{"HTTP_PROXY=", "HTTPS_PROXY=", "http_proxy=", "https_proxy="}, m.Env...)
+	m.Process = harness.Start(d.T, d.Dir, m.Name, env, argv...)
 	m.WaitFor(harness.Started, m.Began, harness.Patience)
 }
 
