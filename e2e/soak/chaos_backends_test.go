@@ -17,16 +17,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
 )
 
 // chaosBackends are the servers behind the gateways. They verify what they get, and do what the client's flow says.
 type chaosBackends struct {
-	find     func(id string) *chaosFlow
+	run      *chaosRun
 	web, tcp *chaosServer
 	chats    [2]*chaosServer // WebSocket servers that hand their clients over
 	line     *chaosServer    // HTTP proxy that the tunnels pass
@@ -46,10 +44,10 @@ type chaosServer struct {
 	leave   context.CancelFunc
 }
 
-func newChaosBackends(t *testing.T, d *perimeter.DMZ, find func(id string) *chaosFlow) *chaosBackends {
+func newChaosBackends(t *testing.T, d *perimeter.DMZ, run *chaosRun) *chaosBackends {
 	t.Helper()
 	ip := d.Network + ".240"
-	b := &chaosBackends{find: find, feedAddr: fmt.Sprintf("%s:%d", ip, harness.FreePort())}
+	b := &chaosBackends{run: run, feedAddr: serveChaosFeed(t, ip, &run.pacer)}
 	listen := func(name string, serve func(s *chaosServer, c net.Conn)) *chaosServer {
 		s := &chaosServer{name: name}
 		s.renew()
@@ -68,7 +66,6 @@ func newChaosBackends(t *testing.T, d *perimeter.DMZ, find func(id string) *chao
 		meetingPlaces = append(meetingPlaces, d.MeetAddr(m))
 	}
 	b.line = listen(chaosLine, func(_ *chaosServer, c net.Conn) { b.serveLine(c, meetingPlaces) })
-	(&backend.Feed{Began: time.Now(), Pause: 40 * time.Millisecond}).Serve(t, b.feedAddr, 0)
 	return b
 }
 
@@ -123,7 +120,7 @@ func (b *chaosBackends) serveTCP(_ *chaosServer, c net.Conn) {
 	if _, err := io.ReadFull(c, id); err != nil {
 		return
 	}
-	f := b.find(string(id))
+	f := b.run.flowByID(string(id))
 	if f == nil {
 		return
 	}
@@ -159,7 +156,7 @@ func (b *chaosBackends) serveHTTP(s *chaosServer, c net.Conn) {
 			fmt.Fprint(c, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 			return
 		}
-		f := b.find(req.URL.Query().Get("flow"))
+		f := b.run.flowByID(req.URL.Query().Get("flow"))
 		if f == nil {
 			return
 		}
@@ -227,7 +224,7 @@ func (b *chaosBackends) serveWebSocket(s *chaosServer, c *harness.WSConn, token 
 		left   bool
 	)
 	if id, offset, ok := strings.Cut(token, "+"); ok {
-		upload.flow = b.find(id)
+		upload.flow = b.run.flowByID(id)
 		fmt.Sscan(offset, &upload.offset)
 	}
 	defer s.onHandOver(func() {
@@ -252,7 +249,7 @@ func (b *chaosBackends) serveWebSocket(s *chaosServer, c *harness.WSConn, token 
 			c.Reply(0x80|harness.OpPong, p)
 			return true
 		case upload.flow == nil:
-			if upload.flow = b.find(string(p)); upload.flow == nil {
+			if upload.flow = b.run.flowByID(string(p)); upload.flow == nil {
 				return false
 			}
 		default:

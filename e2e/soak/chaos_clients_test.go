@@ -4,11 +4,9 @@ package soak
 
 import (
 	"crypto/tls"
-	"errors"
-	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -79,16 +77,37 @@ var chaosKinds = []chaosKind{
 	{"tunneled TCP, half-closed by the client", routeTunnelTCP, modeUpload, isTCP, overPlainTCP, runChaosTCP},
 }
 
-const (
-	chaosClientsPerKind = 2
-	chaosSubscribers    = 6
-)
+// chaosBulkKinds move megabytes over plain connections, where a gateway can leave the copying to the kernel.
+var chaosBulkKinds = []chaosKind{
+	{"HTTP/1.1 large file", routeLargeFile, modeDownload, isRequest, overPlainTCP, runChaosHTTP},
+	{"HTTP/1.1 download", routeWeb, modeDownload, isRequest, overPlainTCP, runChaosHTTP},
+	{"HTTP/1.1 upload", routeWeb, modeUpload, isRequest, overPlainTCP, runChaosHTTP},
+	{"TCP echo", routeTCP, modeEcho, isTCP, overPlainTCP, runChaosTCP},
+	{"TCP download", routeTCP, modeDownload, isTCP, overPlainTCP, runChaosTCP},
+	{"TCP, half-closed by the client", routeTCP, modeUpload, isTCP, overPlainTCP, runChaosTCP},
+}
+
+// chaosCrowds are the clients of every run, besides the subscribers of the feed.
+var chaosCrowds = []struct {
+	kinds          []chaosKind
+	shapes         []chaosShape
+	clientsPerKind int
+}{
+	{chaosKinds, chaosShapes, 2},
+	{chaosBulkKinds, chaosBulkShapes, 1},
+}
+
+const chaosSubscribers = 6
 
 // startClients starts clients that each run one flow after the other, until done is closed or the operations are overdue.
 func (c *chaosRun) startClients(clients *sync.WaitGroup, done <-chan struct{}) {
-	repeat := func(n int, flow func(random *rand.Rand, entry *chaosGateway)) {
+	started := 0
+	repeat := func(flow func(random *rand.Rand, entry *chaosGateway)) {
+		started++
+		random := chaosRandom(c.seed, 1000+started)
 		clients.Go(func() {
-			for random := chaosRandom(c.seed, n); time.Since(c.epoch) < 2*chaosSpan; {
+			for time.Since(c.epoch) < 2*chaosSpan {
+				c.pacer.awaitTurn()
 				flow(random, c.outer[random.IntN(len(c.outer))])
 				select {
 				case <-done:
@@ -98,15 +117,16 @@ func (c *chaosRun) startClients(clients *sync.WaitGroup, done <-chan struct{}) {
 			}
 		})
 	}
-	for n := range chaosClientsPerKind * len(chaosKinds) {
-		kind := chaosKinds[n%len(chaosKinds)]
-		repeat(1000+n, func(random *rand.Rand, entry *chaosGateway) {
-			shape := chaosShapes[random.IntN(len(chaosShapes))]
-			if time.Since(c.epoch) > chaosSpan {
-				shape = chaosBrief // so that the run ends with its last operation
-			}
-			kind.run(c, c.newFlow(kind, shape, entry, random))
-		})
+	for _, crowd := range chaosCrowds {
+		for _, kind := range slices.Repeat(crowd.kinds, crowd.clientsPerKind) {
+			repeat(func(random *rand.Rand, entry *chaosGateway) {
+				shape := crowd.shapes[random.IntN(len(crowd.shapes))]
+				if time.Since(c.epoch) > chaosSpan {
+					shape = chaosBrief // so that the run ends with its last operation
+				}
+				kind.run(c, c.newFlow(kind, shape, entry, random))
+			})
+		}
 	}
 	for n := range chaosSubscribers {
 		subscriber := &backend.FeedClient{R: &backend.FeedRig{Rig: c.Rig}, Number: n, Events: n%2 == 0}
@@ -114,39 +134,11 @@ func (c *chaosRun) startClients(clients *sync.WaitGroup, done <-chan struct{}) {
 		if subscriber.Events {
 			kind.name, kind.traits = "feed as event stream", isFeedEvents
 		}
-		repeat(2000+n, func(random *rand.Rand, entry *chaosGateway) {
+		repeat(func(random *rand.Rand, entry *chaosGateway) {
 			f := c.newFlow(kind, chaosShape{name: "resuming"}, entry, random)
 			f.finish(f.subscribe(subscriber))
 		})
 	}
-}
-
-// subscribe hears the feed for a while, from where the subscriber has left it at any member. A member may tell it of a
-// gap before the first message, and at no other time.
-func (f *chaosFlow) subscribe(s *backend.FeedClient) error {
-	if s.Place == "" { // it has no position to resume from
-		s.Latest.Store(0)
-	}
-	if err := s.Come(f.entry.Addr(), f.entry.Addr()); err != nil {
-		return err
-	}
-	defer s.Leave()
-	f.accepted, s.Tally = true, backend.FeedTally{}
-	for end := time.Now().Add(time.Duration(500+f.random.IntN(2500)) * time.Millisecond); time.Now().Before(end); {
-		before := s.Tally
-		err := s.Hear()
-		switch t := s.Tally; {
-		case t.Lost+t.Doubled+t.Strange > 0, t.Gaps > before.Gaps && before.Heard > 0:
-			return fmt.Errorf("%w: %v, %d strange", endCorrupted, t, t.Strange)
-		case s.Events && errors.Is(err, io.EOF) && t.Heard == 0: // as a 503 would stop an EventSource for good
-			return endRefused
-		case s.Events && errors.Is(err, io.EOF):
-			return endTruncated
-		case err != nil:
-			return err
-		}
-	}
-	return nil
 }
 
 // A chaosConn is a client's connection, which can be half-closed.

@@ -35,6 +35,7 @@ type chaosFlow struct {
 	chunked  bool  // bodies have no Content-Length
 	probe    bool  // finds out whether a route works, and may fail
 	random   *rand.Rand
+	pacer    *chaosPacer
 	tamper   func(piece []byte) ([]byte, error) // plants a fault in the middle piece that is sent
 
 	// Written by the backend.
@@ -72,6 +73,12 @@ var (
 		{name: "slow", pieces: 60, size: 16_000, readRate: 200_000},
 		{name: "stalling", pieces: 50, size: 16_000, stall: 6 * time.Second},
 	}
+	// chaosBulkShapes have about 4 MB, which is more than the buffers of the sockets on the way.
+	chaosBulkShapes = []chaosShape{
+		{name: "bulk", pieces: 30, size: 256 << 10},
+		{name: "slow bulk", pieces: 30, size: 256 << 10, readRate: 3_000_000},
+		{name: "stalling bulk", pieces: 30, size: 256 << 10, stall: 2 * time.Second},
+	}
 )
 
 // chaosBytes are the bytes of all flows. Each flow has a part that begins where its seed says.
@@ -83,7 +90,7 @@ var chaosBytes = sync.OnceValue(func() []byte {
 
 // newFlow plans a flow and records it.
 func (c *chaosRun) newFlow(kind chaosKind, shape chaosShape, entry *chaosGateway, random *rand.Rand) *chaosFlow {
-	f := &chaosFlow{chaosKind: kind, shape: shape, entry: entry, chunked: random.IntN(3) > 0, uploaded: make(chan error, 1), began: time.Now()}
+	f := &chaosFlow{chaosKind: kind, shape: shape, entry: entry, pacer: &c.pacer, chunked: random.IntN(3) > 0, uploaded: make(chan error, 1), began: time.Now()}
 	f.random = rand.New(rand.NewPCG(random.Uint64(), 0))
 	f.security = kind.securities[random.IntN(len(kind.securities))]
 	size := 0
@@ -91,11 +98,11 @@ func (c *chaosRun) newFlow(kind chaosKind, shape chaosShape, entry *chaosGateway
 		f.pieces = append(f.pieces, 1+random.IntN(shape.size))
 		size += f.pieces[len(f.pieces)-1]
 	}
-	if size > 128<<10 {
-		f.traits |= isBacklogged
-	}
 	f.data = chaosBytes()[random.IntN(len(chaosBytes())-size):][:size]
 	c.route(f)
+	if len(f.data) > 128<<10 {
+		f.traits |= isBacklogged
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f.id = len(c.flows)
@@ -132,6 +139,7 @@ func (f *chaosFlow) send(w io.Writer) error {
 		if i > 0 {
 			time.Sleep(f.shape.pause)
 		}
+		f.pacer.awaitTurn()
 		piece := rest[:n]
 		rest = rest[n:]
 		if f.tamper != nil && i == len(f.pieces)/2 {
@@ -172,6 +180,9 @@ func (f *chaosFlow) Write(p []byte) (int, error) {
 	}
 	if f.shape.readRate > 0 {
 		time.Sleep(time.Duration(len(p)) * time.Second / time.Duration(f.shape.readRate))
+	}
+	if f.traits&isBacklogged != 0 { // other flows stand still when their sender does
+		f.pacer.awaitTurn()
 	}
 	f.received += len(p)
 	return len(p), nil

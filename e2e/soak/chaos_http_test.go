@@ -102,6 +102,7 @@ func runChaosHTTP(c *chaosRun, f *chaosFlow) {
 	defer conn.Close()
 
 	second := func() {
+		c.pacer.awaitTurn()
 		next := c.followUp(f)
 		_, err := c.roundTrip(ctx, conn, next)
 		next.finish(err)

@@ -42,7 +42,8 @@ var chaosOperations = []struct {
 	{2, (*chaosRun).cutLine},
 }
 
-// schedule spreads the operations over the time and the gateways. The repetitions of one take its variants in turn.
+// schedule spreads the operations over the gateways, and evenly over the phases. The repetitions of one take its variants
+// in turn.
 func (c *chaosRun) schedule() (steps []chaosStep) {
 	random, gateways := chaosRandom(c.seed, 0), c.all()
 	between := func(least, most time.Duration) time.Duration {
@@ -52,10 +53,15 @@ func (c *chaosRun) schedule() (steps []chaosStep) {
 		first := random.IntN(2)
 		for i := range o.times {
 			steps = append(steps, chaosStep{
-				run: o.run, at: between(time.Second/2, chaosSpan-time.Second), gateway: gateways[random.IntN(len(gateways))],
+				run: o.run, gateway: gateways[random.IntN(len(gateways))],
 				hold: between(time.Second/5, 3*time.Second/2), variant: (first + i) % 2,
 			})
 		}
+	}
+	for turn, i := range random.Perm(len(steps)) {
+		p := chaosPhases[turn%len(chaosPhases)]
+		lead := (p.to - p.from) / 4 // in which the gateways adapt to the load
+		steps[i].at = between(p.from+lead, min(p.to, chaosSpan-time.Second))
 	}
 	return steps
 }

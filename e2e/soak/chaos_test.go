@@ -22,6 +22,7 @@ import (
 //	chaos_backends    the servers behind the gateways
 //	chaos_flow        one request or connection: its seeded bytes, and how it ended
 //	chaos_clients     the kinds of clients; chaos_http and chaos_streams have their protocols
+//	chaos_phases      silent, trickling and busy periods
 //	chaos_operations  reloads, upgrades, drains, signals, restarts and cuts, and their schedule
 //	chaos_grants      which operation may end which flow, and how
 //	chaos_leaks       gauges, descriptors and goroutines
@@ -45,6 +46,7 @@ type chaosRun struct {
 	t     *testing.T
 	seed  uint64
 	epoch time.Time // zero of the timeline
+	pacer chaosPacer
 
 	mu     sync.Mutex
 	flows  []*chaosFlow // by id
@@ -55,18 +57,19 @@ type chaosRun struct {
 func newChaosRun(t *testing.T, seed uint64) *chaosRun {
 	t.Helper()
 	c := &chaosRun{t: t, seed: seed, epoch: time.Now()}
-	c.chaosTopology = newChaosTopology(t, c.flowByID)
+	c.chaosTopology = newChaosTopology(t, c)
 	return c
 }
 
-// play runs the clients while the steps are carried out, and returns every fault.
-func (c *chaosRun) play(steps []chaosStep) []string {
+// play runs the clients through the phases while the steps are carried out, and returns every fault.
+func (c *chaosRun) play(phases []chaosPhase, steps []chaosStep) []string {
 	c.awaitRoutes()
 	base := c.baseUsage()
 	c.epoch = time.Now()
 
 	var operations, clients sync.WaitGroup
 	done := make(chan struct{})
+	operations.Go(func() { c.pacer.follow(phases, c.epoch) })
 	c.startClients(&clients, done)
 	for _, s := range steps {
 		operations.Go(func() {
@@ -120,6 +123,9 @@ func (c *chaosRun) report(faults []string) string {
 		fmt.Fprintln(&b, fault)
 	}
 	fmt.Fprintf(&b, "timeline, in seconds since %s:\n", c.epoch.Format("15:04:05.000"))
+	for _, p := range chaosPhases {
+		fmt.Fprintf(&b, "%6.2f to %6.2f  %s\n", p.from.Seconds(), p.to.Seconds(), p.load)
+	}
 	for _, e := range c.events {
 		fmt.Fprintf(&b, "%s to %s  %-9s %s %s\n", c.clock(e.began), c.clock(e.ended), e.target, e.kind, e.detail)
 	}
@@ -154,7 +160,7 @@ func (a *chaosTally) add(c *chaosRun) {
 // playChaosSeed plays the schedule of a seed and fails the test on any fault.
 func playChaosSeed(t *testing.T, seed uint64) *chaosRun {
 	c := newChaosRun(t, seed)
-	if faults := c.play(c.schedule()); len(faults) > 0 || t.Failed() {
+	if faults := c.play(chaosPhases, c.schedule()); len(faults) > 0 || t.Failed() {
 		t.Error(c.report(faults))
 	}
 	return c
@@ -238,7 +244,7 @@ func TestChaosFindsPlantedFaults(t *testing.T) {
 			kind.run(c, f)
 		}})
 	}
-	faults := c.play(steps)
+	faults := c.play(nil, steps)
 	report := c.report(faults)
 	for i, p := range plants {
 		if f := planted[i]; f.end != p.want || !strings.Contains(report, f.String()) {

@@ -61,10 +61,10 @@ const (
 	chaosFileSize = 600_000
 )
 
-func newChaosTopology(t *testing.T, find func(id string) *chaosFlow) *chaosTopology {
+func newChaosTopology(t *testing.T, run *chaosRun) *chaosTopology {
 	t.Helper()
 	p := &chaosTopology{DMZ: perimeter.DMZOf(harness.NewRig(t, 3), 1), securePort: harness.FreePort(), secureRawPort: harness.FreePort(), tunnelRawPort: harness.FreePort()}
-	p.chaosBackends = newChaosBackends(t, p.DMZ, find)
+	p.chaosBackends = newChaosBackends(t, p.DMZ, run)
 	for _, m := range p.Members {
 		p.outer = append(p.outer, &chaosGateway{Member: m, loops: chaosLoops})
 	}
@@ -79,7 +79,8 @@ func newChaosTopology(t *testing.T, find func(id string) *chaosFlow) *chaosTopol
 	if err := os.Mkdir(filepath.Join(p.Dir, "files"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	p.File("files/data", string(chaosBytes()[:chaosFileSize]))
+	p.File(string(routeFile), string(chaosBytes()[:chaosFileSize]))
+	p.File(string(routeLargeFile), string(chaosBytes()))
 	p.shared = harness.Elements("security", harness.Elements(
 		"keystore", harness.Elements("type", "PEM", "file", store),
 		"truststore", harness.Elements("type", "PEM", "file", authority),
@@ -186,6 +187,7 @@ const (
 	routeSocket       chaosRoute = "/socket"
 	routeWeb          chaosRoute = "/web/"
 	routeFile         chaosRoute = "/files/data"
+	routeLargeFile    chaosRoute = "/files/large"
 	routeTunnelSocket chaosRoute = "/tunnel-socket"
 	routeTunnelWeb    chaosRoute = "/tunnel-web/"
 	routeFeed         chaosRoute = "feed"
@@ -212,6 +214,8 @@ func (p *chaosTopology) route(f *chaosFlow) {
 		f.behind = []string{f.relay.Name, chaosWeb}
 	case routeFile:
 		f.data = chaosBytes()[:chaosFileSize]
+	case routeLargeFile:
+		f.data = chaosBytes()
 	}
 }
 
