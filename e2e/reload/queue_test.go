@@ -4,6 +4,7 @@ package reload
 
 import (
 	"net"
+	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,5 +82,26 @@ func TestQueuedWebSocketsGoToTheBackendOfAReload(t *testing.T) {
 			queued.expectHead("HTTP/1.1 101")
 			pass(server, queued, "\x81\x02hi")
 		})
+	}
+}
+
+func TestQueuedRequestNamesItsUserAfterAnUpgradeAndAReload(t *testing.T) {
+	t.Parallel()
+	s := newScriptedSite(t, harness.Props("kz:connect.maximum", "1", "kz:user.header", "Remote-User", "kz:roles.header", "Remote-Groups")+harness.Protected, "")
+	first, server := s.begin(0, "GET first HTTP/1.1", joe)
+	s.dial(0).ask("GET queued HTTP/1.1", joe)
+	s.WantSum(1, 1, "gateway_upstream_waiting")
+	upgrade(s.Member)
+	reloadInProcess(s.Member)
+	pass(server, first, shortAnswer)
+
+	_ = s.backEnd.SetDeadline(harness.Deadline())
+	c, err := s.backEnd.Accept()
+	if err != nil {
+		t.Fatalf("the queued request does not arrive: %v", err)
+	}
+	request, err := http.ReadRequest(newWire(t, c).in)
+	if err != nil || request.Header.Get("Remote-User") != "joe" || request.Header.Get("Remote-Groups") != "AUTHORIZED" {
+		t.Errorf("the backend got %+v, %v; want the user and the role of joe", request, err)
 	}
 }

@@ -87,11 +87,15 @@ const (
 // chat opens a WebSocket and says "hi" in the background, as the client may have to wait for its handshake. The result
 // has the reply, or the error. leave closes the WebSocket.
 func chat(t *testing.T, at, path string) (reply <-chan string, leave func()) {
+	return chatWith(t, at, path, nil)
+}
+
+func chatWith(t *testing.T, at, path string, header http.Header) (reply <-chan string, leave func()) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	result, done := make(chan string, 1), make(chan struct{})
 	go func() {
 		defer close(done)
-		c, err := client.Dial(ctx, "ws://"+at+"/"+path+"/", client.Options{Ping: -1})
+		c, err := client.Dial(ctx, "ws://"+at+"/"+path+"/", client.Options{Ping: -1, Header: header})
 		if err != nil {
 			result <- err.Error()
 			return
@@ -283,6 +287,28 @@ func TestQueuedClientGetsTheBackendAndTheHeadersOfAReload(t *testing.T) {
 			g.wantWaiting("chat", 1)
 			g.reload(c.kind.xml("chat", at, "a", properties(maximumOne, setsTenant)+c.more, newChatServer(t, "new")))
 			wantReply(t, reply, "new blue hi")
+		})
+	}
+}
+
+func TestQueuedRequestNamesItsUserAfterAReload(t *testing.T) {
+	t.Parallel()
+	const namesUser = "<kz:user.header>X-Tenant</kz:user.header>"
+	for name, before := range map[string]string{"as before": namesUser, "for the first time": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			at, security, backend := localAddr(t), "<security>"+tokenRealm(t)+"</security>", newChatServer(t, "one")
+			config := func(header string) string {
+				return httpProxyKind.xml("chat", at, "a", properties(maximumOne, header)+protected, backend) + security
+			}
+			g := startReloading(t, config(before))
+			reply, leave := chatWith(t, at, "a", http.Header{"Authorization": {"Bearer secret-ann"}})
+			<-reply
+			reply, _ = chatWith(t, at, "a", http.Header{"Authorization": {"Bearer secret-joe"}})
+			g.wantWaiting("chat", 1)
+			g.reload(config(namesUser))
+			leave()
+			wantReply(t, reply, "one joe hi")
 		})
 	}
 }

@@ -5,11 +5,10 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session"
 )
 
 // appendEdited completes the edit of a request. dst[own:] are lines that the proxy has written, which it applies to as well.
-func (s *site) appendEdited(dst []byte, own int, v session.Visit) []byte {
+func (s *site) appendEdited(dst []byte, own int, login headers.Login) []byte {
 	edit := s.h.o.Request
 	if edit == nil {
 		return dst
@@ -19,10 +18,6 @@ func (s *site) appendEdited(dst []byte, own int, v session.Visit) []byte {
 		if name, _, _ := bytes.Cut(line, []byte{':'}); !edit.Drops(name) {
 			kept = append(kept, line...)
 		}
-	}
-	var login headers.Login
-	if edit.NeedsLogin() {
-		login = headers.LoginOf(v.Request().Principal, v.Request().Roles)
 	}
 	for _, f := range edit.Added(login) {
 		kept = appendField(kept, f.Name, f.Value)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
@@ -48,6 +49,7 @@ type KeptAsked struct {
 	Head, HTTP10, Waits, Told, Once, GRPC bool
 	Upgrade, Key                          string
 	HasToken                              bool
+	User, Roles                           string // see [headers.Login]
 }
 
 // A KeptTrailers is the snapshot of the filter for request trailers.
@@ -63,7 +65,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 		BackEnd: c.BackEnd(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
 		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled,
 		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.kept),
-		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.old, a.waits, a.told, a.once, a.grpc, a.upgrade, a.key, a.hasToken},
+		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.old, a.waits, a.told, a.once, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
 		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
 		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.trails,
 	}
@@ -119,7 +121,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 		reused: k.Reused, own: k.Own && back.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
 		asked: asked{
 			at: w.Loop.Now().Add(-a.Age), head: a.Head, old: a.HTTP10, waits: a.Waits, told: a.Told, once: a.Once, grpc: a.GRPC,
-			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken,
+			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles},
 		},
 		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, trails: k.Trails,
 		throttled: k.Responding && v.Over(),

@@ -22,6 +22,8 @@ type asked struct {
 	hasToken bool      // its subprotocols had a login token
 	upgrade  string    // the list of protocols that the back end may switch to, "" = none
 	key      string    // Sec-WebSocket-Key, "" unless there is exactly one
+
+	login headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
 }
 
 // appendRequest appends the head of r as the back end of c gets it, and notes in c what the response depends on.
@@ -104,7 +106,10 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	}
 	own := len(dst)
 	dst = s.appendForwarded(dst, v, headers.Client{Host: public, Secure: secure, Relayed: relayed, Received: fields})
-	dst = s.appendEdited(dst, own, v)
+	if h.o.Request.NeedsLogin() || !c.connected {
+		a.login = headers.LoginOf(req.Principal, req.Roles)
+	}
+	dst = s.appendEdited(dst, own, a.login)
 	if !h.o.NoVia {
 		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
 	}
