@@ -3,6 +3,7 @@
 package reload
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -104,4 +105,56 @@ func TestQueuedRequestNamesItsUserAfterAnUpgradeAndAReload(t *testing.T) {
 	if err != nil || request.Header.Get("Remote-User") != "joe" || request.Header.Get("Remote-Groups") != "AUTHORIZED" {
 		t.Errorf("the backend got %+v, %v; want the user and the role of joe", request, err)
 	}
+}
+
+// A forwarded handshake is in no snapshot: the new process of an upgrade admits it anew.
+func TestReloadReportsQueuedHandshakesThatLoseAccess(t *testing.T) {
+	harness.BothWays(t, func(t *testing.T) {
+		r := harness.NewRig(t, 1)
+		r.WriteUsers()
+		backend := harness.WSBackend(t, r.Network+".240", func(_ *http.Request, c *harness.WSConn) { _, _ = io.Copy(io.Discard, c) })
+		m := r.Run(0, harness.Realm("Basic")+harness.Svc("app", "proxy", "ws", "/", harness.Elements("connect", "ws://"+backend.Addr+"/"),
+			harness.Props("kz:connect.maximum", "1")+harness.Options("kz:client.deny", "192.0.2.1")+
+				harness.Elements("connect-options", harness.Elements("kz:connect.request", "client"),
+					"realm-name", "demo", "authorization-constraint", "<require-valid-user/>",
+					"cross-site-constraint", harness.Elements("allow-origin", "http://old.example.com"))))
+		knock := func(dial harness.Dialer, lines ...string) *wire {
+			c, err := dial(m.Addr())
+			if err != nil {
+				t.Fatal(err)
+			}
+			w := newWire(t, c)
+			w.send(harness.UpgradeRequest(m.Addr(), "/", lines...))
+			return w
+		}
+		joe, ann := strings.TrimSpace(joe), "Authorization: Basic "+harness.Base64Of([]byte("ann:secret"))
+		first := knock(harness.Plain, joe)
+		first.expectHead("HTTP/1.1 101")
+		bystander := knock(harness.Plain, joe)
+		withdrawn := map[string]*wire{
+			"address not allowed any more": knock(harness.From(r.Network, 0), joe),
+			"user not admitted any more":   knock(harness.Plain, ann),
+			"origin not allowed any more":  knock(harness.Plain, joe, "Origin: http://old.example.com"),
+		}
+		m.WantSum(4, 4, "gateway_upstream_waiting")
+
+		editFile(m, m.Name+".xml", "192.0.2.1", r.Network+".200")
+		editFile(m, m.Name+".xml", "old.example.com", "new.example.com")
+		editFile(m, "jaas-config.xml", "<name>ann</name>", "<name>bob</name>")
+		if harness.Execs(t) {
+			if f := foreseeUpgrade(m); len(f.closed) != len(withdrawn) {
+				t.Errorf("the dry run says %+v, want %d reasons", f, len(withdrawn))
+			}
+		}
+		from := m.Mark()
+		m.Reload()
+		for reason, c := range withdrawn {
+			c.expect("HTTP/1.1 40")
+			if !strings.Contains(m.Text(from), "1 "+reason) {
+				t.Errorf("the reload does not report %q:\n%s", reason, m.Text(from))
+			}
+		}
+		first.Close()
+		bystander.expectHead("HTTP/1.1 101")
+	})
 }

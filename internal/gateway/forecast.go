@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -121,8 +122,8 @@ type prospect struct {
 	listeners *accept.Listeners    // of the next generation; nil for an upgrade
 }
 
-// predict counts the outcomes of all conversations and requests, without holding up any loop.
-func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*keptRealm, method api.ReloadMethod) (map[outcome]int, error) {
+// prospectsOf returns the prospect of each route of g, whose realms are given.
+func prospectsOf(g *Gateway, next *Outlook, realms map[string]*keptRealm) map[*session.Route]*prospect {
 	prospects := make(map[*session.Route]*prospect)
 	for _, s := range g.services.list {
 		for _, r := range s.routes {
@@ -136,7 +137,12 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 			prospects[&r.Route] = p
 		}
 	}
-	all := make(map[outcome]int)
+	return prospects
+}
+
+// predict counts the outcomes of all conversations and requests, without holding up any loop.
+func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*keptRealm, method api.ReloadMethod) (map[outcome]int, error) {
+	prospects, all := prospectsOf(g, next, realms), make(map[outcome]int)
 	loops := make([]struct {
 		outcomes map[outcome]int
 		cuts     map[string]*tunnels.Cut
@@ -196,7 +202,7 @@ func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map
 	about, why := snapshot(w, c, &accept.Passage{Downgrade: downgrade, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
 	switch {
 	case about == nil:
-		return why
+		return cmp.Or(why, p.ofReplayed(w, c))
 	case p.next == nil:
 		return &serviceGone
 	}
@@ -214,6 +220,22 @@ func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map
 		return &otherType
 	}
 	return cmp.Or(p.review.of(about), p.ofAddress(c.RemoteAddr()))
+}
+
+// ofReplayed returns why a new process will refuse a request that it serves from its beginning, or nil unless that is
+// certain. p may be nil.
+func (p *prospect) ofReplayed(w *session.Worker, c session.Conversation) *farewell {
+	if about, alive := w.About(c); p == nil || !alive || about.Closing {
+		return nil
+	}
+	if p.next == nil {
+		return &serviceGone
+	}
+	why := cmp.Or(p.ofAddress(c.RemoteAddr()), p.review.ofRequest(front.UserOf(w, c), session.OriginOf(c)))
+	if why == nil || why.code != wsproto.CodePolicyViolation { // the request may have the login that is needed now
+		return nil
+	}
+	return why
 }
 
 // count adds n conversations to f, which end for why, or go on if that is zero.

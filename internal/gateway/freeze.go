@@ -23,6 +23,7 @@ type frozenLoop struct {
 	passage *accept.Passage
 	doomed  []doomed
 	closed  map[string]int
+	refused []*farewell // of the requests that the new process will not admit again
 	err     error
 }
 
@@ -67,6 +68,9 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes rout
 		for why, n := range f.closed {
 			s.Closed[why] += n
 		}
+		for _, why := range f.refused {
+			s.Closed[why.reason]++
+		}
 	}
 	if err != nil {
 		thaw()
@@ -94,6 +98,7 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 		}
 		f.spools, k.Poller = append(f.spools, spool), l.KeepPoller()
 	}
+	f.refused = nil
 	for c := range w.All() {
 		if about, why := snapshot(w.Worker, c, p); why != nil {
 			f.doomed = append(f.doomed, doom(w.Worker, c, why))
@@ -102,6 +107,8 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 			if err := k.add(about); err != nil {
 				return err
 			}
+		} else if why := g.prospects[w.RouteOf(c).Latest()].ofReplayed(w.Worker, c); why != nil {
+			f.refused = append(f.refused, why)
 		}
 	}
 	k.Requests, k.Arrivals, k.Endings = p.KeepRest(l)

@@ -19,7 +19,7 @@ import (
 // connections that an upgrade ends: see snapshot. number is that of the reload.
 func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, replace func(state []byte, files []int) error) error {
 	h := newHandover(g)
-	h.downgrade = next.isDowngrade()
+	h.downgrade, h.prospects = next.isDowngrade(), prospectsOf(g, next, realmsOf(g.cfg))
 	return h.run(ctx, number, next, replace)
 }
 
@@ -29,6 +29,7 @@ type handover struct {
 	sockets   accept.Handover
 	downgrade bool            // see [Outlook.isDowngrade]
 	overdue   map[uint32]bool // the requests that finishRequests has given up on
+	prospects map[*session.Route]*prospect
 }
 
 func newHandover(g *Gateway) handover {
