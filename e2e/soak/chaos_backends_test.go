@@ -30,6 +30,9 @@ type chaosBackends struct {
 	line     *chaosServer    // HTTP proxy that the tunnels pass
 	feedAddr string
 
+	queueWeb, queueTCP *chaosServer            // for the clients of withdrawals
+	handovers          map[string]*chaosServer // the same, by the name of the member that uses it
+
 	silenced atomic.Int64 // how often the line has silently lost its connections
 }
 
@@ -61,8 +64,11 @@ func newChaosBackends(t *testing.T, d *perimeter.DMZ, run *chaosRun) *chaosBacke
 	}
 	b.web, b.tcp = listen(chaosWeb, b.serveHTTP), listen(chaosTCP, b.serveTCP)
 	b.chats = [2]*chaosServer{listen("chat-1", b.serveHTTP), listen("chat-2", b.serveHTTP)}
+	b.queueWeb, b.queueTCP = listen("queue-web", b.serveHTTP), listen("queue-tcp", b.serveTCP)
+	b.handovers = make(map[string]*chaosServer)
 	var meetingPlaces []string
 	for _, m := range d.Members {
+		b.handovers[m.Name] = listen("chat of "+m.Name, b.serveHTTP)
 		meetingPlaces = append(meetingPlaces, d.MeetAddr(m))
 	}
 	b.line = listen(chaosLine, func(_ *chaosServer, c net.Conn) { b.serveLine(c, meetingPlaces) })
@@ -82,6 +88,12 @@ func (s *chaosServer) handOver() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leave()
+}
+
+// comeBack listens again after a handover.
+func (s *chaosServer) comeBack() {
+	s.renew()
+	s.Start()
 }
 
 // onHandOver calls fn at the next handover, unless stop is called before.
@@ -147,6 +159,7 @@ func (b *chaosBackends) serveHTTP(s *chaosServer, c net.Conn) {
 		if err != nil {
 			return
 		}
+		b.run.sight(req.Header.Get(chaosUserHeader), req.Method+" "+req.RequestURI+" at "+s.name)
 		if key := req.Header.Get("Sec-WebSocket-Key"); key != "" {
 			fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n", harness.AcceptOf(key))
 			b.serveWebSocket(s, &harness.WSConn{Conn: c, In: in}, req.Header.Get("Kz-Resume"))
@@ -252,6 +265,7 @@ func (b *chaosBackends) serveWebSocket(s *chaosServer, c *harness.WSConn, token 
 			if upload.flow = b.run.flowByID(string(p)); upload.flow == nil {
 				return false
 			}
+			upload.flow.arrivals.Add(1)
 		default:
 			if _, err := upload.Write(p); err != nil {
 				return false

@@ -149,8 +149,11 @@ type chaosConn interface {
 
 // connect opens the connection of f.
 func (c *chaosRun) connect(f *chaosFlow) (chaosConn, error) {
+	if f.idleConn != nil {
+		return f.idleConn, nil
+	}
 	addr, _, _ := c.endpoint(f)
-	raw, err := harness.Plain(addr)
+	raw, err := f.identity.dial(addr)
 	if err != nil {
 		return nil, err
 	}

@@ -30,12 +30,15 @@ type chaosFlow struct {
 	relay    *chaosGateway // that a relayed client is served by
 	behind   []string      // gateways and backends on the path behind entry
 	security chaosSecurity
+	identity chaosIdentity
+	idleConn chaosConn // that it uses in place of a new connection, if not nil
 	data     []byte
 	pieces   []int // lengths of the writes or messages that carry data
 	chunked  bool  // bodies have no Content-Length
 	probe    bool  // finds out whether a route works, and may fail
 	random   *rand.Rand
 	pacer    *chaosPacer
+	cues     map[int]<-chan struct{}            // by the index of the piece that waits for it
 	tamper   func(piece []byte) ([]byte, error) // plants a fault in the middle piece that is sent
 
 	// Written by the backend.
@@ -90,7 +93,7 @@ var chaosBytes = sync.OnceValue(func() []byte {
 
 // newFlow plans a flow and records it.
 func (c *chaosRun) newFlow(kind chaosKind, shape chaosShape, entry *chaosGateway, random *rand.Rand) *chaosFlow {
-	f := &chaosFlow{chaosKind: kind, shape: shape, entry: entry, pacer: &c.pacer, chunked: random.IntN(3) > 0, uploaded: make(chan error, 1), began: time.Now()}
+	f := &chaosFlow{chaosKind: kind, shape: shape, entry: entry, identity: chaosRegular, pacer: &c.pacer, chunked: random.IntN(3) > 0, uploaded: make(chan error, 1), began: time.Now()}
 	f.random = rand.New(rand.NewPCG(random.Uint64(), 0))
 	f.security = kind.securities[random.IntN(len(kind.securities))]
 	size := 0
@@ -125,6 +128,7 @@ func (c *chaosRun) flowByID(text string) *chaosFlow {
 		c.failf("a backend got %.40q, which no client has sent", text)
 		return nil
 	}
+	c.sight(flows[id].identity.user, flows[id].String())
 	return flows[id]
 }
 
@@ -138,6 +142,9 @@ func (f *chaosFlow) send(w io.Writer) error {
 	for i, n := range f.pieces {
 		if i > 0 {
 			time.Sleep(f.shape.pause)
+		}
+		if cue := f.cues[i]; cue != nil {
+			<-cue
 		}
 		f.pacer.awaitTurn()
 		piece := rest[:n]
@@ -206,6 +213,7 @@ const (
 	endCompleted     chaosEnd = 1 << iota
 	endRefused                // no connection, 503, or closed before the gateway has accepted it or passed it on
 	endNotFound               // 404
+	endForbidden              // 401, 403, close code 1008
 	endAborted                // visibly: a reset, RST_STREAM, a body or frame without its end, close code 1006
 	endTruncated              // data is missing, but the end looks like a regular one
 	endCode1001               // going away
@@ -218,7 +226,7 @@ const (
 
 func (e chaosEnd) Error() string {
 	return map[chaosEnd]string{
-		endCompleted: "completed", endRefused: "refused", endNotFound: "not found", endAborted: "aborted",
+		endCompleted: "completed", endRefused: "refused", endNotFound: "not found", endForbidden: "forbidden", endAborted: "aborted",
 		endTruncated: "truncated with a clean end", endCode1001: "going away", endCode1012: "service restart",
 		endUpstreamError: "upstream error", endUnexpected: "unexpected answer", endCorrupted: "corrupted", endHung: "hung",
 	}[e]
@@ -241,6 +249,8 @@ func (f *chaosFlow) classify(err error) chaosEnd {
 			return endTruncated
 		case 1001:
 			return endCode1001
+		case 1008:
+			return endForbidden
 		case 1012:
 			return endCode1012
 		case 1011, 1013, 1014:
@@ -252,6 +262,8 @@ func (f *chaosFlow) classify(err error) chaosEnd {
 		switch status := response.Status; {
 		case status == http.StatusNotFound:
 			return endNotFound
+		case status == http.StatusUnauthorized, status == http.StatusForbidden:
+			return endForbidden
 		case status == http.StatusServiceUnavailable && !started:
 			return endRefused
 		case status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout:

@@ -17,13 +17,14 @@ type chaosGrant struct {
 }
 
 var (
-	inUpgrade  = []chaosEventKind{eventUpgrade}
-	inRemoval  = []chaosEventKind{eventServiceRemoved}
-	inShutdown = []chaosEventKind{eventDrainDeadline, eventTerminate}
-	inKill     = []chaosEventKind{eventKill}
-	inCrash    = []chaosEventKind{eventBackendCrash}
-	inOutage   = []chaosEventKind{eventLineOutage}
-	inAbsence  = []chaosEventKind{eventDrain, eventDrainDeadline, eventTerminate, eventKill}
+	inUpgrade    = []chaosEventKind{eventUpgrade}
+	inRemoval    = []chaosEventKind{eventServiceRemoved}
+	inWithdrawal = []chaosEventKind{eventWithdrawal}
+	inShutdown   = []chaosEventKind{eventDrainDeadline, eventTerminate}
+	inKill       = []chaosEventKind{eventKill}
+	inCrash      = []chaosEventKind{eventBackendCrash}
+	inOutage     = []chaosEventKind{eventLineOutage}
+	inAbsence    = []chaosEventKind{eventDrain, eventDrainDeadline, eventTerminate, eventKill}
 )
 
 const (
@@ -49,6 +50,7 @@ var chaosGrants = []chaosGrant{
 
 	// A reload ends only what the new file withdraws.
 	{during: inRemoval, whom: isSpare, ends: endRefused | endNotFound | endCode1001},
+	{during: inWithdrawal, whom: isGuest, ends: endForbidden | endRefused},
 
 	// A gateway that drains or is down takes no new clients, and closes idle connections.
 	{during: inAbsence, whom: isAny, ends: endRefused},
@@ -90,6 +92,7 @@ const (
 	isFeedEvents  // an event stream of the broadcast service
 	isHTTPProxied // a WebSocket through http.proxy
 	isSpare       // on the service that a reload removes
+	isGuest       // of an identity that loses its access
 	isBacklogged  // more data waits than the client reads at once, and a Close frame would wait behind it
 	isHTTP2
 	isDirect   // the client is connected to the target

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,11 +17,15 @@ import (
 )
 
 // runChaosHTTP10 speaks HTTP/1.0, where only the end of the connection ends a response of unknown length.
-func runChaosHTTP10(c *chaosRun, f *chaosFlow) {
+func runChaosHTTP10(c *chaosRun, f *chaosFlow) { c.requestOnce(f, "HTTP/1.0") }
+
+func runChaosHTTP11(c *chaosRun, f *chaosFlow) { c.requestOnce(f, "HTTP/1.1") }
+
+func (c *chaosRun) requestOnce(f *chaosFlow, version string) {
 	conn, err := c.connect(f)
 	if err == nil {
 		defer conn.Close()
-		_, err = c.exchange(conn, bufio.NewReader(conn), f, "HTTP/1.0")
+		_, err = c.exchange(conn, bufio.NewReader(conn), f, version)
 	}
 	f.finish(err)
 }
@@ -50,7 +55,7 @@ func (c *chaosRun) exchange(conn net.Conn, in *bufio.Reader, f *chaosFlow, versi
 	_, host, path := c.endpoint(f)
 	method, headers := http.MethodGet, "Host: "+host+"\r\n"
 	if f.mode != modeNoLogin {
-		headers += "Authorization: " + chaosLogin + "\r\n"
+		headers += strings.Join(f.identity.headers(), "\r\n") + "\r\n"
 	}
 	if f.mode != modeDownload {
 		method, headers = http.MethodPost, headers+"Content-Length: "+harness.Itoa(len(f.data))+"\r\n"
@@ -140,7 +145,7 @@ func (c *chaosRun) roundTrip(ctx context.Context, conn *http.ClientConn, f *chao
 	if err != nil {
 		return false, err
 	}
-	req.Header.Set("Authorization", chaosLogin)
+	req.Header.Set("Authorization", f.identity.login())
 	if f.mode == modeUpload || f.mode == modeEcho {
 		r, w := io.Pipe()
 		defer r.Close()

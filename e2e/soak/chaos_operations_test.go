@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -40,6 +41,12 @@ var chaosOperations = []struct {
 	{3, (*chaosRun).restartChat},
 	{2, (*chaosRun).crashBackend},
 	{2, (*chaosRun).cutLine},
+	{1, withdrawal(ruleAddress, eventReload)},
+	{1, withdrawal(ruleAddress, eventUpgrade)},
+	{1, withdrawal(ruleUser, eventReload)},
+	{1, withdrawal(ruleUser, eventUpgrade)},
+	{1, withdrawal(ruleOrigin, eventReload)},
+	{1, withdrawal(ruleOrigin, eventUpgrade)},
 }
 
 // schedule spreads the operations over the gateways, and evenly over the phases. The repetitions of one take its variants
@@ -80,6 +87,7 @@ const (
 	eventUpgrade        chaosEventKind = "reload by execve"
 	eventBadReload      chaosEventKind = "reload of a bad file"
 	eventServiceRemoved chaosEventKind = "spare service removed"
+	eventWithdrawal     chaosEventKind = "access withdrawn"
 	eventDrain          chaosEventKind = "drain, undrain"
 	eventDrainDeadline  chaosEventKind = "drain with a deadline, undrain"
 	eventTerminate      chaosEventKind = "SIGTERM, restart"
@@ -105,20 +113,24 @@ func (c *chaosRun) finish(e *chaosEvent) {
 	e.ended = time.Now()
 }
 
+// wasUnder reports whether an event of one of the kinds has acted on the target at any moment since a time.
+func (c *chaosRun) wasUnder(target string, kinds []chaosEventKind, since time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.events, func(e *chaosEvent) bool {
+		return e.target == target && slices.Contains(kinds, e.kind) && (e.ended.IsZero() || e.ended.After(since))
+	})
+}
+
 // failUnlessStopped reports a fault of e, unless a signal has stopped its gateway meanwhile.
 func (c *chaosRun) failUnlessStopped(e *chaosEvent, format string, args ...any) {
-	c.mu.Lock()
-	stopped := slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
-		return o.target == e.target && (o.kind == eventTerminate || o.kind == eventKill) && (o.ended.IsZero() || o.ended.After(e.began))
-	})
-	c.mu.Unlock()
-	if !stopped {
+	if !c.wasUnder(e.target, []chaosEventKind{eventTerminate, eventKill}, e.began) {
 		c.failf("%s: %s: "+format, append([]any{e.target, e.kind}, args...)...)
 	}
 }
 
-// command runs a command of kzfast for the gateway of e. It has to end, even if the gateway does.
-func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) {
+// command runs a command of kzfast for the gateway of e, and returns its output. It has to end, even if the gateway does.
+func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	for {
@@ -132,22 +144,24 @@ func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) {
 		case status != wantStatus:
 			c.failUnlessStopped(e, "kzfast %v: exit status %d, want %d: %s", args, status, wantStatus, out)
 		}
-		return
+		return string(out)
 	}
 }
 
-// reload changes the configuration of the step's gateway and reloads it, by command or by signal.
-func (c *chaosRun) reload(s chaosStep, kind chaosEventKind, what string, change func(g *chaosGateway)) {
+var chaosReloadReport = regexp.MustCompile(`reloaded in \d+ ms: .*`)
+
+// reload changes the configuration of the step's gateway and reloads it, by command or by signal. It returns what the
+// gateway reports, or "" if the reload has not succeeded.
+func (c *chaosRun) reload(s chaosStep, kind chaosEventKind, what string, change func(g *chaosGateway)) (report string) {
 	g := s.gateway
 	g.file.Lock()
 	defer g.file.Unlock()
 	change(g)
-	c.Configure(g.Member, c.configOf(g))
+	c.configure(g)
 	e := c.begin(kind, g.Name, []string{"by command, ", "by SIGHUP, "}[s.variant]+what)
 	defer c.finish(e)
 	if s.variant == 0 {
-		c.command(e, 0, "reload")
-		return
+		return chaosReloadReport.FindString(c.command(e, 0, "reload"))
 	}
 	from := g.Mark()
 	_ = g.Cmd.Process.Signal(syscall.SIGHUP) // another operation may just have ended it
@@ -158,6 +172,7 @@ func (c *chaosRun) reload(s chaosStep, kind chaosEventKind, what string, change 
 	if text := g.Text(from); !strings.Contains(text, harness.Started) || strings.Contains(text, "not reloaded") {
 		c.failUnlessStopped(e, "not reloaded:\n%s", g.Tail(5))
 	}
+	return chaosReloadReport.FindString(g.Text(from))
 }
 
 func (c *chaosRun) reloadSame(s chaosStep) {
@@ -192,7 +207,7 @@ func (c *chaosRun) reloadBadFile(s chaosStep) {
 	g := s.gateway
 	g.file.Lock()
 	defer g.file.Unlock()
-	defer c.Configure(g.Member, c.configOf(g))
+	defer c.configure(g)
 	bad := []struct {
 		what, kind string
 		status     int
@@ -252,14 +267,11 @@ func (c *chaosRun) restart(s chaosStep, kind chaosEventKind, signal syscall.Sign
 // hitExec reports whether the SIGTERM of e has killed g while a reload was executing the program anew, before that could
 // handle signals. The manual names this, and e counts as a kill then.
 func (c *chaosRun) hitExec(e *chaosEvent, g *chaosGateway) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	reloading := slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
-		return o.target == e.target && o.kind == eventUpgrade && (o.ended.IsZero() || o.ended.After(e.began))
-	})
-	if !reloading || g.Cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
+	if !c.wasUnder(e.target, inUpgrade, e.began) || g.Cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
 		return false
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	e.kind = eventKill
 	return true
 }
@@ -271,8 +283,7 @@ func (c *chaosRun) restartChat(s chaosStep) {
 	defer c.finish(c.begin(eventHandover, chat.name, ""))
 	chat.handOver()
 	time.Sleep(s.hold)
-	chat.renew()
-	chat.Start()
+	chat.comeBack()
 }
 
 // crashBackend resets the connections of the web or the TCP server, which is then down for a moment.

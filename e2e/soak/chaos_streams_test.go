@@ -158,7 +158,7 @@ func runChaosWebSocket(c *chaosRun, f *chaosFlow) {
 
 func (c *chaosRun) upgrade(f *chaosFlow, conn *harness.WSConn) error {
 	_, host, path := c.endpoint(f)
-	if _, err := io.WriteString(conn, harness.UpgradeRequest(host, path, "Authorization: "+chaosLogin)); err != nil {
+	if _, err := io.WriteString(conn, harness.UpgradeRequest(host, path, f.identity.headers()...)); err != nil {
 		return err
 	}
 	response, err := harness.ReadReply(conn.In)

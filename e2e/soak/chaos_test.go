@@ -5,7 +5,6 @@ package soak
 import (
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -18,14 +17,18 @@ import (
 
 // The chaos test runs all features together while overlapping operations disturb them. Each file has one job:
 //
-//	chaos_topology    the gateways, their configurations and the routes through them
+//	chaos_topology    the gateways and their configurations; chaos_routes has the ways through them
 //	chaos_backends    the servers behind the gateways
 //	chaos_flow        one request or connection: its seeded bytes, and how it ended
-//	chaos_clients     the kinds of clients; chaos_http and chaos_streams have their protocols
+//	chaos_clients     the kinds of clients; chaos_http, chaos_streams and chaos_feed have their protocols
 //	chaos_phases      silent, trickling and busy periods
 //	chaos_operations  reloads, upgrades, drains, signals, restarts and cuts, and their schedule
+//	chaos_withdrawal  the operation that takes access away; chaos_access has its rules, and chaos_waiting its clients
 //	chaos_grants      which operation may end which flow, and how
 //	chaos_leaks       gauges, descriptors and goroutines
+//	chaos_planted     faults that the verdict has to find
+//
+// A new operation is a row in chaosOperations, a kind of event, and rows in chaosGrants for the flows that it may end.
 //
 // A seed fixes the schedule and each client's sequence of flows. It does not fix how they interleave, so a failure
 // may need several runs of its seed to show again.
@@ -43,20 +46,24 @@ const (
 // A chaosRun is the system under test and the record of what happens to it.
 type chaosRun struct {
 	*chaosTopology
-	t     *testing.T
-	seed  uint64
-	epoch time.Time // zero of the timeline
-	pacer chaosPacer
+	t      *testing.T
+	seed   uint64
+	epoch  time.Time // zero of the timeline
+	phases []chaosPhase
+	pacer  chaosPacer
 
 	mu     sync.Mutex
 	flows  []*chaosFlow // by id
 	events []*chaosEvent
 	faults []string // other than the ends of flows
+
+	withdrawals map[string]*chaosWithdrawal // by the user name of the guest
+	withdrawn   map[chaosWait]int           // clients that a reload has found waiting
 }
 
 func newChaosRun(t *testing.T, seed uint64) *chaosRun {
 	t.Helper()
-	c := &chaosRun{t: t, seed: seed, epoch: time.Now()}
+	c := &chaosRun{t: t, seed: seed, epoch: time.Now(), withdrawals: make(map[string]*chaosWithdrawal), withdrawn: make(map[chaosWait]int)}
 	c.chaosTopology = newChaosTopology(t, c)
 	return c
 }
@@ -65,7 +72,7 @@ func newChaosRun(t *testing.T, seed uint64) *chaosRun {
 func (c *chaosRun) play(phases []chaosPhase, steps []chaosStep) []string {
 	c.awaitRoutes()
 	base := c.baseUsage()
-	c.epoch = time.Now()
+	c.epoch, c.phases = time.Now(), phases
 
 	var operations, clients sync.WaitGroup
 	done := make(chan struct{})
@@ -123,7 +130,7 @@ func (c *chaosRun) report(faults []string) string {
 		fmt.Fprintln(&b, fault)
 	}
 	fmt.Fprintf(&b, "timeline, in seconds since %s:\n", c.epoch.Format("15:04:05.000"))
-	for _, p := range chaosPhases {
+	for _, p := range c.phases {
 		fmt.Fprintf(&b, "%6.2f to %6.2f  %s\n", p.from.Seconds(), p.to.Seconds(), p.load)
 	}
 	for _, e := range c.events {
@@ -139,10 +146,15 @@ type chaosTally struct {
 	survived          int // flows that completed although an operation on their path overlapped them
 	interrupted       int
 	bytes             int
+
+	queued, inHandover, idle int // clients that lost their access in that state
 }
 
 func (a *chaosTally) add(c *chaosRun) {
 	a.operations += len(c.events)
+	a.queued += c.withdrawn[waitQueued]
+	a.inHandover += c.withdrawn[waitHandover]
+	a.idle += c.withdrawn[waitIdle]
 	for _, f := range c.flows {
 		if f.probe {
 			continue
@@ -160,7 +172,13 @@ func (a *chaosTally) add(c *chaosRun) {
 // playChaosSeed plays the schedule of a seed and fails the test on any fault.
 func playChaosSeed(t *testing.T, seed uint64) *chaosRun {
 	c := newChaosRun(t, seed)
-	if faults := c.play(chaosPhases, c.schedule()); len(faults) > 0 || t.Failed() {
+	faults := c.play(chaosPhases, c.schedule())
+	for wait := range chaosWaiters {
+		if c.withdrawn[wait] == 0 {
+			faults = append(faults, fmt.Sprintf("no client has lost its access while it was %s", wait))
+		}
+	}
+	if len(faults) > 0 || t.Failed() {
 		t.Error(c.report(faults))
 	}
 	return c
@@ -211,57 +229,6 @@ func drillChaos(t *testing.T, r *report) {
 	r.fact("requests and connections", harness.Itoa(tally.flows))
 	r.fact("of these, completed across an operation", harness.Itoa(tally.survived))
 	r.fact("of these, refused or ended early", harness.Itoa(tally.interrupted))
+	r.fact("withdrawn while queued; in a handover; idle", fmt.Sprintf("%d; %d; %d", tally.queued, tally.inHandover, tally.idle))
 	r.fact("verified by clients", fmt.Sprintf("%.0f MB", harness.MibOf(int64(tally.bytes))))
-}
-
-// A run fails for each fault that is planted in it, and for nothing else.
-func TestChaosFindsPlantedFaults(t *testing.T) {
-	t.Parallel()
-	dropByte := func(p []byte) ([]byte, error) { return p[1:], nil }
-	doubleByte := func(p []byte) ([]byte, error) { return slices.Concat(p[:1], p), nil }
-	endCleanly := func([]byte) ([]byte, error) { return nil, io.EOF }
-	abort := func([]byte) ([]byte, error) { return nil, io.ErrClosedPipe }
-	plants := []struct {
-		client string
-		tamper func([]byte) ([]byte, error)
-		want   chaosEnd
-	}{
-		{"TCP download", dropByte, endCorrupted},
-		{"HTTP/2 download", dropByte, endCorrupted},
-		{"WebSocket download", dropByte, endCorrupted},
-		{"HTTP/1.1 download", doubleByte, endCorrupted},
-		{"HTTP/1.0 download", endCleanly, endTruncated},
-		{"WebSocket download", abort, endCode1012},
-	}
-	c := newChaosRun(t, chaosFixedSeed)
-	planted := make([]*chaosFlow, len(plants))
-	var steps []chaosStep
-	for i, p := range plants {
-		steps = append(steps, chaosStep{run: func(c *chaosRun, _ chaosStep) {
-			kind := chaosKinds[slices.IndexFunc(chaosKinds, func(k chaosKind) bool { return k.name == p.client })]
-			f := c.newFlow(kind, chaosSteady, c.outer[0], chaosRandom(c.seed, i))
-			f.tamper, f.chunked, planted[i] = p.tamper, true, f
-			kind.run(c, f)
-		}})
-	}
-	faults := c.play(nil, steps)
-	report := c.report(faults)
-	for i, p := range plants {
-		if f := planted[i]; f.end != p.want || !strings.Contains(report, f.String()) {
-			t.Errorf("%v ended as %q; want it reported as %q", f, f.end, p.want)
-		}
-	}
-	if t.Failed() || len(faults) != len(plants) {
-		t.Errorf("want the %d planted faults, got:\n%s", len(plants), report)
-	}
-
-	base := c.baseUsage()
-	leaked, err := harness.Open(harness.Plain, c.outer[0].Addr(), "ws://"+c.outer[0].Addr()+"/spare")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer leaked.Close()
-	for _, name := range []string{"gateway_sessions", chaosDescriptors} {
-		harness.Eventually(t, harness.Patience, func() bool { return strings.Contains(strings.Join(c.leaks(base), "\n"), name) }, "an open connection does not show in %s", name)
-	}
 }

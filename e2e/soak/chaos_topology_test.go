@@ -3,8 +3,6 @@
 package soak
 
 import (
-	"cmp"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
@@ -13,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
@@ -31,8 +28,10 @@ type chaosTopology struct {
 	office *chaosGateway // the inner gateway
 
 	securePort, secureRawPort, tunnelRawPort int // beside the ports of the dmz
+	queueRawPort, queueSecureRawPort         int
 
-	shared string // configuration that all members have
+	guests []chaosIdentity
+	stores string // keystore and truststore of all members
 	key    string // file of the tunnels' key
 	trust  *x509.CertPool
 }
@@ -40,12 +39,13 @@ type chaosTopology struct {
 // A chaosGateway is a process that operations act on.
 type chaosGateway struct {
 	*harness.Member
-	life, draining sync.Mutex // held by the operation that restarts it, and by the one that drains it
+	life, draining, withdrawing sync.Mutex // held by the operation that restarts it, drains it, or withdraws access at it
 
 	file    sync.Mutex // guards the configuration on disk, what follows, and member.process against a restart
 	loops   int
 	noSpare bool
 	renamed bool // its proxies have other names
+	access  chaosAccess
 }
 
 // Names of targets other than gateways.
@@ -57,7 +57,6 @@ const (
 
 const (
 	chaosLoops    = 2
-	chaosLogin    = "Basic am9lOndlbGNvbWU=" // joe:welcome
 	chaosFileSize = 600_000
 )
 
@@ -65,8 +64,9 @@ func newChaosTopology(t *testing.T, run *chaosRun) *chaosTopology {
 	t.Helper()
 	p := &chaosTopology{DMZ: perimeter.DMZOf(harness.NewRig(t, 3), 1), securePort: harness.FreePort(), secureRawPort: harness.FreePort(), tunnelRawPort: harness.FreePort()}
 	p.chaosBackends = newChaosBackends(t, p.DMZ, run)
+	p.queueRawPort, p.queueSecureRawPort, p.guests = harness.FreePort(), harness.FreePort(), newChaosGuests(p.Network)
 	for _, m := range p.Members {
-		p.outer = append(p.outer, &chaosGateway{Member: m, loops: chaosLoops})
+		p.outer = append(p.outer, &chaosGateway{Member: m, loops: chaosLoops, access: newChaosAccess(p.guests)})
 	}
 	p.office = &chaosGateway{Member: p.Inner[0], loops: chaosLoops}
 
@@ -74,34 +74,35 @@ func newChaosTopology(t *testing.T, run *chaosRun) *chaosTopology {
 	p.trust = x509.NewCertPool()
 	p.trust.AppendCertsFromPEM(harness.ReadFile(t, authority))
 	p.key = harness.ClusterKey(t)
-	users := p.File("users.xml", `<jaas-config xmlns="http://xmlns.kaazing.com/jaas-config/centurion">`+
-		harness.Elements("user", harness.Elements("name", "joe", "password", "welcome", "role-name", "USER"), "role", harness.Elements("name", "USER"))+"</jaas-config>")
 	if err := os.Mkdir(filepath.Join(p.Dir, "files"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	p.File(string(routeFile), string(chaosBytes()[:chaosFileSize]))
 	p.File(string(routeLargeFile), string(chaosBytes()))
-	p.shared = harness.Elements("security", harness.Elements(
-		"keystore", harness.Elements("type", "PEM", "file", store),
-		"truststore", harness.Elements("type", "PEM", "file", authority),
-		"realm", harness.Elements("name", "staff", "authentication", harness.Elements("http-challenge-scheme", "Basic", "login-modules",
-			harness.Elements("login-module", harness.Elements("type", "file", "success", "required", "options", harness.Elements("file", users)))))))
+	p.stores = harness.Elements("keystore", harness.Elements("type", "PEM", "file", store), "truststore", harness.Elements("type", "PEM", "file", authority))
 
 	for i, g := range p.all() { // every run has each way of sending
 		g.Env = []string{"KZFAST_SENDS=" + []string{"forced-ring", "forced-batch", "auto"}[i%3]}
-		p.Up(g.Member, p.configOf(g))
+		p.configure(g)
+		p.UpAgain(g.Member)
 	}
 	return p
 }
 
 func (p *chaosTopology) all() []*chaosGateway { return append(slices.Clone(p.outer), p.office) }
 
+// configure writes the present configuration of g, and its users.
+func (p *chaosTopology) configure(g *chaosGateway) {
+	p.File(g.Name+"-users.xml", g.access.usersFile())
+	p.Configure(g.Member, p.configOf(g))
+}
+
 // configOf renders the present configuration of g.
 func (p *chaosTopology) configOf(g *chaosGateway) string {
 	// On a busy machine a handshake, or the return of a tunnel, takes longer than the defaults allow.
 	xml := harness.Elements("kz:gateway", harness.Elements("kz:loops", harness.Itoa(g.loops), "kz:drain.timeout", chaosDeadline.String(), "kz:drain.linger", "200ms",
 		"kz:handshake.timeout", "30", "kz:admin.pprof", "enabled")) +
-		harness.Elements("service-defaults", harness.Elements("connect-options", harness.Elements("http.keepalive.timeout", "1")))
+		harness.Elements("service-defaults", g.access.acceptOptions()+harness.Elements("connect-options", harness.Elements("http.keepalive.timeout", "1")))
 	if g == p.office {
 		return xml + g.rename(p.innerServices())
 	}
@@ -109,8 +110,12 @@ func (p *chaosTopology) configOf(g *chaosGateway) string {
 	for _, other := range p.Connects(slices.Index(p.outer, g)) {
 		cluster += harness.Elements("connect", other)
 	}
+	users := harness.Elements("type", "file", "success", "required", "options", harness.Elements("file", filepath.Join(p.Dir, g.Name+"-users.xml")))
+	realm := harness.Elements("realm", harness.Elements("name", "staff", "authentication",
+		harness.Elements("http-challenge-scheme", "Basic", "login-modules", harness.Elements("login-module", users))))
 	// The profile keeps members from declaring each other dead on a busy machine.
-	return xml + harness.Elements("cluster", cluster+harness.Elements("kz:name", g.Name, "kz:profile", "wan")) + p.shared + g.rename(p.outerServices(g))
+	return xml + harness.Elements("cluster", cluster+harness.Elements("kz:name", g.Name, "kz:profile", "wan"), "security", p.stores+realm) +
+		g.rename(p.outerServices(g)+p.waitingServices(g))
 }
 
 var chaosRenamer = strings.NewReplacer("chat</name>", "chat 2</name>", "socket</name>", "socket 2</name>", "web</name>", "web 2</name>", "tcp</name>", "tcp 2</name>")
@@ -127,6 +132,8 @@ func chaosService(name, kind, uris string, settings ...string) string {
 	return harness.Elements("service", harness.Elements("name", name)+uris+harness.Elements("type", kind)+strings.Join(settings, "")) + "\n"
 }
 
+var chaosLoginRequired = harness.Elements("realm-name", "staff", "authorization-constraint", harness.Elements("require-role", "USER"))
+
 // both renders an element twice, with the plain and the secure form of a ws or http URI.
 func (p *chaosTopology) both(element, scheme, host, path string) string {
 	return harness.Elements(element, fmt.Sprintf("%s://%s:%d%s", scheme, host, p.Port, path), element, fmt.Sprintf("%ss://%s:%d%s", scheme, host, p.securePort, path))
@@ -141,18 +148,17 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 	const balancer = "balancer.example.com"
 	accepts := func(scheme, path string) string { return p.both("accept", scheme, g.IP, path) }
 	connect := func(uri string) string { return harness.Elements("connect", uri) }
-	login := harness.Elements("realm-name", "staff", "authorization-constraint", harness.Elements("require-role", "USER"))
 	tunnel := harness.Elements("connect-options", p.tunnelOptions(g)+harness.Elements("socks.timeout", "30"))
 	var relays string
 	for _, other := range p.outer {
 		relays += p.both("accept", "ws", balancer, "/"+other.Name)
 	}
 	services := []string{
-		chaosService("echo", "echo", accepts("ws", "/echo"), login),
+		chaosService("echo", "echo", accepts("ws", "/echo"), chaosLoginRequired),
 		chaosService("chat", "proxy", accepts("ws", "/chat")+connect("ws://"+p.chats[0].Addr+"/")+connect("ws://"+p.chats[1].Addr+"/"),
-			harness.Props("kz:handover", "resume", "kz:handover.memory", "8M", "kz:connect.policy", "round-robin"), login),
+			harness.Props("kz:handover", "resume", "kz:handover.memory", "8M", "kz:connect.policy", "round-robin"), chaosLoginRequired),
 		chaosService("socket", "proxy", accepts("ws", "/socket")+connect("ws://"+p.web.Addr+"/")),
-		chaosService("web", "http.proxy", accepts("http", "/web/")+connect("http://"+p.web.Addr+"/"), login),
+		chaosService("web", "http.proxy", accepts("http", "/web/")+connect("http://"+p.web.Addr+"/"), chaosLoginRequired),
 		chaosService("files", "directory", accepts("http", "/files/"), harness.Props("directory", "file://"+filepath.Join(p.Dir, "files"))),
 		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://{ip}:{raw}", "accept", "ssl://{ip}:"+harness.Itoa(p.secureRawPort))+connect("tcp://"+p.tcp.Addr)),
 		chaosService("feed", "broadcast", harness.Elements("accept", "ws://{ip}:{port}/feed", "accept", "sse://{ip}:{port}/news")+connect("tcp://"+p.feedAddr),
@@ -175,112 +181,4 @@ func (p *chaosTopology) innerServices() string {
 	return chaosService("socket", "proxy", harness.Elements("accept", "ws://socket.invalid/", "connect", "ws://"+p.web.Addr+"/"), tunnel) +
 		chaosService("web", "http.proxy", harness.Elements("accept", "http://web.invalid/", "connect", "http://"+p.web.Addr+"/"), tunnel) +
 		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://tcp.invalid:7", "connect", "tcp://"+p.tcp.Addr), tunnel)
-}
-
-// A chaosRoute is a way through the gateways: the path of a service, or a name for one without a path.
-type chaosRoute string
-
-const (
-	routeEcho         chaosRoute = "/echo"
-	routeSpare        chaosRoute = "/spare"
-	routeChat         chaosRoute = "/chat"
-	routeSocket       chaosRoute = "/socket"
-	routeWeb          chaosRoute = "/web/"
-	routeFile         chaosRoute = "/files/data"
-	routeLargeFile    chaosRoute = "/files/large"
-	routeTunnelSocket chaosRoute = "/tunnel-socket"
-	routeTunnelWeb    chaosRoute = "/tunnel-web/"
-	routeFeed         chaosRoute = "feed"
-	routeRelay        chaosRoute = "relay"
-	routeTCP          chaosRoute = "tcp"
-	routeTunnelTCP    chaosRoute = "tunnel tcp"
-)
-
-// route tells f what lies on its path.
-func (p *chaosTopology) route(f *chaosFlow) {
-	switch f.via {
-	case routeChat:
-		f.behind = []string{p.chats[0].name, p.chats[1].name}
-	case routeSocket, routeWeb:
-		f.behind = []string{chaosWeb}
-	case routeTCP:
-		f.behind = []string{chaosTCP}
-	case routeTunnelSocket, routeTunnelWeb:
-		f.behind = []string{chaosLine, p.office.Name, chaosWeb}
-	case routeTunnelTCP:
-		f.behind = []string{chaosLine, p.office.Name, chaosTCP}
-	case routeRelay:
-		f.relay = p.outer[(slices.Index(p.outer, f.entry)+1)%len(p.outer)]
-		f.behind = []string{f.relay.Name, chaosWeb}
-	case routeFile:
-		f.data = chaosBytes()[:chaosFileSize]
-	case routeLargeFile:
-		f.data = chaosBytes()
-	}
-}
-
-// A chaosSecurity is what a client speaks on top of TCP.
-type chaosSecurity string
-
-const (
-	overPlain chaosSecurity = "plain"
-	overTLS12 chaosSecurity = "TLS 1.2"
-	overTLS13 chaosSecurity = "TLS 1.3"
-)
-
-// endpoint returns the address that f connects to, and the host and path that it asks for.
-func (p *chaosTopology) endpoint(f *chaosFlow) (addr, host, path string) {
-	port, secure := p.Port, p.securePort
-	switch f.via {
-	case routeTCP:
-		port, secure = p.Raw, p.secureRawPort
-	case routeTunnelTCP:
-		port = p.tunnelRawPort
-	}
-	if f.security != overPlain {
-		port = secure
-	}
-	if f.via == routeRelay {
-		host, path = fmt.Sprintf("balancer.example.com:%d", port), "/"+f.relay.Name
-	}
-	addr = fmt.Sprintf("%s:%d", f.entry.IP, port)
-	return addr, cmp.Or(host, addr), cmp.Or(path, string(f.via))
-}
-
-// tlsConfig is that of f's client.
-func (p *chaosTopology) tlsConfig(f *chaosFlow) *tls.Config {
-	config := &tls.Config{RootCAs: p.trust, ServerName: f.entry.IP}
-	if f.security == overTLS12 {
-		config.MaxVersion = tls.VersionTLS12
-	}
-	if f.traits&isHTTP2 != 0 {
-		config.NextProtos = []string{"h2"} // and nothing else: a gateway that offers none during a reload refuses it
-	}
-	return config
-}
-
-// awaitRoutes waits until every kind of client is served at every member.
-func (c *chaosRun) awaitRoutes() {
-	var members sync.WaitGroup
-	end := harness.Deadline()
-	for i, g := range c.outer {
-		members.Go(func() {
-			random := chaosRandom(c.seed, -1-i)
-			for _, kind := range chaosKinds {
-				for {
-					f := c.newFlow(kind, chaosBrief, g, random)
-					f.probe = true
-					if kind.run(c, f); f.end == endCompleted {
-						break
-					}
-					if time.Now().After(end) || f.end&(endRefused|endUpstreamError|endNotFound) == 0 {
-						c.failf("%v is not served: %v: %v", f, f.end, f.err)
-						break
-					}
-					time.Sleep(100 * time.Millisecond)
-				}
-			}
-		})
-	}
-	members.Wait()
 }
