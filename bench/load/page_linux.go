@@ -149,6 +149,7 @@ func (p *pager) receiveGzip(c *conn, b []byte) (whole bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("page: %w", err)
 	}
+	defer r.Body.Close()
 	if err := p.unzip.Reset(r.Body); err != nil {
 		return false, fmt.Errorf("page: %w", err)
 	}

@@ -82,8 +82,8 @@ func command() error {
 	switch {
 	case headline && quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "300ms", "warmup": "100ms", "settle": "300ms"})
-	case headline: // kzfast returns the memory of a burst within two periods of 5 s
-		err = preset(map[string]string{"rounds": "18", "duration": "300ms", "warmup": "200ms", "settle": "11s"})
+	case headline: // kzfast returns the memory of a burst within three periods of 5 s
+		err = preset(map[string]string{"rounds": "18", "duration": "300ms", "warmup": "200ms", "settle": "15s"})
 	case quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "1s", "warmup": "200ms", "settle": "300ms"})
 	case tunnels:
