@@ -28,8 +28,8 @@ const (
 	chaosPassword = "welcome"
 	// chaosUserHeader tells a backend whose handshake it gets, before any message does.
 	chaosUserHeader = "Remote-User"
-	// chaosGuests is enough for each withdrawal of a run to try every member.
-	chaosGuests = 18
+	// chaosGuests is one for each attempt of the six withdrawals in chaosOperations.
+	chaosGuests = 6 * chaosWithdrawalAttempts
 )
 
 // newChaosGuests returns identities that have nothing in common. Each loses its access at most once.

@@ -156,7 +156,7 @@ func (a *chaosTally) add(c *chaosRun) {
 	a.inHandover += c.withdrawn[waitHandover]
 	a.idle += c.withdrawn[waitIdle]
 	for _, f := range c.flows {
-		if f.probe {
+		if f.probe || f.traits&isGuest != 0 {
 			continue
 		}
 		a.flows++

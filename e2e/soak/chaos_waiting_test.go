@@ -128,10 +128,12 @@ func (w *chaosWithdrawal) start(wait chaosWait, run func(*chaosFlow)) {
 	}
 }
 
+// newFlow plans a flow that only its cues hold back. The withdrawal as a whole waits for the pacer.
 func (w *chaosWithdrawal) newFlow(kind chaosKind, state string, id chaosIdentity, securities ...chaosSecurity) *chaosFlow {
 	kind.name, kind.securities = kind.name+" of "+id.user+", "+state, securities
 	f := w.chaosRun.newFlow(kind, chaosCued, w.gateway, w.random)
-	f.identity, f.cues = id, map[int]<-chan struct{}{1: w.backendGone, 2: w.released}
+	f.identity, f.pacer = id, new(chaosPacer)
+	f.cues = map[int]<-chan struct{}{1: w.backendGone, 2: w.released}
 	return f
 }
 
@@ -142,7 +144,7 @@ func (w *chaosWithdrawal) idleUntilReleased(f *chaosFlow) {
 	kind := chaosPage
 	kind.securities = []chaosSecurity{f.security}
 	page := w.chaosRun.newFlow(kind, chaosBrief, w.gateway, f.random)
-	page.identity = f.identity
+	page.identity, page.pacer = f.identity, f.pacer
 	conn, err := w.connect(page)
 	if err == nil {
 		defer conn.Close()

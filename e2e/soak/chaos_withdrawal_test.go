@@ -37,27 +37,46 @@ type chaosWithdrawal struct {
 	sighting atomic.Pointer[string] // the first that a backend has seen of the guest since then
 }
 
-// withdrawal returns the operation that applies a rule by a reload or an upgrade. It goes on to the next member
-// if another operation takes its own away.
+const chaosWithdrawalAttempts = 3
+
+// withdrawal returns the operation that applies a rule by a reload or an upgrade. It begins again if another operation
+// takes its member away.
 func withdrawal(rule chaosRule, by chaosEventKind) func(*chaosRun, chaosStep) {
 	return func(c *chaosRun, s chaosStep) {
-		first := slices.Index(c.all(), s.gateway)
-		for i := range c.outer {
-			if s.gateway = c.outer[(first+i)%len(c.outer)]; c.withdraw(s, rule, by) {
+		for range chaosWithdrawalAttempts {
+			c.pacer.awaitTurn()
+			s.gateway = c.claimMember(s.gateway)
+			done := c.withdraw(s, rule, by)
+			if s.gateway.withdrawing.Unlock(); done {
 				return
 			}
 		}
 	}
 }
 
+// claimMember locks the first member from g on that takes clients and has no other withdrawal. Waiting for g itself would
+// push withdrawals behind the end of the other operations.
+func (c *chaosRun) claimMember(g *chaosGateway) *chaosGateway {
+	first := slices.Index(c.all(), g) % len(c.outer)
+	members := slices.Concat(c.outer[first:], c.outer[:first])
+	free := -1
+	if !harness.Holds(harness.Patience, func() bool {
+		free = slices.IndexFunc(members, func(m *chaosGateway) bool {
+			return !c.wasUnder(m.Name, inAbsence, time.Now()) && m.withdrawing.TryLock()
+		})
+		return free >= 0
+	}) {
+		free = 0
+		members[free].withdrawing.Lock()
+	}
+	return members[free]
+}
+
 // withdraw reports whether the reload has found all clients waiting.
 func (c *chaosRun) withdraw(s chaosStep, rule chaosRule, by chaosEventKind) bool {
 	g := s.gateway
-	g.withdrawing.Lock()
-	defer g.withdrawing.Unlock()
-	c.pacer.awaitTurn()
 	w := c.newWithdrawal(g, rule)
-	if c.wasUnder(g.Name, inAbsence, w.began) || !w.stage() {
+	if !w.stage() {
 		w.release()
 		return false
 	}
