@@ -35,9 +35,9 @@ const (
 // newChaosGuests returns identities that have nothing in common. Each loses its access at most once.
 func newChaosGuests(network string) (guests []chaosIdentity) {
 	for n := range chaosGuests {
-		name := "guest-" + harness.Itoa(n)
+		name, host := "guest-"+harness.Itoa(n), chaosSubscribers+n // the subscribers of the feed have the first addresses
 		guests = append(guests, chaosIdentity{
-			user: name, origin: "https://" + name + ".example.com", dial: harness.From(network, n), ip: network + "." + harness.Itoa(200+n),
+			user: name, origin: "https://" + name + ".example.com", dial: harness.From(network, host), ip: network + "." + harness.Itoa(200+host),
 		})
 	}
 	return guests
