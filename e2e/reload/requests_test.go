@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -335,8 +336,8 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 	}
 }
 
-// Release 1.1.0 cannot read requests in flight: it repeats the safe ones, and the others are reset.
-func TestDowngradeRepeatsOnlySafeRequests(t *testing.T) {
+// Release 1.1.0 cannot read requests in flight: it repeats the idempotent ones, and the others are reset.
+func TestDowngradeRepeatsOnlyIdempotentRequests(t *testing.T) {
 	t.Parallel()
 	old, s := harness.Release110.Program(t), newSlowSite(t)
 	s.Terminate()
@@ -346,16 +347,14 @@ func TestDowngradeRepeatsOnlySafeRequests(t *testing.T) {
 	begun := []io.Reader{
 		beginResponse(t, harness.Plain, s.Addr(), "GET /app/rows HTTP/1.0"), beginResponse(t, harness.Plain, s.Addr(), "GET /files/huge HTTP/1.1"),
 	}
-	upgrade(s.Member) // which takes the download from net/http
+	upgrade(s.Member)
 	begun = append(begun, beginResponse(t, harness.Plain, s.Addr(), "GET /files/huge HTTP/1.1"))
-	poll := sendRequest(t, harness.Plain, s.Addr(), "GET /app/GET HTTP/1.1")
-	unsafe := make(map[string]*bufio.Reader)
-	for _, method := range []string{"POST", "PUT", "DELETE"} {
-		unsafe[method] = sendRequest(t, harness.Plain, s.Addr(), method+" /app/"+method+" HTTP/1.1")
+	idempotent, others := []string{"GET", "PUT", "DELETE"}, []string{"POST", "PATCH"}
+	polls := make(map[string]*bufio.Reader)
+	for _, method := range slices.Concat(idempotent, others) {
+		polls[method] = sendRequest(t, harness.Plain, s.Addr(), method+" /app/"+method+" HTTP/1.1")
+		harness.Eventually(t, harness.Patience, func() bool { return s.app.count("/"+method) == 1 }, "a request does not arrive")
 	}
-	harness.Eventually(t, harness.Patience, func() bool {
-		return s.app.count("/GET")+s.app.count("/POST")+s.app.count("/PUT")+s.app.count("/DELETE") == 4
-	}, "the requests do not arrive")
 	s.Upgrade(harness.Kzfast(t), old)
 	for i, rest := range begun {
 		if _, err := io.Copy(io.Discard, rest); !errors.Is(err, syscall.ECONNRESET) {
@@ -363,16 +362,18 @@ func TestDowngradeRepeatsOnlySafeRequests(t *testing.T) {
 		}
 	}
 	s.app.release()
-	r, err := http.ReadResponse(poll, nil)
-	if err != nil {
-		t.Fatal(err)
+	for _, method := range idempotent {
+		r, err := http.ReadResponse(polls[method], nil)
+		if err != nil {
+			t.Fatalf("%s: %v", method, err)
+		}
+		if body, err := io.ReadAll(r.Body); err != nil || string(body) != lastRow {
+			t.Errorf("%s gets %q, %v", method, body, err)
+		}
+		r.Body.Close()
 	}
-	defer r.Body.Close()
-	if body, err := io.ReadAll(r.Body); err != nil || string(body) != lastRow {
-		t.Errorf("the long poll gets %q, %v", body, err)
-	}
-	for method, in := range unsafe {
-		if _, err := in.ReadByte(); !errors.Is(err, syscall.ECONNRESET) || s.app.count("/"+method) != 1 {
+	for _, method := range others {
+		if _, err := polls[method].ReadByte(); !errors.Is(err, syscall.ECONNRESET) || s.app.count("/"+method) != 1 {
 			t.Errorf("%s ends with %v, and has arrived %d times", method, err, s.app.count("/"+method))
 		}
 	}
