@@ -102,8 +102,7 @@ func TestHostileRequests(t *testing.T) {
 					t.Fatalf("answers %v to the good request", answers)
 				}
 				rest := answers[before.n:]
-				// Behind the first request the parser of the loops stands in
-				// front of net/http and can only make it refuse.
+				// Behind a first request the parser may only refuse more.
 				want := []int{c.status}
 				if before.n > 0 {
 					want = append(want, 400)

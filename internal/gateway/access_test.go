@@ -292,8 +292,7 @@ func TestProductName(t *testing.T) {
 	}
 }
 
-// Head limits are those of the most generous service on a socket, for loops
-// and for net/http alike.
+// Head limits are those of the most generous service on a socket.
 func TestHeadLimits(t *testing.T) {
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.46")

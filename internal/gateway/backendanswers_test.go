@@ -42,7 +42,7 @@ func headOf(t *testing.T, at, request string) string {
 	}
 }
 
-// Services behind net/http write header names as the standards do.
+// Services that are an http.Handler write header names as the standards do.
 func TestHeaderNames(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.66")
 	s := newStage(t)

@@ -277,7 +277,7 @@ func eventStreams(t *testing.T, running func(*testing.T, int) string) {
 	}
 }
 
-// TestOneConnection mixes what loops and net/http serve on one connection.
+// TestOneConnection mixes emulation and files on one connection.
 func TestOneConnection(t *testing.T) { overBoth(t, emulationConfig, oneConnection) }
 
 func oneConnection(t *testing.T, running func(*testing.T, int) string) {

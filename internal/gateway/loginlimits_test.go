@@ -14,7 +14,7 @@ import (
 )
 
 // The requests of one connection from a proxy are those of several clients. Each has its
-// own share of failed logins, on loops and in net/http, and over HTTP/1.1 as over HTTP/2.
+// own share of failed logins, at every service type, and over HTTP/1.1 as over HTTP/2.
 func TestLimitsOfForwardedClients(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.94")
 	s := newStage(t)

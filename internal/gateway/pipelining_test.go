@@ -17,7 +17,7 @@ import (
 )
 
 // A client that sends requests without reading the answers is not read from
-// until it does. What net/http is to answer waits for the answers before it.
+// until it does. A handler in a goroutine waits for the responses before its own.
 func TestPipelinedAnswersWait(t *testing.T) { // not parallel: it needs the CPUs
 	ip := freeport.Loopback("127.0.0.47")
 	s := newStage(t)
@@ -70,9 +70,9 @@ func TestPipelinedAnswersWait(t *testing.T) { // not parallel: it needs the CPUs
 	}
 }
 
-// What stands behind a request that goes back from net/http to a loop goes
-// with it, however much it is.
-func TestGiveBackLosesNothing(t *testing.T) {
+// Whatever is pipelined behind a request for a handler in a goroutine is served,
+// however much it is.
+func TestPipelinedRequestsAreNotLost(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.48")
 	s := newStage(t)
 	at := freeport.At(t, ip)
@@ -116,7 +116,7 @@ func TestGiveBackLosesNothing(t *testing.T) {
 }
 
 // A request that is not understood is answered alike, first or later on a
-// connection, by a loop or behind net/http.
+// connection, whichever service has answered before.
 func TestRefusalsAreAlike(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.49")
 	s := newStage(t)

@@ -52,8 +52,8 @@ const (
 	behindBalancer   = trustingBalancer + "<kz:proxy.protocol>enabled</kz:proxy.protocol>"
 )
 
-// A hall is a gateway behind a load balancer, with a service for event loops and one for
-// net/http, whose back end answers with the client that it is told of.
+// A hall is a gateway behind a load balancer, with a WebSocket service and an HTTP
+// service, whose back end answers with the client that it is told of.
 type hall struct {
 	plain, sealed string
 	id            *testkit.Identity
@@ -83,7 +83,7 @@ func (h *hall) refused(t *testing.T, client string) {
 	})
 }
 
-// The address of the PROXY protocol is the client's for event loops and for net/http, in
+// The address of the PROXY protocol is the client's for WebSockets and for requests, in
 // plain text and over TLS, on every request of a connection.
 func TestClientsOfLoadBalancers(t *testing.T) {
 	t.Parallel()

@@ -219,7 +219,7 @@ func TestMIME(t *testing.T) {
 	}
 }
 
-// A recorder with ReadFrom shows what net/http is given: a limited *os.File,
+// A recorder with ReadFrom shows what the server is given: a limited *os.File,
 // which it hands to sendfile.
 type readerFrom struct {
 	*httptest.ResponseRecorder

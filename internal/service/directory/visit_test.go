@@ -106,7 +106,7 @@ func (v *visit) Stream(length int64) {
 }
 
 // alike has h answer a request on a loop, often enough that the file is in memory, and compares with
-// what net/http has got.
+// what ServeHTTP responds.
 func alike(t *testing.T, h *Handler, want *httptest.ResponseRecorder, method, path string, head map[string]string) {
 	t.Helper()
 	for range 3 {
