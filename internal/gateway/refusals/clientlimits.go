@@ -46,10 +46,6 @@ func (c *Counter) Limited(route *front.Route) session.LimitFunc {
 	}
 }
 
-type address netip.AddrPort
-
-func (a address) RemoteAddr() netip.AddrPort { return netip.AddrPort(a) }
-
 // addEffect counts, logs and lists a client that was let in, and so does not count as refused.
 func (c *Counter) addEffect(route *front.Route, client netip.AddrPort, o clientlimit.Option, prefix, message string) {
 	r := c.ByRoute[route]
