@@ -40,6 +40,7 @@ func TestHashKeysAreReadAsPeopleTypeThem(t *testing.T) {
 	for text, want := range map[string]upstream.Sticky{
 		" Path ": {Path: true}, "USER": {User: true}, "Query : Room": {Query: "Room"}, "query:doc[id]": {Query: "doc[id]"},
 		"address": {}, "Cookie:sid": {Cookie: "sid"}, "header: X-Room": {Header: "X-Room"},
+		"Session-Header : Mcp-Session-Id": {SessionHeader: "Mcp-Session-Id"},
 	} {
 		s := mustParse(t, "a.xml", proxyWith("proxy", "ws", element("kz:connect.policy", "Hash")+element("kz:connect.hash", text), forwarding)).Services[0]
 		if got := s.Proxy.Upstream.Hash; got != want {
@@ -51,8 +52,10 @@ func TestHashKeysAreReadAsPeopleTypeThem(t *testing.T) {
 func TestWrongProxyOptionNamesPlaceAndRemedy(t *testing.T) {
 	const redirects = "<connect-options><http.maximum.redirects>1</http.maximum.redirects></connect-options>"
 	for _, c := range []struct{ scheme, tag, values, more, remedy string }{
-		{"ws", "kz:connect.hash", "uri|query|query:|query:?room|query:room=1|path:1|user:name", "", "write address, path, user, query:NAME"},
+		{"ws", "kz:connect.hash", "uri|query|query:|query:?room|query:room=1|path:1|user:name|session-header|session-header:A B", "", "write address, path, user, query:NAME"},
 		{"ws", "kz:connect.hash", "path", "", "add <kz:connect.request>client"},
+		{"ws", "kz:connect.hash", "session-header:Mcp-Session-Id", "", "use http.proxy"},
+		{"ws", "kz:connect.hash", "session-header:Content-Length", forwarding, "kzfast handles itself"},
 		{"ws", "kz:connect.hash", "user", "", "add a <realm-name>"},
 		{"ws", requestSet, "X-A hunter2|X-A=hunter2|: hunter2|X A: hunter2|X-A: hunter2&#127;", "", "such as X-Frame-Options: DENY"},
 		{"ws", requestSet, "X-Real-IP: $remote_addr|X-Real-IP: {remote_host}", "", "write a fixed value"},

@@ -24,7 +24,7 @@ type Upstream struct {
 var upstreamRows = []Entry{
 	oneOf("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend",
 		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)),
-	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, or for [rooms](../load-balancing.md#same-room-same-backend) `path`, `query:NAME` or `user`"),
+	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").within(0, 1<<31-1),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").within(0, 1<<31-1),
@@ -33,7 +33,7 @@ var upstreamRows = []Entry{
 
 const maxWeight = 65535
 
-const hashKeys = "address, path, user, query:NAME, cookie:NAME or header:NAME"
+const hashKeys = "address, path, user, query:NAME, cookie:NAME, header:NAME or session-header:NAME"
 
 func weightsFault(items []string, e *Entry) string {
 	sum := 0
@@ -56,6 +56,9 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 	case u.Policy == upstream.Hash && ok:
 		u.Hash = by
 		l.checkHashKey(n, s, p, by)
+		if by.SessionHeader != "" {
+			l.checkHeaderName(n, n.one("properties").one("kz:connect.hash"), by.SessionHeader, nil)
+		}
 	case u.Policy == upstream.Hash:
 		l.errorf(p.pos("kz:connect.hash"), "E-4", "%s: <kz:connect.hash> %q is not a hash key; write %s", l.service(n), shown(p.text("kz:connect.hash")), hashKeys)
 	case p.has("kz:connect.hash") && !n.one("properties").spoilt("kz:connect.policy"):
@@ -91,6 +94,8 @@ func parseHashKey(text string) (by upstream.Sticky, ok bool) {
 		return upstream.Sticky{Cookie: name}, httpguts.ValidHeaderFieldName(name)
 	case "header":
 		return upstream.Sticky{Header: name}, httpguts.ValidHeaderFieldName(name)
+	case "session-header":
+		return upstream.Sticky{SessionHeader: name}, httpguts.ValidHeaderFieldName(name)
 	}
 	return by, false
 }
@@ -100,10 +105,12 @@ func (l *loader) checkHashKey(n *node, s *Service, p settings, by upstream.Stick
 	switch at := p.pos("kz:connect.hash"); {
 	case by.User && !s.Protected:
 		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> user falls back to the address, because nobody logs in to the service; add a <realm-name>", l.service(n))
-	case by.Cookie+by.Header+by.Query != "" && len(s.Accepts) > 0 && !httpAccepts.includes(s):
+	case by.Cookie+by.Header+by.SessionHeader+by.Query != "" && len(s.Accepts) > 0 && !httpAccepts.includes(s):
 		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> falls back to the address, because clients of %s send no request; write address", l.service(n), s.Accepts[0].URI)
 	case by.Path && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
 		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> path needs a WebSocket backend that gets the client's path; add <kz:connect.request>client</kz:connect.request>, or write query:NAME", l.service(n))
+	case by.SessionHeader != "" && s.Proxy != nil && !s.ConnectOptions.ClientRequest:
+		l.errorf(at, "KZ-16", "%s: <kz:connect.hash> session-header needs a backend that gets the client's headers; use http.proxy, or add <kz:connect.request>client</kz:connect.request>", l.service(n))
 	}
 }
 

@@ -40,10 +40,14 @@ const (
 )
 
 func newEndpoint(b *Backend, addr netip.AddrPort) *Endpoint {
+	return &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: endpointID(addr)}}
+}
+
+func endpointID(addr netip.AddrPort) uint64 {
 	h := fnv.New64a()
 	raw, _ := addr.MarshalBinary()
 	_, _ = h.Write(raw)
-	return &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: h.Sum64()}}
+	return h.Sum64()
 }
 
 // Leases returns the number of clients that use the endpoint or are connecting to it.

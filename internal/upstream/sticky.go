@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"net/netip"
@@ -25,6 +26,7 @@ import (
 // The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain.
 type Sticky struct {
 	Cookie, Header string // names
+	SessionHeader  string // the name of a header in which the backend issues an ID; see [Sticky.ForClient]
 	Query          string // the name of a parameter
 	Path, User     bool
 }
@@ -54,6 +56,10 @@ func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 		_, _ = h.Write(ip[:])
 	}
 	r.Key = h.Sum64()
+	if s.SessionHeader != "" {
+		r.Pin, _ = cutPin(value)
+		r.NewSession = len(value) == 0
+	}
 	if s.Cookie == "" {
 		return r
 	}
@@ -78,7 +84,7 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 	case s.User:
 		return []byte(c.Principal)
 	}
-	value, _ := http1.Find(c.Fields, s.Header)
+	value, _ := http1.Find(c.Fields, cmp.Or(s.Header, s.SessionHeader))
 	return value
 }
 

@@ -70,6 +70,7 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 			fields = append(fields, f)
 		}
 	}
+	c.pinSession(fields)
 	if failover := c.failoverCookie(); failover != nil && (r.Status >= 200 || r.Status == 101) {
 		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
 	}

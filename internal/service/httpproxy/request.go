@@ -91,7 +91,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 			}
 		}
 		if s.keeps(f.Name, listed) && (!relayed || !http1.EqualFold(f.Name, headers.ForwardedFor)) {
-			dst = appendField(dst, f.Name, f.Value)
+			dst = appendField(dst, f.Name, h.o.Upstream.Sticky.ForBackend(f))
 		}
 	}
 	if keys == 1 {

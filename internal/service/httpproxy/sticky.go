@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -42,4 +43,19 @@ func (c *connection) failoverCookie() []byte {
 		cookie += "; Secure; SameSite=None"
 	}
 	return []byte(cookie)
+}
+
+// pinSession adds this connection's endpoint to a session ID among the fields of a response.
+func (c *connection) pinSession(fields []http1.Field) {
+	sticky := &c.h.o.Upstream.Sticky
+	if sticky.SessionHeader == "" {
+		return
+	}
+	addr := c.lease.Endpoint().Addr
+	if c.redirect != nil {
+		addr = c.redirect.addrs[0]
+	}
+	for i, f := range fields {
+		fields[i].Value = sticky.ForClient(f, addr)
+	}
 }

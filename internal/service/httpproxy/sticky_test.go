@@ -161,3 +161,31 @@ func TestStickyRequestIsRetriedAtItsOwnServer(t *testing.T) {
 		t.Errorf("served by %s", got)
 	}
 }
+
+func TestSessionHeaderLeadsToTheBackendThatIssuedIt(t *testing.T) {
+	issuer := func(name string) Target {
+		return target(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Session", name+".1")
+			io.WriteString(w, name+" got "+r.Header.Get("Session"))
+		}))
+	}
+	o := Options{Targets: []Target{issuer("one"), issuer("two")}, Upstream: upstream.Options{Policy: upstream.Hash, Sticky: upstream.Sticky{SessionHeader: "session"}}}
+	h, addr := serve(t, "", o)
+	_, other := serve(t, "", o)
+	ids := make(map[string]string)
+	for range 4 {
+		r := get(t, addr, "/a/")
+		name := strings.TrimSuffix(bodyOf(t, r), " got ")
+		ids[name] = r.Header.Get("Session")
+		for _, member := range []string{other, addr} {
+			r := get(t, member, "/a/", "Session: "+ids[name])
+			if got, want := bodyOf(t, r), name+" got "+name+".1"; got != want || r.Header.Get("Session") != ids[name] {
+				t.Errorf("session %q: %q with the ID %q, want %q", ids[name], got, r.Header.Get("Session"), want)
+			}
+		}
+	}
+	setDrained(h, 0, true)
+	if got := bodyOf(t, get(t, addr, "/a/", "Session: "+ids["one"])); got != "two got one.1" {
+		t.Errorf("a session of a drained backend: %q", got)
+	}
+}

@@ -98,7 +98,7 @@ func (p *pair) Agreed(r *http1.Response, protocol string) {
 	}
 	a := &session.Answer{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
 	if p.question.forwards {
-		a.Fields = forClient(r)
+		a.Fields = p.forClient(r)
 	} else if protocol == "" {
 		a.Protocol = p.question.protocols[0] // browsers leave when they are told of none
 	}
@@ -120,7 +120,7 @@ func (p *pair) Refused(r *http1.Response, content []byte, ended bool) (waits boo
 	if !whole && !ended && len(body) <= maxRefusal {
 		return true
 	}
-	a := &session.Answer{Status: r.Status, Reason: string(r.Reason), Fields: forClient(r)}
+	a := &session.Answer{Status: r.Status, Reason: string(r.Reason), Fields: p.forClient(r)}
 	if len(body) <= maxRefusal {
 		a.Body = body
 	}
@@ -142,14 +142,15 @@ func contentOf(r *http1.Response, p []byte) (content []byte, whole bool) {
 }
 
 // forClient copies those header lines of an answer that are for the client. Date and Server are ours.
-func forClient(r *http1.Response) (fields []http1.Field) {
+func (p *pair) forClient(r *http1.Response) (fields []http1.Field) {
 	listed := http1.ConnectionOptions(r.Headers())
 	for _, f := range r.Headers() {
 		switch {
 		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader):
 		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
 		default:
-			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)})
+			value := p.s.o.Upstream.Sticky.ForClient(f, p.lease.Endpoint().Addr)
+			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(value)})
 		}
 	}
 	return fields

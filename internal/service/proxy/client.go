@@ -33,6 +33,9 @@ type clientRequest struct {
 func (s *Service) clientRequestOf(r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
+		for i, f := range q.fields {
+			q.fields[i].Value = s.o.Upstream.Sticky.ForBackend(f)
+		}
 	}
 	if r.Principal != "" && s.o.Request.NeedsLogin() {
 		if q == nil {
