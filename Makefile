@@ -35,7 +35,7 @@ film: ## film the demo for README.md: a member is killed, and its clients come b
 run: build ## run one member: make run CONFIG=member.xml
 	$(BIN) -config $(CONFIG)
 
-test: ## the tests, offline; skips what this machine has no programs for, and says how to get them
+test: ## the tests, offline after make deps; skips what this machine has no programs for, and says how to get them
 	@.ci/test
 
 slow: ## what make test leaves out: the race detector, end-to-end tests that build other releases or take long, and the tests of the benchmark tools
