@@ -150,7 +150,7 @@ func (x *Carried) Connect(by Carrier, sent int) {
 	c.out.consume(l, sent)
 	l.engine.pending.Add(-int64(sent))
 	if c.timer.next != nil {
-		c.due = max(c.due, l.engine.after(ticks(answerTime)))
+		c.due = max(c.due, l.engine.now()+ticks(answerTime))
 	}
 	defer l.isolated(l.current)
 	l.established(c)

@@ -192,7 +192,8 @@ func (c *Conn) setTimer(d time.Duration) {
 		l.wheel.disarm(c)
 		return
 	}
-	due := l.engine.after(ticks(d))
+	now := l.engine.now()
+	due := now + ticks(d)
 	if c.timer.next != nil {
 		if due >= c.due {
 			c.due = due
@@ -201,8 +202,7 @@ func (c *Conn) setTimer(d time.Duration) {
 		l.wheel.disarm(c)
 	}
 	c.due = due
-	l.wheel.arm(c, l.engine.now())
-	l.wantTicks()
+	l.wakeAt(l.wheel.arm(c, now))
 }
 
 // Control calls fn with the socket, to set options. fn must not close or keep the fd.

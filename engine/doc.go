@@ -73,7 +73,7 @@
 //
 // # Goroutines
 //
-// One per loop, one ticker per engine, one per TLS handshake.
+// One per loop, one memory watcher per engine, one per TLS handshake.
 // Stop waits for all of them.
 //
 // # Platforms

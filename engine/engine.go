@@ -21,10 +21,8 @@ type Engine struct {
 	start time.Time
 	quit  chan struct{}
 
-	clock  atomic.Uint32             // present tick
-	coarse atomic.Pointer[time.Time] // time of that tick
-	ahead  atomic.Int64              // nanoseconds by which Advance has turned the clock
-	setter sync.Mutex                // held while clock and coarse are set
+	coarse atomic.Pointer[moment] // see Loop.Now
+	ahead  atomic.Int64           // nanoseconds by which Advance has turned the clock
 
 	_       [64]byte     // every message reads the cache lines above, and every accept writes the next
 	live    atomic.Int64 // conns, connecting ones included
@@ -42,11 +40,10 @@ type Engine struct {
 	pipes     sync.Map                 // of *Listener, by netip.AddrPort
 	diverted  sync.Map                 // see Divert
 
-	loops      sync.WaitGroup
-	helpers    sync.WaitGroup // TLS handshakes
-	tickerDone chan struct{}
-	stopOnce   sync.Once
-	stopped    chan struct{}
+	loops    sync.WaitGroup
+	helpers  sync.WaitGroup // TLS handshakes
+	stopOnce sync.Once
+	stopped  chan struct{}
 }
 
 // New starts the loops. The options' limits are logged in one line.
@@ -58,9 +55,9 @@ func New(o Options) (*Engine, error) {
 	}
 	e := &Engine{
 		opts: o, table: newTable(hard), start: time.Now(),
-		quit: make(chan struct{}), tickerDone: make(chan struct{}), stopped: make(chan struct{}),
+		quit: make(chan struct{}), stopped: make(chan struct{}),
 	}
-	e.setClock(e.start)
+	e.coarse.Store(&moment{0, e.start})
 	for i := range o.Loops {
 		l, err := newLoop(e, i)
 		if err != nil {
@@ -75,7 +72,6 @@ func New(o Options) (*Engine, error) {
 	for _, l := range e.loop {
 		go l.run()
 	}
-	go e.runTicker()
 	o.Logger.Info("engine started", "component", "engine", "loops", o.Loops, "files", soft,
 		"connections", e.MaxConns(), "backlog", min(o.Backlog, somaxconn()), "bytes_conn", o.Limit, "bytes_all", o.MaxPending, "bytes_kernel", o.receive)
 	return e, nil
@@ -116,7 +112,6 @@ func (e *Engine) Stop(ctx context.Context) error {
 }
 
 func (e *Engine) awaitStopped() {
-	<-e.tickerDone
 	e.loops.Wait()
 	e.helpers.Wait()
 	e.reserve.release()

@@ -79,7 +79,7 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 		k.Resume()
 	}
 	if c.timer.next != nil {
-		k.Timer = max(time.Duration(c.due-l.engine.now())*tick, tick)
+		k.Timer = max(time.Duration(c.due)-time.Duration(l.engine.now()), 1) * tick
 	}
 	if c.Closing() && k.Timer == 0 { // release 1.1.0 gives up a closing conn only by its timer
 		k.Timer = l.engine.opts.CloseTimeout

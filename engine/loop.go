@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/panjf2000/gnet/v2/pkg/errors"
@@ -19,11 +18,11 @@ import (
 // Engine and Post are safe for any goroutine.
 type Loop struct {
 	// Set by New, never written again.
-	engine   *Engine
-	index    int
-	poller   *netpoll.Poller
-	waker    waker
-	tickTask func()
+	engine *Engine
+	index  int
+	poller *netpoll.Poller
+	waker  waker
+	alarm  *time.Timer // posts a tick
 
 	// Owned by the loop's goroutine.
 	space      []byte    // maxRecord bytes and buf
@@ -48,6 +47,7 @@ type Loop struct {
 	watched    map[int]func() // see Watch
 	wheel      wheel[Conn, *Conn]
 	timers     wheel[Timer, *Timer]
+	alarmDue   uint32 // the tick for which alarm is set, or never
 	attachment netpoll.PollAttachment
 	iov        iovecs
 	chunks     []*buffers.Buffer
@@ -69,11 +69,9 @@ type Loop struct {
 	unread []*Conn // that were to be read meanwhile
 
 	// What any goroutine may add to.
-	mu       sync.Mutex
-	tasks    []func()
-	closed   bool
-	ticking  atomic.Bool // the wheel has entries: ticks are wanted
-	tickSent atomic.Bool // a posted tick has not run yet
+	mu     sync.Mutex
+	tasks  []func()
+	closed bool
 
 	published published
 }
@@ -100,7 +98,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 		batch:     newBatch(e.opts.Sends),
 	}
 	l.buf = l.space[maxRecord:]
-	l.tickTask = l.tick
+	l.alarm, l.alarmDue = time.AfterFunc(never*tick, l.postTick), never
 	l.wheel.init()
 	l.timers.init()
 	return l, nil
@@ -111,9 +109,6 @@ func (l *Loop) Index() int { return l.index }
 
 // Engine returns the engine that l belongs to. Safe for any goroutine.
 func (l *Loop) Engine() *Engine { return l.engine }
-
-// Now returns the time, at most one tick (100 ms) old.
-func (l *Loop) Now() time.Time { return *l.engine.coarse.Load() }
 
 // Post runs fn on the loop, in a later turn and in the order of posting; writes
 // made by all tasks of one wake-up are gathered. It reports false, and fn never runs,
@@ -143,6 +138,7 @@ func (l *Loop) run() {
 
 // closeFiles closes what newLoop opened.
 func (l *Loop) closeFiles() {
+	l.alarm.Stop()
 	l.waker.close()
 	l.batch.closeRing()
 	_ = l.poller.Close()

@@ -94,8 +94,7 @@ func (l *Loop) receive(m move, armed bool) {
 		return
 	}
 	if armed {
-		l.wheel.arm(c, l.engine.now())
-		l.wantTicks()
+		l.wakeAt(l.wheel.arm(c, l.engine.now()))
 	}
 	c.touch()
 	if h, ok := c.handler.(Moved); ok {

@@ -22,9 +22,9 @@ func (l *Loop) After(d time.Duration, fn func()) *Timer {
 }
 
 func (l *Loop) afterTicks(n uint32, fn func()) *Timer {
-	t := &Timer{due: l.engine.after(n), loop: l, fn: fn}
-	l.timers.arm(t, l.engine.now())
-	l.wantTicks()
+	now := l.engine.now()
+	t := &Timer{due: now + n, loop: l, fn: fn}
+	l.wakeAt(l.timers.arm(t, now))
 	return t
 }
 
@@ -36,19 +36,23 @@ func (t *Timer) Stop() bool {
 	return armed
 }
 
-// wantTicks asks the engine's ticker to post ticks to l.
-func (l *Loop) wantTicks() {
-	if !l.ticking.Load() {
-		l.ticking.Store(true)
+// wakeAt makes sure that l ticks at tick due or earlier. A loop has no other ticks.
+func (l *Loop) wakeAt(due uint32) {
+	if due < l.alarmDue {
+		l.alarmDue = due
+		l.alarm.Reset(time.Duration(due)*tick - l.engine.elapsed())
 	}
 }
 
-// tick is the posted task of one tick.
+// postTick is safe for any goroutine.
+func (l *Loop) postTick() { l.Post(l.tick) }
+
+// tick fires the timers that are due.
 func (l *Loop) tick() {
-	l.tickSent.Store(false)
 	now := l.engine.now()
 	l.wheel.advance(now)
 	l.timers.advance(now)
+	l.alarmDue = never
 	if !l.deferred.firing {
 		l.fire()
 	}
@@ -59,62 +63,10 @@ func (l *Loop) fire() {
 	defer func() {
 		if l.deferred.firing = l.wheel.isFiring() || l.timers.isFiring(); l.deferred.firing {
 			l.Post(l.fire)
-		} else if l.wheel.n == 0 && l.timers.n == 0 {
-			l.ticking.Store(false)
+		} else {
+			l.wakeAt(min(l.wheel.next(), l.timers.next()))
 		}
 	}()
 	l.wheel.fire(l.Budget(), func(c *Conn) { c.expired(l) })
 	l.timers.fire(l.Budget(), func(t *Timer) { t.fn() })
-}
-
-// now returns the present tick.
-func (e *Engine) now() uint32 { return e.clock.Load() }
-
-// after returns the tick that is n ticks from now. The ticker's clock would not do: on a
-// busy machine it is late, and the timer early.
-func (e *Engine) after(n uint32) uint32 { return uint32(e.elapsed()/tick) + n }
-
-// elapsed is the time since New by the engine's clock.
-func (e *Engine) elapsed() time.Duration { return time.Since(e.start) + time.Duration(e.ahead.Load()) }
-
-// runTicker is the engine's one ticker. It keeps the clock, and posts to the
-// loops whose wheels have entries. Its clock is monotonic: a step of the wall clock
-// moves no timer.
-func (e *Engine) runTicker() {
-	defer close(e.tickerDone)
-	t := time.NewTicker(tick)
-	defer t.Stop()
-	for {
-		select {
-		case <-e.quit:
-			return
-		case now := <-t.C:
-			e.setClock(now)
-		}
-		e.postTicks()
-	}
-}
-
-// Advance turns the engine's clock forward by d, for tests that would wait for a time
-// limit: timers that are due by then fire at once.
-func (e *Engine) Advance(d time.Duration) {
-	e.ahead.Add(int64(d))
-	e.setClock(time.Now())
-	e.postTicks()
-}
-
-func (e *Engine) postTicks() {
-	for _, l := range e.loop {
-		if l.ticking.Load() && !l.tickSent.Swap(true) {
-			l.Post(l.tickTask)
-		}
-	}
-}
-
-func (e *Engine) setClock(now time.Time) {
-	e.setter.Lock()
-	defer e.setter.Unlock()
-	now = now.Add(time.Duration(e.ahead.Load()))
-	e.coarse.Store(&now)
-	e.clock.Store(uint32(now.Sub(e.start) / tick))
 }

@@ -2,13 +2,19 @@
 
 package engine
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // tick is the resolution of all timers.
 const tick = 100 * time.Millisecond
 
 // wheelSlots times tick is one revolution, 51.2 s.
 const wheelSlots = 512
+
+// never is a tick that does not come.
+const never = math.MaxUint32
 
 // ticks converts a duration to wheel ticks so that a timer set now never fires
 // early: rounded up, and one more because the present tick is partly over.
@@ -34,6 +40,7 @@ type timed[T any] interface {
 // revolution, or was moved to a later one since. Loop only.
 type wheel[T any, P timed[T]] struct {
 	slots  [wheelSlots]T
+	visit  [wheelSlots]uint32 // for each slot, a tick before which none of its entries is due
 	firing T
 	at     uint32 // last tick that was processed
 	n      int    // armed entries
@@ -42,6 +49,7 @@ type wheel[T any, P timed[T]] struct {
 func (w *wheel[T, P]) init() {
 	for i := range w.slots {
 		w.reset(&w.slots[i])
+		w.visit[i] = never
 	}
 	w.reset(&w.firing)
 }
@@ -52,16 +60,23 @@ func (w *wheel[T, P]) reset(head *T) {
 }
 
 // arm links p, whose due tick is set; now is the present tick. A due tick that has
-// passed, as after a move between loops, fires with the next.
-func (w *wheel[T, P]) arm(p *T, now uint32) {
+// passed, as after a move between loops, fires with the next. It returns the tick at which p fires.
+func (w *wheel[T, P]) arm(p *T, now uint32) uint32 {
 	if w.n == 0 {
 		w.at = now
 	}
-	w.n++
-	w.insert(&w.slots[max(P(p).wheelDue(), w.at+1)%wheelSlots], p)
+	due := max(P(p).wheelDue(), w.at+1)
+	w.insert(p, due)
+	return due
 }
 
-func (w *wheel[T, P]) insert(head, p *T) {
+func (w *wheel[T, P]) insert(p *T, due uint32) {
+	i := due % wheelSlots
+	w.n++
+	head := &w.slots[i]
+	if w.isEmpty(head) || due < w.visit[i] {
+		w.visit[i] = due
+	}
 	h, k := P(head).wheelLink(), P(p).wheelLink()
 	k.next, k.prev = head, h.prev
 	P(h.prev).wheelLink().next = p
@@ -80,13 +95,20 @@ func (w *wheel[T, P]) disarm(p *T) {
 	w.n--
 }
 
-// advance moves the entries of all slots up to now to the firing list, in a time that does not depend on their number.
+// next returns a tick before which nothing is due, or never.
+func (w *wheel[T, P]) next() uint32 {
+	first := uint32(never)
+	for i, due := range &w.visit {
+		if due < first && !w.isEmpty(&w.slots[i]) {
+			first = due
+		}
+	}
+	return first
+}
+
+// advance moves the entries of all slots that are due by now to the firing list, in a time that does not depend on their number.
 func (w *wheel[T, P]) advance(now uint32) {
 	if now <= w.at {
-		return
-	}
-	if w.n == 0 {
-		w.at = now
 		return
 	}
 	if now-w.at > wheelSlots {
@@ -94,7 +116,10 @@ func (w *wheel[T, P]) advance(now uint32) {
 	}
 	for w.at < now {
 		w.at++
-		w.splice(&w.slots[w.at%wheelSlots])
+		if i := w.at % wheelSlots; w.visit[i] <= now {
+			w.visit[i] = never
+			w.splice(&w.slots[i])
+		}
 	}
 }
 
@@ -109,7 +134,9 @@ func (w *wheel[T, P]) splice(head *T) {
 	w.reset(head)
 }
 
-func (w *wheel[T, P]) isFiring() bool { return P(&w.firing).wheelLink().next != &w.firing }
+func (w *wheel[T, P]) isEmpty(head *T) bool { return P(head).wheelLink().next == head }
+
+func (w *wheel[T, P]) isFiring() bool { return !w.isEmpty(&w.firing) }
 
 // skipsPerFiring is how many entries go back to their slots in about the time that one takes to fire.
 const skipsPerFiring = 16
@@ -122,8 +149,7 @@ func (w *wheel[T, P]) fire(n int, fn func(*T)) {
 		w.disarm(p)
 		if due := P(p).wheelDue(); due > w.at {
 			skips++
-			w.n++
-			w.insert(&w.slots[due%wheelSlots], p)
+			w.insert(p, due)
 		} else {
 			n--
 			fn(p)

@@ -38,7 +38,15 @@ func TestWheelModel(t *testing.T) {
 			w.disarm(x)
 			delete(due, x)
 		case 3:
+			for p, d := range due {
+				if next := w.next(); next > d || next <= now {
+					t.Fatalf("tick %d: the next tick is %d, but %p is due at %d", now, next, p, d)
+				}
+			}
 			now += uint32(r.IntN(40))
+			if r.IntN(50) == 0 { // a long sleep
+				now += uint32(r.IntN(2 * wheelSlots))
+			}
 			w.advance(now)
 			for p := pop(&w); p != nil; p = pop(&w) {
 				d, armed := due[p]
@@ -97,8 +105,8 @@ func TestAfter(t *testing.T) {
 		t.Errorf("%d panics counted, want 1", s.Panics)
 	}
 	onLoop(t, l, func() {
-		if l.ticking.Load() {
-			t.Error("ticks are posted though nothing is armed")
+		if l.alarmDue != never {
+			t.Error("the alarm is set though nothing is armed")
 		}
 	})
 }
