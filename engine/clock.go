@@ -25,7 +25,10 @@ func (l *Loop) Now() time.Time {
 func (e *Engine) now() uint32 { return uint32(e.elapsed() / tick) }
 
 // elapsed is the time since New by the engine's clock. That clock is monotonic: a step of the wall clock moves no timer.
-func (e *Engine) elapsed() time.Duration { return time.Since(e.start) + time.Duration(e.ahead.Load()) }
+func (e *Engine) elapsed() time.Duration { return e.uptime() + time.Duration(e.ahead.Load()) }
+
+// uptime is the real time since New, which [Engine.Advance] does not change.
+func (e *Engine) uptime() time.Duration { return time.Since(e.start) }
 
 // Advance turns the engine's clock forward by d, for tests that would wait for a time
 // limit: timers that are due by then fire at once.

@@ -26,6 +26,11 @@
 // inactivity timer anew with [Conn.SetTimeout], pauses its conn while Over is true, and resumes
 // it in Drained: see the example.
 //
+// # Sleep
+//
+// A loop sleeps until an event comes or its next timer is due. On Linux it does so in Go's
+// netpoller while the engine is calm, and in gnet's Polling while it is busy: see calm.go.
+//
 // # Life of a conn
 //
 //	accepted ─┐                     ┌─ Close ─▶ flushing ─▶ FIN sent ─▶ peer's FIN or deadline ─┐

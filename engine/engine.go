@@ -21,8 +21,9 @@ type Engine struct {
 	start time.Time
 	quit  chan struct{}
 
-	coarse atomic.Pointer[moment] // see Loop.Now
-	ahead  atomic.Int64           // nanoseconds by which Advance has turned the clock
+	coarse    atomic.Pointer[moment] // see Loop.Now
+	busyUntil atomic.Int64           // the uptime at which the busy spell ends; see setBusy
+	ahead     atomic.Int64 // nanoseconds by which Advance has turned the clock
 
 	_       [64]byte     // every message reads the cache lines above, and every accept writes the next
 	live    atomic.Int64 // conns, connecting ones included

@@ -110,6 +110,9 @@ func (s *handshake) start() {
 
 // run is the handshake's goroutine.
 func (s *handshake) run() {
+	if n, _ := s.h.slots.waiting(); n > 0 { // one handshake follows the other, and parked loops would get no turn
+		s.loop.engine.setBusy()
+	}
 	runtime.Gosched() // see slots.resume
 	growStack()
 	m := s.t.lib

@@ -11,9 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// epollFD returns the descriptor of l's poller, for which gnet has no accessor, or -1.
-func (l *Loop) epollFD() int {
-	if fd := reflect.ValueOf(l.poller).Elem().FieldByName("fd"); fd.CanInt() {
+// epollFD returns the descriptor of l's poller, or -1.
+func (l *Loop) epollFD() int { return l.pollerField("fd") }
+
+// pollerField returns a descriptor for which gnet's poller has no accessor, or -1.
+func (l *Loop) pollerField(name string) int {
+	if fd := reflect.ValueOf(l.poller).Elem().FieldByName(name); fd.CanInt() {
 		return int(fd.Int())
 	}
 	return -1
@@ -66,7 +69,7 @@ func (l *Loop) replacePoller(epoll int) error {
 	if own < 0 {
 		return errors.ErrUnsupported
 	}
-	fds := slices.AppendSeq([]int{l.waker.fd}, maps.Keys(l.watched))
+	fds := slices.AppendSeq([]int{l.waker.fd, l.pollerField("efd")}, maps.Keys(l.watched))
 	for fd, a := range l.acceptors {
 		if !a.off {
 			fds = append(fds, fd)
@@ -81,6 +84,7 @@ func (l *Loop) replacePoller(epoll int) error {
 	if err := unix.Dup3(epoll, own, unix.O_CLOEXEC); err != nil {
 		return err
 	}
+	l.parking.followPoller()
 	l.each(func(c *Conn) {
 		c.flags &^= flagReadOn | flagWriteOn
 		c.touch()

@@ -88,6 +88,8 @@ func TestLoopContinuesKeptPoller(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	awaitMode(t, l, parked)
+	roundTrip(t, dial(t, own.Addr()), []byte("parked"))
 }
 
 func TestMakeInheritable(t *testing.T) {

@@ -41,6 +41,7 @@ type Loop struct {
 	deferred   deferred
 	discards   discardPacer
 	batch      batch
+	parking    parking
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
 	staggered  uint32         // tick of the last staggerProbes
@@ -99,6 +100,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 	}
 	l.buf = l.space[maxRecord:]
 	l.alarm, l.alarmDue = time.AfterFunc(never*tick, l.postTick), never
+	l.openParking()
 	l.wheel.init()
 	l.timers.init()
 	return l, nil
@@ -129,6 +131,7 @@ func (l *Loop) Post(fn func()) bool {
 // run is the loop's goroutine.
 func (l *Loop) run() {
 	defer l.engine.loops.Done()
+	l.parkIfCalm()
 	err := l.poller.Polling(l.event)
 	if !l.stopping {
 		panic(fmt.Errorf("engine: poller of loop %d ended: %w", l.index, err))
@@ -139,6 +142,7 @@ func (l *Loop) run() {
 // closeFiles closes what newLoop opened.
 func (l *Loop) closeFiles() {
 	l.alarm.Stop()
+	l.parking.close()
 	l.waker.close()
 	l.batch.closeRing()
 	_ = l.poller.Close()
@@ -149,6 +153,7 @@ func (l *Loop) event(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) error {
 	if fd == l.waker.fd {
 		l.waker.drain()
 		l.endPoll()
+		l.parkIfCalm()
 		return l.runPosted()
 	}
 	l.dispatch(fd, ev, fl)

@@ -1,0 +1,14 @@
+//go:build darwin || dragonfly || freebsd || openbsd
+
+package engine
+
+// parking does nothing here: loops always run gnet's Polling.
+type parking struct{}
+
+func (l *Loop) openParking() {}
+
+func (l *Loop) parkIfCalm() {}
+
+func (p *parking) interrupt() {}
+
+func (p *parking) close() {}
