@@ -117,6 +117,7 @@ func (a *acceptor) starve(errno syscall.Errno) {
 	a.listener.episode.begin(l, "accepting is suspended", errno)
 	if errno == syscall.EMFILE || errno == syscall.ENFILE {
 		l.engine.starved.Store(true)
+		l.engine.checkLimits()
 		if a.refuseWaiting() {
 			l.Post(a.ready)
 			return

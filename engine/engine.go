@@ -158,6 +158,7 @@ func (l *Loop) newConn(fd int, port uint8) *Conn {
 	c := &Conn{fd: int32(fd), flags: flags(port) << portShift}
 	c.loop.Store(l)
 	l.engine.live.Add(1)
+	l.engine.checkLimits()
 	l.portOf(c).conns++
 	return c
 }

@@ -22,16 +22,18 @@ type limits struct {
 	handshakes atomic.Int64 // TLS handshakes at a time
 	pending    atomic.Int64 // queued bytes of all conns, at most Options.MaxPending
 
+	reached chan struct{} // see Engine.AtLimit
 	watcher memoryWatcher
 }
 
 // startLimits sets the limits and starts the memory watcher.
 func (e *Engine) startLimits() {
-	e.SetMaxConns(e.opts.MaxConns)
+	e.limits.reached = make(chan struct{}, 1)
 	for _, limit := range []*atomic.Int64{&e.limits.stay, &e.limits.accept, &e.limits.resample, &e.limits.handshakes} {
 		limit.Store(math.MaxInt64)
 	}
 	e.limits.pending.Store(e.opts.MaxPending)
+	e.SetMaxConns(e.opts.MaxConns)
 	e.limits.watcher.start(e)
 }
 
@@ -43,6 +45,7 @@ func (e *Engine) SetMaxConns(n int) {
 	e.limits.byFiles.Store(n <= 0)
 	e.limits.conns.Store(conns)
 	e.limits.spare.Store(max(cmp.Or(int64(e.opts.Spare), conns/16, 1), 0))
+	e.checkLimits()
 }
 
 // MaxConns is the limit that follows from Options.MaxConns or [Engine.SetMaxConns]. Memory may

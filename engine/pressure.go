@@ -153,6 +153,7 @@ func (w *memoryWatcher) sample() error {
 	e.limits.pending.Store(min(e.opts.MaxPending, max(pending+(free-reserve/4)/2, reserve/8)))
 	w.fitRuntime(u)
 	w.state.Store(&MemoryState{u, full})
+	e.checkLimits()
 	switch {
 	case full && !wasFull:
 		e.opts.Logger.Warn("memory is full", "component", "engine", "memory", u.String(), "connections", conns,

@@ -35,6 +35,7 @@ func (e *Engine) Shaking() int { return int(e.shaking.Load()) }
 // and memory allow, not counting those that are passing, and the process can open a file. It may make
 // system calls.
 func (e *Engine) HasRoom(passing int) bool {
+	e.checkLimits()
 	if e.vacancies(passing) <= 0 {
 		return false
 	}
@@ -48,6 +49,21 @@ func (e *Engine) HasRoom(passing int) bool {
 	sysClose(fd)
 	e.starved.Store(false)
 	return true
+}
+
+// AtLimit delivers a value when [Engine.HasRoom] may have become false, and again after each call of HasRoom while that lasts.
+// So HasRoom need not be polled in an engine that is far from its limits.
+func (e *Engine) AtLimit() <-chan struct{} { return e.limits.reached }
+
+// checkLimits follows everything that takes up room or lowers a limit.
+func (e *Engine) checkLimits() {
+	if e.vacancies(0) > 0 && !e.starved.Load() {
+		return
+	}
+	select {
+	case e.limits.reached <- struct{}{}:
+	default:
+	}
 }
 
 // exceeded names the limit that forbids accepting another conn, even to send it away; "" for none.

@@ -11,6 +11,7 @@ func (l *Loop) Watch(fd int, ready func()) error {
 	}
 	l.watched[fd] = ready
 	l.engine.live.Add(1)
+	l.engine.checkLimits()
 	return nil
 }
 

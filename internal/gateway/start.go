@@ -68,7 +68,7 @@ func (g *Gateway) startTasks() {
 	if g.acme != nil {
 		g.acme.Start()
 	}
-	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer()}, g.listeners.HasRoom)
+	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer()}, g.listeners)
 }
 
 func (g *Gateway) startLoops() error {

@@ -18,3 +18,6 @@ func (ls *Listeners) Full() bool { return ls.Engine.Full(ls.passing()) }
 
 // HasRoom reports whether there is room for more than the clients that have come.
 func (ls *Listeners) HasRoom() bool { return ls.Engine.HasRoom(ls.passing()) }
+
+// AtLimit delivers a value whenever HasRoom may be false.
+func (ls *Listeners) AtLimit() <-chan struct{} { return ls.Engine.AtLimit() }

@@ -14,8 +14,8 @@ const loadPeriod = time.Second
 
 // Run keeps the others informed until the generation ends, and finds out how they do. Without a cluster it only
 // watches whether the member is full, which decides its readiness.
-func (m *Members) Run(l Load, hasRoom func() bool) {
-	m.Tasks.Go(func() { m.watchRoom(hasRoom) })
+func (m *Members) Run(l Load, r Room) {
+	m.Tasks.Go(func() { m.watchRoom(r) })
 	if m.Joined == nil {
 		return
 	}
@@ -73,7 +73,14 @@ func (m *Members) onLoad(id string, b []byte) {
 	m.Table.HearArrivals(id, b[size:])
 }
 
-// roomPeriod is how often a member looks whether it is full.
+// A Room tells whether the member can take another client.
+type Room interface {
+	HasRoom() bool
+	// AtLimit delivers a value whenever HasRoom may be false.
+	AtLimit() <-chan struct{}
+}
+
+// roomPeriod is how often a member at its limit checks whether it is full.
 const roomPeriod = 100 * time.Millisecond
 
 // roomAgain is how long there must be room for a full member to say so: each
@@ -82,19 +89,19 @@ const roomAgain = time.Second
 
 // watchRoom tells everybody when the member has become full and when it has room
 // again, until the gateway stops.
-func (m *Members) watchRoom(hasRoom func() bool) {
-	t := time.NewTicker(roomPeriod)
-	defer t.Stop()
+func (m *Members) watchRoom(r Room) {
 	var last time.Time // when there was no room
-	for {
-		select {
-		case <-m.Tasks.Ctx.Done():
-			return
-		case now := <-t.C:
-			if !hasRoom() {
-				last = now
+	for m.Tasks.Pause(roomPeriod); m.Tasks.Ctx.Err() == nil; m.Tasks.Pause(roomPeriod) {
+		if !r.HasRoom() {
+			last = time.Now()
+		}
+		full := time.Since(last) < roomAgain
+		m.Own.setFull(full)
+		if !full {
+			select {
+			case <-m.Tasks.Ctx.Done():
+			case <-r.AtLimit():
 			}
-			m.Own.setFull(now.Sub(last) < roomAgain)
 		}
 	}
 }
