@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/throttle"
 )
 
@@ -96,8 +97,7 @@ func newHealer(seeds []seed) *healer {
 
 // run looks until the healer is cancelled. Joins under way end with the transport.
 func (h *healer) run() {
-	tick := time.NewTicker(healTick)
-	defer tick.Stop()
+	tick := coalesce.After(healTick)
 	for {
 		now := time.Now()
 		h.look(now)
@@ -105,7 +105,8 @@ func (h *healer) run() {
 		select {
 		case <-h.ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
+			tick = coalesce.After(healTick)
 		case <-h.wake:
 		}
 	}

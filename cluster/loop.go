@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/kzfast/kzfast/internal/coalesce"
 )
 
 const (
@@ -21,8 +23,7 @@ var errFull = errors.New("too many messages wait")
 
 // loop is the one goroutine that changes membership.
 func (c *Cluster) loop() {
-	tick := time.NewTicker(loopTick)
-	defer tick.Stop()
+	tick := coalesce.After(loopTick)
 	expired := time.Now()
 	for {
 		select {
@@ -32,7 +33,8 @@ func (c *Cluster) loop() {
 			for _, j := range c.box.take() {
 				j.run()
 			}
-		case now := <-tick.C:
+		case now := <-tick:
+			tick = coalesce.After(loopTick)
 			c.pub.kick()
 			c.ask(c.reg.wants(now))
 			c.revisit(now)

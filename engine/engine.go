@@ -23,6 +23,7 @@ type Engine struct {
 
 	coarse    atomic.Pointer[moment] // see Loop.Now
 	busyUntil atomic.Int64           // the uptime at which the busy spell ends; see setBusy
+	activity  activity
 	ahead     atomic.Int64 // nanoseconds by which Advance has turned the clock
 
 	_       [64]byte     // every message reads the cache lines above, and every accept writes the next

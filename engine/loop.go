@@ -156,6 +156,7 @@ func (l *Loop) event(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) error {
 		l.parkIfCalm()
 		return l.runPosted()
 	}
+	l.engine.noteTraffic()
 	l.dispatch(fd, ev, fl)
 	if len(l.dirty) > 0 {
 		l.settle()

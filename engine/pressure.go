@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/memory"
 )
 
@@ -20,7 +21,7 @@ const (
 	minHandshakes = 8
 
 	samplePeriod      = time.Second
-	tightSamplePeriod = 100 * time.Millisecond // with less than two reserves free
+	tightSamplePeriod = 100 * time.Millisecond // with less than two reserves free, unless there is no traffic
 	sampleGap         = 10 * time.Millisecond  // at least, however many conns arrive
 
 	// A forced collection takes a twentieth of the time at most. Unless conns come or go, one is
@@ -63,7 +64,8 @@ type memoryWatcher struct {
 	state atomic.Pointer[MemoryState]
 
 	// Owned by run.
-	exhaustedAt    int64     // the number of conns at which the spare memory runs out, or has run out
+	exhaustedAt    int64 // the number of conns at which the spare memory runs out, or has run out
+	sampled        time.Time
 	collected      time.Time // the end of the last forced collection
 	collectTook    time.Duration
 	collectedConns int64
@@ -95,26 +97,27 @@ func (w *memoryWatcher) wake() {
 
 func (w *memoryWatcher) run() {
 	defer w.setRuntimeLimit(w.runtimeLimit)
-	timer := time.NewTimer(samplePeriod)
-	defer timer.Stop()
 	for {
 		select {
 		case <-w.engine.quit:
 			return
-		case <-timer.C:
+		case <-w.nextSample():
 		case <-w.wakeup:
+			time.Sleep(sampleGap - time.Since(w.sampled))
 		}
 		if w.shouldCollect() {
 			w.collect()
 		}
 		_ = w.sample() // it fails when the process is out of files; the last limits stay
-		time.Sleep(sampleGap)
-		if w.isTight() {
-			timer.Reset(tightSamplePeriod)
-		} else {
-			timer.Reset(samplePeriod)
-		}
+		w.sampled = time.Now()
 	}
+}
+
+func (w *memoryWatcher) nextSample() <-chan time.Time {
+	if w.isTight() && !w.engine.activity.isIdle() {
+		return time.After(tightSamplePeriod)
+	}
+	return coalesce.After(samplePeriod)
 }
 
 func (w *memoryWatcher) isTight() bool {

@@ -28,6 +28,9 @@ func (l *Loop) settleAll() {
 	for l.settle(); len(l.batch.conns) > 0; l.settle() {
 		l.sendBatch()
 	}
+	if l.batch.direct > 0 {
+		l.engine.noteTraffic()
+	}
 	l.batch.direct = 0
 }
 

@@ -2,9 +2,10 @@ package engine
 
 import (
 	"fmt"
-	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/pseudofile"
 )
 
 // useAllPorts has connect search the ephemeral ports in one pass. Without a range of the socket's own, Linux scans all
@@ -25,7 +26,7 @@ func deferPortChoice(fd int) {
 func EphemeralPorts() PortRange {
 	r := PortRange{Setting: "net.ipv4.ip_local_port_range"}
 	var low, high int
-	text, _ := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
+	text, _ := pseudofile.Read("/proc/sys/net/ipv4/ip_local_port_range", make([]byte, 32))
 	if _, err := fmt.Sscan(string(text), &low, &high); err != nil {
 		return r
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/coalesce"
 )
 
 const (
@@ -17,8 +18,7 @@ const (
 // Run keeps the history, raises alarms and feeds the streams until ctx ends.
 func (s *Server) Run(ctx context.Context) {
 	defer s.end()
-	seconds := time.NewTicker(time.Second)
-	defer seconds.Stop()
+	seconds := coalesce.After(time.Second)
 	var self api.Member
 	s.remember(time.Now(), &self)
 	for {
@@ -26,7 +26,8 @@ func (s *Server) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-seconds.C:
+		case <-seconds:
+			seconds = coalesce.After(time.Second)
 			s.remember(time.Now(), &self)
 		case <-s.happened:
 			select {

@@ -3,8 +3,9 @@ package cgroup
 import (
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
+
+	"github.com/kzfast/kzfast/internal/pseudofile"
 )
 
 // A CPU is the CPU controller of this process's groups. It is safe for any goroutine.
@@ -39,7 +40,7 @@ func (c CPU) Quota() float64 {
 
 // scan reads the numbers at the start of a file, and leaves those unchanged that it does not have.
 func scan(dir, name string, numbers ...any) {
-	if text, err := os.ReadFile(filepath.Join(dir, name)); err == nil {
+	if text, err := pseudofile.Read(filepath.Join(dir, name), make([]byte, 64)); err == nil {
 		_, _ = fmt.Sscan(string(text), numbers...)
 	}
 }

@@ -1,13 +1,13 @@
 package gateway
 
 import (
+	"fmt"
 	"os"
 	"runtime"
 	"sync"
 
-	"github.com/prometheus/procfs"
-
 	"github.com/kzfast/kzfast/internal/cgroup"
+	"github.com/kzfast/kzfast/internal/pseudofile"
 )
 
 const filesDirectory = "/proc/self/fd"
@@ -23,15 +23,10 @@ func openFiles() (n int, ok bool) {
 
 // residentMemory reads /proc.
 func residentMemory() uint64 {
-	p, err := procfs.Self()
-	if err != nil {
-		return 0
-	}
-	s, err := p.Stat()
-	if err != nil {
-		return 0
-	}
-	return uint64(s.ResidentMemory())
+	var total, resident uint64 // pages
+	text, _ := pseudofile.Read("/proc/self/statm", make([]byte, 128))
+	_, _ = fmt.Sscan(string(text), &total, &resident)
+	return resident * uint64(os.Getpagesize())
 }
 
 var cpuController = sync.OnceValue(func() cgroup.CPU { return cgroup.FindCPU("/proc") })

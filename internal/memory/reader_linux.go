@@ -3,10 +3,10 @@ package memory
 import (
 	"bytes"
 	"errors"
-	"io"
 	"io/fs"
-	"os"
 	"strconv"
+
+	"github.com/kzfast/kzfast/internal/pseudofile"
 )
 
 // A reader reads the kernel's small text files into one buffer, because it does so for as long as
@@ -18,19 +18,11 @@ type reader struct {
 // read returns the start of a file, valid until the next call. A file that is missing or hidden is
 // empty: which files exist depends on the kernel's version and options.
 func (r *reader) read(path string) ([]byte, error) {
-	f, err := os.Open(path)
+	text, err := pseudofile.Read(path, r.buf[:])
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }()
-	n, err := f.ReadAt(r.buf[:], 0)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	return r.buf[:n], nil
+	return text, err
 }
 
 // readNumber reads a file with one number. It returns otherwise for a file without one, such as "max".

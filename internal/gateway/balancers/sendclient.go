@@ -125,12 +125,10 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	t.Count(via)
 	if !t.Local {
 		b.sentOn.Add(1)
-	}
-	if how == front.ActionRedirect {
 		b.all.Sent(t)
-		if client != front.ClientHTTP && b.class != balance.HTTP { // sites do not report who arrives
-			b.all.Table.Redirected(q.Visitor, t)
-		}
+	}
+	if how == front.ActionRedirect && client != front.ClientHTTP && b.class != balance.HTTP { // sites do not report who arrives
+		b.all.Table.Redirected(q.Visitor, t)
 	}
 }
 

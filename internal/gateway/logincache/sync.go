@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
@@ -46,13 +47,13 @@ type Cluster interface {
 
 // Run sends added and removed logins to the other members until ctx ends.
 func (c *Clients) Run(ctx context.Context, all Cluster) {
-	t := time.NewTicker(syncInterval)
-	defer t.Stop()
+	t := coalesce.After(syncInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-t:
+			t = coalesce.After(syncInterval)
 			c.expire()
 			c.sendUpdates(ctx, all)
 		}

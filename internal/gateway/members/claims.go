@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 )
 
@@ -255,13 +256,13 @@ func (c *claims) named() (n int) {
 // settle follows links and name servers until the generation ends: where a member
 // is and what a name leads to is known only after a while, and names may change.
 func (m *Members) settle() {
-	tick := time.NewTicker(claimsEvery)
-	defer tick.Stop()
+	tick := coalesce.After(claimsEvery)
 	for {
 		select {
 		case <-m.Tasks.Ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
+			tick = coalesce.After(claimsEvery)
 			m.mu.Lock()
 			m.judgeAgain()
 			m.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
@@ -31,6 +32,8 @@ const (
 	doorPace   = 50 * time.Millisecond
 	// It is looked doorLooks times in a period which are due.
 	doorLooks = 3
+	// doorIdlePeriod is the time between two looks while no member needs tries. SentTo ends that wait.
+	doorIdlePeriod = 250 * time.Millisecond
 	// doorTimeout bounds a try. A good one is believed for doorProof longer than the next one
 	// takes to come.
 	doorTimeout = 500 * time.Millisecond
@@ -50,7 +53,7 @@ type reach struct {
 	dial    *dial.Dialer
 	table   *balance.Directory
 	tickets tls.ClientSessionCache // makes the next try of a TLS door cheap
-	sent    chan struct{}          // a client was redirected to another member; see SentTo
+	sent    chan struct{}          // a client was sent to another member; see SentTo
 }
 
 func newReach(d *dial.Dialer, table *balance.Directory, p *panics.Catcher) *reach {
@@ -103,27 +106,39 @@ func (r *reach) SentTo(t *balance.Target) {
 // watch runs until the gateway stops.
 func (r *reach) watch() {
 	k := &doorWatch{reach: r, members: make(map[string]*doorState), answers: make(chan answer)}
-	t := time.NewTicker(doorPeriod / doorLooks)
-	defer t.Stop()
+	due := k.nextLook()
 	defer k.tries.Wait()
 	for {
 		select {
 		case <-r.tasks.Ctx.Done():
 			return
-		case <-t.C:
+		case <-due:
 		case <-r.sent:
 		case a := <-k.answers:
 			k.judge(a, time.Now())
 			if e := k.members[a.member]; e != nil && e.closed() {
-				t.Reset(doorPeriod)
+				due = time.After(doorPeriod)
 			}
 			continue
 		}
 		k.look(time.Now())
 		k.try()
-		t.Reset(k.pace() / doorLooks)
+		due = k.nextLook()
 	}
 }
+
+func (k *doorWatch) nextLook() <-chan time.Time {
+	now := time.Now()
+	for _, e := range k.members {
+		if e.trying || e.needsTries(now) {
+			return time.After(k.pace() / doorLooks)
+		}
+	}
+	return coalesce.After(doorIdlePeriod)
+}
+
+// needsTries reports whether clients were lately sent to the member, or its last try has failed.
+func (e *doorState) needsTries(now time.Time) bool { return now.Before(e.until) || e.failures > 0 }
 
 // look brings the list of members up to date.
 func (k *doorWatch) look(now time.Time) {
@@ -170,7 +185,7 @@ func (e *doorState) closed() bool { return e.refused && 0 < e.failures && e.fail
 func (k *doorWatch) try() {
 	now := time.Now()
 	for id, e := range k.members {
-		if e.trying || now.Sub(e.tried) < k.period(e) || !now.Before(e.until) && e.failures == 0 {
+		if e.trying || now.Sub(e.tried) < k.period(e) || !e.needsTries(now) {
 			continue
 		}
 		e.tried, e.trying = now, true

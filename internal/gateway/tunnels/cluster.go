@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/reverse"
 )
 
@@ -16,8 +17,7 @@ const watchInterval = 250 * time.Millisecond
 // watch is the goroutine of an outer gateway. It republishes the member's advert when a name gains or loses its tunnels,
 // and keeps inner gateways informed of the other members.
 func (t *Tunnels) watch() {
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
+	tick := coalesce.After(watchInterval)
 	var advertised []bool
 	for {
 		changed := false // a change that was undone counts too: it may have been published meanwhile
@@ -26,7 +26,8 @@ func (t *Tunnels) watch() {
 			return
 		case <-t.changed:
 			changed = true
-		case <-tick.C:
+		case <-tick:
+			tick = coalesce.After(watchInterval)
 			others := t.Members.Table.Meetings()
 			delete(others, t.Members.ID)
 			for _, o := range t.outers {
