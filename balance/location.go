@@ -43,6 +43,8 @@ type Redirect struct {
 	// KeepQuery is balancer.location.query=keep for kind P: the query
 	// follows, without tokens reserved for the protocol.
 	KeepQuery bool
+	// Subpath follows the target's path. It is part of a request target that has been parsed, and begins with a slash.
+	Subpath []byte
 	// Path is "/;e/cookies" or that of a create, such as "/;e/ctm", for KindE.
 	Path []byte
 	// Query is the raw query of the request, without the question mark.
@@ -50,17 +52,17 @@ type Redirect struct {
 }
 
 // AppendURI appends the address r's client is sent to: the value of Location,
-// or the URI behind U+F0FF R. Host and path come from the target alone; what is
+// or the URI behind U+F0FF R. The host comes from the target alone; what is
 // copied from the request's query is percent-encoded where it could end a header
 // line. Nothing is allocated beyond growing dst.
 func (t *Target) AppendURI(dst []byte, r *Redirect) []byte {
 	switch r.Kind {
 	case KindL:
-		dst = append(dst, t.inBand...)
+		dst = t.appendBelow(dst, t.inBand, r.Subpath, nil)
 	case KindE:
-		dst = t.appendEmulated(dst, r.Path)
+		dst = t.appendEmulated(dst, r)
 	case KindH:
-		dst = append(dst, t.location...)
+		dst = t.appendBelow(dst, t.location, r.Subpath, nil)
 	default:
 		return t.appendHandshake(dst, r)
 	}
@@ -68,14 +70,14 @@ func (t *Target) AppendURI(dst []byte, r *Redirect) []byte {
 }
 
 func (t *Target) appendHandshake(dst []byte, r *Redirect) []byte {
+	uri := t.location
 	switch r.Form {
 	case FormWS:
-		dst = append(dst, t.wsLocation...)
+		uri = t.wsLocation
 	case FormRelative:
-		dst = append(dst, t.relative...)
-	default:
-		dst = append(dst, t.location...)
+		uri = t.relative
 	}
+	dst = t.appendBelow(dst, uri, r.Subpath, nil)
 	if r.KeepQuery {
 		dst = t.appendQuery(dst, r.Query, isReserved)
 	}
@@ -83,15 +85,22 @@ func (t *Target) appendHandshake(dst []byte, r *Redirect) []byte {
 }
 
 // appendEmulated puts the path of the emulation behind that of the service.
-func (t *Target) appendEmulated(dst, path []byte) []byte {
-	if string(path) == "/;e/cookies" {
-		return append(dst, t.location...)
+func (t *Target) appendEmulated(dst []byte, r *Redirect) []byte {
+	if string(r.Path) == "/;e/cookies" {
+		return t.appendBelow(dst, t.location, r.Subpath, nil)
 	}
-	// The schemes of URI and Location differ in length.
-	end := len(t.location) - (len(t.URI) - t.pathEnd)
-	dst = append(dst, bytes.TrimSuffix(t.location[:end], []byte{'/'})...)
-	dst = append(dst, path...)
-	return append(dst, t.location[end:]...)
+	return t.appendBelow(dst, t.location, r.Subpath, r.Path)
+}
+
+// appendBelow appends uri, which is one form of the target's URI, with subpath and suffix between its path and its query.
+func (t *Target) appendBelow(dst, uri, subpath, suffix []byte) []byte {
+	if len(subpath)+len(suffix) == 0 {
+		return append(dst, uri...)
+	}
+	end := len(uri) - (len(t.URI) - t.pathEnd) // the forms differ in the length of their schemes
+	dst = append(dst, bytes.TrimSuffix(uri[:end], []byte{'/'})...)
+	dst = append(append(dst, subpath...), suffix...)
+	return append(dst, uri[end:]...)
 }
 
 // isBuster matches the cache busters, which no redirect carries.

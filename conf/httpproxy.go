@@ -2,7 +2,6 @@ package conf
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/service/mode"
@@ -65,22 +64,19 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	x.Locations = mappings(properties.all("location-mapping"))
 	l.checkHeaders(n, s, p, &x.Headers)
 	for _, a := range s.Accepts {
-		l.slashed(a.Pos, n, "accept", a.URI)
+		l.checkNoQuery(a.Pos, n, "accept", a.URI)
 	}
 	for _, c := range n.all("connect") {
 		if u, err := ParseURI(c.text); err == nil && slices.Contains(s.Connects, u) {
-			l.slashed(c.pos, n, "connect", u)
+			l.checkNoQuery(c.pos, n, "connect", u)
 		}
 	}
 	l.checkUpstream(n, s, p, &x.Upstream)
 }
 
-func (l *loader) slashed(at Pos, n *node, kind string, u URI) {
+func (l *loader) checkNoQuery(at Pos, n *node, kind string, u URI) {
 	if u.Query != "" {
 		l.errorf(at, "S-9", "%s: %s %s has a query, but each request has its own; remove it", l.service(n), kind, u)
-	}
-	if !strings.HasSuffix(u.Path, "/") {
-		l.errorf(at, "S-9", "%s: path %s of %s %s does not end in a slash; write %s/", l.service(n), u.Path, kind, u, u.Path)
 	}
 }
 

@@ -1,7 +1,10 @@
 package front
 
 import (
+	"bytes"
+	"net/http"
 	"net/netip"
+	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -22,6 +25,7 @@ type Query struct {
 	Client    ClientKind
 	Secure    bool
 	Suffix    []byte   // path behind the balancer's own, from "/;e/" on
+	Subpath   []byte   // for the member's accept path, as sent and with a slash in front; empty for none
 	Transport Client   // when the client's address is needed
 	Avoid     []string // members that were tried for this request and did not let it in
 	Admitted  bool     // the request was to be served here, and has waited for its login or its backend
@@ -61,7 +65,7 @@ type Answer struct {
 	Dial       netip.AddrPort // relay: where the member listens
 	TLS        session.TLS    // relay: nil when the member's accept URI is plain
 	Authority  string         // relay: Host of the member's accept URI
-	Path       string         // relay: path of the member's accept URI
+	Path       string         // relay: path of the member's accept URI, with Query.Subpath
 	Client     string         // relay: value of [RelayedClient] for the member
 	Patient    bool           // relay: the member may take its time
 	NoneStatus int            // status of a refusal: 503, 404 or 400
@@ -93,6 +97,10 @@ func (x *exchange) balance(req *request) outcome {
 // serveHere starts the session on this member, as if the client had come to
 // the service's own accept: that one's rules hold.
 func (x *exchange) serveHere(req *request, a *Answer) outcome {
+	if subpath := req.subpath(); len(subpath) > 0 {
+		req.Path = append([]byte(strings.TrimSuffix(a.Local.Path, "/")), subpath...)
+		req.wrongPath = string(subpath) != "/" && !a.Local.Forwards
+	}
 	req.route, req.purpose, req.cookie = a.Local, forSession, a.SetCookie
 	if a.Local.NoExtended {
 		req.form = formHandshake
@@ -116,7 +124,24 @@ func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) ou
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
-	return x.redirect(nameInHTTP, x.ask(req, kind, suffix))
+	a := x.ask(req, kind, suffix)
+	then := x.redirect(nameInHTTP, a)
+	if a.Action == ActionRedirect && req.route.Subpaths != nil && !req.isGetOrHead() { // after a 302, clients send GET
+		x.w.res.Status = http.StatusTemporaryRedirect
+	}
+	return then
+}
+
+// subpath returns [Query].Subpath for a request that a balancer has admitted.
+func (req *request) subpath() []byte {
+	route := req.route
+	switch {
+	case route.Subpaths == nil || len(req.Below) == 0 || !route.Subpaths(bytes.TrimPrefix(req.decodedPath, []byte(route.Path))):
+		return nil
+	case strings.HasSuffix(route.Path, "/"):
+		return append([]byte{'/'}, req.Below...)
+	}
+	return req.Below
 }
 
 // The header's name as KAAZING Gateway writes it (protocol.md §4.4).
@@ -147,7 +172,7 @@ func (x *exchange) redirect(name []byte, a *Answer) outcome {
 func (x *exchange) ask(req *request, kind ClientKind, suffix []byte) *Answer {
 	w, waitedAt := x.w, x.admission.waitedAt
 	w.query = Query{
-		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Transport: x.t, Avoid: x.tried,
+		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Subpath: req.subpath(), Transport: x.t, Avoid: x.tried,
 		Admitted: waitedAt != nil && waitedAt != req.route,
 	}
 	req.route.Balancer.Balance(&w.query, &w.answer)

@@ -35,6 +35,11 @@ func (x *exchange) serve(req *request) outcome {
 		}
 		x.refused(NothingBound, nil, head, nil)
 		return x.nothing()
+	}
+	if then, ok := x.addSlash(req); ok {
+		return then
+	}
+	switch {
 	case req.place == placeWeb:
 		return x.serveSite(req)
 	case req.params.Parse(head.RawQuery) != nil:

@@ -78,7 +78,7 @@ func findMarked(routes *Routes, authority, path []byte, i int) (_ place, _ *Rout
 // asked for. It may be unbound: the sessions it has go on.
 func exactly(routes *Routes, authority, path []byte, kind Kind) *Route {
 	route, rest := routes.Route(authority, path, kind)
-	if route == nil || !route.Forwards && (len(rest) > 1 || len(rest) == 1 && rest[0] != '/') {
+	if route == nil || (len(rest) > 1 || len(rest) == 1 && rest[0] != '/') && !route.servesBelow(rest) {
 		return nil
 	}
 	return route

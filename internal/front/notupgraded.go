@@ -1,6 +1,7 @@
 package front
 
 import (
+	"bytes"
 	"net/url"
 	"path"
 )
@@ -17,11 +18,17 @@ func (x *exchange) nearby(req *request) (then outcome, ok bool) {
 	return then, ok
 }
 
-// addSlash leads to the page /app/ who asks for /app.
+// addSlash redirects a request for /app to the accept /app/, even if it has found a route with a shorter path.
 func (x *exchange) addSlash(req *request) (then outcome, ok bool) {
-	below := append(append(make([]byte, 0, len(req.decodedPath)+1), req.decodedPath...), '/')
-	route, rest := x.port.Routes.Load().Route(req.Head.Authority, below, KindHTTP)
+	if bytes.HasSuffix(req.decodedPath, []byte{'/'}) {
+		return answered, false
+	}
+	x.w.url = append(append(x.w.url[:0], req.decodedPath...), '/')
+	route, rest := x.port.Routes.Load().Route(req.Head.Authority, x.w.url, KindHTTP)
 	if route == nil || len(rest) > 0 || route.Unbound.Load() {
+		return answered, false
+	}
+	if req.route != nil && !req.isMeantFor(route) {
 		return answered, false
 	}
 	to := "./" + url.PathEscape(path.Base(route.Path)) + "/" // whatever a proxy in front of us has cut off
@@ -29,12 +36,19 @@ func (x *exchange) addSlash(req *request) (then outcome, ok bool) {
 		to += "?" + string(req.Head.RawQuery)
 	}
 	status := 308
-	if string(req.Method) == "GET" || string(req.Method) == "HEAD" {
+	if req.isGetOrHead() {
 		status = 301
 	}
 	then = x.deny(status)
 	x.w.res.Add([]byte("Location"), []byte(to))
 	return then, true
+}
+
+// isMeantFor reports whether req should leave its route for one whose path has one more slash than its own. It stays if
+// both lead to the same URL. WebSocket clients follow no redirect, so an upgrade leaves only for an http.proxy.
+func (req *request) isMeantFor(other *Route) bool {
+	own := req.route
+	return len(own.Path) < len(req.decodedPath) && (own.Mount == "" || own.Mount != other.Mount) && (!req.upgrade || other.Passes)
 }
 
 // notUpgraded answers a plain request for the address of a WebSocket service, as a person makes it

@@ -99,6 +99,10 @@ func (x *exchange) begin(head *http1.Request, raw []byte, headLen int) *request 
 // early returns what the client has sent behind the head.
 func (req *request) early() []byte { return req.raw[req.headLen:] }
 
+func (req *request) isGetOrHead() bool {
+	return string(req.Method) == "GET" || string(req.Method) == "HEAD"
+}
+
 // setSessionPurpose sets the purpose of a request that asks its route for a conversation.
 func (req *request) setSessionPurpose() {
 	switch {

@@ -89,6 +89,10 @@ type Route struct {
 	Hashes   bool          // Service chooses a back end by a part of the request
 	Sibling  string        // the same service over TLS as an https URL; empty for none
 	Guard    Guard         // nil admits everybody
+	// Subpaths reports whether a balancer sends a decoded path below its own on to the member; nil for none.
+	Subpaths func(rest []byte) bool
+	// Mount is the same for two http.proxy routes that send any one path to the same URL; "" if that is not known.
+	Mount string
 	// SessionTimeout ends the wait of a handshake for its backend; 0 for never. The service applies it to sessions.
 	SessionTimeout time.Duration
 	Origins        *origin.Policy // which pages may use it; never nil
@@ -120,6 +124,11 @@ func (r *Route) handshakeFields(fromBackend, own []http1.Field) []http1.Field {
 		return own
 	}
 	return overrideFields(fields, own)
+}
+
+// servesBelow reports whether a handshake may have rest behind the route's path.
+func (r *Route) servesBelow(rest []byte) bool {
+	return r.Forwards || r.Subpaths != nil && r.Subpaths(rest)
 }
 
 // webSocket reports whether the accept URI is one for WebSockets.

@@ -17,8 +17,11 @@ func (x *exchange) upgrade(req *request, rest []byte) outcome {
 	switch {
 	case route.Site != nil:
 		req.takeMethodFromPath() // serveSite decides whether that counts
+		if then, ok := x.addSlash(req); ok {
+			return then
+		}
 		return x.serveSite(req)
-	case head.Odd != nil && !route.Forwards:
+	case head.Odd != nil && !route.servesBelow(rest):
 		req.route = nil
 		return x.odd(head)
 	case route.Events:
@@ -26,7 +29,7 @@ func (x *exchange) upgrade(req *request, rest []byte) outcome {
 		return x.nothing()
 	}
 	req.setSessionPurpose()
-	req.carrier, req.wrongPath = session.WebSockets, len(rest) > 0 && string(rest) != "/" && !route.Forwards
+	req.carrier, req.wrongPath = session.WebSockets, len(rest) > 0 && string(rest) != "/" && !route.servesBelow(rest)
 	_, req.Path, _ = origin.ParseMethodPath(head.RawPath)
 	if req.form = formHandshake; !route.NoExtended && head.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol) {
 		req.form = formOuter

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
@@ -56,6 +57,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Forwards:     s.asks != nil && c.ConnectOptions.ClientRequest,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		Hosts:        accept.HostsOf(c),
+		Mount:        mountOf(c, a),
 		MaxBody:      o.BodyMax,
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
@@ -84,7 +86,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
 	}
 	if c.Type == "balancer" {
-		r.Balancer = g.balancers.NewBalancer(r, c, a)
+		r.Balancer, r.Subpaths = g.balancers.NewBalancer(r, c, a), accept.Subpaths(g.cfg, a.URI)
 	}
 	r.Origins = accept.NewPolicy(c, a)
 	r.Origins.Bridged = g.cfg.Gateway.BridgeDirectory != ""
@@ -103,6 +105,22 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	site, err := s.site(a)
 	r.Site, r.Passes, r.Admin = login.SiteWithTimeout(site, c), c.HTTPProxy != nil, s.isCenter
 	return r, err
+}
+
+// mountOf returns [front.Route].Mount: the connect URIs, without the path of a at their ends.
+func mountOf(c *conf.Service, a *conf.Accept) string {
+	if c.HTTPProxy == nil {
+		return ""
+	}
+	var roots []string
+	for _, u := range c.Connects {
+		root, ok := strings.CutSuffix(strings.TrimSuffix(u.String(), "/"), strings.TrimSuffix(a.URI.Path, "/"))
+		if !ok {
+			return ""
+		}
+		roots = append(roots, root)
+	}
+	return strings.Join(roots, " ")
 }
 
 // sibling is the https URL under which a service is also reached by the host

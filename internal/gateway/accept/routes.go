@@ -145,11 +145,20 @@ func (h *host) choose(path []byte, kind front.Kind) (*front.Route, []byte) {
 // longest is the longest binding of a kind that covers path.
 func (h *host) longest(path []byte, kind front.Kind) (route *front.Route, rest []byte) {
 	for i := range h.bindings {
-		if b := &h.bindings[i]; b.kind == kind && matches(b.path, path) {
+		if b := &h.bindings[i]; b.kind == kind && b.covers(path) {
 			return b.route, path[len(b.path):]
 		}
 	}
 	return nil, nil
+}
+
+// covers reports whether b takes a path. For an http.proxy only a slash ends a segment: its backend would take /graphql;x for
+// a path beside the connect URI's.
+func (b *binding) covers(path []byte) bool {
+	if b.route.Passes && !strings.HasSuffix(b.path, "/") {
+		return below(path, b.path)
+	}
+	return matches(b.path, path)
 }
 
 // matches reports whether path lies at or below an accept path: /echo covers

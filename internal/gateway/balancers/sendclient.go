@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
@@ -135,7 +136,7 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 // redirect sends the client to t.
 func (b *balancer) redirect(t *balance.Target, sq *front.Query, a *front.Answer) {
 	ua, _ := sq.Request.Header("User-Agent")
-	r := balance.Redirect{Kind: kinds[sq.Client], Form: b.form.For(ua), KeepQuery: b.keep, Path: sq.Suffix, Query: sq.Request.RawQuery}
+	r := balance.Redirect{Kind: kinds[sq.Client], Form: b.form.For(ua), KeepQuery: b.keep, Subpath: sq.Subpath, Path: sq.Suffix, Query: sq.Request.RawQuery}
 	a.Action, a.Location = front.ActionRedirect, t.AppendURI(a.Location, &r)
 }
 
@@ -176,6 +177,9 @@ func (b *balancer) through(q *balance.Query, sq *front.Query, a *front.Answer) (
 			}
 		} else if addr, ok := b.all.Dial.Address(t.Host, t.Port); ok && relays && b.all.Relays.Reach(t) {
 			a.Action, a.Dial, a.Authority, a.Path = front.ActionRelay, addr, t.Authority(), t.Path
+			if len(sq.Subpath) > 0 {
+				a.Path = strings.TrimSuffix(t.Path, "/") + string(sq.Subpath)
+			}
 			a.Member, a.TLS = t.Member, b.all.Relays.TLS(t, shown)
 			key, _ := sq.Request.Header("Sec-WebSocket-Key")
 			a.Client = b.all.Vouchers.Voucher(login.RelayedClient{Addr: sq.Transport.RemoteAddr(), Chain: chain}, login.RequestTo([]byte(a.Authority), []byte(a.Path), key), time.Now())

@@ -7,22 +7,27 @@ import (
 
 // An accept is one external accept URI.
 type accept struct {
-	uri       string // as configured, ends in a slash
+	uri       string // with path
 	scheme    string // http or https
 	authority string // lower-case host:port, port never missing
 	host      string // lower-case, without port
 	path      string // escaped, ends in a slash
-	plain     string // path without escapes
+	root      string // path as configured, which may lack that slash
 
 	neighbors []string // escaped paths of the other accepts with this host and port
 }
 
 func newAccept(u *url.URL, neighbors ...string) accept {
 	return accept{
-		uri: u.String(), scheme: u.Scheme, authority: authority(u.Scheme, u.Host),
-		host: strings.ToLower(u.Hostname()), path: u.EscapedPath(), plain: u.Path, neighbors: neighbors,
+		uri: withSlash(u.String()), scheme: u.Scheme, authority: authority(u.Scheme, u.Host),
+		host: strings.ToLower(u.Hostname()), path: withSlash(u.EscapedPath()), root: u.EscapedPath(), neighbors: neighbors,
 	}
 }
+
+func withSlash(path string) string { return strings.TrimSuffix(path, "/") + "/" }
+
+// origin returns the URI of a without its path.
+func (a *accept) origin() string { return strings.TrimSuffix(a.uri, a.path) }
 
 // calledBy is a as the client that has asked for host knows it: an accept on all addresses has no
 // host of its own, and localhost has several.

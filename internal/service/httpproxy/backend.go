@@ -10,7 +10,7 @@ import (
 
 // A Target configures one backend.
 type Target struct {
-	// Connect is where requests go, http or https, with a path that ends in a slash.
+	// Connect is where requests go, http or https.
 	Connect *url.URL
 	// Addrs returns the current addresses of the backend. It is called on event loops and must not
 	// block; nil means that the name is not known (yet).

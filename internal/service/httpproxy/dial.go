@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -128,7 +127,8 @@ func (c *connection) retarget(b *backEnd) error {
 	}
 	c.back = b
 	return c.rewriteHead(func(r *http1.Request) []byte {
-		return appendHead(nil, r, b.base+strings.TrimPrefix(string(r.Target), from.base), host, nil)
+		target, _ := from.replacePath(string(r.Target), b.root, b.base)
+		return appendHead(nil, r, target, host, nil)
 	})
 }
 

@@ -32,7 +32,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	req := v.Request()
 	*a = asked{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !req.CanRetry()}
 	dst = append(append(dst, req.Method...), ' ')
-	dst = append(append(dst, b.base...), req.Below...)
+	dst = b.appendPath(dst, &s.accept, req.Below)
 	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {
 		dst = append(dst, r.Target[i:]...)
 	}

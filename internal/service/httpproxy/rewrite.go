@@ -19,13 +19,15 @@ type rewriter struct {
 
 	scheme, authority, host string // of the connect URI
 	base                    string // escaped path of the connect URI, ends in a slash
+	root                    string // that path as configured, which may lack the slash
 }
 
 func newRewriter(o *Options, c *url.URL) rewriter {
 	return rewriter{
 		location: !o.KeepLocation, domain: o.RewriteCookieDomain, path: o.RewriteCookiePath,
 		locations: o.LocationMappings, domains: o.CookieDomainMappings, paths: o.CookiePathMappings, fixed: o.Request.Added(headers.Login{}),
-		scheme: c.Scheme, authority: authority(c.Scheme, c.Host), host: strings.ToLower(c.Hostname()), base: c.EscapedPath(),
+		scheme: c.Scheme, authority: authority(c.Scheme, c.Host), host: strings.ToLower(c.Hostname()),
+		base: withSlash(c.EscapedPath()), root: c.EscapedPath(),
 	}
 }
 
@@ -52,8 +54,8 @@ func (rw *rewriter) mapLocation(location string, a *accept) string {
 		return mapped
 	}
 	if strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "//") {
-		if rest, ok := strings.CutPrefix(location, rw.base); ok && !rw.hasAcceptPrefix(location, a) {
-			return a.path + rest
+		if mapped, ok := rw.replacePath(location, a.root, a.path); ok && !rw.hasAcceptPrefix(location, a) {
+			return mapped
 		}
 		return location
 	}
@@ -63,13 +65,13 @@ func (rw *rewriter) mapLocation(location string, a *accept) string {
 	}
 	// A backend that names its own host names its own path too, unless the configuration tells it the prefix.
 	if rw.hasAcceptPrefix(path, a) && rw.sendsPrefix(a) {
-		return strings.TrimSuffix(a.uri, a.path) + path
+		return a.origin() + path
 	}
-	if rest, ok := strings.CutPrefix(path, rw.base); ok {
-		return a.uri + rest
+	if mapped, ok := rw.replacePath(path, a.root, a.path); ok {
+		return a.origin() + mapped
 	}
 	if rw.hasAcceptPrefix(path, a) { // it lies outside the connect URI, so it is the client's
-		return strings.TrimSuffix(a.uri, a.path) + path
+		return a.origin() + path
 	}
 	return location
 }
@@ -81,14 +83,14 @@ func (rw *rewriter) mapPublicLocation(location string, a *accept, public string)
 	if _, isMapped := rw.applyMappings(location); isMapped || !ok || authority(u.Scheme, u.Host) != authority(u.Scheme, public) {
 		return location
 	}
-	rest, ok := strings.CutPrefix(path, rw.base)
+	mapped, ok := rw.replacePath(path, a.root, a.path)
 	leadsToNeighbor := slices.ContainsFunc(a.neighbors, func(neighbor string) bool {
-		return len(neighbor) >= len(rw.base) && isAtOrBelow(path, neighbor)
+		return len(neighbor) >= len(rw.root) && isAtOrBelow(path, neighbor)
 	})
 	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsPrefix(a) {
 		return location
 	}
-	return u.Scheme + "://" + u.Host + a.path + rest
+	return u.Scheme + "://" + u.Host + mapped
 }
 
 // applyMappings applies the first location-mapping that fits, and reports whether there is one.
@@ -125,12 +127,6 @@ func (rw *rewriter) sendsPrefix(a *accept) bool {
 	return len(prefix) > 0 && slices.ContainsFunc(rw.fixed, func(f http1.Field) bool {
 		return bytes.HasSuffix(bytes.TrimSuffix(f.Value, []byte("/")), prefix)
 	})
-}
-
-// isAtOrBelow reports whether path, which may have a query, begins with the segments of prefix.
-func isAtOrBelow(path, prefix string) bool {
-	rest, ok := strings.CutPrefix(path, strings.TrimSuffix(prefix, "/"))
-	return ok && (rest == "" || strings.IndexByte("/?#", rest[0]) >= 0)
 }
 
 // mapCookie rewrites the Domain and Path attributes of one Set-Cookie value.
@@ -184,7 +180,7 @@ func (rw *rewriter) mapPath(path string, a *accept) string {
 	if rw.hasAcceptPrefix(path, a) {
 		return path
 	}
-	if to, ok := replacePrefix(path, rw.base, a.path); ok {
+	if to, ok := replacePrefix(path, rw.base, a.root); ok {
 		return to
 	}
 	return path

@@ -39,6 +39,13 @@ func TestMapLocation(t *testing.T) {
 		{"http://back/", "http://gw/app/", "/apple", "/app/apple"},
 		{"http://back/b/", "http://gw/app/", "http://back/app/x", "http://gw/app/x"},
 		{"http://back/app/sub/", "http://gw/app/", "/app/sub/x", "/app/x"},
+		{"http://back/gql", "http://gw/graphql", "/gql?x", "/graphql?x"},
+		{"http://back/gql", "http://gw/graphql", "/gql/", "/graphql/"},
+		{"http://back/gql", "http://gw/graphql", "/gqlx", "/gqlx"},
+		{"http://back/gql", "http://gw/graphql", "http://back/gql", "http://gw/graphql"},
+		{"http://back/gql", "http://gw/api/", "http://back/gql/x", "http://gw/api/x"},
+		{"http://back/", "http://gw/app", "/login", "/app/login"},
+		{"http://back/", "http://gw/app", "/app/login", "/app/login"},
 		{"http://[::1]:80/", "http://gw/", "http://[::1]/x", "http://gw/x"},
 	}
 	for _, tt := range tests {
@@ -46,6 +53,19 @@ func TestMapLocation(t *testing.T) {
 		a := newAccept(parse(t, tt.accept))
 		if got := rw.mapLocation(tt.location, &a); got != tt.want {
 			t.Errorf("%s behind %s: %q becomes %q, want %q", tt.connect, tt.accept, tt.location, got, tt.want)
+		}
+	}
+}
+
+// A cookie with the path /app/ would not be sent to /app.
+func TestCookiePathCoversAnAcceptWithoutTrailingSlash(t *testing.T) {
+	a := newAccept(parse(t, "http://gw/app"))
+	for _, tt := range []struct{ connect, path, want string }{
+		{"/", "/", "/app"}, {"/", "/x", "/app/x"}, {"/v1", "/v1", "/app"}, {"/v1", "/v1/x", "/app/x"}, {"/v1", "/v1x", "/v1x"},
+	} {
+		rw := newRewriter(new(Options), parse(t, "http://back"+tt.connect))
+		if got := rw.mapPath(tt.path, &a); got != tt.want {
+			t.Errorf("%s behind %s becomes %s, want %s", tt.path, tt.connect, got, tt.want)
 		}
 	}
 }

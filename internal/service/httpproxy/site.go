@@ -18,7 +18,7 @@ type site struct {
 	accept accept
 }
 
-// At returns the site of an accept URI, http or https, whose path ends in a slash. neighbors are the escaped paths of the
+// At returns the site of an accept URI, http or https. neighbors are the escaped paths of the
 // gateway's other accepts with the same host and port, to which a backend may redirect.
 func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
 	return &site{h, newAccept(u, neighbors...)}

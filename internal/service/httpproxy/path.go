@@ -1,0 +1,40 @@
+package httpproxy
+
+import "strings"
+
+// The path of the accept URI stands for that of the connect URI. Either may lack its trailing slash:
+//
+//	accept     connect   request       at the backend
+//	/api/      /v1/      /api/users    /v1/users
+//	/graphql   /gql      /graphql      /gql
+//	/graphql   /gql      /graphql/ws   /gql/ws
+//	/graphql   /         /graphql      /
+
+// appendPath appends the backend's path for a request to a. below is what follows the accept's path.
+func (rw *rewriter) appendPath(dst []byte, a *accept, below []byte) []byte {
+	if len(a.root) < len(a.path) {
+		if len(below) == 0 {
+			return append(dst, rw.root...)
+		}
+		below = below[len("/"):]
+	}
+	return append(append(dst, rw.base...), below...)
+}
+
+// replacePath replaces the connect URI's path at the front of target by base, or by root if target names that path itself
+// without a trailing slash. It reports false if target lies elsewhere.
+func (rw *rewriter) replacePath(target, root, base string) (string, bool) {
+	if rest, ok := strings.CutPrefix(target, rw.base); ok {
+		return base + rest, true
+	}
+	if rw.root != rw.base && isAtOrBelow(target, rw.root) {
+		return root + target[len(rw.root):], true
+	}
+	return target, false
+}
+
+// isAtOrBelow reports whether path, which may have a query, begins with the segments of prefix.
+func isAtOrBelow(path, prefix string) bool {
+	rest, ok := strings.CutPrefix(path, strings.TrimSuffix(prefix, "/"))
+	return ok && (rest == "" || strings.IndexByte("/?#", rest[0]) >= 0)
+}
