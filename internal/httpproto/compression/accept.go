@@ -1,0 +1,139 @@
+package compression
+
+import (
+	"bytes"
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// A Coding is a content coding. Snapshots hold its number.
+type Coding uint8
+
+// The codings, in rising order of preference.
+const (
+	Identity Coding = iota
+	Gzip
+	Zstd
+	Brotli // only for precompressed files
+)
+
+var codingNames = [...]string{Identity: "identity", Gzip: "gzip", Zstd: "zstd", Brotli: "br"}
+
+// String returns the name of c in HTTP headers.
+func (c Coding) String() string { return codingNames[c] }
+
+// Field returns the Content-Encoding header of c.
+func (c Coding) Field() http1.Field {
+	return http1.Field{Name: nameContentEncoding, Value: []byte(c.String())}
+}
+
+// Accepted lists the codings that a client accepts, the best first. The unused places are Identity.
+type Accepted [3]Coding
+
+// Accept reads the Accept-Encoding headers of a request (RFC 9110 §12.5.3). A coding that the client likes less than
+// identity is left out, and so is every coding if the request says no-transform.
+func Accept(request []http1.Field) Accepted {
+	var weights [len(codingNames)]float64
+	var named [len(codingNames)]bool
+	wildcard := 0.0
+	for item := range items(request, "Accept-Encoding") {
+		name, weight := cutWeight(item)
+		if c, ok := codingOf(name); ok {
+			weights[c], named[c] = weight, true
+		} else if string(name) == "*" {
+			wildcard = weight
+		}
+	}
+	if forbidsTransform(request) {
+		return Accepted{}
+	}
+	var list Accepted
+	n := 0
+	add := func(c Coding) {
+		if weights[c] > 0 && weights[c] >= weights[Identity] {
+			list[n] = c
+			n++
+		}
+	}
+	for c := range weights {
+		if !named[c] {
+			weights[c] = wildcard
+		}
+	}
+	for c := Brotli; c > Identity; c-- {
+		if named[c] {
+			add(c)
+		}
+	}
+	for c := Gzip; c <= Brotli; c++ { // a client that says "*" is most likely to know the oldest
+		if !named[c] {
+			add(c)
+		}
+	}
+	slices.SortStableFunc(list[:n], func(a, b Coding) int { return cmp.Compare(weights[b], weights[a]) })
+	return list
+}
+
+// encodable returns the best coding that an [Encoder] has.
+func (a Accepted) encodable() Coding {
+	if a[0] == Brotli {
+		return a[1]
+	}
+	return a[0]
+}
+
+func codingOf(name []byte) (Coding, bool) {
+	if http1.EqualFold(name, "x-gzip") { // RFC 9110 §8.4.1.3
+		return Gzip, true
+	}
+	i := slices.IndexFunc(codingNames[:], func(known string) bool { return http1.EqualFold(name, known) })
+	return Coding(i), i >= 0
+}
+
+// cutWeight splits "gzip;q=0.5". A malformed weight is 0, since an uncompressed response is never wrong.
+func cutWeight(item []byte) (name []byte, weight float64) {
+	name, parameter, found := bytes.Cut(item, []byte{';'})
+	if name = bytes.TrimSpace(name); !found {
+		return name, 1
+	}
+	key, value, _ := bytes.Cut(parameter, []byte{'='})
+	weight, err := strconv.ParseFloat(string(bytes.TrimSpace(value)), 64)
+	if err == nil && weight >= 0 && weight <= 1 && http1.EqualFold(bytes.TrimSpace(key), "q") {
+		return name, weight
+	}
+	return name, 0
+}
+
+// items yields the elements of a comma-separated header, over all its lines.
+func items(fields []http1.Field, name string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, f := range fields {
+			if !http1.EqualFold(f.Name, name) {
+				continue
+			}
+			for item := range bytes.SplitSeq(f.Value, []byte{','}) {
+				if !yield(bytes.TrimSpace(item)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// lists reports whether a comma-separated header has one of the tokens.
+func lists(fields []http1.Field, name string, tokens ...string) bool {
+	for item := range items(fields, name) {
+		if http1.IsOneOf(item, tokens...) {
+			return true
+		}
+	}
+	return false
+}
+
+func forbidsTransform(fields []http1.Field) bool {
+	return lists(fields, "Cache-Control", "no-transform")
+}

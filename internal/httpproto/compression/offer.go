@@ -1,0 +1,123 @@
+package compression
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// MinLength is the size in bytes of the shortest body that is compressed. A shorter one fits into one packet with its
+// head anyway.
+const MinLength = 512
+
+var (
+	nameContentEncoding = []byte("Content-Encoding")
+	// Vary is the header of a response that depends on Accept-Encoding.
+	Vary = http1.Field{Name: []byte("Vary"), Value: []byte("Accept-Encoding")}
+	// digests are the headers and trailers that compression would falsify.
+	digests = []string{"Content-Digest", "Repr-Digest", "Digest", "Content-MD5"}
+)
+
+// An Offer is what a response has to know of its request. The zero value leaves every response alone.
+type Offer struct {
+	Enabled     bool
+	Coding      Coding // Identity if the client accepts none that an Encoder has
+	Revalidates bool   // If-None-Match names a response that was compressed with Coding
+}
+
+// Negotiate returns the offer for a request, and restores the entity tags in its conditions: see [markTag]. A client
+// of HTTP/1.0 gets no compression, because without chunks it could not tell a complete response from a truncated one.
+func Negotiate(request []http1.Field, isHTTP10 bool) Offer {
+	o := Offer{Enabled: true}
+	if !isHTTP10 {
+		o.Coding = Accept(request).encodable()
+	}
+	for i := range request {
+		switch f := &request[i]; {
+		case http1.EqualFold(f.Name, "If-None-Match"):
+			restored := restoreTags(f.Value, o.Coding)
+			f.Value, o.Revalidates = restored, o.Revalidates || len(restored) != len(f.Value)
+		case http1.EqualFold(f.Name, "If-Match"):
+			f.Value = restoreTags(restoreTags(f.Value, Gzip), Zstd)
+		}
+	}
+	return o
+}
+
+// Respond decides on the coding of a response, and returns its fields, which it changes in place. length is the size of
+// the body in bytes, or negative if that is unknown. With any coding but Identity the caller has to frame the body: the
+// fields have neither Content-Length nor Transfer-Encoding.
+func (o Offer) Respond(status int, fields []http1.Field, length int64) ([]http1.Field, Coding) {
+	switch {
+	case !o.Enabled, status == 204, status == 205, !isTransformable(fields):
+		return fields, Identity
+	case status == 304: // which need not tell the media type
+		if o.Revalidates {
+			fields = o.describe(fields)
+		}
+		return addVary(fields), Identity
+	case !hasCompressibleType(fields):
+		return fields, Identity
+	case status == 206: // a range counts uncompressed bytes
+		return addVary(fields), Identity
+	case length >= 0 && length < MinLength:
+		return fields, Identity
+	case o.Coding == Identity:
+		return addVary(fields), Identity
+	}
+	return append(addVary(o.describe(fields)), o.Coding.Field()), o.Coding
+}
+
+// describe rewrites the fields that hold only for the uncompressed bytes.
+func (o Offer) describe(fields []http1.Field) []http1.Field {
+	for i := range fields {
+		if f := &fields[i]; http1.EqualFold(f.Name, "ETag") {
+			f.Value = markTag(f.Value, o.Coding)
+		}
+	}
+	return slices.DeleteFunc(fields, func(f http1.Field) bool {
+		return http1.IsOneOf(f.Name, "Content-Length", "Transfer-Encoding", "Accept-Ranges", "Content-Encoding")
+	})
+}
+
+func addVary(fields []http1.Field) []http1.Field {
+	if lists(fields, "Vary", "Accept-Encoding", "*") {
+		return fields
+	}
+	return append(fields, Vary)
+}
+
+// isTransformable reports whether a response is not encoded yet, and may be changed.
+func isTransformable(fields []http1.Field) bool {
+	for _, f := range fields {
+		switch {
+		case http1.EqualFold(f.Name, "Content-Encoding") && !http1.IsOneOf(f.Value, "", "identity"),
+			http1.EqualFold(f.Name, "Transfer-Encoding") && !http1.EqualFold(f.Value, "chunked"),
+			http1.IsOneOf(f.Name, digests...):
+			return false
+		}
+	}
+	return !forbidsTransform(fields) && !lists(fields, "Trailer", digests...)
+}
+
+// hasCompressibleType reports whether the media type is text, or a binary format without compression of its own. Event
+// streams are left out: pieces as short as most events would grow.
+func hasCompressibleType(fields []http1.Field) bool {
+	value, _ := http1.Find(fields, "Content-Type")
+	media, _, _ := bytes.Cut(value, []byte{';'})
+	kind, subtype, _ := bytes.Cut(bytes.TrimSpace(media), []byte{'/'})
+	suffix := subtype[bytes.LastIndexByte(subtype, '+')+1:]
+	switch {
+	case http1.EqualFold(kind, "text"):
+		return !http1.EqualFold(subtype, "event-stream")
+	case http1.EqualFold(kind, "font"):
+		return http1.IsOneOf(subtype, "ttf", "otf", "collection")
+	case http1.EqualFold(kind, "image"):
+		return http1.IsOneOf(subtype, "svg+xml", "x-icon", "vnd.microsoft.icon", "bmp")
+	case len(subtype) >= len("grpc") && http1.EqualFold(subtype[:len("grpc")], "grpc"): // it has its own compression
+		return false
+	}
+	return http1.IsOneOf(suffix, "json", "xml", "yaml", "x-yaml", "toml", "javascript", "x-javascript", "ecmascript",
+		"ndjson", "x-ndjson", "jsonl", "json-seq", "wasm", "vnd.ms-fontobject", "x-font-ttf", "vnd.apple.mpegurl", "x-mpegurl")
+}
