@@ -27,6 +27,7 @@ type AcceptOptions struct {
 	ProxyProtocol       bool           `conf:"kz:proxy.protocol"`
 	HeaderMax           int64          `conf:"kz:http.header.max"`
 	BodyMax             int64          `conf:"kz:request.body.max"` // 0 unlimited
+	HTTPCompression     bool           `conf:"kz:compression"`
 	ObsFold             bool           `conf:"kz:http.obs-fold"`
 	UTF8                bool           `conf:"kz:ws.utf8"`
 	Compression         bool           `conf:"kz:ws.compression"`
@@ -92,6 +93,7 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`").on(streamAccepts),
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
 	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M`; larger requests get 413. 0 is unlimited").on(siteAccepts, notBalancers),
+	oneOf("kz:compression", "off", "Compress responses with zstd or gzip, and serve precompressed files", means("on", true), means("off", false)).on(httpProxies.or(ofType("directory"))),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
 	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`").on(webSocketMessages, notBalancers),

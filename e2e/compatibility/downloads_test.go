@@ -179,10 +179,15 @@ func (d *download) read(t *testing.T, n int) {
 func (d *download) finish(t *testing.T) {
 	t.Helper()
 	d.read(t, len(d.rest))
-	if n, err := d.response.Body.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
-		t.Errorf("%q: %d bytes and %v after the body", d.name, n, err)
-	}
+	d.wantEnd(t)
 	if !strings.Contains(d.name, "HTTP/1.0") {
 		d.send(t, "HEAD /files/file HTTP/1.1")
+	}
+}
+
+func (d *download) wantEnd(t *testing.T) {
+	t.Helper()
+	if n, err := d.response.Body.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
+		t.Errorf("%q: %d bytes and %v after the body", d.name, n, err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
@@ -29,6 +30,9 @@ type KeptVisit struct {
 	EndCode   wsproto.Code  // for a WebSocket, at the end of Life
 	EndReason string
 	Expiring  bool // the response ends with the login
+
+	Offer    compression.Offer
+	Encoding *KeptEncoding // nil unless the body is being compressed
 
 	Visitor any // a session.KeptVisitor
 }
@@ -56,13 +60,13 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return v.keep(k, end, p)
 	}
 	visitor, ok := v.visitor.(session.Keeper)
-	if !ok || isDowngrade(p) {
+	if !ok || isDowngrade(p) || v.encoding != nil && lacksCompression(p) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
 		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.retries,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
-		EventSource: v.source, Relayed: v.relayed, Varies: v.varies,
+		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Offer: v.offer, Encoding: v.encoding.keep(),
 	}
 	if !end.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
@@ -76,6 +80,11 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 func isDowngrade(p session.Passage) bool {
 	d, ok := p.(interface{ IsDowngrade() bool })
 	return ok && d.IsDowngrade()
+}
+
+func lacksCompression(p session.Passage) bool {
+	l, ok := p.(interface{ LacksCompression() bool })
+	return ok && l.LacksCompression()
 }
 
 func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
@@ -120,6 +129,8 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 	if k.Unframed {
 		v.framing = unframed
 	}
+	v.offer = k.Offer
+	k.Encoding.restore(v)
 	x.visit, x.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()
 	if port == nil { // there are no routes for a retry or another request

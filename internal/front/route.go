@@ -104,6 +104,7 @@ type Route struct {
 	Subprotocols Subprotocols
 	Response     *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
 	Compression  bool          // permessage-deflate is negotiated
+	Compresses   bool          // kz:compression: so are gzip and zstd, for the responses of Site
 	Strict       bool          // emulated WebSockets to the letter of their specification
 	NoPlain      bool          // clients may not speak RFC 6455 alone,
 	NoExtended   bool          // nor with the vendor's handshake inside,

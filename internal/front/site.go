@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -97,6 +98,9 @@ func (x *exchange) beginVisit(req *request) *visit {
 	}
 	if req.Origin != nil && req.isForeign() { // a reload may withdraw it
 		w.ComesFrom(v, req.Origin)
+	}
+	if route.Compresses {
+		v.offer = compression.Negotiate(head.Headers(), v.http10)
 	}
 	v.Hold(&x.admission.claim)
 	v.startPacing()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -37,10 +38,12 @@ type visit struct {
 	// The response.
 	status   int // is 0 until the head has left
 	framing  framing
-	duplex   bool   // see Duplex
-	pacer    *pacer // is nil unless the route has a rate
-	stopWake func() // stops the timer of wakeIn; nil without
-	bridge          // carries the bytes behind a 101
+	offer    compression.Offer
+	encoding *encoding // is nil unless the body is being compressed
+	duplex   bool      // see Duplex
+	pacer    *pacer    // is nil unless the route has a rate
+	stopWake func()    // stops the timer of wakeIn; nil without
+	bridge             // carries the bytes behind a 101
 }
 
 // A callState guards against a site that ends the visit while it is being given the request body.
@@ -149,6 +152,9 @@ func (v *visit) finishWithReply() {
 	r.close = v.isLast() || v.http10 // an HTTP/1.0 client gets no keep-alive header here
 	r.upgrade = r.close              // adds Connection: close
 	r.HTTP10 = v.http10
+	if v.offer.Enabled {
+		v.compressReply()
+	}
 	if !r.isHead {
 		v.Tunnelled(0, len(r.Body))
 	}
@@ -174,10 +180,14 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 }
 
 func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
-	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
-	v.setUnframed(isUnframed)
 	_, sized := http1.Find(fields, "Content-Length")
 	v.limitStream(sized)
+	if v.offer.Enabled {
+		fields = v.compressResponse(status, fields)
+		isUnframed = isUnframed && v.encoding == nil
+	}
+	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
+	v.setUnframed(isUnframed)
 	status, reason, fields = v.toPage(status, reason, fields)
 	v.countResponse(status)
 	out := appendHead(v.w.Out[:0], status, reason, fields)
@@ -256,6 +266,7 @@ func (v *visit) countResponse(status int) {
 
 func (v *visit) CloseWrite() {
 	v.close = true
+	v.finishEncoding()
 	v.setUnframed(false)
 	session.CloseWrite(v.x.t)
 }
@@ -286,6 +297,7 @@ func (v *visit) End() {
 		return
 	}
 	x, closes, retryLen := v.x, v.isLast() || v.x.bodyUnread, v.retryLen
+	v.finishEncoding()
 	if v.framing == framedByUs {
 		x.t.Write(lastChunk)
 	}

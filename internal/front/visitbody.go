@@ -23,6 +23,10 @@ var (
 func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
+	v.limitStream(length >= 0)
+	if v.offer.Enabled {
+		length = v.compressStream(length)
+	}
 	switch {
 	case v.isHead || r.Status == 204 || r.Status == 304:
 		v.framing = bodiless
@@ -35,7 +39,6 @@ func (v *visit) Stream(length int64) {
 	keepsHTTP10 := length >= 0 && r.Layout == http1.LayoutSorted
 	v.close = v.isLast() || v.http10 && !keepsHTTP10 || v.x.bodyUnread && !v.duplex
 	v.addFraming(length)
-	v.limitStream(length >= 0)
 	v.countResponse(r.Status)
 	w.Out = w.Out[:0]
 	w.render()
@@ -83,19 +86,26 @@ func (v *visit) addOwnFieldsLast() {
 
 // Write implements [session.Visit].
 func (v *visit) Write(p []byte) {
-	t := v.x.t
 	switch {
 	case len(p) == 0 || v.framing == bodiless:
 		return
+	case v.encoding != nil:
+		v.writeCompressed(p)
+		return
 	case v.framing == framedByUs:
-		var size [20]byte
-		t.Write(append(strconv.AppendInt(size[:0], int64(len(p)), 16), '\r', '\n'))
-		t.Write(p)
-		t.Write(lastChunk[1:3])
+		v.writeChunk(p)
 	default:
-		t.Send(p)
+		v.x.t.Send(p)
 	}
 	v.wrote(len(p))
+}
+
+func (v *visit) writeChunk(p []byte) {
+	t := v.x.t
+	var size [20]byte
+	t.Write(append(strconv.AppendInt(size[:0], int64(len(p)), 16), '\r', '\n'))
+	t.Write(p)
+	t.Write(lastChunk[1:3])
 }
 
 // SendFile implements [session.Visit].
@@ -129,7 +139,7 @@ func (v *visit) Over() bool { return v.Room() == 0 }
 // Room implements [session.Visit].
 func (v *visit) Room() int {
 	switch {
-	case v.x.t.Over():
+	case v.x.t.Over(), v.encoding != nil && v.encoding.yielding:
 		return 0
 	case v.pacer != nil:
 		return max(v.pacer.tokens, 0)

@@ -97,6 +97,8 @@ type Worker struct {
 	text    []byte
 	uploads []*upload // ended ones
 
+	compressor compressor
+
 	date     [dateLen]byte
 	dateUnix int64
 

@@ -62,6 +62,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
 		Compression:  o.Compression,
+		Compresses:   o.HTTPCompression && (c.HTTPProxy != nil || c.Directory != nil),
 		Strict:       o.WSEStrict,
 		NoPlain:      a.Without&conf.Native != 0,
 		NoExtended:   a.Without&conf.Extended != 0,

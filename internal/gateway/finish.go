@@ -90,7 +90,7 @@ func (g handover) findUnfinished(ctx context.Context, downgrade bool) *unfinishe
 		if !session.IsRequest(c) {
 			return true
 		}
-		if _, why := snapshot(w, c, &accept.Passage{Downgrade: downgrade}); why != nil {
+		if _, why := snapshot(w, c, &accept.Passage{Downgrade: downgrade, NoCompression: g.noCompression}); why != nil {
 			if d := doom(w, c, why); !g.overdue[d.id] {
 				u.visits[w.Index] = append(u.visits[w.Index], d)
 			}

@@ -34,7 +34,7 @@ type ServiceOutlook struct {
 
 // Outlook describes g, which has not been started.
 func (g *Gateway) Outlook() *Outlook {
-	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg), Reads: formats.State.Reads}
+	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg), Reads: formats.State.Reads, Compresses: true}
 	for _, s := range g.services.list {
 		about := ServiceOutlook{Name: s.conf.Name, Type: s.conf.Type}
 		about.Allow, about.Deny = s.conf.AcceptOptions.Clients.Allow, s.conf.AcceptOptions.Clients.Deny
@@ -158,7 +158,7 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 		if method == api.InPlace {
 			l.outcomes[p.outcome(p.inPlace(w, c))]++
 		} else {
-			l.outcomes[p.outcome(p.inUpgrade(w, c, l.cuts, next.isDowngrade()))]++
+			l.outcomes[p.outcome(p.inUpgrade(w, c, l.cuts, next))]++
 		}
 		return true
 	})
@@ -197,9 +197,11 @@ func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell 
 }
 
 // inUpgrade is inPlace for a new process.
-func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, downgrade bool) *farewell {
+func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, next *Outlook) *farewell {
 	var pipes []string
-	about, why := snapshot(w, c, &accept.Passage{Downgrade: downgrade, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
+	about, why := snapshot(w, c, &accept.Passage{
+		Downgrade: next.isDowngrade(), NoCompression: !next.Compresses, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) },
+	})
 	switch {
 	case about == nil:
 		return cmp.Or(why, p.ofReplayed(w, c))

@@ -84,7 +84,7 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 	w := g.listeners.Workers[l.Index()]
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
-	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Downgrade: g.downgrade}
+	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Downgrade: g.downgrade, NoCompression: g.noCompression}
 	k := loopState{
 		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
 		services: g.services.keepLoop(w.Worker, p),

@@ -133,7 +133,7 @@ func makeDirectory(g *Gateway, s *service) error {
 	o := directory.Options{
 		Dir: p.Directory, Welcome: p.WelcomeFile, ErrorPages: p.ErrorPages,
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
-		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery,
+		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
 	}
 	for _, l := range p.Locations {
 		at := directory.Location{Patterns: l.Patterns}

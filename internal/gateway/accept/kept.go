@@ -30,14 +30,15 @@ type KeptStream struct {
 // A Passage takes the connections of one loop into the new process: one side
 // fills it, the other empties it.
 type Passage struct {
-	Streams   []KeptStream
-	Listeners *Listeners   // that go on with them
-	Refused   string       // why the last stream that cannot go on could not
-	Resumed   []bool       // by index of Streams
-	Loop      *engine.Loop // of Listeners
-	Panics    *panics.Catcher
-	Tunnelled func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
-	Downgrade bool              // the next program reads only version 1 of the snapshot
+	Streams       []KeptStream
+	Listeners     *Listeners   // that go on with them
+	Refused       string       // why the last stream that cannot go on could not
+	Resumed       []bool       // by index of Streams
+	Loop          *engine.Loop // of Listeners
+	Panics        *panics.Catcher
+	Tunnelled     func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
+	Downgrade     bool              // the next program reads only version 1 of the snapshot
+	NoCompression bool              // it would continue a compressed response without compression
 
 	Incomplete bool // KeepRest has found work for [Passage.EndLeftovers]
 
@@ -95,6 +96,9 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 
 // IsDowngrade reports whether requests in flight must stay out of the snapshot.
 func (p *Passage) IsDowngrade() bool { return p.Downgrade }
+
+// LacksCompression reports whether compressed responses must stay out of the snapshot.
+func (p *Passage) LacksCompression() bool { return p.NoCompression }
 
 // Continue implements [session.Passage].
 func (p *Passage) Continue(number int, open func(session.Transport) session.Handler) {

@@ -139,9 +139,12 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 		fmt.Fprintf(conn, switching, upgrade, "")
 		b.echoBytes(conn, in)
 	case req.URL.Path == "/stream":
-		io.WriteString(conn, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
+		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\n%s\r\n", len(text), text) }})()
 		io.Copy(io.Discard, in)
+	case req.URL.Path == "/text.txt":
+		fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", len(pageText), pageText)
+		return true
 	default:
 		if req.URL.Path != "/" { // a health check
 			b.add(nil)()

@@ -26,6 +26,14 @@ var rules = []rule{
 		in(served, idle, queued, awaitingLogin).and(over(shortRequest, streamRequest, streamPost, download)).check(limitsBody),
 		always.exempt("a session has messages, which ws.maximum.message.size limits"),
 	}},
+	{name: "compression", clauses: []clause{
+		ofType("directory").check(compressesResponse),
+		ofType("http.proxy").and(over(shortRequest)).check(compressesResponse),
+		ofType("http.proxy").and(over(streamRequest)).check(compressesStream),
+		ofType("http.proxy").and(in(served)).check(leavesUpgradeAlone),
+		ofType("http.proxy").exempt("an upgrade has no response body, as on the path without a wait"),
+		always.exempt("the option is for http.proxy and directory"),
+	}},
 	{name: "client-connections", clauses: []clause{
 		in(awaitingLogin).exempt("a client counts once it has logged in"),
 		always.check(limitsClientConnections),

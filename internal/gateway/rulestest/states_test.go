@@ -2,6 +2,7 @@ package rulestest
 
 import (
 	"math"
+	"net/http"
 
 	"github.com/gobwas/ws"
 )
@@ -32,26 +33,26 @@ func (s state) properties() string {
 const heldMessage = "held message"
 
 // enter brings a new client into the state of the path. In the state queued, occupy must have been called.
-func (c *cell) enter(id identity) (cl *client) {
+func (c *cell) enter(id identity, edits ...func(*http.Request)) (cl *client) {
 	c.t.Helper()
 	switch c.state {
 	case served, idle:
-		return c.connect(id).wantServed()
+		return c.connect(id, edits...).wantServed()
 	case queued:
-		cl = c.connect(id)
+		cl = c.connect(id, edits...)
 		await(c.t, "the client is queued", func() bool { return c.members[0].metric("gateway_upstream_waiting") == 1 })
 	case dialing:
 		c.backend.gate.shut(math.MaxInt)
-		cl = c.connect(id)
+		cl = c.connect(id, edits...)
 		await(c.t, "the gateway dials", c.backend.gate.isReached)
 	case inHandover:
-		cl = c.connect(id).wantServed()
+		cl = c.connect(id, edits...).wantServed()
 		c.backend.gate.shut(math.MaxInt)
 		c.backend.closeNewest(1012)
 		await(c.t, "the gateway dials again", c.backend.gate.isReached)
 	case awaitingLogin:
 		c.loginServer.gate.shut(1)
-		cl = c.connect(id)
+		cl = c.connect(id, edits...)
 		await(c.t, "the login server is asked", c.loginServer.gate.isReached)
 	}
 	if c.isAdmittedWhileWaiting() {

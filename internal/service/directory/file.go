@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
@@ -24,6 +25,7 @@ type file struct {
 	media    []byte // Content-Type; empty for none
 	policy   *policy
 	lifetime atomic.Pointer[lifetime] // of the last answer
+	variants
 }
 
 func (h *Handler) describe(name string, info fs.FileInfo) *file {
@@ -53,7 +55,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	}
 	if status == 0 {
 		status = http.StatusOK
-		if h.ranges {
+		if h.ranges && f.coding == compression.Identity {
 			head = append(head, acceptRanges)
 			if get {
 				part, status = rangeOf(c, f.size, f.mtime)
@@ -80,7 +82,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	if lasts != nil && lasts.expires != nil {
 		head = append(head, http1.Field{Name: expires, Value: lasts.expires})
 	}
-	return status, part, append(head, http1.Field{Name: lastModified, Value: f.modified})
+	return status, part, f.appendFields(append(head, http1.Field{Name: lastModified, Value: f.modified}), status)
 }
 
 // lasts is how long f may be cached; nil leaves it to the client.
@@ -101,6 +103,13 @@ func (f *file) lasts(now time.Time) *lifetime {
 // ends the connection, because fewer bytes than announced were written.
 func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, info fs.FileInfo) {
 	f := h.describe(name, info)
+	if h.precompressed {
+		v := h.chooseVariant(r, variant{f, path, name, opened})
+		if v.opened != opened {
+			defer v.opened.Close()
+		}
+		f, path, name, opened = v.file, v.key, v.name, v.opened
+	}
 	h.keep(path, f, name, opened)
 	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()

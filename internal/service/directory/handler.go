@@ -72,6 +72,9 @@ type Options struct {
 	// Ranges answers single byte ranges with 206.
 	Ranges bool
 
+	// Precompressed serves NAME.br, NAME.zst or NAME.gz in place of NAME to a client that accepts it.
+	Precompressed bool
+
 	// Locations give Cache-Control and Expires to the files they match.
 	Locations []Location
 
@@ -106,6 +109,8 @@ type Handler struct {
 	layout     http1.Layout
 	now        func() time.Time
 	disk       *httpadapter.Site // runs ServeHTTP
+
+	precompressed bool
 }
 
 // New checks o and returns its handler. The error names the faulty option. With
@@ -115,9 +120,9 @@ func New(o Options) (*Handler, error) {
 	h := &Handler{
 		welcome: o.Welcome, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
-		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now,
+		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now, precompressed: o.Precompressed,
 	}
-	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true, Layout: o.Layout})
+	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: h.needsHeader, NoClient: true, Layout: o.Layout})
 	if h.now == nil {
 		h.now = time.Now
 	}

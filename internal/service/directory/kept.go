@@ -3,6 +3,7 @@ package directory
 import (
 	"io"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -59,6 +60,7 @@ func (h *Handler) keep(path string, f *file, name string, opened *os.File) {
 	if k.trail == nil {
 		return
 	}
+	k.trail = append(slices.Clip(f.others), k.trail...)
 	end := k.trail.end()
 	if now.Sub(time.Unix(0, end.changed)) < h.memory.quiet || end.size != f.size || end.modified != f.mtime.UnixNano() || !download.IsLocal(opened) {
 		return

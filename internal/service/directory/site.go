@@ -22,7 +22,7 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
 		return h.disk.VisitWithLayout(v, http1.LayoutCloseLast)
 	}
-	k := h.memory.find(h, v.Request().Path)
+	k := h.memory.find(h, h.memoryKey(v.Request().Path, r.Headers()))
 	switch {
 	case k == nil || k.ages():
 		return h.disk.Visit(v)

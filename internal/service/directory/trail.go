@@ -58,7 +58,7 @@ func (s *step) now() (state, bool) {
 
 func (t trail) holds() bool {
 	for i := range t {
-		if now, ok := t[i].now(); !ok || now != t[i].state {
+		if now, _ := t[i].now(); now != t[i].state { // which is zero where nothing is
 			return false
 		}
 	}

@@ -46,6 +46,7 @@ func parse(t testing.TB, s string) *url.URL {
 type rig struct {
 	*Handler
 	worker *front.Worker
+	route  *front.Route
 }
 
 // on runs fn on the loop.
@@ -141,7 +142,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 		l.Close()
 		e.Stop(context.Background())
 	})
-	return &rig{h, w}, l.Addr().String()
+	return &rig{h, w, route}, l.Addr().String()
 }
 
 func backend(t testing.TB, h http.HandlerFunc) string {
