@@ -20,8 +20,8 @@ type Cluster struct {
 	Advertise          string    `conf:"kz:advertise"`           // "" the accept
 	MulticastInterface string    `conf:"kz:multicast.interface"` // "" the one that owns the accept address
 	MulticastTTL       int       `conf:"kz:multicast.ttl"`
-	KeyFile            string    // absolute; "" gossip in clear
-	Keys               [][]byte  `conf:"kz:key-file,derived"` // its keys, first is primary
+	KeyFile            string    // absolute; "" none
+	Keys               [][]byte  `conf:"kz:key-file,derived"` // its keys, or else those of ClusterKeyVariable; first is primary
 	Insecure           bool      `conf:"kz:insecure"`
 	SharedLogins       bool      `conf:"kz:shared.logins"`
 	AffinityKeyFile    string    `conf:"kz:affinity.key-file"` // absolute; "" none
@@ -49,7 +49,7 @@ var clusterBlock = blockOf("cluster",
 		row("aws.secret-key", Text, "", "AWS discovery").times(1, 1),
 	), "Keys for AWS discovery").as(Refused, "aws discovery is not supported; list the members with tcp:// connects"),
 	row("kz:name", Name, "", "Name of this member, unique and stable across restarts").unset("the first accept URI, with an interface or `0.0.0.0` replaced by its address").perHost(),
-	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, anyone who can reach the cluster port can join; on public addresses, only hosts listed in `connect`").needs(NewProcess),
+	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, anyone who can reach the cluster port can join; on public addresses, only hosts listed in `connect`").unset("the keys in the environment variable `"+ClusterKeyVariable+"`, if it is set").needs(NewProcess),
 	row("kz:insecure", Switch, "disabled", "Without a key, let anyone join, even on public addresses, and offer targets on any host").needs(NewProcessForAdmission),
 	oneOf("kz:profile", "fast", "Timing of failure detection",
 		means("fast", FastProfile), means("lan", LANProfile), means("wan", WANProfile)).needs(NewProcess),

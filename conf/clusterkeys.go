@@ -32,16 +32,11 @@ const maxAffinityKeys = 3
 func (l *loader) clusterKeys(c *Cluster, s settings) {
 	c.KeyFile = s.text("kz:key-file")
 	l.locate(&c.KeyFile, &c.AffinityKeyFile)
-	if c.KeyFile != "" {
-		keys, err := l.cfg.files.readKeys(c.KeyFile, 16, 24, 32)
-		if err != nil {
-			l.errorf(s.pos("kz:key-file"), "KZ-15", "cluster key file %s: %v", c.KeyFile, err)
-		}
-		for _, k := range keys {
-			c.Keys = append(c.Keys, k.Key)
-		}
-		c.AffinityKeys = affinityKeys(keys)
+	keys := l.gossipKeys(c, s)
+	for _, k := range keys {
+		c.Keys = append(c.Keys, k.Key)
 	}
+	c.AffinityKeys = affinityKeys(keys)
 	if c.AffinityKeyFile != "" {
 		keys, err := l.cfg.files.readKeys(c.AffinityKeyFile, 32)
 		if err == nil && len(keys) > maxAffinityKeys {
@@ -52,6 +47,47 @@ func (l *loader) clusterKeys(c *Cluster, s settings) {
 		}
 		c.AffinityKeys = keys
 	}
+}
+
+// ClusterKeyVariable is the environment variable with the keys of a cluster that names no key file.
+const ClusterKeyVariable = "KZFAST_CLUSTER_KEY"
+
+// ClusterKeyText returns the value of [ClusterKeyVariable], without the quotes that docker's --env-file leaves in it.
+func ClusterKeyText() string { return strings.Trim(os.Getenv(ClusterKeyVariable), " \t\r\n\"'") }
+
+// clusterKeySizes are those of AES, in bytes.
+var clusterKeySizes = []int{16, 24, 32}
+
+// gossipKeys returns the keys in the cluster's key file, or else those in the environment.
+func (l *loader) gossipKeys(c *Cluster, s settings) (keys []ByteKey) {
+	text, at := ClusterKeyText(), s.pos("kz:key-file")
+	var err error
+	switch {
+	case c.KeyFile == "" && text == "":
+	case c.KeyFile == "":
+		if keys, err = parseKeys(splitKeys(text), clusterKeySizes); err != nil {
+			l.errorf(c.Pos, "KZ-15", "%s holds no usable key; set it to the text of a file from 'kzfast keys --make FILE', or to different base64 keys of 16, 24 or 32 bytes, separated by commas", ClusterKeyVariable)
+		}
+	case text != "" && strings.Contains(s.text("kz:key-file"), text):
+		l.errorf(at, "KZ-15", "<kz:key-file> takes a path, and %s holds the key itself; remove the element", ClusterKeyVariable)
+	default:
+		if text != "" {
+			l.warnf(at, "KZ-15", "%s is ignored, because <kz:key-file> names a file; remove one of the two", ClusterKeyVariable)
+		}
+		if keys, err = l.cfg.files.readKeys(c.KeyFile, clusterKeySizes...); err != nil {
+			l.errorf(at, "KZ-15", "cluster key file %s: %v", c.KeyFile, err)
+		}
+	}
+	return keys
+}
+
+// splitKeys returns the keys in a variable, which holds a list or the text of a key file.
+func splitKeys(text string) (keys []string) {
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		keys = append(keys, strings.Fields(strings.ReplaceAll(line, ",", " "))...)
+	}
+	return keys
 }
 
 // affinityKeys makes keys for cookies of the cluster's: members that share
@@ -84,8 +120,12 @@ func (f Files) readKeys(path string, sizes ...int) ([]ByteKey, error) {
 	if data, err = textfile.Text(data); err != nil {
 		return nil, err
 	}
+	return parseKeys(strings.Split(string(data), "\n"), sizes)
+}
+
+func parseKeys(lines []string, sizes []int) ([]ByteKey, error) {
 	var keys []ByteKey
-	for i, line := range strings.Split(string(data), "\n") {
+	for i, line := range lines {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue

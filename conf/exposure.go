@@ -83,7 +83,7 @@ func (c *Cluster) checkStrangers(rep *report, at Pos, x exposure, alone bool) {
 }
 
 // keyless reports that no key keeps strangers out, and that nobody has accepted them.
-func (c *Cluster) keyless() bool { return c.KeyFile == "" && !c.Insecure }
+func (c *Cluster) keyless() bool { return c.KeyFile == "" && len(c.Keys) == 0 && !c.Insecure }
 
 // OnlyNamed reports whether the member takes only those as members that Connects name: anybody
 // could join it otherwise. It may block on name servers.

@@ -86,7 +86,7 @@ func (l *loader) settings() (list []Setting) {
 	return list
 }
 
-var secretName = regexp.MustCompile(`(?i)passw|passphrase|pwd|secret|credential|token|private|(api|access).?key`)
+var secretName = regexp.MustCompile(`(?i)passw|passphrase|pwd|secret|credential|token|private|(api|access).?key|` + ClusterKeyVariable)
 
 // secret reports whether nobody may see the value. A secret is known by its own name, by that of
 // its property, or by what it is made of.
@@ -136,12 +136,19 @@ func (l *loader) secretParameters() map[string]bool {
 
 // references lists the parameters in a text.
 func references(text string) (names []string) {
-	for _, after := range strings.Split(text, "$")[1:] {
+	for {
+		_, after, found := strings.Cut(text, "$")
+		if !found {
+			return names
+		}
 		if name, _, ok := reference(after); ok {
 			names = append(names, name)
+			if bare, _, hasDefault := strings.Cut(name, defaultMark); hasDefault {
+				names = append(names, strings.TrimSpace(bare))
+			}
 		}
+		text = after
 	}
-	return names
 }
 
 // withoutSecrets hides in findings what [loader.settings] hides.

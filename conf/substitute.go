@@ -78,7 +78,7 @@ func (p *parameters) expand(s string) (string, []error) {
 		case dollars > 1: // one $ too many: the escape
 			out.WriteString(s[1 : dollars+length])
 		default:
-			v, err := p.lookup(name)
+			v, err := p.valueOf(name)
 			if err != nil {
 				errs = addError(errs, err)
 				v = s[:dollars+length]
@@ -113,16 +113,54 @@ func addError(errs []error, err error) []error {
 	return append(errs, err)
 }
 
-// reference reads {name} at the front of s: any characters but braces.
+// defaultMark separates a name from its default, as in the shell.
+const defaultMark = ":-"
+
+// reference reads {name} at the front of s: any characters but braces. A default may have braces in pairs.
 func reference(s string) (name string, length int, ok bool) {
 	if !strings.HasPrefix(s, "{") {
 		return "", 0, false
 	}
-	end := strings.IndexAny(s[1:], "{}")
-	if end <= 0 || s[1+end] != '}' {
-		return "", 0, false
+	end := 0
+	for depth := 1; depth > 0; {
+		i := strings.IndexAny(s[end+1:], "{}")
+		if i < 0 {
+			return "", 0, false
+		}
+		end += 1 + i
+		switch {
+		case s[end] == '}':
+			depth--
+		case depth < maxNesting && strings.Contains(s[:end], defaultMark):
+			depth++
+		default:
+			return "", 0, false
+		}
 	}
-	return strings.TrimSpace(s[1 : 1+end]), end + 2, true
+	return strings.TrimSpace(s[1:end]), end + 1, end > 1
+}
+
+// valueOf returns the text for what stands between the braces: name, or name:-default. A parameter
+// whose own name contains the mark comes first, because KAAZING Gateway allows such names.
+func (p *parameters) valueOf(inner string) (string, error) {
+	name, fallback, ok := strings.Cut(inner, defaultMark)
+	name = strings.TrimSpace(name)
+	switch {
+	case !ok || name == "" || p.isSet(inner):
+		return p.lookup(inner)
+	case p.isSet(name):
+		return p.lookup(name)
+	}
+	v, errs := p.expand(strings.TrimSpace(fallback))
+	if len(errs) > 0 {
+		return "", errs[0]
+	}
+	return v, nil
+}
+
+// isSet reports whether a parameter has a value that is not empty.
+func (p *parameters) isSet(name string) bool {
+	return cmp.Or(p.defines[name], p.file[name], p.builtin[name]) != "" || p.environ != nil && p.environ(name) != ""
 }
 
 func (p *parameters) lookup(name string) (string, error) {

@@ -14,7 +14,7 @@ func TestExpand(t *testing.T) {
 	t.Setenv("empty", "environment")
 	file := map[string]string{
 		"a": "A", "b": "<${a}>", "c": "${b}${b}", "empty": "", "none": "", "esc": "$${a}", "over": "file",
-		"ip": "fd00::2", "port": "80", "loop": "x${pool}", "pool": "${loop}", "self": "${self}", "bad": "${nowhere}", "x y": "blank",
+		"ip": "fd00::2", "port": "80", "loop": "x${pool}", "pool": "${loop}", "self": "${self}", "bad": "${nowhere}", "x y": "blank", "old:-name": "kept",
 	}
 	for i := range 40 {
 		file[fmt.Sprint("deep", i)] = fmt.Sprintf("${deep%d}", i+1)
@@ -53,6 +53,20 @@ func TestExpand(t *testing.T) {
 		{"${blank}", "${blank}", "${blank} has no value"},
 		{"${bad}", "${bad}", "nowhere"},
 		{"${a:default}", "${a:default}", "a:default"},
+		{"${a:-default}", "A", ""},
+		{"${FROM_OUTSIDE:-default}", "/srv/${a}", ""},
+		{"${ nowhere :- a b }", "a b", ""},
+		{"${none:-ws://h:80/a:-b}", "ws://h:80/a:-b", ""},
+		{"<${nowhere:-}>", "<>", ""},
+		{"${nowhere:-${none:-${a}}/x}y", "A/xy", ""},
+		{"${a:-${nowhere}}", "A", ""},
+		{"${none:-${nowhere}}", "${none:-${nowhere}}", "${nowhere} has no value"},
+		{"${bad:-default}", "${bad:-default}", "nowhere"},
+		{"${old:-name}", "kept", ""},
+		{"${:-default}", "${:-default}", "has no value"},
+		{"$${a:-${b}}", "${a:-${b}}", ""},
+		{"${nowhere:-${a}", "${nowhere:-A", ""},
+		{"tcp://${nowhere:-::}:5942", "tcp://[::]:5942", ""},
 		{"${FROM_OUTSIDE}", "/srv/${a}", ""},
 		{"${FROM_NOWHERE}", "${FROM_NOWHERE}", "or as an environment variable"},
 		{"${cloud.host}", "${cloud.host}", "cloud.host"},
@@ -106,8 +120,22 @@ func TestNoMarkupFromValues(t *testing.T) {
 	}
 }
 
+func TestSecretsWithADefaultStayHidden(t *testing.T) {
+	t.Setenv("TOKEN", "hunter2")
+	for _, value := range []string{"${TOKEN:-none}", "${OTHER:-${TOKEN}}", "${PASSWORD:-hunter2}"} {
+		c, faults := Parse("x.xml", []byte(`<gateway-config><service><name>a</name><description>`+value+`</description>
+<accept>ws://h:1/</accept><type>echo</type></service></gateway-config>`), Options{})
+		if c == nil {
+			t.Fatal(faults)
+		}
+		if shown := fmt.Sprint(c.Settings); strings.Contains(shown, "hunter2") {
+			t.Errorf("%s is shown: %s", value, shown)
+		}
+	}
+}
+
 func FuzzSubstitute(f *testing.F) {
-	for _, s := range []string{"${a}", "$${a}", "${a${b}}", "${ a }", "${", "$", "${a}${a}", "}{$", "${b}"} {
+	for _, s := range []string{"${a}", "$${a}", "${a${b}}", "${ a }", "${", "$", "${a}${a}", "}{$", "${b}", "${c:-${a:-x}}"} {
 		f.Add(s, s)
 	}
 	f.Fuzz(func(t *testing.T, text, value string) {

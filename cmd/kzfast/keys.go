@@ -16,6 +16,8 @@ can reach a member's cluster port can join the cluster and receive clients.
   4. Reload or restart the members. Members with and without the key do not join
      each other, but both keep serving their clients.
 
+Instead of steps 2 and 3, set the environment variable KZFAST_CLUSTER_KEY to the key.
+
 A cluster on loopback addresses needs no key. On private addresses, members start without
 a key but log a warning, and each may only offer targets on its own address. On public
 addresses, a member also accepts only the members listed in its <connect> elements. To lift
