@@ -23,6 +23,7 @@ type AcceptOptions struct {
 	UDPInterface        string `conf:"udp.interface"`
 
 	ReusePort           bool           `conf:"kz:tcp.reuse.port"`
+	OptionalBind        bool           `conf:"kz:bind.optional"`
 	TrustedProxies      []netip.Prefix `conf:"kz:trusted.proxies"` // masked
 	ProxyProtocol       bool           `conf:"kz:proxy.protocol"`
 	HeaderMax           int64          `conf:"kz:http.header.max"`
@@ -89,6 +90,7 @@ var acceptBlock = blockOf("accept-options",
 	row("udp.interface", Name, "", "Interface for a UDP multicast accept").unset("chosen by the system").needs(NewProcessForUDP).on(udpAccepts),
 ).with(innerRows...).with(
 	row("kz:tcp.reuse.port", Switch, "disabled", "Share the port with other processes (`SO_REUSEPORT`). A port that is already open stays shared when this is disabled").on(tcpPorts),
+	row("kz:bind.optional", Switch, "disabled", "If the port cannot be opened, log a warning and run without it; each reload tries again. All services on the port must enable it").on(tcpPorts),
 	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none").on(proxiedAccepts),
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`").on(streamAccepts),
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),

@@ -74,6 +74,7 @@ func TestOptionWithoutEffectIsWarnedOf(t *testing.T) {
 		{"accept-options", "ssl.verify-client", "required", "", "echo,proxy tcp"},
 		{"accept-options", "tcp.transport", "tcp://h:7", "echo,echo tcp", "echo udp"},
 		{"accept-options", "udp.interface", "lo", "echo udp", "echo,feed"},
+		{"accept-options", "kz:bind.optional", "on", "echo,balancer", "echo udp"},
 		{"accept-options", "kz:tcp.reuse.port", "on", "echo,balancer", "echo udp"},
 		{"accept-options", "kz:trusted.proxies", "10.0.0.0/8", "echo,site", "echo tcp,echo udp"},
 		{"accept-options", "kz:http.header.max", "8k", "echo,files", "feed tcp"},

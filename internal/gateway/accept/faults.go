@@ -3,8 +3,10 @@ package accept
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"os"
+	"strings"
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/gateway/report"
@@ -29,6 +31,17 @@ func (k *socket) openFault(err error, continued bool) error {
 		err = cause // the rest of it is said here
 	}
 	return fmt.Errorf("%s: [B-4] error: service %q: cannot open %s for %s: %w%s", k.accept.Pos, k.owner.Name, report.Address(k.addr), k.accept.URI, err, remedy)
+}
+
+// logSkipped warns of an optional socket that cannot be opened.
+func (k *socket) logSkipped(log *slog.Logger, err error, continued bool) {
+	attrs := []any{"uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err}
+	if !k.required {
+		if remedy, ok := strings.CutPrefix(Remedy("tcp", k.addr, err, continued), "; "); ok {
+			attrs = append(attrs, "remedy", remedy)
+		}
+	}
+	log.Warn("listener skipped", attrs...)
 }
 
 // Remedy says what to do about an address at which the gateway cannot listen because of err; "" if

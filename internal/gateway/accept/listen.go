@@ -25,7 +25,7 @@ func (ls *Listeners) Listen(pipes bool) error {
 		}
 		err := ls.open(k)
 		if err != nil && k.optional(err) {
-			ls.Log.Warn("listener skipped", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err)
+			k.logSkipped(ls.Log, err, ls.Continued)
 			continue
 		}
 		if err != nil {
@@ -55,10 +55,10 @@ func (k *socket) options() engine.ListenOptions {
 
 // optional reports whether the gateway does without k, which err has kept from opening: without an
 // IPv6 address that this host may lack, but not without one that clients are to use and another
-// program has taken. Of a port alone, IPv4 is enough.
+// program has taken. Of a port alone, IPv4 is enough. With kz:bind.optional, nothing is needed.
 func (k *socket) optional(err error) bool {
 	taken := errors.Is(err, syscall.EADDRINUSE) && k.accept.URI.Host == k.addr.Addr().String()
-	return k.ipv6Only || k.addr.Addr().Is6() && k.accept.Bind.Option == "" && !taken
+	return !k.required || k.ipv6Only || k.addr.Addr().Is6() && k.accept.Bind.Option == "" && !taken
 }
 
 func (ls *Listeners) open(k *socket) (err error) {

@@ -27,6 +27,7 @@ import (
 type socket struct {
 	addr      netip.AddrPort
 	reusePort bool
+	required  bool                 // a service on it lacks kz:bind.optional
 	ipv6Only  bool                 // [::] beside 0.0.0.0, as accepts name the port alone
 	ports     map[netip.Addr]*port // key: local address; the zero Addr for all others
 	owner     *conf.Service        // the first service bound here, for error texts
@@ -184,6 +185,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 		ls.sockets = append(ls.sockets, sock)
 	}
 	sock.reusePort, sock.asks = sock.reusePort || s.AcceptOptions.ReusePort, sock.asks || a.Asks
+	sock.required = sock.required || udp || !s.AcceptOptions.OptionalBind
 	sock.meets = sock.meets || s.Type == conf.ReverseType
 	if a.URI.Raw() {
 		r, err := ls.RouteFor(s, a)

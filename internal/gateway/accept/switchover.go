@@ -85,7 +85,7 @@ func (s *Switchover) Bind() error {
 		case err == nil:
 			s.bound = append(s.bound, k)
 		case k.optional(err):
-			to.Log.Warn("listener skipped", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err)
+			k.logSkipped(to.Log, err, true)
 		default:
 			s.abandon()
 			return k.openFault(err, true)
