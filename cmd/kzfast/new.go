@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -42,14 +41,6 @@ FILE defaults to member.xml; - is standard output. For a complete directory with
 users and demos, use 'kzfast init'. To convert a KAAZING Gateway configuration, use
 'kzfast migrate'. To run a gateway from these flags without a file, use 'kzfast run'.`
 
-// newFlags are the answers that are given as flags.
-type newFlags struct {
-	behind                                     []string
-	front, certificate, pages, hosts, handover string
-	firewall, force                            bool
-	named                                      bool // FILE is given
-}
-
 func newNew() *cobra.Command {
 	var f newFlags
 	cmd := &cobra.Command{
@@ -74,29 +65,14 @@ func newNew() *cobra.Command {
 	return cmd
 }
 
-// planFlags are the names of the flags that describe a gateway.
-var planFlags = []string{"behind", "firewall", "front", "certificate", "pages", "hosts", "handover"}
-
-// add registers the planFlags.
-func (f *newFlags) add(cmd *cobra.Command) {
-	p := cmd.Flags()
-	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/; repeat it to balance several")
-	p.BoolVar(&f.firewall, "firewall", false, "reach the backend through a reverse tunnel: write an outer and an inner configuration")
-	p.StringVar(&f.front, "front", "", "`address` that clients connect to, such as wss://gw.example.com/")
-	p.StringVar(&f.certificate, "certificate", "", "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; by default a certificate is obtained automatically")
-	p.StringVar(&f.pages, "pages", "", "allowed `origins` of web pages, such as https://www.example.com")
-	p.StringVar(&f.hosts, "hosts", "", "comma-separated `addresses` of the members of a cluster")
-	p.StringVar(&f.handover, "handover", "", "keep WebSocket clients connected while a backend restarts; `mode` is resume, restart or any-end")
-}
-
 // writeDraft asks or takes the flags, writes, and says what to do next.
 func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 	if file == standardOutput {
 		file = "-"
 	}
 	if f.named && isPEM(file) {
-		if f.certificate != "" && !strings.Contains(f.certificate, ",") {
-			return fmt.Errorf("%s holds a key or certificate and is not overwritten; if it is the key, write --certificate %s", file, quoted(f.certificate+","+file))
+		if n := len(f.certificates); n > 0 && !strings.Contains(f.certificates[n-1], ",") {
+			return fmt.Errorf("%s holds a key or certificate and is not overwritten; if it is the key, write --certificate %s", file, quoted(f.certificates[n-1]+","+file))
 		}
 		return fmt.Errorf("%s holds a key or certificate and is not overwritten; name another file", file)
 	}
@@ -136,11 +112,11 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 		return err
 	}
 	if isStream(file) {
-		if len(plan.Members) > 0 {
+		if plan.NeedsKeyFile() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a key beside it: kzfast keys --make %s\n", draft.KeyFile)
 		}
 		if plan.ForDevelopment() {
-			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a certificate beside it: kzfast certs --make %s\n", plan.Host())
+			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a certificate beside it: kzfast certs --make %s\n", strings.Join(plan.Certified(), " "))
 		}
 		if file != "-" {
 			return outfile.Write(file, []byte(text), 0, true)
@@ -182,7 +158,7 @@ func writeFiles(out io.Writer, file, text string, p *draft.Plan, force bool) err
 		if p.Firewall && d.Severity == conf.Info { // that both sides fit
 			continue
 		}
-		if len(p.Members) == 0 || d.Severity == conf.Error { // else most are about other hosts
+		if !p.Clustered() || d.Severity == conf.Error { // else most are about other hosts
 			fmt.Fprintln(out, d)
 		}
 	}
@@ -228,30 +204,10 @@ func mayWrite(file string, force bool) error {
 	return err
 }
 
-// complete takes the answers in the order in which they would be asked for.
-func (f *newFlags) complete(p *draft.Plan) error {
-	if err := p.Behind(cmp.Or(strings.Join(f.behind, " "), "echo")); err != nil {
-		return fmt.Errorf("--behind: %w", err)
-	}
-	if f.front == "" {
-		f.front = p.Usual()
-	}
-	p.Wildcard = p.Wildcard || strings.HasPrefix(f.front, ":")
-	for _, a := range []struct {
-		flag, answer string
-		take         func(string) error
-	}{{"front", f.front, p.Front}, {"certificate", f.certificate, p.Certificate}, {"pages", f.pages, p.Pages}, {"hosts", f.hosts, p.Hosts}, {"handover", f.handover, p.Handover}} {
-		if err := a.take(a.answer); err != nil {
-			return fmt.Errorf("--%s: %w", a.flag, err)
-		}
-	}
-	return nil
-}
-
 // writeBeside writes the secrets that the configuration names. Those that exist are used as they
 // are: other members or clients may know them.
 func writeBeside(dir string, p *draft.Plan, force bool) (names []string, err error) {
-	if len(p.Members) > 0 {
+	if p.NeedsKeyFile() {
 		names = append(names, draft.KeyFile)
 		if !exists(dir, draft.KeyFile) {
 			key := filepath.Join(dir, draft.KeyFile)

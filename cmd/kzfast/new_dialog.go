@@ -52,7 +52,7 @@ const (
    Which other origins (web sites) may connect? For example https://www.example.com
 `
 	askHosts = `
-3. Which hosts does it run on? For a cluster, list their addresses: 10.0.0.1 10.0.0.2
+3. Which hosts does it run on? For a cluster, list their addresses (10.0.0.1 10.0.0.2), or one DNS name for all
 `
 )
 

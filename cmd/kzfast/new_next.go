@@ -35,6 +35,9 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 		b.WriteString(deploymentNotes(file, beside, p))
 	}
 	switch {
+	case p.Discovery() != "":
+		say("Copy the files to all hosts of "+p.Discovery()+", and start a member on each", "kzfast -config "+quoted(filepath.Base(file)))
+		changed = "Reload after editing the file, one host at a time"
 	case len(p.Members) == 0 && file == serviceFile:
 		reload = "sudo systemctl reload kzfast"
 		say("Apply it to the systemd service", "sudo systemctl reload-or-restart kzfast")

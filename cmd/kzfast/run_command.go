@@ -21,12 +21,16 @@ const aboutRun = `Run a gateway in the foreground, from a configuration file or 
   kzfast run --behind http://app1:3000 --behind http://app2:3000 --front :8080
   kzfast run --config member.xml
 
-An http:// backend gets all requests and WebSockets. Several backends are balanced. A front
-of :PORT listens on all addresses for any host name, as a container needs. 'kzfast new -'
-with the same flags prints the configuration, as a starting point for further settings.
+An http:// backend gets all requests and WebSockets. Several backends are balanced; --sticky
+keeps each client on one. A front of :PORT listens on all addresses for any host name, as a
+container needs. 'kzfast new -' with the same flags prints the configuration, as a starting
+point for further settings.
 
 Each flag but -D can also come from the environment: KZFAST_BEHIND (separate several with
 commas), KZFAST_FRONT, KZFAST_DATA_DIR, KZFAST_CONFIG and so on. The command line wins.
+These three make a member of a cluster, with a key from 'kzfast keys':
+
+  KZFAST_FRONT=:8080  KZFAST_HOSTS=members.example.com  KZFAST_CLUSTER_KEY=KEY
 
 Management commands, reloads and upgrades work without a file too. Flags, the environment and
 standard input are read once: to change them, restart the gateway.`

@@ -26,7 +26,7 @@ func (f *filelessFlags) add(cmd *cobra.Command) {
 	f.newFlags.add(cmd)
 	_ = cmd.Flags().MarkHidden("firewall") // it is only explained
 	cmd.Flags().StringVar(&f.dataDir, "data-dir", "", "`directory` for generated certificates and the cluster key of a gateway without a file (default: ~/.local/state/kzfast)")
-	cmd.Flags().StringVar(&f.member, "member", "", "which `address` of --hosts this gateway is; the same as -D member=ADDRESS")
+	cmd.Flags().StringVar(&f.member, "member", "", "which `address` of --hosts this gateway is, optional with one DNS name; the same as -D member=ADDRESS")
 }
 
 // configure puts the configuration that 'kzfast new' would write into o, and returns a name for it. The name is the same in each
@@ -35,7 +35,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if f.firewall {
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
-	p := &draft.Plan{Wildcard: true}
+	p := &draft.Plan{Wildcard: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if err := f.complete(p); err != nil {
 		return "", err
 	}
@@ -46,7 +46,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if member != "" {
 		o.Define["member"] = member
 	}
-	if len(p.Members) > 0 || p.Secure() && f.certificate == "" {
+	if p.NeedsKeyFile() || p.Secure() && !p.HasCertificate() {
 		dir, err := f.prepareData(p)
 		if err != nil {
 			return "", err
@@ -65,6 +65,8 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 func memberOf(p *draft.Plan, given string) (string, error) {
 	i := slices.IndexFunc(p.Members, func(m string) bool { return strings.EqualFold(strings.Trim(m, "[]"), strings.Trim(given, "[]")) })
 	switch {
+	case p.Discovery() != "": // where it is optional
+		return given, nil
 	case i >= 0:
 		return p.Members[i], nil
 	case len(p.Members) > 0:
@@ -81,11 +83,12 @@ func (f *filelessFlags) prepareData(p *draft.Plan) (string, error) {
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}
+	if p.NeedsKeyFile() && !exists(dir, draft.KeyFile) { // a key of its own would keep this member apart
+		return "", fmt.Errorf("--hosts needs the same key on all hosts; create it with 'kzfast keys --make %s' and copy it to the others, or put it into %s",
+			quoted(filepath.Join(dir, draft.KeyFile)), conf.ClusterKeyVariable)
+	}
 	if err != nil {
 		return "", fmt.Errorf("no directory for certificates and keys: %w; name a writable one with --data-dir, or bring a certificate with --certificate", err)
-	}
-	if len(p.Members) > 0 && !exists(dir, draft.KeyFile) { // a key of its own would keep this member apart
-		return "", fmt.Errorf("--hosts needs the same key on all hosts; create it with 'kzfast keys --make %s' and copy it to the others", quoted(filepath.Join(dir, draft.KeyFile)))
 	}
 	if _, err := writeBeside(dir, p, true); err != nil {
 		return "", fmt.Errorf("%w; name a writable directory with --data-dir, or bring a certificate with --certificate", err)

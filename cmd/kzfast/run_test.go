@@ -3,6 +3,8 @@
 package main
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net/http"
@@ -12,8 +14,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
@@ -236,4 +241,74 @@ func TestTimestampsFollowAReload(t *testing.T) {
 	if log := p.rest(); !strings.Contains(log, "Z INFO  Stopped server") {
 		t.Errorf("no timestamps after the reload:\n%s", log)
 	}
+}
+
+// Two gateways that list the backends in different orders agree on each client, which sends no cookies.
+func TestStickyClientsKeepTheirBackendAtEveryGateway(t *testing.T) {
+	t.Parallel()
+	var backends []string
+	for _, name := range []string{"a", "b"} {
+		b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, name) }))
+		defer b.Close()
+		backends = append(backends, b.URL)
+	}
+	seen := make([]string, 40) // by client
+	for range 2 {
+		front := "http://" + freeport.At(t, "127.0.0.1") + "/"
+		newShell(t, "KZFAST_STICKY=yes").start("", "run", "--front", front, "--behind", strings.Join(backends, ","), "--trusted-proxies", "127.0.0.1")
+		for i := range 3 * len(seen) {
+			_, body := fetch(t, http.DefaultTransport, front, "X-Forwarded-For", "192.0.2."+strconv.Itoa(i/3))
+			seen[i/3] += body
+		}
+		slices.Reverse(backends)
+	}
+	if got := slices.Compact(slices.Sorted(slices.Values(seen))); !slices.Equal(got, []string{"aaaaaa", "bbbbbb"}) {
+		t.Errorf("the clients reached %q", seen)
+	}
+}
+
+// fetch requests a URI with headers, given as names and values, and follows no redirect.
+func fetch(t *testing.T, via http.RoundTripper, uri string, headers ...string) (*http.Response, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, uri, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for header := range slices.Chunk(headers, 2) {
+		req.Header.Set(header[0], header[1])
+	}
+	resp, err := via.RoundTrip(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp, string(body)
+}
+
+func TestRunServesTwoHostNamesOverTLS(t *testing.T) {
+	t.Parallel()
+	s, port := newShell(t, "KZFAST_DATA_DIR=data"), strconv.Itoa(freeport.New(t))
+	fronts := []string{"wss://a.test:" + port + "/", "wss://b.test:" + port + "/"}
+	s.start("", "run", "--front", fronts[0], "--front", fronts[1])
+	n := neighbour{at: "127.0.0.1", trust: &tls.Config{RootCAs: x509.NewCertPool()}}
+	n.trust.RootCAs.AppendCertsFromPEM([]byte(contentOf(t, filepath.Join(s.dir, "data", "a.test-ca.pem"))))
+	for _, uri := range fronts {
+		if got, err := n.dial(t, uri); got != "hello" {
+			t.Errorf("%s: got %q, %v", uri, got, err)
+		}
+	}
+}
+
+func TestManualListsEveryVariableOfRun(t *testing.T) {
+	page := contentOf(t, "../../docs/reference/command-line.md")
+	newRun().Flags().VisitAll(func(f *pflag.Flag) {
+		row := "| `--" + f.Name + "` | `" + variableOf(f.Name) + "` |"
+		if f.Name != "define" && f.Name != rehearsalFlag && !strings.Contains(page, row) {
+			t.Errorf("the manual lacks the row %s", row)
+		}
+	})
 }

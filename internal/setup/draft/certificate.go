@@ -13,11 +13,13 @@ import (
 	"github.com/kzfast/kzfast/internal/certs/acme"
 )
 
-// A certificate is that of the gateway's address, with its key in the same file or in another one.
-// Without a file it is obtained automatically, or made for development.
+// A pair names a certificate chain, with its key in the same file or in another one.
+type pair struct{ File, Key string }
+
+// A certificate is that of the gateway's addresses. Without files it is obtained automatically, or made for development.
 type certificate struct {
-	File, Key string
-	trusted   []byte // what an inner gateway has to be told to trust, in PEM
+	Pairs   []pair
+	trusted []byte // what an inner gateway has to be told to trust, in PEM
 }
 
 // authority is the one that is asked unless a configuration says otherwise.
@@ -29,7 +31,7 @@ func (p *Plan) Secure() bool { return p.front.Secure }
 // ForDevelopment reports whether no authority gives a certificate for the gateway's address, and
 // none is named: then one is made that clients have to be told to trust.
 func (p *Plan) ForDevelopment() bool {
-	return p.front.Secure && p.certificate.File == "" && private(p.front.Host)
+	return p.front.Secure && !p.certificate.isNamed() && private(p.front.Host)
 }
 
 // private reports whether no authority gives a certificate for a host: it is an address, or a name that is known
@@ -41,20 +43,24 @@ func private(host string) bool {
 
 // Certificate takes the answer to which certificate clients get: nothing, a PEM file with a chain and
 // its key, or two files separated by a comma.
-func (p *Plan) Certificate(answer string) (err error) {
+func (p *Plan) Certificate(answer string) error { return p.SetCertificates([]string{answer}) }
+
+// SetCertificates takes several such answers, which together cover all host names.
+func (p *Plan) SetCertificates(answers []string) (err error) {
 	p.certificate = certificate{}
-	switch {
-	case answer != "" && !p.front.Secure:
-		return fmt.Errorf("%s has no use for a certificate; let clients connect to wss://%s/", p.Address(), p.front.Host)
-	case answer == "" && p.front.Secure && p.front.Port != "443" && !p.ForDevelopment():
-		return frontError("a certificate for %s can only be obtained automatically on port 443, where the CA validates the name; "+
-			"name a certificate file, or use port 443", p.front.Host)
-	case answer == "":
-		return nil
+	var c certificate
+	for _, answer := range answers {
+		if file, key, _ := strings.Cut(answer, ","); answer != "" {
+			c.Pairs = append(c.Pairs, pair{strings.TrimSpace(file), strings.TrimSpace(key)})
+		}
 	}
-	file, key, _ := strings.Cut(answer, ",")
-	c := certificate{File: strings.TrimSpace(file), Key: strings.TrimSpace(key)}
-	if err := c.fault(p.front.Host); err != nil {
+	switch {
+	case !c.isNamed():
+		return p.checkAutomatic()
+	case !p.front.Secure:
+		return fmt.Errorf("%s has no use for a certificate; let clients connect to wss://%s/", p.Address(), p.front.Host)
+	}
+	if err := c.fault(p.frontHosts()...); err != nil {
 		return err
 	}
 	if p.Firewall {
@@ -62,22 +68,72 @@ func (p *Plan) Certificate(answer string) (err error) {
 			return err
 		}
 	}
-	p.certificate = certificate{File: conf.PathFor(c.File), trusted: c.trusted}
-	if c.Key != "" {
-		p.certificate.Key = conf.PathFor(c.Key)
+	for i, files := range c.Pairs {
+		c.Pairs[i].File = conf.PathFor(files.File)
+		if files.Key != "" {
+			c.Pairs[i].Key = conf.PathFor(files.Key)
+		}
+	}
+	p.certificate = c
+	return nil
+}
+
+// checkAutomatic says why the certificates of a secure front can be neither obtained nor generated.
+func (p *Plan) checkAutomatic() error {
+	other := slices.IndexFunc(p.aliases, func(host string) bool { return private(host) != private(p.front.Host) })
+	switch {
+	case !p.front.Secure:
+	case other >= 0:
+		return frontError("a CA issues a certificate for only one of %s and %s; name certificate files for both, or use public names", p.front.Host, p.aliases[other])
+	case p.front.Port != "443" && !p.ForDevelopment():
+		return frontError("a certificate for %s can only be obtained automatically on port 443, where the CA validates the name; "+
+			"name a certificate file, or use port 443", p.front.Host)
 	}
 	return nil
 }
 
-// fault says why it is no certificate for a host.
-func (c certificate) fault(host string) error {
-	store, err := certs.Open(certs.Options{File: c.File, Key: c.Key, Serving: true})
+// HasCertificate reports whether the user has named certificate files.
+func (p *Plan) HasCertificate() bool { return p.certificate.isNamed() }
+
+func (c certificate) isNamed() bool { return len(c.Pairs) > 0 }
+
+// Keystore returns the file that has everything, or "" if there are several.
+func (c certificate) Keystore() string {
+	if len(c.Pairs) != 1 || c.Pairs[0].Key != "" {
+		return ""
+	}
+	return c.Pairs[0].File
+}
+
+// open reads the files. The caller closes the store.
+func (c certificate) open() (*certs.Store, error) {
+	var all []certs.Options
+	for _, files := range c.Pairs {
+		all = append(all, certs.Options{File: files.File, Key: files.Key, Serving: true})
+	}
+	all[0].More = all[1:]
+	return certs.Open(all[0])
+}
+
+func (c certificate) String() string {
+	var names []string
+	for _, files := range c.Pairs {
+		names = append(names, files.File)
+	}
+	return strings.Join(names, ", ")
+}
+
+// fault says why it is no certificate for one of the hosts.
+func (c certificate) fault(hosts ...string) error {
+	store, err := c.open()
 	if err != nil {
 		return fmt.Errorf("%w; name a file with the certificate, its chain and its key, or two: fullchain.pem,privkey.pem", err)
 	}
 	defer store.Close()
-	if err := store.Fault(host); err != nil {
-		return fmt.Errorf("%s: %w", c.File, err)
+	for _, host := range hosts {
+		if err := store.Fault(host); err != nil {
+			return fmt.Errorf("%s: %w", c, err)
+		}
 	}
 	return nil
 }
@@ -96,7 +152,7 @@ func (p *Plan) AuthorityFile() string {
 
 // MakeCertificate makes one for development, for the gateway's address and its hosts.
 func (p *Plan) MakeCertificate() (store, authority []byte, err error) {
-	return certs.Make(time.Now().AddDate(certs.DevelopmentYears, 0, 0), p.certified()...)
+	return certs.Make(time.Now().AddDate(certs.DevelopmentYears, 0, 0), p.Certified()...)
 }
 
 // Fits reports why the certificate for development in file, made for an earlier plan, is none for this one.
@@ -106,7 +162,7 @@ func (p *Plan) Fits(file string) error {
 		return err
 	}
 	defer store.Close()
-	for _, h := range p.certified() {
+	for _, h := range p.Certified() {
 		if err := store.Fault(h); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
@@ -114,9 +170,9 @@ func (p *Plan) Fits(file string) error {
 	return nil
 }
 
-// certified are the hosts that clients ask a certificate of.
-func (p *Plan) certified() []string {
-	hosts := []string{p.front.Host}
+// Certified are the hosts that clients ask a certificate of.
+func (p *Plan) Certified() []string {
+	hosts := p.frontHosts()
 	for _, m := range p.Members {
 		m = strings.Trim(m, "[]")
 		if !slices.Contains(hosts, m) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/certs"
 )
 
 // The files of a plan with a firewall, all in one directory.
@@ -75,7 +74,7 @@ func (p *Plan) Trusted() []byte { return p.certificate.trusted }
 
 // anchors returns, in PEM, the top certificate of each chain for host that the system does not trust.
 func (c certificate) anchors(host string) (text []byte, err error) {
-	store, err := certs.Open(certs.Options{File: c.File, Key: c.Key, Serving: true})
+	store, err := c.open()
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +82,7 @@ func (c certificate) anchors(host string) (text []byte, err error) {
 	for _, served := range store.Certificates() {
 		chain, err := chainOf(served)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", c.File, err)
+			return nil, fmt.Errorf("%s: %w", c, err)
 		}
 		if chain[0].VerifyHostname(host) != nil {
 			continue

@@ -15,12 +15,14 @@ func FuzzPlan(f *testing.F) {
 	f.Add("http://127.0.0.1:3000", "ws://[fd00::1]", "http://a http://b:8000", "10.0.0.1 fd00::2")
 	f.Add("echo", "Bücher.example", "", "gw1.example.com gw2.example.com")
 	f.Add("mqtt", "ws://gw/${x}", "null", "a b")
+	f.Add("http://b:1", "ws://a.test/app,ws://b.test/app", "", "members.test")
+	f.Add("ws://b:1", "0.0.0.0:8080", "", "10.0.0.1,10.0.0.2")
 	file := filepath.Join(f.TempDir(), "gateway.xml")
 	if err := os.WriteFile(filepath.Join(filepath.Dir(file), KeyFile), []byte("0123456789abcdef0123456789abcdef"), 0o600); err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, behind, front, pages, hosts string) {
-		p := new(Plan)
+		p := &Plan{Wildcard: true}
 		if p.Behind(behind) != nil || p.Front(front) != nil || p.Certificate("") != nil || p.Pages(pages) != nil || p.Hosts(hosts) != nil {
 			return
 		}

@@ -2,25 +2,37 @@
 <!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
 <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
-{{- if .Members}}
+{{- if .Clustered}}
 
   <properties>
+{{- if .Members}}
     <!-- The address of this host. All hosts can use the same file: kzfast -config FILE -D member=ADDRESS -->
     <property><name>member</name><value>{{x (index .Members 0)}}</value></property>
+{{- else}}
+    <!-- Where the other members reach this one. All hosts can use the same file; on an IPv6 network, add -D member=:: -->
+    <property><name>member</name><value>0.0.0.0</value></property>
+{{- end}}
   </properties>
 
   <cluster>
     <name>gateway</name>
     <accept>tcp://${member}:5942</accept>
+{{- with .Discovery}}
+    <!-- A name that resolves to all hosts. It is looked up again every 10 s: clustering.md -->
+    <connect>tcp://{{x .}}:5942</connect>
+{{- else}}
     <!-- All hosts. A new member only needs to reach one of them. -->
 {{- range .Members}}
     <connect>tcp://{{x .}}:5942</connect>
 {{- end}}
+{{- end}}
+{{- if .NeedsKeyFile}}
     <!-- Authenticates members and encrypts their traffic; use the same file on all hosts: security.md -->
     <kz:key-file>cluster.key</kz:key-file>
+{{- end}}
   </cluster>
 {{- end}}
-{{- if .Members}}
+{{- if or .TrustedProxies (and .Members (not .ListensEverywhere))}}
 
   <service-defaults>
     <accept-options>
@@ -28,19 +40,25 @@
       <!-- All members run on this machine and share the port. On several hosts, use instead:
       <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind> -->
       <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
-{{- else}}
+{{- else if and .Members (not .ListensEverywhere)}}
       <!-- Where each host listens. Behind a load balancer: tls.md -->
       <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind>
+{{- end}}
+{{- with .TrustedProxies}}
+      <!-- These proxies may name the client's IP address, in X-Forwarded-For or Forwarded. -->
+      <kz:trusted.proxies>{{x .}}</kz:trusted.proxies>
 {{- end}}
     </accept-options>
   </service-defaults>
 {{- end}}
-{{- if and .Members (not .Back.HTTP)}}
+{{- if .Balanced}}
 
   <!-- The public address. Every member accepts it, and balances clients across the cluster: clients.md -->
   <service>
     <name>public</name>
-    <accept>{{x .Address}}</accept>
+{{- range .Addresses}}
+    <accept>{{x .}}</accept>
+{{- end}}
     <type>balancer</type>
 {{- range .Origins}}
     <cross-site-constraint>
@@ -53,11 +71,13 @@
 
   <service>
     <name>{{.Back.Name}}</name>
-{{- if and .Members (not .Back.HTTP)}}
+{{- if .Balanced}}
     <accept>{{x .Own}}</accept>
 {{- else}}
     <!-- The address that clients connect to. -->
-    <accept>{{x .Address}}</accept>
+{{- range .Addresses}}
+    <accept>{{x .}}</accept>
+{{- end}}
 {{- end}}
 {{- if .Firewall}}
     <!-- The name of the service behind the firewall: the same as the <accept> in inner.xml. It is never resolved. -->
@@ -70,15 +90,17 @@
 {{- end}}
 {{- end}}
 {{- end}}
-{{- if and .Members (not .Back.HTTP)}}
-    <balance>{{x .Address}}</balance>
+{{- if .Balanced}}
+{{- range .Addresses}}
+    <balance>{{x .}}</balance>
+{{- end}}
 {{- end}}
 {{- if eq .Type "echo"}}
     <!-- Echoes each message. To use a backend, change the type to proxy, and add above it
          <connect>tcp://HOST:PORT</connect>: recipes -->
 {{- end}}
     <type>{{.Type}}</type>
-{{- if or .Back.HTTP (and (not .Firewall) (or .Back.WebSocket .Back.Others))}}
+{{- if or .Back.HTTP (and (not .Firewall) (or .Back.WebSocket .ConnectPolicy))}}
     <properties>
 {{- if .Back.HTTP}}
       <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
@@ -89,12 +111,12 @@
 {{- end}}
     </properties>
 {{- end}}
-{{- if or (not .Back.HTTP) (and .Named (not .Members))}}
+{{- if or (not .Back.HTTP) .ListensEverywhere}}
     <accept-options>
 {{- if not .Back.HTTP}}
 {{- template "size"}}
 {{- end}}
-{{- if and .Named (not .Members)}}
+{{- if .ListensEverywhere}}
       <!-- Listens on all addresses of this host; use ADDRESS:{{.Port}} for a single address. Behind a load balancer: tls.md -->
       <{{.Scheme}}.bind>{{.Port}}</{{.Scheme}}.bind>
 {{- end}}
@@ -112,7 +134,7 @@
 {{- else if not .Back.Stream}}
       <!-- Forwards the client's request to the inner gateway. -->
       <kz:connect.request>client</kz:connect.request>
-{{- if not .Members}}{{/* A client that was redirected asks for a member, whose host the inner gateway does not know. */}}
+{{- if not .Balanced}}{{/* A client that was redirected asks for a member, whose host the inner gateway does not know. */}}
       <kz:connect.host>public</kz:connect.host>
 {{- end}}
 {{- end}}
@@ -129,7 +151,7 @@
     </cross-site-constraint>
 {{- else}}
 {{- if not .Back.HTTP}}
-    <!-- Pages from other origins are refused. To allow an origin{{if .Members}}, add this here and in the balancer{{end}}:
+    <!-- Pages from other origins are refused. To allow an origin{{if .Balanced}}, add this here and in the balancer{{end}}:
     <cross-site-constraint><allow-origin>https://www.example.com</allow-origin></cross-site-constraint> -->
 {{- end}}
 {{- end}}
@@ -138,17 +160,21 @@
 
   <security>
 {{- with .Certificates}}
-{{- if .Key}}
-    <!-- Reloaded automatically when the files change: tls.md -->
-    <kz:certificate>
-      <kz:file>{{x .File}}</kz:file>
-      <kz:key-file>{{x .Key}}</kz:key-file>
-    </kz:certificate>
-{{- else if .File}}
+{{- if .Keystore}}
     <!-- Certificate, chain and key. Reloaded automatically when the file changes: tls.md -->
     <keystore>
-      <file>{{x .File}}</file>
+      <file>{{literal .Keystore}}</file>
     </keystore>
+{{- else if .Pairs}}
+    <!-- Reloaded automatically when the files change: tls.md -->
+{{- range .Pairs}}
+    <kz:certificate>
+      <kz:file>{{literal .File}}</kz:file>
+{{- with .Key}}
+      <kz:key-file>{{literal .}}</kz:key-file>
+{{- end}}
+    </kz:certificate>
+{{- end}}
 {{- else if $.ForDevelopment}}
     <!-- For development: clients must trust the CA in the -ca.pem file next to this one. For a public name, use <kz:acme/> instead: tls.md -->
     <keystore>
@@ -177,9 +203,13 @@
 {{- end}}
 {{- /* How clients are spread over the servers, and whether they outlast one. */}}
 {{- define "servers"}}
-{{- if .Back.Others}}
+{{- if eq .ConnectPolicy "hash"}}
+      <!-- Keeps each client IP address on one server, the same at every member. For cookies and other keys: load-balancing.md -->
+      <kz:connect.policy>hash</kz:connect.policy>
+      <kz:connect.hash>address</kz:connect.hash>
+{{- else if .ConnectPolicy}}
       <!-- Spreads clients over the servers. For sticky sessions and health checks: load-balancing.md -->
-      <kz:connect.policy>{{if .Back.HTTP}}round-robin{{else}}least-connections{{end}}</kz:connect.policy>
+      <kz:connect.policy>{{.ConnectPolicy}}</kz:connect.policy>
 {{- end}}
 {{- if .HandoverMode}}
       <!-- WebSocket clients stay connected while a server restarts: zero-downtime.md -->

@@ -17,7 +17,7 @@
     <!-- Echoes each message. To use a backend, change the type to proxy, and add above it <connect>tcp://HOST:PORT</connect>. -->
 {{- end}}
     <type>{{.Back.Type}}</type>
-{{- if or .Back.Others .HandoverMode}}
+{{- if or .ConnectPolicy .HandoverMode}}
     <properties>
 {{- template "servers" .}}
     </properties>

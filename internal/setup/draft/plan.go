@@ -3,6 +3,7 @@ package draft
 import (
 	"embed"
 	"encoding/xml"
+	"regexp"
 	"strings"
 	"text/template"
 )
@@ -11,16 +12,23 @@ import (
 // both, then Hosts.
 type Plan struct {
 	Origins []string // of web pages that may connect
-	Members []string // addresses of the hosts; none for one host
+	Members []string // addresses of the hosts; none for one host, or with a DNS name for all
 	Storage string   // folder for certificates that are obtained; "" is one beside the configuration
 	// Firewall says that the gateway cannot connect to the server: a second gateway runs beside that, and connects out.
 	Firewall bool
 	// Wildcard allows a front that takes every host name, for those who have no file to write it into.
 	Wildcard bool
+	// KeyInEnvironment says that the cluster key is in [conf.ClusterKeyVariable], and in no file.
+	KeyInEnvironment bool
+	// Sticky keeps each client on one backend.
+	Sticky bool
 
 	handover    string // value of kz:handover; "" none
 	back        backEnd
 	front       front
+	aliases     []string // further host names of the front
+	discovery   string   // a DNS name of all members, instead of Members
+	proxies     []string // trusted networks
 	certificate certificate
 }
 
@@ -30,13 +38,19 @@ const KeyFile = "cluster.key"
 //go:embed *.xml
 var texts embed.FS
 
-var pages = template.Must(template.New("").Funcs(template.FuncMap{"x": escaped}).ParseFS(texts, "*.xml"))
+var pages = template.Must(template.New("").Funcs(template.FuncMap{"x": escaped, "literal": literal}).ParseFS(texts, "*.xml"))
 
 func escaped(s string) (string, error) {
 	var b strings.Builder
 	err := xml.EscapeText(&b, []byte(s))
 	return b.String(), err
 }
+
+// parameter matches what the gateway would expand in a configuration.
+var parameter = regexp.MustCompile(`\$+\{[^{}]+\}`)
+
+// literal escapes a path, which may look like it has parameters.
+func literal(path string) (string, error) { return escaped(parameter.ReplaceAllString(path, "$$$0")) }
 
 // Text is the configuration of the gateway that clients connect to.
 func (p *Plan) Text() (string, error) { return p.fill("gateway.xml") }
@@ -52,7 +66,7 @@ func (p *Plan) fill(page string) (string, error) {
 func (p *Plan) Back() backEnd             { return p.back }
 func (p *Plan) Host() string              { return p.front.Host }
 func (p *Plan) Port() string              { return p.front.Port }
-func (p *Plan) Named() bool               { return !local(p.front.Host) }
+func (p *Plan) Named() bool               { return !allLocal(p.frontHosts()) }
 func (p *Plan) Certificates() certificate { return p.certificate }
 
 // Type is that of the service that clients connect to.
@@ -66,14 +80,4 @@ func (p *Plan) Type() string {
 // Privileged reports whether the port is one that ordinary users may not open everywhere.
 func (p *Plan) Privileged() bool {
 	return len(p.front.Port) < 4 || len(p.front.Port) == 4 && p.front.Port < "1024"
-}
-
-// OnOneMachine reports whether all members run on this machine, to try a cluster.
-func (p *Plan) OnOneMachine() bool { return len(p.Members) > 0 && local(p.front.Host) }
-
-// Own is the address at which clients reach one member.
-func (p *Plan) Own() string {
-	f := p.front
-	f.Host = "${member}"
-	return p.address(f)
 }

@@ -63,6 +63,20 @@ func (b backEnd) Connects() []string {
 	return append([]string{b.Connect}, b.Others...)
 }
 
+// ConnectPolicy returns the value of kz:connect.policy, or "" for the default. One server can be sticky too, because its name
+// may resolve to several.
+func (p *Plan) ConnectPolicy() string {
+	switch {
+	case p.Sticky && p.back.Connect != "":
+		return "hash"
+	case len(p.back.Others) == 0:
+		return ""
+	case p.back.HTTP():
+		return "round-robin"
+	}
+	return "least-connections"
+}
+
 // Handover takes the value of kz:handover, or nothing.
 func (p *Plan) Handover(answer string) error {
 	mode := strings.ToLower(strings.TrimSpace(answer))

@@ -67,7 +67,6 @@ func TestServersThatDoNotFit(t *testing.T) {
 		{behind: "mqtt", handover: "resume", want: "handover needs a ws:// backend"},
 		{behind: "ws://a:1", handover: "yes", want: "is not a mode"},
 		{behind: "echo", front: "wss://0.0.0.0", want: "a certificate needs a name"},
-		{behind: "echo", front: ":8000", hosts: "10.0.0.1,10.0.0.2", want: "resolves to all hosts"},
 	} {
 		p := &Plan{Wildcard: true}
 		err := cmp.Or(p.Behind(c.behind), p.Front(cmp.Or(c.front, "localhost:8000")), p.Hosts(c.hosts), p.Handover(c.handover))

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kzfast/kzfast/internal/setup/draft"
+)
+
+// newFlags are the answers that are given as flags.
+type newFlags struct {
+	behind, fronts, certificates, pages, hosts, proxies []string
+	handover                                            string
+	firewall, sticky, force                             bool
+	named                                               bool // FILE is given
+}
+
+// planFlags are the names of the flags that describe a gateway.
+var planFlags = []string{"behind", "firewall", "front", "certificate", "pages", "hosts", "handover", "sticky", "trusted-proxies"}
+
+// add registers the planFlags.
+func (f *newFlags) add(cmd *cobra.Command) {
+	p := cmd.Flags()
+	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/; repeat it to balance several")
+	p.BoolVar(&f.firewall, "firewall", false, "reach the backend through a reverse tunnel: write an outer and an inner configuration")
+	p.StringArrayVar(&f.fronts, "front", nil, "`address` that clients connect to, such as wss://gw.example.com/ or :8080; repeat it for more host names")
+	p.StringArrayVar(&f.certificates, "certificate", nil, "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; repeat it for more host names; by default a certificate is obtained automatically")
+	p.StringArrayVar(&f.pages, "pages", nil, "allowed `origins` of web pages, such as https://www.example.com")
+	p.StringArrayVar(&f.hosts, "hosts", nil, "comma-separated `addresses` of the members of a cluster, or one DNS name that resolves to them all")
+	p.StringVar(&f.handover, "handover", "", "keep WebSocket clients connected while a backend restarts; `mode` is resume, restart or any-end")
+	p.BoolVar(&f.sticky, "sticky", false, "keep each client IP address on one backend, as Socket.IO needs")
+	p.StringArrayVar(&f.proxies, "trusted-proxies", nil, "`networks` of the proxies in front that may name the client's IP address, such as 10.0.0.0/8")
+}
+
+// complete takes the answers in the order in which they would be asked for.
+func (f *newFlags) complete(p *draft.Plan) error {
+	if err := p.Behind(cmp.Or(strings.Join(f.behind, " "), "echo")); err != nil {
+		return fmt.Errorf("--behind: %w", err)
+	}
+	front := cmp.Or(strings.Join(f.fronts, ", "), p.Usual())
+	p.Wildcard = p.Wildcard || strings.HasPrefix(front, ":")
+	p.Sticky = f.sticky
+	if err := p.Front(front); err != nil {
+		return fmt.Errorf("--front: %w", err)
+	}
+	if err := p.SetCertificates(f.certificates); err != nil {
+		return fmt.Errorf("--certificate: %w", err)
+	}
+	for _, a := range []struct {
+		flag, answer string
+		take         func(string) error
+	}{
+		{"pages", strings.Join(f.pages, ","), p.Pages},
+		{"hosts", strings.Join(f.hosts, ","), p.Hosts},
+		{"handover", f.handover, p.Handover},
+		{"trusted-proxies", strings.Join(f.proxies, ","), p.TrustProxies},
+	} {
+		if err := a.take(a.answer); err != nil {
+			return fmt.Errorf("--%s: %w", a.flag, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package draft
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+)
+
+// Pages takes the answer to which web sites may connect, besides the one at the gateway's own
+// address: origins, separated by commas or spaces.
+func (p *Plan) Pages(answer string) error {
+	p.Origins = nil
+	for _, o := range words(answer) {
+		u, err := url.Parse(o)
+		if site, fits := siteOf(o); fits && site != strings.TrimSuffix(o, "/") {
+			return correct(strings.Replace(answer, o, site, 1), "%q is not an origin, which has a scheme and no path", o)
+		}
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
+			return fmt.Errorf("%q is not an origin; give a scheme and a host without a path: https://www.example.com", o)
+		}
+		o = u.Scheme + "://" + strings.Replace(u.Host, u.Hostname(), asked(u.Hostname()), 1)
+		if _, err := conf.ParseURI(o); err != nil {
+			return err
+		}
+		if !slices.Contains(p.Origins, o) {
+			p.Origins = append(p.Origins, o)
+		}
+	}
+	return nil
+}
+
+// siteOf finds the web site in what somebody has copied from a browser, or remembers.
+func siteOf(text string) (site string, ok bool) {
+	if !strings.Contains(text, "://") {
+		text = "https://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || !strings.Contains(u.Hostname(), ".") && !local(u.Hostname()) {
+		return "", false
+	}
+	return u.Scheme + "://" + u.Host, true
+}
