@@ -13,7 +13,7 @@ import (
 // A member that listens on a wildcard address must find out at which local address the others reach it. That is the source
 // address of its route to them.
 
-// findTimeout bounds the DNS lookups of the seeds.
+// findTimeout bounds the DNS lookups of the seeds, which the gateway has begun while it loaded its configuration.
 const findTimeout = time.Second
 
 // findAddress chooses the address that a member with a wildcard accept advertises.
@@ -50,7 +50,7 @@ func (o *Options) seedAddrs() (list []netip.AddrPort) {
 	defer cancel()
 	lookup := o.lookup
 	if lookup == nil {
-		lookup = net.DefaultResolver.LookupNetIP
+		lookup = systemLookup
 	}
 	found := make([][]netip.AddrPort, len(o.Seeds))
 	var lookups sync.WaitGroup

@@ -3,7 +3,6 @@ package cluster
 import (
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"strings"
 	"time"
@@ -103,7 +102,7 @@ func (o *Options) complete() ([]seed, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.lookup == nil {
-		o.lookup = net.DefaultResolver.LookupNetIP
+		o.lookup = systemLookup
 	}
 	if o.now.IsZero() {
 		o.now = time.Now()

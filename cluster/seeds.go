@@ -6,13 +6,11 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"time"
+
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
-const (
-	maxResolved    = 64 // addresses one seed may stand for
-	resolveTimeout = 2 * time.Second
-)
+const maxResolved = 64 // addresses one seed may stand for
 
 // A seed is one configured place to find members.
 type seed struct {
@@ -41,10 +39,12 @@ func parseSeed(s string) (seed, error) {
 // A lookup gives the addresses of a host name, as [net.Resolver.LookupNetIP] does.
 type lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
+func systemLookup(ctx context.Context, _, host string) ([]netip.Addr, error) {
+	return resolver.Default.Refresh(ctx, host)
+}
+
 // resolve gives the addresses a seed stands for at this moment.
 func (s seed) resolve(ctx context.Context, find lookup) ([]netip.AddrPort, error) {
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-	defer cancel()
 	addrs, err := find(ctx, "ip", s.host)
 	var out []netip.AddrPort
 	for _, a := range addrs[:min(len(addrs), maxResolved)] {

@@ -8,7 +8,8 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // A Resolver answers what only the host knows. [SystemResolver] asks the
@@ -29,14 +30,12 @@ type Interface struct {
 	Addrs []netip.Addr
 }
 
-// SystemResolver asks the operating system. Look-ups take at most 5 seconds.
+// SystemResolver asks the operating system, and for names the resolver of the process.
 type SystemResolver struct{}
 
 // LookupHost implements [Resolver].
 func (SystemResolver) LookupHost(host string) ([]netip.Addr, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	return resolver.Default.Refresh(context.Background(), host)
 }
 
 // Interfaces implements [Resolver].
@@ -138,22 +137,10 @@ func resolve(r Resolver, host, iface string) ([]netip.Addr, error) {
 			return nil, fmt.Errorf("cannot resolve %s: %w", host, err)
 		}
 	}
-	if found = InOrder(found); len(found) == 0 {
+	if found = resolver.InOrder(found); len(found) == 0 {
 		return nil, fmt.Errorf("%s has no address", hostText(host, iface))
 	}
 	return found, nil
-}
-
-// InOrder puts IPv4 addresses first and leaves out repetitions (§5.3).
-func InOrder(found []netip.Addr) (out []netip.Addr) {
-	for _, v4 := range []bool{true, false} {
-		for _, a := range found {
-			if a = a.Unmap(); a.Is4() == v4 && !slices.Contains(out, a) {
-				out = append(out, a)
-			}
-		}
-	}
-	return out
 }
 
 // interfaceAddrs leaves out link-local addresses: clients elsewhere do not reach them.

@@ -3,7 +3,6 @@ package conf
 import (
 	"errors"
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -159,14 +158,6 @@ func TestOnThisHost(t *testing.T) {
 	}
 	if ds[0].Text != "x" {
 		t.Error("OnThisHost changed its receiver")
-	}
-}
-
-func TestAddressesInOrder(t *testing.T) {
-	a := func(s string) netip.Addr { return netip.MustParseAddr(s) }
-	got := InOrder([]netip.Addr{a("2001:db8::1"), a("::ffff:192.0.2.1"), a("192.0.2.2"), a("192.0.2.1"), a("2001:db8::1")})
-	if want := []netip.Addr{a("192.0.2.1"), a("192.0.2.2"), a("2001:db8::1")}; !slices.Equal(got, want) {
-		t.Errorf("InOrder = %v, want %v", got, want)
 	}
 }
 

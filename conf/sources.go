@@ -3,6 +3,8 @@ package conf
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 const (
@@ -53,7 +55,7 @@ func (h *host) sources(networks ...netip.Prefix) (list []netip.Addr) {
 			}
 		}
 	}
-	return InOrder(list)
+	return resolver.InOrder(list)
 }
 
 // checkSources holds kz:connect.source of a service against this host.

@@ -47,15 +47,34 @@ func (l *Loop) dial(addr netip.AddrPort, timeout time.Duration, wide bool, open 
 	}
 	if err != nil {
 		c.fail(fmt.Errorf("engine: dial %s: %w", addr, err))
-		return
 	}
-	if timeout > 0 && c.flags&flagDead == 0 {
-		l.After(timeout, func() {
-			if c.loop.Load() == l && c.flags&flagConnecting != 0 {
+	l.watchDial(c, addr, timeout)
+}
+
+// watchDial reports a dial that is not established after Options.SlowDial, and ends it after timeout.
+func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, timeout time.Duration) {
+	o := &l.engine.opts
+	isEstablished := func() bool { return c.loop.Load() != l || c.flags&flagConnecting == 0 }
+	expireAfter := func(left time.Duration) {
+		if timeout <= 0 || c.flags&flagDead != 0 {
+			return
+		}
+		l.After(left, func() {
+			if !isEstablished() {
 				c.fail(fmt.Errorf("%w: %s after %v", ErrDialTimeout, addr, timeout))
 			}
 		})
 	}
+	if o.OnSlowDial == nil || timeout > 0 && timeout <= o.SlowDial {
+		expireAfter(timeout)
+		return
+	}
+	l.After(o.SlowDial, func() {
+		if !isEstablished() {
+			o.OnSlowDial(addr)
+			expireAfter(timeout - o.SlowDial)
+		}
+	})
 }
 
 // dialSocket returns a socket for addr, which is already connected if addr is a pipe. The fd is -1 when there is none.

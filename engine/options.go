@@ -60,6 +60,9 @@ type Options struct {
 	SendTimeout time.Duration
 	// OnSendTimeout, unless nil, is called on a loop for each such peer.
 	OnSendTimeout func(peer netip.AddrPort)
+	// OnSlowDial, unless nil, is called on a loop for a dial that is not established after SlowDial, also if it has failed.
+	OnSlowDial func(addr netip.AddrPort)
+	SlowDial   time.Duration
 	// CloseTimeout is how long [Conn.Close] waits for the FIN of a silent peer that has
 	// received everything; 0 means 5 s. A peer that has been slow gets SendTimeout.
 	CloseTimeout time.Duration

@@ -213,14 +213,20 @@ func (m *Member) Launch() {
 	if m.Process != nil {
 		m.Began = m.Mark()
 	}
-	argv := []string{m.Runs(), "-config", file}
-	if m.F.Spec.Shell != "" {
-		argv = []string{"/bin/sh", "-c", m.F.Spec.Shell + ` exec "$0" "$@"`, argv[0], argv[1], argv[2]}
-	}
+	argv := m.command()
 	if l := m.F.Spec.Lab; l != nil {
 		argv = append([]string{"ip", "netns", "exec", l.Namespace(slices.Index(m.F.Members, m))}, argv...)
 	}
 	m.Process = Start(m.F.T, m.F.Dir, m.Name, m.F.Spec.Env, argv...)
+}
+
+// command returns the command line that runs the member with its file.
+func (m *Member) command() []string {
+	argv := []string{m.Runs(), "-config", filepath.Join(m.F.Dir, m.Name+".xml")}
+	if m.F.Spec.Shell != "" {
+		argv = append([]string{"/bin/sh", "-c", m.F.Spec.Shell + ` exec "$0" "$@"`}, argv...)
+	}
+	return argv
 }
 
 // Runs answers the path of the member's program.

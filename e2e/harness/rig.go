@@ -72,7 +72,7 @@ func (r *Rig) LaunchAgain(m *Member) {
 	if m.Process != nil {
 		m.Began = m.Mark()
 	}
-	m.Process = Start(r.T, r.Dir, m.Name, m.Env, m.Runs(), "-config", filepath.Join(r.Dir, m.Name+".xml"))
+	m.Process = Start(r.T, r.Dir, m.Name, m.Env, m.command()...)
 }
 
 // RunCluster starts all members with the same configuration and a cluster

@@ -107,7 +107,7 @@ func allowed(list []string, name string) bool {
 }
 
 // basics are the packages that any other may import.
-var basics = []string{"backoff", "buffers", "coalesce", "memory", "pseudofile", "reload/registry", "throttle"}
+var basics = []string{"backoff", "buffers", "coalesce", "memory", "pseudofile", "reload/registry", "resolver", "throttle"}
 
 func TestImports(t *testing.T) {
 	rules := table(t)

@@ -1,35 +1,56 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // A Dialer connects to servers whose names may have several addresses. It is safe for any goroutine.
 type Dialer struct {
-	Timeout time.Duration                                                         // total for all addresses of a name
-	Lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error) // for tests; nil means the system's resolver
+	Timeout  time.Duration      // total for all addresses of a name
+	Resolver *resolver.Resolver // nil means that of the process
+	// Connect, unless nil, replaces [resolver.Resolver.Dial].
+	Connect func(context.Context, netip.AddrPort) (net.Conn, error)
 
 	silent Silent[netip.AddrPort]
 }
 
 // Try connects to each address of server (host:port) until try returns nil, as in [Silent.Try]. try owns the connection.
+// If all fail, it also tries the addresses that the name has gained meanwhile.
 func (d *Dialer) Try(ctx context.Context, server string, timeout time.Duration, try func(context.Context, net.Conn) error) error {
-	list, err := d.addresses(ctx, server)
-	if err != nil {
-		return err
-	}
-	return d.silent.Try(ctx, list, timeout, func(ctx context.Context, addr netip.AddrPort) error {
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr.String())
+	attempt := func(ctx context.Context, addr netip.AddrPort) error {
+		c, err := d.connect(ctx, addr)
 		if err != nil {
 			return err
 		}
 		return try(ctx, c)
-	})
+	}
+	tried, err := d.addresses(ctx, server)
+	if err != nil {
+		return err
+	}
+	if err = d.silent.Try(ctx, tried, timeout, attempt); err == nil || ctx.Err() != nil {
+		return err
+	}
+	gained, _ := d.addresses(ctx, server) // waits for the lookup that the failure has started
+	if gained = slices.DeleteFunc(gained, func(addr netip.AddrPort) bool { return slices.Contains(tried, addr) }); len(gained) == 0 {
+		return err
+	}
+	return d.silent.Try(ctx, gained, timeout, attempt)
+}
+
+func (d *Dialer) connect(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
+	if d.Connect != nil {
+		return d.Connect(ctx, addr)
+	}
+	return cmp.Or(d.Resolver, resolver.Default).Dial(ctx, new(net.Dialer), "tcp", addr)
 }
 
 // DialContext is for [net/http.Transport], which does not pass on the request's deadline. An address that accepts a request
@@ -84,14 +105,9 @@ func (d *Dialer) addresses(ctx context.Context, server string) (list []netip.Add
 	if err != nil {
 		return nil, err
 	}
-	lookup := d.Lookup
-	if lookup == nil {
-		lookup = net.DefaultResolver.LookupNetIP
-	}
-	found, err := lookup(ctx, "ip", host)
+	found, err := cmp.Or(d.Resolver, resolver.Default).Lookup(ctx, host)
 	for _, ip := range found {
-		list = append(list, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
+		list = append(list, netip.AddrPortFrom(ip, uint16(port)))
 	}
-	slices.SortStableFunc(list, func(a, b netip.AddrPort) int { return a.Addr().BitLen() - b.Addr().BitLen() })
-	return slices.Compact(list), err
+	return list, err
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
@@ -30,8 +31,9 @@ func TestAddressesOfName(t *testing.T) {
 	go s.Serve(works)
 	defer s.Close()
 
-	d := &Dialer{Timeout: 10 * time.Second}
-	d.Lookup = func(_ context.Context, _, host string) ([]netip.Addr, error) {
+	d := &Dialer{Timeout: 10 * time.Second, Resolver: new(resolver.Resolver)}
+	defer d.Resolver.Stop()
+	d.Resolver.System = func(_ context.Context, _, host string) ([]netip.Addr, error) {
 		list := []netip.Addr{netip.IPv6Loopback(), netip.MustParseAddr("127.0.0.3"), netip.MustParseAddr("127.0.0.1")}
 		if host == "hangs" {
 			list[1] = netip.MustParseAddr("127.0.0.2")

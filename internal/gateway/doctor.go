@@ -2,13 +2,13 @@ package gateway
 
 import (
 	"context"
-	"net"
 	"net/netip"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/resolver"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -135,7 +135,7 @@ func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
 				continue
 			}
 			seen[host] = true
-			if _, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil {
+			if _, err := resolver.Default.Query(ctx, host); err != nil {
 				list = append(list, report.Finding(api.Critical, "add it to DNS, or to the hosts files of members and clients",
 					"the host of %s does not resolve: %v", a.URI, err))
 			}

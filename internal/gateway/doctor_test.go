@@ -52,7 +52,7 @@ func TestPublicNames(t *testing.T) {
 	} {
 		for i, g := range p.gs {
 			asked := 0
-			g.dial.Names.Resolve = func(context.Context, string, string) (list []netip.Addr, err error) {
+			g.dial.Names.System = func(context.Context, string, string) (list []netip.Addr, err error) {
 				for _, a := range strings.Fields(tt.answers[asked%len(tt.answers)]) {
 					list = append(list, netip.MustParseAddr(a))
 				}

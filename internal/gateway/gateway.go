@@ -31,6 +31,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/tasks"
@@ -46,9 +47,10 @@ type Options struct {
 	Before  []byte           // state of the old process, which has called Upgrade; nil: there was none
 	Commit  func()           // called before anything of Before is changed; until then the old process could go on
 
-	Reloads  admin.Reloads    // replace the process; nil: nobody does
-	Reloaded func(api.Reload) // is told how it went when all of Before goes on
-	Returned string           // why the new process has given Before back, if it has
+	Resolver *resolver.Resolver // of backends, members and tunnels; nil is a new one
+	Reloads  admin.Reloads      // replace the process; nil: nobody does
+	Reloaded func(api.Reload)   // is told how it went when all of Before goes on
+	Returned string             // why the new process has given Before back, if it has
 }
 
 // A Gateway is one running member, or a standalone gateway, with one configuration: a generation, which a [Reload]
@@ -108,7 +110,7 @@ func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, er
 	if err := (builder{g}).build(previous); err != nil {
 		g.discard()
 		if previous == nil {
-			g.names.End()
+			g.names.Stop()
 		}
 		return nil, err
 	}
@@ -225,7 +227,7 @@ func (g builder) readSnapshot() (err error) {
 
 // buildSubjects makes all subjects, and tells them of each other.
 func (g builder) buildSubjects() (err error) {
-	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: &g.names}
+	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: g.names}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
 	g.logins.Lifetime, g.logins.Scope = g.lifetime.Ctx, g.scope
 	if c := g.cfg.Cluster; c != nil && c.SharedLogins {

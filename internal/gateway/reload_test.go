@@ -17,8 +17,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -373,7 +373,7 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 
 func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 	t.Parallel()
-	known := []dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}}
+	known := []resolver.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr("127.0.0.1")}}}
 	for name, succeed := range map[string]func(t *testing.T, body string){
 		"in the process": func(t *testing.T, body string) {
 			r := startReloading(t, body)

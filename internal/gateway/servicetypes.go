@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/service/httpredirect"
@@ -69,9 +70,10 @@ func makeRedirect(_ *Gateway, s *service) error {
 }
 
 // upstreamOptions say how a service chooses among its back ends.
-func upstreamOptions(c *conf.Service, u *conf.Upstream) upstream.Options {
+func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver) upstream.Options {
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
+		Resolver: names,
 	}
 }
 
@@ -119,7 +121,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Outage:   c.Proxy.Outage,
 		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
-		Upstream: upstreamOptions(c, &c.Proxy.Upstream),
+		Upstream: upstreamOptions(c, &c.Proxy.Upstream, g.names),
 		Request:  requestEdit(&c.Proxy.Headers),
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {

@@ -1,16 +1,17 @@
 package gateway
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/registry"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -24,7 +25,7 @@ type shared struct {
 	// registry has the counters and the health of all that is configured: services, backends, accept URIs, sockets, realms
 	// and the cluster. Each generation looks up its part while it is built.
 	registry     registry.Registry
-	names        dial.Names
+	names        *resolver.Resolver
 	clientLimits *clientlimit.Tables
 	drain        *drain
 	management   *management
@@ -40,6 +41,7 @@ type shared struct {
 
 func newShared(o *Options) *shared {
 	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables()}
+	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
 	s.drain = &drain{shared: s, log: o.Logger}
 	return s
@@ -63,3 +65,5 @@ func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
 		}
 	}
 }
+
+func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
@@ -119,6 +119,6 @@ func TestBackEndWithoutAddress(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.42")
 	g := start(t, fmt.Sprintf("<service><name>shop</name><accept>ws://%s/</accept>\n<connect>ws://nowhere.invalid:8001/</connect><type>proxy</type></service>", freeport.At(t, ip)))
 	g.wantTrouble(t, "back_end_down", "ws://nowhere.invalid:8001/", "its host name has no address", "add the name to DNS", "member.xml:2")
-	g.dial.Names.Restore([]dial.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr(ip)}}})
+	g.dial.Names.Restore([]resolver.KeptName{{Host: "nowhere.invalid", Addrs: []netip.Addr{netip.MustParseAddr(ip)}}})
 	g.wantTrouble(t, "")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -77,6 +78,8 @@ func (g *Gateway) startLoops() error {
 		KernelBuffer:  int(g.cfg.Gateway.KernelBuffer),
 		SendTimeout:   g.cfg.Gateway.SendTimeout,
 		OnSendTimeout: g.shared.reportSendTimeout,
+		OnSlowDial:    g.shared.reportSlowDial,
+		SlowDial:      resolver.SlowConnect,
 		Logger:        g.log,
 	})
 	if err != nil {

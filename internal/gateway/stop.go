@@ -90,7 +90,7 @@ func (g *Gateway) stop(ctx context.Context) error {
 	for _, group := range groups {
 		group.Cancel()
 	}
-	g.names.End()
+	g.names.Stop()
 	for _, group := range groups {
 		group.End()
 	}

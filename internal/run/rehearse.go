@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/setup/check"
 )
 
@@ -31,6 +32,9 @@ func (f faulty) Error() string { return strings.TrimSpace(string(f)) }
 // rehearse has program build a gateway of the configuration, in a process of its own. With a
 // [faulty] error it also returns what was read. o are the options of this process.
 func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook, error) {
+	if err := resolver.Default.Export(); err != nil { // also for the upgrade that may follow
+		return nil, err
+	}
 	within, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
 	cmd := exec.CommandContext(within, program, append(os.Args[1:], fmt.Sprintf("--%s=%d", RehearsalFlag, formats.State.Writes))...)
@@ -76,11 +80,12 @@ func Rehearse(format int, o Options) error {
 		o.Config = "/dev/stdin"
 	}
 	o.Reading.Files = make(conf.Files)
+	resolver.Default.Import()
 	cfg, _ := check.Load(o.Config, o.Reading)
 	var g *gateway.Gateway
 	var err error
 	if cfg != nil {
-		g, err = gateway.New(cfg, gateway.Options{Version: o.Version})
+		g, err = gateway.New(cfg, gateway.Options{Version: o.Version, Resolver: resolver.Default})
 	}
 	if g != nil {
 		next := g.Outlook()

@@ -22,6 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // Options is what a gateway takes from the command line.
@@ -86,6 +87,7 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 			return giveBack(before, err, all)
 		}
 	}
+	resolver.Default.Import()
 	cfg, said := load(o.Config, o.Reading)
 	if cfg == nil {
 		if before != nil {
@@ -146,7 +148,7 @@ func giveBack(before *takeover.Received, why error, log *logs.Log) error {
 }
 
 func start(ctx context.Context, cfg *conf.Config, log *logs.Log, before *takeover.Received, r *reloader, version string) (*gateway.Gateway, error) {
-	o := gateway.Options{Logger: log.Logger(), Version: version, Log: log, Metrics: []metrics.Source{log.Metrics}, Reloads: r, Reloaded: r.ended}
+	o := gateway.Options{Logger: log.Logger(), Version: version, Log: log, Metrics: []metrics.Source{log.Metrics}, Reloads: r, Reloaded: r.ended, Resolver: resolver.Default}
 	var err error
 	if o.Access, err = openAccessLog(log, cfg); err != nil {
 		return nil, err

@@ -30,6 +30,7 @@
 //	sticky.go     how a client is recognized, for sticky sessions
 //	queue.go      clients that wait for a free endpoint
 //	health.go     which endpoints are probed, and when
+//	relookup.go   how a client follows a backend to a new address
 //	lastresort.go what follows when a client reaches an endpoint that is down
 //	condition.go  the summary of a backend's recent past that alarms report; it does not affect routing
 //	state.go      what outlasts a reload, and how leases move to the next pool

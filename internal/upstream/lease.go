@@ -98,10 +98,13 @@ func (l *Lease) takeSlot() error {
 		policy = LeastConnections
 	}
 	for {
+		awaitedLookup := p.awaitsLookup.Load()
 		c, shouldWait := p.pick(l, policy)
 		switch {
-		case shouldWait:
+		case shouldWait, c.endpoint == nil && l.waitsForLookup():
 			return ErrBusy
+		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // the answer has come just now
+			continue
 		case c.endpoint == nil:
 			l.retryState().err = l.noEndpoint()
 			return l.retry.err
@@ -187,6 +190,7 @@ func (l *Lease) Fail(err error) {
 		r.skipped = append(r.skipped, l.endpoint)
 	default:
 		r.failed = append(r.failed, l.endpoint)
+		l.pool.lookUpAgain(l.endpoint)
 		l.pool.health.markDown(l.endpoint, 0)
 	}
 	r.err = err

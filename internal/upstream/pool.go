@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // Options configure a [Pool]. The zero value sends every client to the first healthy endpoint.
@@ -24,9 +26,10 @@ type Options struct {
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
 
-	State   *State   // of the service; nil is a new one
-	Accepts []string // URIs of the service; waiting clients follow a reload to a pool that has all of them
-	Owner   any      // the service that dials the backends; see Lease.Owner
+	Resolver *resolver.Resolver // is told of endpoints that fail; may be nil
+	State    *State             // of the service; nil is a new one
+	Accepts  []string           // URIs of the service; waiting clients follow a reload to a pool that has all of them
+	Owner    any                // the service that dials the backends; see Lease.Owner
 }
 
 // A Pool holds the backends of one service in one configuration. Its methods are safe for any goroutine, and only Stop
@@ -38,8 +41,9 @@ type Pool struct {
 	backends  []*Backend
 	monitored atomic.Bool // see Monitor
 
-	resolved  atomic.Pointer[resolution]
-	resolving sync.Mutex // held while resolved is replaced; nobody waits for it
+	resolved     atomic.Pointer[resolution]
+	resolving    sync.Mutex  // held while resolved is replaced; no client waits for it
+	awaitsLookup atomic.Bool // see lookUpAgain
 }
 
 // A resolution lists the endpoints of a pool at one time. It is immutable.
@@ -51,7 +55,7 @@ type resolution struct {
 }
 
 // resolveInterval is how long a resolution is used.
-const resolveInterval = time.Second
+const resolveInterval = 250 * time.Millisecond
 
 // New returns a pool that owns the given backends, and logs their outages. The first pool of a [State] is active at once.
 // A later one must not be used before [Pool.Activate].

@@ -19,6 +19,8 @@ import (
 	"github.com/caddyserver/certmagic"
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/kzfast/kzfast/internal/failover"
 )
 
 // An issuer asks the authority for certificates. That of certmagic opens listeners of
@@ -36,11 +38,15 @@ type issuer struct {
 // challenges that a member tells the others.
 const maxIssuing = 8
 
+// requestTimeout bounds one request to the certificate authority.
+const requestTimeout = 30 * time.Second
+
 func newIssuer(o *Options, s certmagic.Storage, b *board) *issuer {
 	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.DialContext = (&failover.Dialer{Timeout: requestTimeout}).DialContext
 	t.TLSClientConfig = &tls.Config{RootCAs: o.Roots}
 	return &issuer{
-		o: o, storage: s, board: b, client: &http.Client{Transport: bounded{t}, Timeout: 30 * time.Second},
+		o: o, storage: s, board: b, client: &http.Client{Transport: bounded{t}, Timeout: requestTimeout},
 		slots: make(chan struct{}, maxIssuing),
 	}
 }

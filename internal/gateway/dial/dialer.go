@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -22,13 +23,13 @@ type Dialer struct {
 	Log    *slog.Logger
 	Tasks  *tasks.Group
 	Stores *trust.Stores
-	Names  *Names
+	Names  *resolver.Resolver
 	Pipes  func(netip.AddrPort) (net.Conn, error) // connects a pipe of this process
 	// Reversed gives what connects to a pipe that leads through a tunnel, for a client or nobody; nil for other addresses.
 	Reversed func(netip.AddrPort) func(ctx context.Context, client netip.AddrPort) (net.Conn, error)
 
-	proxies map[string]*forwardProxy // by the host and port of a meeting place
-	held    map[string]*name         // the host names of backends; see Addrs
+	proxies map[string]*forwardProxy  // by the host and port of a meeting place
+	held    map[string]*resolver.Name // the host names of backends; see Addrs
 }
 
 // At is what is dialled for a connect URI of a service: what carries it, or a proxy on the way.
@@ -49,29 +50,32 @@ func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPor
 	n := d.held[u.Host]
 	if n == nil {
 		if d.held == nil {
-			d.held = make(map[string]*name)
+			d.held = make(map[string]*resolver.Name)
 		}
-		n = d.Names.hold(u.Host)
+		n = d.Names.Hold(u.Host)
 		d.held[u.Host] = n
 	}
-	return func() []netip.AddrPort { return withPort(d.Names.addresses(n), u.Port) }
+	return func() []netip.AddrPort { return withPort(n.Addrs(), u.Port) }
 }
 
 // Close lets the cache forget the names of the backends that no other generation has.
 func (d *Dialer) Close() {
 	for _, n := range d.held {
-		d.Names.release(n)
+		n.Release()
 	}
 	d.held = nil
 }
 
-// resolve returns the addresses of a URI that a backend has redirected to. It may block for lookupTimeout.
+// resolve returns the addresses of a URI that a backend has redirected to. It may block.
 func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	u := d.At(c, to)
 	if fixed, ok := fixedAddrs(u); ok {
 		return fixed
 	}
-	return withPort(d.Names.Prime(u.Host), u.Port)
+	ctx, cancel := context.WithTimeout(d.Tasks.Ctx, resolver.Patience)
+	defer cancel()
+	addrs, _ := d.Names.Lookup(ctx, u.Host) // without addresses the client is told so
+	return withPort(addrs, u.Port)
 }
 
 // fixedAddrs returns the addresses of a pipe, a literal or an interface of this host, and reports false for a host name.
@@ -201,7 +205,7 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, over session.TLS, redirect
 // connect opens a connection to a back end for an owner that blocks.
 func (d *Dialer) connect(ctx context.Context, sources *engine.Sources, network string, addr netip.AddrPort) (net.Conn, error) {
 	if engine.PipeName(addr) == "" {
-		return dialFrom(ctx, sources, network, addr)
+		return d.dialFrom(ctx, sources, network, addr)
 	}
 	if through := d.Reversed(addr); through != nil {
 		client, _ := httpadapter.ClientOf(ctx)
@@ -216,7 +220,7 @@ func (d *Dialer) Address(host string, port uint16) (netip.AddrPort, bool) {
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
 		var known bool
-		if ip, known = d.Names.get(host); !known {
+		if ip, known = d.Names.Next(host); !known {
 			return netip.AddrPort{}, false
 		}
 	}

@@ -58,7 +58,7 @@ func (m *Meeting) Doors(address string) (at []netip.AddrPort, pending bool) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.AddrPort{netip.AddrPortFrom(ip, uint16(port))}, false
 	}
-	ips, settled := m.d.Names.Settled(host)
+	ips, settled := m.d.Names.Cached(host)
 	for _, ip := range ips {
 		at = append(at, netip.AddrPortFrom(ip, uint16(port)))
 	}

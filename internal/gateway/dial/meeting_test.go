@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -24,8 +25,8 @@ import (
 // meetingAt is the way to a place, through the proxy at an address unless that is empty.
 func meetingAt(t *testing.T, place, proxy string) (*Dialer, *Meeting) {
 	t.Helper()
-	d := &Dialer{Names: new(Names), Stores: trust.New(new(conf.Config), nil)}
-	d.Names.Resolve = func(context.Context, string, string) ([]netip.Addr, error) {
+	d := &Dialer{Names: new(resolver.Resolver), Stores: trust.New(new(conf.Config), nil)}
+	d.Names.System = func(context.Context, string, string) ([]netip.Addr, error) {
 		return []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")}, nil
 	}
 	m := &conf.Meeting{Place: testkit.Must(conf.ParseURI(place)), Direct: true, Names: []*conf.Reversed{{Services: []*conf.Service{{}}}}}

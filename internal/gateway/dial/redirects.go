@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/failover"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -20,16 +21,29 @@ func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) 
 		if err != nil {
 			return nil, err
 		}
-		dialer := dialerFrom(sources)
-		if !secure {
-			return dialer.DialContext(ctx, "tcp", address)
+		dialer := &failover.Dialer{Timeout: session.DialTimeout, Resolver: d.Names}
+		dialer.Connect = func(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
+			return d.dialFrom(ctx, sources, "tcp", addr)
+		}
+		conn, err := dialer.DialContext(ctx, "tcp", address)
+		if err != nil || !secure {
+			return conn, err
 		}
 		config, err := d.config(c)
 		if err != nil {
+			conn.Close()
 			return nil, err
 		}
+		config.ServerName, _, _ = net.SplitHostPort(address)
 		config.RootCAs, config.GetClientCertificate = d.Stores.Roots(), nil
-		return (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", address)
+		ctx, cancel := context.WithTimeout(ctx, session.DialTimeout)
+		defer cancel()
+		over := tls.Client(conn, config)
+		if err := over.HandshakeContext(ctx); err != nil {
+			conn.Close()
+			return nil, err
+		}
+		return over, nil
 	}
 }
 

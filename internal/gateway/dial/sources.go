@@ -35,24 +35,13 @@ func fromSources(c *conf.Service, over session.TLS) (session.TLS, error) {
 }
 
 // dialFrom connects from one of the sources, for an owner that blocks.
-func dialFrom(ctx context.Context, sources *engine.Sources, network string, to netip.AddrPort) (conn net.Conn, err error) {
+func (d *Dialer) dialFrom(ctx context.Context, sources *engine.Sources, network string, to netip.AddrPort) (conn net.Conn, err error) {
 	err = sources.Try(to, func(from netip.Addr) (err error) {
 		dialer := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error { return bindRaw(raw, from) }}
-		conn, err = dialer.DialContext(ctx, network, to.String())
+		conn, err = d.Names.Dial(ctx, &dialer, network, to)
 		return err
 	})
 	return conn, err
-}
-
-// dialerFrom returns a dialer for host names, which binds each socket to one of the sources.
-func dialerFrom(sources *engine.Sources) *net.Dialer {
-	return &net.Dialer{Timeout: session.DialTimeout, Control: func(_, address string, raw syscall.RawConn) error {
-		to, err := netip.ParseAddrPort(address)
-		if err != nil {
-			return err
-		}
-		return sources.Try(to, func(from netip.Addr) error { return bindRaw(raw, from) })
-	}}
 }
 
 func bindRaw(raw syscall.RawConn, from netip.Addr) error {

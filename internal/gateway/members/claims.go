@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/coalesce"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // Whoever reaches the port of a cluster without a key can join it. There a
@@ -34,7 +34,7 @@ type claims struct {
 	log    *slog.Logger
 	self   netip.Addr
 	found  func(netip.AddrPort) bool // whether a member is at the address it claims
-	names  dial.Names                // apart from that of the services, since strangers choose what is in it
+	names  resolver.Resolver         // apart from that of the services, since strangers choose what is in it
 	others map[string]*other
 }
 
@@ -226,7 +226,7 @@ func (c *claims) lookUp(k *claim, host string) (v verdict, reason string) {
 	if _, seen := k.hosts[host]; !seen && (len(k.hosts) >= maxClaimedNames || k.hosts == nil && c.named() >= maxNamedClaims) {
 		return foreign, "there are too many host names"
 	}
-	addrs, settled := c.names.Settled(host)
+	addrs, settled := c.names.Cached(host)
 	switch {
 	case !settled:
 	case slices.ContainsFunc(addrs, func(a netip.Addr) bool { return k.isAt(a, c.self) }):

@@ -134,7 +134,7 @@ func TestTargetsByName(t *testing.T) {
 		k := claimsOf(&book)
 		m, a := memberAt(c.member), offering("ws://"+c.host+":8001/echo")
 		first := targetsOf(k.take(m, a))
-		k.names.Prime(c.host)
+		k.names.Prepare(c.host)
 		got := targetsOf(k.take(m, a))
 		if v := k.others[m.ID].claim.hosts[c.host]; v != c.want || (len(got) == 1) != (c.want == own) || len(first) > len(got) {
 			t.Errorf("%s offers %s: verdict %d, taken %v, then %v", c.member, c.host, v, first, got)
@@ -142,7 +142,7 @@ func TestTargetsByName(t *testing.T) {
 		if !strings.Contains(book.String(), c.reason) {
 			t.Errorf("%s offers %s: %q, want %q", c.member, c.host, book.String(), c.reason)
 		}
-		k.names.End()
+		k.names.Stop()
 	}
 }
 
@@ -159,7 +159,7 @@ func TestNamesAreBounded(t *testing.T) {
 	if n := len(k.others[m.ID].claim.hosts); n != maxClaimedNames {
 		t.Errorf("%d names looked up, want %d", n, maxClaimedNames)
 	}
-	k.names.End()
+	k.names.Stop()
 }
 
 // Operators see a target that gets no clients from this member as refused, and why.

@@ -258,7 +258,7 @@ func (m *Members) Leave(ctx context.Context) {
 	}
 	m.Joined.Shutdown()
 	if m.claims != nil {
-		m.claims.names.End()
+		m.claims.names.Stop()
 	}
 	m.Table.Drop(m.ID)
 	m.Report.Say("Member Removed")

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // CheckPublicNames compares where the names of the balancers lead with the members. A name that leads to
@@ -63,9 +64,9 @@ func (m *Members) balancerAccepts() (list []*conf.Accept) {
 // everyAddress looks a name up until it brings nothing new: some servers give one address at a time.
 func (m *Members) everyAddress(ctx context.Context, host string) (all []netip.Addr) {
 	for {
-		found, err := m.Dialer.Names.LookUp(ctx, host)
+		found, err := m.Dialer.Names.Query(ctx, host)
 		before := len(all)
-		if all = conf.InOrder(append(all, found...)); err != nil || len(all) == before {
+		if all = resolver.InOrder(append(all, found...)); err != nil || len(all) == before {
 			return all
 		}
 	}
@@ -87,7 +88,7 @@ func (m *Members) addressesOfOthers(ctx context.Context) (list []netip.Addr) {
 	for _, host := range slices.Compact(hosts) {
 		if a, err := netip.ParseAddr(host); err == nil {
 			list = append(list, a)
-		} else if found, err := m.Dialer.Names.LookUp(ctx, host); err == nil {
+		} else if found, err := m.Dialer.Names.Query(ctx, host); err == nil {
 			list = append(list, found...)
 		}
 	}

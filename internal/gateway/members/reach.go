@@ -256,7 +256,7 @@ func (r *reach) Try(d balance.Door) error {
 	if !ok {
 		return fmt.Errorf("the address of %s is not known", d.Host)
 	}
-	c, err := (&net.Dialer{Timeout: doorTimeout}).DialContext(r.tasks.Ctx, "tcp", addr.String())
+	c, err := r.dial.Names.Dial(r.tasks.Ctx, &net.Dialer{Timeout: doorTimeout}, "tcp", addr)
 	if err != nil {
 		return err
 	}

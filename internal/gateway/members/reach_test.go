@@ -13,12 +13,13 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
 
 // newDoorkeeper watches members that are only in its table.
 func newDoorkeeper(t *testing.T) *doorWatch {
-	d := &dial.Dialer{Log: slog.New(slog.DiscardHandler), Tasks: tasks.New(), Names: new(dial.Names)}
+	d := &dial.Dialer{Log: slog.New(slog.DiscardHandler), Tasks: tasks.New(), Names: new(resolver.Resolver)}
 	t.Cleanup(d.Tasks.End)
 	k := &doorWatch{reach: newReach(d, balance.New(balance.Options{SelfID: "self"}), new(panics.Catcher)), members: make(map[string]*doorState), answers: make(chan answer)}
 	return k

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // KeptMembers is what this member knows of the others besides what package cluster does.
 type KeptMembers struct {
 	Lives  []keptOther
-	Names  []dial.KeptName // of backends, and by which clients reach members
-	Claims []dial.KeptName
+	Names  []resolver.KeptName // of backends, and by which clients reach members
+	Claims []resolver.KeptName
 	Open   []string // members that let clients in
 }
 

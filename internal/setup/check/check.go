@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/resolver"
 )
 
 // Load reads the configuration of one member and checks it against this host:
@@ -19,6 +20,7 @@ import (
 func Load(file string, o conf.Options) (*conf.Config, conf.Diagnostics) {
 	cfg, faults := conf.Load(file, o)
 	if cfg != nil {
+		resolver.Default.Prepare(cfg.HostNames()...)
 		faults = append(faults, cfg.CheckHost(conf.SystemResolver{})...)
 	}
 	if faults.Failed() {
@@ -37,9 +39,9 @@ func Load(file string, o conf.Options) (*conf.Config, conf.Diagnostics) {
 // error, and the balancers' names are looked up as well. Name servers may be
 // asked, each name of a file once.
 func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
-	most, resolver := conf.Warning, conf.Resolver(nil)
+	most, names := conf.Warning, conf.Resolver(nil)
 	if here {
-		most, resolver = conf.Error, conf.SystemResolver{}
+		most, names = conf.Error, conf.SystemResolver{}
 	}
 	var all conf.Diagnostics
 	var members []*conf.Config
@@ -55,7 +57,7 @@ func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
 		}
 	}
 	if len(files) > 1 {
-		all = append(all, conf.CheckMembers(members, resolver)...)
+		all = append(all, conf.CheckMembers(members, names)...)
 	}
 	return all
 }

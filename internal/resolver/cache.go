@@ -1,0 +1,172 @@
+package resolver
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// maxNames bounds the cache. Beyond it a new name replaces one that has expired, or is not remembered.
+const maxNames = 4096
+
+// A Name is the cache entry of one host name. The resolver's lock guards its fields.
+type Name struct {
+	r    *Resolver
+	host string
+
+	addrs   []netip.Addr // the last good answer
+	err     error        // of the latest lookup
+	settled bool         // a lookup has ended, or an earlier process has left an answer
+	asked   time.Time    // when the latest lookup began
+	expires time.Time
+	pending *lookup
+	turn    int // see [Resolver.Next]
+
+	holders int  // see [Resolver.Hold]
+	used    bool // by a caller that does not hold it
+
+	retry *retry // while one of its addresses is unreachable
+}
+
+// Hold keeps the name of a backend in the cache until [Name.Release], however full that is. It waits as
+// [Resolver.Prepare] does.
+func (r *Resolver) Hold(host string) *Name {
+	r.mu.Lock()
+	n := r.names[host]
+	if n == nil {
+		n = r.add(host)
+	}
+	n.holders++
+	r.mu.Unlock()
+	r.Prepare(host)
+	return n
+}
+
+// Release lets the cache forget a name that nothing else uses.
+func (n *Name) Release() {
+	n.r.mu.Lock()
+	defer n.r.mu.Unlock()
+	if n.holders--; n.holders == 0 && !n.used {
+		n.forget()
+	}
+}
+
+// Addrs returns the known addresses without waiting, even after Release.
+func (n *Name) Addrs() []netip.Addr {
+	n.r.mu.Lock()
+	defer n.r.mu.Unlock()
+	n.startIfExpired()
+	return n.addrs
+}
+
+// use is find for a caller that wants the addresses now. Held lock: mu.
+func (r *Resolver) use(host string) *Name {
+	n := r.find(host)
+	if n != nil {
+		n.used = true
+		n.startIfExpired()
+	}
+	return n
+}
+
+// find returns the entry of host, which may be new, or nil if there is no room. Held lock: mu.
+func (r *Resolver) find(host string) *Name {
+	if n := r.names[host]; n != nil || len(r.names) >= maxNames && !r.evict() {
+		return n
+	}
+	return r.add(host)
+}
+
+func (r *Resolver) add(host string) *Name {
+	if r.names == nil {
+		r.names = make(map[string]*Name)
+	}
+	n := &Name{r: r, host: host}
+	r.names[host] = n
+	return n
+}
+
+// evict forgets the name that expired longest ago and is not held, and reports whether there was one. Held lock: mu.
+func (r *Resolver) evict() bool {
+	var oldest *Name
+	before := time.Now()
+	for _, n := range r.names {
+		if n.holders == 0 && n.pending == nil && n.expires.Before(before) {
+			oldest, before = n, n.expires
+		}
+	}
+	if oldest != nil {
+		oldest.forget()
+	}
+	return oldest != nil
+}
+
+func (n *Name) forget() {
+	n.stopRetrying()
+	delete(n.r.names, n.host)
+}
+
+func (n *Name) startIfExpired() {
+	if !time.Now().Before(n.expires) {
+		n.start()
+	}
+}
+
+// start begins a lookup, unless one is in flight. Held lock: mu.
+func (n *Name) start() {
+	if n.pending != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	n.asked = time.Now()
+	n.pending = &lookup{began: n.asked, cancel: cancel, done: make(chan struct{})}
+	n.r.lookups = append(n.r.lookups, n.pending)
+	go func() {
+		defer cancel()
+		n.finish(n.r.Query(ctx, n.host))
+	}()
+}
+
+func (n *Name) finish(addrs []netip.Addr, err error) {
+	r := n.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n.err, n.settled, n.expires = err, true, time.Now().Add(minInterval)
+	if err == nil {
+		n.addrs, n.expires = addrs, time.Now().Add(ttl)
+	}
+	r.lookups = slices.DeleteFunc(r.lookups, func(l *lookup) bool { return l == n.pending })
+	close(n.pending.done)
+	n.pending = nil
+}
+
+// A KeptName is a host name with its last good answer, in a snapshot.
+type KeptName struct {
+	Host  string
+	Addrs []netip.Addr
+}
+
+// Snapshot returns the names that have addresses.
+func (r *Resolver) Snapshot() (list []KeptName) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, host := range slices.Sorted(maps.Keys(r.names)) {
+		if n := r.names[host]; len(n.addrs) > 0 {
+			list = append(list, KeptName{host, n.addrs})
+		}
+	}
+	return list
+}
+
+// Restore gives their addresses to names that have none. They are looked up again at their first use.
+func (r *Resolver) Restore(list []KeptName) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, k := range list {
+		if n := r.find(k.Host); n != nil && len(n.addrs) == 0 {
+			n.addrs, n.settled = k.Addrs, true
+		}
+	}
+}

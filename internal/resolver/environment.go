@@ -1,0 +1,33 @@
+package resolver
+
+import (
+	"encoding/json"
+	"os"
+)
+
+// variable passes the known names to a new process, which needs them to check its configuration before it has a snapshot.
+const variable = "KZFAST_KNOWN_NAMES"
+
+// maxExported is half of what Linux allows for one variable, in bytes.
+const maxExported = 64 << 10
+
+// Export puts the known names into the environment, for the processes that this one starts or becomes.
+func (r *Resolver) Export() error {
+	for names := r.Snapshot(); ; names = names[:len(names)/2] {
+		text, err := json.Marshal(names)
+		if err != nil {
+			return err
+		}
+		if len(text) <= maxExported {
+			return os.Setenv(variable, string(text))
+		}
+	}
+}
+
+// Import restores the names that the previous process has exported, if any.
+func (r *Resolver) Import() {
+	var names []KeptName
+	if json.Unmarshal([]byte(os.Getenv(variable)), &names) == nil {
+		r.Restore(names)
+	}
+}

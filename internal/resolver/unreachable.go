@@ -1,0 +1,86 @@
+package resolver
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+const (
+	// SlowConnect is how long a connection attempt may take before its address counts as unreachable. The address of a
+	// container that is gone often refuses nothing, and an attempt fails only at its timeout.
+	SlowConnect = 500 * time.Millisecond
+	// retryTime is how long lookups are repeated after the latest failure. It outlasts the backoff of health checks.
+	retryTime = 30 * time.Second
+)
+
+// A retry repeats the lookup of a name until DNS has replaced an unreachable address.
+type retry struct {
+	addr  netip.Addr
+	until time.Time
+	timer *time.Timer
+}
+
+// Unreachable reports that a connection to addr has failed or is slow. The names that have this address are looked up
+// once a second, until they lose it or the failures stop. It does not block. If a lookup has just begun, the result is
+// closed at its end, and is worth waiting for during [Grace]; otherwise it is nil.
+func (r *Resolver) Unreachable(addr netip.Addr) (lookedUp <-chan struct{}) {
+	addr = addr.Unmap()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range r.names {
+		if n.host == "localhost" || !slices.Contains(n.addrs, addr) { // localhost never moves, and often refuses at [::1]
+			continue
+		}
+		if n.retry == nil {
+			n.retry = &retry{timer: time.AfterFunc(minInterval, n.onRetry)}
+		}
+		n.retry.addr, n.retry.until = addr, time.Now().Add(retryTime)
+		n.startIfAllowed()
+		if n.pending != nil && time.Since(n.asked) < Grace {
+			lookedUp = n.pending.done
+		}
+	}
+	return lookedUp
+}
+
+func (n *Name) startIfAllowed() {
+	if time.Since(n.asked) >= minInterval {
+		n.start()
+	}
+}
+
+func (n *Name) onRetry() {
+	n.r.mu.Lock()
+	defer n.r.mu.Unlock()
+	if n.retry == nil || time.Now().After(n.retry.until) || !slices.Contains(n.addrs, n.retry.addr) {
+		n.stopRetrying()
+		return
+	}
+	n.startIfAllowed()
+	next := time.Until(n.asked.Add(minInterval))
+	if next <= 0 { // the lookup in flight is slow
+		next = minInterval
+	}
+	n.retry.timer.Reset(next)
+}
+
+func (n *Name) stopRetrying() {
+	if n.retry != nil {
+		n.retry.timer.Stop()
+		n.retry = nil
+	}
+}
+
+// Dial connects to addr with d, and reports it as unreachable if that fails or is slow.
+func (r *Resolver) Dial(ctx context.Context, d *net.Dialer, network string, addr netip.AddrPort) (net.Conn, error) {
+	slow := time.AfterFunc(SlowConnect, func() { r.Unreachable(addr.Addr()) })
+	defer slow.Stop()
+	conn, err := d.DialContext(ctx, network, addr.String())
+	if err != nil && ctx.Err() == nil {
+		r.Unreachable(addr.Addr())
+	}
+	return conn, err
+}

@@ -1,0 +1,50 @@
+package upstream
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/resolver"
+)
+
+// A backend that fails may have moved to another address. So a failure has its name looked up again, and a client that
+// has no other endpoint left waits for the answer instead of getting an error.
+
+// lookUpAgain reports a failure of e to the resolver, and has the pool follow the lookup that this starts.
+func (p *Pool) lookUpAgain(e *Endpoint) {
+	if p.o.Resolver == nil {
+		return
+	}
+	lookedUp := p.o.Resolver.Unreachable(e.Addr.Addr())
+	if !slices.Contains(e.Backend.Addrs(), e.Addr) { // the resolver knows more than the pool
+		p.refresh()
+	}
+	if lookedUp == nil || !p.awaitsLookup.CompareAndSwap(false, true) {
+		return
+	}
+	go func() {
+		select {
+		case <-lookedUp:
+		case <-time.After(resolver.Grace):
+		}
+		p.refresh()
+		p.awaitsLookup.Store(false)
+		p.health.changed()
+	}()
+}
+
+func (p *Pool) refresh() {
+	p.resolving.Lock()
+	defer p.resolving.Unlock()
+	p.resolved.Store(p.resolve(p.resolved.Load()))
+}
+
+// waitsForLookup reports whether l, whose attempts have failed, should wait for a new address. If so, it rules out the
+// endpoints that it has tried, which a wait would otherwise offer again.
+func (l *Lease) waitsForLookup() bool {
+	if l.Err() == nil || !l.pool.awaitsLookup.Load() {
+		return false
+	}
+	l.retry.skipped, l.retry.failed = slices.Concat(l.retry.skipped, l.retry.failed), nil
+	return true
+}
