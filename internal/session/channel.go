@@ -39,8 +39,8 @@ type Channel interface {
 // conversations of a service that keeps no state.
 type Receiver interface {
 	// Frame delivers a message, fragment or chunk. f and f.Data are valid
-	// until Frame returns. A frame that fits the loop's read buffer arrives
-	// whole; only larger ones come in chunks.
+	// until Frame returns, and the receiver may overwrite f.Data. A frame that
+	// fits the loop's read buffer arrives whole; only larger ones come in chunks.
 	Frame(ch Channel, f *wsproto.Frame)
 	// Drained says that ch.Over has become false again.
 	Drained(ch Channel)

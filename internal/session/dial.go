@@ -264,27 +264,3 @@ var errRedirected = errors.New("redirected to where no WebSocket can be opened")
 type leaving struct{ *WebSocket }
 
 func (leaving) Data([]byte) {}
-
-// sendMasked masks the data frame f into scratch, so that the bytes it was given
-// stay as they are for whoever else reads them.
-func (s *WebSocket) sendMasked(f *wsproto.Frame) {
-	if !s.follow(f) {
-		return
-	}
-	s.Sent(f)
-	w := s.Worker()
-	d, out := s.extra.dialed, w.Out[:0]
-	if size := wsproto.MaxHeader + len(f.Data); size > cap(out) { // w.Out would keep the size of the largest message
-		b := buffers.Get(size)
-		defer buffers.Put(b)
-		out = b.B
-	}
-	if f.Off == 0 {
-		d.mask = w.Mask()
-		out = wsproto.AppendMaskedHeader(out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
-	}
-	head := len(out)
-	out = append(out, f.Data...)
-	wsproto.Mask(out[head:], d.mask, f.Off)
-	s.t.Write(out)
-}

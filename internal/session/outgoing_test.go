@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"net/netip"
 	"testing"
 	"time"
@@ -294,5 +295,69 @@ func TestBusyBackEndMayClose(t *testing.T) {
 	g.says(wsproto.OpClose, "\x03\xe8")
 	if g.aborted || !g.tape.closed {
 		t.Errorf("aborted %v, closed %v", g.aborted, g.tape.closed)
+	}
+}
+
+// A relay forwards what a client sends to a backend.
+type relay struct {
+	echoService
+	to Dialed
+}
+
+func (r *relay) Open(Channel, *Request) Receiver   { return r }
+func (r *relay) Frame(_ Channel, f *wsproto.Frame) { Forward(r.to, f) }
+
+// Forward masks in the buffer that the client's frames lie in, wherever the reads cut them.
+func TestForwardedFramesReachTheBackendIntact(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	w, l := newTestWorker()
+	far, backend := dialAgreed(w, l)
+	client := upgraded(w, &Route{Service: &relay{to: far}})
+	backend.take()
+	var wire, want []byte
+	for i, size := range []int{0, 1, smallWrite, smallWrite + 1, largeMove - 1, largeMove, 3, maxHeld, maxHeld + 1, 100_001, 5} {
+		p := payload(size, byte(i))
+		wire, want = append(wire, masked(wsproto.OpBinary, true, p)...), append(want, p...)
+	}
+	for range 200 {
+		for rest := bytes.Clone(wire); len(rest) > 0; {
+			n := min(len(rest), 1+random.IntN(1<<random.IntN(18)))
+			client.data(rest[:n])
+			rest = rest[n:]
+		}
+		var decoder wsproto.Decoder
+		var got []byte
+		for sent := backend.take(); len(sent) > 0; {
+			var f wsproto.Frame
+			n, ok, err := decoder.Next(sent, &wsproto.Limits{}, &f)
+			if !ok || err != nil {
+				t.Fatalf("no frame after %d bytes: %v", len(got), err)
+			}
+			got, sent = append(got, f.Data...), sent[n:]
+		}
+		if !bytes.Equal(got, want) {
+			t.Fatalf("the backend has %d bytes that differ from the %d sent", len(got), len(want))
+		}
+	}
+}
+
+// A system call costs more than a copy, so only the last frame of a read leaves without one.
+func TestLargeFramesOfOneReadShareASend(t *testing.T) {
+	w, l := newTestWorker()
+	far, backend := dialAgreed(w, l)
+	client := upgraded(w, &Route{Service: &relay{to: far}})
+	before := backend.sends
+	client.data(bytes.Repeat(masked(wsproto.OpBinary, true, payload(largeMove, 0)), 4))
+	if n := backend.sends - before; n != 1 {
+		t.Errorf("%d sends, want 1", n)
+	}
+}
+
+func TestSendFrameToABackendLeavesItsDataAlone(t *testing.T) {
+	far, _ := dialAgreed(newTestWorker())
+	p := payload(largeMove, 0)
+	far.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: largeMove, Data: p})
+	if !bytes.Equal(p, payload(largeMove, 0)) {
+		t.Error("the data has changed")
 	}
 }

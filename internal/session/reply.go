@@ -18,8 +18,9 @@ type reply struct {
 	buf        []byte     // that read
 	start, end int        // the collected bytes are buf[start:end]
 	frame      *wsproto.Frame
-	payload    int // where frame.Data lies in buf
-	header     int // bytes of the frame's header directly before it
+	payload    int  // where frame.Data lies in buf
+	header     int  // bytes of the frame's header directly before it
+	more       bool // the read has bytes behind the frame
 	run
 }
 
@@ -70,7 +71,7 @@ func (r *reply) begin(s *WebSocket, p []byte) {
 
 // at says that f, which ends at buf[end], is handled next.
 func (r *reply) at(end, header int, f *wsproto.Frame) {
-	r.frame, r.payload, r.header = f, end-len(f.Data), header
+	r.frame, r.payload, r.header, r.more = f, end-len(f.Data), header, end < len(r.buf)
 }
 
 // detach says that the frame at hand does not lie in the buffer any more.
@@ -121,5 +122,5 @@ func (r *reply) flush() {
 func (r *reply) done() {
 	r.flush()
 	r.settle()
-	r.ws, r.buf, r.frame = nil, nil, nil
+	r.ws, r.buf, r.frame, r.more = nil, nil, nil, false
 }

@@ -1,6 +1,9 @@
 package session
 
-import "github.com/kzfast/kzfast/wsproto"
+import (
+	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
 
 // SendFrame implements [Channel]. The frame at hand goes back inside the read
 // buffer when it can; its Data then moves with it and stays readable.
@@ -13,7 +16,7 @@ func (s *WebSocket) SendFrame(f *wsproto.Frame) {
 		s.sendFrame(f)
 		return
 	case x.dialed != nil:
-		s.sendMasked(f)
+		s.sendMasked(f, false)
 	case s.textPings():
 		x.ext.send(s, f)
 	case x.deflate != nil:
@@ -21,9 +24,62 @@ func (s *WebSocket) SendFrame(f *wsproto.Frame) {
 	default:
 		s.sendFrame(f)
 	}
+	s.afterFrame()
+}
+
+// Forward is SendFrame for a frame that the caller has received and does not need any more: f.Data may be overwritten.
+func Forward(to Dialed, f *wsproto.Frame) {
+	s, ok := to.(*WebSocket)
+	if !ok || s.State != StateOpen || !s.dials() {
+		to.SendFrame(f)
+		return
+	}
+	s.sendMasked(f, true)
+	s.afterFrame()
+}
+
+// afterFrame sends the control frames that have waited for the end of a data frame. s has an extra.
+func (s *WebSocket) afterFrame() {
 	s.payControl()
-	if x.closeCode != 0 && !s.out.inFrame {
-		s.Close(x.closeCode, "")
+	if code := s.extra.closeCode; code != 0 && !s.out.inFrame {
+		s.Close(code, "")
+	}
+}
+
+// sendMasked sends the data frame f to a backend. It masks a copy of the payload unless it may overwrite that.
+func (s *WebSocket) sendMasked(f *wsproto.Frame, overwrite bool) {
+	if !s.follow(f) {
+		return
+	}
+	s.Sent(f)
+	w, d, payload := s.Worker(), s.extra.dialed, f.Data
+	w.Out = w.Out[:0]
+	if f.Off == 0 {
+		d.mask = w.Mask()
+		w.Out = wsproto.AppendMaskedHeader(w.Out, f.Op, f.Fin, f.RSV1, f.Len, d.mask)
+	}
+	if head := len(w.Out); len(payload) <= smallWrite {
+		w.Out = append(w.Out, payload...)
+		wsproto.Mask(w.Out[head:], d.mask, f.Off)
+		s.t.Write(w.Out)
+		return
+	}
+	if !overwrite {
+		b := buffers.Clone(payload)
+		defer buffers.Put(b)
+		payload = b.B
+	}
+	wsproto.Mask(payload, d.mask, f.Off)
+	s.t.Write(w.Out)
+	w.writePayload(s.t, payload)
+}
+
+// writePayload writes p, which is not copied if it is large and no other frame of the current read can share its system call.
+func (w *Worker) writePayload(t Transport, p []byte) {
+	if len(p) >= largeMove && !w.reply.more {
+		t.Send(p)
+	} else {
+		t.Write(p)
 	}
 }
 
@@ -57,7 +113,8 @@ func (s *WebSocket) queueFrame(f *wsproto.Frame) {
 		s.write(w.Out)
 	}
 	if len(f.Data) > 0 {
-		s.write(f.Data)
+		s.sent()
+		s.Worker().writePayload(s.t, f.Data)
 	}
 }
 

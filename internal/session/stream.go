@@ -174,7 +174,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 		}
 	case len(f.Data) > 0:
 		s.Sent(f)
-		s.t.Write(f.Data)
+		s.Worker().writePayload(s.t, f.Data)
 	}
 }
 

@@ -129,7 +129,7 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	if p.failover != nil {
 		p.recordForReplay(f)
 	}
-	p.far.SendFrame(f)
+	session.Forward(p.far, f)
 	if !p.nearPaused && p.far.Over() {
 		p.nearPaused = true
 		p.near.Pause()
