@@ -4,24 +4,48 @@ package engine
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
 const (
 	// keysMax is how many conns of a loop may have keys at once, about 2 KB each.
 	keysMax = 4096
+	// newcomerKeys is how many more conns keep the keys of their handshakes: those of one round trip at a core's full rate.
+	newcomerKeys = 256
 	// keysIdle is how long keys stay unused, at most twice as long.
 	keysIdle = 2 * time.Second
 	// spareParts is how many buffers for unfinished records a loop keeps.
 	spareParts = 16
 )
 
-// keys are what a busy conn has made of its secrets.
+// keys are what a busy conn has derived from its secrets. The struct is smaller than a [TLS] on purpose: in the same
+// size class, the keys of a storm would leave holes between the conns that stay.
 type keys struct {
 	t      *TLS
-	at     int  // place in the loop's list
-	used   bool // since the last sweep
+	at     int32 // place in the loop's list, or among its newcomers
+	used   bool  // since the last sweep
+	first  bool  // they belong to a newcomer
 	rx, tx key
+}
+
+// newcomers hold the keys of a loop's latest handshakes. Most clients fall idle after their upgrade. In the loop's list,
+// their keys would displace those of busy conns, and be half of the live heap, which the collector multiplies during a storm.
+type newcomers struct {
+	keys [newcomerKeys]*keys
+	next int32
+}
+
+// welcome gives t, whose handshake has just ended, the place of the oldest newcomer. If that conn is still busy, it
+// derives its keys once more.
+func (l *Loop) welcome(t *TLS) {
+	n := &l.newcomers
+	if oldest := n.keys[n.next]; oldest != nil {
+		l.dropKeys(oldest.t)
+	}
+	l.sweepLater()
+	t.keys = &keys{t: t, at: n.next, used: true, first: true}
+	n.keys[n.next], n.next = t.keys, (n.next+1)%newcomerKeys
 }
 
 // keysOf returns t's keys. When too many conns have some, one chosen at random loses
@@ -31,14 +55,11 @@ func (l *Loop) keysOf(t *TLS) *keys {
 		t.keys.used = true
 		return t.keys
 	}
-	if !l.sweeping {
-		l.sweeping = true
-		l.After(keysIdle, l.sweepKeys)
-	}
+	l.sweepLater()
 	if len(l.keys) >= keysMax {
 		l.dropKeys(l.keys[rand.IntN(len(l.keys))].t)
 	}
-	t.keys = &keys{t: t, at: len(l.keys), used: true}
+	t.keys = &keys{t: t, at: int32(len(l.keys)), used: true}
 	l.keys = append(l.keys, t.keys)
 	return t.keys
 }
@@ -49,6 +70,10 @@ func (l *Loop) dropKeys(t *TLS) {
 		return
 	}
 	t.keys = nil
+	if k.first {
+		l.newcomers.keys[k.at] = nil
+		return
+	}
 	last := len(l.keys) - 1
 	l.keys[k.at] = l.keys[last]
 	l.keys[k.at].at = k.at
@@ -56,17 +81,27 @@ func (l *Loop) dropKeys(t *TLS) {
 	l.keys = l.keys[:last]
 }
 
+func (l *Loop) sweepLater() {
+	if !l.sweeping {
+		l.sweeping = true
+		l.After(keysIdle, l.sweepKeys)
+	}
+}
+
 // sweepKeys drops what has not been used since the last sweep.
 func (l *Loop) sweepKeys() {
-	for i := len(l.keys) - 1; i >= 0; i-- {
-		if k := l.keys[i]; k.used {
-			k.used = false
-		} else {
-			l.dropKeys(k.t)
+	l.sweeping = false
+	for _, list := range [...][]*keys{l.keys, l.newcomers.keys[:]} {
+		for _, k := range slices.Backward(list) {
+			switch {
+			case k == nil:
+			case k.used:
+				k.used = false
+				l.sweepLater()
+			default:
+				l.dropKeys(k.t)
+			}
 		}
-	}
-	if l.sweeping = len(l.keys) > 0; l.sweeping {
-		l.After(keysIdle, l.sweepKeys)
 	}
 }
 

@@ -5,6 +5,7 @@ package engine
 import (
 	"bytes"
 	"testing"
+	"unsafe"
 )
 
 // However many conns are busy, a loop holds keys for keysMax of them.
@@ -28,6 +29,42 @@ func TestKeysAreBounded(t *testing.T) {
 	}
 	if have != len(l.keys) || have > keysMax || have < keysMax-100 {
 		t.Errorf("%d conns have keys, the loop knows %d", have, len(l.keys))
+	}
+}
+
+func TestStormKeepsFewKeysAndDisplacesNoBusyConns(t *testing.T) {
+	l := &Loop{sweeping: true}
+	busy, storm := make([]TLS, keysMax), make([]TLS, 3*keysMax)
+	withKeys := func(conns []TLS) (n int) {
+		for i := range conns {
+			if conns[i].keys != nil {
+				n++
+			}
+		}
+		return n
+	}
+	for i := range busy {
+		l.keysOf(&busy[i])
+	}
+	for i := range storm {
+		l.welcome(&storm[i])
+		l.keysOf(&storm[i])
+		if i%3 == 0 {
+			l.dropKeys(&storm[i]) // it has left
+		}
+	}
+	if a, b := withKeys(busy), withKeys(storm); a != len(busy) || b == 0 || b > newcomerKeys {
+		t.Errorf("%d of %d busy conns have keys, and %d newcomers", a, len(busy), b)
+	}
+	if k := l.keysOf(&storm[1]); k.first {
+		t.Error("a conn that is still busy is still a newcomer")
+	}
+}
+
+func TestKeysDoNotShareTheSizeClassOfIdleConns(t *testing.T) {
+	const classBytes = 16 // between neighboring classes of this size
+	if k, c := unsafe.Sizeof(keys{}), unsafe.Sizeof(TLS{}); (k-1)/classBytes == (c-1)/classBytes {
+		t.Errorf("keys take %d bytes and a TLS %d", k, c)
 	}
 }
 

@@ -30,6 +30,7 @@ type Loop struct {
 	plain      [2][]byte // what crypto/tls decrypts into, made when first needed; see decrypted
 	sealed     []byte    // what our record layer encrypts into
 	keys       []*keys
+	newcomers  newcomers
 	sweeping   bool // a sweep of keys is due
 	parts      []*part
 	partsMade  int

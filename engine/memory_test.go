@@ -97,7 +97,7 @@ func TestIdleTLSMemory(t *testing.T) {
 		}
 		testkit.Eventually(t, "idle conns", func() (idle bool) {
 			e.Advance(keysIdle)
-			onLoop(t, e.Loop(0), func() { idle = len(e.Loop(0).keys) == 0 })
+			onLoop(t, e.Loop(0), func() { idle = len(e.Loop(0).keys) == 0 && e.Loop(0).newcomers.keys == [newcomerKeys]*keys{} })
 			return idle
 		})
 	}

@@ -200,6 +200,9 @@ func (t *TLS) shaken(err error, r records) {
 	if meet.err != nil {
 		t.flags |= endOwed
 	}
+	if t.ours() {
+		l.welcome(t)
+	}
 	t.begin(next)
 	if t.ours() {
 		t.lib = m.known(r.flags&recordClient != 0)
