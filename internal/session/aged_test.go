@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"net/netip"
+	"runtime/debug"
 	"testing"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -46,6 +47,7 @@ func TestLargeMessagesAllocateNothingAfterManySmallOnes(t *testing.T) {
 	if underRace {
 		t.Skip("the race detector makes pools drop buffers")
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection empties the pools
 	whole := func(p []byte) []byte { return masked(wsproto.OpBinary, true, p) }
 	fragmented := func(p []byte) []byte {
 		return append(masked(wsproto.OpBinary, false, p[:len(p)/3]), masked(wsproto.OpContinuation, true, p[len(p)/3:])...)
