@@ -14,8 +14,9 @@ const (
 	stormEnd        = 2 * time.Second
 
 	// In a storm the garbage may grow to stormPercent of the live heap, but no larger than stormGarbage bytes or
-	// a quarter of the room below the runtime's memory limit.
-	stormPercent = 400
+	// a quarter of the room below the runtime's memory limit. More would save about 1% of a handshake, but the
+	// runtime keeps its bookkeeping for the peak heap: 100 bytes for each idle client at 400%.
+	stormPercent = 200
 	stormGarbage = 256 << 20
 )
 

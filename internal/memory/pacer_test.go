@@ -37,7 +37,7 @@ func TestStormGarbageStaysWithinTheLimit(t *testing.T) {
 	for _, tt := range []struct {
 		live, room int64
 		want       int
-	}{{10 * mib, math.MaxInt64, 400}, {256 * mib, math.MaxInt64, 100}, {20 * mib, 80 * mib, 100}, {mib, 16 * mib, 100}, {90 * mib, 10 * mib, 0}} {
+	}{{10 * mib, math.MaxInt64, stormPercent}, {256 * mib, math.MaxInt64, 100}, {20 * mib, 80 * mib, 100}, {mib, 16 * mib, 100}, {90 * mib, 10 * mib, 0}} {
 		if got := stormGCPercent(tt.live, tt.room); got != tt.want {
 			t.Errorf("%d MiB live, %d MiB of room: GOGC %d, want %d", tt.live/mib, tt.room/mib, got, tt.want)
 		}
