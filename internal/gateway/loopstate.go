@@ -24,7 +24,8 @@ type loopState struct {
 
 	// Of a state that is written to a spool.
 	spool        *gob.Encoder
-	spooledFiles []int // of the conversations that are in it
+	spooledFiles []int         // of the conversations that are in it
+	batch        columns.Table // whose memory all batches use in turn
 }
 
 // A keptSpool says where version 2 of the state has the streams and conversations of a loop.
@@ -66,7 +67,7 @@ func (l *loopState) add(k *session.Kept) error {
 }
 
 func (l *loopState) spoolConversations() error {
-	batch := &keptBatch{Conversations: columns.Of(l.conversations)}
+	batch := &keptBatch{Conversations: l.batch.Set(l.conversations)}
 	l.Spool.Conversations += len(l.conversations)
 	l.spooledFiles = appendFiles(l.spooledFiles, l.conversations)
 	l.conversations = l.conversations[:0]
@@ -82,7 +83,7 @@ func (l *loopState) spoolStreams() error {
 	}
 	l.Spool.Streams, l.Spool.Lent = len(l.streams), columns.Of(lent)
 	for batch := range slices.Chunk(l.streams, batchSize) {
-		if err := l.spool.Encode(&keptBatch{Streams: columns.Of(batch)}); err != nil {
+		if err := l.spool.Encode(&keptBatch{Streams: l.batch.Set(batch)}); err != nil {
 			return err
 		}
 	}
@@ -116,8 +117,10 @@ func (l *loopState) decode(b []byte) error {
 func (l *loopState) readSpool() error {
 	l.streams, l.conversations = make([]accept.KeptStream, 0, l.Spool.Streams), make([]session.Kept, 0, l.Spool.Conversations)
 	in := gob.NewDecoder(takeover.Spool(l.Spool.FD).Reader())
+	b := keptBatch{new(columns.Table), new(columns.Table)}
 	for len(l.streams) < l.Spool.Streams || len(l.conversations) < l.Spool.Conversations {
-		var b keptBatch
+		b.Streams.Reset()
+		b.Conversations.Reset()
 		if err := in.Decode(&b); err != nil {
 			return fmt.Errorf("spool of the state: %w", err)
 		}

@@ -6,7 +6,7 @@
 //	columns.Into(t, &rows)     // and back
 //
 // Fields are numbers, strings, byte slices and arrays, structs, lists of structs, what marshals
-// itself, and pointers and interfaces to structs. Concrete types of interfaces are pointers and have names,
+// itself, and pointers and empty interfaces to structs. Concrete types of interfaces are pointers and have names,
 // see [Register]. Only exported fields count.
 package columns
 
@@ -27,7 +27,7 @@ type Table struct {
 // A Column has the values of one field. One without any but zeros is left out.
 type Column struct {
 	Name    string
-	Rows    []int   // that have a value; nil: all
+	Rows    []int   // that have a value; empty: all
 	Type    string  // of the structs behind an interface
 	Ints    []int64 // lengths, if the field is a list of structs
 	Uints   []uint64
@@ -35,6 +35,23 @@ type Column struct {
 	Bytes   [][]byte
 	Same    []int // pairs: the first of Bytes is the same memory as the second, and left out
 	Structs *Table
+
+	shared bool // the elements of Bytes are in use elsewhere, so gob must not decode into them
+}
+
+// Reset empties t, and keeps its memory for the next batch that gob decodes into it or [Table.Set] puts there.
+func (t *Table) Reset() {
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if c.shared {
+			clear(c.Bytes)
+		}
+		if c.Structs != nil {
+			c.Structs.Reset()
+		}
+		*c = Column{Rows: c.Rows[:0], Ints: c.Ints[:0], Uints: c.Uints[:0], Strings: c.Strings[:0], Bytes: c.Bytes[:0], Structs: c.Structs}
+	}
+	t.Len, t.Columns = 0, t.Columns[:0]
 }
 
 var (
@@ -60,181 +77,14 @@ func Registered() (list []any) {
 	return list
 }
 
-// Of returns the columns of rows, a slice of structs.
-func Of(rows any) *Table {
-	v := reflect.ValueOf(rows)
-	list := make([]reflect.Value, v.Len())
-	for i := range list {
-		list[i] = v.Index(i)
-	}
-	return tableOf(v.Type().Elem(), list)
-}
+func marshals(t reflect.Type) bool { return t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) }
 
-func tableOf(t reflect.Type, rows []reflect.Value) *Table {
-	table := &Table{Len: len(rows)}
-	for i := range t.NumField() {
-		if f := t.Field(i); f.IsExported() {
-			table.add(f, i, rows)
-		}
-	}
-	return table
-}
+func isAny(t reflect.Type) bool     { return t.Kind() == reflect.Interface && t.NumMethod() == 0 }
+func isStruct(t reflect.Type) bool  { return t.Kind() == reflect.Struct && !marshals(t) }
+func isPointer(t reflect.Type) bool { return t.Kind() == reflect.Pointer && isStruct(t.Elem()) }
+func isList(t reflect.Type) bool    { return t.Kind() == reflect.Slice && isStruct(t.Elem()) }
 
-// add adds the columns of field i.
-func (t *Table) add(f reflect.StructField, i int, rows []reflect.Value) {
-	if !slices.ContainsFunc(rows, func(r reflect.Value) bool { return !r.Field(i).IsZero() }) {
-		return
-	}
-	c := Column{Name: f.Name}
-	switch k := f.Type.Kind(); {
-	case k == reflect.Interface:
-		t.addInterfaces(c, i, rows)
-		return
-	case k == reflect.Struct && !marshals(f.Type):
-		values := make([]reflect.Value, len(rows))
-		for n, r := range rows {
-			values[n] = r.Field(i)
-		}
-		c.Structs = tableOf(f.Type, values)
-		if len(c.Structs.Columns) == 0 {
-			return
-		}
-	case k == reflect.Bool, reflect.Int <= k && k <= reflect.Uint64:
-		c.numbers(k, i, rows)
-	default:
-		values := make([]reflect.Value, 0, len(rows))
-		c.Rows = make([]int, 0, len(rows))
-		for n, r := range rows {
-			if v := r.Field(i); !v.IsZero() {
-				c.Rows, values = append(c.Rows, n), append(values, v)
-			}
-		}
-		if len(values) == len(rows) {
-			c.Rows = nil
-		}
-		c.others(f.Type, values)
-	}
-	t.Columns = append(t.Columns, c)
-}
-
-// numbers fills c with field i, a number or a boolean.
-func (c *Column) numbers(k reflect.Kind, i int, rows []reflect.Value) {
-	switch {
-	case k == reflect.Bool:
-		c.Uints = make([]uint64, len(rows))
-		for n, r := range rows {
-			if r.Field(i).Bool() {
-				c.Uints[n] = 1
-			}
-		}
-	case k <= reflect.Int64:
-		c.Ints = make([]int64, len(rows))
-		for n, r := range rows {
-			c.Ints[n] = r.Field(i).Int()
-		}
-	default:
-		c.Uints = make([]uint64, len(rows))
-		for n, r := range rows {
-			c.Uints[n] = r.Field(i).Uint()
-		}
-	}
-}
-
-var marshaler = reflect.TypeFor[encoding.BinaryMarshaler]()
-
-func marshals(t reflect.Type) bool { return t.Implements(marshaler) }
-
-func (c *Column) others(t reflect.Type, values []reflect.Value) {
-	k := t.Kind()
-	switch {
-	case marshals(t):
-		c.Bytes = make([][]byte, 0, len(values))
-		for _, v := range values {
-			b, err := v.Addr().Interface().(encoding.BinaryMarshaler).MarshalBinary()
-			if err != nil {
-				panic(fmt.Errorf("columns: field %s: %w", c.Name, err))
-			}
-			c.Bytes = append(c.Bytes, b)
-		}
-	case k == reflect.String:
-		c.Strings = make([]string, 0, len(values))
-		for _, v := range values {
-			c.Strings = append(c.Strings, v.String())
-		}
-	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		c.slices(values)
-	case k == reflect.Array && t.Elem().Kind() == reflect.Uint8:
-		c.Bytes = make([][]byte, len(values))
-		for i, v := range values {
-			c.Bytes[i] = slices.Clone(v.Bytes())
-		}
-	case k == reflect.Pointer && t.Elem().Kind() == reflect.Struct:
-		for i, v := range values {
-			values[i] = v.Elem()
-		}
-		c.Structs = tableOf(t.Elem(), values)
-	case k == reflect.Slice && t.Elem().Kind() == reflect.Struct:
-		var all []reflect.Value
-		for _, v := range values {
-			c.Ints = append(c.Ints, int64(v.Len()))
-			for i := range v.Len() {
-				all = append(all, v.Index(i))
-			}
-		}
-		c.Structs = tableOf(t.Elem(), all)
-	default:
-		panic(fmt.Sprintf("columns: field %s has type %v", c.Name, t))
-	}
-}
-
-// slices adds values of which many may be the same memory.
-func (c *Column) slices(values []reflect.Value) {
-	type memory struct {
-		first *byte
-		size  int
-	}
-	seen := make(map[memory]int)
-	for i, v := range values {
-		b := v.Bytes()
-		if len(b) >= sharedSize {
-			m := memory{&b[0], len(b)}
-			if at, known := seen[m]; known {
-				b, c.Same = nil, append(c.Same, i, at)
-			} else {
-				seen[m] = i
-			}
-		}
-		c.Bytes = append(c.Bytes, b)
-	}
-}
-
-// sharedSize is from how many bytes on it is worth a look whether a value is there already.
-const sharedSize = 64
-
-// addInterfaces adds a column for each concrete type.
-func (t *Table) addInterfaces(c Column, i int, rows []reflect.Value) {
-	at := make(map[reflect.Type]int) // of columns
-	var columns []Column
-	var values [][]reflect.Value
-	for n, r := range rows {
-		v := r.Field(i)
-		if v.IsNil() {
-			continue
-		}
-		v = v.Elem()
-		k, known := at[v.Type()]
-		if !known {
-			if c.Type = nameOf[v.Type()]; c.Type == "" {
-				panic(fmt.Sprintf("columns: field %s has a %v, which has no name", c.Name, v.Type()))
-			}
-			k = len(columns)
-			at[v.Type()], columns, values = k, append(columns, c), append(values, make([]reflect.Value, 0, len(rows)-n))
-			columns[k].Rows = make([]int, 0, len(rows)-n)
-		}
-		columns[k].Rows, values[k] = append(columns[k].Rows, n), append(values[k], v.Elem())
-	}
-	for k := range columns {
-		columns[k].Structs = tableOf(typeOf[columns[k].Type].Elem(), values[k])
-	}
-	t.Columns = append(t.Columns, columns...)
+// isBytes reports whether t is a slice or an array, as k says, of bytes.
+func isBytes(t reflect.Type, k reflect.Kind) bool {
+	return t.Kind() == k && t.Elem().Kind() == reflect.Uint8
 }

@@ -28,120 +28,85 @@ func Append(t *Table, rows any) (err error) {
 	first := v.Len()
 	v.Grow(t.Len)
 	v.SetLen(first + t.Len)
-	v.Slice(first, v.Len()).Clear()
-	list := make([]reflect.Value, t.Len)
-	for i := range list {
-		list[i] = v.Index(first + i)
-	}
-	return t.fill(list)
+	added := v.Slice(first, v.Len())
+	added.Clear()
+	return t.fill(v.Type().Elem(), elementsOf(added))
 }
 
-func (t *Table) fill(rows []reflect.Value) error {
-	if len(rows) == 0 {
+// fill sets the fields of rows, which are zero structs.
+func (t *Table) fill(of reflect.Type, rows cells) error {
+	if rows.len() == 0 {
 		return nil
 	}
-	values := make([]reflect.Value, 0, len(rows))
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		f, ok := rows[0].Type().FieldByName(c.Name)
+		f, ok := of.FieldByName(c.Name)
 		if !ok || !f.IsExported() {
 			continue
 		}
-		values = values[:0]
-		if c.Rows == nil {
-			for _, r := range rows {
-				values = append(values, r.Field(f.Index[0]))
-			}
+		if len(f.Index) > 1 { // its offset is not one within rows
+			return fmt.Errorf("%v.%s: it has moved into an embedded struct", of, c.Name)
 		}
-		for _, n := range c.Rows {
-			values = append(values, rows[n].Field(f.Index[0]))
-		}
-		if err := c.fill(f.Type, values); err != nil {
-			return fmt.Errorf("%v.%s: %w", rows[0].Type(), c.Name, err)
+		if err := c.fill(f.Type, rows.field(f).pick(c.Rows)); err != nil {
+			return fmt.Errorf("%v.%s: %w", of, c.Name, err)
 		}
 	}
 	return nil
 }
 
-func (c *Column) fill(t reflect.Type, values []reflect.Value) error {
+// hasStructs ignores the empty table that a Reset leaves.
+func (c *Column) hasStructs() bool { return c.Structs != nil && c.Structs.Len > 0 }
+
+func (c *Column) fill(t reflect.Type, to cells) error {
 	k := t.Kind()
 	switch {
-	case c.Type != "" && k == reflect.Interface:
-		if concrete := typeOf[c.Type]; concrete != nil {
-			return c.point(concrete, values)
-		}
-		return fmt.Errorf("a %q is not known here", c.Type)
+	case c.Type != "" && isAny(t):
+		return c.fillInterfaces(to)
 	case c.Type != "":
-	case c.Structs != nil && c.Ints != nil:
-		if k == reflect.Slice && isStruct(t.Elem()) {
-			return c.lists(t, values)
-		}
-	case c.Structs != nil:
-		if isStruct(t) {
-			return c.Structs.fill(values)
-		}
-		if k == reflect.Pointer && isStruct(t.Elem()) {
-			return c.point(t, values)
-		}
-	case c.Ints != nil && reflect.Int <= k && k <= reflect.Int64:
-		for i, v := range values {
-			if v.OverflowInt(c.Ints[i]) {
-				return fmt.Errorf("%d is no %v", c.Ints[i], t)
-			}
-			v.SetInt(c.Ints[i])
+	case c.Structs != nil && len(c.Ints) > 0 && isList(t):
+		return c.fillLists(t, to)
+	case c.hasStructs() && len(c.Ints) > 0:
+	case c.hasStructs() && isStruct(t):
+		return c.Structs.fill(t, to)
+	case c.hasStructs() && isPointer(t):
+		return c.Structs.fill(t.Elem(), to.allocate(t.Elem()))
+	case len(c.Ints) > 0 && isSigned(k), len(c.Uints) > 0 && isUnsigned(k):
+		return c.fillNumbers(t, to)
+	case len(c.Strings) > 0 && k == reflect.String:
+		for i := range to.len() {
+			*cell[string](to, i) = c.Strings[i]
 		}
 		return nil
-	case c.Uints != nil && reflect.Uint <= k && k <= reflect.Uint64:
-		for i, v := range values {
-			if v.OverflowUint(c.Uints[i]) {
-				return fmt.Errorf("%d is no %v", c.Uints[i], t)
-			}
-			v.SetUint(c.Uints[i])
-		}
-		return nil
-	case c.Uints != nil && k == reflect.Bool:
-		for i, v := range values {
-			if c.Uints[i] > 1 {
-				return fmt.Errorf("%d is no %v", c.Uints[i], t)
-			}
-			v.SetBool(c.Uints[i] != 0)
-		}
-		return nil
-	case c.Strings != nil && k == reflect.String:
-		for i, v := range values {
-			v.SetString(c.Strings[i])
-		}
-		return nil
-	case c.Bytes != nil:
-		return c.fillBytes(t, values)
+	case len(c.Bytes) > 0:
+		return c.fillBytes(t, to)
 	}
 	return fmt.Errorf("%s cannot become %v", c.holds(), t)
 }
 
-func isStruct(t reflect.Type) bool { return t.Kind() == reflect.Struct && !marshals(t) }
-
-func (c *Column) fillBytes(t reflect.Type, values []reflect.Value) error {
-	k := t.Kind()
+func (c *Column) fillBytes(t reflect.Type, to cells) error {
 	switch {
 	case marshals(t):
-		for i, v := range values {
-			if err := v.Addr().Interface().(encoding.BinaryUnmarshaler).UnmarshalBinary(c.Bytes[i]); err != nil {
+		for i := range to.len() {
+			if err := to.pointer(t, i).Interface().(encoding.BinaryUnmarshaler).UnmarshalBinary(c.Bytes[i]); err != nil {
 				return err
 			}
 		}
-	case k == reflect.Array && t.Elem().Kind() == reflect.Uint8:
-		for i, v := range values {
-			if len(c.Bytes[i]) != v.Len() {
+	case isBytes(t, reflect.Array):
+		for i := range to.len() {
+			if len(c.Bytes[i]) != t.Len() {
 				return fmt.Errorf("%d bytes cannot become %v", len(c.Bytes[i]), t)
 			}
-			reflect.Copy(v, reflect.ValueOf(c.Bytes[i]))
+			copy(to.bytes(i, t.Len()), c.Bytes[i])
 		}
-	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+	case isBytes(t, reflect.Slice):
+		c.shared = true
 		for i := 0; i < len(c.Same); i += 2 {
 			c.Bytes[c.Same[i]] = c.Bytes[c.Same[i+1]]
 		}
-		for i, v := range values {
-			v.SetBytes(c.Bytes[i])
+		for i := range to.len() {
+			if b := c.Bytes[i]; len(b) > 0 { // whether an empty one is nil would depend on the batch before
+				*cell[[]byte](to, i) = b
+			}
 		}
 	default:
 		return fmt.Errorf("%s cannot become %v", c.holds(), t)
@@ -154,43 +119,40 @@ func (c *Column) holds() string {
 	switch {
 	case c.Type != "":
 		return fmt.Sprintf("a %q", c.Type)
-	case c.Structs != nil && c.Ints != nil:
+	case c.hasStructs() && len(c.Ints) > 0:
 		return "a list"
-	case c.Structs != nil:
+	case c.hasStructs():
 		return "a struct"
-	case c.Ints != nil:
+	case len(c.Ints) > 0:
 		return "an integer"
-	case c.Uints != nil:
+	case len(c.Uints) > 0:
 		return "an unsigned integer"
-	case c.Strings != nil:
+	case len(c.Strings) > 0:
 		return "a text"
 	}
 	return "bytes"
 }
 
-// lists makes the values lists of structs.
-func (c *Column) lists(t reflect.Type, values []reflect.Value) error {
+func (c *Column) fillLists(t reflect.Type, to cells) error {
 	all := reflect.MakeSlice(t, c.Structs.Len, c.Structs.Len)
-	list := make([]reflect.Value, all.Len())
-	for i := range list {
-		list[i] = all.Index(i)
-	}
 	at := 0
-	for i, v := range values {
+	for i := range to.len() {
 		end := at + int(c.Ints[i])
-		v.Set(all.Slice3(at, end, end))
+		to.pointer(t, i).Elem().Set(all.Slice3(at, end, end))
 		at = end
 	}
-	return c.Structs.fill(list)
+	return c.Structs.fill(t.Elem(), elementsOf(all))
 }
 
-// point makes the values pointers to structs.
-func (c *Column) point(t reflect.Type, values []reflect.Value) error {
-	structs := reflect.MakeSlice(reflect.SliceOf(t.Elem()), len(values), len(values))
-	list := make([]reflect.Value, len(values))
-	for i, v := range values {
-		list[i] = structs.Index(i)
-		v.Set(list[i].Addr())
+func (c *Column) fillInterfaces(to cells) error {
+	t := typeOf[c.Type]
+	if t == nil {
+		return fmt.Errorf("a %q is not known here", c.Type)
 	}
-	return c.Structs.fill(list)
+	pointers := reflect.MakeSlice(reflect.SliceOf(t), to.len(), to.len())
+	structs := elementsOf(pointers).allocate(t.Elem())
+	for i := range to.len() {
+		*cell[any](to, i) = pointers.Index(i).Interface()
+	}
+	return c.Structs.fill(t.Elem(), structs)
 }
