@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -39,6 +40,8 @@ func newHandover(g *Gateway) handover {
 }
 
 func (g handover) run(ctx context.Context, number int64, next *Outlook, replace func(state []byte, files []int) error) error {
+	resumeCollector := func() {}
+	defer func() { resumeCollector() }() // last, because it takes a collection
 	defer g.finishRequests(ctx)()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -77,6 +80,8 @@ func (g handover) run(ctx context.Context, number int64, next *Outlook, replace 
 	if err != nil {
 		return err
 	}
+	conns := g.listeners.Engine.Stats().Conns
+	resumeCollector = memory.Collector.Suspend(upgradeBase+upgradePerConn*int64(conns), conns)
 	defer g.services.hold()()
 	var open []int
 	s.Listeners, s.Datagrams, open = g.sockets.Keep()

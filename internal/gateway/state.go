@@ -132,17 +132,33 @@ type keptSteering struct {
 	Down     []downEndpoints
 }
 
-// ConfigOf returns the configuration with which the gateway of a state goes on: the previous one
-// if the new process could not. release is that of this process.
-func ConfigOf(b []byte, returned bool, release string) (conf.Files, error) {
+// A Summary is what the new process has to know of a state before it builds a gateway.
+type Summary struct {
+	Config  conf.Files // with which the gateway goes on
+	Sockets int        // the number of inherited descriptors
+}
+
+// What the new process allocates until it serves, in bytes: its own memory, and the decoded snapshot.
+const (
+	restoreBase      = 16 << 20
+	restorePerSocket = 2 << 10
+)
+
+// RestoreBytes estimates how much restoring the state allocates, without the data that is queued for slow peers.
+func (s Summary) RestoreBytes() int64 { return restoreBase + restorePerSocket*int64(s.Sockets) }
+
+// Summarize reads the summary of a state. If the new process has returned the state, the previous configuration
+// applies. release is that of this process.
+func Summarize(b []byte, returned bool, release string) (Summary, error) {
 	s, err := readState(b, release)
-	switch {
-	case err != nil:
-		return nil, err
-	case returned:
-		return s.Previous, nil
+	if err != nil {
+		return Summary{}, err
 	}
-	return s.Config, nil
+	sum := Summary{Config: s.Config, Sockets: len(s.Files)}
+	if returned {
+		sum.Config = s.Previous
+	}
+	return sum, nil
 }
 
 // readState reads a state, but not what its loops and operators go on with: see readWhole.

@@ -3,6 +3,7 @@ package memory
 import (
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -24,6 +25,10 @@ const (
 type Pacer struct {
 	handshakes atomic.Uint64
 	batches    chan struct{} // signaled for every stormHandshakes
+
+	mu          sync.Mutex
+	suspensions int // see [Pacer.Suspend]
+	percent     int // GOGC after the last of them
 }
 
 // Collector is the pacer of this process. It changes nothing unless [Pacer.Run] is called.
@@ -54,7 +59,7 @@ func (p *Pacer) Run(done <-chan struct{}, calmPercent int) {
 			return
 		case <-over:
 			over, current = nil, calmPercent
-			debug.SetGCPercent(calmPercent)
+			p.setPercent(calmPercent)
 			debug.FreeOSMemory()
 		case <-p.batches:
 			if time.Since(last) < stormWindow {
@@ -62,7 +67,7 @@ func (p *Pacer) Run(done <-chan struct{}, calmPercent int) {
 				percent := max(stormGCPercent(readHeap()), calmPercent)
 				if percent != current { // setting it stops the world
 					current = percent
-					debug.SetGCPercent(percent)
+					p.setPercent(percent)
 				}
 			}
 			last = time.Now()

@@ -67,9 +67,3 @@ func heap() (allocated, live uint64) {
 	metrics.Read(s)
 	return s[0].Value.Uint64(), s[1].Value.Uint64()
 }
-
-// setStartupGC sets the collector's pace until the gateway serves. After an upgrade clients wait meanwhile.
-func setStartupGC() (restore func()) {
-	percent := debug.SetGCPercent(100)
-	return func() { debug.SetGCPercent(percent) }
-}

@@ -21,6 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
 	"github.com/kzfast/kzfast/internal/resolver"
 )
@@ -76,16 +77,19 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	log := all.Logger()
 	signals := watchSignals(all)
 	defer signals.end()
-	restore := setStartupGC()
+	resumeCollector := func() {}
 	before, err := takeover.Receive()
 	if err != nil {
 		log.Error("connections lost", "err", err)
 	}
 	if before != nil {
 		tellManager(daemon.SdNotifyReloading, "reloading") // again, for a reload that was asked for when nobody listened
-		if o.Reading.Files, err = gateway.ConfigOf(before.State, before.Returned, o.Version); err != nil {
+		state, err := gateway.Summarize(before.State, before.Returned, o.Version)
+		if err != nil {
 			return giveBack(before, err, all)
 		}
+		o.Reading.Files = state.Config
+		resumeCollector = memory.Collector.Suspend(state.RestoreBytes(), state.Sockets) // clients wait until the gateway serves
 	}
 	resolver.Default.Import()
 	cfg, said := load(o.Config, o.Reading)
@@ -113,7 +117,7 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 		lastWords(fmt.Sprintf("kzfast: %v\nGateway failed to launch\n", err))
 		return ErrReported
 	}
-	restore()
+	resumeCollector()
 	defer tendHeap()()
 	if before != nil && !before.Returned && cfg.Changed() { // while it was loaded
 		signals.askForReload()
