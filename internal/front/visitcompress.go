@@ -159,6 +159,11 @@ func (v *visit) shareLoop(n int) {
 	})
 }
 
+// IsYielding is for [session.IsYielding].
+func (v *visit) IsYielding() bool {
+	return v.encoding != nil && v.encoding.yielding && !v.x.t.Over() && (v.pacer == nil || v.pacer.tokens > 0)
+}
+
 // A KeptEncoding is the snapshot of an encoding.
 type KeptEncoding struct {
 	Stream compression.Stream

@@ -98,6 +98,12 @@ type Visit interface {
 	Attached() Companion
 }
 
+// IsYielding reports whether v is Over only until the next turn of the loop, and not because its client is slow.
+func IsYielding(v Visit) bool {
+	y, ok := v.(interface{ IsYielding() bool })
+	return ok && y.IsYielding()
+}
+
 // A Companion belongs to one client's connection and ends with it.
 type Companion interface{ Close() }
 

@@ -90,6 +90,18 @@ func TestCompressionShowsTruncation(t *testing.T) {
 	}
 }
 
+func TestServerThatDropsACompressedDownloadIsBlamed(t *testing.T) {
+	h, addr := serve(t, rawBackend(t, func(conn net.Conn, r *bufio.Reader) {
+		readHead(r)
+		io.WriteString(conn, textHead+"Content-Length: 1000000\r\n\r\n"+page)
+	}), Options{})
+	h.on(func() { h.route.Compresses = true })
+	raw(t, addr, "GET /a/ HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\n\r\n")
+	if f := h.Pool().Backends()[0].Figures(); f.Error == "" {
+		t.Errorf("%+v", f)
+	}
+}
+
 func TestCompressionDelaysNoEvent(t *testing.T) {
 	read := make(chan struct{})
 	addr := serveCompressing(t, backend(t, func(w http.ResponseWriter, r *http.Request) {

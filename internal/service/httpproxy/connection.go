@@ -222,7 +222,7 @@ func (c *connection) endResponse() {
 // hold stops reading while the client is slow.
 func (c *connection) hold() {
 	if c.v.Over() {
-		c.throttled = true
+		c.throttled = c.throttled || !session.IsYielding(c.v)
 		c.t.Pause()
 	}
 }
