@@ -80,6 +80,7 @@ const (
 	flagSlow                              // the peer has been behind at two sweeps in a row
 	flagUnheard                           // the peer has closed its socket, and writes are dropped
 	flagBatched                           // in the loop's batch
+	flagBulk                              // input arrives in large pieces, which a Splicer may pass on unread
 )
 
 // A Conn is one socket on one loop. It is one cache line, and holds no buffer

@@ -45,6 +45,11 @@
 // limit, or the engine's MaxPending, is reset. [Conn.Pause] removes read interest, so
 // that the peer's window closes and memory stays flat.
 //
+// # Zero copy
+//
+// On Linux, [Conn.SendFile] and [Conn.SpliceFrom] move bytes inside the kernel. They send
+// what the socket has room for, and report a full socket by Over although nothing is queued.
+//
 // # Send timeout
 //
 // A loop tracks the conns that have queued output or are closing, and sweeps them about

@@ -6,3 +6,5 @@ package engine
 func boundKernel(int, *Options) error { return nil }
 
 func grantedReceive(int) int { return 0 }
+
+func sendInBulk(_, _ int, _ *Options, send func()) { send() }

@@ -18,9 +18,24 @@ func boundKernel(fd int, o *Options) error {
 		errs = append(errs, unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, o.receive/2))
 	}
 	if o.KernelBuffer > 0 {
-		errs = append(errs, unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, max(o.KernelBuffer/unsentPart, 1)))
+		errs = append(errs, limitUnsent(fd, o.KernelBuffer/unsentPart))
 	}
 	return errors.Join(errs...)
+}
+
+// sendInBulk calls send, which offers n bytes that need no copy, while the socket may hold the whole of Options.KernelBuffer
+// unsent. The poller still reports the socket only when it is nearly empty, so each wake-up moves many bytes.
+func sendInBulk(fd, n int, o *Options, send func()) {
+	usual := o.KernelBuffer / unsentPart
+	isRaised := o.KernelBuffer > 0 && n > usual/2 && limitUnsent(fd, o.KernelBuffer) == nil // a writable socket takes half
+	send()
+	if isRaised {
+		_ = limitUnsent(fd, usual) // it has just worked
+	}
+}
+
+func limitUnsent(fd, bytes int) error {
+	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, max(bytes, 1))
 }
 
 // grantedReceive returns how large a receive buffer the kernel grants of n bytes

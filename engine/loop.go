@@ -43,6 +43,7 @@ type Loop struct {
 	discards   discardPacer
 	batch      batch
 	parking    parking
+	splicePipe splicePipe
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
 	staggered  uint32         // tick of the last staggerProbes
@@ -146,6 +147,7 @@ func (l *Loop) closeFiles() {
 	l.parking.close()
 	l.waker.close()
 	l.batch.closeRing()
+	l.splicePipe.close()
 	_ = l.poller.Close()
 }
 

@@ -39,8 +39,9 @@ type Options struct {
 	// bound is lower while memory is nearly exhausted.
 	MaxPending int64
 	// KernelBuffer is the memory in bytes that the kernel may use for what it has
-	// received for one conn until it is read; an eighth of it may wait unsent (Linux
-	// only). About half of it is payload, which is what a peer sends per round trip at most.
+	// received for one conn until it is read; an eighth of it may wait unsent, or all of it
+	// after SendFile and SpliceFrom (Linux only). About half of it is payload, which is
+	// what a peer sends per round trip at most.
 	// 1 MiB allows 5 MB/s over a path of 100 ms. 0 leaves it to the kernel,
 	// and a net.core.rmem_max below half of it leaves the receiving side to the kernel.
 	KernelBuffer int

@@ -16,7 +16,10 @@ const readsPerTurn = 4
 // it, and whatever comes after is a new event, except a FIN that came with the
 // bytes: ended says that the event told of one.
 func (l *Loop) read(c *Conn, ended bool) {
-	for range readsPerTurn {
+	for i := range readsPerTurn {
+		if c.flags&flagBulk != 0 && l.offerSplice(c, i == 0) {
+			continue
+		}
 		if n := l.readOnce(c); n == 0 || n < len(l.buf) && !ended {
 			return
 		}
@@ -60,6 +63,9 @@ func (l *Loop) readOnce(c *Conn) int {
 		if c.flags&flagClosing != 0 {
 			c.discarded(n)
 			return n
+		}
+		if n >= minSplice {
+			c.flags |= flagBulk
 		}
 		l.current = c
 		c.handler.Data(l.buf[:n])

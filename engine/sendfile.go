@@ -13,36 +13,37 @@ import (
 // be in the page cache, or the loop waits for the disk.
 //
 // The error is [errors.ErrUnsupported] if the caller has to read and Write the bytes instead, and [io.ErrUnexpectedEOF]
-// if the file ends at offset. A failure of the socket closes c later, as with Write.
+// if the file ends at offset. A failure of the socket closes c later, as with Write. With n = 0, SendFile only tells whether it
+// is supported.
 func (c *Conn) SendFile(fd int, offset int64, n int) (sent int, err error) {
-	if !canSendFile || c.isCarried() {
+	if !hasZeroCopy || c.isCarried() {
 		return 0, errors.ErrUnsupported
+	}
+	if n == 0 {
+		return 0, nil
 	}
 	l := c.loop.Load()
-	if c.out != nil && c.flags&flagBlocked == 0 {
-		c.flush(l)
+	if c.Pending() > 0 && c.flags&flagBlocked == 0 { // the head of a response shares its packet with the first bytes
+		head, errno := sysSendMore(int(c.fd), c.out.head())
+		c.sent(l, head, c.out.n, errno)
 	}
-	if c.flags&flagNoWrite != 0 {
+	if !c.canBypassQueue() {
 		return 0, nil
 	}
-	if c.flags&flagBlocked != 0 {
-		c.flags |= flagOver
-		return 0, nil
-	}
-	sent, errno := sysSendFile(int(c.fd), fd, offset, n)
+	var errno syscall.Errno
+	sendInBulk(int(c.fd), n, &l.engine.opts, func() { sent, errno = sysSendFile(int(c.fd), fd, offset, n) })
 	switch {
-	case errno == syscall.EAGAIN:
-		c.block(l)
-		c.flags |= flagOver
 	case errno == syscall.EPIPE, errno == syscall.ECONNRESET, errno == syscall.ETIMEDOUT:
 		c.fail(errno)
-	case errno != 0: // the file or its file system is at fault, and a read will tell how
+		return 0, nil
+	case errno != 0 && errno != syscall.EAGAIN: // the file or its file system is at fault, and a read will tell how
 		return 0, errors.ErrUnsupported
-	case sent == 0:
+	case errno == 0 && sent == 0:
 		return 0, io.ErrUnexpectedEOF
-	default:
-		l.portOf(c).bytesOut += int64(sent)
-		c.flags |= flagAdvanced
+	}
+	c.countZeroCopy(l, sent)
+	if sent < n {
+		c.awaitRoom(l)
 	}
 	return sent, nil
 }
@@ -50,5 +51,25 @@ func (c *Conn) SendFile(fd int, offset int64, n int) (sent int, err error) {
 // SendFile reports [errors.ErrUnsupported]: the bytes have to be encrypted.
 func (t *TLS) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 
-// awaitsRoom reports whether [Conn.SendFile] has found the socket full, and nothing has been queued since.
+// canBypassQueue reports whether bytes may go straight to the socket. If earlier ones are queued, Over reports true from now on.
+func (c *Conn) canBypassQueue() bool {
+	if c.flags&(flagBlocked|flagNoWrite) == flagBlocked {
+		c.flags |= flagOver
+	}
+	return c.flags&(flagBlocked|flagNoWrite|flagConnecting) == 0
+}
+
+// countZeroCopy is countSent for bytes that have bypassed the queue.
+func (c *Conn) countZeroCopy(l *Loop, n int) {
+	c.countSent(l, n)
+	l.count.zeroCopyBytes += int64(n)
+}
+
+// awaitRoom makes c, which has nothing queued, report Over until its socket is writable.
+func (c *Conn) awaitRoom(l *Loop) {
+	c.block(l)
+	c.flags |= flagOver | flagReread // the poller has to look again, since no send has failed that an event would follow
+}
+
+// awaitsRoom reports whether nothing has been queued since awaitRoom.
 func (c *Conn) awaitsRoom() bool { return c.flags&flagBlocked != 0 && c.Pending() == 0 }

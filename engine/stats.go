@@ -27,13 +27,14 @@ type Stats struct {
 	Handshakes    int64 // TLS handshakes completed
 	HandshakeErrs int64 // TLS handshakes failed
 	RingSends     int64 // sends that went through io_uring
+	ZeroCopyBytes int64 // those of BytesOut that sendfile or splice has sent
 
 	Ports []PortStats // by listening address; the first is for all other conns
 }
 
 // counters are a loop's own, plain integers.
 type counters struct {
-	dialed, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends int64
+	dialed, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends, zeroCopyBytes int64
 }
 
 // A snapshot is what a loop had counted at some time.
@@ -107,6 +108,7 @@ func (s *Stats) add(i int, n *snapshot) {
 	s.SendTimeouts += n.sendTimeouts
 	s.Panics += n.panics
 	s.RingSends += n.ringSends
+	s.ZeroCopyBytes += n.zeroCopyBytes
 	s.Handshakes += n.handshakes
 	s.HandshakeErrs += n.handshakeErrs
 }

@@ -135,17 +135,21 @@ func (c *Conn) enqueue(p []byte, lent bool) {
 // room returns an error if a conn may not have so many bytes queued; copied is the
 // number of them that are new and not lent.
 func (l *Loop) room(c *Conn, queued, copied int) error {
-	limit := l.engine.opts.Limit
-	if c.limit > 0 {
-		limit = int(c.limit) * limitUnit
-	}
 	switch {
-	case queued > limit:
+	case queued > c.queueLimit(l):
 		return ErrSlowConsumer
 	case copied > 0 && l.engine.pending.Load()+int64(copied) > l.engine.limits.pending.Load():
 		return ErrMaxPending
 	}
 	return nil
+}
+
+// queueLimit is the most bytes that c may have queued.
+func (c *Conn) queueLimit(l *Loop) int {
+	if c.limit > 0 {
+		return int(c.limit) * limitUnit
+	}
+	return l.engine.opts.Limit
 }
 
 func (c *Conn) checkHigh() {
@@ -178,10 +182,7 @@ func (c *Conn) sent(l *Loop, n, want int, errno syscall.Errno) (more bool) {
 		return false
 	}
 	o := c.out
-	l.portOf(c).bytesOut += int64(n)
-	if n > 0 {
-		c.flags |= flagAdvanced
-	}
+	c.countSent(l, n)
 	if n == o.n {
 		c.dropOut(l)
 		return false
@@ -194,6 +195,14 @@ func (c *Conn) sent(l *Loop, n, want int, errno syscall.Errno) (more bool) {
 		c.block(l)
 	}
 	return n == want
+}
+
+// countSent notes that the kernel has taken n bytes.
+func (c *Conn) countSent(l *Loop, n int) {
+	l.portOf(c).bytesOut += int64(n)
+	if n > 0 {
+		c.flags |= flagAdvanced
+	}
 }
 
 // sendOut sends what it can of o in one call; want is how much it offered.

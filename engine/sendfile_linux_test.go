@@ -1,0 +1,66 @@
+package engine
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// serveFile sends head and a file with content to a new client, and returns that client's conn as well.
+func serveFile(t *testing.T, e *Engine, head, content []byte) (server *Conn, read func()) {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(name, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f := testkit.Must(os.Open(name))
+	t.Cleanup(func() { f.Close() })
+	offset, began := 0, make(chan *Conn, 1)
+	send := func(c *Conn) {
+		n, err := c.SendFile(int(f.Fd()), int64(offset), len(content)-offset)
+		if offset += n; err != nil || offset < len(content) && !c.Over() {
+			t.Errorf("at byte %d: %v, and Over is %v", offset, err, c.Over())
+		}
+	}
+	h := &funcs{drained: send, data: func(c *Conn, _ []byte) {
+		c.Write(head)
+		send(c)
+		began <- c
+	}}
+	client := dial(t, listen(t, e, h.on).Addr())
+	_, _ = client.Write([]byte("?"))
+	return receive(t, "the request", began), func() {
+		wantRead(t, client, head)
+		wantRead(t, client, content)
+	}
+}
+
+func TestHeadSharesItsPacketWithTheFile(t *testing.T) {
+	c, read := serveFile(t, start(t, Options{Loops: 1}), []byte("head"), noise(500))
+	read()
+	if info := testkit.Must(unix.GetsockoptTCPInfo(int(c.fd), unix.IPPROTO_TCP, unix.TCP_INFO)); info.Data_segs_out-info.Total_retrans != 1 {
+		t.Errorf("%d packets have data", info.Data_segs_out)
+	}
+}
+
+func TestFileMayFillTheKernelBufferButLaterWritesMayNot(t *testing.T) {
+	const bound = 256 << 10
+	e := start(t, Options{Loops: 1, KernelBuffer: bound})
+	c, read := serveFile(t, e, []byte("head"), noise(bulkBytes))
+	onLoop(t, c.Loop(), func() {
+		if n := sysUnsent(int(c.fd)); n > bound+64<<10 { // the kernel checks once for each packet
+			t.Errorf("%d bytes are unsent", n)
+		}
+		if n, _ := unix.GetsockoptInt(int(c.fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT); n != bound/unsentPart {
+			t.Errorf("the limit on unsent bytes stays at %d", n)
+		}
+	})
+	read()
+	if s := exactStats(e); s.ZeroCopyBytes != bulkBytes || s.Pending != 0 {
+		t.Errorf("%d bytes have left by sendfile, and %d are queued", s.ZeroCopyBytes, s.Pending)
+	}
+}

@@ -1,0 +1,81 @@
+package engine
+
+import (
+	"errors"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const hasZeroCopy = true
+
+// sysSendMore is sysSend for bytes that the kernel holds back for the next send, or for 200 ms.
+func sysSendMore(fd int, p []byte) (int, syscall.Errno) {
+	return result(syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_MORE, 0, 0))
+}
+
+// sysSendFile is no raw system call: if a page has been evicted after all, the rest of the process goes on meanwhile.
+func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
+	for {
+		sent, err := syscall.Sendfile(socket, file, &offset, n)
+		var errno syscall.Errno
+		if !errors.As(err, &errno) {
+			return sent, 0
+		}
+		if errno != syscall.EINTR {
+			return 0, errno
+		}
+	}
+}
+
+// sysSplice moves up to n bytes between a socket and a pipe.
+func sysSplice(from, to, n int) (int, syscall.Errno) {
+	for {
+		moved, errno := result(syscall.RawSyscall6(unix.SYS_SPLICE, uintptr(from), 0, uintptr(to), 0, uintptr(n), unix.SPLICE_F_NONBLOCK))
+		if errno != syscall.EINTR {
+			return moved, errno
+		}
+	}
+}
+
+// sysSplicePipe opens a pipe for sysSplice that holds so many bytes. It fails if the user's pipes are over the kernel's
+// quota, or if a seccomp filter refuses splice.
+func sysSplicePipe(capacity int) (r, w int, ok bool) {
+	var ends [2]int
+	if unix.Pipe2(ends[:], unix.O_NONBLOCK|unix.O_CLOEXEC) != nil {
+		return 0, 0, false
+	}
+	r, w = ends[0], ends[1]
+	_, err := unix.FcntlInt(uintptr(r), unix.F_SETPIPE_SZ, capacity)
+	if _, errno := sysSplice(r, w, 0); err != nil || errno != 0 {
+		sysClose(r)
+		sysClose(w)
+		return 0, 0, false
+	}
+	return r, w, true
+}
+
+// sysSendRoom asks a socket how much it would take now.
+func sysSendRoom(fd int) (sendRoom, syscall.Errno) {
+	poll := unix.PollFd{Fd: int32(fd), Events: unix.POLLOUT | unix.POLLRDHUP}
+	var noWait unix.Timespec
+	_, _, errno := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+	if errno != 0 || poll.Revents&unix.POLLOUT == 0 {
+		return sendRoom{}, errno
+	}
+	var info [unix.SK_MEMINFO_VARS]uint32
+	size := uint32(unsafe.Sizeof(info))
+	_, _, errno = syscall.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
+		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+	used := max(info[unix.SK_MEMINFO_WMEM_QUEUED], info[unix.SK_MEMINFO_WMEM_ALLOC]) // of a TCP socket, and of a Unix socket
+	return sendRoom{writable: true, bytes: int(info[unix.SK_MEMINFO_SNDBUF]) - int(used), sawFIN: poll.Revents&unix.POLLRDHUP != 0}, errno
+}
+
+// result converts what a raw system call returns.
+func result(n, _ uintptr, errno syscall.Errno) (int, syscall.Errno) {
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), 0
+}
