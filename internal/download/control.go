@@ -1,6 +1,10 @@
 package download
 
-import "os"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 // control calls fn with the descriptor of f, which stays open meanwhile even if another goroutine closes f.
 func control(f *os.File, fn func(fd int) error) error {
@@ -12,4 +16,16 @@ func control(f *os.File, fn func(fd int) error) error {
 		return failed
 	}
 	return err
+}
+
+// duplicate returns another descriptor of f.
+func duplicate(f *os.File) (own *os.File, err error) {
+	err = control(f, func(fd int) error {
+		fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+		if err == nil {
+			own = os.NewFile(uintptr(fd), f.Name())
+		}
+		return err
+	})
+	return own, err
 }

@@ -6,7 +6,9 @@
 //
 //	d, err := download.New(file, offset, length) // in the goroutine that has opened the file
 //	v.Stream(length)                             // on the loop
-//	v.Instead(d.Start(v))
+//	d.Start(v)
+//
+// The downloads of a [Shared] file use each other's prefetches, so those of a popular one seldom need a goroutine.
 package download
 
 import (
@@ -15,8 +17,6 @@ import (
 	"os"
 	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -37,35 +37,32 @@ const (
 type Download struct {
 	visit        session.Visit // nil before Start, and once the response has ended
 	file         *os.File
-	offset, left int64 // of what is still to be sent
-	busy         bool  // a goroutine is reading, or the next turn is posted
+	shared       *Shared // nil unless the download is of one
+	offset, left int64   // of what is still to be sent
+	busy         bool    // a goroutine is reading, or the next turn is posted
 
-	window   int64 // size of the next prefetch; 0 if the loop must not read the file
-	cached   int64 // bytes from offset on that were prefetched
-	cachedAt time.Time
-	bounce   []byte // for the goroutine's reads if window is 0
-	copies   bool   // the connection has no sendfile
+	window int64  // size of the next prefetch; 0 if the loop must not read the file
+	cached extent // what was prefetched last
+	bounce []byte // for the goroutine's reads if window is 0
+	copies bool   // the connection has no sendfile
 }
 
 // New prepares to send length bytes of f from offset. The caller keeps f. New may wait for the disk.
 func New(f *os.File, offset, length int64) (*Download, error) {
-	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	own, err := duplicate(f)
 	if err != nil {
 		return nil, err
 	}
-	d := &Download{file: os.NewFile(uintptr(fd), f.Name()), offset: offset, left: length}
-	if IsLocal(f) {
-		d.window = minWindow
-		d.prefetched(prefetch(d.file, offset, min(length, d.window)))
-	}
+	d := &Download{file: own, offset: offset, left: length, window: minWindow}
+	d.prefetched(prefetchExtent(own, offset, min(length, d.window)))
 	return d, nil
 }
 
-// Start begins to send the body of v, whose head has left, in the next turn of the loop. It returns d.
-func (d *Download) Start(v session.Visit) session.Visitor {
+// Start makes d the visitor of v, whose head has been written, and begins to send. It may end v.
+func (d *Download) Start(v session.Visit) {
 	d.visit = v
-	d.yield()
-	return d
+	v.Instead(d)
+	d.Drained()
 }
 
 // Drained implements [session.Visitor]: it sends what the client has room for.
@@ -86,20 +83,34 @@ func (d *Download) Drained() {
 		case d.window == 0:
 			d.busy = true
 			go d.read(v.Worker().Loop, min(room, pieceBytes))
-		case d.cached == 0 || time.Since(d.cachedAt) > windowLife:
+		case !d.isCached():
 			d.busy = true
 			go d.prefetch(v.Worker().Loop)
 		default:
-			n, err := d.sendCached(min(room, d.cached, budget))
+			n, err := d.sendCached(min(room, d.cached.to-d.offset, budget))
 			if err != nil {
 				d.cut()
 			}
 			if n == 0 { // Drained or Left follows
 				return
 			}
-			d.offset, d.left, d.cached, budget = d.offset+n, d.left-n, d.cached-n, budget-n
+			d.offset, d.left, budget = d.offset+n, d.left-n, budget-n
 		}
 	}
+}
+
+// isCached reports whether this download, or another of its file, has prefetched the next byte recently enough.
+func (d *Download) isCached() bool {
+	if d.cached.has(d.offset) {
+		return true
+	}
+	if d.shared != nil {
+		if e := d.shared.prefetched.Load(); e.has(d.offset) {
+			d.cached = *e
+			return true
+		}
+	}
+	return false
 }
 
 // sendCached sends up to n bytes that are in the page cache.
@@ -134,24 +145,28 @@ func (d *Download) resume() {
 
 // prefetch is the goroutine that brings the next window into the page cache.
 func (d *Download) prefetch(loop session.Loop) {
-	n := prefetch(d.file, d.offset, min(d.left, d.window))
+	fetch := prefetchExtent
+	if d.shared != nil {
+		fetch = d.shared.prefetch
+	}
+	e := fetch(d.file, d.offset, min(d.left, d.window))
 	loop.Post(func() {
-		d.prefetched(n)
+		d.prefetched(e)
 		d.resume()
 	})
 }
 
-// prefetched notes that n bytes are in the page cache. If there are none, a read finds out why.
-func (d *Download) prefetched(n int64) {
+// prefetched notes that e is in the page cache. If it is empty, a read finds out why.
+func (d *Download) prefetched(e extent) {
 	switch {
-	case n == 0:
+	case e.from == e.to:
 		d.window = 0
-	case d.cached == 0: // the client has used up the last window in time
+	case d.offset >= d.cached.to: // the client has used up the last window in time
 		d.window = min(2*d.window, maxWindow)
 	default:
 		d.window = minWindow
 	}
-	d.cached, d.cachedAt = n, time.Now()
+	d.cached = e
 }
 
 // read is the goroutine that reads the next n bytes for the loop.

@@ -50,8 +50,16 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 	s.started <- d
 	v.Reply().Status = 200
 	v.Stream(d.left)
-	return d.Start(v)
+	return &starter{d, v}
 }
+
+// A starter starts a download once the visit may end.
+type starter struct {
+	*Download
+	v session.Visit
+}
+
+func (s *starter) Content([]byte, bool) { s.Start(s.v) }
 
 const get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 

@@ -23,9 +23,9 @@ func (d *Download) Keep(session.Passage) (any, bool) {
 // Files returns the descriptor that the new process inherits.
 func (k *KeptDownload) Files() []int { return []int{k.FD} }
 
-// Continue implements [session.KeptVisitor]. Asking for the file system might hold up the loop, so a goroutine reads
-// the rest.
+// Continue implements [session.KeptVisitor]. The download goes on with a prefetch, in the next turn of the loop.
 func (k *KeptDownload) Continue(v session.Visit, _ session.Site, _ session.Passage) session.Visitor {
-	d := &Download{file: os.NewFile(uintptr(k.FD), "download"), offset: k.Offset, left: k.Left}
-	return d.Start(v)
+	d := &Download{visit: v, file: os.NewFile(uintptr(k.FD), "download"), offset: k.Offset, left: k.Left, window: minWindow}
+	d.yield()
+	return d
 }

@@ -110,8 +110,8 @@ func (c *call) respond(p *part) bool {
 	reply := v.Reply()
 	reply.Status, reply.Fields = h.status, append(reply.Fields, h.fields...)
 	reply.Reason, reply.Layout = ReasonPhrase(h.status), c.layout
-	if p.end == endFile && c.layout == http1.LayoutSorted { // the layout of downloads
-		reply.Layout = http1.LayoutCloseLast
+	if p.end == endFile {
+		reply.Layout = DownloadLayout(c.layout)
 	}
 	if p.end == endComplete && len(p.data) <= min(v.Room(), bufferBytes) {
 		reply.Body = p.data
@@ -135,6 +135,14 @@ func (c *call) respond(p *part) bool {
 	}
 	v.Stream(h.length)
 	return true
+}
+
+// DownloadLayout returns the layout of the head of a [download.Download] at a site whose layout is l.
+func DownloadLayout(l http1.Layout) http1.Layout {
+	if l == http1.LayoutSorted {
+		return http1.LayoutCloseLast
+	}
+	return l
 }
 
 // ReasonPhrase returns the phrase of any status. Some clients cannot parse a status line without one.
@@ -167,7 +175,7 @@ func (c *call) Drained() {
 	c.Left()
 	switch p.end {
 	case endFile:
-		v.Instead(p.file.Start(v))
+		p.file.Start(v)
 	case endAborted:
 		v.Cut()
 	default:

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxKept is the size in bytes of the largest file that is kept in memory.
+	// maxKept is the size in bytes of the largest file whose content is kept in memory.
 	maxKept = 1 << 20
 	// quiet is how long a file has not changed when it is kept. It is longer than the steps in
 	// which any file system tells the time of a change, so that every later one shows.
@@ -27,10 +27,13 @@ type kept struct {
 	of      *Handler
 	path    string // as it was sent
 	trail   trail
-	content []byte
+	content []byte       // nil for a large file
 	read    atomic.Int64 // when its content was read, or is about to be again, in Unix nanoseconds
 	asked   atomic.Bool  // for, since somebody looked for room
 	users   atomic.Int32 // the memory, and clients to whom it is being sent
+
+	copies     atomic.Int32               // responses that were copied for want of a memory file
+	descriptor atomic.Pointer[descriptor] // nil for most
 }
 
 // bytes is about what k takes.
@@ -50,9 +53,10 @@ func (k *kept) ages() bool {
 	return time.Duration(now-read) > maxAge && k.read.CompareAndSwap(read, now)
 }
 
-// keep puts the content of opened, which f describes, into memory if any change to it will show.
+// keep puts opened, which f describes, into memory if any change to it will show: its content, or its descriptor if it
+// is too large.
 func (h *Handler) keep(path string, f *file, name string, opened *os.File) {
-	if h.memory == nil || f.size > maxKept || !h.memory.wants(h, path) {
+	if h.memory == nil || f.isLarge() && !h.memory.hasDescriptors() || !h.memory.wants(h, path) {
 		return
 	}
 	now := time.Now()
@@ -65,13 +69,18 @@ func (h *Handler) keep(path string, f *file, name string, opened *os.File) {
 	if now.Sub(time.Unix(0, end.changed)) < h.memory.quiet || end.size != f.size || end.modified != f.mtime.UnixNano() || !download.IsLocal(opened) {
 		return
 	}
-	k.content = make([]byte, f.size)
-	if n, err := opened.ReadAt(k.content, 0); int64(n) < f.size || err != nil && err != io.EOF {
-		return
+	if !f.isLarge() {
+		k.content = make([]byte, f.size)
+		if n, err := opened.ReadAt(k.content, 0); int64(n) < f.size || err != nil && err != io.EOF {
+			return
+		}
 	}
 	if now, ok := stateIn(opened); !ok || now != end.state {
 		return
 	}
 	k.read.Store(now.UnixNano())
-	h.memory.keep(k)
+	h.memory.keep(k, opened)
 }
+
+// isLarge reports whether the content of f is too large for the memory.
+func (f *file) isLarge() bool { return f.size > maxKept }

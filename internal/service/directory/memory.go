@@ -2,6 +2,7 @@ package directory
 
 import (
 	"hash/maphash"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,11 @@ type Memory struct {
 	seed  maphash.Seed
 	sets  [sets]set
 	seen  [places]atomic.Uint64 // hashes of paths that were asked for
+
+	maxDescriptors int32
+	descriptorLife time.Duration
+	descriptors    atomic.Int32 // see descriptors.go
+	inFiles        atomic.Int64 // the bytes of used that are in memory files
 
 	used  atomic.Int64
 	keeps sync.Mutex // guards hand, and that only one goroutine adds at a time
@@ -34,7 +40,7 @@ type set [ways]atomic.Pointer[kept]
 
 // NewMemory makes a memory for limit bytes.
 func NewMemory(limit int64) *Memory {
-	return &Memory{limit: limit, quiet: quiet, seed: maphash.MakeSeed()}
+	return &Memory{limit: limit, quiet: quiet, seed: maphash.MakeSeed(), maxDescriptors: descriptorLimit(), descriptorLife: maxAge}
 }
 
 // Used is the number of bytes that files take.
@@ -65,8 +71,8 @@ func (m *Memory) wants(h *Handler, path string) bool {
 	return m.seen[sum%places].Swap(sum) == sum || m.find(h, []byte(path)) != nil
 }
 
-// keep adds k in place of what there was for its path.
-func (m *Memory) keep(k *kept) {
+// keep adds k in place of what there was for its path. opened is its file, which the caller keeps.
+func (m *Memory) keep(k *kept, opened *os.File) {
 	m.keeps.Lock()
 	defer m.keeps.Unlock()
 	path := []byte(k.path)
@@ -82,19 +88,24 @@ func (m *Memory) keep(k *kept) {
 		}
 	}
 	m.clear(place)
-	for range 2 * sets { // by then each has been passed over once
-		if m.used.Load()+k.bytes() <= m.limit {
-			break
-		}
-		m.sweep(&m.sets[m.hand])
-		m.hand = (m.hand + 1) % sets
-	}
-	if m.used.Load()+k.bytes() > m.limit {
+	if !m.makeRoom(k.bytes()) || k.isLarge() && !m.share(k, opened) {
 		return
 	}
 	m.used.Add(k.bytes())
 	k.users.Store(1)
 	place.Store(k)
+}
+
+// makeRoom drops files until so many more bytes fit, and reports whether they do. The caller has the lock.
+func (m *Memory) makeRoom(bytes int64) bool {
+	for range 2 * sets { // by then each has been passed over once
+		if m.used.Load()+bytes <= m.limit {
+			break
+		}
+		m.sweep(&m.sets[m.hand])
+		m.hand = (m.hand + 1) % sets
+	}
+	return m.used.Load()+bytes <= m.limit
 }
 
 // sweep drops what nobody has asked for since the last time.
@@ -134,7 +145,11 @@ func (k *kept) join() bool {
 
 // leave ends one use of k, whose bytes count until the last has ended.
 func (m *Memory) leave(k *kept) {
-	if k.users.Add(-1) == 0 {
-		m.used.Add(-k.bytes())
+	if k.users.Add(-1) > 0 {
+		return
+	}
+	m.used.Add(-k.bytes())
+	if d := k.descriptor.Load(); d != nil {
+		m.release(d)
 	}
 }

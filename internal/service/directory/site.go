@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -33,62 +35,56 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 	var lines [8]http1.Field
 	reply := v.Reply()
 	status, part, head := h.answer(k.file, conditionsOf(lines[:0], r.Headers()), method == http.MethodGet, v.Worker().Loop.Now(), reply.Fields)
-	content := k.content[part.start:][:part.length]
+	hasBody := method == http.MethodGet && part.length > 0
 	switch {
 	case status >= http.StatusBadRequest:
 		return h.disk.Visit(v)
-	case len(content) > min(v.Room(), maxWhole) && method == http.MethodGet:
+	case k.isLarge():
+		if hasBody && part.length > maxWhole {
+			if d, err := k.shared().Download(part.start, part.length); err == nil {
+				return &starting{d, v, newResponse(status, head, part, httpadapter.DownloadLayout(h.layout))}
+			}
+		}
+		return h.disk.Visit(v)
+	case hasBody && int(part.length) > min(v.Room(), maxWhole):
 		if !k.join() {
 			return h.disk.Visit(v)
 		}
-		return &sending{k: k, visit: v, status: status, layout: h.layout, head: slices.Clone(head), content: k.content, offset: int(part.start), left: len(content)}
+		return &sending{k: k, visit: v, response: newResponse(status, head, part, h.layout), content: k.content, offset: int(part.start), left: int(part.length)}
 	}
-	reply.Status, reply.Fields, reply.Length, reply.Body = status, head, http1.LengthSorted, content
+	reply.Status, reply.Fields, reply.Length, reply.Body = status, head, http1.LengthSorted, k.content[part.start:][:part.length]
 	reply.Layout = h.layout
 	return nil
 }
 
-// A sending gives a client a longer file out of memory, in pieces as he reads it.
-type sending struct {
-	k      *kept // nil after an upgrade
-	visit  session.Visit
+// A response is a head that is written when Visit has returned.
+type response struct {
 	status int
+	fields []http1.Field
+	length int64
 	layout http1.Layout
-	head   []http1.Field
+}
 
-	content      []byte // of the whole file
-	offset, left int    // of what is still to be sent
+func newResponse(status int, fields []http1.Field, part span, layout http1.Layout) response {
+	return response{status, slices.Clone(fields), part.length, layout}
+}
+
+func (r *response) begin(v session.Visit) {
+	reply := v.Reply()
+	reply.Status, reply.Fields = r.status, append(reply.Fields, r.fields...)
+	reply.Length, reply.Layout = http1.LengthSorted, r.layout
+	v.Stream(r.length)
+}
+
+// A starting is the download of a large file before its head is written.
+type starting struct {
+	*download.Download
+	visit session.Visit
+	response
 }
 
 // Content implements [session.Visitor]: the request is complete.
-func (s *sending) Content([]byte, bool) {
-	reply := s.visit.Reply()
-	reply.Status, reply.Fields = s.status, append(reply.Fields, s.head...)
-	reply.Length, reply.Layout = http1.LengthSorted, s.layout
-	s.visit.Stream(int64(s.left))
-	s.Drained()
-}
-
-// Drained implements [session.Visitor].
-func (s *sending) Drained() {
-	for !s.visit.Over() {
-		n := min(s.left, s.visit.Room(), maxWhole)
-		s.visit.Write(s.content[s.offset:][:n])
-		s.offset, s.left = s.offset+n, s.left-n
-		if s.left == 0 {
-			s.Left()
-			s.visit.End()
-			return
-		}
-	}
-}
-
-// HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
-func (s *sending) HalfClosed() {}
-
-// Left implements [session.Visitor].
-func (s *sending) Left() {
-	if s.k != nil {
-		s.k.of.memory.leave(s.k)
-	}
+func (s *starting) Content([]byte, bool) {
+	s.begin(s.visit)
+	s.Start(s.visit)
 }

@@ -1,0 +1,76 @@
+package directory
+
+import (
+	"os"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A sending gives a client a longer file out of memory, in pieces as it reads them.
+type sending struct {
+	k     *kept // nil after an upgrade
+	visit session.Visit
+	response
+
+	content      []byte   // of the whole file
+	file         *os.File // the same for sendfile; nil if content is copied
+	offset, left int      // of what is still to be sent
+}
+
+// Content implements [session.Visitor]: the request is complete.
+func (s *sending) Content([]byte, bool) {
+	s.begin(s.visit)
+	s.file = s.memoryFile()
+	s.Drained()
+}
+
+// memoryFile returns the file to send from, or nil if that does not pay yet or the connection cannot use one.
+func (s *sending) memoryFile() *os.File {
+	k := s.k
+	if _, err := s.visit.SendFile(-1, 0, 0); err != nil || s.left <= maxWhole {
+		return nil
+	}
+	if k.memoryFile() == nil && k.copies.Add(1)%memoryFileAfter == 0 {
+		k.of.memory.addMemoryFile(k)
+	}
+	return k.memoryFile()
+}
+
+// Drained implements [session.Visitor].
+func (s *sending) Drained() {
+	for !s.visit.Over() {
+		n := s.send(min(s.left, s.visit.Room()))
+		if n == 0 { // Drained or Left follows
+			return
+		}
+		s.offset, s.left = s.offset+n, s.left-n
+		if s.left == 0 {
+			s.Left()
+			s.visit.End()
+			return
+		}
+	}
+}
+
+// send sends up to n bytes, and returns how many.
+func (s *sending) send(n int) int {
+	if s.file != nil {
+		if sent, err := s.visit.SendFile(int(s.file.Fd()), int64(s.offset), n); err == nil {
+			return sent
+		}
+		s.file = nil
+	}
+	n = min(n, maxWhole)
+	s.visit.Write(s.content[s.offset:][:n])
+	return n
+}
+
+// HalfClosed implements [session.HalfCloser]. A client that is gone altogether answers the next write with a reset.
+func (s *sending) HalfClosed() {}
+
+// Left implements [session.Visitor].
+func (s *sending) Left() {
+	if s.k != nil {
+		s.k.of.memory.leave(s.k)
+	}
+}
