@@ -111,12 +111,30 @@ func (v *visit) writeChunk(p []byte) {
 // SendFile implements [session.Visit].
 func (v *visit) SendFile(fd int, offset int64, n int) (int, error) {
 	t, ok := v.x.t.(session.FileSender)
-	if !ok || v.framing != framedBySite {
+	if !ok || !v.isVerbatim() {
 		return 0, errors.ErrUnsupported
 	}
 	sent, err := t.SendFile(fd, offset, n)
 	v.wrote(sent)
 	return sent, err
+}
+
+// SpliceFrom implements [session.Visit].
+func (v *visit) SpliceFrom(fd, n int) int {
+	t, ok := v.x.t.(session.SpliceSink)
+	if !ok || !v.isVerbatim() || v.pacer != nil {
+		return 0
+	}
+	moved := t.SpliceFrom(fd, n)
+	if moved > 0 {
+		v.wrote(moved)
+	}
+	return moved
+}
+
+// isVerbatim reports whether the client gets the body as the site writes it, so that it may bypass Write.
+func (v *visit) isVerbatim() bool {
+	return v.encoding == nil && (v.framing == framedBySite || v.framing == unframed)
 }
 
 // wrote accounts for n bytes of the body.

@@ -60,6 +60,28 @@ func (v *visit) forwardBody(p []byte) (rest []byte) {
 	return p[n:]
 }
 
+// Splice implements [session.Splicer] for the content of a request body. Its framing, and the refusal of a body that is
+// too large, are left to Data.
+func (x *exchange) Splice(fd int) int {
+	v := x.visit
+	if v == nil || x.state == stateDone || v.Tunnels() {
+		return 0
+	}
+	site, ok := v.visitor.(session.ContentSplicer)
+	n := v.body.Ahead()
+	if !ok || n == 0 || v.route.refusesBody(v.bodySize+int64(n)) {
+		return 0
+	}
+	moved := site.SpliceContent(fd, n)
+	if moved > 0 {
+		v.body.Skip(moved)
+		v.bodySize += int64(moved)
+		v.Tunnelled(moved, 0)
+		v.data(nil)
+	}
+	return moved
+}
+
 // failBody ends the visit of a client whose request body breaks the protocol or the limit.
 func (v *visit) failBody(err error) {
 	x, d := v.x, v.delivery

@@ -32,6 +32,13 @@ type Visitor interface {
 // the request. Any other takes a late FIN, or 5 s without progress after an early one, for a client that has left.
 type HalfCloser interface{ HalfClosed() }
 
+// A ContentSplicer is a [Visitor] that passes the content of its request on unchanged.
+type ContentSplicer interface {
+	// SpliceContent is [SpliceSink].SpliceFrom for the next n bytes of the content. If it moves any, Content is called
+	// without them.
+	SpliceContent(fd, n int) (moved int)
+}
+
 // A Visit is a plain HTTP request at a [Site]. Its methods are for the loop.
 //
 // Whoever answers in his own time calls Stream or Respond once, then Write, and End behind the last byte.
@@ -68,8 +75,11 @@ type Visit interface {
 	Switch(reason []byte, fields []http1.Field, server Transport, first []byte)
 	// Write sends content, framed as the head has announced.
 	Write(p []byte)
-	// SendFile is [FileSender].SendFile for a body with a length.
+	// SendFile is [FileSender].SendFile for bytes that Write would get. It is unsupported for a body that the visit has to
+	// frame or change.
 	SendFile(fd int, offset int64, n int) (sent int, err error)
+	// SpliceFrom is [SpliceSink].SpliceFrom for such bytes. It moves none of such a body, or of one that has a rate.
+	SpliceFrom(fd, n int) (moved int)
 	// CloseWrite half-closes the client's connection behind an unframed response. The client may go on sending.
 	CloseWrite()
 	// Over reports that the client is slow to read: Drained follows.

@@ -105,6 +105,9 @@ func (stream) Control(func(fd int) error) error { return errShared }
 // SendFile implements [accepted]: the bytes have to be framed.
 func (stream) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 
+// SpliceFrom implements [accepted], and moves nothing for the same reason.
+func (stream) SpliceFrom(int, int) int { return 0 }
+
 // streamOf returns the stream that t is, whoever it speaks for.
 func streamOf(t session.Transport) (s stream, ok bool) {
 	if f, is := t.(forwarded); is {

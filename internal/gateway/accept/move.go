@@ -14,6 +14,7 @@ type accepted interface {
 	session.Accepted
 	session.CloseWriter
 	session.FileSender
+	session.SpliceSink
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)
 }

@@ -103,6 +103,21 @@ func (b *Body) Next(p []byte) (data []byte, n int, err error) {
 	return p[:n], n, nil
 }
 
+// Ahead returns how many of the next bytes are content, without any framing between them.
+func (b *Body) Ahead() int {
+	if b.chunked && b.state != chunkData {
+		return 0
+	}
+	return int(min(b.Left, math.MaxInt))
+}
+
+// Skip takes n bytes of content unseen, at most [Body.Ahead].
+func (b *Body) Skip(n int) {
+	if b.Left -= int64(n); b.chunked && n > 0 && b.Left == 0 {
+		b.state = chunkDataCR
+	}
+}
+
 func (b *Body) nextChunk(p []byte) (data []byte, n int, err error) {
 	for n < len(p) && b.state != chunkedEnd {
 		if b.state != chunkData {
@@ -113,9 +128,7 @@ func (b *Body) nextChunk(p []byte) (data []byte, n int, err error) {
 			continue
 		}
 		m := int(min(b.Left, int64(len(p)-n)))
-		if b.Left -= int64(m); b.Left == 0 {
-			b.state = chunkDataCR
-		}
+		b.Skip(m)
 		return p[n : n+m], n + m, nil
 	}
 	return nil, n, nil

@@ -112,6 +112,10 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 		p.failover.midMessage = !f.Last()
 	}
 	p.near.SendFrame(f)
+	p.pauseFarIfOver()
+}
+
+func (p *pair) pauseFarIfOver() {
 	if !p.farPaused && p.near.Over() {
 		p.farPaused = true
 		p.far.Pause()
@@ -130,6 +134,10 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 		p.recordForReplay(f)
 	}
 	session.Forward(p.far, f)
+	p.pauseNearIfOver()
+}
+
+func (p *pair) pauseNearIfOver() {
 	if !p.nearPaused && p.far.Over() {
 		p.nearPaused = true
 		p.near.Pause()

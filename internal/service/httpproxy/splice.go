@@ -1,0 +1,37 @@
+package httpproxy
+
+import "github.com/kzfast/kzfast/internal/session"
+
+var (
+	_ session.Splicer        = (*connection)(nil)
+	_ session.ContentSplicer = visitor{}
+)
+
+// Splice implements [session.Splicer] for the response body. Heads and the framing of chunks are left to Data.
+// So is the last byte: only a read shows that a backend has sent more than it announced, which the next request would take
+// for its response.
+func (c *connection) Splice(fd int) int {
+	n := c.body.Ahead() - 1
+	if c.v == nil || !c.responding || n <= 0 {
+		return 0
+	}
+	moved := c.v.SpliceFrom(fd, n)
+	c.body.Skip(moved)
+	c.hold()
+	return moved
+}
+
+// SpliceContent implements [session.ContentSplicer]. The filter of trailers has to see a whole body, and the first bytes
+// behind Expect: 100-continue end the wait for the backend.
+func (c visitor) SpliceContent(fd, n int) int {
+	t, ok := c.t.(session.SpliceSink)
+	if !ok || c.early != nil || c.ends != nil || c.asked.waits {
+		return 0
+	}
+	moved := t.SpliceFrom(fd, n)
+	if c.t.Over() {
+		c.armTimeout()
+		c.v.Pause()
+	}
+	return moved
+}

@@ -1,0 +1,28 @@
+package proxy
+
+import "github.com/kzfast/kzfast/internal/session"
+
+var _ session.Forwarder = (*pair)(nil)
+
+// Destination implements [session.Forwarder] for a pair of byte streams. A handover has to see what it may replay.
+func (p *pair) Destination(from *session.Stream) *session.Stream {
+	near, nearOK := p.near.(*session.Stream)
+	far, farOK := p.far.(*session.Stream)
+	switch {
+	case !nearOK || !farOK || !p.isConnected() || p.closing || p.failover != nil:
+		return nil
+	case from == near:
+		return far
+	}
+	return near
+}
+
+// Forwarded implements [session.Forwarder].
+func (p *pair) Forwarded(from *session.Stream) {
+	p.sawData = true
+	if from == p.near {
+		p.pauseNearIfOver()
+	} else {
+		p.pauseFarIfOver()
+	}
+}

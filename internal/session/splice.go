@@ -1,0 +1,39 @@
+package session
+
+import (
+	"math"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Forwarder is a [Receiver] that may pass the bytes of one [Stream] on to another without looking at them.
+type Forwarder interface {
+	// Destination returns the stream that gets the next bytes of from, or nil if Frame has to see them.
+	Destination(from *Stream) *Stream
+	// Forwarded is called in place of Frame. The destination may be Over now.
+	Forwarded(from *Stream)
+}
+
+// Splice implements [Splicer]. What is moved at once counts as one message, as a read does.
+func (s *Stream) Splice(fd int) int {
+	r, ok := s.recv.(Forwarder)
+	if !ok || s.told || s.message != nil {
+		return 0
+	}
+	to := r.Destination(s)
+	if to == nil || to.message != nil {
+		return 0
+	}
+	sink, ok := Unthrottled(to.t).(SpliceSink) // a throttle limits only what its client sends
+	if !ok {
+		return 0
+	}
+	moved := sink.SpliceFrom(fd, math.MaxInt)
+	if moved > 0 {
+		message := shape{int64(moved), moved, wsproto.OpBinary}
+		count(&s.In, &s.Tally.In, message, 1)
+		count(&to.Out, &to.Tally.Out, message, 1)
+	}
+	r.Forwarded(s)
+	return moved
+}
