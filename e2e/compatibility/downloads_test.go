@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/e2e/harness/scenario"
 )
 
 const (
@@ -47,6 +48,19 @@ func TestReleasesUpgradeKeepsDownloads(t *testing.T) {
 	if got := s.requests.Load(); got != s.proxied {
 		t.Errorf("the backend got %d requests for %d downloads", got, s.proxied)
 	}
+}
+
+// So do transfers that use sendfile and splice, which the latest release copies.
+func TestReleasesUpgradeKeepsBulkTransfers(t *testing.T) {
+	t.Parallel()
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	r := harness.NewRig(t, 1)
+	m := r.Members[0]
+	m.Install(now)
+	b := scenario.NewBulk(t, r)
+	b.Through(func() { m.Upgrade(now, old) })
+	b.Through(func() { m.Upgrade(old, now) })
+	b.End()
 }
 
 // A downloadSite serves the same content from a directory, a paced directory and an http.proxy, with and without TLS.

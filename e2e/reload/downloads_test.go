@@ -18,6 +18,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/e2e/harness/scenario"
 )
 
 // writeRandom writes a file of that size, and returns its content.
@@ -118,6 +119,17 @@ func TestDownloadsSurviveUpgrades(t *testing.T) {
 	}
 	awaitLogged(s.Member, logged)
 	s.AwaitGauges("gateway_http_requests_in_flight", "gateway_sessions")
+}
+
+func TestBulkTransfersSurviveReloads(t *testing.T) {
+	harness.BothWays(t, func(t *testing.T) {
+		r := harness.NewRig(t, 1)
+		b := scenario.NewBulk(t, r)
+		for range 2 {
+			b.Through(r.Members[0].Reload)
+		}
+		b.End()
+	})
 }
 
 func TestDownloadInTunnelSurvivesUpgrades(t *testing.T) {
