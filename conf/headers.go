@@ -12,6 +12,9 @@ import (
 type HeaderOptions struct {
 	User              string `conf:"kz:user.header"` // "": the back end is not told
 	Roles             string `conf:"kz:roles.header"`
+	ClientIP          string `conf:"kz:client.ip.header"`
+	Prefix            string `conf:"kz:prefix.header"`
+	KeepPrivate       bool   `conf:"kz:forwarded.keep"`
 	Request, Response HeaderChanges
 }
 
@@ -27,17 +30,44 @@ type Header struct{ Name, Value string }
 const (
 	userHeader     = "kz:user.header"
 	rolesHeader    = "kz:roles.header"
+	clientIPHeader = "kz:client.ip.header"
+	prefixHeader   = "kz:prefix.header"
 	requestSet     = "kz:request.header.set"
 	requestRemove  = "kz:request.header.remove"
 	responseSet    = "kz:response.header.set"
 	responseRemove = "kz:response.header.remove"
 )
 
-var headerRows = []Entry{
+var (
+	requestBackends = backendsWith("`http`, `https`, `ws` and `wss` backends", func(u URI, _ Carrier) bool {
+		return u.plainWebSocket() || slices.Contains(httpSchemes, u.Scheme)
+	})
+	describingClients = scope{
+		name:    "services with either header that pass the client's request on",
+		warning: " without <kz:client.ip.header> or <kz:prefix.header>, or in a proxy without <kz:connect.request> client; add that, or remove it",
+		includes: func(s *Service) bool {
+			if s.HTTPProxy != nil {
+				return s.HTTPProxy.Headers.describesClient()
+			}
+			return s.Proxy != nil && s.Proxy.Headers.describesClient() && s.ConnectOptions.ClientRequest
+		},
+	}
+)
+
+func (o *HeaderOptions) describesClient() bool { return o.ClientIP != "" || o.Prefix != "" }
+
+var headerRows = append([]Entry{
 	row("kz:user.header", Name, "", "Header that [passes the authenticated user](../authentication.md#pass-the-user-to-the-backend) to the backend, such as `Remote-User`. Clients cannot spoof it, even with other case or punctuation").unset("none"),
 	row("kz:roles.header", Name, "", "The same for the roles, separated by commas. Roles that contain a comma are omitted").unset("none"),
+	row("kz:client.ip.header", Name, "", "Header that [passes the client IP](../reverse-proxy.md#pass-the-client-ip-to-your-framework) to the backend, such as `X-Real-IP`. It replaces the client's in any spelling").unset("none").on(requestBackends),
+	row("kz:prefix.header", Name, "", "The same for the stripped path prefix, such as `X-Forwarded-Prefix`: `/app` for accept `/app/` and connect `/`. It is only removed if the prefix is empty, or the accept's path does not end in the connect path").unset("none").on(requestBackends),
+	oneOf("kz:forwarded.keep", "none", "`private` passes these two headers on if a client with a private or loopback IP, such as a proxy that is not in `kz:trusted.proxies`, has sent them",
+		means("none", false), means("private", true)).on(describingClients),
 	row("kz:request.header.set", Name, "", "[Header](../reverse-proxy.md#set-and-remove-headers) for each request to the backend, as `Name: value`. It replaces the client's").times(0, Many),
 	row("kz:request.header.remove", Name, "", "Headers to remove from requests, separated by commas").times(0, Many),
+}, responseHeaderRows...)
+
+var responseHeaderRows = []Entry{
 	row("kz:response.header.set", Name, "", "Header for each response, as `Name: value`. It replaces the backend's").times(0, Many).on(httpAccepts),
 	row("kz:response.header.remove", Name, "", "Headers to remove from responses, separated by commas").times(0, Many).on(httpAccepts),
 }
@@ -52,9 +82,29 @@ func (l *loader) checkHeaders(n *node, s *Service, p settings, o *HeaderOptions)
 	if o.User != "" && strings.EqualFold(o.User, o.Roles) {
 		l.errorf(p.pos(rolesHeader), "S-9", "%s: <kz:roles.header> %s is already the header for the user's name; write another, such as Remote-Groups", l.service(n), o.Roles)
 	}
-	o.Request = l.headerChanges(n, requestSet, requestRemove, o.User, o.Roles)
-	o.Response = l.headerChanges(n, responseSet, responseRemove)
+	taken := map[string]string{foldHeader(o.User): "the login", foldHeader(o.Roles): "the login"}
+	l.checkSourceHeader(n, p, clientIPHeader, "X-Real-IP", "the client IP", taken)
+	l.checkSourceHeader(n, p, prefixHeader, "X-Forwarded-Prefix", "the prefix", taken)
+	o.Request = l.headerChanges(n, requestSet, requestRemove, taken)
+	o.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 }
+
+// checkSourceHeader looks at a header that tells a backend where a request comes from, and adds it to taken, which says
+// what each header carries, by its folded name.
+func (l *loader) checkSourceHeader(n *node, p settings, tag, example, carries string, taken map[string]string) {
+	switch name := p.text(tag); {
+	case name == "":
+	case !httpguts.ValidHeaderFieldName(name) || variableForm.MatchString(name):
+		l.errorf(p.pos(tag), "E-4", "%s: <%s> %q is not a header name; write the name alone, such as %s", l.service(n), tag, shown(name), example)
+	case slices.Contains(switchWords, strings.ToLower(name)):
+		l.errorf(p.pos(tag), "E-4", "%s: <%s> takes a header name, not %s; write one such as %s, or remove the option", l.service(n), tag, name, example)
+	case l.checkHeaderName(n, p.nodes[tag], name, taken):
+		taken[foldHeader(name)] = carries
+	}
+}
+
+// switchWords are valid header names, but whoever writes one has taken the option for a switch.
+var switchWords = []string{"on", "off", "enabled", "disabled", "true", "false", "yes", "no", "none"}
 
 // checkIdentityHeader looks at a header that tells a back end something of the user.
 func (l *loader) checkIdentityHeader(n *node, s *Service, p settings, tag string) {
@@ -75,7 +125,7 @@ func isHandshakeHeader(name string) bool {
 var variableForm = regexp.MustCompile(`^(\$[a-z_]+|\{[a-z][\w.-]*\})$`)
 
 // headerChanges reads the options of one direction. Messages never quote a header's value, which may be a secret.
-func (l *loader) headerChanges(n *node, setTag, removeTag string, taken ...string) (changes HeaderChanges) {
+func (l *loader) headerChanges(n *node, setTag, removeTag string, taken map[string]string) (changes HeaderChanges) {
 	for _, c := range n.one("properties").all(setTag) {
 		name, value, hasColon := strings.Cut(c.text, ":")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
@@ -105,11 +155,11 @@ func (l *loader) headerChanges(n *node, setTag, removeTag string, taken ...strin
 }
 
 // checkHeaderName reports whether the option c may change a header.
-func (l *loader) checkHeaderName(n, c *node, name string, taken []string) bool {
+func (l *loader) checkHeaderName(n, c *node, name string, taken map[string]string) bool {
 	var why string
 	switch low := foldHeader(name); {
-	case slices.ContainsFunc(taken, func(t string) bool { return foldHeader(t) == low }):
-		why = "which carries the login and is never taken from a client; remove it"
+	case taken[low] != "":
+		why = "which carries " + taken[low] + " and is never taken from a client; remove it"
 	case low == "host":
 		why = "which kzfast writes; use <kz:connect.host>, or name the host in <connect>"
 	case low == "via":

@@ -22,13 +22,15 @@ const forwarding = "<connect-options><kz:connect.request>client</kz:connect.requ
 
 func TestHeaderOptionsAreReadAsPeopleTypeThem(t *testing.T) {
 	properties := element(requestSet, " x-a :b: c ") + element(requestSet, "\n  X-Empty:\n") + element(requestRemove, "A,b , C\nD,") + element(requestRemove, "E") +
-		element(responseSet, "Link: a") + element(responseSet, "Link: b") + element(responseRemove, "Server")
+		element(responseSet, "Link: a") + element(responseSet, "Link: b") + element(responseRemove, "Server") +
+		element(clientIPHeader, "\n X-Real-IP ") + element(prefixHeader, "x-forwarded-prefix") + element("kz:forwarded.keep", " Private ")
 	want := HeaderOptions{
+		ClientIP: "X-Real-IP", Prefix: "x-forwarded-prefix", KeepPrivate: true,
 		Request:  HeaderChanges{[]Header{{"x-a", "b: c"}, {"X-Empty", ""}}, []string{"A", "b", "C", "D", "E"}},
 		Response: HeaderChanges{[]Header{{"Link", "a"}, {"Link", "b"}}, []string{"Server"}},
 	}
 	site := mustParse(t, "a.xml", proxyWith("http.proxy", "http", properties+element("kz:handover", "resume"), "")).Services
-	proxy := mustParse(t, "a.xml", proxyWith("proxy", "ws", properties, "")).Services[0]
+	proxy := mustParse(t, "a.xml", proxyWith("proxy", "ws", properties, forwarding)).Services[0]
 	for name, got := range map[string]HeaderOptions{"http.proxy": site[0].HTTPProxy.Headers, "its WebSockets": site[1].Proxy.Headers, "proxy": proxy.Proxy.Headers} {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
@@ -64,6 +66,12 @@ func TestWrongProxyOptionNamesPlaceAndRemedy(t *testing.T) {
 		{"ws", responseRemove, "Transfer_Encoding|A, upgrade", "", "kzfast handles itself; remove it"},
 		{"ws", responseRemove, "X-*|X-A: hunter2", "", "write whole names without values"},
 		{"ws", userHeader, "Remote User|Sec-WebSocket-Key", "", "such as Remote-User"},
+		{"ws", clientIPHeader, "X Real IP|X-Real-IP: $remote_addr|$remote_addr|on|Enabled", "", "such as X-Real-IP"},
+		{"ws", prefixHeader, "/app|off", "", "such as X-Forwarded-Prefix"},
+		{"ws", prefixHeader, "Content_Length|Kz-Prefix", "", "kzfast handles itself"},
+		{"tcp", clientIPHeader, "X-Real-IP", "", "no effect"},
+		{"ws", "kz:forwarded.keep", "all", "", "none, private"},
+		{"ws", "kz:forwarded.keep", "private", forwarding, "without <kz:client.ip.header>"},
 		{"ws", rolesHeader, "Remote-Groups", "", "add a <realm-name>"},
 		{"tcp", userHeader, "Remote-User", "", "<kz:proxy.protocol>"},
 		{"ws", requestSet, "X-A: hunter2", redirects, "set that to 0"},

@@ -1,7 +1,9 @@
 package conf
 
 import (
+	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 )
 
@@ -10,6 +12,7 @@ type RedirectProperties struct {
 	Location     string `conf:"location"`
 	CacheControl string // "" none
 	Status       int    `conf:"status-code"`
+	KeepPath     bool   `conf:"kz:keep.path"`
 }
 
 var httpRedirectType = &serviceType{
@@ -18,7 +21,8 @@ var httpRedirectType = &serviceType{
 	properties: blockOf("http.redirect properties",
 		row("location", URIValue, "", "Target URI of the redirect").times(1, 1).breaking("S-11", ""),
 		row("cache-control", Text, "", "`Cache-Control` of the response. Several elements are combined").times(0, Many),
-		row("status-code", Integer, "300", "HTTP status of the response").within(300, 399).breaking("S-11", ""),
+		row("status-code", Integer, "300", "HTTP status of the response").unset("300, or 308 with `kz:keep.path`").within(300, 399).breaking("S-11", ""),
+		oneOf("kz:keep.path", "off", "Append the request's path and query to `location`. If that has a path, even `/`, it replaces the accept's", means("on", true), means("off", false)),
 	).inAnyOrder().fills(RedirectProperties{}),
 	check: (*loader).checkRedirect,
 }
@@ -28,7 +32,30 @@ func (l *loader) checkRedirect(n *node, s *Service, p settings) {
 	if !p.has("location") {
 		return
 	}
-	if u, err := url.Parse(s.Redirect.Location); err != nil || s.Redirect.Location == "" || !isFieldValue(s.Redirect.Location) || u.Host == "" && u.Path == "" {
-		l.errorf(p.pos("location"), "S-11", "%s: <location> %q is not a URI; write http://host/path", l.service(n), shown(s.Redirect.Location))
+	r, at := s.Redirect, p.pos("location")
+	if r.KeepPath && !p.has("status-code") {
+		r.Status = http.StatusPermanentRedirect
+	}
+	u, err := url.Parse(r.Location)
+	isURI := err == nil && isFieldValue(r.Location) && (u.Host != "" || u.Path != "")
+	switch variable := locationVariable.FindString(r.Location); {
+	case variable != "" && isURI:
+		l.warnf(at, "KZ-16", "%s: <location> sends %s literally, because it takes no variables; %s", l.service(n), variable, keepPathRemedy)
+	case variable != "":
+		l.errorf(at, "S-11", "%s: <location> %q is not a URI, because it takes no variables; %s", l.service(n), shown(r.Location), keepPathRemedy)
+	case !isURI:
+		l.errorf(at, "S-11", "%s: <location> %q is not a URI; write http://host/path", l.service(n), shown(r.Location))
+	}
+	if isURI && r.KeepPath && u.Host == "" && !absolutePath.MatchString(r.Location) {
+		l.errorf(at, "S-11", "%s: <kz:keep.path> cannot append to <location> %q; write https://host/ or /path/", l.service(n), shown(r.Location))
 	}
 }
+
+const keepPathRemedy = "write the target's host, as in https://www.example.com/, and add <kz:keep.path>on</kz:keep.path> for the path and query"
+
+var (
+	// locationVariable matches what nginx, Caddy, Apache or HAProxy would replace. Other dollar signs are common in queries.
+	locationVariable = regexp.MustCompile(`\$(request_uri|document_uri|uri|http_host|host|server_name|scheme|is_args|args|query_string|[1-9])\b|%?\{[A-Za-z][\w.]*\}|%\[[\w.()]+\]`)
+	// absolutePath matches a path that no browser takes for a host.
+	absolutePath = regexp.MustCompile(`^/($|[^/\\])`)
+)

@@ -60,6 +60,7 @@ type loginWaiter interface {
 // admit applies the rules of req.route to req, adds the login, and tells the operator of a refusal.
 func (w *Worker) admit(req *request) verdict {
 	req.logIn(&Login{})
+	req.Accept = req.route.Path
 	v := w.apply(req, allRules)
 	if v == refused && !req.refusal.quiet {
 		w.tell(req.refusal, req.Head)

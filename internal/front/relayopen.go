@@ -61,7 +61,7 @@ func (x *exchange) relay(req *request, a *Answer) outcome {
 
 // RelayedClient is the header by which a relay tells a member who its client is: the member
 // sees the address and the certificate of the relay.
-const RelayedClient = "Kz-Relayed-Client"
+const RelayedClient = headers.RelayedClient
 
 // memberTimeout bounds connecting to another member, after which the next is
 // tried. For its answer it has three times as long, connecting included, unless a back end of

@@ -83,6 +83,7 @@ type Route struct {
 	Site     session.Site  // instead of all these: answers plain HTTP requests
 	Admin    bool          // Site is the Command Center, whose requests are no sessions
 	Passes   bool          // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
+	TakesOdd bool          // Site redirects with the path, and gets odd requests too
 	Events   bool          // Service gets event streams
 	Asks     session.Asker // Service, if a handshake can wait for its backend's response; else nil
 	Forwards bool          // kz:connect.request: every handshake goes to Asks, also for a path below the route's

@@ -12,7 +12,7 @@ import (
 
 // serveSite admits a request for a site and passes it on. That includes upgrade requests, which a site proxies as bytes.
 func (x *exchange) serveSite(req *request) outcome {
-	if req.Head.Odd != nil && !req.route.Passes {
+	if req.Head.Odd != nil && !req.route.Passes && !req.route.TakesOdd {
 		return x.odd(req.Head)
 	}
 	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {

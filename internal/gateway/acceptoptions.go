@@ -58,6 +58,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
 		Hosts:        accept.HostsOf(c),
 		Mount:        mountOf(c, a),
+		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath,
 		MaxBody:      o.BodyMax,
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},

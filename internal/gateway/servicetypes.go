@@ -64,9 +64,10 @@ func always(site session.Site) func(*conf.Accept) (session.Site, error) {
 
 func makeRedirect(_ *Gateway, s *service) error {
 	p := s.conf.Redirect
-	h, err := httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl})
-	s.site = always(h)
-	return err
+	s.site = func(a *conf.Accept) (session.Site, error) {
+		return httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path})
+	}
+	return nil
 }
 
 // upstreamOptions say how a service chooses among its back ends.
@@ -78,17 +79,22 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver
 }
 
 // requestEdit returns what a service changes in requests to its backends, or nil.
-func requestEdit(o *conf.HeaderOptions) *headers.Edit { return newEdit(o.Request, o.User, o.Roles) }
+func requestEdit(o *conf.HeaderOptions) *headers.Edit {
+	return withChanges(&headers.Edit{User: o.User, Roles: o.Roles, ClientIP: o.ClientIP, Prefix: o.Prefix, KeepPrivate: o.KeepPrivate}, o.Request)
+}
 
 // responseEdit returns what a service changes in responses to its clients, or nil.
-func responseEdit(o *conf.HeaderOptions) *headers.Edit { return newEdit(o.Response, "", "") }
+func responseEdit(o *conf.HeaderOptions) *headers.Edit {
+	return withChanges(new(headers.Edit), o.Response)
+}
 
-func newEdit(c conf.HeaderChanges, user, roles string) *headers.Edit {
-	e := &headers.Edit{Remove: c.Remove, User: user, Roles: roles}
+// withChanges adds c to e, and returns nil if e then changes nothing.
+func withChanges(e *headers.Edit, c conf.HeaderChanges) *headers.Edit {
+	e.Remove = c.Remove
 	for _, h := range c.Set {
 		e.Set = append(e.Set, http1.Field{Name: []byte(h.Name), Value: []byte(h.Value)})
 	}
-	if e.Set == nil && e.Remove == nil && !e.NeedsLogin() {
+	if e.Set == nil && e.Remove == nil && !e.NeedsLogin() && !e.NeedsSource() {
 		return nil
 	}
 	return e

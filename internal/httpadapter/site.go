@@ -63,7 +63,7 @@ func (s *Site) VisitWithLayout(v session.Visit, layout http1.Layout) session.Vis
 	c := newCall(s, v)
 	c.layout = layout
 	if !s.options.NoClient {
-		c.client = Client{v.RemoteAddr(), v.LocalAddr(), v.Request().Principal}
+		c.client = Client{v.RemoteAddr(), v.LocalAddr(), v.Request().Principal, v.Request().Accept}
 	}
 	go c.run(s.requestOf(c, v))
 	return c
@@ -107,9 +107,10 @@ type callKey struct{}
 
 // A Client is the sender of a request.
 type Client struct {
-	Addr  netip.AddrPort // also behind a trusted proxy or another member
-	Local netip.AddrPort // where it has connected
-	User  string         // "" if nobody has logged in
+	Addr   netip.AddrPort // also behind a trusted proxy or another member
+	Local  netip.AddrPort // where it has connected
+	User   string         // "" if nobody has logged in
+	Accept string         // the path of the accept URI that it has come to
 }
 
 // ClientOf returns the client of the request to which ctx belongs, and false if it belongs to none.

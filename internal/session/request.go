@@ -24,6 +24,7 @@ type Request struct {
 	Host   []byte        // that the client has asked for, as it wrote it; empty for some clients of HTTP/1.0
 	Secure bool          // the client speaks TLS, with us or with a proxy in front of us
 	Path   []byte        // as sent, without the query and without a method in front
+	Accept string        // the path of the accept URI
 	Below  []byte        // what of Path lies below the accept URI
 	Query  []byte        // as sent
 	Fields []http1.Field // the header

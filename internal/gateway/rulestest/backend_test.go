@@ -70,9 +70,10 @@ type backend struct {
 	received testkit.Log // the data of all clients
 
 	mu       sync.Mutex
-	arrivals int     // TCP connections, handshakes and requests, without health checks
-	peers    []*peer // that are open, the oldest first
-	invalid  []error // violations of RFC 6455
+	arrivals int           // TCP connections, handshakes and requests, without health checks
+	peers    []*peer       // that are open, the oldest first
+	headers  []http.Header // of all requests and handshakes
+	invalid  []error       // violations of RFC 6455
 }
 
 // A peer is a connection on which a backend can send.
@@ -128,6 +129,9 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 	if err != nil {
 		return false
 	}
+	b.mu.Lock()
+	b.headers = append(b.headers, req.Header)
+	b.mu.Unlock()
 	io.Copy(&b.received, req.Body)
 	const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s\r\n"
 	switch upgrade := req.Header.Get("Upgrade"); {

@@ -34,6 +34,13 @@ var rules = []rule{
 		ofType("http.proxy").exempt("an upgrade has no response body, as on the path without a wait"),
 		always.exempt("the option is for http.proxy and directory"),
 	}},
+	{name: "client-ip-and-prefix", clauses: []clause{noRequestToBackend, always.check(replacesSourceHeaders)}},
+	{name: "forwarded-keep", clauses: []clause{
+		noRequestToBackend,
+		condition(path.sendsOwnRequest).exempt("no header of the client reaches the backend"),
+		always.check(keepsSourceHeadersOfPrivatePeers),
+	}},
+	{name: "keep-path", clauses: []clause{ofType("http.redirect").check(keepsPath), always.exempt("only http.redirect has the option")}},
 	{name: "client-connections", clauses: []clause{
 		in(awaitingLogin).exempt("a client counts once it has logged in"),
 		always.check(limitsClientConnections),

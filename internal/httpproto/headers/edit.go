@@ -2,7 +2,7 @@
 //
 // A [Hop] knows the hop-by-hop fields, and a [Forwarding] writes Forwarded and X-Forwarded-*. Each has one value for each
 // kind of proxy, so their differences stand side by side. [Hosts] removes the forwarded hosts that a service does not
-// accept. An [Edit] sets and removes the fields that a service has configured, and names the user who has logged in.
+// accept. An [Edit] sets and removes the fields that a service has configured, and names the user, the client IP and the prefix.
 // [CutToken] takes a login token out of a list of subprotocols.
 package headers
 
@@ -20,6 +20,10 @@ type Edit struct {
 	Remove []string
 	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always removed.
 	User, Roles string
+	// ClientIP and Prefix do the same for a [Source]. With KeepPrivate, a sender on a private or loopback address is taken for
+	// a proxy, whose values replace ours.
+	ClientIP, Prefix string
+	KeepPrivate      bool
 }
 
 // A Login is an authenticated user, as the values of two fields. The zero value is nobody.
@@ -54,7 +58,7 @@ func (e *Edit) Drops(name []byte) bool {
 			return true
 		}
 	}
-	return Alike(name, e.User) || Alike(name, e.Roles)
+	return Alike(name, e.User) || Alike(name, e.Roles) || e.IsSource(name)
 }
 
 // Filter removes from fields, in place, those that e drops.

@@ -128,7 +128,7 @@ func (c *connection) retarget(b *backEnd) error {
 	c.back = b
 	return c.rewriteHead(func(r *http1.Request) []byte {
 		target, _ := from.replacePath(string(r.Target), b.root, b.base)
-		return appendHead(nil, r, target, host, nil)
+		return c.replacePrefixHeader(appendHead(nil, r, target, host, nil), r, from)
 	})
 }
 

@@ -25,6 +25,31 @@ func (s *site) appendEdited(dst []byte, own int, login headers.Login) []byte {
 	return kept
 }
 
+// appendSource tells the backend the client IP and the stripped prefix.
+func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
+	edit := c.h.o.Request
+	source := headers.Source{Addr: c.v.RemoteAddr().Addr(), Prefix: c.back.strippedPrefix(&c.site.accept), Received: received}
+	if edit.KeepsPrefix(source) {
+		c.public = c.public[:0] // the backend's redirects to the public host have paths of the proxy in front, not ours
+	}
+	return edit.AppendSourceLines(dst, source)
+}
+
+// replacePrefixHeader corrects the prefix in the head that r has been parsed from, which was written for another backend.
+// A prefix that kz:forwarded.keep has let pass stays.
+func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *backEnd) []byte {
+	name, prefix := c.back.prefixHeader, c.back.strippedPrefix(&c.site.accept)
+	written, _ := r.Header(name)
+	if name == "" || string(written) == prefix || string(written) != from.strippedPrefix(&c.site.accept) {
+		return head
+	}
+	head = bytes.Replace(head, appendField([]byte("\r\n"), name, written), []byte("\r\n"), 1)
+	if prefix == "" {
+		return head
+	}
+	return append(appendField(bytes.TrimSuffix(head, []byte("\r\n")), name, prefix), "\r\n"...)
+}
+
 // protocolsWithoutToken returns the subprotocols that are for the backend, and whether r offers a login token besides.
 func (s *site) protocolsWithoutToken(r *http1.Request) (protocols []byte, hasToken bool) {
 	if s.h.o.TokenMarker == "" {

@@ -33,7 +33,8 @@ func (c *connection) followLease() error {
 		}
 		head := appendHead(nil, r, string(r.Target), host, func(name []byte) bool { return from.o.Request.Drops(name) || to.o.Request.Drops(name) })
 		head = bytes.TrimSuffix(head, []byte("\r\n"))
-		return append(c.site.appendEdited(head, len(head), c.asked.login), "\r\n"...)
+		head = c.site.appendEdited(head, len(head), c.asked.login)
+		return append(c.appendSource(head, r.Headers()), "\r\n"...)
 	})
 }
 

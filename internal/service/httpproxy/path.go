@@ -1,6 +1,10 @@
 package httpproxy
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+)
 
 // The path of the accept URI stands for that of the connect URI. Either may lack its trailing slash:
 //
@@ -32,6 +36,8 @@ func (rw *rewriter) replacePath(target, root, base string) (string, bool) {
 	}
 	return target, false
 }
+
+func (rw *rewriter) strippedPrefix(a *accept) string { return headers.StrippedPrefix(a.path, rw.base) }
 
 // isAtOrBelow reports whether path, which may have a query, begins with the segments of prefix.
 func isAtOrBelow(path, prefix string) bool {

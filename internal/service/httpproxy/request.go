@@ -110,6 +110,9 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 		a.login = headers.LoginOf(req.Principal, req.Roles)
 	}
 	dst = s.appendEdited(dst, own, a.login)
+	if h.o.Request.NeedsSource() {
+		dst = c.appendSource(dst, r.Headers())
+	}
 	if !h.o.NoVia {
 		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
 	}

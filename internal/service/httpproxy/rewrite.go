@@ -16,6 +16,7 @@ type rewriter struct {
 	location, domain, path    bool
 	locations, domains, paths []Mapping
 	fixed                     []http1.Field // that every request gets
+	prefixHeader              string        // kz:prefix.header
 
 	scheme, authority, host string // of the connect URI
 	base                    string // escaped path of the connect URI, ends in a slash
@@ -23,12 +24,16 @@ type rewriter struct {
 }
 
 func newRewriter(o *Options, c *url.URL) rewriter {
-	return rewriter{
+	rw := rewriter{
 		location: !o.KeepLocation, domain: o.RewriteCookieDomain, path: o.RewriteCookiePath,
 		locations: o.LocationMappings, domains: o.CookieDomainMappings, paths: o.CookiePathMappings, fixed: o.Request.Added(headers.Login{}),
 		scheme: c.Scheme, authority: authority(c.Scheme, c.Host), host: strings.ToLower(c.Hostname()),
 		base: withSlash(c.EscapedPath()), root: c.EscapedPath(),
 	}
+	if o.Request != nil {
+		rw.prefixHeader = o.Request.Prefix
+	}
+	return rw
 }
 
 // cookies reports whether Set-Cookie is rewritten.
@@ -87,7 +92,7 @@ func (rw *rewriter) mapPublicLocation(location string, a *accept, public string)
 	leadsToNeighbor := slices.ContainsFunc(a.neighbors, func(neighbor string) bool {
 		return len(neighbor) >= len(rw.root) && isAtOrBelow(path, neighbor)
 	})
-	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsPrefix(a) {
+	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsFixedPrefix(a) {
 		return location
 	}
 	return u.Scheme + "://" + u.Host + mapped
@@ -121,8 +126,14 @@ func (rw *rewriter) hasAcceptPrefix(path string, a *accept) bool {
 	return !strings.HasPrefix(rw.base, a.path) && isAtOrBelow(path, a.path)
 }
 
-// sendsPrefix reports whether a fixed request header, such as X-Forwarded-Prefix, tells the backend the path of a.
+// sendsPrefix reports whether a request header, such as X-Forwarded-Prefix, tells the backend the path of a.
 func (rw *rewriter) sendsPrefix(a *accept) bool {
+	return rw.prefixHeader != "" && rw.strippedPrefix(a) != "" || rw.sendsFixedPrefix(a)
+}
+
+// sendsFixedPrefix reports whether that header was written for this backend, which therefore reads it. kz:prefix.header
+// is no such proof: kzfast run writes it for any backend.
+func (rw *rewriter) sendsFixedPrefix(a *accept) bool {
 	prefix := []byte(strings.TrimSuffix(a.path, "/"))
 	return len(prefix) > 0 && slices.ContainsFunc(rw.fixed, func(f http1.Field) bool {
 		return bytes.HasSuffix(bytes.TrimSuffix(f.Value, []byte("/")), prefix)

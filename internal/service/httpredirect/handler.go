@@ -1,8 +1,7 @@
 // Package httpredirect answers every request with one configured redirect
 // (protocol.md §8.6, config.md §12.1 row "http.redirect").
 //
-// It answers on the event loops. Nothing of the request reaches the answer, so it cannot be made to
-// point anywhere else.
+// It answers on the event loops. A request can add its path and query to the location, but never change the host.
 //
 //	h, err := httpredirect.New(httpredirect.Options{Location: "https://www.example.com/"})
 package httpredirect
@@ -24,6 +23,11 @@ type Options struct {
 	// as it is.
 	Location string
 
+	// KeepPath appends the path and the query of each request to Location, which then needs a host or an absolute path. If
+	// Location has a path, that replaces Accept, the path of the accept URI.
+	KeepPath bool
+	Accept   string
+
 	// Status is 300 to 399.
 	Status int
 
@@ -31,10 +35,11 @@ type Options struct {
 	CacheControl string
 }
 
-// A Handler gives one answer to all methods and paths. It is immutable and
+// A Handler redirects all methods and paths. It is immutable and
 // safe for any goroutine.
 type Handler struct {
-	fields   []http1.Field
+	fields   []http1.Field // Location is the last
+	target   *target       // nil unless the path is kept
 	status   int
 	reason   string
 	withBody *httpadapter.Site // discards a request body before the response
@@ -59,6 +64,9 @@ func New(o Options) (*Handler, error) {
 		h.fields = append(h.fields, http1.Field{Name: []byte("Cache-Control"), Value: []byte(cacheControl)})
 	}
 	h.fields = append(h.fields, http1.Field{Name: []byte("Location"), Value: []byte(o.Location)})
+	if o.KeepPath {
+		h.target = newTarget(o.Location, o.Accept)
+	}
 	h.withBody = httpadapter.New(h, httpadapter.Options{Layout: http1.LayoutCloseLast, NoClient: true})
 	return h, nil
 }
@@ -77,6 +85,9 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 	reply := v.Reply()
 	reply.Status, reply.Reason, reply.Layout = h.status, h.reason, http1.LayoutCloseLast
 	reply.Fields = append(reply.Fields, h.fields...)
+	if h.target != nil {
+		reply.Fields[len(reply.Fields)-1].Value = h.target.location(v.Request().Path, r.RawQuery)
+	}
 	if string(r.Method) == http.MethodHead {
 		reply.Length = http1.LengthSorted
 	}
@@ -84,9 +95,12 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 }
 
 // ServeHTTP is Visit for a request with a body.
-func (h *Handler) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, f := range h.fields {
 		w.Header().Set(string(f.Name), string(f.Value))
+	}
+	if h.target != nil {
+		w.Header().Set("Location", string(h.target.location([]byte(r.URL.RawPath), []byte(r.URL.RawQuery))))
 	}
 	w.WriteHeader(h.status)
 }

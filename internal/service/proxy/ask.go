@@ -36,7 +36,7 @@ func (s *Service) CanAsk() bool {
 // forwarded, that is only asked for the subprotocol. A refusal is then none for the client, who is
 // let in and told by a close code, as all others are.
 func (s *Service) Ask(w *session.Worker, r *session.Request, then func(*session.Answer)) (leave func()) {
-	q := &question{clientRequest: s.clientRequestOf(r), protocols: r.Protocols, client: r.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
+	q := &question{clientRequest: s.clientRequestOf(r.Client.RemoteAddr(), r), protocols: r.Protocols, client: r.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
 	p := &pair{s: s, w: w, deflate: r.Deflate, question: q}
 	if !q.forwards {
 		w.Loop.After(choiceTime, p.letIn)

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -27,22 +28,33 @@ type clientRequest struct {
 	below, query string
 	fields       []http1.Field  // nil for a request of our own
 	login        *headers.Login // nil unless the back end is told of one
+	addr         netip.Addr     // of the client; zero in the snapshot of an earlier release
+	accept       string         // the path of its accept URI
 }
 
 // clientRequestOf returns what handshakes with back ends need of a client, or nil.
-func (s *Service) clientRequestOf(r *session.Request) (q *clientRequest) {
+func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
 		for i, f := range q.fields {
 			q.fields[i].Value = s.o.Upstream.Sticky.ForBackend(f)
 		}
 	}
-	if r.Principal != "" && s.o.Request.NeedsLogin() {
-		if q == nil {
-			q = new(clientRequest)
+	edit := s.o.Request
+	needsLogin := r.Principal != "" && edit.NeedsLogin()
+	if q == nil {
+		if !needsLogin && !edit.NeedsSource() {
+			return nil
 		}
+		q = new(clientRequest)
+	}
+	q.addr, q.accept = client.Addr(), r.Accept
+	if needsLogin {
 		login := headers.LoginOf(r.Principal, r.Roles)
 		q.login = &login
+	}
+	if edit.NeedsSource() && !edit.Keeps(headers.Source{Addr: q.addr, Received: r.Fields}) { // q.fields no longer show a relay
+		q.fields = slices.DeleteFunc(q.fields, func(f http1.Field) bool { return edit.IsSource(f.Name) })
 	}
 	return q
 }
@@ -126,7 +138,12 @@ func (q *clientRequest) ask(h *wsproto.Handshake, d *session.Dialing, edit *head
 	if q != nil && q.login != nil {
 		login = *q.login
 	}
-	h.Headers = edit.Apply(slices.Clone(h.Headers), login)
+	var source []http1.Field
+	if q != nil {
+		path, _, _ := strings.Cut(d.Target, "?")
+		source = edit.SourceFields(headers.Source{Addr: q.addr, Prefix: headers.StrippedPrefix(q.accept, path), Received: q.fields})
+	}
+	h.Headers = append(edit.Apply(slices.Clone(h.Headers), login), source...)
 }
 
 // target is the path and query of a connect URI with those of the client behind them.

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/buffers"
@@ -43,6 +44,8 @@ type KeptRequest struct {
 	Host, Below, Query string
 	Fields             []http1.Field
 	User, Roles        string // a headers.Login, if the back end is told
+	Addr               netip.Addr
+	Accept             string
 }
 
 // A KeptLeaver is a client that is gone while the back end has yet to get what it said.

@@ -65,7 +65,7 @@ func (k *FailoverSnapshot) restore(s *Service) *failover {
 }
 
 func (q *clientRequest) keep() *KeptRequest {
-	k := &KeptRequest{Host: q.host, Below: q.below, Query: q.query, Fields: q.fields}
+	k := &KeptRequest{Host: q.host, Below: q.below, Query: q.query, Fields: q.fields, Addr: q.addr, Accept: q.accept}
 	if q.login != nil {
 		k.User, k.Roles = q.login.User, q.login.Roles
 	}
@@ -73,7 +73,7 @@ func (q *clientRequest) keep() *KeptRequest {
 }
 
 func (q *KeptRequest) clientRequest() *clientRequest {
-	r := &clientRequest{host: q.Host, below: q.Below, query: q.Query, fields: q.Fields}
+	r := &clientRequest{host: q.Host, below: q.Below, query: q.Query, fields: q.Fields, addr: q.Addr, accept: q.Accept}
 	if q.User != "" || q.Roles != "" {
 		r.login = &headers.Login{User: q.User, Roles: q.Roles}
 	}

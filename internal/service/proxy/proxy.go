@@ -142,7 +142,7 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 		return p
 	}
 	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
-	if q := s.clientRequestOf(o); q != nil {
+	if q := s.clientRequestOf(ch.RemoteAddr(), o); q != nil {
 		p.question = &question{clientRequest: q}
 	}
 	p.init(ch.RemoteAddr(), o)

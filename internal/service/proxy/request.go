@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -139,6 +140,10 @@ func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn
 func (s *Service) ask(w flushing, r *http.Request, body *upload, response *download, c net.Conn, e *upstream.Endpoint) {
 	t := &s.o.Targets[e.Backend.Index]
 	q := (&http.Request{Method: http.MethodGet, URL: t.HTTP, Header: http.Header{"User-Agent": {http1.Agent}}}).WithContext(r.Context())
+	client, _ := httpadapter.ClientOf(r.Context())
+	for _, f := range s.o.Request.SourceFields(headers.Source{Addr: client.Addr.Addr(), Prefix: headers.StrippedPrefix(client.Accept, t.HTTP.EscapedPath())}) {
+		q.Header[string(f.Name)] = []string{string(f.Value)}
+	}
 	if r.ContentLength != 0 {
 		q.Method, q.Body, q.ContentLength = http.MethodPost, body, r.ContentLength
 	}

@@ -1,0 +1,101 @@
+package rulestest
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+var (
+	noRequestToBackend = condition(func(p path) bool { return p.service.backend == "" || p.service.backend == "tcp" }).
+				exempt("the service makes no HTTP request")
+	sourceHeaders = element("kz:client.ip.header", "X-Real-IP") + element("kz:prefix.header", "X-Forwarded-Prefix")
+)
+
+func (p path) sendsOwnRequest() bool {
+	return p.service.kind == "proxy" && p.service.connectOptions == ""
+}
+
+func forgeSource(req *http.Request) {
+	for _, name := range []string{"X-Real-Ip", "x_real_ip", "X-Forwarded-Prefix", "X.FORWARDED.PREFIX"} {
+		req.Header[name] = []string{"/forged"}
+	}
+}
+
+// sources returns what each request has told the backend of its client, in any spelling.
+func (b *backend) sources() (all []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, h := range b.headers {
+		var lines []string
+		for name, values := range h {
+			if low := strings.ToLower(name); strings.Contains(low, "real") || strings.Contains(low, "prefix") {
+				lines = append(lines, fmt.Sprint(name, values))
+			}
+		}
+		if slices.Sort(lines); lines != nil { // else a health check
+			all = append(all, strings.Join(lines, " "))
+		}
+	}
+	return all
+}
+
+// wantSources waits for as many requests, and checks what they have told the backend.
+func (c *cell) wantSources(want ...string) {
+	c.t.Helper()
+	await(c.t, "the backend gets the requests", func() bool { return len(c.backend.sources()) >= len(want) })
+	if got := c.backend.sources(); !slices.Equal(got, want) {
+		c.t.Errorf("the backend got %q, want %q", got, want)
+	}
+}
+
+func (c *cell) sourceOf(address string) string {
+	if !c.carrier.speaksHTTP() {
+		return "X-Real-Ip[" + address + "]"
+	}
+	return "X-Forwarded-Prefix[/" + c.name + "] X-Real-Ip[" + address + "]"
+}
+
+func replacesSourceHeaders(c *cell) {
+	c.service.properties += sourceHeaders
+	c.trustsProxy = true
+	c.start()
+	first, second := c.sourceOf(c.bystander.address), c.sourceOf(c.subject.address)
+	cl := c.connect(c.bystander, forgeSource).wantServed()
+	c.wantSources(first)
+	if c.state == queued {
+		c.occupant = cl
+	}
+	c.enter(c.subject)
+	c.reload()
+	c.release()
+	if c.state == inHandover {
+		c.wantSources(first, second, second)
+	} else {
+		c.wantSources(first, second)
+	}
+}
+
+func keepsSourceHeadersOfPrivatePeers(c *cell) {
+	c.service.properties += sourceHeaders + element("kz:forwarded.keep", "private")
+	c.trustsProxy = true
+	c.start()
+	const kept = "X-Forwarded-Prefix[/forged] X-Real-Ip[/forged]"
+	c.connect(c.subject, forgeSource).wantServed().close()
+	c.connect(c.subject).wantServed().close()
+	c.connect(c.bystander, forgeSource).wantServed()
+	c.wantSources(kept, c.sourceOf(c.subject.address), c.sourceOf(c.bystander.address))
+}
+
+func keepsPath(c *cell) {
+	c.service.properties = element("location", "https://example.com/new/") + element("kz:keep.path", "on")
+	c.service.status, c.service.target = http.StatusPermanentRedirect, "a%2Fb?q=1"
+	c.start()
+	for _, edit := range []func(*http.Request){func(*http.Request) {}, withBody(1, false)} {
+		res := c.connect(c.subject, edit).wantAdmitted().observed().response
+		if got, want := res.Header.Get("Location"), "https://example.com/new/a%2Fb?q=1"; got != want {
+			c.t.Errorf("redirected to %s, want %s", got, want)
+		}
+	}
+}
