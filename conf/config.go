@@ -37,7 +37,8 @@ type Config struct {
 
 	Skipped int // elements and attributes without effect, of which findings tell
 
-	files Files
+	files      Files
+	rootedDirs []rootedDir
 }
 
 // Files are the texts that the configuration was read from.

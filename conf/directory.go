@@ -1,10 +1,13 @@
 package conf
 
 import (
-	"maps"
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +24,8 @@ type DirectoryProperties struct {
 	Range         bool       `conf:"kz:range"`
 	FollowLinks   bool       `conf:"kz:symbolic-links"`
 	ServeDotfiles bool       `conf:"kz:dotfiles"`
+	Fallback      string     `conf:"kz:fallback"` // slash-separated, relative to Directory; "" none
+	Response      HeaderChanges
 }
 
 var directoryType = &serviceType{
@@ -34,8 +39,9 @@ var directoryType = &serviceType{
 		holder("location", locationBlock, "`Cache-Control` by path pattern. The most specific pattern wins").times(0, Many),
 		oneOf("kz:range", "off", "Support `Range` requests", means("on", true), means("off", false)),
 		oneOf("kz:symbolic-links", "restricted", "Symbolic links that lead out of the directory: 404 (`restricted`), or followed", means("restricted", false), means("follow", true)),
-		oneOf("kz:dotfiles", "serve", "Files whose name starts with a dot", means("serve", true), means("hide", false)),
-	).fills(DirectoryProperties{}),
+		oneOf("kz:dotfiles", "serve", "Files whose name starts with a dot. `.well-known` at the top is always served", means("serve", true), means("hide", false)),
+		row("kz:fallback", Name, "", "File for paths that do not exist, such as `index.html`, with status 200 and by default `Cache-Control: no-cache`. Dotfiles, `/.well-known/` and assets still get 404. An asset is what a browser loads into a page (`Sec-Fetch-Dest`), or else a name with a known extension other than HTML's").unset("none"),
+	).with(responseHeaderRows...).fills(DirectoryProperties{}),
 	check: (*loader).checkDirectory,
 }
 
@@ -48,42 +54,6 @@ var mimeBlock = blockOf("mime-mapping",
 	row("extension", Name, "", "File extension").times(1, 1),
 	row("mime-type", Name, "", "Content type").times(1, 1),
 )
-
-// builtinMIME is KAAZING Gateway's table (§8), and what a page of today needs.
-var builtinMIME = map[string]string{
-	"html": "text/html", "htm": "text/html", "aspx": "text/html",
-	"js": "text/javascript", "mjs": "text/javascript",
-	"css": "text/css",
-	"png": "image/png", "gif": "image/gif",
-	"jpg": "image/jpeg", "jpeg": "image/jpeg",
-	"svg":      "image/svg+xml",
-	"swf":      "application/x-shockwave-flash",
-	"xap":      "application/x-silverlight-app",
-	"htc":      "text/x-component",
-	"jar":      "application/java-archive",
-	"jnlp":     "application/x-java-jnlp-file",
-	"apk":      "application/vnd.android.package-archive",
-	"manifest": "text/cache-manifest", "appcache": "text/cache-manifest",
-	"vtt":   "text/vtt",
-	"txt":   "text/plain",
-	"json":  "application/json",
-	"wasm":  "application/wasm",
-	"woff2": "font/woff2",
-}
-
-// resolveMIME layers built-in, service-defaults and service mappings.
-func (l *loader) resolveMIME(n *node, s *Service) {
-	s.MIME = maps.Clone(builtinMIME)
-	for _, holder := range []*node{l.defaults, n} {
-		for _, m := range holder.all("mime-mapping") {
-			ext, ok1 := m.value("extension")
-			typ, ok2 := m.value("mime-type")
-			if ok1 && ok2 {
-				s.MIME[strings.TrimPrefix(strings.ToLower(ext), ".")] = typ
-			}
-		}
-	}
-}
 
 // A Location gives files that match a pattern their Cache-Control header.
 type Location struct {
@@ -105,7 +75,12 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 	d.ErrorPages = filepath.Dir(l.cfg.WebDir)
 	if p.has("directory") {
 		d.Directory = l.webPath(n, p.nodes["directory"], l.cfg.WebDir)
+		if written := p.text("directory"); strings.HasPrefix(written, "/") && d.Directory != l.cfg.WebDir && !holdsCommandCenter(n) {
+			l.cfg.rootedDirs = append(l.cfg.rootedDirs, rootedDir{s, written, p.pos("directory")})
+		}
 	}
+	l.checkFallback(n, d, p)
+	d.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 	if p.has("error-pages-directory") {
 		d.ErrorPages = l.webPath(n, p.nodes["error-pages-directory"], d.ErrorPages)
 	}
@@ -125,6 +100,36 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 		d.Locations = append(d.Locations, Location{strings.Fields(loc.text("patterns")), directives, strings.Join(strings.Fields(control), "")})
 	}
 	l.resolveMIME(n, s)
+}
+
+// A rootedDir is a <directory> that begins with a slash, and is relative to the web root all the same.
+type rootedDir struct {
+	service *Service
+	written string
+	pos     Pos
+}
+
+// CheckDirectories warns of each <directory> that reads like an absolute path, and does not exist where it really leads.
+func (c *Config) CheckDirectories() (found Diagnostics) {
+	for _, d := range c.rootedDirs {
+		resolved := d.service.Directory.Directory
+		if _, err := os.Stat(resolved); errors.Is(err, fs.ErrNotExist) {
+			found = append(found, Diagnostic{Pos: d.pos, Rule: "S-10", Severity: Warning, Text: fmt.Sprintf(
+				"service %q: <directory> %s is relative to the web root, and %s does not exist; for an absolute path write %s",
+				shown(d.service.Name), d.written, resolved, &url.URL{Scheme: "file", Path: d.written})})
+		}
+	}
+	return found
+}
+
+func (l *loader) checkFallback(n *node, d *DirectoryProperties, p settings) {
+	if d.Fallback == "" {
+		return
+	}
+	d.Fallback = strings.TrimPrefix(strings.TrimPrefix(d.Fallback, "/"), "./")
+	if !fs.ValidPath(d.Fallback) || d.Fallback == "." || strings.ContainsAny(d.Fallback, `\:?$`) || slices.Contains(switchWords, strings.ToLower(d.Fallback)) {
+		l.errorf(p.pos("kz:fallback"), "S-10", "%s: <kz:fallback> %q is not a file in <directory>; write its path from there, such as index.html", l.service(n), shown(p.text("kz:fallback")))
+	}
 }
 
 // webPath resolves a directory against base, even with a leading slash; only a

@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
@@ -21,7 +20,7 @@ var httpRedirectType = &serviceType{
 	properties: blockOf("http.redirect properties",
 		row("location", URIValue, "", "Target URI of the redirect").times(1, 1).breaking("S-11", ""),
 		row("cache-control", Text, "", "`Cache-Control` of the response. Several elements are combined").times(0, Many),
-		row("status-code", Integer, "300", "HTTP status of the response").unset("300, or 308 with `kz:keep.path`").within(300, 399).breaking("S-11", ""),
+		row("status-code", Integer, "300", "HTTP status of the response").except("308", "with `kz:keep.path`").within(300, 399).breaking("S-11", ""),
 		oneOf("kz:keep.path", "off", "Append the request's path and query to `location`. If that has a path, even `/`, it replaces the accept's", means("on", true), means("off", false)),
 	).inAnyOrder().fills(RedirectProperties{}),
 	check: (*loader).checkRedirect,
@@ -34,7 +33,7 @@ func (l *loader) checkRedirect(n *node, s *Service, p settings) {
 	}
 	r, at := s.Redirect, p.pos("location")
 	if r.KeepPath && !p.has("status-code") {
-		r.Status = http.StatusPermanentRedirect
+		r.Status = exceptionOf[int](p, "status-code")
 	}
 	u, err := url.Parse(r.Location)
 	isURI := err == nil && isFieldValue(r.Location) && (u.Host != "" || u.Path != "")

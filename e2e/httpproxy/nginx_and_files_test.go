@@ -331,7 +331,7 @@ func TestDirectory(t *testing.T) {
 		{"file", "GET", "/js/app.js", nil, 200, "0123456789", "Content-Type", "text/javascript"},
 		{"pattern", "GET", "/js/app.js", nil, 200, "0123456789", "Cache-Control", "max-age=60"},
 		{"decoded", "GET", "/js/%61pp.js", nil, 200, "0123456789", "", ""},
-		{"unmapped type", "GET", "/data.bin", nil, 200, "x", "Content-Type", ""},
+		{"unmapped type", "GET", "/data.bin", nil, 200, "x", "Content-Type", "application/octet-stream"},
 		{"head", "HEAD", "/js/app.js", nil, 200, "", "Content-Length", "10"},
 		{"post", "POST", "/js/app.js", []string{"Content-Length: 0"}, 405, "*", "", ""},
 		{"none match", "GET", "/js/app.js", []string{"If-None-Match: \"x\", " + etag}, 304, "", "ETag", etag},

@@ -104,6 +104,7 @@ type Route struct {
 	Rate         int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
 	Subprotocols Subprotocols
 	Response     *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
+	SiteResponse *headers.Edit // of the responses that Site generates; nil for none
 	Compression  bool          // permessage-deflate is negotiated
 	Compresses   bool          // kz:compression: so are gzip and zstd, for the responses of Site
 	Strict       bool          // emulated WebSockets to the letter of their specification

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -149,6 +150,7 @@ func (v *visit) Answer() {
 // finishWithReply ends the visit with the response that the site has put into Reply. The caller sends it.
 func (v *visit) finishWithReply() {
 	r := &v.w.res
+	v.editReply()
 	r.close = v.isLast() || v.http10 // an HTTP/1.0 client gets no keep-alive header here
 	r.upgrade = r.close              // adds Connection: close
 	r.HTTP10 = v.http10
@@ -159,6 +161,13 @@ func (v *visit) finishWithReply() {
 		v.Tunnelled(0, len(r.Body))
 	}
 	v.recycle(session.ByServer)
+}
+
+// editReply applies the route's fixed headers to the response that the site has put into Reply.
+func (v *visit) editReply() {
+	if r := &v.w.res; v.route != nil {
+		r.Fields = v.route.SiteResponse.Apply(r.Fields, headers.Login{})
+	}
 }
 
 // isLast reports whether the connection ends with this response, whatever becomes of the request body.

@@ -24,6 +24,7 @@ func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
 	v.limitStream(length >= 0)
+	v.editReply()
 	if v.offer.Enabled {
 		length = v.compressStream(length)
 	}

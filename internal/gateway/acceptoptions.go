@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -76,8 +78,11 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	}
 	if c.Proxy != nil {
 		r.Response = responseEdit(&c.Proxy.Headers)
-		r.NoServer = r.NoServer || r.Response.Drops([]byte("Server"))
 	}
+	if c.Directory != nil {
+		r.SiteResponse = withChanges(new(headers.Edit), c.Directory.Response)
+	}
+	r.NoServer = r.NoServer || cmp.Or(r.Response, r.SiteResponse).Drops([]byte("Server"))
 	if r.Options.Clients = g.clientLimits.Limits(accept.ClientRulesOf(c)); r.Options.Clients != nil {
 		r.Options.Limited = g.refusals.Limited(r)
 	}

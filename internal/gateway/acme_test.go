@@ -172,6 +172,26 @@ func TestAuthorityAsks(t *testing.T) {
 	}
 }
 
+func TestChallengeIsAnsweredBesideARedirectToHTTPS(t *testing.T) {
+	t.Parallel()
+	plain, secure := freeport.At(t, "127.0.0.1"), freeport.At(t, "127.0.0.1")
+	g := start(t, fmt.Sprintf(`<service><name>redirect</name><accept>http://gw.example.com/</accept><type>http.redirect</type>
+	<properties><location>https://gw.example.com/</location><kz:keep.path>on</kz:keep.path></properties><accept-options><http.bind>%s</http.bind></accept-options></service>
+<service><name>echo</name><accept>wss://gw.example.com/</accept><type>echo</type><accept-options><wss.bind>%s</wss.bind></accept-options></service>
+<security><kz:acme><kz:directory>%s</kz:directory></kz:acme></security>`, plain, secure, nowhere))
+	if err := g.acme.Hear("other", []byte(`{"open": [{"host": "gw.example.com", "key": "token.print"}]}`)); err != nil {
+		t.Fatal(err)
+	}
+	if r := get(t, plain, "/.well-known/acme-challenge/token", "gw.example.com"); r.StatusCode != http.StatusOK {
+		t.Errorf("the challenge: %s", r.Status)
+	}
+	for target, want := range map[string]string{"/a?b": "/a?b", "//other.test/": "//other.test/", `/\other.test`: "/%5Cother.test", "/%2Fother.test": "/%2Fother.test"} {
+		if r := get(t, plain, target, "gw.example.com"); r.StatusCode != http.StatusPermanentRedirect || r.Header.Get("Location") != "https://gw.example.com"+want {
+			t.Errorf("%s: %s to %s", target, r.Status, r.Header.Get("Location"))
+		}
+	}
+}
+
 // Whoever can tell of a challenge can get a certificate for our hosts: members of a
 // cluster that strangers can join are not believed.
 func TestChallengesOfStrangers(t *testing.T) {

@@ -99,3 +99,20 @@ func keepsPath(c *cell) {
 		}
 	}
 }
+
+func fallsBackBehindTheLogin(c *cell) {
+	c.service.properties, c.service.target = element("kz:fallback", c.service.target), "deep/link"
+	c.requireLogin()
+	c.start()
+	c.connect(c.subject).wantServed()
+	c.subject.user = stranger
+	c.connect(c.subject).wantRefused(http.StatusUnauthorized)
+}
+
+func setsResponseHeader(c *cell) {
+	c.service.properties += element("kz:response.header.set", "X-Frame-Options: DENY")
+	c.start()
+	if h := c.connect(c.subject).wantAdmitted().observed().response.Header; h.Get("X-Frame-Options") != "DENY" {
+		c.t.Errorf("the response has %v", h)
+	}
+}

@@ -41,6 +41,12 @@ var rules = []rule{
 		always.check(keepsSourceHeadersOfPrivatePeers),
 	}},
 	{name: "keep-path", clauses: []clause{ofType("http.redirect").check(keepsPath), always.exempt("only http.redirect has the option")}},
+	{name: "fallback", clauses: []clause{ofType("directory").check(fallsBackBehindTheLogin), always.exempt("only directory has the option")}},
+	{name: "response-headers", clauses: []clause{
+		in(served, idle).and(ofType("directory", "http.proxy")).check(setsResponseHeader),
+		in(served).and(ofType("proxy")).and(over(webSocket, eventSource)).and(via(direct)).check(setsResponseHeader),
+		always.exempt("the options are for the responses of directory and http.proxy, and the handshakes of proxy, whatever wait precedes them"),
+	}},
 	{name: "client-connections", clauses: []clause{
 		in(awaitingLogin).exempt("a client counts once it has logged in"),
 		always.check(limitsClientConnections),

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"io"
 	"io/fs"
 	"net/http"
@@ -22,14 +23,17 @@ type file struct {
 	mtime    time.Time
 	tag      []byte
 	modified []byte // Last-Modified
-	media    []byte // Content-Type; empty for none
+	media    []byte // Content-Type
 	policy   *policy
 	lifetime atomic.Pointer[lifetime] // of the last answer
 	variants
 }
 
+// unknownMedia keeps browsers from guessing that a file is a page, and running its scripts.
+const unknownMedia = "application/octet-stream"
+
 func (h *Handler) describe(name string, info fs.FileInfo) *file {
-	f := &file{size: info.Size(), mtime: info.ModTime(), media: []byte(h.mediaType(name)), policy: h.policy(name)}
+	f := &file{size: info.Size(), mtime: info.ModTime(), media: []byte(cmp.Or(h.mediaType(name), unknownMedia)), policy: h.policy(name)}
 	f.tag = entityTag(name, f.size, f.mtime)
 	f.modified = f.mtime.UTC().AppendFormat(nil, http.TimeFormat)
 	return f
@@ -75,7 +79,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	if status == http.StatusPartialContent {
 		head = append(head, http1.Field{Name: contentRange, Value: []byte(part.contentRange(f.size))})
 	}
-	if len(f.media) > 0 && status != http.StatusNotModified {
+	if status != http.StatusNotModified {
 		head = append(head, http1.Field{Name: contentType, Value: f.media})
 	}
 	head = append(head, http1.Field{Name: etag, Value: f.tag})
@@ -102,20 +106,26 @@ func (f *file) lasts(now time.Time) *lifetime {
 // the response writer, which leaves a long one to the loop; a file that shrinks meanwhile
 // ends the connection, because fewer bytes than announced were written.
 func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, info fs.FileInfo) {
-	f := h.describe(name, info)
+	h.serveVariant(w, r, variant{h.describe(name, info), path, name, opened})
+}
+
+// serveVariant sends original, or a precompressed file in its place. An original without a key is not kept in memory.
+func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original variant) {
+	v := original
 	if h.precompressed {
-		v := h.chooseVariant(r, variant{f, path, name, opened})
-		if v.opened != opened {
+		if v = h.chooseVariant(r, original); v.opened != original.opened {
 			defer v.opened.Close()
 		}
-		f, path, name, opened = v.file, v.key, v.name, v.opened
 	}
-	h.keep(path, f, name, opened)
+	f, opened := v.file, v.opened
+	if original.key != "" {
+		h.keep(v.key, f, v.name, opened)
+	}
 	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()
 	head["Content-Type"] = nil
 	for _, l := range lines {
-		head[string(l.Name)] = []string{string(l.Value)}
+		head[string(l.Name)] = append(head[string(l.Name)], string(l.Value))
 	}
 	switch status {
 	case http.StatusNotModified:

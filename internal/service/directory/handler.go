@@ -49,6 +49,9 @@ type Options struct {
 	// Welcome is the name of the file that stands for a directory; "" = none.
 	Welcome string
 
+	// Fallback is the slash-separated name of the file for pages that do not exist; "" = none.
+	Fallback string
+
 	// ErrorPages is a directory whose <code>.html files replace the built-in
 	// error bodies; "" = none. It need not exist.
 	ErrorPages string
@@ -66,7 +69,7 @@ type Options struct {
 	DropQuery bool
 
 	// DotFiles serves and lists names that begin with a dot, which are 404
-	// otherwise.
+	// otherwise, except for .well-known at the top.
 	DotFiles bool
 
 	// Ranges answers single byte ranges with 206.
@@ -99,6 +102,7 @@ type Handler struct {
 	memory     *Memory
 	prefix     []string
 	welcome    string
+	fallback   string
 	errorPages string
 	indexes    bool
 	dotFiles   bool
@@ -118,7 +122,7 @@ type Handler struct {
 // directory is there.
 func New(o Options) (*Handler, error) {
 	h := &Handler{
-		welcome: o.Welcome, errorPages: o.ErrorPages,
+		welcome: o.Welcome, fallback: o.Fallback, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
 		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now, precompressed: o.Precompressed,
 	}
@@ -171,7 +175,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f, info, status := h.open(t.name)
 	if status != 0 {
-		h.fail(w, r, status)
+		h.failOrFallBack(w, r, t, status)
 		return
 	}
 	defer f.Close()
@@ -208,12 +212,12 @@ func (h *Handler) serveDirectory(w http.ResponseWriter, r *http.Request, t targe
 				return
 			}
 		} else if !h.indexes || status != http.StatusNotFound {
-			h.fail(w, r, status)
+			h.failOrFallBack(w, r, t, status)
 			return
 		}
 	}
 	if !h.indexes {
-		h.fail(w, r, http.StatusNotFound)
+		h.failOrFallBack(w, r, t, http.StatusNotFound)
 		return
 	}
 	h.serveListing(w, r, t, dir)

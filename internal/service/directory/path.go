@@ -13,9 +13,14 @@ type target struct {
 	name    string // slash-separated, without dot segments; "." is the base itself
 	escaped string // the request path, prefix included, without trailing slash, safe in a Location
 	slash   bool   // the request path ended in a slash
-	hidden  bool   // some element of name begins with a dot
+	hidden  bool   // some element of name begins with a dot, other than .well-known as the first
 	depth   int    // elements of name
 }
+
+// wellKnown is the directory in which other sites and programs look for a site's metadata (RFC 8615).
+const wellKnown = ".well-known"
+
+func (t target) isWellKnown() bool { return strings.HasPrefix(t.name+"/", wellKnown+"/") }
 
 // resolve maps an escaped request path below prefix. Status is 0, 404 for a
 // path outside the prefix, or 400 for one that cannot name a file: a ".."
@@ -41,7 +46,9 @@ func resolve(prefix []string, escaped string) (t target, status int) {
 	t.escaped = "/" + strings.Join(raw, "/")
 	names = names[len(prefix):]
 	t.depth = len(names)
-	t.hidden = slices.ContainsFunc(names, func(s string) bool { return s[0] == '.' })
+	for i, name := range names {
+		t.hidden = t.hidden || name[0] == '.' && (i > 0 || name != wellKnown)
+	}
 	t.name = "."
 	if len(names) > 0 {
 		t.name = strings.Join(names, "/")

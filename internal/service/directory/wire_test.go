@@ -113,7 +113,7 @@ func TestAnswersByteExact(t *testing.T) {
 		{"200 absolute form", "GET http://localhost:8000 HTTP/1.1\r\n" + host + "\r\n", page + strings.Repeat("x", 119)},
 		{"200 HEAD", "HEAD /index.html HTTP/1.1\r\n" + host + "\r\n", page},
 		{"200 percent-encoded", "GET /%69ndex.html HTTP/1.1\r\n" + host + "\r\n", page + strings.Repeat("x", 119)},
-		{"200 unmapped type", "GET /doc/a.bin HTTP/1.1\r\n" + host + "\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n" +
+		{"200 unmapped type", "GET /doc/a.bin HTTP/1.1\r\n" + host + "\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 6\r\nContent-Type: application/octet-stream\r\n" +
 			dateLine + "ETag: " + binTag + "\r\n" + lastLine + srvLine + "\r\nbinary"},
 		{"200 empty file", "GET /empty/x.txt HTTP/1.1\r\n" + host + "\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nContent-Type: text/plain\r\n" +
 			dateLine + "ETag: " + tagOf(t, h, "/empty/x.txt") + "\r\n" + lastLine + srvLine + "\r\n"},

@@ -54,6 +54,7 @@ func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
 			all = append(all, checkStores(cfg)...)
 			all = append(all, TokenFile(cfg)...)
 			all = append(all, secretFiles(cfg)...)
+			all = append(all, cfg.CheckDirectories()...)
 		}
 	}
 	if len(files) > 1 {
