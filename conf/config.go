@@ -23,6 +23,7 @@ type Config struct {
 	WebDir     string            // web root of the directory services
 	Namespace  Namespace         // of the root element
 	Own        bool              // which declares the namespace of our own elements, or none
+	Bare       bool              // which has no namespace, so the file was not written for KAAZING Gateway
 	Properties map[string]string // the properties block, expanded
 	Cluster    *Cluster          // nil: standalone
 	Services   []*Service        // in document order, tolerated ones included

@@ -45,9 +45,7 @@ func (l *services) reconsider(s *service, why cause) {
 		s.unbind(true)
 		l.listeners.Shut(s.routes)
 	}
-	for range s.conf.Balances {
-		l.report.Mark("service."+state, "Cluster member %s: service %s %s", l.members.ID, s.conf.Type, state)
-	}
+	l.report.Bound(l.members.ID, s.conf, state)
 }
 
 // reconsiderAll is for after a reload, which may have given a withdrawn service new backends.

@@ -120,6 +120,7 @@ func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, er
 // activate has the state of the process follow the configuration of g. For all but the first generation, the loops are
 // parked meanwhile. Nothing that a generation does before may change what the running one sees.
 func (g *Gateway) activate() {
+	g.report.Plain.Store(g.cfg.Bare)
 	for _, s := range g.services.list {
 		if s.run != nil {
 			s.run.Activate()

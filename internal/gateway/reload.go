@@ -96,7 +96,7 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	g.tellReload(api.Reload{
 		Number: number, Method: api.InPlace, Took: pause.Seconds(), Kept: max(connections, 0), Closed: closed, From: g.given.Version, To: g.given.Version,
 	})
-	g.bulletin.Started(g.process.loaded) // scripts wait for its last line
+	g.bulletin.Started(g.process.loaded, r.old.bulletin) // scripts wait for its last line
 	return g, nil
 }
 

@@ -15,8 +15,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-const productTitle = "kzfast"
-
 // Start joins the cluster, opens every listener and publishes what is
 // balanced. On an error everything opened is closed again.
 func (g *Gateway) Start(ctx context.Context) (err error) {
@@ -27,8 +25,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 			_ = g.stop(ctx)
 		}
 	}()
-	g.report.Say("%s (%s)", productTitle, g.given.Version)
-	g.report.Say("Configuration file: %s", g.cfg.File)
+	g.bulletin.Starts(g.given.Version)
 	if err = g.startLoops(); err != nil {
 		return err
 	}
@@ -45,7 +42,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	g.startServices()
 	g.disown()
 	g.bulletin.Bound("bound")
-	g.bulletin.Started(g.process.loaded)
+	g.bulletin.Started(g.process.loaded, nil)
 	g.members.Listing.Print()
 	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
 		g.lifetime.Go(func() { clients.Run(ctx, all) })

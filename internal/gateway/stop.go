@@ -21,7 +21,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 	d := g.drain
 	d.endPause()
 	d.withdraw()
-	g.log.Info("quiesce begun", "sessions", g.Sessions())
+	g.bulletin.Drains(g.Sessions())
 	timeout := g.cfg.Gateway.DrainTimeout
 	if timeout > 0 {
 		d.linger(ctx)

@@ -112,7 +112,11 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 		return giveBack(before, err, all)
 	}
 	if err != nil {
-		log.Error("Error starting Gateway: caught exception " + err.Error())
+		if cfg.Bare {
+			log.Error("server not started", "err", err)
+		} else {
+			log.Error("Error starting Gateway: caught exception " + err.Error())
+		}
 		all.Close()
 		lastWords(fmt.Sprintf("kzfast: %v\nGateway failed to launch\n", err))
 		return ErrReported

@@ -211,6 +211,11 @@ func (b *balancer) complain(q *front.Query, now time.Time) {
 	b.refuse(q, front.NoTarget, cmp.Or(b.none, http.StatusServiceUnavailable))
 	last := b.complained.Load()
 	if now.Unix() > last && b.complained.CompareAndSwap(last, now.Unix()) {
+		if b.all.Config.Bare {
+			b.all.Log.Warn("client refused", "event", "balancer.no_target", "reason", "no member is available for this balancer",
+				"client", report.Address(q.Transport.RemoteAddr()), "uri", b.uri, "config", report.Place(b.at), "see", "kzfast refusals")
+			return
+		}
 		kind := "WebSocket"
 		if q.Client == front.ClientHTTP || q.Client == front.ClientEvents {
 			kind = "HTTP"

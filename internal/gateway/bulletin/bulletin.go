@@ -1,4 +1,5 @@
-// Package bulletin writes the lines that operators of KAAZING Gateway know of its start and stop.
+// Package bulletin logs the start and stop of a gateway: with the lines that operators of KAAZING Gateway know, or, for a
+// configuration outside KAAZING's namespaces, with one line for each event.
 package bulletin
 
 import (
@@ -25,8 +26,27 @@ func New(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
 
 const reportTime = "2006-01-02 15:04:05"
 
-// Started prints what is served.
-func (b *Bulletin) Started(began time.Time) {
+// Starts names the release and the configuration.
+func (b *Bulletin) Starts(version string) {
+	if b.cfg.Bare {
+		b.report.Log.Info("Starting server", "event", "server.starting", "version", version, "config", b.cfg.File)
+		return
+	}
+	b.report.Say("kzfast (%s)", version)
+	b.report.Say("Configuration file: %s", b.cfg.File)
+}
+
+// Started prints what is served. previous is the bulletin of the configuration before a reload, or nil.
+func (b *Bulletin) Started(began time.Time, previous *Bulletin) {
+	if b.cfg.Bare {
+		b.listChanges(previous)
+	} else {
+		b.listServices()
+	}
+	b.report.Mark("server.started", "Started server successfully in %.3f secs at %s", time.Since(began).Seconds(), began.Format(reportTime))
+}
+
+func (b *Bulletin) listServices() {
 	b.report.Mark("server.starting", "Starting server")
 	if lines := b.accepts(true); len(lines) > 0 {
 		b.report.Say("Starting services")
@@ -35,13 +55,35 @@ func (b *Bulletin) Started(began time.Time) {
 		}
 		b.report.Say("Started services")
 	}
-	b.report.Mark("server.started", "Started server successfully in %.3f secs at %s", time.Since(began).Seconds(), began.Format(reportTime))
+}
+
+func (b *Bulletin) listChanges(previous *Bulletin) {
+	var before []string
+	if previous != nil {
+		before = previous.accepts(true)
+	}
+	now := b.accepts(true)
+	for _, l := range report.Without(before, now) {
+		b.report.Log.Info("no longer serving " + l)
+	}
+	for _, l := range report.Without(now, before) {
+		b.report.Log.Info("serving " + l)
+	}
 }
 
 // Stops begins the lines of the stop; its time counts from here.
 func (b *Bulletin) Stops() {
 	b.Stopping = time.Now()
 	b.report.Mark("server.stopping", "Stopping server")
+}
+
+// Drains tells that the member has withdrawn from the balancers, with that many sessions open.
+func (b *Bulletin) Drains(sessions int) {
+	if b.cfg.Bare {
+		b.report.Log.Info("drain begun", "sessions", sessions)
+		return
+	}
+	b.report.Log.Info("quiesce begun", "sessions", sessions)
 }
 
 // StopsServices prints what takes no new sessions any more.
@@ -106,14 +148,11 @@ func (b *Bulletin) places() map[string]string {
 	return places
 }
 
-// Bound prints one line per balance URI of each balanced service.
+// Bound prints the state of each balanced service: bound or unbound.
 func (b *Bulletin) Bound(state string) {
 	for _, s := range b.cfg.Services {
-		if s.Tolerated != "" {
-			continue
-		}
-		for range s.Balances {
-			b.report.Mark("service."+state, "Cluster member %s: service %s %s", b.member, s.Type, state)
+		if s.Tolerated == "" {
+			b.report.Bound(b.member, s, state)
 		}
 	}
 }

@@ -17,17 +17,5 @@ func (m *Members) gone(e cluster.Event) {
 	o := m.other(id)
 	last := o.advert
 	o.advert, o.claim = nil, nil
-	if !m.news(e) {
-		return
-	}
-	m.Listing.members(e.Members)
-	m.Report.Mark("cluster.member_down", "Cluster member %s has gone down", id)
-	if e.Left {
-		m.Report.Detail("Cluster member %s has left", id)
-	}
-	m.Report.Say("Cluster member %s is down", id)
-	m.Listing.cleanup(id, last)
-	m.Report.Detail("Firing member removed for: %s", id)
-	m.Report.Say("Member Removed")
-	m.Listing.Print()
+	eventLog{m}.memberDown(e, last)
 }

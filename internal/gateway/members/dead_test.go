@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/gateway/report"
 )
 
 func TestFailureWithoutLinkDownVerifiesRelays(t *testing.T) {
@@ -13,7 +14,7 @@ func TestFailureWithoutLinkDownVerifiesRelays(t *testing.T) {
 	for _, left := range []bool{false, true} {
 		verified := false
 		m := &Members{
-			Options: Options{Log: slog.New(slog.DiscardHandler), Verify: func(id string) { verified = id == peer.ID }},
+			Options: Options{Log: slog.New(slog.DiscardHandler), Report: new(report.Reporter), Verify: func(id string) { verified = id == peer.ID }},
 			State: &State{
 				Table: balance.New(balance.Options{}), others: make(map[string]*other),
 				banner: []cluster.Member{self}, // without the peer, so that nothing is printed

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,9 @@ type listing struct {
 	table   *balance.Directory
 	due     atomic.Bool              // a change will be printed soon
 	printed atomic.Pointer[[]string] // the state printed last
+
+	mu        sync.Mutex        // held while a plain log gets its lines
+	balancers []balance.Mapping // that a plain log has seen
 }
 
 // members prints the member list banner. The states printed from then on
@@ -42,7 +46,7 @@ func (p *listing) members(list []cluster.Member) {
 	b.WriteString("}\n")
 	lines = append(lines, mapTitle)
 	p.printed.Store(&lines)
-	p.log.Info(b.String())
+	p.report.Say("%s", b.String())
 }
 
 // mapTitle stands between the members and the balancer map.
@@ -80,6 +84,10 @@ func (p *listing) printIf(due func(last, lines []string) bool) {
 		if last == nil {
 			return
 		}
+		if p.report.Plain.Load() {
+			p.printChangedBalancers()
+			return
+		}
 		lines := slices.Clone((*last)[:slices.Index(*last, mapTitle)+1])
 		for _, m := range p.table.Snapshot() {
 			lines = append(lines, m.String())
@@ -94,6 +102,26 @@ func (p *listing) printIf(due func(last, lines []string) bool) {
 			}
 			return
 		}
+	}
+}
+
+// printChangedBalancers gives a plain log one line for each balancer whose targets have changed.
+func (p *listing) printChangedBalancers() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := make(map[string]string)
+	for _, m := range p.balancers {
+		before[m.Balancer] = m.String()
+	}
+	p.balancers = p.table.Snapshot()
+	for _, m := range p.balancers {
+		if line := m.String(); line != before[m.Balancer] {
+			p.log.Info(strings.TrimSpace(line))
+		}
+		delete(before, m.Balancer)
+	}
+	for _, uri := range slices.Sorted(maps.Keys(before)) {
+		p.log.Info(strings.TrimSpace(balance.Mapping{Balancer: uri}.String()))
 	}
 }
 

@@ -4,7 +4,6 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -119,7 +118,7 @@ func (m *Members) Join(ctx context.Context, restore func()) error {
 	m.Joined, err = cluster.Start(ctx, m.joining)
 	defer close(m.settled)
 	if err != nil {
-		m.Log.Error(fmt.Sprintf("Unable to initialize cluster due to an exception: %v", err), "event", "cluster.join_failed")
+		eventLog{m}.joinFailed(err)
 		return m.joinFault(c.Pos, err)
 	}
 	self := m.Joined.Self()
@@ -134,7 +133,7 @@ func (m *Members) Join(ctx context.Context, restore func()) error {
 			m.expectChallenges()
 		}
 	}
-	m.Report.Mark("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
+	eventLog{m}.started(self)
 	return nil
 }
 
@@ -205,17 +204,7 @@ func (m *Members) online(e cluster.Event) {
 	o.instance, o.state, o.since, o.unlinked = e.Member.Instance, balance.Starting, time.Now(), false
 	m.newcomers.recordJoin(id, o.since)
 	m.HearChallenges(id, acme.Unheard)
-	if !m.news(e) {
-		return
-	}
-	m.Listing.members(e.Members)
-	m.Report.Mark("cluster.member_up", "Cluster member %s is now online", id)
-	if restarted {
-		m.Report.Detail("Cluster member %s restarted", id)
-	}
-	m.Report.Detail("Firing member added for : %s", id)
-	m.Report.Say("Member Added")
-	m.Listing.Print()
+	eventLog{m}.memberUp(e, restarted)
 }
 
 // changed takes over what a member says about itself.
@@ -261,8 +250,7 @@ func (m *Members) Leave(ctx context.Context) {
 		m.claims.names.Stop()
 	}
 	m.Table.Drop(m.ID)
-	m.Report.Say("Member Removed")
-	m.Listing.Print()
+	eventLog{m}.left()
 }
 
 // advertise tells the others what this member offers.

@@ -6,7 +6,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/throttle"
 )
@@ -16,12 +18,19 @@ type Reporter struct {
 	Log     *slog.Logger
 	Journal *record.Journal
 	Member  string // the id of this one
-	storms  throttle.Throttle
+	// Plain is set for a configuration outside KAAZING's namespaces. Its log has one line for each event, in place of
+	// KAAZING Gateway's banners and listings.
+	Plain  atomic.Bool
+	storms throttle.Throttle
 }
 
 // Say writes a line that operators of KAAZING Gateway know. It goes to the logger as it stands, values inside,
-// because that is what people look for (management.md §1).
-func (r *Reporter) Say(format string, args ...any) { r.Log.Info(fmt.Sprintf(format, args...)) }
+// because that is what people look for (management.md §1). A plain log omits it.
+func (r *Reporter) Say(format string, args ...any) {
+	if !r.Plain.Load() {
+		r.Log.Info(fmt.Sprintf(format, args...))
+	}
+}
 
 // Mark is say for lines that programs wait for: their event, one of docs/monitoring.md, stays
 // when the text changes.
@@ -29,9 +38,20 @@ func (r *Reporter) Mark(event, format string, args ...any) {
 	r.Log.Info(fmt.Sprintf(format, args...), "event", event)
 }
 
+// Bound logs that a balanced service of a member is "bound" or "unbound". KAAZING Gateway says so once for each balance URI.
+func (r *Reporter) Bound(member string, s *conf.Service, state string) {
+	if r.Plain.Load() && len(s.Balances) > 0 {
+		r.Log.Info("service "+state, "event", "service."+state, "service", s.Name)
+		return
+	}
+	for range s.Balances {
+		r.Mark("service."+state, "Cluster member %s: service %s %s", member, s.Type, state)
+	}
+}
+
 // Detail is say for support staff.
 func (r *Reporter) Detail(format string, args ...any) {
-	if r.Log.Enabled(context.Background(), slog.LevelDebug) {
+	if !r.Plain.Load() && r.Log.Enabled(context.Background(), slog.LevelDebug) {
 		r.Log.Debug(fmt.Sprintf(format, args...))
 	}
 }

@@ -2,7 +2,7 @@
 <!-- Made by 'kzfast new', for the gateway behind the firewall: it opens no port, and connects to the outer one.
      Run it on several hosts to balance clients across them. After a change: 'kzfast check' this file, then 'kzfast reload'.
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; begin with reverse.md. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <service>
     <name>{{.Back.Name}}</name>

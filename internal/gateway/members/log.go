@@ -1,0 +1,91 @@
+package members
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/cluster"
+)
+
+// An eventLog logs changes of membership: with KAAZING Gateway's sequence of lines (management.md §1), or in a plain log
+// with one line, which keeps the words that scripts wait for.
+type eventLog struct{ *Members }
+
+func (m eventLog) joinFailed(err error) {
+	if m.Report.Plain.Load() {
+		m.Log.Error("cluster not started", "event", "cluster.join_failed", "err", err)
+		return
+	}
+	m.Log.Error(fmt.Sprintf("Unable to initialize cluster due to an exception: %v", err), "event", "cluster.join_failed")
+}
+
+func (m eventLog) started(self cluster.Member) {
+	if m.Report.Plain.Load() {
+		m.Log.Info("Cluster Member started", "event", "cluster.started", "member", self.ID, "addr", self.Addr.String())
+		return
+	}
+	m.Report.Mark("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
+}
+
+func (m eventLog) memberUp(e cluster.Event, restarted bool) {
+	id, isNews := e.Member.ID, m.news(e)
+	if !isNews && !m.Report.Plain.Load() { // a plain log has no banner that lists the member already
+		return
+	}
+	m.Listing.members(e.Members)
+	if m.Report.Plain.Load() {
+		m.Log.Info("Cluster member "+id+" is now online", "event", "cluster.member_up", "members", len(e.Members))
+		return
+	}
+	m.Report.Mark("cluster.member_up", "Cluster member %s is now online", id)
+	if restarted {
+		m.Report.Detail("Cluster member %s restarted", id)
+	}
+	m.Report.Detail("Firing member added for : %s", id)
+	m.Report.Say("Member Added")
+	m.Listing.Print()
+}
+
+// memberDown is given the last advert of the member, or nil.
+func (m eventLog) memberDown(e cluster.Event, last *balance.Advert) {
+	id, isNews := e.Member.ID, m.news(e)
+	if !isNews && !m.Report.Plain.Load() {
+		return
+	}
+	m.Listing.members(e.Members)
+	defer m.Listing.Print()
+	if m.Report.Plain.Load() {
+		level, reason := departure(e)
+		m.Log.Log(context.Background(), level, "Cluster member "+id+" has gone down", "event", "cluster.member_down", "reason", reason, "members", len(e.Members))
+		return
+	}
+	m.Report.Mark("cluster.member_down", "Cluster member %s has gone down", id)
+	if e.Left {
+		m.Report.Detail("Cluster member %s has left", id)
+	}
+	m.Report.Say("Cluster member %s is down", id)
+	m.Listing.cleanup(id, last)
+	m.Report.Detail("Firing member removed for: %s", id)
+	m.Report.Say("Member Removed")
+}
+
+// departure tells a member that said goodbye from one that died, even if its next process is back already.
+func departure(e cluster.Event) (slog.Level, string) {
+	switch {
+	case e.Left:
+		return slog.LevelInfo, "left"
+	case e.Restarted:
+		return slog.LevelWarn, "restarted"
+	}
+	return slog.LevelWarn, "failed"
+}
+
+// left is for this member itself. In a plain log, the end of the server says as much.
+func (m eventLog) left() {
+	if !m.Report.Plain.Load() {
+		m.Report.Say("Member Removed")
+		m.Listing.Print()
+	}
+}
