@@ -204,7 +204,8 @@ func (p *played) serve(t interface{ Fatal(...any) }, ctx context.Context, socket
 	log.Logger().Warn("not quite")
 	j := new(record.Journal)
 	j.Add(api.Event{Member: "tcp://10.0.0.1:5942", Kind: "cluster.member_up", Severity: api.Info, Text: "member two is there"})
-	j.Refused(api.Refusal{Member: "tcp://10.0.0.1:5942", Reason: "origin not allowed", Status: 403, Service: "echo", Client: "10.9.9.9:1", Config: "member.xml:12", Remedy: "name it in allow-origin"})
+	j.Refused(api.Refusal{Member: "tcp://10.0.0.1:5942", Reason: "origin not allowed", Status: 403, Service: "echo", Client: "10.9.9.9:1", URI: "app.example:8000/echo", User: "joe\x1b2J",
+		Config: "member.xml:12", Remedy: "name it in allow-origin"})
 	s := admin.New(admin.Options{Members: p, Services: p, Balancer: p, Sessions: p, Settings: p, Steering: p, Reloads: p, Levels: log, Log: log, Journal: j, Condition: p, Doctor: p, Troubles: p, Logger: log.Logger()})
 	served, err := s.ServeSocket(ctx, socket)
 	if err != nil {

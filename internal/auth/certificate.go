@@ -34,13 +34,19 @@ const (
 
 // Login implements [Login].
 func (m *Certificate) Login(_ context.Context, c *Credentials) ([]string, error) {
-	if len(c.Chain) == 0 || m.Issuer != "" && c.Chain[len(c.Chain)-1].Subject.CommonName != m.Issuer {
-		return nil, ErrRefused
+	if len(c.Chain) == 0 {
+		return nil, NoCertificate
+	}
+	if m.Issuer != "" && c.Chain[len(c.Chain)-1].Subject.CommonName != m.Issuer {
+		return nil, WrongAuthority
 	}
 	leaf := c.Chain[0]
 	user := m.User.of(leaf)
-	if len(user) != 1 || time.Now().After(leaf.NotAfter) { // the handshake may be long ago
-		return nil, ErrRefused
+	if len(user) != 1 {
+		return nil, NoCertificateName
+	}
+	if time.Now().After(leaf.NotAfter) { // the handshake may be long ago
+		return nil, CertificateExpired
 	}
 	c.endBy(leaf.NotAfter)
 	return append(user, m.Roles.of(leaf)...), nil

@@ -3,7 +3,6 @@ package auth
 import (
 	"context"
 	"errors"
-	"fmt"
 )
 
 // Success says what a module's outcome means for its chain (config.md §13.3).
@@ -31,11 +30,8 @@ type Login interface {
 	Login(ctx context.Context, c *Credentials) (principals []string, err error)
 }
 
-// ErrRefused is for credentials that are not good.
+// ErrRefused is for credentials that are not good. A module that knows more returns a [Denial].
 var ErrRefused = errors.New("credentials refused")
-
-// errExpired is an ErrRefused for credentials that were good.
-var errExpired = fmt.Errorf("%w: they have expired", ErrRefused)
 
 // A verdict is what a chain makes of credentials.
 type verdict struct {
@@ -46,7 +42,7 @@ type verdict struct {
 	good  bool     // one of them has passed
 	bad   bool     // one of them has refused what the client sent
 
-	expired bool // one of them would have passed earlier
+	denial Denial // the highest of all modules
 }
 
 // login runs the chain. One without modules never passes. When it fails and a module
@@ -93,13 +89,16 @@ func (v *verdict) ask(ctx context.Context, m Login, c *Credentials) error {
 	if !certificate {
 		v.asked = true
 		if c.Token == "" {
+			v.denial = max(v.denial, NoCredentials)
 			return ErrRefused
 		}
 	}
 	c.named = false
 	names, err := m.Login(ctx, c)
 	if err != nil {
-		v.expired = v.expired || errors.Is(err, errExpired)
+		denial := WrongCredentials
+		errors.As(err, &denial)
+		v.denial = max(v.denial, denial)
 		v.bad = v.bad || !certificate && errors.Is(err, ErrRefused)
 		return err
 	}

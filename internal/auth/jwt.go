@@ -62,7 +62,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	}
 	token, ok := parseToken(c.Token)
 	if !ok {
-		return nil, ErrRefused
+		return nil, MalformedToken
 	}
 	var claims map[string]any
 	proven := false
@@ -87,11 +87,15 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 		if !proven && !latest.has(token.kid) && !j.missing.isConfirmedBy(key, latest) {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, cmp.Or(err, errKeyPending))
 		}
+		set = latest
 	}
-	if !proven {
-		return nil, ErrRefused
+	switch {
+	case proven:
+		return j.admit(c, claims, time.Now())
+	case token.kid == "" || set.has(token.kid):
+		return nil, BadSignature
 	}
-	return j.admit(c, claims, time.Now())
+	return nil, UnknownKey
 }
 
 // admit judges the claims of a token that the issuer has signed (RFC 7519 §4.1).
@@ -103,14 +107,18 @@ func (j *JWT) admit(c *Credentials, claims map[string]any, now time.Time) ([]str
 	switch {
 	case bare(issuer) != bare(j.Issuer):
 		j.say("token of another issuer refused", "iss", claims["iss"], "wanted", j.Issuer)
-		return nil, ErrRefused
+		return nil, WrongIssuer
 	case claims["aud"] != j.Audience && !slices.Contains(audiences, any(j.Audience)):
 		j.say("token for another audience refused", "aud", claims["aud"], "wanted", j.Audience)
-		return nil, ErrRefused
-	case user == "", end.IsZero(), moment(claims["nbf"]).After(now.Add(clockSkew)), moment(claims["iat"]).After(now.Add(clockSkew)):
-		return nil, ErrRefused
+		return nil, WrongAudience
+	case user == "":
+		return nil, NoUserClaim
+	case end.IsZero():
+		return nil, NoExpiry
+	case moment(claims["nbf"]).After(now.Add(clockSkew)), moment(claims["iat"]).After(now.Add(clockSkew)):
+		return nil, NotYetValid
 	case !now.Before(end.Add(clockSkew)):
-		return nil, errExpired
+		return nil, TokenExpired
 	}
 	c.endBy(end)
 	return append([]string{user}, words(claim(claims, j.Roles))...), nil

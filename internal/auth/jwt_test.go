@@ -134,7 +134,7 @@ func TestJWT(t *testing.T) {
 		m.Roles = c.roles
 		credentials := i.sign(t, c.claims)
 		got, err := m.Login(t.Context(), credentials)
-		if !slices.Equal(got, c.want) || (err == nil) != (c.want != nil) || err != nil && !errors.Is(err, ErrRefused) || errors.Is(err, errExpired) != (c.name == "expired") {
+		if !slices.Equal(got, c.want) || (err == nil) != (c.want != nil) || err != nil && !errors.Is(err, ErrRefused) || errors.Is(err, TokenExpired) != (c.name == "expired") {
 			t.Errorf("%s: got %q, %v, want %q", c.name, got, err, c.want)
 		}
 		if err == nil && !credentials.Expires.After(time.Now()) {
@@ -152,7 +152,7 @@ func TestForgedJWT(t *testing.T) {
 		"other key": forger.sign(t, nil).Token, "cut": good[:len(good)-9], "nothing": "", "words": "a.b.c",
 		"unsigned": "eyJhbGciOiJub25lIn0.eyJpc3MiOiJpZCIsImF1ZCI6ImdhdGV3YXkiLCJzdWIiOiJqb2UiLCJleHAiOjQxMDI0NDQ4MDB9.",
 	} {
-		if got, err := i.module().Login(t.Context(), &Credentials{Scheme: Bearer, Token: token}); err != ErrRefused {
+		if got, err := i.module().Login(t.Context(), &Credentials{Scheme: Bearer, Token: token}); !errors.Is(err, ErrRefused) {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}
@@ -187,7 +187,7 @@ func TestJWTKeysRotate(t *testing.T) {
 	if pass(keysAge); !enters(i.sign(t, nil)) || i.fetches.Load() < 3 {
 		t.Error("known keys are forgotten when the issuer is out of order")
 	}
-	if _, err := i.module().Login(t.Context(), old); err == nil || err == ErrRefused {
+	if _, err := i.module().Login(t.Context(), old); err == nil || errors.Is(err, ErrRefused) {
 		t.Errorf("no keys at all: %v", err)
 	}
 }
@@ -219,7 +219,7 @@ func TestJWTWithKeyOfItsOwn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := i.module().Login(t.Context(), &Credentials{Scheme: Bearer, Token: string(text)}); err != ErrRefused {
+		if got, err := i.module().Login(t.Context(), &Credentials{Scheme: Bearer, Token: string(text)}); !errors.Is(err, ErrRefused) {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}
@@ -330,7 +330,7 @@ func TestKnownTokenEnds(t *testing.T) {
 	if _, err := m.Login(t.Context(), c); err != nil || len(m.set.known) != 1 {
 		t.Fatalf("%v, %d known", err, len(m.set.known))
 	}
-	if _, err := m.admit(c, m.set.known[sha256.Sum256([]byte(c.Token))], time.Now().Add(2*time.Second)); !errors.Is(err, errExpired) {
+	if _, err := m.admit(c, m.set.known[sha256.Sum256([]byte(c.Token))], time.Now().Add(2*time.Second)); !errors.Is(err, TokenExpired) {
 		t.Errorf("after its end: %v", err)
 	}
 	for n := range maxKnown + 10 {

@@ -54,6 +54,8 @@ type Result struct {
 	KeyPending bool      // Unavailable only until the issuer's keys are fetched again: no server has failed
 	Expired    bool      // refused because the credentials have ended
 	Lacks      string    // refused because the user does not have this role
+	Denial     Denial    // why the credentials were refused; 0 if they were not
+	User       string    // who lacks a role, or, if Limited, the name that the client claimed
 }
 
 // Check decides about the value of an Authorization header (nil when there is
@@ -70,10 +72,13 @@ func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, 
 	}
 	guessable := ok && r.Scheme.basic() && r.Failures != nil
 	if guessable && r.Failures.exceeded(c.Name, client.Addr) {
-		refused.Status, ok, guessable = Limited, false, false
+		refused.Status, refused.User, ok, guessable = Limited, c.Name, false, false
 	}
 	if !ok {
 		if client.Chain == nil {
+			if refused.Denial = UnreadableCredentials; len(authorization) == 0 {
+				refused.Denial = NoCredentials
+			}
 			return refused
 		}
 		c = &Credentials{Scheme: r.Scheme}
@@ -93,11 +98,14 @@ func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, 
 	switch {
 	case err != nil && !errors.Is(err, ErrRefused):
 		return Result{Status: Unavailable, Err: secrets.Error(err), KeyPending: errors.Is(err, errKeyPending)} // URLs of servers may have passwords
-	case err != nil, !plain(v.user):
-		refused.Expired = v.expired
+	case err != nil:
+		refused.Denial, refused.Expired = v.denial, v.denial == TokenExpired
+		return refused
+	case !plain(v.user):
+		refused.Denial = UnusableName
 		return refused
 	}
-	refused.Lacks = missing(append(v.names, v.roles...), requiredRoles)
+	refused.User, refused.Lacks = v.user, missing(append(v.names, v.roles...), requiredRoles)
 	switch {
 	case refused.Lacks == "":
 		return Result{Principal: v.user, Roles: v.roles, Expires: c.Expires}

@@ -149,7 +149,10 @@ func (req *request) refuse(f Refusal) verdict {
 	if f.Reason != NothingBound {
 		f.Route = req.route
 	}
-	f.Client, f.Unanswered = req.Client, req.form == formStream
+	f.Client, f.User, f.Unanswered = req.Client, req.Principal, req.form == formStream
+	if req.form == formInner { // which has no head of its own
+		f.Host = req.inner.outer.authority
+	}
 	req.refusal = f
 	return refused
 }

@@ -29,6 +29,13 @@ type Login struct {
 	Native    string    // the same for a browser, where that differs
 	Expires   time.Time // when the conversation has to end; zero for never
 	Ticket    any       // what the guard knows of it, for [session.Request]
+	Denial    *Denial   // why the client is refused; nil if it is admitted
+}
+
+// A Denial tells operators why a guard refused a client.
+type Denial struct {
+	Reason, Remedy string
+	User           string // "" if not known. It may be any text that the client sent.
 }
 
 // Reason is why l admits nobody.

@@ -67,9 +67,11 @@ type Refusal struct {
 	Client Client
 	Host   []byte // that the client asked for
 	Path   []byte
-	Origin []byte // nil for none
-	Err    error  // what is wrong with a bad request
-	Status int    // of the answer; 0 for that which goes with the reason
+	Origin []byte  // nil for none
+	Err    error   // what is wrong with a bad request
+	Status int     // of the answer; 0 for that which goes with the reason
+	User   string  // who has logged in; "" for nobody
+	Denial *Denial // of a refused login; nil for other reasons
 
 	Option     clientlimit.Option // that refuses the client; None for other reasons
 	Unanswered bool               // the client speaks no HTTP, and is closed

@@ -250,7 +250,9 @@ func checkLogin(_ *Worker, req *request) verdict {
 	if l.Status != 0 {
 		challenge, answerable := req.challengeOf(l)
 		// The first challenge that the client can answer is no refusal that the operator has to know of.
-		return req.refuse(Refusal{Reason: l.Reason(), Status: l.Status, challenge: challenge, answerable: answerable, quiet: answerable && credentials == nil})
+		return req.refuse(Refusal{
+			Reason: l.Reason(), Status: l.Status, Denial: l.Denial, challenge: challenge, answerable: answerable, quiet: answerable && credentials == nil,
+		})
 	}
 	if l.Principal != "" || req.Principal == "" {
 		req.logIn(l)

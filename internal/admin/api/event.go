@@ -39,4 +39,11 @@ type Refusal struct {
 	Config  string    `json:"config,omitempty"` // file:line that decided it
 	Remedy  string    `json:"remedy,omitempty"`
 	Count   int       `json:"count"`
+	User    string    `json:"user,omitempty"` // who has logged in, or after too many failed logins the name that was tried
+}
+
+// Host is the Host header that the client sent, or "".
+func (r *Refusal) Host() string {
+	host, _, _ := strings.Cut(r.URI, "/")
+	return host
 }

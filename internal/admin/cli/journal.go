@@ -80,13 +80,14 @@ func newRefusals(o Options) *cobra.Command {
 	}, func(t *talk, _ []string) error {
 		return show(t, "refusals", nil, func(l api.List[api.Refusal]) error {
 			slices.SortStableFunc(l.Items, func(a, b api.Refusal) int { return a.At.Compare(b.At) })
-			out := &table{titles: []string{"TIME", "MEMBER", "SERVICE", "CLIENT", ">STATUS", "DECIDED BY", "WHY"}}
+			out := &table{titles: []string{"TIME", "MEMBER", "SERVICE", "CLIENT", ">STATUS", "DECIDED BY", "HOST", "USER", "WHY"}}
 			for _, r := range last(l.Items, lines) {
 				status := "-"
 				if r.Status != 0 {
 					status = fmt.Sprint(r.Status)
 				}
-				out.add(clock(r.At), r.Member, or(r.Service), r.Client, status, or(r.Config), times(r.Reason+from(r.Origin), r.Count)+remedy(r.Remedy))
+				out.add(clock(r.At), r.Member, or(r.Service), r.Client, status, or(r.Config), or(r.Host()), or(r.User),
+					times(r.Reason+from(r.Origin), r.Count)+remedy(r.Remedy))
 			}
 			t.print(out)
 			t.missing(l.Missing)

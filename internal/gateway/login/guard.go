@@ -67,7 +67,7 @@ func (g *guard) check(client auth.Client, authorization []byte, native bool) fro
 func (g *guard) decide(res auth.Result, native bool) front.Login {
 	if g.manages && res.Status == auth.OK {
 		if i := slices.IndexFunc(g.roles, func(role string) bool { return !slices.Contains(res.Roles, role) }); i >= 0 {
-			res = auth.Result{Status: auth.Challenge, Lacks: g.roles[i]}
+			res = auth.Result{Status: auth.Challenge, Lacks: g.roles[i], User: res.Principal}
 		}
 	}
 	if i := slices.Index(g.roles, res.Lacks); i >= 0 {
@@ -77,13 +77,13 @@ func (g *guard) decide(res auth.Result, native bool) front.Login {
 	case auth.OK:
 		return front.Login{Principal: res.Principal, Roles: res.Roles, Expires: res.Expires}
 	case auth.Forbidden:
-		return front.Login{Status: http.StatusForbidden}
+		return front.Login{Status: http.StatusForbidden, Denial: denialOf(&res)}
 	case auth.Limited:
-		return front.Login{Status: http.StatusTooManyRequests}
+		return front.Login{Status: http.StatusTooManyRequests, Denial: denialOf(&res)}
 	case auth.Unavailable:
-		return front.Login{Status: http.StatusServiceUnavailable}
+		return front.Login{Status: http.StatusServiceUnavailable, Denial: denialOf(&res)}
 	}
-	return front.Login{Status: http.StatusUnauthorized, Challenge: g.realm.Challenge(native), Native: g.realm.Challenge(true)}
+	return front.Login{Status: http.StatusUnauthorized, Challenge: g.realm.Challenge(native), Native: g.realm.Challenge(true), Denial: denialOf(&res)}
 }
 
 // Check implements [front.Guard].

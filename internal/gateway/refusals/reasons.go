@@ -1,12 +1,14 @@
 package refusals
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
@@ -30,10 +32,9 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 			at = r.Service.Pos
 		}
 		return "pages of this origin may not use the service", "", at
-	case front.LoginRefused:
-		return "wrong credentials or certificate, or a role is missing", "", r.Service.ProtectedAt
-	case front.LoginPutOff:
-		return "the authentication server is unreachable, the token's signing key has not been fetched yet, or this user or client has too many failed logins", "", r.Service.ProtectedAt
+	case front.LoginRefused, front.LoginPutOff:
+		d := denialOf(f)
+		return d.Reason, d.Remedy, r.Service.ProtectedAt
 	case front.NoSubprotocol:
 		return "the client offers no subprotocol that the service supports", "", at
 	case front.NotUpgraded:
@@ -67,6 +68,17 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 	}
 	return "", "", at
 }
+
+// denialOf is the guard's explanation of f, or a general one.
+func denialOf(f *front.Refusal) front.Denial {
+	if f.Denial == nil {
+		return front.Denial{Reason: "the login was refused"}
+	}
+	return *f.Denial
+}
+
+// userOf is the user of a refused client as far as it belongs in a log, or "".
+func userOf(f *front.Refusal) string { return report.Excerpt([]byte(cmp.Or(denialOf(f).User, f.User))) }
 
 // explainViolation names what is wrong with a request, as far as the parser has said so.
 func explainViolation(err error) (text, remedy string) {

@@ -95,7 +95,7 @@ func (c *Counter) Add(f *front.Refusal) {
 			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
 	}
-	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer(), f.Option), 1, time.Second, time.Now())
+	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer(), f.Option, denialOf(f).Reason), 1, time.Second, time.Now())
 	if !ok {
 		return
 	}
@@ -110,6 +110,9 @@ func (c *Counter) Add(f *front.Refusal) {
 	about := []any{"reason", text, "client", report.Address(f.Client.RemoteAddr())}
 	if len(f.Host) > 0 {
 		about = append(about, "uri", report.Excerpt(f.Host)+report.Path(string(f.Path)))
+	}
+	if user := userOf(f); user != "" {
+		about = append(about, "user", user)
 	}
 	if f.Origin != nil {
 		about = append(about, "origin", report.Excerpt(f.Origin))
@@ -139,7 +142,7 @@ func (c *Counter) Add(f *front.Refusal) {
 func (c *Counter) note(f *front.Refusal, s *conf.Service, text, remedy string, at conf.Pos, count int) {
 	e := api.Refusal{
 		Member: c.member, Reason: text, Status: f.Answer(), Client: report.Address(f.Client.RemoteAddr()), URI: report.Excerpt(f.Host) + report.Path(string(f.Path)),
-		Origin: report.Excerpt(f.Origin), Remedy: remedy, Count: count,
+		Origin: report.Excerpt(f.Origin), Remedy: remedy, Count: count, User: userOf(f),
 	}
 	if s != nil {
 		e.Service = s.Name
