@@ -110,6 +110,9 @@ func (c *Conn) fail(err error) {
 	if c.flags&flagClosing != 0 && c.flags&flagFinSent != 0 && !errors.Is(err, ErrSendTimeout) {
 		err = nil
 	}
+	if c.flags&(flagClosing|flagConnecting|flagSilent) == 0 { // the handler has had no chance to ask
+		c.Loop().lostPeers[c] = c.RemoteAddr()
+	}
 	if c.fd >= 0 {
 		c.sendHeldBack()
 		_ = unix.SetsockoptLinger(int(c.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
@@ -153,6 +156,9 @@ func (c *Conn) unlink(l *Loop) {
 }
 
 func (l *Loop) deliverClosed(c *Conn) {
+	if len(l.lostPeers) > 0 {
+		defer delete(l.lostPeers, c)
+	}
 	if c.flags&flagSilent != 0 {
 		return
 	}

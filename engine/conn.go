@@ -263,9 +263,10 @@ func (c *Conn) LocalAddr() netip.AddrPort {
 
 // RemoteAddr asks the kernel for the peer's address, zero when it has none or c has ended. Only
 // Linux still knows it after a reset. That of a conn that came through a pipe is the pipe's.
+// A conn that has failed knows its peer until Closed returns.
 func (c *Conn) RemoteAddr() netip.AddrPort {
 	if c.flags&flagDead != 0 {
-		return netip.AddrPort{}
+		return c.Loop().lostPeers[c]
 	}
 	if c.isCarried() {
 		return c.Loop().carriedOf(c).by.Addr()

@@ -38,7 +38,8 @@ type Loop struct {
 	settled    int   // conns of dirty that this turn has settled
 	current    *Conn // whose handler runs; a panic resets it
 	causes     map[*Conn]error
-	tracked    map[*Conn]progress // nil unless a sweep is due
+	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
+	tracked    map[*Conn]progress       // nil unless a sweep is due
 	deferred   deferred
 	discards   discardPacer
 	batch      batch
@@ -96,6 +97,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 		engine: e, index: index, poller: p, waker: w,
 		space:     make([]byte, maxRecord+e.opts.ReadBuffer),
 		causes:    make(map[*Conn]error),
+		lostPeers: make(map[*Conn]netip.AddrPort),
 		acceptors: make(map[int]*acceptor),
 		watched:   make(map[int]func()),
 		batch:     newBatch(e.opts.Sends),

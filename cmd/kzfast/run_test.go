@@ -107,6 +107,11 @@ func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
 			defer c.Close(closeNormal, "")
 			s.expect(0, "echo", "services")
 			s.expect(0, uri, "config")
+			leaver, err := client.Dial(t.Context(), uri, client.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			leaver.Close(closeNormal, "bye")
 			for _, upgrade := range []bool{false, true, false, true} {
 				if upgrade {
 					s.install(bin)
@@ -123,6 +128,9 @@ func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
 					t.Fatalf("got %q, %v", m.Data, err)
 				}
 			}
+			s.expect(0, "client  1000  closed: bye", "sessions", "--closed", "service=echo")
+			s.expect(0, "None.", "sessions", "--closed", "service=other")
+			s.expect(0, ",client,closed,1000,bye", "sessions", "--closed", "--csv")
 			c.Close(closeNormal, "")
 			s.expect(0, "stopped process", "stop")
 			if log := p.rest(); p.exit() != 0 || !strings.Contains(log, "Stopped server successfully") {

@@ -31,6 +31,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET /api/v1/balancer/explain", viewer, balance.explain},
 		{"GET /api/v1/tunnels", viewer, list(s.others, s.tunnels)},
 		{"GET /api/v1/sessions", viewer, talk.page},
+		{"GET /api/v1/sessions/closed", viewer, s.closedSessions},
 		{"GET /api/v1/config", viewer, list(s.others, set.configuration)},
 		{"GET /api/v1/config/diff", viewer, set.differences},
 		{"GET /api/v1/certificates", viewer, list(s.others, set.certificates)},

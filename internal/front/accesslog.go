@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A Served is a request that has got the head of its answer. The worker reuses it, and the memory of its slices.
@@ -16,6 +17,7 @@ type Served struct {
 	Status              int
 	Bytes               int // of content that left with the head
 	Duration            time.Duration
+	Ending              session.Ending // of an upgraded connection or an incomplete response; else zero
 
 	text *buffers.Buffer // holds Method, Path and Agent
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"io"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -46,7 +47,9 @@ func (b *bridge) fromClient(p []byte) {
 		return
 	}
 	if b.clientFrames != nil {
-		b.clientFrames.Skip(p)
+		if b.clientFrames.Skip(p); b.clientFrames.SawClose() && !b.frames.cursor.SawClose() {
+			b.entry.EndedBy(session.Client, nil)
+		}
 	}
 	b.client.Data(p)
 }
@@ -54,6 +57,19 @@ func (b *bridge) fromClient(p []byte) {
 func (b *bridge) fromServer(p []byte) {
 	b.entry.Tunnelled(0, len(p))
 	b.server.Data(p)
+}
+
+// sideEnded notes that the connection of one side has ended, with err or in order. Of a WebSocket, the Close frames
+// tell more: fromClient has noted the client's if that came first.
+func (b *bridge) sideEnded(side session.Party, err error) {
+	switch {
+	case b.frames.state == passOpaque:
+	case b.frames.cursor.SawClose():
+		side, err = session.Backend, nil
+	case err == nil:
+		err = io.ErrUnexpectedEOF
+	}
+	b.entry.EndedBy(side, err)
 }
 
 // closeWebSocket starts the closing handshake. It reports false if the bridge carries no WebSocket.
@@ -120,11 +136,13 @@ type bridgedServer struct {
 func (s bridgedServer) Data(p []byte) { s.b.fromServer(p) }
 
 func (s bridgedServer) EOF() {
+	s.b.sideEnded(session.Backend, nil)
 	s.b.entry.Ends(session.ByServer)
 	s.End.EOF()
 }
 
 func (s bridgedServer) Closed(err error) {
+	s.b.sideEnded(session.Backend, err)
 	s.b.entry.Ends(session.ByServer)
 	s.End.Closed(err)
 }

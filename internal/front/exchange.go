@@ -350,8 +350,13 @@ func (x *exchange) Timeout() {
 
 // Closed implements [session.Handler].
 func (x *exchange) Closed(err error) {
-	if x.visit != nil && x.visit.Tunnels() {
-		x.visit.endUpgrade(err)
+	switch v := x.visit; {
+	case v == nil:
+	case v.Tunnels():
+		v.sideEnded(session.Client, err)
+		v.endUpgrade(err)
+	default:
+		v.EndedBy(session.Client, err)
 	}
 	x.abandon()
 	x.recycle()

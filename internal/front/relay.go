@@ -69,12 +69,24 @@ func (e *relayEnd) Data(p []byte) {
 
 // EOF implements [session.Handler]. Only a relay that carries both directions has a use for half a connection.
 func (e *relayEnd) EOF() {
+	e.noteEnd(nil)
 	if y := e.r; y.open && !y.deaf {
 		y.Ends(e.cause())
 		e.End.EOF()
 		return
 	}
 	e.t.Close()
+}
+
+// noteEnd is [bridge.sideEnded] for a relay that may not be open yet, and then has another member to try.
+func (e *relayEnd) noteEnd(err error) {
+	switch y := e.r; {
+	case !y.open:
+	case e == &y.near:
+		y.sideEnded(session.Client, err)
+	default:
+		y.sideEnded(session.Backend, err)
+	}
 }
 
 // cause is why the conversation ends if this end does so first.
@@ -154,6 +166,7 @@ func (y *relay) remove() {
 func (e *relayEnd) Closed(err error) {
 	y := e.r
 	e.t = nil
+	e.noteEnd(err)
 	if e == &y.near {
 		y.Ends(session.ByClient)
 	}

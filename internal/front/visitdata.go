@@ -88,6 +88,7 @@ func (v *visit) failBody(err error) {
 	x.port.Faults.count(err)
 	if !errors.Is(err, io.ErrUnexpectedEOF) { // else the client has left
 		x.refused(BadRequest, v.route, nil, err)
+		v.EndedBy(session.Gateway, err)
 	}
 	if v.status != 0 {
 		v.cancel(session.ByFault)
@@ -113,6 +114,7 @@ func (v *visit) eof() {
 	x := v.x
 	switch {
 	case v.Tunnels():
+		v.sideEnded(session.Client, nil)
 		v.Ends(session.ByClient)
 		v.client.EOF()
 	case v.bodyDone && (v.outlastsHalfClose() || min(time.Since(x.since), time.Since(v.bodyDoneAt)) < halfCloseWindow):
@@ -171,12 +173,17 @@ func (v *visit) endUpgrade(err error) {
 
 // abandonVisit ends the visit of a client that has left or is being closed. It writes the access log, and tells the site.
 func (x *exchange) abandonVisit(why session.End) {
-	x.visit.logAccess()
-	x.abandonVisitUnlogged(why)
+	x.visit.logInterruption(why)
+	x.dropVisit(why)
 }
 
 // abandonVisitUnlogged is abandonVisit for a request that the exchange responds to itself, and logs then.
 func (x *exchange) abandonVisitUnlogged(why session.End) {
+	x.visit.recordInterruption(why)
+	x.dropVisit(why)
+}
+
+func (x *exchange) dropVisit(why session.End) {
 	v, visitor := x.visit, x.visit.visitor
 	x.visit = nil
 	v.recycle(why)

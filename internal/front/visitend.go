@@ -14,9 +14,27 @@ import (
 func (v *visit) Cut() {
 	x, reset := v.x, v.framing == unframed
 	x.visit = nil
-	v.logAccess()
+	v.EndedBy(session.Gateway, nil) // unless the site has named its backend
+	v.logInterruption(session.ByFault)
 	v.recycle(session.ByFault)
 	x.abort(reset)
+}
+
+// recordInterruption lists the visit among the closed sessions. Complete responses are not listed: they would crowd out
+// all else.
+func (v *visit) recordInterruption(why session.End) session.Ending {
+	if v.Ends(why); v.isUnlisted() {
+		return session.Ending{}
+	}
+	return v.w.RecordEnd(v, 0).Ending
+}
+
+// logInterruption also writes the line of the access log.
+func (v *visit) logInterruption(why session.End) {
+	if ending := v.recordInterruption(why); v.x.record != nil {
+		v.x.record.Ending = ending
+	}
+	v.logAccess()
 }
 
 // cancel is Cut for a visit whose site has yet to be told.

@@ -69,6 +69,10 @@ func components() []component {
 		},
 	}, {
 		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Closed = g.traffic.SnapshotClosed() },
+		Restore:  func(g *Gateway, s *wholeState) { g.traffic.RestoreClosed(s.seen.Closed) },
+	}, {
+		stage:    beforeClients,
 		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.SentOn = g.balancers.Snapshot() },
 		Restore:  func(g *Gateway, s *wholeState) { g.balancers.Restore(s.seen.Counts.SentOn) },
 	}, {

@@ -216,6 +216,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	}
 	// The random bytes behind a request may have been parsed since the loop thawed, and refused at no route.
 	seen.Counts.Refusals = slices.DeleteFunc(seen.Counts.Refusals, func(k refusals.Kept) bool { return k.Route < 0 })
+	seen.Closed = seen.Closed[len(seen.Closed)-1:] // the oldest: restoring ends more
 	if err := g.listeners.Listen(false); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
@@ -106,6 +107,7 @@ type keptLoop struct {
 type background struct {
 	Operators *admin.Kept
 	Counts    keptCounts
+	Closed    []api.ClosedSession
 }
 
 // keptCounts are the counts that the Command Center shows, and those by which somebody has to wait.

@@ -27,6 +27,7 @@ type call struct {
 	written    chan struct{} // tells the goroutine that its part has left, and that there is room for more
 
 	forwarding atomic.Bool // see BeginForwarding
+	backendErr error       // see BackendFailed; the loop reads it with the last part
 
 	// Owned by the loop.
 	visit   session.Visit // nil once it is over
@@ -177,6 +178,9 @@ func (c *call) Drained() {
 	case endFile:
 		p.file.Start(v)
 	case endAborted:
+		if c.backendErr != nil {
+			session.BackendEnded(v, c.backendErr)
+		}
 		v.Cut()
 	default:
 		v.End()

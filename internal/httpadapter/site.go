@@ -138,3 +138,11 @@ func BeginForwarding(ctx context.Context) {
 		c.forwarding.Store(true)
 	}
 }
+
+// BackendFailed tells operators why the handler of the request with ctx aborts its response next. It must be called on the
+// handler's goroutine.
+func BackendFailed(ctx context.Context, err error) {
+	if c, ok := ctx.Value(callKey{}).(*call); ok {
+		c.backendErr = err
+	}
+}

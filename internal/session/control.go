@@ -136,7 +136,9 @@ func (s *WebSocket) onClose(payload []byte) {
 		return
 	}
 	if s.State == StateOpen {
-		s.Ends(ByClient)
+		if s.Ends(ByClient); len(reason) > 0 {
+			s.note(Ending{Reason: string(reason)})
+		}
 		s.writeClose(code, reason)
 	}
 	s.finish(code, reason, nil)
@@ -151,12 +153,14 @@ func (s *WebSocket) Close(code wsproto.Code, reason string) {
 		return
 	}
 	s.Ends(ByServer)
+	s.note(Ending{Code: code, Reason: reason})
 	switch {
 	case s.shaking():
 		s.t.Abort()
 		return
 	case s.out.inFrame || code == wsproto.CodeAbnormal: // which the peer learns from the missing Close frame
 		s.sent()
+		s.keepClient()
 		s.State = StateEnded
 		s.t.Close()
 		return

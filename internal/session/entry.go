@@ -128,7 +128,9 @@ func (e *Entry) endsWith(why End, cause error) {
 	if e.end != notEnded {
 		return
 	}
-	e.end = why
+	if e.end = why; cause != nil {
+		e.note(Ending{Err: cause})
+	}
 	if why != ByIdling && why != ByLimit && why != BySlowness && why != ByLogin {
 		return
 	}
@@ -203,9 +205,10 @@ func (w *Worker) Over(c Conversation, code wsproto.Code) {
 	} else {
 		t.ServerCodes.Count(int(code), 1)
 	}
-	if w.Ended != nil && !t.Dialed {
-		a := w.about(c)
-		a.Client = w.clients[e]
+	if t.Dialed {
+		return
+	}
+	if a := w.RecordEnd(c, code); w.Ended != nil {
 		w.Ended(a, e.end, code)
 	}
 }
@@ -288,6 +291,7 @@ type About struct {
 	In, Out  Volume
 	Balanced bool // a balancer sent the client
 	Closing  bool
+	Ending   Ending // zero while it is open
 }
 
 // About describes c, without its client. It reports false when c is over.

@@ -7,6 +7,7 @@ import "github.com/kzfast/kzfast/wsproto"
 // it has sent before.
 func Revoke(c Conversation, why End, code wsproto.Code, reason string) {
 	c.entry().Ends(why)
+	c.entry().note(Ending{Reason: reason})
 	if own, ok := c.(Revoker); ok {
 		own.Revoke(code, reason)
 		return

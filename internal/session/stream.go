@@ -193,6 +193,7 @@ func (s *Stream) CloseWrite() bool { return s.message == nil && CloseWrite(s.t) 
 // Close implements [Channel].
 func (s *Stream) Close(wsproto.Code, string) {
 	s.Ends(ByServer)
+	s.keepClient()
 	s.State = StateClosing
 	if s.index < 0 && s.Out.Bytes == 0 { // a backend that only sends may never close, and has nothing to lose by a reset
 		s.t.CloseFast()

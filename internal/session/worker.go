@@ -45,9 +45,10 @@ type Worker struct {
 	movers map[*Entry]string    // the words of clients that can move; [asked] when they are about to
 	// leaving is how many of the movers have been asked.
 	leaving int
-	// clients are the addresses for Ended, which the kernel forgets with a lost connection.
+	// clients are the addresses for Ended and RecordEnd, which the kernel forgets with a closed connection.
 	clients map[*Entry]netip.AddrPort
 	limits  clientLimits
+	endings endings
 
 	CloseTimeout time.Duration // for the peer's Close frame
 
@@ -112,8 +113,11 @@ func (w *Worker) Remove(c Conversation) {
 	if len(w.users) > 0 {
 		delete(w.users, e)
 	}
-	if w.Ended != nil {
+	if len(w.clients) > 0 {
 		delete(w.clients, e)
+	}
+	if len(w.endings.pending) > 0 {
+		delete(w.endings.pending, e)
 	}
 	if len(w.pinged) > 0 {
 		delete(w.pinged, e)

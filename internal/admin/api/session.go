@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -39,4 +40,39 @@ type SessionPage struct {
 	Total   int    `json:"total"`          // open
 	Matched int    `json:"matched"`        // by the filter
 	Next    string `json:"next,omitempty"` // cursor of the next page
+}
+
+// A ClosedSession is a conversation that has ended. It repeats the fields of [Session], because CSV has no nesting.
+type ClosedSession struct {
+	Member      string         `json:"member"`
+	ID          uint32         `json:"id"`
+	Service     string         `json:"service"`
+	Type        string         `json:"type"` // "" if a reload has removed the service
+	Transport   string         `json:"transport"`
+	Client      netip.AddrPort `json:"client"`
+	User        string         `json:"user,omitempty"`
+	Opened      time.Time      `json:"opened"`
+	Closed      time.Time      `json:"closed"`
+	BytesIn     uint64         `json:"bytesIn"`
+	BytesOut    uint64         `json:"bytesOut"`
+	MessagesIn  uint64         `json:"messagesIn"`
+	MessagesOut uint64         `json:"messagesOut"`
+	Balanced    bool           `json:"balanced"`
+	ClosedBy    string         `json:"closedBy"`         // client, backend, gateway, member
+	Cause       string         `json:"cause"`            // closed, lost, protocol, unreachable, idle, drain, kicked, limit, slow, auth, error
+	Code        int            `json:"code,omitempty"`   // of a WebSocket that this member has decoded
+	Detail      string         `json:"detail,omitempty"` // an error, or the reason in a Close frame
+}
+
+// Session is c as filters see it.
+func (c *ClosedSession) Session() Session {
+	return Session{
+		Member: c.Member, ID: c.ID, Service: c.Service, Type: c.Type, Transport: c.Transport, Client: c.Client, User: c.User, Opened: c.Opened,
+		BytesIn: c.BytesIn, BytesOut: c.BytesOut, MessagesIn: c.MessagesIn, MessagesOut: c.MessagesOut, Balanced: c.Balanced,
+	}
+}
+
+// SortClosed puts the latest ends first.
+func SortClosed(list []ClosedSession) {
+	slices.SortStableFunc(list, func(a, b ClosedSession) int { return b.Closed.Compare(a.Closed) })
 }

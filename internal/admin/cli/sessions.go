@@ -32,11 +32,11 @@ const pageRows = 1000
 func newSessions(o Options) *cobra.Command {
 	var order string
 	var limit int
-	var all, csv bool
+	var all, csv, closed bool
 	c := command(o, &cobra.Command{
 		Use:   "sessions [FILTER...]",
 		Short: "List open sessions of all members",
-		Long:  "List open sessions of all members.\n\n" + aboutFilters,
+		Long:  "List open sessions of all members, or with --closed the latest that have ended,\nwith who closed them and why.\n\n" + aboutFilters,
 	}, func(t *talk, filters []string) error {
 		order = strings.Replace(order, "--", "-", 1) // as main rewrites it
 		filters, err := t.filters(filters)
@@ -48,6 +48,12 @@ func newSessions(o Options) *cobra.Command {
 		}
 		if limit < 1 {
 			return fail(Usage, "--limit %d: want 1 or more", limit)
+		}
+		if closed {
+			if all {
+				limit = math.MaxInt
+			}
+			return t.listClosed(filters, limit, csv)
 		}
 		q := url.Values{"filter": filters, "sort": {order}}
 		var page api.SessionPage
@@ -79,6 +85,8 @@ func newSessions(o Options) *cobra.Command {
 	f.IntVar(&limit, "limit", 50, "`number` of sessions to list")
 	f.BoolVar(&all, "all", false, "list all matching sessions")
 	f.BoolVar(&csv, "csv", false, "print CSV")
+	f.BoolVar(&closed, "closed", false, "list the latest closed sessions instead, newest first")
+	c.MarkFlagsMutuallyExclusive("closed", "sort")
 	c.MarkFlagsMutuallyExclusive("limit", "all")
 	c.MarkFlagsMutuallyExclusive("format", "csv")
 	c.offer(filterStarts)

@@ -46,6 +46,7 @@ func (l AccessLog) Request(s *front.Served) {
 	r.String("user", s.User)
 	r.String("service", service)
 	r.Bytes("agent", excerpt(s.Agent))
+	addEnding(r, &s.Ending, session.Requests)
 	r.End()
 }
 
@@ -66,7 +67,15 @@ func (l AccessLog) session(a session.About, why session.End, code wsproto.Code) 
 	r.Uint("messagesOut", a.Out.Messages)
 	r.Int("code", int(code))
 	r.String("reason", Ends[why])
+	addEnding(r, &a.Ending, a.Carrier)
 	r.End()
+}
+
+func addEnding(r logs.Record, e *session.Ending, by session.Carrier) {
+	if e.By != 0 {
+		r.String("closedBy", ClosedBy(e, by))
+		r.String("cause", Cause(e))
+	}
 }
 
 func addClient(r logs.Record, client netip.AddrPort) {

@@ -76,6 +76,17 @@ var rules = []rule{
 	}},
 	{name: "drain", clauses: []clause{always.check(drains)}},
 	{name: "access-log", clauses: []clause{always.check(logsAccess)}},
+	{name: "closed-by-client", clauses: []clause{
+		over(udpFlow).exempt("a UDP client cannot close"),
+		in(served).check(listsClosedByClient),
+		notServed,
+	}},
+	{name: "closed-by-backend", clauses: []clause{
+		ofType("echo", "directory", "broadcast").exempt("its clients do not end with a backend"),
+		in(served).check(listsClosedByBackend),
+		notServed,
+	}},
+	{name: "closed-by-operator", clauses: []clause{in(served).check(listsKicked), notServed}},
 
 	{name: "address-denied", clauses: []clause{always.check(withdrawsAddress)}},
 	{name: "origin-removed", clauses: []clause{noOrigin, always.check(withdrawsOrigin)}},

@@ -20,12 +20,14 @@ type Traffic struct {
 	ServiceOf map[*session.Route]*conf.Service // of every route, and nil of those that found none
 	byState   map[*session.RouteState]*conf.Service
 	census    *census
+	inherited *inherited
 }
 
 // Run gives it the loops, once ServiceOf has the routes of its generation.
 func (t *Traffic) Run(sessions []*session.Worker, scope *registry.Scope) {
 	t.Sessions, t.byState = sessions, make(map[*session.RouteState]*conf.Service)
 	t.census = registry.LookupFunc(scope, nil, func() *census { return &census{make([]atomic.Pointer[loopCount], len(sessions))} })
+	t.inherited = registry.Lookup[inherited](scope, nil)
 	for r, s := range t.ServiceOf {
 		if r != nil && r.State != nil {
 			t.byState[r.State] = s

@@ -323,6 +323,14 @@ func (c *connection) isRejectedGRPC(err error) bool {
 	return c.asked.grpc && c.connected && !c.responding && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
+// cutBy is err as the cause of an incomplete response, for which no end of the connection is orderly.
+func cutBy(err error) error {
+	if err == nil || errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
 // abort ends the connection, and responds with an error or cuts the response under way.
 func (c *connection) abort(err error) {
 	v, isGRPC := c.v, c.isRejectedGRPC(err)
@@ -334,6 +342,7 @@ func (c *connection) abort(err error) {
 	}
 	switch {
 	case c.responding:
+		session.BackendEnded(v, cutBy(err))
 		v.Cut()
 		return
 	case isGRPC:

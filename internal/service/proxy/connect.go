@@ -168,6 +168,7 @@ func (p *pair) onDialError(err error) {
 	}
 	if p.failover != nil && p.failover.unauthorized {
 		p.state = stateIdle
+		session.BackendEnded(p.near, nil)
 		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
 		return
 	}

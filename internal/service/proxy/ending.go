@@ -50,6 +50,11 @@ func (p *pair) lost(cause error, connected bool) {
 
 // countLoss counts such an end against the back end, if it is a failure.
 func (p *pair) countLoss(cause error, connected bool) {
+	if connected {
+		session.BackendEnded(p.near, cause)
+	} else {
+		session.BackendEnded(p.near, &session.UnreachedError{Err: cause})
+	}
 	if p.near != nil && !p.closing && p.s.isFailure(cause) {
 		switch {
 		case !connected:

@@ -226,6 +226,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	}
 	switch {
 	case p.isConnected() && (cause == nil || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
+		session.BackendEnded(p.near, nil)
 		p.end(closeCode(code), string(reason))
 	case p.isConnected():
 		p.lost(cause, true)

@@ -61,12 +61,13 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 		return
 	}
 	w.Header()["Content-Type"] = nil // nobody knows it
-	abortIf((&tcpExchange{backend: c}).run(ctx, flushing{w, control}, body, halfClosed))
+	abortIf(r.Context(), (&tcpExchange{backend: c}).run(ctx, flushing{w, control}, body, halfClosed))
 }
 
 // abortIf ends a response whose body has failed in such a way that the client can tell.
-func abortIf(err error) {
+func abortIf(ctx context.Context, err error) {
 	if err != nil {
+		httpadapter.BackendFailed(ctx, err) // a client that has left is recorded already
 		panic(http.ErrAbortHandler)
 	}
 }
@@ -164,7 +165,7 @@ func (s *Service) ask(w flushing, r *http.Request, body *upload, response *downl
 	w.WriteHeader(a.StatusCode)
 	response.body = a.Body
 	_, err = io.Copy(w, response)
-	abortIf(err)
+	abortIf(r.Context(), err)
 }
 
 var errSwitched = errors.New("the backend switched to a protocol that was not requested")

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"fmt"
+	"net/url"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// listClosed prints the latest closed sessions that match the filters.
+func (t *talk) listClosed(filters []string, limit int, csv bool) error {
+	l, err := get[api.List[api.ClosedSession]](t.gateway, "sessions/closed", url.Values{"filter": filters})
+	if err != nil {
+		return err
+	}
+	l.Items = l.Items[:min(len(l.Items), limit)]
+	switch {
+	case csv:
+		err = api.WriteCSV(t.out, l.Items)
+	case t.json:
+		return t.printJSON(l)
+	default:
+		t.print(closedTable(l.Items))
+	}
+	t.missing(l.Missing)
+	return err
+}
+
+func closedTable(sessions []api.ClosedSession) *table {
+	l := &table{titles: []string{"CLOSED", ">ID", "MEMBER", "SERVICE", "VIA", "CLIENT", "USER", ">LASTED", "BY", ">CODE", "WHY"}}
+	for _, c := range sessions {
+		client, code := "-", "-"
+		if s := c.Session(); s.Client.IsValid() {
+			client = s.From()
+		}
+		if c.Code != 0 {
+			code = fmt.Sprint(c.Code)
+		}
+		l.add(clock(c.Closed), fmt.Sprint(c.ID), c.Member, c.Service, c.Transport, client, or(c.User), span(c.Closed.Sub(c.Opened)),
+			c.ClosedBy, code, c.Cause+prefixed(": ", c.Detail))
+	}
+	return l
+}

@@ -1,0 +1,36 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/selection"
+)
+
+// ClosedSessions are [Sessions] that remember the latest ends.
+type ClosedSessions interface {
+	// Closed returns a new list of them, newest first.
+	Closed(ctx context.Context) ([]api.ClosedSession, error)
+}
+
+// closedSessions is the endpoint: the latest ends at all members that match the filters, newest first. Members of a
+// release without it are listed as missing.
+func (s *Server) closedSessions(r *http.Request) (any, error) {
+	filters, err := selection.Parse(r.URL.Query()["filter"], time.Now())
+	if err != nil {
+		return nil, err
+	}
+	l, err := gather(s.others, r, func(r *http.Request) ([]api.ClosedSession, error) {
+		own, ok := s.current.Load().Sessions.(ClosedSessions)
+		if !ok {
+			return nil, nil
+		}
+		list, err := own.Closed(r.Context())
+		return slices.DeleteFunc(list, func(c api.ClosedSession) bool { return !filters.Match(new(c.Session())) }), err
+	})
+	api.SortClosed(l.Items)
+	return l, err
+}

@@ -1,0 +1,141 @@
+package session
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Party is who can end a conversation.
+type Party uint8
+
+// The parties. Zero means that nobody has been named yet.
+const (
+	Gateway Party = iota + 1
+	Client
+	Backend // for a relay, the other member
+)
+
+// An Ending says who has ended a conversation, and why. Unlike an [End], it is not counted, so it can be more exact.
+type Ending struct {
+	By     Party
+	Why    End
+	Code   wsproto.Code // of the first Close frame, or 1006; it means nothing for carriers without such frames
+	Reason string       // of that frame. It may be any text of a peer.
+	Err    error        // nil for an orderly end
+}
+
+// An UnreachedError is the Err of an [Ending] whose client got no connection to a backend.
+type UnreachedError struct{ Err error }
+
+func (e *UnreachedError) Error() string { return fmt.Sprint(e.Err) }
+
+func (e *UnreachedError) Unwrap() error { return e.Err }
+
+// A Closed is a conversation that has ended. Its Route is nil, or it would keep an old configuration in memory.
+type Closed struct {
+	About
+	Service string
+	At      time.Time
+}
+
+// maxClosed is how many ends a worker remembers.
+const maxClosed = 500
+
+// endings are what a worker knows about the ends of conversations. An [Entry] has no room for that.
+type endings struct {
+	pending map[*Entry]Ending // of conversations that are closing
+	recent  []Closed          // a ring, once it has maxClosed
+	oldest  int
+}
+
+func (l *endings) add(c *Closed) {
+	if len(l.recent) < maxClosed {
+		l.recent = append(l.recent, *c)
+		return
+	}
+	l.recent[l.oldest] = *c
+	l.oldest = (l.oldest + 1) % maxClosed
+}
+
+// RecentlyClosed returns a copy of the latest conversations that have ended, oldest first.
+func (w *Worker) RecentlyClosed() []Closed {
+	l := &w.endings
+	return slices.Concat(l.recent[l.oldest:], l.recent[:l.oldest])
+}
+
+// note adds what is not known yet to the ending of a listed conversation.
+func (e *Entry) note(n Ending) {
+	if e.index < 0 || e.told {
+		return
+	}
+	l := &e.Worker().endings
+	if l.pending == nil {
+		l.pending = make(map[*Entry]Ending)
+	}
+	known := l.pending[e]
+	if known.By == 0 && known.Err == nil {
+		known.By, known.Why, known.Err = n.By, n.Why, n.Err
+	}
+	known.Code, known.Reason = cmp.Or(known.Code, n.Code), cmp.Or(known.Reason, n.Reason)
+	l.pending[e] = known
+}
+
+// EndedBy names who ends the conversation, unless it is ending already. err is nil for an orderly end. It changes no count,
+// so [Entry.Ends] still has to follow.
+func (e *Entry) EndedBy(who Party, err error) {
+	if e.keepClient(); e.end != notEnded {
+		return
+	}
+	n := Ending{By: who, Err: err}
+	if who == Client && err != nil {
+		if n.Why = e.Worker().endBy(err); n.Why != ByFault { // a limit of ours has failed the connection
+			n.By = Gateway
+		}
+	}
+	e.note(n)
+}
+
+// BackendEnded is [Entry.EndedBy] for a service, whose client is a [Channel] or a [Visit], or nil.
+func BackendEnded(client any, err error) {
+	if c, ok := client.(Conversation); ok {
+		c.entry().EndedBy(Backend, err)
+	}
+}
+
+// keepClient saves the client's address before its socket is closed, for [Worker.RecordEnd].
+func (e *Entry) keepClient() {
+	if e.index < 0 || e.told {
+		return
+	}
+	if w := e.Worker(); !w.clients[e].IsValid() {
+		w.clients[e] = (*w.conversations.at(int(e.index))).RemoteAddr()
+	}
+}
+
+// RecordEnd adds c to [Worker.RecentlyClosed], and describes it. [Worker.Over] does that for all but requests.
+func (w *Worker) RecordEnd(c Conversation, code wsproto.Code) About {
+	e, a := c.entry(), w.about(c)
+	if a.Client = w.clients[e]; !a.Client.IsValid() {
+		a.Client = c.RemoteAddr()
+	}
+	a.Ending = w.endings.pending[e]
+	n := &a.Ending
+	n.Why, n.Code = cmp.Or(n.Why, e.end), cmp.Or(n.Code, code)
+	switch {
+	case n.By != 0:
+	case n.Why == ByClient, n.Why == ByFault:
+		n.By = Client
+	default:
+		n.By = Gateway
+	}
+	if a.Route.Name != "" { // else its handshake inside a WebSocket has not ended
+		closed := Closed{About: a, Service: a.Route.Name, At: w.Loop.Now()}
+		closed.Route = nil
+		w.endings.add(&closed)
+	}
+	return a
+}
