@@ -125,38 +125,27 @@ func (l *loader) order(b *block) string {
 
 func (l *loader) unknown(parent, c *node, b *block) {
 	rule := cmp.Or(b.rule, "E-1")
-	switch known := l.names(b.rows, c.kz()); {
+	switch known, meant := l.names(b.rows, c.kz()), l.misspelled(b, c.tag()); {
 	case c.kz() && homesOf(c.tag()) != "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; move it to %s", l.inService(parent), c.tag(), parent.tag(), homesOf(c.tag()))
-	case c.kz() && known == "":
+	case c.kz() && known == "" && meant == "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes no kz: elements; remove it", l.inService(parent), c.tag(), parent.tag())
-	case c.kz() && b.misspelled(c.tag()) != "":
-		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; did you mean <%s>?", l.inService(parent), c.tag(), parent.tag(), b.misspelled(c.tag()))
-	case c.kz():
+	case c.kz() && meant == "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; expected one of: %s", l.inService(parent), c.tag(), parent.tag(), known)
-	case !strings.EqualFold(c.space, l.root.space):
+	case !c.kz() && !strings.EqualFold(c.space, l.root.space):
 		l.errorf(c.pos, rule, "%selement <%s> of namespace %q is not known inside <%s>; elements are of %q, ours of %q", l.inService(parent), c.name, shown(c.space), parent.tag(), l.root.space, KZNamespace)
-	case b.row("kz:"+c.name) != nil:
+	case !c.kz() && b.row("kz:"+c.name) != nil:
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; it is a kzfast option: write <kz:%s> with xmlns:kz=%q", l.inService(parent), c.tag(), parent.tag(), c.name, KZNamespace)
-	case b == configBlock && slices.Contains(retiredBlocks, c.name):
+	case !c.kz() && b == configBlock && slices.Contains(retiredBlocks, c.name):
 		l.errorf(c.pos, "M-16", "element <%s> was removed in 4.x; 'kzfast migrate' converts it to today's form", c.tag())
+	case meant != "":
+		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; did you mean <%s>?", l.inService(parent), c.tag(), parent.tag(), meant)
 	case known == "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes no elements; remove it", l.inService(parent), c.tag(), parent.tag())
 	default:
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; expected one of: %s", l.inService(parent), c.tag(), parent.tag(), known)
 	}
 	c.bad = true
-}
-
-// misspelled returns the element of b that is closest to tag, if it takes at most two corrections; otherwise "".
-func (b *block) misspelled(tag string) (meant string) {
-	least := 3
-	for _, e := range b.rows {
-		if d := distance(tag, e.Name); d < least {
-			meant, least = e.Name, d
-		}
-	}
-	return meant
 }
 
 // homesOf names the blocks that take an element; "" when there is none.

@@ -149,6 +149,9 @@ func ParseURI(text string) (URI, error) {
 	}); i >= 0 && !strings.Contains(s, "[@") {
 		return URI{}, uriFault("U-1", "%s is not a URI: %q is not allowed in it; remove it, or percent-encode it in the path of a connect", name, s[i:i+1])
 	}
+	if err := Unsupported(s); err != nil {
+		return URI{}, err
+	}
 	sch, rest, ok := strings.Cut(s, "://")
 	if !ok || sch == "" {
 		return URI{}, uriFault("U-1", "%s is not a URI with a scheme and a host; write scheme://host:port/path", name)

@@ -79,6 +79,7 @@ func TestWithChromiumGuide(t *testing.T) {
 		chrome.Until(t, ctx, tile("failed"))
 		t.Logf("the page shows that a member is gone %.1f s after kill -9", time.Since(killed).Seconds())
 		chrome.Until(t, ctx, chrome.Shows("[data-test=alarms]", "member-2 has failed"))
+		chrome.Until(t, ctx, chrome.Shows("[data-test=sentence]", "1 of 2 members has failed"))
 		chrome.Picture(t, ctx, "commandcenter-failed")
 		r.LaunchAgain(second)
 		chrome.Until(t, ctx, tile("up"))

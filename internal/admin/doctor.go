@@ -19,8 +19,29 @@ type Doctor interface {
 // about to be.
 func (s *Server) doctor(r *http.Request) (any, error) {
 	l, err := gather(s.others, r, func(r *http.Request) ([]api.Finding, error) { return s.examine(r.Context()), nil })
+	l.Items = withoutContradicted(l.Items)
 	slices.SortStableFunc(l.Items, func(a, b api.Finding) int { return strings.Compare(a.Check, b.Check) })
 	return l, err
+}
+
+// contradictions has, for a check, the beginnings of the names of the faults beside which it must not be shown as passed.
+// Such checks skip what has an alarm already, or look at only a part of the subject.
+var contradictions = map[string][]string{
+	"back ends":    {"back end", "tunnel missing"},
+	"certificates": {"certificate "},
+	"open files":   {"files scarce"},
+}
+
+func withoutContradicted(list []api.Finding) []api.Finding {
+	contradicted := make(map[string]bool)
+	for _, f := range list {
+		for check, faults := range contradictions {
+			if f.Severity != "" && slices.ContainsFunc(faults, func(name string) bool { return strings.HasPrefix(f.Check, name) }) {
+				contradicted[check] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(list, func(f api.Finding) bool { return f.Severity == "" && contradicted[f.Check] })
 }
 
 func (s *Server) examine(ctx context.Context) []api.Finding {

@@ -48,14 +48,14 @@ func (g *Gateway) doctor() *doctor {
 		{"public names", "balancer host names resolve to this member, and only to members", g.members.CheckPublicNames},
 		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},
 		{"certificates", "all parts of the certificate files are used", g.stores.Check},
-		{"back ends", "all backends respond, except any reported separately", g.backEnds.Check},
+		{"back ends", "all backends that are in use respond", g.backEnds.Check},
 		{"seeds", "all configured members have joined", g.members.CheckSeeds},
 		{"multicast", "members receive each other's multicast announcements", g.members.CheckMulticast},
 		{"udp", "members reach each other over UDP and TCP", g.members.CheckUDP},
 		{"member names", "member names are unique", g.members.CheckMemberNames},
 	}
 	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
-	d.troubles = append(d.troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
+	d.troubles = append(d.troubles, g.report.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	return d
 }
 

@@ -74,17 +74,13 @@ func (g *Gateway) tellReload(r api.Reload) {
 		if n := g.cfg.Skipped; n > 0 {
 			r.Text += fmt.Sprintf("; %d element(s) of the configuration without effect, see kzfast check", n)
 		}
-		g.report.Tell(api.Event{Kind: "config.reloaded", Severity: api.Info, Text: r.Text}, "reloaded")
+		g.report.Reloaded(r.Text)
 	}
 	g.given.Reloaded(r)
 }
 
 // NotReloaded tells operators why a reload was refused.
-func (g *Gateway) NotReloaded(why string) {
-	g.report.Tell(api.Event{
-		Kind: "config.rejected", Severity: api.Warning, Text: "not reloaded, the old configuration stays active: " + why, Remedy: "fix the error and reload again; a restart may fail too",
-	}, "not reloaded")
-}
+func (g *Gateway) NotReloaded(why string) { g.report.NotReloaded(why) }
 
 // A restoredLoop is what a loop goes on with.
 type restoredLoop struct {

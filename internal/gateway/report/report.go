@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/throttle"
 )
@@ -22,6 +23,8 @@ type Reporter struct {
 	// KAAZING Gateway's banners and listings.
 	Plain  atomic.Bool
 	storms throttle.Throttle
+
+	failedReload atomic.Pointer[api.Alarm]
 }
 
 // Say writes a line that operators of KAAZING Gateway know. It goes to the logger as it stands, values inside,

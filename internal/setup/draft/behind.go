@@ -61,6 +61,9 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 	} else if brokers[word] != "" {
 		answer = word + "://127.0.0.1"
 	}
+	if err := conf.Unsupported(answer); err != nil {
+		return b, err
+	}
 	if !strings.Contains(answer, "://") {
 		if host, port, err := net.SplitHostPort(answer); err == nil && host != "" && port != "" {
 			return b, correct(protocolAt(port)+"://"+answer, "%s has no scheme: tcp, ws or http", answer)

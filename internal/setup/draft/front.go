@@ -104,6 +104,9 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	if _, err := strconv.ParseUint(answer, 10, 16); err == nil {
 		return f, correct("localhost:"+answer, "%s is only a port", answer)
 	}
+	if err := conf.Unsupported(answer); err != nil {
+		return front{}, err
+	}
 	full := answer
 	if !strings.Contains(full, "://") {
 		full = "//" + full

@@ -34,8 +34,8 @@ const PAGES = [
   ['configuration', 'Configuration', 'f', Configuration, 'M4 7h9M17 7h3M15 5v4M4 17h3M11 17h9M9 15v4M4 12h16'],
   ['certificates', 'Certificates', 'k', Certificates, 'M12 3l8 3v6c0 4.5-3.3 7.8-8 9-4.7-1.2-8-4.5-8-9V6zM8.5 12l2.5 2.5 4.5-5'],
   ['events', 'Events', 'e', Events, 'M6 16V10a6 6 0 0 1 12 0v6l2 2H4zM10 21h4'],
-  ['refusals', 'Rejected', 't', Refusals, 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM6 6l12 12'],
-  ['checks', 'Diagnostics', 'u', Checks, 'M3 12h4l2.5-6 5 12L17 12h4'],
+  ['refusals', 'Refusals', 't', Refusals, 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM6 6l12 12'],
+  ['checks', 'Doctor', 'u', Checks, 'M3 12h4l2.5-6 5 12L17 12h4'],
   ['about', 'About', 'a', About, 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM12 11v5M12 7.5h.01'],
 ];
 

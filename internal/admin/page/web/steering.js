@@ -22,7 +22,7 @@ function Heirs({ member, deadline, stops }) {
   const n = m.figures?.sessions ?? m.sessions, names = list(heirs.map(nameOf));
   const arriving = live.now.get(m.id)?.opened;
   if (!heirs.length) {
-    return html`<p class="trouble">No other member takes clients. ${n > 0 && `The ${many(n, 'client')} of ${nameOf(m)} will be unable to reconnect, and new clients will be rejected.`}</p>`;
+    return html`<p class="trouble">No other member takes clients. ${n > 0 && `The ${many(n, 'client')} of ${nameOf(m)} will be unable to reconnect, and new clients will be refused.`}</p>`;
   }
   return html`
     <p data-test="consequence">New clients${arriving >= 0.1 && html` (now <b>${rate(arriving)}</b> per second)`} go to <b>${names}</b> from now on.</p>

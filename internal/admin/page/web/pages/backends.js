@@ -25,7 +25,7 @@ function drain(b, all, service, steer) {
   const others = all.filter((x) => x.by === b.by && x.uri !== b.uri && !['down', 'drained'].includes(x.state)).map((x) => x.uri);
   /** @param {{ options: Options, set: (o: Partial<Options>) => void }} question */
   const Body = ({ options, set }) => html`
-    <p data-test="consequence">New clients of ${service} get ${others.length ? html`<b>${list(others)}</b> instead of <code>${b.uri}</code>.` : 'no backend: they are rejected.'}</p>
+    <p data-test="consequence">New clients of ${service} get ${others.length ? html`<b>${list(others)}</b> instead of <code>${b.uri}</code>.` : 'no backend: they are refused.'}</p>
     ${users.length > 1 && html`<label class="check"><input type="checkbox" checked=${options.all} onChange=${() => set({ all: !options.all })} data-test="everywhere" /> on all ${many(users.length, 'member')} that use it, not on ${nameOf(memberOf(b.by) ?? { id: b.by })} alone</label>`}
     <${Deadlines} options=${options} set=${set} />
     ${options.deadline && html`<p>They are closed gradually and reconnect. A backend that supports kz:handover needs no deadline: just restart it.</p>`}

@@ -34,13 +34,13 @@ function URI({ of: b, reload }) {
     button: 'Disable',
     danger: active < 2,
     body: () => html`<p><code>${t.uri}</code> gets no new clients from <code>${b.uri}</code>. Open sessions are not affected.</p>
-      ${t.state === 'active' && active < 2 && html`<p class="trouble">It is the last active target: new clients will be rejected.</p>`}`,
+      ${t.state === 'active' && active < 2 && html`<p class="trouble">It is the last active target: new clients will be refused.</p>`}`,
     run: () => steer(t, 'disable'),
   });
   return html`
     <${Card} title=${html`<code>${b.uri}</code>`} kind=${active ? '' : 'bad'} data-test="balancer" data-uri=${b.uri}
       note=${b.policy && html`Policy: ${b.policy}${b.affinity && html` · Session affinity: ${b.affinity}`}`}>
-      ${active === 0 && html`<div class="trouble" role="alert"><strong>No target takes clients.</strong> <span>Clients of this address are rejected. ${b.reason ? sentence(b.reason) : `Start a member that offers this service${b.targets.length ? ', or enable a target below' : ''}.`}</span></div>`}
+      ${active === 0 && html`<div class="trouble" role="alert"><strong>No target takes clients.</strong> <span>Clients of this address are refused. ${b.reason ? sentence(b.reason) : `Start a member that offers this service${b.targets.length ? ', or enable a target below' : ''}.`}</span></div>`}
       ${b.targets.length > 0 && html`<${Table} label=${`Targets of ${b.uri}`} rows=${b.targets} keyOf=${(t) => `${t.member} ${t.uri}`} columns=${[
         { name: 'Target', by: (t) => t.uri, kind: 'title', show: (t) => html`<code>${t.uri}</code>` },
         { name: 'Member', by: (t) => t.member ?? '', show: (t) => t.member && html`<${Member} id=${t.member} />` },
@@ -57,7 +57,7 @@ function URI({ of: b, reload }) {
 
 const ACTION = {
   redirect: 'The client is redirected to', serve: 'The client is served locally by', relay: 'The client is relayed to',
-  none: 'There is no target: the client is rejected.',
+  none: 'There is no target: the client is refused.',
 };
 
 function Explain({ balancer }) {

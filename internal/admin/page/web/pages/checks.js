@@ -10,7 +10,7 @@ const ORDER = ['critical', 'warning', 'info', undefined];
 export function Checks() {
   const answer = useAnswer(path('doctor'));
   return html`
-    <${Head} title="Diagnostics" note="Every member checks its ports, clock, names, certificates and limits">
+    <${Head} title="Doctor" note="Every member checks its ports, clock, names, certificates and limits">
       <button type="button" class="quiet" data-test="again" disabled=${answer.waiting} onClick=${answer.reload}>Check again</button><//>
     <${Answer} of=${answer}>${(a) => {
       const found = a.items.filter((f) => f.severity), well = a.items.filter((f) => !f.severity);

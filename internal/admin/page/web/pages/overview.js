@@ -36,11 +36,13 @@ export function Overview() {
 function Banner({ cluster: c }) {
   const bad = c.alarms.some((a) => a.severity === 'critical') || c.states?.failed > 0;
   const worry = bad || c.alarms.some((a) => a.severity === 'warning');
+  const failed = c.states?.failed ?? 0;
+  const headline = failed ? `${failed} of ${many(c.members.length - (c.states.left ?? 0), 'member')} ${failed === 1 ? 'has' : 'have'} failed` : c.sentence;
   return html`
     <header class=${`banner ${bad ? 'bad' : worry ? 'warn' : 'good'}`}>
       <svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d=${worry ? 'M12 6v7M12 17.5h.01' : 'M6.5 12.5l3.7 3.7 7.5-8'} /></svg>
       <div>
-        <h1>${c.states?.failed > 0 && `${many(c.states.failed, 'member')} down. `}<span id="sentence" data-test="sentence">${c.sentence}</span></h1>
+        <h1><span id="sentence" data-test="sentence">${headline}</span></h1>
         <p>${c.name && html`<b>${c.name}</b> · `}${c.alarms.length ? html`<b class="worry">${many(c.alarms.length, 'alarm')}</b>` : 'no alarms'}${differences(c.members)}</p>
       </div>
       <ul class="states" aria-label="Members by state">${ORDER.filter((s) => c.states?.[s]).map((s) => html`
@@ -72,7 +74,7 @@ function Figures() {
     ${figure('Traffic', '#/services', byteRate(total('bytesIn', 'bytesOut')),
       html`<span title="from clients">in ${bytes(total('bytesIn'))}</span> · <span title="to clients">out ${bytes(total('bytesOut'))}</span>`,
       history.sum(['bytesIn', 'bytesOut'], ids))}
-    ${figure('Rejected', '#/refusals', rate(total('refused')), 'per second', history.sum(['refused'], ids), 'var(--bad)')}
+    ${figure('Refused', '#/refusals', rate(total('refused')), 'per second', history.sum(['refused'], ids), 'var(--bad)')}
     ${figure('Handshake latency', '#/members', delay(worst('handshakeP99') || null), 'p99', history.max('handshakeP99', ids))}
   </section>`;
 }

@@ -41,7 +41,7 @@ function List({ groups, query }) {
       { name: 'Total', num: true, by: (g) => sum(g.of, (s) => all(s.opened)), show: (g) => count(sum(g.of, (s) => all(s.opened))) },
       { name: 'Bytes in', num: true, by: (g) => sum(g.of, (s) => s.bytesIn), show: (g) => bytes(sum(g.of, (s) => s.bytesIn)) },
       { name: 'Bytes out', num: true, by: (g) => sum(g.of, (s) => s.bytesOut), show: (g) => bytes(sum(g.of, (s) => s.bytesOut)) },
-      { name: 'Rejected', num: true, by: (g) => sum(g.of, (s) => s.refused), show: (g) => count(sum(g.of, (s) => s.refused)) },
+      { name: 'Refused', num: true, by: (g) => sum(g.of, (s) => s.refused), show: (g) => count(sum(g.of, (s) => s.refused)) },
       { name: 'Errors', num: true, by: (g) => sum(g.of, (s) => s.errors), show: (g) => count(sum(g.of, (s) => s.errors)) },
     ]} />` : html`<${Empty}>${groups.length ? html`No service matches. <a href="#/services">Show all</a>` : 'The configuration has no services.'}<//>`}<//>`;
 }
@@ -67,7 +67,7 @@ function Detail({ of: { name, type, of }, reload }) {
       { name: 'Messages', num: true, by: (s) => s.messagesIn + s.messagesOut, show: (s) => html`<span title=${`${count(s.messagesIn)} in, ${count(s.messagesOut)} out`}>${count(s.messagesIn + s.messagesOut)}</span>` },
       { name: 'Bytes in', num: true, by: (s) => s.bytesIn, show: (s) => bytes(s.bytesIn) },
       { name: 'Bytes out', num: true, by: (s) => s.bytesOut, show: (s) => bytes(s.bytesOut) },
-      { name: 'Rejected', num: true, by: (s) => s.refused, show: (s) => count(s.refused) },
+      { name: 'Refused', num: true, by: (s) => s.refused, show: (s) => count(s.refused) },
       { name: 'Errors', num: true, by: (s) => s.errors, show: (s) => count(s.errors) },
       mayChange() && of.length > 1 && { name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (s) => html`<${Buttons} name=${name} of=${[s]} member=${s.member} reload=${reload} />` },
     ]} /><//>
@@ -99,7 +99,7 @@ function Buttons({ name, of, member, reload }) {
     title: `${word} ${name} ${where}?`,
     button: word,
     danger: what === 'stop',
-    body: () => html`<p>${open ? html`<b>${many(open, 'session')}</b> of this service will be closed.` : 'No session is open.'} ${what === 'stop' ? 'Until it is started again, new clients go to members that still run it, or are rejected.' : 'Clients can reconnect immediately.'}</p>`,
+    body: () => html`<p>${open ? html`<b>${many(open, 'session')}</b> of this service will be closed.` : 'No session is open.'} ${what === 'stop' ? 'Until it is started again, new clients go to members that still run it, or are refused.' : 'Clients can reconnect immediately.'}</p>`,
     run: () => steer(what),
   });
   const stopped = of.every((s) => s.state === 'stopped');

@@ -56,7 +56,7 @@ function nameColumns(outer) {
     figure('Clients', (t) => t.clients),
     figure('Served', (t) => t.served),
   ];
-  return outer ? [...columns, figure('Waiting', (t) => t.waiting), figure('Rejected', (t) => t.timedOut + t.turnedAway)] : columns;
+  return outer ? [...columns, figure('Waiting', (t) => t.waiting), figure('Refused', (t) => t.timedOut + t.turnedAway)] : columns;
 }
 
 /**

@@ -1,0 +1,49 @@
+package conf
+
+import (
+	"strings"
+	"testing"
+)
+
+func faultsOfService(body string) string {
+	_, found := Parse("member.xml", []byte("<gateway-config><service><name>a</name>"+body+"</service></gateway-config>"), Options{})
+	return found.String()
+}
+
+func TestMistypedOptionGetsASuggestion(t *testing.T) {
+	for typed, want := range map[string]string{
+		"ws.max.message.size":    "ws.maximum.message.size",
+		"ws.message.size":        "ws.maximum.message.size",
+		"wsMaximumMessageSize":   "ws.maximum.message.size",
+		"kz:ws.max.message.size": "ws.maximum.message.size",
+		"ws_inactivity_timeout":  "ws.inactivity.timeout",
+		"ws.inactivity.timeuot":  "ws.inactivity.timeout",
+		"tcp.bnid":               "tcp.bind",
+		"kz:client.conn":         "kz:client.connections",
+		"client.conections":      "kz:client.connections",
+		"udp.bind":               "",
+		"colour":                 "",
+	} {
+		got := faultsOfService("<accept>ws://a:80/</accept><type>echo</type><accept-options><" + typed + ">1</" + typed + "></accept-options>")
+		if want == "" && !strings.Contains(got, "expected one of") || want != "" && !strings.Contains(got, "did you mean <"+want+">?") {
+			t.Errorf("%s: want %q, got %s", typed, want, got)
+		}
+	}
+}
+
+func TestWildcardHostsAndUnixSocketsAreCalledUnsupported(t *testing.T) {
+	const wildcard, unix = "wildcard hosts are not supported; list each host", "Unix sockets are not supported; have the backend listen"
+	for uri, want := range map[string]string{
+		"http://*.example.com/": wildcard, "https://*:443/": wildcard, "http://www.example.*": wildcard,
+		"unix:/run/a.sock": unix, "unix:///run/a.sock": unix, "unix:a.sock": unix, "unix//run/a.sock": unix,
+		"http://unix:/run/a.sock:/": unix, "http+unix://%2Frun%2Fa.sock/": unix,
+		"http://unix:8080/": "", "http://a/*/": "", "http://a/?b=*": "",
+	} {
+		if _, err := ParseURI(uri); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", uri, err, want)
+		}
+	}
+	if got := faultsOfService("<accept>http://*.example.com/</accept><connect>unix:/run/a.sock</connect><type>http.proxy</type>"); !strings.Contains(got, wildcard) || !strings.Contains(got, unix) {
+		t.Errorf("in a file: %s", got)
+	}
+}

@@ -1,0 +1,21 @@
+package conf
+
+import "regexp"
+
+var (
+	// unixSocket has the spellings of nginx, Caddy and HTTP libraries, but not a host called unix with a port.
+	unixSocket = regexp.MustCompile(`(?i)^((\w+://)?unix:\D|unix//|(\w+\+unix|unix\+\w+):)`)
+	// wildcardHost has an asterisk in the host.
+	wildcardHost = regexp.MustCompile(`^([\w+]+://)?[^/?@]*\*[^/?@]*($|[/?])`)
+)
+
+// Unsupported returns an error with a remedy for an address that other proxies take and kzfast does not, and else nil.
+func Unsupported(address string) error {
+	switch {
+	case unixSocket.MatchString(address):
+		return uriFault("U-3", "%s: Unix sockets are not supported; have the backend listen on a loopback port, and use 127.0.0.1:PORT", shown(address))
+	case wildcardHost.MatchString(address):
+		return uriFault("U-1", "%s: wildcard hosts are not supported; list each host (an accept at 0.0.0.0 takes any host)", shown(address))
+	}
+	return nil
+}
