@@ -116,3 +116,10 @@ func setsResponseHeader(c *cell) {
 		c.t.Errorf("the response has %v", h)
 	}
 }
+
+func servesPathWithoutSlash(c *cell) {
+	c.hasBarePath = true
+	c.start()
+	c.connect(c.subject).wantServed()
+	c.connect(c.subject, func(req *http.Request) { req.URL.Path = "/" + c.name + "x" }).wantRefused(http.StatusNotFound)
+}

@@ -38,6 +38,7 @@ type site struct {
 	path
 	policy
 	name        string
+	hasBarePath bool // the accept URI lacks the trailing slash of prefix
 	dir         string
 	address     string    // to which clients connect
 	behind      string    // of the service itself, if a balancer or an outer gateway has address
@@ -70,6 +71,9 @@ func (s *site) uri(address string) string {
 	}
 	if !s.carrier.speaksHTTP() {
 		return scheme + "://" + address
+	}
+	if s.hasBarePath {
+		return scheme + "://" + address + "/" + s.name
 	}
 	return scheme + "://" + address + s.prefix()
 }
