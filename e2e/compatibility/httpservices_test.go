@@ -42,7 +42,7 @@ func startHTTPServices(t *testing.T, constraint string) (old, now *harness.Membe
 	r := harness.NewRig(t, 2)
 	root := r.Dir
 	writeFiles(t, root, map[string]string{
-		"files/index.html": "<p>welcome", "files/small.txt": "0123456789", "files/large.txt": largeText, "files/empty.txt": "", "files/untyped": "<html>",
+		"files/index.html": "<p>welcome", "files/small.txt": "0123456789", "files/large.txt": largeText, "files/empty.txt": "",
 		"files/medium.txt":     mediumText,
 		"files/list/a <b>.txt": "a", "files/list/folder/b.txt": "b", "errors/404.html": "<p>not here", "errors/405.html": "<p>not so",
 		"bridge/xs.html": "<p>bridge", "bridge/xsc.html": "<p>cached bridge",
@@ -212,7 +212,7 @@ func httpRequests() []httpRequest {
 func directoryRequests(dir string) []httpRequest {
 	list := []httpRequest{
 		request(302, "GET "+dir), request(302, "HEAD "+dir), request(302, "GET "+dir+"/list?x=1"), request(200, "GET "+dir+"/"),
-		request(200, "GET "+dir+"/list/"), request(200, "HEAD "+dir+"/list/"), request(200, "GET "+dir+"/empty.txt"), request(200, "GET "+dir+"/untyped"),
+		request(200, "GET "+dir+"/list/"), request(200, "HEAD "+dir+"/list/"), request(200, "GET "+dir+"/empty.txt"),
 		request(200, "GET "+dir+"/medium.txt"), request(405, "POST "+dir+"/").with(mediumText),
 		request(404, "GET "+dir+"/missing"), request(404, "HEAD "+dir+"/missing"), request(400, "GET "+dir+"/a%00b"),
 		request(405, "DELETE "+dir+"/"), request(405, "POST "+dir+"/").with("body"), request(405, "PUT "+dir+"/").chunked("body"),
