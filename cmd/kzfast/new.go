@@ -29,6 +29,7 @@ other answers take their defaults:
   kzfast new --behind mqtt
   kzfast new --behind tcp://10.0.0.9:7000 --front wss://gw.example.com/ --pages https://www.example.com
   kzfast new --behind http://10.0.0.7:3000 --behind http://10.0.0.8:3000 --handover resume
+  kzfast new --files dist --behind /api,/ws=http://localhost:3000 --front https://app.example.com/
   kzfast new --front wss://gw.example.com/ --hosts gw1.example.com,gw2.example.com
   kzfast new --behind http://10.0.0.9:3000/ --firewall --front https://app.example.com/
 
@@ -106,6 +107,9 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 	if full, err := filepath.Abs(file); err == nil && full == serviceFile && file != "-" {
 		file = serviceFile
 		plan.Storage = serviceStorage
+	}
+	if err := plan.CheckSecrets(filepath.Dir(file)); err != nil {
+		return fmt.Errorf("--files: %w", err)
 	}
 	text, err := plan.Text()
 	if err != nil {

@@ -12,19 +12,20 @@ import (
 
 // newFlags are the answers that are given as flags.
 type newFlags struct {
-	behind, fronts, certificates, pages, hosts, proxies []string
-	handover                                            string
-	firewall, sticky, force                             bool
-	named                                               bool // FILE is given
+	behind, files, fronts, certificates, pages, hosts, proxies []string
+	handover                                                   string
+	firewall, sticky, noRedirect, force                        bool
+	named                                                      bool // FILE is given
 }
 
 // planFlags are the names of the flags that describe a gateway.
-var planFlags = []string{"behind", "firewall", "front", "certificate", "pages", "hosts", "handover", "sticky", "trusted-proxies"}
+var planFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "sticky", "trusted-proxies", "no-redirect"}
 
 // add registers the planFlags.
 func (f *newFlags) add(cmd *cobra.Command) {
 	p := cmd.Flags()
-	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/; repeat it to balance several")
+	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/; repeat it to balance several; /PATH=URI takes only that path")
+	p.StringArrayVar(&f.files, "files", nil, "`directory` with static files or a single-page app, served at all paths that no backend takes")
 	p.BoolVar(&f.firewall, "firewall", false, "reach the backend through a reverse tunnel: write an outer and an inner configuration")
 	p.StringArrayVar(&f.fronts, "front", nil, "`address` that clients connect to, such as wss://gw.example.com/ or :8080; repeat it for more host names")
 	p.StringArrayVar(&f.certificates, "certificate", nil, "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; repeat it for more host names; by default a certificate is obtained automatically")
@@ -33,16 +34,17 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringVar(&f.handover, "handover", "", "keep WebSocket clients connected while a backend restarts; `mode` is resume, restart or any-end")
 	p.BoolVar(&f.sticky, "sticky", false, "keep each client IP address on one backend, as Socket.IO needs")
 	p.StringArrayVar(&f.proxies, "trusted-proxies", nil, "`networks` of the proxies in front that may name the client's IP address, such as 10.0.0.0/8")
+	p.BoolVar(&f.noRedirect, "no-redirect", false, "do not redirect port 80 to a front with TLS on port 443")
 }
 
 // complete takes the answers in the order in which they would be asked for.
 func (f *newFlags) complete(p *draft.Plan) error {
-	if err := p.Behind(cmp.Or(strings.Join(f.behind, " "), "echo")); err != nil {
-		return fmt.Errorf("--behind: %w", err)
+	if err := f.completeRoutes(p); err != nil {
+		return err
 	}
 	front := cmp.Or(strings.Join(f.fronts, ", "), p.Usual())
 	p.Wildcard = p.Wildcard || strings.HasPrefix(front, ":")
-	p.Sticky = f.sticky
+	p.Sticky, p.NoRedirect = f.sticky, f.noRedirect
 	if err := p.Front(front); err != nil {
 		return fmt.Errorf("--front: %w", err)
 	}
@@ -61,6 +63,23 @@ func (f *newFlags) complete(p *draft.Plan) error {
 		if err := a.take(a.answer); err != nil {
 			return fmt.Errorf("--%s: %w", a.flag, err)
 		}
+	}
+	return nil
+}
+
+// completeRoutes takes the backends and the files. Without either, the gateway echoes.
+func (f *newFlags) completeRoutes(p *draft.Plan) error {
+	if len(f.files) > 1 {
+		return fmt.Errorf("--files is given %d times; name one directory, or write a configuration file", len(f.files))
+	}
+	behind, files := strings.Join(f.behind, " "), strings.Join(f.files, "")
+	if behind != "" || files == "" {
+		if err := p.Behind(cmp.Or(behind, "echo")); err != nil {
+			return fmt.Errorf("--behind: %w", err)
+		}
+	}
+	if err := p.Files(files); err != nil {
+		return fmt.Errorf("--files: %w", err)
 	}
 	return nil
 }

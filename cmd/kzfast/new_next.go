@@ -74,6 +74,7 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 
 // connectCommand is a command that tries the gateway of a plan whose certificates are in dir.
 func connectCommand(dir string, p *draft.Plan) string {
+	p = p.Services()[0]
 	command := "kzfast client "
 	if p.Back().HTTP() {
 		command = "curl "

@@ -19,12 +19,19 @@ const aboutRun = `Run a gateway in the foreground, from a configuration file or 
   kzfast run --behind http://localhost:3000
   kzfast run --behind http://localhost:3000 --front https://app.example.com/
   kzfast run --behind http://app1:3000 --behind http://app2:3000 --front :8080
+  kzfast run --files dist --behind /api,/ws=http://localhost:3000 --front https://app.example.com/
   kzfast run --config member.xml
 
 An http:// backend gets all requests and WebSockets. Several backends are balanced; --sticky
 keeps each client on one. A front of :PORT listens on all addresses for any host name, as a
 container needs. 'kzfast new -' with the same flags prints the configuration, as a starting
 point for further settings.
+
+--files serves a directory, with index.html for the routes of a single-page app. A backend
+with paths in front, /api,/ws=URI, gets only those and their subpaths. They reach it
+unchanged, unless the URI has a path of its own: /api=http://localhost:3000/ strips /api.
+
+With TLS on port 443, port 80 redirects there, unless you add --no-redirect.
 
 Each flag but -D can also come from the environment: KZFAST_BEHIND (separate several with
 commas), KZFAST_FRONT, KZFAST_DATA_DIR, KZFAST_CONFIG and so on. The command line wins.
@@ -70,7 +77,7 @@ func newRun() *cobra.Command {
 				if err != nil {
 					return &cli.Failure{Status: exitFailed, Text: err.Error()}
 				}
-				if !cmd.Flags().Changed("behind") && f.log != "json" {
+				if !cmd.Flags().Changed("behind") && !cmd.Flags().Changed("files") && f.log != "json" {
 					_, _ = fmt.Fprintf(notes, "kzfast: neither --behind nor %s names a backend, so the gateway only echoes WebSocket messages\n", variableOf("behind"))
 				}
 			case cmp.Or(f.config, o.DefaultFile()) == "":

@@ -35,7 +35,8 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if f.firewall {
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
-	p := &draft.Plan{Wildcard: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
+	// Commands from before --trusted-proxies may run behind a proxy that sets X-Real-IP or X-Forwarded-Prefix itself.
+	p := &draft.Plan{Wildcard: true, KeepForwarded: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if err := f.complete(p); err != nil {
 		return "", err
 	}
@@ -45,6 +46,10 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	}
 	if member != "" {
 		o.Define["member"] = member
+	}
+	data, _ := f.dataPath() // prepareData reports the error, if the directory is needed
+	if err := p.CheckSecrets(data); err != nil {
+		return "", fmt.Errorf("--files: %w", err)
 	}
 	if p.NeedsKeyFile() || p.Secure() && !p.HasCertificate() {
 		dir, err := f.prepareData(p)

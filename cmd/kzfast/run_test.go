@@ -320,3 +320,36 @@ func TestManualListsEveryVariableOfRun(t *testing.T) {
 		}
 	})
 }
+
+// Without --trusted-proxies, run takes a peer on this machine for a proxy. A file of new does not.
+func TestBackendsGetTheClientsAddressAndThePrefix(t *testing.T) {
+	t.Parallel()
+	b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Seen", r.URL.Path+" "+r.Header.Get("X-Real-IP")+" "+r.Header.Get("X-Forwarded-Prefix"))
+		w.WriteHeader(http.StatusTeapot)
+	}))
+	defer b.Close()
+	sent := []string{"X-Real-IP", "192.0.2.1", "X-Forwarded-Prefix", "/outer", "X-Forwarded-For", "192.0.2.2"}
+	handshake := []string{"Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ=="}
+	for line, want := range map[string]string{
+		"new":                             "/x 127.0.0.1 /app",
+		"run":                             "/x 192.0.2.1 /outer",
+		"run --trusted-proxies 192.0.2.9": "/x 127.0.0.1 /app",
+	} {
+		for _, backend := range []string{b.URL, strings.Replace(b.URL, "http", "ws", 1)} {
+			s, front := newShell(t), "http://"+freeport.At(t, "127.0.0.1")+"/app"
+			args := append(strings.Fields(line), "--front", front, "--behind", backend)
+			if line == "new" {
+				s.expect(0, "Written", args...)
+				args = []string{"-config", "member.xml"}
+			}
+			s.start("", args...)
+			if r, _ := fetch(t, http.DefaultTransport, front+"/x", handshake...); r.Header.Get("Seen") != "/x 127.0.0.1 /app" {
+				t.Errorf("%s before %s: %s, %q", line, backend, r.Status, r.Header.Get("Seen"))
+			}
+			if r, _ := fetch(t, http.DefaultTransport, front+"/x", slices.Concat(handshake, sent)...); r.Header.Get("Seen") != want {
+				t.Errorf("%s before %s, with the client's headers: got %q, want %q", line, backend, r.Header.Get("Seen"), want)
+			}
+		}
+	}
+}

@@ -19,13 +19,22 @@ type backEnd struct {
 	Connect string   // "" for the gateway's own echo
 	Others  []string // further servers of the same kind
 	Path    string   // where clients usually expect it
+
+	Route     string // the path below the front that leads to it; "" for all others
+	Suffix    string // makes the names of its services unique
+	Directory string // of files, absolute
 }
 
 // HTTP reports whether clients are browsers that ask for pages.
-func (b backEnd) HTTP() bool { return b.Type == "http.proxy" }
+func (b backEnd) HTTP() bool {
+	return b.Type == "http.proxy" || b.Type == "directory" || b.Type == "http.redirect"
+}
 
 // WebSocket reports whether clients speak the server's own protocol, and nothing but that.
 func (b backEnd) WebSocket() bool { return strings.HasPrefix(b.Connect, "ws") }
+
+// TakesRequests reports whether the server gets the paths and headers of clients.
+func (b backEnd) TakesRequests() bool { return b.Type == "http.proxy" || b.WebSocket() }
 
 // Stream reports whether the server speaks TCP, and knows nothing of messages.
 func (b backEnd) Stream() bool { return strings.HasPrefix(b.Connect, "tcp") }
@@ -54,8 +63,8 @@ func (b backEnd) Recipe() string {
 // brokers are message brokers by the protocol that their clients speak, with its usual port.
 var brokers = map[string]string{"mqtt": "1883", "stomp": "61613", "amqp": "5672", "redis": "6379"}
 
-// parseBackEnd reads echo, the name of a broker's protocol, or a URI.
-func parseBackEnd(answer string) (b backEnd, err error) {
+// parseBackEnd reads echo, the name of a broker's protocol, or a URI. A URI without a path takes that of the route.
+func parseBackEnd(answer, route string) (b backEnd, err error) {
 	if word := strings.ToLower(answer); word == "echo" {
 		return backEnd{Name: "echo", Type: "echo", Path: "/echo"}, nil
 	} else if brokers[word] != "" {
@@ -77,6 +86,9 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 		return b, correct(strings.TrimSuffix(answer, "?"+u.RawQuery), "omit the query: only a WebSocket backend can have a fixed one")
 	}
 	broker := brokers[u.Scheme]
+	if broker == "" && u.Scheme != "tcp" && u.Path == "" {
+		u.Path = route
+	}
 	switch scheme := u.Scheme; {
 	case broker != "" || scheme == "tcp":
 		if u.Path != "" && u.Path != "/" {
@@ -96,7 +108,7 @@ func parseBackEnd(answer string) (b backEnd, err error) {
 	case scheme == "ws" || scheme == "wss":
 		b = backEnd{Name: "server", Type: "proxy", Connect: withPath(u), Path: "/"}
 	case scheme == "http" || scheme == "https":
-		if !strings.HasSuffix(withPath(u), "/") {
+		if route == "" && !strings.HasSuffix(withPath(u), "/") {
 			return b, correct(answer+"/", "%s: end it with a /, since everything below the path is proxied", answer)
 		}
 		b = backEnd{Name: "site", Type: "http.proxy", Connect: withPath(u), Path: "/"}
@@ -123,12 +135,17 @@ func protocolAt(port string) string {
 	return "tcp"
 }
 
-// behindAt reports whether the server behind the gateway is at that port of a host, or of this machine.
+// behindAt reports whether a server behind the gateway is at that port of a host, or of this machine.
 func (p *Plan) behindAt(host, port string) bool {
-	return slices.ContainsFunc(p.back.Connects(), func(connect string) bool {
-		u, err := conf.ParseURI(connect)
-		return err == nil && strconv.Itoa(u.Port) == port && (u.Host == host || local(u.Host) && local(host))
-	})
+	for _, b := range p.routes {
+		for _, connect := range b.Connects() {
+			u, err := conf.ParseURI(connect)
+			if err == nil && strconv.Itoa(u.Port) == port && (u.Host == host || local(u.Host) && local(host)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func withPath(u *url.URL) string {

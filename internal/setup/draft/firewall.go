@@ -27,6 +27,9 @@ const tunnelPath = "/kzfast/tunnel"
 func (p *Plan) BehindFirewall(answer string) error {
 	switch strings.ToLower(answer) {
 	case "yes", "y":
+		if !fitsTunnel(p.routes) {
+			return errOneTunnel
+		}
 		p.Firewall = true
 	case "no", "n":
 		p.Firewall = false

@@ -16,6 +16,7 @@ func FuzzPlan(f *testing.F) {
 	f.Add("echo", "Bücher.example", "", "gw1.example.com gw2.example.com")
 	f.Add("mqtt", "ws://gw/${x}", "null", "a b")
 	f.Add("http://b:1", "ws://a.test/app,ws://b.test/app", "", "members.test")
+	f.Add("/api,/v1/=http://b:1 /ws=ws://c:2/", "a.example.com", "", "m1.example.com,m2.example.com")
 	f.Add("ws://b:1", "0.0.0.0:8080", "", "10.0.0.1,10.0.0.2")
 	file := filepath.Join(f.TempDir(), "gateway.xml")
 	if err := os.WriteFile(filepath.Join(filepath.Dir(file), KeyFile), []byte("0123456789abcdef0123456789abcdef"), 0o600); err != nil {

@@ -51,111 +51,10 @@
     </accept-options>
   </service-defaults>
 {{- end}}
-{{- if .Balanced}}
-
-  <!-- The public address. Every member accepts it, and balances clients across the cluster: clients.md -->
-  <service>
-    <name>public</name>
-{{- range .Addresses}}
-    <accept>{{x .}}</accept>
+{{- range .Services}}
+{{- if .Back.Directory}}{{template "files" .}}{{else}}{{template "service" .}}{{end}}
 {{- end}}
-    <type>balancer</type>
-{{- range .Origins}}
-    <cross-site-constraint>
-      <!-- An allowed origin, in addition to the gateway's own: security.md -->
-      <allow-origin>{{x .}}</allow-origin>
-    </cross-site-constraint>
-{{- end}}
-  </service>
-{{- end}}
-
-  <service>
-    <name>{{.Back.Name}}</name>
-{{- if .Balanced}}
-    <accept>{{x .Own}}</accept>
-{{- else}}
-    <!-- The address that clients connect to. -->
-{{- range .Addresses}}
-    <accept>{{x .}}</accept>
-{{- end}}
-{{- end}}
-{{- if .Firewall}}
-    <!-- The name of the service behind the firewall: the same as the <accept> in inner.xml. It is never resolved. -->
-    <connect>{{x .Reversed}}</connect>
-{{- else}}
-{{- with .Back.Connect}}
-    <!-- The backend.{{with $.Back.Recipe}} Clients for browsers and Node: {{.}}{{end}} -->
-{{- range $.Back.Connects}}
-    <connect>{{x .}}</connect>
-{{- end}}
-{{- end}}
-{{- end}}
-{{- if .Balanced}}
-{{- range .Addresses}}
-    <balance>{{x .}}</balance>
-{{- end}}
-{{- end}}
-{{- if eq .Type "echo"}}
-    <!-- Echoes each message. To use a backend, change the type to proxy, and add above it
-         <connect>tcp://HOST:PORT</connect>: recipes -->
-{{- end}}
-    <type>{{.Type}}</type>
-{{- if or .Back.HTTP (and (not .Firewall) (or .Back.WebSocket .ConnectPolicy))}}
-    <properties>
-{{- if .Back.HTTP}}
-      <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
-      <use-forwarded>inject</use-forwarded>
-{{- end}}
-{{- if not .Firewall}}
-{{- template "servers" .}}
-{{- end}}
-    </properties>
-{{- end}}
-{{- if or (not .Back.HTTP) .ListensEverywhere}}
-    <accept-options>
-{{- if not .Back.HTTP}}
-{{- template "size"}}
-{{- end}}
-{{- if .ListensEverywhere}}
-      <!-- Listens on all addresses of this host; use ADDRESS:{{.Port}} for a single address. Behind a load balancer: tls.md -->
-      <{{.Scheme}}.bind>{{.Port}}</{{.Scheme}}.bind>
-{{- end}}
-    </accept-options>
-{{- end}}
-{{- if .Firewall}}
-    <connect-options>
-      <!-- The tunnel endpoint that the inner gateway connects to, and the shared key: reverse.md -->
-      <kz:reverse>{{x .Meeting}}</kz:reverse>
-      <kz:reverse.key>reverse.key</kz:reverse.key>
-{{- if .Back.HTTP}}
-      <!-- Forwards the client's request to the inner gateway. -->
-      <kz:connect.host>public</kz:connect.host>
-      <kz:connect.via>disabled</kz:connect.via>
-{{- else if not .Back.Stream}}
-      <!-- Forwards the client's request to the inner gateway. -->
-      <kz:connect.request>client</kz:connect.request>
-{{- if not .Balanced}}{{/* A client that was redirected asks for a member, whose host the inner gateway does not know. */}}
-      <kz:connect.host>public</kz:connect.host>
-{{- end}}
-{{- end}}
-    </connect-options>
-{{- else if or .Back.HTTP .Back.WebSocket}}
-    <connect-options>
-{{- template "asking" .}}
-    </connect-options>
-{{- end}}
-{{- range .Origins}}
-    <cross-site-constraint>
-      <!-- An allowed origin, in addition to the gateway's own: security.md -->
-      <allow-origin>{{x .}}</allow-origin>
-    </cross-site-constraint>
-{{- else}}
-{{- if not .Back.HTTP}}
-    <!-- Pages from other origins are refused. To allow an origin{{if .Balanced}}, add this here and in the balancer{{end}}:
-    <cross-site-constraint><allow-origin>https://www.example.com</allow-origin></cross-site-constraint> -->
-{{- end}}
-{{- end}}
-  </service>
+{{- range .Redirects}}{{template "redirect" .}}{{end}}
 {{- if .Secure}}
 
   <security>
@@ -201,8 +100,15 @@
     <kz:log.timestamps>enabled</kz:log.timestamps>
   </kz:gateway>
 {{- end}}
-{{- /* How clients are spread over the servers, and whether they outlast one. */}}
+{{- /* What the servers learn of the path, how clients are spread over them, and whether they outlast one. */}}
 {{- define "servers"}}
+{{- if .Back.TakesRequests}}
+      <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
+      <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
+{{- if and .KeepForwarded (not .TrustedProxies)}}
+      <kz:forwarded.keep>private</kz:forwarded.keep>
+{{- end}}
+{{- end}}
 {{- if eq .ConnectPolicy "hash"}}
       <!-- Keeps each client IP address on one server, the same at every member. For cookies and other keys: load-balancing.md -->
       <kz:connect.policy>hash</kz:connect.policy>

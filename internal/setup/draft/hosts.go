@@ -54,7 +54,8 @@ func (p *Plan) Hosts(answer string) error {
 
 // setMembers takes the addresses of several hosts.
 func (p *Plan) setMembers(hosts []string) error {
-	if path, _ := url.PathUnescape(p.front.Path); !p.back.HTTP() && strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
+	if path, _ := url.PathUnescape(p.front.Path); slices.ContainsFunc(p.routes, func(b backEnd) bool { return !b.HTTP() }) &&
+		strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
 		return frontError("clients are redirected between hosts, and %s is not valid in a redirect; use an ASCII path without spaces", path)
 	}
 	for i, h := range hosts {

@@ -17,7 +17,7 @@
     <!-- Echoes each message. To use a backend, change the type to proxy, and add above it <connect>tcp://HOST:PORT</connect>. -->
 {{- end}}
     <type>{{.Back.Type}}</type>
-{{- if or .ConnectPolicy .HandoverMode}}
+{{- if or .ConnectPolicy .Back.TakesRequests}}
     <properties>
 {{- template "servers" .}}
     </properties>
@@ -30,7 +30,7 @@
       <kz:reverse>{{x .Meeting}}</kz:reverse>
       <kz:reverse.key>reverse.key</kz:reverse.key>
     </accept-options>
-{{- if or .Back.HTTP .Back.WebSocket}}
+{{- if .Back.TakesRequests}}
     <connect-options>
 {{- template "asking" .}}
     </connect-options>

@@ -8,7 +8,7 @@ import (
 	"text/template"
 )
 
-// A Plan is what the answers come to. Behind and Firewall are answered first, then Front, then what concerns
+// A Plan is what the answers come to. Behind, Files and Firewall are answered first, then Front, then what concerns
 // both, then Hosts.
 type Plan struct {
 	Origins []string // of web pages that may connect
@@ -22,9 +22,14 @@ type Plan struct {
 	KeyInEnvironment bool
 	// Sticky keeps each client on one backend.
 	Sticky bool
+	// NoRedirect leaves port 80 closed beside port 443.
+	NoRedirect bool
+	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies.
+	KeepForwarded bool
 
 	handover    string // value of kz:handover; "" none
-	back        backEnd
+	routes      []backEnd
+	back        backEnd // the route that stands for all; in the plan of a service, its own
 	front       front
 	aliases     []string // further host names of the front
 	discovery   string   // a DNS name of all members, instead of Members

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,32 +9,68 @@ import (
 )
 
 // Behind takes the answer to what is behind the gateway: echo, the name of a broker's protocol, or the URIs of one or more
-// servers of one kind, separated by commas or spaces.
+// servers of one kind, separated by commas or spaces. Each may be for some paths only: /api,/ws=http://app:3000.
 func (p *Plan) Behind(answer string) error {
 	list := splitServers(answer)
-	var all backEnd
+	var routes []backEnd
+	var paths []string // that wait for their server
 	for i, text := range list {
-		b, err := parseBackEnd(text)
-		var c *Correction
-		if errors.As(err, &c) {
-			list[i] = c.Answer
-			c.Answer = strings.Join(list, ",")
+		if strings.HasPrefix(text, "/") {
+			path, server, named := strings.Cut(text, "=")
+			if paths, text = append(paths, path), server; !named {
+				continue
+			}
 		}
-		switch {
-		case err != nil:
-			return err
-		case i == 0:
-			all = b
-		case b.Connect == "" || b.Type != all.Type || b.Stream() != all.Stream():
-			return fmt.Errorf("%s and %s cannot share clients; name servers of one kind: all http, all ws or all tcp", list[0], text)
-		case slices.Contains(all.Connects(), b.Connect):
-			return fmt.Errorf("%s is listed twice; name each server once", text)
-		default:
-			all.Others = append(all.Others, b.Connect)
+		if paths == nil {
+			paths = []string{"/"}
 		}
+		for _, path := range paths {
+			var err error
+			routes, err = addServer(routes, path, text)
+			if c := (*Correction)(nil); errors.As(err, &c) {
+				list[i] = strings.TrimSuffix(list[i], text) + c.Answer
+				c.Answer = strings.Join(list, ",")
+			}
+			if err != nil {
+				return err
+			}
+		}
+		paths = nil
 	}
-	p.back = all
-	return nil
+	if paths != nil {
+		return fmt.Errorf("%s has no backend; write %[1]s=http://localhost:3000", paths[0])
+	}
+	return p.setRoutes(routes)
+}
+
+// addServer adds a server to the route of a path, which it creates if necessary.
+func addServer(routes []backEnd, path, text string) ([]backEnd, error) {
+	route, err := parseRoute(path)
+	if err != nil {
+		return nil, err
+	}
+	b, err := parseBackEnd(text, route)
+	if err != nil {
+		return nil, err
+	}
+	if b.Route = route; route != "" {
+		b.Path = "/"
+	}
+	i := slices.IndexFunc(routes, func(r backEnd) bool { return strings.TrimSuffix(r.Route, "/") == strings.TrimSuffix(route, "/") })
+	if i < 0 {
+		return append(routes, b), nil
+	}
+	switch all := &routes[i]; {
+	case all.Route != route:
+		return nil, fmt.Errorf("%s and %s take the same requests; write both alike", all.Route, route)
+	case b.Connect == "" || b.Type != all.Type || b.Stream() != all.Stream():
+		return nil, fmt.Errorf("%s and %s cannot share clients; name servers of one kind: all http, all ws or all tcp, or give one a path, as in /ws=%[2]s", cmp.Or(all.Connect, all.Name), text)
+	case slices.Contains(all.Connects(), b.Connect):
+		return nil, fmt.Errorf("%s is listed twice; name each server once", text)
+	default:
+		all.Others = append(all.Others, b.Connect)
+		return routes, nil
+	}
 }
 
 // splitServers returns at least one item. A comma in a query separates only if a scheme follows.
@@ -85,7 +122,7 @@ func (p *Plan) Handover(answer string) error {
 		mode = ""
 	case !slices.Contains([]string{"resume", "restart", "any-end"}, mode):
 		return fmt.Errorf("%q is not a mode; use resume for servers that pass on their state, and restart or any-end for stateless ones", answer)
-	case !p.CanHandOver():
+	case !slices.ContainsFunc(p.Services(), (*Plan).CanHandOver):
 		return errors.New("handover needs a ws:// backend, or an http:// backend that is not behind a firewall")
 	}
 	p.handover = mode
@@ -93,7 +130,14 @@ func (p *Plan) Handover(answer string) error {
 }
 
 // CanHandOver reports whether clients can stay connected while a server restarts.
-func (p *Plan) CanHandOver() bool { return p.back.WebSocket() || p.back.HTTP() && !p.Firewall }
+func (p *Plan) CanHandOver() bool {
+	return p.back.WebSocket() || p.back.Type == "http.proxy" && !p.Firewall
+}
 
 // HandoverMode returns the value of kz:handover, or "" for none.
-func (p *Plan) HandoverMode() string { return p.handover }
+func (p *Plan) HandoverMode() string {
+	if !p.CanHandOver() {
+		return ""
+	}
+	return p.handover
+}

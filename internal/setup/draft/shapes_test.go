@@ -15,8 +15,8 @@ import (
 
 // answers are those of the command line.
 type answers struct {
-	behind, front, hosts, proxies string
-	certificates                  []string
+	behind, files, front, hosts, proxies string
+	certificates                         []string
 	Plan
 }
 
@@ -25,6 +25,7 @@ func (a answers) plan() (*Plan, error) {
 	p.Wildcard = true
 	for _, take := range []func() error{
 		func() error { return p.Behind(cmp.Or(a.behind, "echo")) },
+		func() error { return p.Files(a.files) },
 		func() error { return p.Front(cmp.Or(a.front, p.Usual())) },
 		func() error { return p.SetCertificates(a.certificates) },
 		func() error { return p.Hosts(a.hosts) },
@@ -95,6 +96,73 @@ func TestServicesOfFrontsAndHosts(t *testing.T) {
 	}
 }
 
+func TestServicesOfPathsAndFiles(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "${my} app #1")
+	if err := cmp.Or(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "index.html"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		answers
+		want string
+	}{
+		{answers{behind: "/api,/ws=http://b:1", files: dir}, "directory http:/; http.proxy http:/api > http://b:1/api; http.proxy http:/ws > http://b:1/ws"},
+		{answers{behind: "mqtt", files: dir}, "directory http:/; proxy ws:/ > tcp://127.0.0.1:1883"},
+		{answers{behind: "/ws=ws://c:2 /api/=http://b:1/ http://d:3"}, "proxy ws:/ws > ws://c:2/ws; http.proxy http:/api/ > http://b:1/; http.proxy http:/ > http://d:3/"},
+		{answers{behind: "/a/b=http://b:1/v1,/a-b=http://c:2,/a/b=http://d:3/v1"}, "http.proxy http:/a/b > http://b:1/v1 > http://d:3/v1; http.proxy http:/a-b > http://c:2/a-b"},
+		{answers{behind: "/api=http://b:1", front: "localhost:8000/app"}, "http.proxy http:/app/api > http://b:1/api"},
+		{answers{behind: "/a=echo /b=echo", files: dir, hosts: "127.0.0.2,127.0.0.3"},
+			"directory http:/; balancer ws:/a; echo ws://127.0.0.2:8000/a@127.0.0.2:8000; balancer ws:/b; echo ws://127.0.0.2:8000/b@127.0.0.2:8000"},
+	} {
+		cfg := c.load(t)
+		if got := strings.NewReplacer("//localhost:8000", "", "@localhost:8000", "").Replace(outline(cfg)); got != c.want {
+			t.Errorf("got  %s\nwant %s", got, c.want)
+		}
+		if d := cfg.Services[0].Directory; d != nil && d.Directory != dir {
+			t.Errorf("serves %s, want %s", d.Directory, dir)
+		}
+	}
+}
+
+func TestPort80RedirectsToPort443(t *testing.T) {
+	for _, c := range []struct {
+		answers
+		want string
+	}{
+		{answers{front: "a.example.com/chat"}, "0.0.0.0:80 https://a.example.com/"},
+		{answers{behind: "http://b.test", front: "a.example.com,b.example.com"}, "0.0.0.0:80 https://a.example.com/ 0.0.0.0:80 https://b.example.com/"},
+		{answers{front: "a.example.com", hosts: "m1.example.com,m2.example.com"}, "m1.example.com:80 https://a.example.com/"},
+		{answers{front: "a.example.com", hosts: "members.test", proxies: "10.0.0.1"}, "0.0.0.0:80 https://a.example.com/"},
+		{answers{behind: "http://localhost", front: "a.example.com", Plan: Plan{Firewall: true}}, "0.0.0.0:80 https://a.example.com/"},
+		{answers{behind: "http://localhost", front: "a.example.com"}, ""},
+		{answers{behind: "/a=echo,/b=ws://127.0.0.1", front: "a.example.com"}, ""},
+		{answers{front: "a.example.com", Plan: Plan{NoRedirect: true}}, ""},
+		{answers{front: "ws://a.example.com:443"}, ""},
+	} {
+		var got []string
+		for _, s := range c.load(t).Services {
+			if s.Redirect != nil && s.AcceptOptions.OptionalBind {
+				got = append(got, s.Accepts[0].Bind.Socket(), s.Redirect.Location)
+			}
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s before %s: got %s, want %s", c.front, c.behind, got, c.want)
+		}
+	}
+}
+
+func TestFilesExposeNoPrivateKey(t *testing.T) {
+	dir := t.TempDir()
+	p, err := answers{files: dir, front: "wss://localhost:8443"}.plan()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for keys, exposed := range map[string]bool{".": true, "data": true, ".local/state": false, "..": false, "../other": false} {
+		if err := p.CheckSecrets(filepath.Join(dir, keys)); (err != nil) != exposed {
+			t.Errorf("keys in %s: %v", keys, err)
+		}
+	}
+}
+
 func TestAnswersThatCannotStartAreRefused(t *testing.T) {
 	for want, a := range map[string]answers{
 		"differ in more than the host name": {front: "ws://a.test,wss://b.test"},
@@ -105,6 +173,14 @@ func TestAnswersThatCannotStartAreRefused(t *testing.T) {
 		"at port 5942":                      {front: ":5942", hosts: "members.test"},
 		"or a port alone, such as :8080":    {hosts: "members.test"},
 		"would connect to itself":           {behind: "http://localhost:81", front: ":81", hosts: "a.test,b.test"},
+		"--behind /api,/ws=http://b:1":      {behind: "http://b:1", files: "."},
+		"no such file":                      {files: "nowhere"},
+		"is not a directory; write .":       {files: "doc.go"},
+		"/api has no backend":               {behind: "echo,/api"},
+		"is not a plain path":               {behind: "/api/*=http://b:1"},
+		"take the same requests":            {behind: "/api=http://b:1,/api/=http://c:1"},
+		"write /a,/b=http://localhost:3000": {behind: "/a,/b=localhost:3000"},
+		"without a path or files":           {behind: "/api=http://b:1", Plan: Plan{Firewall: true}},
 		"one DNS name":                      {front: ":81", hosts: "${members}"},
 		"neither an IP address nor":         {proxies: "10.0.0.0/8,proxy.test"},
 	} {

@@ -1,0 +1,72 @@
+package draft
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Files takes a directory to serve at the paths that no backend has, or nothing. It follows Behind, if there is a backend.
+func (p *Plan) Files(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	info, err := os.Stat(dir)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w; name the directory that has index.html", err)
+	case !info.IsDir():
+		return correct(filepath.Dir(dir), "%s is not a directory", dir)
+	}
+	if i := slices.IndexFunc(p.routes, func(b backEnd) bool { return b.Route == "" && b.HTTP() }); i >= 0 {
+		return fmt.Errorf("the files and %s would both take every path; say which paths go to the backend, as in --behind /api,/ws=%s",
+			p.routes[i].Connect, strings.TrimSuffix(p.routes[i].Connect, "/"))
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	return p.setRoutes(append([]backEnd{{Name: "files", Type: "directory", Path: "/", Directory: dir}}, p.routes...))
+}
+
+// DirectoryURI returns the value of directory, in which a plain path would be below the web root.
+func (b backEnd) DirectoryURI() string {
+	u := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(b.Directory), "/")}
+	return u.String()
+}
+
+// CheckSecrets fails if clients could download a private key: one that was named, or one that will be stored in dir.
+func (p *Plan) CheckSecrets(dir string) error {
+	var secrets []string
+	for _, files := range p.certificate.Pairs {
+		secrets = append(secrets, cmp.Or(files.Key, files.File))
+	}
+	if p.NeedsKeyFile() || p.Secure() && !p.HasCertificate() {
+		secrets = append(secrets, dir)
+	}
+	if i := slices.IndexFunc(secrets, p.serves); i >= 0 {
+		return fmt.Errorf("clients could download the private keys in %s; keep them outside of %s", resolved(secrets[i]), p.back.Directory)
+	}
+	return nil
+}
+
+// serves reports whether a path is among the files, which leave out what is hidden.
+func (p *Plan) serves(path string) bool {
+	if p.back.Directory == "" {
+		return false
+	}
+	below, err := filepath.Rel(resolved(p.back.Directory), resolved(path))
+	return err == nil && (below == "." || !strings.Contains("/"+filepath.ToSlash(below), "/."))
+}
+
+// resolved returns the absolute path without symbolic links, as far as it exists.
+func resolved(path string) string {
+	path, _ = filepath.Abs(path) // fails only without a working directory, in which case Files has failed
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return path
+}

@@ -1,0 +1,46 @@
+package draft
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Redirects returns a plan for each host name whose port 80 redirects to TLS.
+func (p *Plan) Redirects() (list []*Plan) {
+	if p.NoRedirect || !p.front.Secure || p.front.Port != usualPort(true) || p.backendHasPort80() {
+		return nil
+	}
+	for i, host := range p.frontHosts() {
+		s := *p
+		s.back = backEnd{Name: "redirect", Type: "http.redirect"}
+		if i > 0 {
+			s.back.Suffix = "-" + strconv.Itoa(i+1)
+		}
+		s.front = front{Host: host, Port: usualPort(false), Path: "/"}
+		list = append(list, &s)
+	}
+	return list
+}
+
+// Location is the target of a redirect.
+func (p *Plan) Location() string {
+	return p.address(front{Secure: true, Host: p.front.Host, Port: usualPort(true), Path: "/"})
+}
+
+// backendHasPort80 reports whether a backend listens where the redirect would. It could not start after the gateway.
+func (p *Plan) backendHasPort80() bool {
+	if p.Firewall && p.Named() {
+		return false
+	}
+	hosts := slices.Concat([]string{"localhost"}, p.frontHosts(), p.Members)
+	addrs, _ := net.InterfaceAddrs() // without them, the names above must do
+	for _, a := range addrs {
+		if network, err := netip.ParsePrefix(a.String()); err == nil {
+			hosts = append(hosts, network.Addr().String())
+		}
+	}
+	return slices.ContainsFunc(hosts, func(h string) bool { return p.behindAt(strings.Trim(h, "[]"), usualPort(false)) })
+}

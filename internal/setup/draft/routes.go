@@ -1,0 +1,60 @@
+package draft
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// routeSyntax has only characters with one spelling, so that routes that differ take different requests.
+var routeSyntax = regexp.MustCompile(`^(/[\w.~@:+-]+)+/?$`)
+
+// parseRoute returns the route of a path: "" for /.
+func parseRoute(text string) (string, error) {
+	switch {
+	case text == "/":
+		return "", nil
+	case !routeSyntax.MatchString(text) || path.Clean(text) != strings.TrimSuffix(text, "/"):
+		return "", fmt.Errorf("%q is not a plain path; write one like /api, which includes everything below it", text)
+	}
+	return text, nil
+}
+
+// setRoutes takes all that is behind the gateway.
+func (p *Plan) setRoutes(routes []backEnd) error {
+	if p.Firewall && !fitsTunnel(routes) {
+		return errOneTunnel
+	}
+	for i := range routes {
+		name := strings.ReplaceAll(strings.TrimSuffix(routes[i].Route, "/"), "/", "-")
+		routes[i].Suffix = name
+		for n := 2; name != "" && slices.ContainsFunc(routes[:i], func(b backEnd) bool { return b.Suffix == routes[i].Suffix }); n++ {
+			routes[i].Suffix = name + "-" + strconv.Itoa(n)
+		}
+	}
+	// The scheme of pages stands for the whole front: http.bind covers ws too.
+	p.routes, p.back = routes, routes[max(0, slices.IndexFunc(routes, backEnd.HTTP))]
+	return nil
+}
+
+var errOneTunnel = errors.New("a tunnel is written for one backend without a path or files; add those to the files afterwards")
+
+func fitsTunnel(routes []backEnd) bool {
+	return !slices.ContainsFunc(routes, func(b backEnd) bool { return b.Route != "" || b.Directory != "" })
+}
+
+// Services returns a plan for each route, which has only that backend and its part of the front.
+func (p *Plan) Services() (list []*Plan) {
+	for _, b := range p.routes {
+		s := *p
+		if s.back = b; b.Route != "" {
+			s.front.Path = strings.TrimSuffix(p.front.Path, "/") + b.Route
+		}
+		list = append(list, &s)
+	}
+	return list
+}

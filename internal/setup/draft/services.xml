@@ -1,0 +1,176 @@
+{{- /* The services of gateway.xml, each filled from its own plan. */}}
+{{- define "service"}}
+{{- if .Balanced}}
+
+  <!-- The public address. Every member accepts it, and balances clients across the cluster: clients.md -->
+  <service>
+    <name>public{{.Back.Suffix}}</name>
+{{- range .Addresses}}
+    <accept>{{x .}}</accept>
+{{- end}}
+    <type>balancer</type>
+{{- range .Origins}}
+    <cross-site-constraint>
+      <!-- An allowed origin, in addition to the gateway's own: security.md -->
+      <allow-origin>{{x .}}</allow-origin>
+    </cross-site-constraint>
+{{- end}}
+  </service>
+{{- end}}
+
+  <service>
+    <name>{{.Back.Name}}{{.Back.Suffix}}</name>
+{{- if .Balanced}}
+    <accept>{{x .Own}}</accept>
+{{- else}}
+    <!-- The address that clients connect to. -->
+{{- range .Addresses}}
+    <accept>{{x .}}</accept>
+{{- end}}
+{{- end}}
+{{- if .Firewall}}
+    <!-- The name of the service behind the firewall: the same as the <accept> in inner.xml. It is never resolved. -->
+    <connect>{{x .Reversed}}</connect>
+{{- else}}
+{{- with .Back.Connect}}
+    <!-- The backend.{{with $.Back.Recipe}} Clients for browsers and Node: {{.}}{{end}} -->
+{{- range $.Back.Connects}}
+    <connect>{{x .}}</connect>
+{{- end}}
+{{- end}}
+{{- end}}
+{{- if .Balanced}}
+{{- range .Addresses}}
+    <balance>{{x .}}</balance>
+{{- end}}
+{{- end}}
+{{- if eq .Type "echo"}}
+    <!-- Echoes each message. To use a backend, change the type to proxy, and add above it
+         <connect>tcp://HOST:PORT</connect>: recipes -->
+{{- end}}
+    <type>{{.Type}}</type>
+{{- if or .Back.TakesRequests (and (not .Firewall) .ConnectPolicy)}}
+    <properties>
+{{- if .Back.HTTP}}
+      <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
+      <use-forwarded>inject</use-forwarded>
+{{- end}}
+{{- if .Back.TakesRequests}}
+      <!-- Passes the client's IP address, in place of a forged one. -->
+      <kz:client.ip.header>X-Real-IP</kz:client.ip.header>
+{{- end}}
+{{- if not .Firewall}}
+{{- template "servers" .}}
+{{- end}}
+    </properties>
+{{- end}}
+{{- if or (not .Back.HTTP) .ListensEverywhere}}
+    <accept-options>
+{{- if not .Back.HTTP}}
+{{- template "size"}}
+{{- end}}
+{{- template "bind" .}}
+    </accept-options>
+{{- end}}
+{{- if .Firewall}}
+    <connect-options>
+      <!-- The tunnel endpoint that the inner gateway connects to, and the shared key: reverse.md -->
+      <kz:reverse>{{x .Meeting}}</kz:reverse>
+      <kz:reverse.key>reverse.key</kz:reverse.key>
+{{- if .Back.HTTP}}
+      <!-- Forwards the client's request to the inner gateway. -->
+      <kz:connect.host>public</kz:connect.host>
+      <kz:connect.via>disabled</kz:connect.via>
+{{- else if not .Back.Stream}}
+      <!-- Forwards the client's request to the inner gateway. -->
+      <kz:connect.request>client</kz:connect.request>
+{{- if not .Balanced}}{{/* A client that was redirected asks for a member, whose host the inner gateway does not know. */}}
+      <kz:connect.host>public</kz:connect.host>
+{{- end}}
+{{- end}}
+    </connect-options>
+{{- else if .Back.TakesRequests}}
+    <connect-options>
+{{- template "asking" .}}
+    </connect-options>
+{{- end}}
+{{- range .Origins}}
+    <cross-site-constraint>
+      <!-- An allowed origin, in addition to the gateway's own: security.md -->
+      <allow-origin>{{x .}}</allow-origin>
+    </cross-site-constraint>
+{{- else}}
+{{- if not .Back.HTTP}}
+    <!-- Pages from other origins are refused. To allow an origin{{if .Balanced}}, add this here and in the balancer{{end}}:
+    <cross-site-constraint><allow-origin>https://www.example.com</allow-origin></cross-site-constraint> -->
+{{- end}}
+{{- end}}
+  </service>
+{{- end}}
+
+{{- define "files"}}
+
+  <service>
+    <name>{{.Back.Name}}</name>
+    <!-- The address that clients connect to. A service with a longer path comes first. -->
+{{- range .Addresses}}
+    <accept>{{x .}}</accept>
+{{- end}}
+    <type>directory</type>
+    <properties>
+      <directory>{{x .Back.DirectoryURI}}</directory>
+      <welcome-file>index.html</welcome-file>
+      <location>
+        <!-- Browsers check for a new version of a page before they show it. -->
+        <patterns>**/*.html</patterns>
+        <cache-control>no-cache</cache-control>
+      </location>
+      <!-- The page for the routes of a single-page app, which are not files. -->
+      <kz:fallback>index.html</kz:fallback>
+      <kz:dotfiles>hide</kz:dotfiles>
+      <kz:range>on</kz:range>
+      <kz:compression>on</kz:compression>
+    </properties>
+{{- if .ListensEverywhere}}
+    <accept-options>
+{{- template "bind" .}}
+    </accept-options>
+{{- end}}
+{{- range .Origins}}
+    <cross-site-constraint>
+      <allow-origin>{{x .}}</allow-origin>
+    </cross-site-constraint>
+{{- end}}
+  </service>
+{{- end}}
+
+{{- define "redirect"}}
+
+  <!-- Redirects plain HTTP to TLS. The challenges of a certificate authority are answered first. -->
+  <service>
+    <name>{{.Back.Name}}{{.Back.Suffix}}</name>
+    <accept>{{x .Address}}</accept>
+    <type>http.redirect</type>
+    <properties>
+      <location>{{x .Location}}</location>
+      <status-code>308</status-code>
+      <kz:keep.path>on</kz:keep.path>
+    </properties>
+    <accept-options>
+{{- if .ListensEverywhere}}
+      <http.bind>80</http.bind>
+{{- else if and .Members (not .OnOneMachine)}}
+      <http.bind>${member}:80</http.bind>
+{{- end}}
+      <!-- If port 80 cannot be opened, the gateway warns and runs without it. -->
+      <kz:bind.optional>enabled</kz:bind.optional>
+    </accept-options>
+  </service>
+{{- end}}
+
+{{- define "bind"}}
+{{- if .ListensEverywhere}}
+      <!-- Listens on all addresses of this host; use ADDRESS:{{.Port}} for a single address. Behind a load balancer: tls.md -->
+      <{{.Scheme}}.bind>{{.Port}}</{{.Scheme}}.bind>
+{{- end}}
+{{- end}}
