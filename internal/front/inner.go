@@ -92,7 +92,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	if member {
 		i.target = bytes.Clone(a.Location)
 	}
-	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page}, Extensions: granted})
+	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target}, Extensions: granted})
 	i.ws.Hold(&x.admission.claim)
 	i.ws.SetHandler(innerConn{i})
 	i.arm()
@@ -245,7 +245,7 @@ func (i *inner) serve(r *wsx.Request, req *session.Request) {
 	i.t.Resume()
 	i.t.SetTimeout(0)
 	i.ws.SetHandler(i.ws)
-	req.Protocol = protocol
+	req.Protocol, req.Target = protocol, session.TargetOf(i.ws)
 	i.ws.Continue(&i.route.Route, &session.Upgrade{Request: *req, Extensions: granted})
 	i.ws.Hold(&claim)
 }

@@ -44,20 +44,28 @@ func (v *visit) EndsIn(d time.Duration, code wsproto.Code, reason string) {
 	v.expiry = accessDeadline{at: time.Now().Add(d), code: code, reason: reason}
 }
 
-// watchLogin keeps a request from its backend if its login expires while it waits for one.
+// isUnsent reports whether more of the request could reach a backend: it waits for one, or its body goes on.
+func (v *visit) isUnsent() bool { return !v.bodyDone || session.IsWaiting(v.visitor) }
+
+// watchLogin ends a request that is unsent when its login expires. A Content-Length is no reason to spare an upload, since
+// the client chooses it.
 func (v *visit) watchLogin() {
 	l := &v.expiry
-	if l.at.IsZero() || l.stop != nil || !session.IsWaiting(v.visitor) {
+	if l.at.IsZero() || l.stop != nil || !v.isUnsent() {
 		return
 	}
-	l.stop = v.w.Loop.After(time.Until(l.at), func() {
-		if session.IsWaiting(v.visitor) {
+	life := min(time.Until(l.at), longestLogin)
+	if !session.IsWaiting(v.visitor) {
+		life = max(life, loginGrace)
+	}
+	l.stop = v.w.Loop.After(life, func() {
+		if v.isUnsent() {
 			session.Revoke(v, session.ByLogin, wsproto.CodePolicyViolation, l.reason)
 		}
 	})
 }
 
-// loginGrace is the least time that a response gets from its head on. A page of unknown length whose request came just
+// loginGrace is the least time that a response or an upload gets from its head on. A page of unknown length whose request came just
 // before the login expired is not a stream.
 const loginGrace = time.Second
 
@@ -78,7 +86,7 @@ func (v *visit) limitStream(sized bool) {
 // to finish, also across an upgrade, unless more of it could reach the backend.
 func Withdraw(c session.Conversation, why session.End, code wsproto.Code, reason string, grace time.Duration) {
 	v, ok := c.(*visit)
-	if !ok || v.wantsUpgrade || v.Tunnels() || session.IsWaiting(v.visitor) || !v.bodyDone && code == wsproto.CodePolicyViolation {
+	if !ok || v.wantsUpgrade || v.Tunnels() || v.isUnsent() {
 		session.Revoke(c, why, code, reason)
 		return
 	}

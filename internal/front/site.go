@@ -67,13 +67,13 @@ func (x *exchange) startVisit(req *request) outcome {
 		return answered
 	}
 	v.own()
-	v.watchLogin()
 	raw, headLen, canRetry := req.raw, req.headLen, req.CanRetry()
 	x.visit, v.call = v, callActive
 	rest := v.forwardBody(raw[headLen:])
 	if x.visit != v {
 		return ended
 	}
+	v.watchLogin()
 	if canRetry {
 		v.retryLen, rest = headLen, raw
 	}
@@ -89,6 +89,7 @@ func (x *exchange) beginVisit(req *request) *visit {
 	w, route, head := x.w, req.route, req.Head
 	v := w.takeVisit()
 	v.x, v.request, v.user, v.delivery = x, &req.Request, req.Principal, *req.delivery
+	v.target = append(append(v.target, head.Authority...), req.decodedPath...)
 	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
 	v.close = head.Close && !(v.http10 && head.HasToken("Connection", "keep-alive"))
 	if route.Admin { // operators who look on do not hold up a drain

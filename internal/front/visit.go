@@ -26,6 +26,7 @@ type visit struct {
 	// The request.
 	request      *session.Request // is nil once Site.Visit has returned
 	user         string
+	target       []byte // is its [session.Target]
 	expiry       accessDeadline
 	body         http1.Body // tracks what has yet to come of the body
 	bodySize     int64      // counts the bytes of the body so far, without its framing
@@ -99,7 +100,10 @@ func (v *visit) recycle(why session.End) {
 		w.Answered(v)
 		w.Remove(v)
 	}
-	*v = visit{w: w, Entry: v.Entry} // by which those who listed it see that it is over
+	if cap(v.target) > maxPooledTarget {
+		v.target = nil
+	}
+	*v = visit{w: w, target: v.target[:0], Entry: v.Entry} // by which those who listed it see that it is over
 	if len(w.visits) < maxIdleExchanges {
 		w.visits = append(w.visits, v)
 	}
@@ -280,24 +284,16 @@ func (v *visit) CloseWrite() {
 	session.CloseWrite(v.x.t)
 }
 
-// Pause also stops the timeout of the request body, since the client cannot send any.
 func (v *visit) Pause() {
 	v.paused = true
 	v.x.t.Pause()
-	v.setBodyTimeout(0)
+	v.restartBodyTimer()
 }
 
 func (v *visit) Resume() {
 	v.paused = false
 	v.x.t.Resume()
-	v.setBodyTimeout(contentTimeout)
-}
-
-// setBodyTimeout bounds the wait for more of the request body, unless that is complete. 0 stops the timer.
-func (v *visit) setBodyTimeout(d time.Duration) {
-	if !v.bodyDone {
-		v.x.t.SetTimeout(d)
-	}
+	v.restartBodyTimer()
 }
 
 func (v *visit) End() {

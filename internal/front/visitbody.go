@@ -148,7 +148,7 @@ func (v *visit) wrote(n int) {
 	}
 	v.limitSilence()
 	if !v.paused {
-		v.setBodyTimeout(contentTimeout) // in full duplex, the client may be waiting for these bytes
+		v.restartBodyTimer() // in full duplex, the client may be waiting for these bytes
 	}
 }
 

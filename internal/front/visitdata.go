@@ -50,11 +50,7 @@ func (v *visit) forwardBody(p []byte) (rest []byte) {
 	v.bodyDone = v.body.Done()
 	x.bodyUnread = !v.bodyDone
 	v.Tunnelled(n, 0)
-	timeout := contentTimeout
-	if v.bodyDone || v.paused {
-		timeout = 0
-	}
-	x.t.SetTimeout(timeout)
+	x.t.SetTimeout(v.bodyTimeout())
 	v.limitSilence()
 	v.visitor.Content(p[:n], v.bodyDone)
 	return p[n:]
@@ -81,6 +77,32 @@ func (x *exchange) Splice(fd int) int {
 	}
 	return moved
 }
+
+// resetPoll is how soon a request that is not being read gives up its place in a queue after a reset.
+const resetPoll = 200 * time.Millisecond
+
+// bodyTimeout bounds the wait for more of the request body. A paused client cannot send any, but is checked for a reset
+// while it waits for a backend. 0 stands for no timer.
+func (v *visit) bodyTimeout() time.Duration {
+	switch {
+	case v.bodyDone:
+		return 0
+	case !v.paused:
+		return contentTimeout
+	case session.IsWaiting(v.visitor):
+		return resetPoll
+	}
+	return 0
+}
+
+func (v *visit) restartBodyTimer() {
+	if !v.bodyDone {
+		v.x.t.SetTimeout(v.bodyTimeout())
+	}
+}
+
+// CheckReset implements [session.Visit].
+func (v *visit) CheckReset() bool { return v.paused && session.CheckReset(v.x.t) }
 
 // failBody ends the visit of a client whose request body breaks the protocol or the limit.
 func (v *visit) failBody(err error) {

@@ -58,11 +58,15 @@ func (v *visit) Close(code wsproto.Code, reason string) {
 }
 
 // timeout handles the connection's timer. Before an upgrade it means that the request body has stalled, or the response
-// to a half-closed client.
+// to a half-closed client, unless the client is paused: see [visit.bodyTimeout].
 func (v *visit) timeout() {
 	switch {
 	case v.Tunnels():
 		v.clientTimeout()
+	case v.paused && !v.bodyDone:
+		if !v.CheckReset() {
+			v.restartBodyTimer()
+		}
 	case !v.isHalfClosed():
 		v.x.refused(Late, nil, nil, nil)
 		v.cancel(session.ByIdling)

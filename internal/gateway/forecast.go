@@ -45,7 +45,7 @@ func (g *Gateway) Outlook() *Outlook {
 		o.Services = append(o.Services, about)
 	}
 	o.Addresses, o.Meetings = g.listeners.Planned(), g.tunnels.Outlook()
-	o.listeners = g.listeners
+	o.migration = g.migration
 	o.Invalid = make(map[string]string)
 	for _, a := range check.TLSAccepts(g.cfg) {
 		if err := g.stores.Keys.Fault(a.URI.Host); err != nil && g.stores.Keys.Covers(a.URI.Host) {
@@ -119,15 +119,16 @@ type prospect struct {
 	next      *ServiceOutlook // nil if the service is removed
 	review    *review
 	networks  clientlimit.Networks // of next
-	listeners *accept.Listeners    // of the next generation; nil for an upgrade
+	from      *retiredRoute
+	migration *migration // of the next generation; nil for an upgrade
 }
 
 // prospectsOf returns the prospect of each route of g, whose realms are given.
 func prospectsOf(g *Gateway, next *Outlook, realms map[string]*keptRealm) map[*session.Route]*prospect {
-	prospects := make(map[*session.Route]*prospect)
+	prospects, retired := make(map[*session.Route]*prospect), retiredRoutes(g.services.describeRoutes(), realms)
 	for _, s := range g.services.list {
 		for _, r := range s.routes {
-			p := &prospect{service: s, listeners: next.listeners, next: next.successor(s.conf.Name, r.Accept)}
+			p := &prospect{service: s, from: retired[len(prospects)], migration: next.migration, next: next.successor(s.conf.Name, r.Accept)}
 			if to := p.next; to != nil && len(to.Rules) == len(to.Accepts) {
 				p.review = newReview(g.services.rulesOf(r), to.Rules[slices.Index(to.Accepts, r.Accept)], realms, next.Realms)
 			}
@@ -190,10 +191,8 @@ func (p *prospect) ofAddress(client netip.AddrPort) *farewell {
 
 // inPlace returns why a reload within the process would end a conversation, or nil. It runs on the conversation's loop.
 func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell {
-	if p.next == nil {
-		return &serviceGone
-	}
-	return cmp.Or(certificateCloseReason(c, p.listeners), p.ofAddress(c.RemoteAddr()), closeReason(w, c, p.review, p.service.continues()))
+	_, why := p.migration.judge(w, c, p.migration.successorOfRetired(p.from))
+	return why
 }
 
 // inUpgrade is inPlace for a new process.

@@ -1,15 +1,12 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -17,6 +14,15 @@ import (
 type retiredRoute struct {
 	route  keptRoute
 	realms map[string]*keptRealm
+	all    []keptRoute // of its generation
+}
+
+// retiredRoutes describes the routes of a generation to the next one.
+func retiredRoutes(all []keptRoute, realms map[string]*keptRealm) (list []*retiredRoute) {
+	for _, r := range all {
+		list = append(list, &retiredRoute{r, realms, all})
+	}
+	return list
 }
 
 // A migration moves the conversations of retired routes to the services of one generation, and closes those that its
@@ -27,7 +33,7 @@ type migration struct {
 
 	mu         sync.Mutex // serializes the creation of successors, which loops do on first use
 	realms     map[string]*keptRealm
-	successors sync.Map // maps a *retiredRoute to its *successor
+	successors sync.Map // maps a *retiredRoute or a detour to its *successor
 }
 
 const (
@@ -52,13 +58,30 @@ func (m *migration) successorOf(r *session.Route) *successor {
 	if !ok {
 		return nil
 	}
-	s, known := m.successors.Load(t)
+	return m.successorOfRetired(t)
+}
+
+func (m *migration) successorOfRetired(t *retiredRoute) *successor {
+	return m.successorBy(t, func() *successor { return m.g.services.successorOf(t, m.realms) })
+}
+
+// successorBy returns the successor with that key, and creates it on first use.
+func (m *migration) successorBy(key any, create func() *successor) *successor {
+	s, known := m.successors.Load(key)
 	if !known {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		s, _ = m.successors.LoadOrStore(t, m.g.services.successorOf(&t.route, t.realms, m.realms))
+		s, _ = m.successors.LoadOrStore(key, create())
 	}
 	return s.(*successor)
+}
+
+// usedSuccessors lists the successors that have been created.
+func (m *migration) usedSuccessors() (all []*successor) {
+	for _, s := range m.successors.Range {
+		all = append(all, s.(*successor))
+	}
+	return all
 }
 
 // currentRoute returns the route of the current generation that has replaced r, or nil.
@@ -76,13 +99,9 @@ func (m *migration) run() map[string]int {
 		m.move(w, c)
 		return true
 	}) // the loops stop only after the reload
-	var all []*successor
-	for _, s := range m.successors.Range {
-		all = append(all, s.(*successor))
-	}
 	m.closeUntrusted()
 	closed := make(map[string]int)
-	countEndings(g.log, all, closed)
+	countEndings(g.log, m.usedSuccessors(), closed)
 	return closed
 }
 
@@ -93,99 +112,85 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 	if s == nil {
 		return
 	}
-	if about, open := w.About(c); !open || about.Closing {
+	about, open := w.About(c)
+	bridge, isBridge := c.(session.Revoker)
+	if !open || about.Closing && !isBridge {
 		return
 	}
-	why := &serviceGone
-	if s.route != nil {
-		why = cmp.Or(certificateCloseReason(c, m.g.listeners), networkCloseReason(c, s.route.Options.Clients), closeReason(w, c, s.review, s.continues))
-	}
-	switch {
+	switch by, why := m.judge(w, c, s); {
+	case about.Closing:
+		if why != nil && why.isAboutAccess() { // its bytes pass for as long as it ignores the Close frame
+			bridge.Revoke(why.code, why.reason)
+		}
 	case why != nil:
-		s.countClosed(why)
-		m.end(w, c, s.route, why)
+		by.countClosed(why)
+		m.end(w, c, by.route, why)
 	case !front.Reassign(c, s.route, s.site):
 		w.Loop.After(migrateInterval, ifOpen(w, c, func() { m.g.current.Load().migration.move(w, c) }))
 	}
 }
 
-// closeReason returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
-// continues says whether its service takes over conversations. A reload and its dry run both decide by it.
-func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
-	switch {
-	case session.IsRequest(c):
-		return v.ofRequest(front.UserOf(w, c), session.OriginOf(c))
-	case v == nil && !continues:
-		return &notContinued
-	case v == nil:
-		return nil
-	}
-	k := &session.Kept{User: front.UserOf(w, c), Origin: session.OriginOf(c)}
-	if !v.sameType() { // which only works between two messages
-		if whole, _ := w.Keep(c, session.Inspection{}); whole != nil {
-			k.Paused, k.What = whole.Paused, whole.What
-		}
-	}
-	return v.of(k)
-}
-
-// networkCloseReason returns nil unless limits, which may be nil, deny the network of the client of c.
-func networkCloseReason(c session.Conversation, limits *clientlimit.Limits) *farewell {
-	if limits != nil && limits.Denies(c.RemoteAddr().Addr()) != clientlimit.None {
-		return &addressDenied
-	}
-	return nil
-}
-
-// certificateCloseReason returns nil unless the client of c has shown a certificate that ls do not trust.
-func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *farewell {
-	if !ls.VerifiesClients() {
-		return nil
-	}
-	if t := front.ConnectionOf(c); t != nil && !ls.Trusts(t) {
-		return &certificateWithdrawn
-	}
-	return nil
-}
-
-// end closes c, which would have gone on with the route next. A request gets some time to finish.
+// end closes c because of the route next, which is nil if its service is removed. A request gets some time to finish.
 func (m *migration) end(w *session.Worker, c session.Conversation, next *front.Route, why *farewell) {
-	if why.isAboutAccess() {
-		withdraw(c, &next.Route, why)
-		return
-	}
 	closeNow := ifOpen(w, c, func() { c.Close(why.code, why.reason) })
-	if session.IsInFrame(c) {
+	switch {
+	case why.isAboutAccess():
+		m.withdraw(c, &next.Route, why)
+		return
+	case session.IsInFrame(c):
 		session.CloseAfterFrame(c, why.code)
-	} else if !session.IsRequest(c) {
+	case why == &serviceGone && !m.outlivesService(c):
+		session.Revoke(c, session.ByServer, why.code, why.reason)
+		return
+	case !session.IsRequest(c):
 		closeNow()
 		return
 	}
 	w.Loop.After(max(m.g.cfg.Gateway.DrainTimeout, withdrawnGrace), closeNow)
 }
 
+// outlivesService reports whether c is a request that may finish although its service is removed. One that no backend has
+// yet may only if the configuration still has a route for it.
+func (m *migration) outlivesService(c session.Conversation) bool {
+	if !session.IsRequest(c) || front.IsHandshake(c) {
+		return false
+	}
+	found, _ := m.reassess().RoutesOf(c, nil)
+	return found != nil || !session.IsWaiting(session.Served(c))
+}
+
 // withdraw ends a conversation whose client the route r does not admit.
-func withdraw(c session.Conversation, r *session.Route, why *farewell) {
+func (m *migration) withdraw(c session.Conversation, r *session.Route, why *farewell) {
 	end := session.ByLogin
 	if why == &addressDenied { // which has a report of its own
 		end = session.ByServer
-		r.Options.Limited(c.RemoteAddr(), r.Options.Clients.Denies(c.RemoteAddr().Addr()), session.Disconnected)
+		client := m.reassess().AddressOf(c)
+		r.Options.Limited(client, r.Options.Clients.Denies(client.Addr()), session.Disconnected)
 	}
 	front.Withdraw(c, end, why.code, why.reason, withdrawnGrace)
 }
 
-// reviewRestored ends the conversations of w that an upgrade has brought and that their connection disqualifies, which
-// no snapshot shows. It runs before any of them has had a turn.
-func (m *migration) reviewRestored(w *front.Worker) {
+// reviewRestored ends the conversations of w that an upgrade has brought and that their connection or their target
+// disqualifies, which [successor.assignRoute] cannot see. It runs before any of them has had a turn.
+func (m *migration) reviewRestored(w *front.Worker, routes []*successor) {
+	successors := make(map[*session.Route]*successor)
+	for _, s := range routes {
+		if s.route != nil {
+			successors[&s.route.Route] = s
+		}
+	}
 	for c := range w.All() {
-		r := w.RouteOf(c)
-		if r.Options.Clients == nil && !m.g.listeners.VerifiesClients() {
+		s := successors[w.RouteOf(c)]
+		if about, open := w.About(c); s == nil || !open || about.Closing {
 			continue
 		}
-		why := cmp.Or(certificateCloseReason(c, m.g.listeners), networkCloseReason(c, r.Options.Clients))
-		if about, open := w.About(c); why != nil && open && !about.Closing {
-			countAt(r, why)
-			withdraw(c, r, why)
+		by, why := s, m.connectionCloseReason(c, &s.route.Route)
+		if why == nil {
+			by, why = m.judgeTarget(w.Worker, c, s)
+		}
+		if why != nil {
+			by.countClosed(why)
+			m.withdraw(c, &by.route.Route, why)
 		}
 	}
 }
@@ -207,7 +212,7 @@ func (m *migration) closeUntrusted() {
 	for i, w := range ls.Workers {
 		revoke := func(c session.Conversation) bool {
 			if about, open := w.About(c); open && !about.Closing && certificateCloseReason(c, ls) != nil {
-				withdraw(c, about.Route, &certificateWithdrawn)
+				m.withdraw(c, about.Route, &certificateWithdrawn)
 			}
 			return true
 		}

@@ -63,6 +63,7 @@ func (r *Reload) sockets() *accept.Switchover {
 
 // Foresee is the dry run: it reports which clients Commit would close, or why it would fail.
 func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
+	r.next.migration.prepare(nil)
 	next := r.next.Outlook()
 	next.Blocked = r.next.BlockedAddresses()
 	if err := cmp.Or(r.old.CutOff(next), r.old.CheckAddresses(next)); err != nil {
@@ -147,8 +148,9 @@ func (r *Reload) switchGenerations() (pause time.Duration, err error) {
 
 // retireRoutes marks the old routes, whose descriptions are given, so that [migration] moves their conversations.
 func (r *Reload) retireRoutes(described []keptRoute, realms map[string]*keptRealm) {
+	retired := retiredRoutes(described, realms)
 	for i, route := range r.old.services.routes() {
-		route.Retire(&retiredRoute{described[i], realms})
+		route.Retire(retired[i])
 	}
 	if bridge := r.old.listeners.Bridge; bridge != nil {
 		bridge.Retire(struct{}{}) // it has no rules, and nothing to migrate

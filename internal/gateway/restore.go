@@ -19,6 +19,7 @@ func (g *Gateway) restoreConnections() {
 		return
 	}
 	routes, strangers := g.services.successors(s.state), s.strangers()
+	g.migration.prepare(s.Realms)
 	g.given.Commit()
 	g.committed = true
 	inherit.Close(strangers...)
@@ -55,7 +56,7 @@ func (g *Gateway) restoreConnections() {
 	if s.Closed == nil {
 		s.Closed = make(map[string]int)
 	}
-	kept := -countEndings(g.log, routes, s.Closed)
+	kept := -countEndings(g.log, append(routes, g.migration.usedSuccessors()...), s.Closed)
 	for i := range loops {
 		kept += loops[i].kept
 		if n := loops[i].lost; n > 0 {
@@ -130,7 +131,7 @@ func (g *Gateway) restoreLoop(w *front.Worker, r *restoredLoop, routes []*succes
 			}
 		}
 	}
-	g.migration.reviewRestored(w)
+	g.migration.reviewRestored(w, routes)
 }
 
 func (g *Gateway) restoreConversation(w *front.Worker, k *session.Kept, routes []*successor, p *accept.Passage) {

@@ -111,7 +111,7 @@ func TestReview(t *testing.T) {
 			if err := gob.NewDecoder(&b).Decode(&carried); err != nil {
 				t.Fatal(err)
 			}
-			next := now.services.successorOf(&carried.Routes[0], carried.Realms, realmsOf(now.cfg))
+			next := now.services.successorOf(retiredRoutes(carried.Routes, carried.Realms)[0], realmsOf(now.cfg))
 			if got := next.review.of(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}
@@ -183,7 +183,7 @@ func TestRateWithdrawn(t *testing.T) {
 	if next := g.services.successors(&state{Routes: []keptRoute{r}})[0]; next.route.Options.Tune == nil {
 		t.Error("the rate stays")
 	}
-	if next := g.services.successorOf(&keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}, nil, nil); next.assignRoute(new(session.Kept)).Service != (parting{farewell: serviceGone}) {
+	if next := g.services.successorOf(&retiredRoute{route: keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}}, nil); next.assignRoute(new(session.Kept)).Service != (parting{farewell: serviceGone}) {
 		t.Error("a service that is gone says nothing")
 	}
 }

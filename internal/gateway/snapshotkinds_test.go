@@ -72,6 +72,7 @@ func (g *generator) stream(number *int, port netip.AddrPort) *accept.KeptStream 
 func (g *generator) busyStream(number *int) {
 	k := random[accept.KeptStream](g.sample)
 	k.UDP, k.BackEnd, k.Paused, k.Joined, k.Nobody = nil, netip.AddrPort{}, false, 0, false
+	k.ByProxy = k.ByProxy && !k.Proxied
 	c := &k.Conn
 	c.FD, c.Port, c.State, c.Limit, c.High = g.socket("tcp"), g.web, connPaused, c.Limit<<16, c.High<<8
 	c.Lent[0].Bytes, c.Lent[0].Sent, c.Lent[0].Lent = slices.Repeat(c.Lent[0].Bytes, 4096), 0, true

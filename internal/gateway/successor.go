@@ -13,6 +13,7 @@ import (
 
 // A successor says what becomes of the conversations of one old route, after a reload or an upgrade.
 type successor struct {
+	from      *retiredRoute
 	route     *front.Route          // the new route; nil if the configuration has none for them
 	review    *review               // finds the clients that the new route does not admit; nil if no change concerns them
 	continues bool                  // the service of route takes over conversations, if it has any
@@ -77,8 +78,8 @@ func (l *services) nextRoutes(old []keptRoute) (list []*front.Route) {
 func (l *services) successors(s *state) []*successor {
 	l.clearPacing(s.Routes)
 	list, realms := make([]*successor, len(s.Routes)), realmsOf(l.cfg)
-	for i := range s.Routes {
-		list[i] = l.successorOf(&s.Routes[i], s.Realms, realms)
+	for i, from := range retiredRoutes(s.Routes, s.Realms) {
+		list[i] = l.successorOf(from, realms)
 		if now := list[i].route; now != nil {
 			for _, e := range list[i].endings {
 				l.traffic.ServiceOf[&e.Route.Route] = l.traffic.ServiceOf[&now.Route]
@@ -88,8 +89,8 @@ func (l *services) successors(s *state) []*successor {
 	return list
 }
 
-func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptRealm) *successor {
-	s := &successor{endings: make(map[*farewell]*ending)}
+func (l *services) successorOf(from *retiredRoute, realmsNow map[string]*keptRealm) *successor {
+	s, r := &successor{from: from, endings: make(map[*farewell]*ending)}, &from.route
 	now := l.nextRoute(r)
 	if now == nil {
 		s.addEnding(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
@@ -98,12 +99,17 @@ func (l *services) successorOf(r *keptRoute, realms, realmsNow map[string]*keptR
 	service := l.byConf[l.traffic.ServiceOf[&now.Route]]
 	s.route, s.continues = now, service.continues()
 	s.site, _ = service.run.(session.ClaimHolder)
-	if s.review = newReview(r.Rules, l.rulesOf(now), realms, realmsNow); s.review != nil {
+	s.setReview(newReview(r.Rules, l.rulesOf(now), from.realms, realmsNow))
+	return s
+}
+
+// setReview gives s its review, which may be nil, and an ending for each result of that.
+func (s *successor) setReview(v *review) {
+	if s.review = v; v != nil {
 		for _, f := range farewells {
-			s.addEnding(f, now)
+			s.addEnding(f, s.route)
 		}
 	}
-	return s
 }
 
 // clearPacing has the new routes remove a rate that the old ones have set on their sockets. No client may use them yet.

@@ -19,8 +19,9 @@ type Kept struct {
 	Arrival Arrival
 	User    string
 	Origin  string // of the page that the client runs in; "" for none, or [OtherOrigin]
-	Paused  bool   // nothing is read from the client, because somebody cannot follow
-	What    any    // what it is itself: a pointer to a type that columns.Register knows
+	Target  Target
+	Paused  bool // nothing is read from the client, because somebody cannot follow
+	What    any  // what it is itself: a pointer to a type that columns.Register knows
 }
 
 // A Passage takes the streams of one loop into the new process.
@@ -55,6 +56,7 @@ func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
 		return nil, true
 	}
 	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out, State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
+	k.Target = w.targets[e]
 	_, k.Paused = w.paused[e]
 	k.What, ok = keep(c, p)
 	return k, ok
@@ -87,6 +89,7 @@ func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	e.id, e.In, e.Out, e.State, e.Arrival = k.ID, k.In, k.Out, k.State, k.Arrival
 	e.began -= uint32(k.Age / Tick)
 	w.ComesFrom(c, []byte(k.Origin))
+	w.setTarget(e, k.Target)
 	if k.User != "" {
 		w.users[e] = k.User
 	}

@@ -41,6 +41,7 @@ type Request struct {
 	Protocol  string   // the one that was agreed on; empty for none
 	Deflate   bool     // the client and we may compress messages; see [PassDeflated]
 	Since     []byte   // a returning client's place in a feed; nil for one that does not follow places, see [Places]
+	Target    Target   // empty for the accept URI itself
 	Begun     any      // what an [Asker] has given with the answer that begins the conversation
 	Vendor    bool     // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
 }

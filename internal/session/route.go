@@ -78,9 +78,10 @@ func (Discard) Frame(Channel, *wsproto.Frame)        {}
 func (Discard) Drained(Channel)                      {}
 func (Discard) Closed(Channel, wsproto.Code, []byte) {}
 
-// Identify notes the user and the origin of c, for which req has asked.
+// Identify notes the user, the origin and the target of c, for which req has asked.
 func (w *Worker) Identify(c Conversation, req *Request) {
 	w.ComesFrom(c, req.Origin)
+	w.setTarget(c.entry(), req.Target)
 	if req.Principal != "" {
 		w.users[c.entry()] = req.Principal
 	}

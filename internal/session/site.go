@@ -50,8 +50,8 @@ type Visit interface {
 	RemoteAddr() netip.AddrPort
 	// LocalAddr is where the client has connected; zero if that is not known.
 	LocalAddr() netip.AddrPort
-	// EndsIn limits an upgraded connection, or a response without a Content-Length, to d from now. A WebSocket is closed
-	// with code and reason; anything else is aborted. It must be called before Respond or Switch.
+	// EndsIn limits an upgraded connection, an upload, or a response without a Content-Length, to d from now. A WebSocket
+	// is closed with code and reason; anything else is aborted. It must be called before Respond or Switch.
 	EndsIn(d time.Duration, code wsproto.Code, reason string)
 
 	// Reply is an answer to fill in, whose fields live until it has been sent by Answer, or by the
@@ -89,6 +89,8 @@ type Visit interface {
 	// Pause and Resume hold back the content of the request.
 	Pause()
 	Resume()
+	// CheckReset reports whether a paused client has reset its connection, which nothing else would notice. Left follows.
+	CheckReset() bool
 	// End says that the answer is complete.
 	End()
 	// Cut ends the client's connection so that the client can tell that the response is incomplete.

@@ -38,11 +38,12 @@ type Worker struct {
 	Handshakes latency.Recent
 	tallies    map[tallyKey]*Tally
 	// What few conversations have.
-	users  map[*Entry]string    // who has logged in
-	pinged map[*Entry]time.Time // when a Ping was sent that has no answer yet
-	paused map[*Entry]time.Time // since when the peer is not read from
-	full   map[*Entry]Transport // of peers that have much to read
-	movers map[*Entry]string    // the words of clients that can move; [asked] when they are about to
+	users   map[*Entry]string    // who has logged in
+	targets map[*Entry]Target    // what was asked for below the accept URI
+	pinged  map[*Entry]time.Time // when a Ping was sent that has no answer yet
+	paused  map[*Entry]time.Time // since when the peer is not read from
+	full    map[*Entry]Transport // of peers that have much to read
+	movers  map[*Entry]string    // the words of clients that can move; [asked] when they are about to
 	// leaving is how many of the movers have been asked.
 	leaving int
 	// clients are the addresses for Ended and RecordEnd, which the kernel forgets with a closed connection.
@@ -69,6 +70,7 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		tallies:       make(map[tallyKey]*Tally),
 		users:         make(map[*Entry]string), pinged: make(map[*Entry]time.Time),
 		paused: make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
+		targets: make(map[*Entry]Target),
 		movers:  make(map[*Entry]string),
 		clients: make(map[*Entry]netip.AddrPort),
 	}
@@ -112,6 +114,9 @@ func (w *Worker) Remove(c Conversation) {
 	e.ReleaseLimits()
 	if len(w.users) > 0 {
 		delete(w.users, e)
+	}
+	if len(w.targets) > 0 {
+		delete(w.targets, e)
 	}
 	if len(w.clients) > 0 {
 		delete(w.clients, e)

@@ -29,6 +29,8 @@ type forwarded struct {
 	accepted
 	client netip.AddrPort
 	chain  []*x509.Certificate // that the client has shown to a peer which says so, see [CertificateOn]
+
+	byProxy bool // a trusted proxy has named the client in a header, and not a member
 }
 
 // RemoteAddr implements [session.Transport].
@@ -41,7 +43,7 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	}
 	c, relayed, ok := p.vouchers.Relayed(r)
 	if ok {
-		return forwarded{t.(accepted), c.Addr, c.Chain}
+		return forwarded{accepted: t.(accepted), client: c.Addr, chain: c.Chain}
 	}
 	peer := t.RemoteAddr()
 	if !relayed && !p.proxies.trust(peer.Addr()) {
@@ -51,7 +53,7 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	if !certain && p.filtersAddresses { // as the proxy, a client could hide from the lists
 		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
 	}
-	return forwarded{t.(accepted), client, nil}
+	return forwarded{accepted: t.(accepted), client: client, byProxy: true}
 }
 
 // filtersAddresses reports whether any service allows or denies networks. A client may be relayed to it from any port.

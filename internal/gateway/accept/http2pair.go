@@ -29,7 +29,7 @@ func (s stream) pair() (accepted, error) {
 	s.SetTimeout(0)
 	s.SetHandler(&b.stream)
 	s.Resume()
-	return paired{forwarded{far, s.RemoteAddr(), CertificateOn(s)}}, nil
+	return paired{forwarded{accepted: far, client: s.RemoteAddr(), chain: CertificateOn(s)}}, nil
 }
 
 // A joint splices a stream to a socket on its loop, and is the handler of the socket.

@@ -20,6 +20,7 @@ type KeptStream struct {
 	Conn    engine.Kept
 	Client  netip.AddrPort        // whom the peer speaks for; zero: for itself
 	Proxied bool                  // by the PROXY protocol, for good
+	ByProxy bool                  // by the header of a trusted proxy
 	UDP     *datagrams.KeptClient // instead of all that
 	BackEnd netip.AddrPort        // of a socket for datagrams; zero for others
 	Paused  bool                  // and nobody reads from that
@@ -59,7 +60,7 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 			s.Client, s.Proxied, t = at.client, true, at.accepted
 			continue
 		case forwarded:
-			s.Client, t = at.client, at.accepted
+			s.Client, s.ByProxy, t = at.client, at.byProxy, at.accepted
 			continue
 		case *dial.OverTLS:
 			t = at.Transport
@@ -144,7 +145,7 @@ func (p *Passage) resume(number int, prefix []byte, open func(accepted) session.
 		case s.Proxied:
 			return asClient(s.Client, t)
 		case s.Client.IsValid():
-			return forwarded{t, s.Client, nil}
+			return forwarded{accepted: t, client: s.Client, byProxy: s.ByProxy}
 		}
 		return t
 	}

@@ -106,7 +106,7 @@ func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	w, client := ls.Workers[c.Loop().Index()], c
 	if trusted := proxies(k.owner.AcceptOptions.TrustedProxies); k.raw.Guard != nil && trusted.trust(c.RemoteAddr().Addr()) {
-		client = forwarded{c, c.RemoteAddr(), nil} // the certificate of a proxy is no login
+		client = forwarded{accepted: c, client: c.RemoteAddr()} // the certificate of a proxy is no login
 	}
 	req, claim, why := w.AdmitStream(client, k.raw)
 	switch {

@@ -43,11 +43,12 @@ type Listeners struct {
 	*lineage
 
 	sockets         []*socket
-	both            map[uint16]bool // ports at which one socket for [::] hears IPv4 too
-	verifiesClients bool            // a socket asks for client certificates
-	binding         sync.Mutex      // guards what sockets listen with, and closed; loops never take it
-	closed          bool            // nothing listens any more
-	holding         atomic.Bool     // see Handover.AvoidHTTP2
+	anyPortOf       map[*front.Route]*port // one of the ports at which each route is bound
+	both            map[uint16]bool        // ports at which one socket for [::] hears IPv4 too
+	verifiesClients bool                   // a socket asks for client certificates
+	binding         sync.Mutex             // guards what sockets listen with, and closed; loops never take it
+	closed          bool                   // nothing listens any more
+	holding         atomic.Bool            // see Handover.AvoidHTTP2
 }
 
 // Run gives the listeners the loops on which connections live.

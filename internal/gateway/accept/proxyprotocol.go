@@ -22,7 +22,7 @@ func asClient(client netip.AddrPort, t accepted) accepted {
 	if !client.IsValid() {
 		return t
 	}
-	return proxyClient{forwarded{t, client, nil}}
+	return proxyClient{forwarded{accepted: t, client: client}}
 }
 
 // behindProxies puts the PROXY protocol, if the socket has it, under TLS and under what open

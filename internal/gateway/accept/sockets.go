@@ -123,6 +123,7 @@ func (ls *Listeners) newPort(secure bool) *port {
 // Plan groups the accepts of all services by socket. Wildcard addresses come
 // first, the one of IPv6 before all, because they hear what comes to others.
 func (ls *Listeners) Plan() error {
+	ls.anyPortOf = make(map[*front.Route]*port)
 	var all, below []spot
 	names := conf.Remembered(conf.SystemResolver{})
 	for _, s := range ls.Config.Services {
@@ -238,6 +239,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 	}
 	p.widen(&c.AcceptOptions, r.Site != nil, ls.Config.Gateway.FirstByteTimeout == 0)
 	p.routes.add(a.URI, binding{path: a.URI.Path, kind: kind, route: r}, p.Secure)
+	ls.anyPortOf[r] = p
 	p.policies.add(a.URI, origin.Access{Path: a.URI.Path, Constraints: r.Origins.Constraints}, p.Secure)
 	return nil
 }

@@ -142,7 +142,7 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 	case upgrade != "":
 		fmt.Fprintf(conn, switching, upgrade, "")
 		b.echoBytes(conn, in)
-	case req.URL.Path == "/stream":
+	case strings.HasSuffix(req.URL.Path, "/stream"):
 		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\n%s\r\n", len(text), text) }})()
 		io.Copy(io.Discard, in)

@@ -90,7 +90,7 @@ func (s *site) request(id identity, method, below, body string) *http.Request {
 	if s.usesTLS() {
 		scheme = "https://"
 	}
-	req := testkit.Must(http.NewRequestWithContext(s.t.Context(), method, scheme+s.address+s.prefix()+below, strings.NewReader(body)))
+	req := testkit.Must(http.NewRequestWithContext(s.t.Context(), method, scheme+s.address+s.prefix()+s.below+below, strings.NewReader(body)))
 	if id.address != loopback && s.trustsProxy && !s.usesProxyProtocol() {
 		req.Header.Set("X-Forwarded-For", id.address)
 	}

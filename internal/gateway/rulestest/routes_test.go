@@ -59,7 +59,7 @@ func (s *site) configurations() []string {
 			element("cross-site-constraint", element("allow-origin", "*")))
 		return []string{s.serviceXML(reverse) + security, outer}
 	}
-	return []string{s.serviceXML(s.listenerOptions()) + s.pagesXML() + security}
+	return []string{s.serviceXML(s.listenerOptions()) + s.innerXML() + s.pagesXML() + security}
 }
 
 // balancerXML has the realm and the origins of its service, and leaves the limits to that, as the manual advises.

@@ -11,6 +11,10 @@ var (
 	noTLSInTunnel = via(tunneled).exempt("TLS ends at the outer gateway, which is a proxy like any other")
 	notYetSending = in(queued, dialing, inHandover, awaitingLogin).exempt("a rate shows in what comes back, which is nothing during the wait")
 	notSending    = over(eventSource, shortRequest, streamRequest, streamPost, download).exempt("the rates do not apply to requests and their bodies")
+	notYetRouted  = in(idle, awaitingLogin).exempt("the request is routed and admitted when it goes on, as that of a new client")
+	onlyAtAccept  = always.exempt("no backend gets a path below the accept URI")
+
+	servesBelow = condition(func(p path) bool { return p.service.kind == "http.proxy" || p.service.connectOptions != "" })
 )
 
 // rules are the rows of the table.
@@ -98,6 +102,22 @@ var rules = []rule{
 	}},
 	{name: "ca-removed", clauses: []clause{noTLSOnUDP, noTLSInTunnel, always.check(withdrawsCAByReload)}},
 	{name: "ca-removed-from-file", clauses: []clause{noTLSOnUDP, noTLSInTunnel, always.check(withdrawsCAByFile)}},
+	{name: "address-denied-below", clauses: []clause{notYetRouted, servesBelow.check(deniesAddressBelow), onlyAtAccept}},
+	{name: "login-needed-below", clauses: []clause{notYetRouted, servesBelow.check(requiresLoginBelow), onlyAtAccept}},
+	{name: "proxy-distrusted", clauses: []clause{
+		notYetRouted,
+		over(udpFlow).exempt("no proxy speaks for a UDP client"),
+		via(relayed).exempt("the member with the service knows the client's address, but not the proxy's"),
+		via(tunneled).exempt("as for a relayed client"),
+		always.check(distrustsProxy),
+	}},
+	{name: "service-removed", clauses: []clause{
+		notYetRouted,
+		over(tcpStream, udpFlow).exempt("the accept URI has no path, by which this check removes it"),
+		in(served).and(over(streamRequest, streamPost, download)).exempt("a request has kz:drain.timeout to finish"),
+		via(direct).check(removesService),
+		always.exempt("the service ends its clients as on the direct path"),
+	}},
 
 	{name: "token-expired", clauses: []clause{
 		noLoginOnUDP,

@@ -14,7 +14,9 @@ import (
 // A policy is the part of a configuration that says who may use a service. The zero value admits everybody.
 type policy struct {
 	acceptOptions  string
-	trustsProxy    bool // clients can have any address
+	trustsProxy    bool    // clients can have any address
+	distrustsProxy bool    // the gateway trusts another one
+	inner          *policy // of a second service, at the path that site.below names
 	origins        []string
 	login          loginKind
 	users          []string // of the user file
@@ -43,6 +45,7 @@ type site struct {
 	address     string    // to which clients connect
 	behind      string    // of the service itself, if a balancer or an outer gateway has address
 	links       [2]string // the addresses of cluster members, or of a tunnel endpoint
+	below       string    // the path that clients use, relative to the accept URI
 	backend     *backend
 	loginServer *loginServer
 	clients     []*client
@@ -87,6 +90,20 @@ func (s *site) prefix() string {
 
 // serviceXML returns the service under test.
 func (s *site) serviceXML(acceptOptions string) string {
+	return s.serviceAtXML(s.name, s.uri(s.behind), acceptOptions)
+}
+
+// innerXML returns the second service, if the policy has one.
+func (s *site) innerXML() string {
+	if s.inner == nil {
+		return ""
+	}
+	inner := *s
+	inner.policy = *s.inner
+	return inner.serviceAtXML(s.name+"-inner", s.uri(s.behind)+s.below, s.listenerOptions())
+}
+
+func (s *site) serviceAtXML(name, accept, acceptOptions string) string {
 	connect := ""
 	if s.backend != nil {
 		connect = element("connect", s.backend.url+s.service.backendPath)
@@ -98,7 +115,7 @@ func (s *site) serviceXML(acceptOptions string) string {
 	if s.service.kind == "directory" {
 		properties += element("directory", "file:"+s.files())
 	}
-	return element("service", element("name", s.name), element("accept", s.uri(s.behind)), connect, element("type", s.service.kind),
+	return element("service", element("name", name), element("accept", accept), connect, element("type", s.service.kind),
 		element("properties", properties), element("accept-options", acceptOptions, s.acceptOptions),
 		element("connect-options", s.service.connectOptions), s.constraintsXML())
 }
@@ -115,7 +132,9 @@ func (s *site) pagesXML() string {
 // listenerOptions are the accept options on which all services at the public address must agree.
 func (s *site) listenerOptions() string {
 	options := s.certificateOption()
-	if s.trustsProxy || s.proxyProtocol {
+	if s.distrustsProxy {
+		options += element("kz:trusted.proxies", "192.0.2.200")
+	} else if s.trustsProxy || s.proxyProtocol {
 		options += element("kz:trusted.proxies", loopback)
 	}
 	if s.usesProxyProtocol() {
@@ -152,6 +171,11 @@ func (s *site) securityXML() string {
 	}
 	if s.usesTLS() || s.service.hasTLSBackend() {
 		stores += element("truststore", element("file", s.writeTruststore()))
+	}
+	if s.login == noLogin && s.inner != nil {
+		realm := *s
+		realm.policy = *s.inner
+		return element("security", stores, realm.realmXML())
 	}
 	return element("security", stores, s.realmXML())
 }

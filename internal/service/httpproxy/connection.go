@@ -79,6 +79,9 @@ func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 
 // sendBuffered gives the back end what there is of the request.
 func (c *connection) sendBuffered() {
+	if c.v.CheckReset() {
+		return
+	}
 	c.t.Write(c.early.B)
 	buffers.Put(c.early)
 	c.early = nil

@@ -43,7 +43,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 		p = c.ends.pass(p)
 	}
 	if c.early != nil {
-		if c.early = buffers.Append(c.early, p); len(c.early.B) > maxEarly {
+		if c.early = buffers.Append(c.early, p); len(c.early.B) > maxEarly && !whole {
 			c.v.Pause()
 		}
 	} else if len(p) > 0 {

@@ -1,0 +1,73 @@
+package accept
+
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A Reassessment tells a reload how the new listeners would see a client that has come to the old ones.
+type Reassessment struct{ *Listeners }
+
+// RoutesOf returns the route that the request of c would find, and the enclosing one whose rules would apply to it as well.
+// Either may be nil, and both are if c has no target. own is the route that continues c, or nil.
+func (ls Reassessment) RoutesOf(c session.Conversation, own *front.Route) (found, enclosing *front.Route) {
+	target, kind := front.TargetOf(c)
+	if target == "" {
+		return nil, nil
+	}
+	p := ls.anyPortOf[own] // an emulated WebSocket has no connection between two requests
+	if t := front.ConnectionOf(c); t != nil {
+		_, p = ls.portAt(session.LocalAddr(t))
+	}
+	if p == nil {
+		return nil, nil
+	}
+	authority, path := target.Split()
+	found, _ = p.routes.Route(authority, path, kind)
+	return found, p.routes.Guards(authority, path, kind)
+}
+
+// AddressOf returns the address by which the client of c counts: that of its proxy, if that is not trusted any more.
+func (ls Reassessment) AddressOf(c session.Conversation) netip.AddrPort {
+	if t := front.ConnectionOf(c); t != nil {
+		if proxy, ok := ls.untrustedProxy(t); ok {
+			return proxy
+		}
+	}
+	return c.RemoteAddr()
+}
+
+// untrustedProxy returns the nearest of the proxies that have named the client of t and that ls would not believe.
+func (ls Reassessment) untrustedProxy(t session.Transport) (proxy netip.AddrPort, found bool) {
+	switch t := t.(type) {
+	case stream:
+		return ls.untrustedProxy(t.under())
+	case proxyClient:
+		k, _ := ls.portAt(t.LocalAddr())
+		if k == nil || engine.PipeName(k.addr) != "" { // a tunnel names its clients, whatever proxies are trusted
+			return proxy, false
+		}
+		o, peer := &k.owner.AcceptOptions, t.accepted.RemoteAddr()
+		return peer, !o.ProxyProtocol || !proxies(o.TrustedProxies).trust(peer.Addr())
+	case forwarded:
+		if proxy, found = ls.untrustedProxy(t.accepted); found || !t.byProxy {
+			return proxy, found
+		}
+		_, p := ls.portAt(t.LocalAddr())
+		peer := t.accepted.RemoteAddr()
+		return peer, p != nil && !p.proxies.trust(peer.Addr())
+	}
+	return proxy, false
+}
+
+// portAt returns the socket and the port that serve a local address. Either may be nil.
+func (ls Reassessment) portAt(local netip.AddrPort) (*socket, *port) {
+	k, _ := ls.socketFor(netip.AddrPortFrom(local.Addr().Unmap(), local.Port()), false)
+	if k == nil {
+		return nil, nil
+	}
+	return k, k.portOf(local)
+}

@@ -1,0 +1,109 @@
+package gateway
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// This file judges an open or waiting client as the new configuration would judge the same request from the same peer.
+
+// judge returns why c, whose route has the successor s, cannot go on, and the successor whose route is the cause. why is nil
+// if c can go on. A reload and its dry run both decide by it.
+func (m *migration) judge(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *farewell) {
+	if s.route != nil {
+		if why = cmp.Or(m.connectionCloseReason(c, &s.route.Route), closeReason(w, c, s.review, s.continues)); why != nil {
+			return s, why
+		}
+	}
+	if by, why = m.judgeTarget(w, c, s); why == nil && s.route == nil {
+		return s, &serviceGone
+	}
+	return by, why
+}
+
+// judgeTarget is judge by the other routes whose rules apply to the request of c now, as that of a new service below the
+// path of its own. A client that they admit stays with its own service.
+func (m *migration) judgeTarget(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *farewell) {
+	found, enclosing := m.reassess().RoutesOf(c, s.route)
+	for _, k := range [...]detour{{s.from, found, false}, {s.from, enclosing, true}} {
+		if k.to == nil || k.to == s.route {
+			continue
+		}
+		by = m.successorBy(k, func() *successor { return m.newDetour(k) })
+		if why = cmp.Or(m.connectionCloseReason(c, &k.to.Route), closeReason(w, c, by.review, true)); why != nil {
+			return by, why
+		}
+	}
+	return nil, nil
+}
+
+func (m *migration) reassess() accept.Reassessment {
+	return accept.Reassessment{Listeners: m.g.listeners}
+}
+
+// A detour leads from a retired route to another one than its successor.
+type detour struct {
+	from     *retiredRoute
+	to       *front.Route
+	encloses bool // see [front.Router].Guards
+}
+
+// newDetour returns a successor that only reviews and counts clients.
+func (m *migration) newDetour(k detour) *successor {
+	before, now := k.from.route.Rules, m.g.services.rulesOf(k.to)
+	now.Type = "" // it takes nobody over
+	i := slices.IndexFunc(k.from.all, func(r keptRoute) bool { return r.Accept == k.to.Accept })
+	if i >= 0 && (k.encloses || k.to.Balancer != nil) { // the client has passed that route on the way to its own
+		before = k.from.all[i].Rules
+	}
+	s := &successor{route: k.to, endings: make(map[*farewell]*ending)}
+	s.setReview(newReview(before, now, k.from.realms, m.realms))
+	return s
+}
+
+// closeReason returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
+// continues says whether its service takes over conversations.
+func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
+	switch {
+	case session.IsRequest(c):
+		return v.ofRequest(front.UserOf(w, c), session.OriginOf(c))
+	case v == nil && !continues:
+		return &notContinued
+	case v == nil:
+		return nil
+	}
+	k := &session.Kept{User: front.UserOf(w, c), Origin: session.OriginOf(c)}
+	if !v.sameType() { // which only works between two messages
+		if whole, _ := w.Keep(c, session.Inspection{}); whole != nil {
+			k.Paused, k.What = whole.Paused, whole.What
+		}
+	}
+	return v.of(k)
+}
+
+// connectionCloseReason returns nil unless the certificate or the network of the client of c disqualifies it for r.
+func (m *migration) connectionCloseReason(c session.Conversation, r *session.Route) *farewell {
+	if why := certificateCloseReason(c, m.g.listeners); why != nil {
+		return why
+	}
+	if limits := r.Options.Clients; limits != nil && limits.Denies(m.reassess().AddressOf(c).Addr()) != clientlimit.None {
+		return &addressDenied
+	}
+	return nil
+}
+
+// certificateCloseReason returns nil unless the client of c has shown a certificate that ls do not trust.
+func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *farewell {
+	if !ls.VerifiesClients() {
+		return nil
+	}
+	if t := front.ConnectionOf(c); t != nil && !ls.Trusts(t) {
+		return &certificateWithdrawn
+	}
+	return nil
+}

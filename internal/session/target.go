@@ -1,0 +1,25 @@
+package session
+
+import "strings"
+
+// A Target is the authority and the decoded path of a client's request, such as "example.com/chat/room1". A reload routes
+// it again. Most conversations are with the accept URI itself, and have the empty Target, which takes no memory.
+type Target string
+
+// Split returns the authority and the path.
+func (t Target) Split() (authority, path []byte) {
+	b, i := []byte(t), max(strings.IndexByte(string(t), '/'), 0)
+	return b[:i], b[i:]
+}
+
+// TargetOf returns the target that c was opened with.
+func TargetOf(c Conversation) Target {
+	e := c.entry()
+	return e.Worker().targets[e]
+}
+
+func (w *Worker) setTarget(e *Entry, t Target) {
+	if t != "" && e.index >= 0 {
+		w.targets[e] = t
+	}
+}
