@@ -162,9 +162,7 @@ func (x *exchange) serveRequests(p []byte) {
 		}
 		x.setState(stateReady)
 		x.next, x.seen, x.bodyUnread = n, 0, w.req.HasBody()
-		if x.port.Forwarded != nil {
-			x.t, x.client = x.port.Forwarded(x.t, &w.req), netip.AddrPort{}
-		}
+		x.findClient(&w.req)
 		x.asked(&w.req)
 		switch x.serve(x.begin(&w.req, p, n)) {
 		case ended:

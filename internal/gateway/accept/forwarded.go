@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -35,6 +36,16 @@ type forwarded struct {
 
 // RemoteAddr implements [session.Transport].
 func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
+
+var _ front.Proxied = forwarded{}
+
+// Proxy implements [front.Proxied].
+func (f forwarded) Proxy() session.Transport {
+	if !f.byProxy {
+		return nil
+	}
+	return f.accepted
+}
 
 // clientOf is [front.Port.Forwarded]. The request before may have been another client's.
 func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport {

@@ -95,3 +95,14 @@ func TestServiceBelowSparesWhomItAdmitsAndOtherPaths(t *testing.T) {
 		})
 	}
 }
+
+func TestIdleConnectionForgetsTheClientThatAFormerProxyHasNamed(t *testing.T) {
+	t.Parallel()
+	c := newCell(t, path{carrier: shortRequest, service: httpProxyTo("http", "page")})
+	c.trustsProxy, c.acceptOptions = true, element("kz:client.allow", c.bystander.address)
+	c.start()
+	conn := c.connect(c.bystander).wantServed().conn
+	c.trustsProxy = false
+	c.reload()
+	c.connectOn(conn, c.bystander).wantRefused(http.StatusForbidden)
+}
