@@ -158,3 +158,44 @@ func TestReloadReportsQueuedHandshakesThatLoseAccess(t *testing.T) {
 		bystander.expectHead("HTTP/1.1 101")
 	})
 }
+
+func TestQueuedHandshakesKeepTheirPlaceInAnUpgrade(t *testing.T) {
+	t.Parallel()
+	const clients = 6
+	r := harness.NewRig(t, 1)
+	s := &scriptedSite{t: t, backEnd: listenTCP(t, r.Network+".240")}
+	s.Member = r.Run(0, harness.Svc("app", "proxy", "ws", "/app/", harness.Elements("connect", "ws://"+s.backEnd.Addr().String()+"/"),
+		harness.Props("kz:connect.maximum", "1", "kz:handover.wait", "600")+harness.Elements(
+			"accept-options", harness.Elements("kz:client.handshake.rate", harness.Itoa(clients)+"/min"),
+			"connect-options", harness.Elements("kz:connect.request", "client"))))
+	const handshake = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+	first := s.dial(0)
+	first.ask("GET first HTTP/1.1", handshake)
+	_ = s.backEnd.SetDeadline(harness.Deadline())
+	c, err := s.backEnd.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := newWire(t, c)
+	_ = server.SetDeadline(harness.Deadline())
+	if _, err := ws.Upgrade(server); err != nil {
+		t.Fatal(err)
+	}
+	first.expectHead("HTTP/1.1 101")
+	queued := make([]*wire, clients-1)
+	for i := range queued { // the descriptors have the opposite order of the queue
+		queued[len(queued)-1-i] = s.dial(0)
+	}
+	for i, c := range queued {
+		c.ask("GET "+harness.Itoa(i)+" HTTP/1.1", handshake)
+		s.WantSum(float64(i+1), float64(i+1), "gateway_upstream_waiting")
+	}
+
+	upgrade(s.Member)
+	s.WantSum(clients-1, clients-1, "gateway_upstream_waiting")
+	_ = server.Close()
+	for i, c := range queued {
+		s.accept("GET " + harness.Itoa(i) + " HTTP/1.1").send("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
+		c.expectHead("HTTP/1.1 404")
+	}
+}

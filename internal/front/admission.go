@@ -2,6 +2,7 @@ package front
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -32,6 +33,7 @@ type admission struct {
 	charged  charges
 	logins   []routeLogin
 	waitedAt *Route            // the last route whose guard or backend has kept the request waiting
+	asked    time.Time         // is when a backend was first asked for its handshake, in this process or the one before
 	claim    clientlimit.Claim // its place among its client's connections, until a conversation holds that
 }
 

@@ -2,6 +2,7 @@ package front
 
 import (
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -63,6 +64,37 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 		}
 	}
 	return nil, nil, false
+}
+
+// A KeptAdmission is what a request that the new process serves from its beginning must not lose.
+type KeptAdmission struct {
+	Charged []string  // the services whose handshake rate it has met
+	Asked   time.Time // when it began to wait for a backend; zero if it has not
+}
+
+// KeepAdmission describes the request for which [Unanswered] has reported true.
+func KeepAdmission(h session.Handler) (k KeptAdmission) {
+	var charged charges
+	switch h := h.(type) {
+	case *exchange:
+		charged, k.Asked = h.admission.charged, h.admission.asked
+	case *relayEnd:
+		charged = h.r.charged
+	}
+	for _, service := range charged {
+		if service != "" {
+			k.Charged = append(k.Charged, service)
+		}
+	}
+	return k
+}
+
+// Restore gives k to the first request of h, which [Worker.Open] has just returned.
+func (k *KeptAdmission) Restore(h session.Handler) {
+	if x, ok := h.(*exchange); ok {
+		copy(x.admission.charged[:], k.Charged)
+		x.admission.asked = k.Asked
+	}
 }
 
 // IsClosing reports whether h handles a connection whose conversation has announced its end, as by a Close frame.

@@ -79,6 +79,10 @@ var notRestored = map[string]string{
 	"gateway.keptCounts.Requests":    "only release 1.2.0 and earlier write it; it is added to the tallies of a loop",
 	"gateway.keptCounts.Handshakes":  "run down with time, see package clientlimit",
 
+	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
+	"front.KeptAdmission.Charged":  "as the admission",
+	"front.KeptAdmission.Asked":    "as the admission",
+
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",
 	"session.Counts.Queued":      "a gauge, which conversations count anew",

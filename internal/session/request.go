@@ -37,13 +37,14 @@ type Request struct {
 	Ticket    any       // what the route's guard knows of it
 
 	// Of a request for a conversation.
-	Protocols []string // the subprotocols that a backend may choose from, in the client's order
-	Protocol  string   // the one that was agreed on; empty for none
-	Deflate   bool     // the client and we may compress messages; see [PassDeflated]
-	Since     []byte   // a returning client's place in a feed; nil for one that does not follow places, see [Places]
-	Target    Target   // empty for the accept URI itself
-	Begun     any      // what an [Asker] has given with the answer that begins the conversation
-	Vendor    bool     // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
+	Protocols []string  // the subprotocols that a backend may choose from, in the client's order
+	Protocol  string    // the one that was agreed on; empty for none
+	Deflate   bool      // the client and we may compress messages; see [PassDeflated]
+	Since     []byte    // a returning client's place in a feed; nil for one that does not follow places, see [Places]
+	Target    Target    // empty for the accept URI itself
+	Asked     time.Time // when its wait for an [Asker] began, which may be before an upgrade of the process; zero for now
+	Begun     any       // what an [Asker] has given with the answer that begins the conversation
+	Vendor    bool      // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
 }
 
 // CloneTarget returns a request with copies of what a backend may be told of r: its host, path, query and header.

@@ -176,7 +176,7 @@ func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, en
 			}
 		case ok:
 			if n, ok := p.Keep(at); ok {
-				requests = append(requests, KeptRequest{n, read})
+				requests = append(requests, KeptRequest{n, read, front.KeepAdmission(h)})
 			}
 		default:
 			p.keepArrival(c, h, &arrivals)
@@ -204,7 +204,9 @@ func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (k
 			open := p.opener(q.Stream)
 			p.resume(q.Stream, q.Read, func(t accepted) session.Handler {
 				p.track(q.Stream, t)
-				return open(t)
+				h := open(t)
+				q.Admission.Restore(h)
+				return h
 			})
 		})
 	}
@@ -224,8 +226,9 @@ func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (k
 
 // A KeptRequest is an HTTP connection with what has been read of it and not answered.
 type KeptRequest struct {
-	Stream int
-	Read   []byte
+	Stream    int
+	Read      []byte
+	Admission front.KeptAdmission
 }
 
 // keepArrival describes a new connection whose client has not begun a TLS handshake, or whose load

@@ -19,6 +19,7 @@ type question struct {
 	protocols      []string              // offered to the back end; nil once the client has been told one
 	client         netip.AddrPort        // who waits for the answer
 	then           func(*session.Answer) // waits for the answer; nil when the client has one already
+	since          time.Duration         // by clock, when that wait began
 	answer         *session.Answer       // that has come
 
 	forwards bool // the client's request, and the answer is the client's
@@ -37,6 +38,9 @@ func (s *Service) CanAsk() bool {
 // let in and told by a close code, as all others are.
 func (s *Service) Ask(w *session.Worker, r *session.Request, then func(*session.Answer)) (leave func()) {
 	q := &question{clientRequest: s.clientRequestOf(r.Client.RemoteAddr(), r), protocols: r.Protocols, client: r.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
+	if q.since = clock(); !r.Asked.IsZero() {
+		q.since -= max(time.Since(r.Asked), 0)
+	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, question: q}
 	if !q.forwards {
 		w.Loop.After(choiceTime, p.letIn)

@@ -46,6 +46,9 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	if p.question != nil {
 		p.failover.request = p.question.clientRequest
 	}
+	if p.asks() {
+		p.failover.waitingSince = p.question.since
+	}
 }
 
 // dial connects to the next endpoint, waits for one, or turns the client away.
@@ -80,6 +83,8 @@ func (p *pair) enqueue() {
 	since := clock()
 	if p.failover != nil {
 		since = p.failover.waitingSince
+	} else if p.asks() {
+		since = p.question.since
 	}
 	p.state = stateQueued
 	p.lease.Wait(epoch.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
