@@ -137,3 +137,25 @@ func TestForwardedWithoutForLeavesTheClientToXForwardedFor(t *testing.T) {
 		}
 	}
 }
+
+func TestTrustedForwardedGivesTheSchemeAndTheHost(t *testing.T) {
+	at, back, j := freeport.At(t, "127.0.0.1"), freeport.At(t, "127.0.0.1"), new(judge)
+	serve(t, back, j)
+	start(t, "<service><name>app</name><accept>http://app.test/</accept><connect>http://"+back+"/</connect>"+hostForwarders["http.proxy that injects"].elements+
+		"<accept-options><tcp.bind>"+at+"</tcp.bind>"+trustLoopback+"</accept-options></service>")
+	for _, tt := range []struct{ lines, want string }{
+		{`Forwarded: for=192.0.2.1;proto=https;host="app.test:8443"`, "https://app.test:8443"},
+		{"Forwarded: for=192.0.2.1;proto=https;host=other.test", "https://app.test"},
+		{"Forwarded: for=192.0.2.1;proto=https, for=127.0.0.2;proto=http", "https://app.test"},
+		{"Forwarded: for=192.0.2.2;proto=https, for=192.0.2.1", "http://app.test"},
+		{"Forwarded: for=192.0.2.1;proto=https\nX-Forwarded-Proto: http", "http://app.test"},
+		{"Forwarded: proto=https\nX-Forwarded-For: 192.0.2.1", "http://app.test"},
+	} {
+		if r := get(t, at, "/", "app.test", with(upgrade, strings.Split(tt.lines, "\n")...)...); r.StatusCode != 101 {
+			t.Fatal(r.Status)
+		}
+		if h := j.last().Header; h.Get("X-Forwarded-Proto")+"://"+h.Get("X-Forwarded-Host") != tt.want {
+			t.Errorf("%q: the backend got %v, want %s", tt.lines, h, tt.want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,11 +53,39 @@ func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Reques
 			p.logIgnoredHost(f, route, ignored)
 		}
 	}
-	if host, _ = http1.Find(fields, headers.ForwardedHost); !http1.IsAuthority(host) {
+	host, _ = http1.Find(fields, headers.ForwardedHost)
+	scheme, _ = r.Header(headers.ForwardedProto)
+	if r.Count(headers.ForwardedFor) == 0 { // else the proxy may have passed Forwarded on as its client wrote it
+		element := p.proxies.clientElement(fields)
+		host, scheme = orParam(host, element, "host"), orParam(scheme, element, "proto")
+	}
+	if !http1.IsAuthority(host) {
 		host = nil
 	}
-	scheme, _ = r.Header(headers.ForwardedProto)
 	return host, scheme
+}
+
+// clientElement returns the element of Forwarded that the first of the proxies has written, or nil.
+func (n proxies) clientElement(fields []http1.Field) (element []byte) {
+	for _, f := range slices.Backward(fields) {
+		for list := f.Value; http1.EqualFold(f.Name, headers.Forwarded) && len(list) > 0; {
+			_, element = headers.CutLastElement(bytes.TrimRight(list, ", \t"))
+			rest, from, found := readStandard(list)
+			if found != named || !n.trust(from.Addr()) {
+				return element
+			}
+			list = rest
+		}
+	}
+	return element
+}
+
+// orParam returns value, or without one a parameter of an element of Forwarded.
+func orParam(value, element []byte, name string) []byte {
+	if param, count := headers.Param(element, name); value == nil && count == 1 {
+		return param
+	}
+	return value
 }
 
 // logIgnoredHost logs once a minute for each service, since any client of the proxy may be the cause.

@@ -58,6 +58,7 @@ const (
 
 var (
 	// Injected is for http.proxy with use-forwarded inject. It has the five fields that KAAZING Gateway writes.
+	// It adds an address behind a trusted proxy too: a backend that counts hops would otherwise reach the client's own claim.
 	Injected = &Forwarding{
 		names: []string{ForwardedHost, ForwardedProto, ForwardedFor, ForwardedServer, Forwarded}, chain: chainExtended, omitsNoHost: true,
 	}
@@ -146,7 +147,13 @@ const separator = ", "
 // appendReceived writes the received lines of a list, each followed by a separator.
 func (c *Client) appendReceived(dst []byte, name string) []byte {
 	for _, f := range c.Received {
-		if http1.EqualFold(f.Name, name) && len(bytes.TrimSpace(f.Value)) > 0 {
+		if !http1.EqualFold(f.Name, name) {
+			continue
+		}
+		if name == Forwarded {
+			f.Value = wellFormedEnd(f.Value)
+		}
+		if len(bytes.TrimSpace(f.Value)) > 0 {
 			dst = append(append(dst, f.Value...), separator...)
 		}
 	}

@@ -91,3 +91,21 @@ func TestHopByHopFields(t *testing.T) {
 		}
 	}
 }
+
+func TestInjectedElementFollowsOnlyWellFormedOnes(t *testing.T) {
+	const own = "for=192.0.2.7;by=unknown;proto=http"
+	for received, want := range map[string]string{
+		`for=192.0.2.1;x="`:                  "",
+		`for=192.0.2.1;x="\"`:                "",
+		`for=192.0.2.1;x=a"b"`:               "",
+		`for=_a, x="`:                        "",
+		`junk`:                               "",
+		`x=", for=192.0.2.1`:                 "for=192.0.2.1, ",
+		`for=_a;x="b,\";c", host=app.test:8`: `for=_a;x="b,\";c", host=app.test:8, `,
+	} {
+		c := Client{Addr: netip.MustParseAddr("192.0.2.7"), Received: fieldsOf("Forwarded: " + received)}
+		if got, _ := http1.Find(Injected.AppendFields(nil, &c), Forwarded); string(got) != want+own {
+			t.Errorf("%s becomes %s, want %s", received, got, want+own)
+		}
+	}
+}

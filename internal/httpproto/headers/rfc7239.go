@@ -65,6 +65,45 @@ func CutLastElement(list []byte) (rest, element []byte) {
 	return nil, bytes.Trim(list, blanks)
 }
 
+// wellFormedEnd returns the elements of Forwarded behind the last malformed one, whose open quote would swallow ours.
+func wellFormedEnd(list []byte) []byte {
+	for unread := list; len(unread) > 0; {
+		rest, element := CutLastElement(unread)
+		if !isWellFormed(element) {
+			return bytes.TrimLeft(list[len(unread):], ","+blanks)
+		}
+		unread = rest
+	}
+	return list
+}
+
+// isWellFormed reports whether each parameter of an element has a name, and a value that is quoted whole or not at all.
+func isWellFormed(element []byte) bool {
+	for param := range params(element) {
+		name, value, found := bytes.Cut(param, []byte{'='})
+		if !found || !http1.IsToken(name) || bytes.ContainsAny(value, `"\,`) && !isQuoted(value) {
+			return false
+		}
+	}
+	return true
+}
+
+// isQuoted reports whether text is one quoted string (RFC 9110 §5.6.4).
+func isQuoted(text []byte) bool {
+	if !bytes.HasPrefix(text, []byte{'"'}) {
+		return false
+	}
+	for i := 1; i < len(text); i++ {
+		switch text[i] {
+		case '\\':
+			i++
+		case '"':
+			return i == len(text)-1
+		}
+	}
+	return false
+}
+
 // isEscaped reports whether an odd number of backslashes stands before text[i].
 func isEscaped(text []byte, i int) bool {
 	return (i-len(bytes.TrimRight(text[:i], `\`)))%2 == 1

@@ -42,7 +42,7 @@ type connection struct {
 	stalled     bool            // the back end takes no more of its body
 	early       *buffers.Buffer // what is sent once the connection stands
 	kept        []byte          // the head, if redirects are followed
-	ends        *trailers       // of chunks in which a client could say what it may not; nil for others
+	ends        *trailers       // of a chunked body; nil for others
 	redirect    *redirect       // the last one that was followed; nil without
 
 	// Of the answer.
@@ -72,7 +72,7 @@ func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 	c.host, c.kept = append(c.host[:0], r.Authority...), c.kept[:0]
 	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.trails, c.ends = false, false, false, false, false, false, false, nil
 	c.throttled = false
-	if r.Chunked && s.guards(r) {
+	if r.Chunked {
 		c.ends = &trailers{s: s, body: http1.BodyOf(r)}
 	}
 }

@@ -43,7 +43,7 @@ func (rw *rewriter) cookies() bool { return rw.domain || rw.path }
 // the back end has been told it, and else empty.
 func (h *Handler) mapLocation(by *backEnd, location string, a *accept, public string) string {
 	mapped := by.mapLocation(location, a)
-	for i := 0; i < len(h.backEnds) && mapped == location && !strings.HasPrefix(location, "/"); i++ {
+	for i := 0; i < len(h.backEnds) && mapped == location && !isPathAbsolute(location); i++ {
 		mapped = h.backEnds[i].mapLocation(location, a)
 	}
 	if mapped == location && public != "" {
@@ -58,11 +58,14 @@ func (rw *rewriter) mapLocation(location string, a *accept) string {
 	if mapped, ok := rw.applyMappings(location); ok {
 		return mapped
 	}
-	if strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "//") {
+	if isPathAbsolute(location) {
 		if mapped, ok := rw.replacePath(location, a.root, a.path); ok && !rw.hasAcceptPrefix(location, a) {
 			return mapped
 		}
 		return location
+	}
+	if strings.HasPrefix(location, "//") {
+		return rw.mapWithScheme(location, func(whole string) string { return rw.mapLocation(whole, a) })
 	}
 	u, path, ok := splitLocation(location)
 	if !ok || u.Scheme != rw.scheme || authority(rw.scheme, u.Host) != rw.authority {
@@ -84,6 +87,9 @@ func (rw *rewriter) mapLocation(location string, a *accept) string {
 // mapPublicLocation maps the path of a Location that names the public host. One that leads to an accept of the gateway
 // as it is stays: the backend knows its prefix, or redirects to another service.
 func (rw *rewriter) mapPublicLocation(location string, a *accept, public string) string {
+	if _, isMapped := rw.applyMappings(location); !isMapped && strings.HasPrefix(location, "//") {
+		return rw.mapWithScheme(location, func(whole string) string { return rw.mapPublicLocation(whole, a, public) })
+	}
 	u, path, ok := splitLocation(location)
 	if _, isMapped := rw.applyMappings(location); isMapped || !ok || authority(u.Scheme, u.Host) != authority(u.Scheme, public) {
 		return location
@@ -96,6 +102,21 @@ func (rw *rewriter) mapPublicLocation(location string, a *accept, public string)
 		return location
 	}
 	return u.Scheme + "://" + u.Host + mapped
+}
+
+func isPathAbsolute(location string) bool {
+	return strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "//")
+}
+
+// mapWithScheme maps a Location that begins with "//" as one with the backend's scheme. If that leads to the gateway, the
+// result has no scheme either, since the client knows better which one it uses.
+func (rw *rewriter) mapWithScheme(location string, mapWhole func(string) string) string {
+	whole := rw.scheme + ":" + location
+	if mapped, ok := rw.applyMappings(whole); ok {
+		return mapped
+	}
+	_, mapped, _ := strings.Cut(mapWhole(whole), ":")
+	return mapped
 }
 
 // applyMappings applies the first location-mapping that fits, and reports whether there is one.

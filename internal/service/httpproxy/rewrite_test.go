@@ -23,7 +23,9 @@ func TestMapLocation(t *testing.T) {
 		{"http://back:8080/b/", "http://gw:8110/a/", "http://back:8080@evil.test/b/x", "http://back:8080@evil.test/b/x"},
 		{"http://back:8080/b/", "http://gw:8110/a/", "/b/x", "/a/x"},
 		{"http://back:8080/b/", "http://gw:8110/a/", "/c/x", "/c/x"},
-		{"http://back:8080/b/", "http://gw:8110/a/", "//back:8080/b/x", "//back:8080/b/x"},
+		{"http://back:8080/b/", "http://gw:8110/a/", "//back:8080/b/x", "//gw:8110/a/x"},
+		{"http://back:8080/b/", "http://gw:8110/a/", "//other:8080/b/x", "//other:8080/b/x"},
+		{"http://back:8080/b/", "http://gw:8110/a/", "///b/x", "///b/x"},
 		{"http://back:8080/b/", "http://gw:8110/a/", "x/y", "x/y"},
 		{"http://back:8080/b/", "http://gw:8110/a/", "", ""},
 		{"http://back:8080/b/", "http://gw:8110/a/", "http://%zz/", "http://%zz/"},
@@ -202,6 +204,18 @@ func TestForwardedHostInATrailerIsRemovedBehindProxies(t *testing.T) {
 		seen <- r.Trailer
 	}), Options{BehindProxies: true})
 	raw(t, addr, "POST /a/ HTTP/1.1\r\nHost: g\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX-Forwarded-Host: other.test\r\nSum: 1\r\n\r\n")
+	if got := next(t, seen); len(got) != 1 || got.Get("Sum") != "1" {
+		t.Errorf("the backend got the trailers %v", got)
+	}
+}
+
+func TestHostAndLengthInATrailerAreRemoved(t *testing.T) {
+	seen := make(chan http.Header, 1)
+	_, addr := serve(t, backend(t, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		seen <- r.Trailer
+	}), Options{})
+	raw(t, addr, "POST /a/ HTTP/1.1\r\nHost: g\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n3\r\na\nb\r\n0\r\nhost: other.test\r\nContent-Length: 1\r\nSum: 1\r\n\r\n")
 	if got := next(t, seen); len(got) != 1 || got.Get("Sum") != "1" {
 		t.Errorf("the backend got the trailers %v", got)
 	}

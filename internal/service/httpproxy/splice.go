@@ -25,10 +25,13 @@ func (c *connection) Splice(fd int) int {
 // behind Expect: 100-continue end the wait for the backend.
 func (c visitor) SpliceContent(fd, n int) int {
 	t, ok := c.t.(session.SpliceSink)
-	if !ok || c.early != nil || c.ends != nil || c.asked.waits {
+	if !ok || c.early != nil || c.asked.waits {
 		return 0
 	}
 	moved := t.SpliceFrom(fd, n)
+	if c.ends != nil {
+		c.ends.body.Skip(moved)
+	}
 	if c.t.Over() {
 		c.armTimeout()
 		c.v.Pause()

@@ -7,17 +7,10 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // Trailers are lines that a back end may add to those of the head: what no client may say there may
 // stand in no trailer either.
-
-// guards reports whether there is anything that the client of r may not say.
-func (s *site) guards(r *http1.Request) bool {
-	o := &s.h.o
-	return o.Request != nil || o.Forwarded == mode.Exclude || o.Forwarded == mode.Inject || s.checksHosts(r)
-}
 
 // trailers are the end of a request whose content comes in chunks.
 type trailers struct {
@@ -31,7 +24,10 @@ type trailers struct {
 func (t *trailers) pass(p []byte) []byte {
 	kept := p[:0]
 	for len(p) > 0 {
-		end := bytes.IndexByte(p, '\n') + 1
+		end := min(t.body.Ahead(), len(p))
+		if end == 0 {
+			end = bytes.IndexByte(p, '\n') + 1
+		}
 		if end == 0 {
 			end = len(p)
 		}
@@ -45,7 +41,7 @@ func (t *trailers) pass(p []byte) []byte {
 		if t.line = append(t.line, part...); part[len(part)-1] != '\n' {
 			continue
 		}
-		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.s.keeps(name, nil) && !headers.MayNameHost(name) {
+		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.keeps(bytes.TrimRight(name, " \t")) {
 			if len(t.line) > len(part) { // it began in what came before, whose place is taken
 				kept = append(bytes.Clone(kept), t.line...)
 			} else {
@@ -55,6 +51,11 @@ func (t *trailers) pass(p []byte) []byte {
 		t.line = t.line[:0]
 	}
 	return kept
+}
+
+// keeps reports whether a trailer is for the backend. None may route or frame the request (RFC 9110 §6.5.1).
+func (t *trailers) keeps(name []byte) bool {
+	return t.s.keeps(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
 }
 
 // onBodyError cuts a response whose chunks cannot be read. A backend whose trailers exceed our limit is not unhealthy.
