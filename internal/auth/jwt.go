@@ -101,7 +101,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 // admit judges the claims of a token that the issuer has signed (RFC 7519 §4.1).
 func (j *JWT) admit(c *Credentials, claims map[string]any, now time.Time) ([]string, error) {
 	end := moment(claims["exp"])
-	user, _ := claim(claims, j.User).(string)
+	user := userName(claim(claims, j.User))
 	audiences, _ := claims["aud"].([]any)
 	issuer, _ := claims["iss"].(string)
 	switch {

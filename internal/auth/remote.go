@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 )
@@ -15,6 +16,9 @@ type Remote struct {
 	URL    string
 	Client *http.Client // its time limit holds; it must not follow redirects
 }
+
+// maxDiscarded is how many bytes of a response body are read, so that its connection can be used again.
+const maxDiscarded = 64 << 10
 
 // Login implements [Login].
 func (m *Remote) Login(ctx context.Context, c *Credentials) ([]string, error) {
@@ -30,6 +34,7 @@ func (m *Remote) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, _ = io.CopyN(io.Discard, res.Body, maxDiscarded) // an unread body would cost the connection
 	res.Body.Close()
 	switch {
 	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:

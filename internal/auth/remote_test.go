@@ -2,10 +2,12 @@ package auth
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -102,5 +104,28 @@ func TestRemoteIsAskedInUTF8(t *testing.T) {
 	}
 	if want := string(basicHeader("zoë:groß")); !slices.Equal(asked, []string{want, want}) {
 		t.Errorf("asked %q, want %q twice", asked, want)
+	}
+}
+
+func TestRemoteReusesItsConnection(t *testing.T) {
+	var connections atomic.Int32
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Write(make([]byte, 20_000))
+	}))
+	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	s.Start()
+	defer s.Close()
+	m := &Remote{URL: s.URL, Client: s.Client()}
+	for range 5 {
+		if _, err := m.Login(t.Context(), &Credentials{Scheme: Basic, Name: "joe", Token: "am9lOng="}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := connections.Load(); n != 1 {
+		t.Errorf("five logins took %d connections", n)
 	}
 }

@@ -64,21 +64,30 @@ func moment(v any) time.Time {
 	return time.Unix(int64(whole), int64(part*1e9))
 }
 
-// claim gives the value of a claim, nil when there is none. Points lead into objects, unless the name
-// itself has them.
+// claim gives the value of a claim, nil when there is none. Dots lead into objects, and may also be part of a name at
+// any level. The longest name wins.
 func claim(claims map[string]any, name string) any {
 	if v, ok := claims[name]; ok {
 		return v
 	}
-	for {
-		first, rest, more := strings.Cut(name, ".")
-		v := claims[first]
-		if !more {
-			return v
+	for dot := strings.LastIndexByte(name, '.'); dot >= 0; dot = strings.LastIndexByte(name[:dot], '.') {
+		if inner, ok := claims[name[:dot]].(map[string]any); ok {
+			if v := claim(inner, name[dot+1:]); v != nil {
+				return v
+			}
 		}
-		claims, _ = v.(map[string]any)
-		name = rest
 	}
+	return nil
+}
+
+// userName reads a claim that is text or a whole number. A number that a float64 may have rounded could be another
+// user's, and names nobody.
+func userName(v any) string {
+	if n, ok := v.(float64); ok && n == math.Trunc(n) && math.Abs(n) < 1<<53 {
+		return strconv.FormatInt(int64(n), 10)
+	}
+	name, _ := v.(string)
+	return name
 }
 
 // words lists the strings of a claim: a list, or text with blanks.

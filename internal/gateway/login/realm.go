@@ -72,7 +72,7 @@ type realm struct {
 const (
 	maxLogins    = 4096             // under way, most of them in the queue
 	maxAsking    = 64               // that ask a server at the same time
-	loginTimeout = 10 * time.Second // for the queue and all modules
+	loginTimeout = 10 * time.Second // for the queue and all modules, which get askTimeout at least
 	askTimeout   = 5 * time.Second  // for one question to a server
 )
 
@@ -187,7 +187,8 @@ func (l *Logins) outages(servers []string) func(server string, err error) {
 	}
 }
 
-var errLogins = errors.New("too many logins in progress")
+// overloaded is the result of a login that got no turn. That says nothing about the server.
+var overloaded = auth.Result{Status: auth.Unavailable, Err: errors.New("too many logins in progress")}
 
 // check is [auth.Realm.Check] within the realm's bounds, counted if the client has shown
 // anything.
@@ -219,15 +220,18 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	case r.queue <- struct{}{}:
 		defer func() { <-r.queue }()
 	default:
-		return r.unavailable(errLogins)
+		return overloaded
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, loginTimeout)
-	defer cancel()
-	err := r.asking.Acquire(ctx)
-	if err != nil {
-		return r.unavailable(errLogins)
+	began := time.Now()
+	queued, leave := context.WithTimeout(r.ctx, loginTimeout)
+	defer leave()
+	if r.asking.Acquire(queued) != nil {
+		return overloaded
 	}
 	defer r.asking.Release()
+	// A server that got only what the queue has left of the time would be blamed for being late.
+	ctx, cancel := context.WithTimeout(r.ctx, max(loginTimeout-time.Since(began), askTimeout))
+	defer cancel()
 	res := r.Check(ctx, client, authorization, roles)
 	switch {
 	case res.Status == auth.Unavailable && !res.KeyPending:

@@ -125,3 +125,37 @@ func TestLoginsKeepGoodputUnderOverload(t *testing.T) {
 		}
 	})
 }
+
+// A steadyServer takes three seconds for each login.
+type steadyServer struct{}
+
+func (steadyServer) Login(ctx context.Context, _ *auth.Credentials) ([]string, error) {
+	select {
+	case <-time.After(3 * time.Second):
+		return []string{"user"}, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func TestServerIsNotBlamedForTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &realm{
+			loginCounts: new(loginCounts),
+			Realm:       auth.Realm{Modules: []auth.Module{{Login: steadyServer{}}}}, ctx: t.Context(),
+			queue: make(chan struct{}, 6), asking: overload.NewSemaphore(1), down: outage.New(slog.New(slog.DiscardHandler), "steady"),
+		}
+		var refused atomic.Int32
+		for range 8 {
+			r.logins.Go(func() {
+				if r.check(auth.Client{}, []byte("Basic am9lOng="), nil).Status == auth.Unavailable {
+					refused.Add(1)
+				}
+			})
+		}
+		r.end()
+		if _, failed, _ := r.down.Trials(); failed != 0 || refused.Load() != 4 {
+			t.Errorf("%d of 8 logins are refused, want 4; the server is said to have failed %d times", refused.Load(), failed)
+		}
+	})
+}
