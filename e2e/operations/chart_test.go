@@ -96,9 +96,9 @@ func TestWithHelmChart(t *testing.T) {
 }
 
 // rendered returns the last object of a template, for the values of kubernetes/route.yaml.
-func rendered[T any](t *testing.T, template string) (object T) {
+func rendered[T any](t *testing.T, template string, flags ...string) (object T) {
 	t.Helper()
-	text, err := helm(t, "template", "kzfast", chart, "--values", "kubernetes/route.yaml", "--show-only", "templates/"+template)
+	text, err := helm(t, append([]string{"template", "kzfast", chart, "--values", "kubernetes/route.yaml", "--show-only", "templates/" + template}, flags...)...)
 	if err != nil {
 		t.Fatal(text)
 	}
@@ -144,6 +144,16 @@ func TestWithHelmChartScalesBySessions(t *testing.T) {
 	targets := rendered[autoscaling.HorizontalPodAutoscaler](t, "availability.yaml").Spec.Metrics
 	if len(targets) != 1 || targets[0].Pods.Metric.Name != metrics.ClientSessions.Name || targets[0].Pods.Target.AverageValue.Value() != 1_000_000 {
 		t.Errorf("the autoscaler follows %+v", targets)
+	}
+}
+
+func TestWithHelmChartScalesDownAsFastAsPodsDrain(t *testing.T) {
+	t.Parallel()
+	for drain, want := range map[string]int32{"30": 60, "600": 600, "3600": 1800} {
+		scaler := rendered[autoscaling.HorizontalPodAutoscaler](t, "availability.yaml", "--set", "drainSeconds="+drain)
+		if got := scaler.Spec.Behavior.ScaleDown.Policies[0].PeriodSeconds; got != want {
+			t.Errorf("drainSeconds %s: a pod goes every %d s, want %d", drain, got, want)
+		}
 	}
 }
 

@@ -37,6 +37,6 @@ spec:
     {{- end }}
   behavior:
     scaleDown: # a pod that goes moves its clients
-      policies: [{type: Pods, value: 1, periodSeconds: {{ max 60 .drainSeconds }}}]
+      policies: [{type: Pods, value: 1, periodSeconds: {{ min 1800 (max 60 $.Values.drainSeconds) }}}]
 {{- end }}
 {{- end }}

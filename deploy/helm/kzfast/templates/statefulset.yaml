@@ -8,6 +8,11 @@ spec:
   serviceName: {{ $name }}-members
   {{- if not .Values.autoscaling.enabled }}
   replicas: {{ .Values.replicas }}
+  {{- else }}
+  {{- /* Removing the field would reset a running release to one pod. */}}
+  {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  replicas: {{ .spec.replicas }}
+  {{- end }}
   {{- end }}
   podManagementPolicy: Parallel
   selector:
