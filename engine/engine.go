@@ -75,7 +75,7 @@ func New(o Options) (*Engine, error) {
 		go l.run()
 	}
 	o.Logger.Info("engine started", "component", "engine", "loops", o.Loops, "files", soft,
-		"connections", e.MaxConns(), "backlog", min(o.Backlog, somaxconn()), "bytes_conn", o.Limit, "bytes_all", o.MaxPending, "bytes_kernel", o.receive)
+		"connections", e.MaxConns(), "backlog", min(o.Backlog, somaxconn()), "bytes_conn", o.Limit, "bytes_all", e.maxPending(e.Memory().Budget), "bytes_kernel", o.receive)
 	return e, nil
 }
 

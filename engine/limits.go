@@ -32,7 +32,6 @@ func (e *Engine) startLimits() {
 	for _, limit := range []*atomic.Int64{&e.limits.stay, &e.limits.accept, &e.limits.resample, &e.limits.handshakes} {
 		limit.Store(math.MaxInt64)
 	}
-	e.limits.pending.Store(e.opts.MaxPending)
 	e.SetMaxConns(e.opts.MaxConns)
 	e.limits.watcher.start(e)
 }

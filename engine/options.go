@@ -9,7 +9,6 @@ import (
 	"math"
 	"net/netip"
 	"runtime"
-	"runtime/debug"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -35,7 +34,7 @@ type Options struct {
 	Limit int
 	// MaxPending bounds the queued bytes of all conns together; the conn whose
 	// write would pass it is reset with [ErrMaxPending]. 0 means a quarter of
-	// the Go runtime's memory limit, which whoever starts the process sets. The
+	// the memory budget (see package memory), as that changes. The
 	// bound is lower while memory is nearly exhausted.
 	MaxPending int64
 	// KernelBuffer is the memory in bytes that the kernel may use for what it has
@@ -116,7 +115,6 @@ func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.HighWater, defaultHighWater)
 	setDefault(&o.LowWater, o.HighWater/2)
 	setDefault(&o.Limit, defaultLimit)
-	setDefault(&o.MaxPending, debug.SetMemoryLimit(-1)/4)
 	setDefault(&o.Backlog, somaxconn())
 	setDefault(&o.CloseTimeout, 5*time.Second)
 	setDefault(&o.LingerTime, 30*time.Second)

@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"runtime/debug"
 	"sync/atomic"
@@ -40,9 +41,9 @@ type MemoryState struct {
 // Memory returns the last sample; the zero value when memory cannot be measured.
 func (e *Engine) Memory() MemoryState { return *e.limits.watcher.state.Load() }
 
-// RuntimeLimit is the Go runtime's memory limit as [New] found it; math.MaxInt64 for none. The engine
-// lowers the runtime's limit while the kernel needs the memory for sockets.
-func (e *Engine) RuntimeLimit() int64 { return e.limits.watcher.runtimeLimit }
+// RuntimeLimit is the Go runtime's memory limit; math.MaxInt64 for none. The engine lowers the runtime's
+// actual limit while the kernel needs the memory for sockets.
+func (e *Engine) RuntimeLimit() int64 { return e.limits.watcher.runtimeLimit.Load() }
 
 // A memoryWatcher samples the free memory and turns it into limits. The last fifth of the memory is a
 // reserve (see [memory.Usage.Reserve]), which is given up in steps:
@@ -56,12 +57,12 @@ func (e *Engine) RuntimeLimit() int64 { return e.limits.watcher.runtimeLimit }
 // Between two samples each new conn counts as connBytes.
 type memoryWatcher struct {
 	// Set by start, never written again.
-	engine       *Engine
-	read         func(sockets int) (memory.Usage, error)
-	runtimeLimit int64
-	wakeup       chan struct{}
+	engine *Engine
+	read   func(sockets int) (memory.Usage, error)
+	wakeup chan struct{}
 
-	state atomic.Pointer[MemoryState]
+	state        atomic.Pointer[MemoryState]
+	runtimeLimit atomic.Int64
 
 	// Owned by run.
 	exhaustedAt    int64 // the number of conns at which the spare memory runs out, or has run out
@@ -74,12 +75,14 @@ type memoryWatcher struct {
 // start takes the first sample, so that the limits hold from the first conn on.
 func (w *memoryWatcher) start(e *Engine) {
 	w.engine, w.read, w.wakeup = e, e.opts.readMemory, make(chan struct{}, 1)
-	w.runtimeLimit, w.exhaustedAt = debug.SetMemoryLimit(-1), math.MaxInt64
+	w.runtimeLimit.Store(debug.SetMemoryLimit(-1))
+	w.exhaustedAt = math.MaxInt64
 	if w.read == nil {
 		meter, _ := memory.NewMeter() // without control groups it still reads the other limits
 		w.read = meter.Read
 	}
 	w.state.Store(new(MemoryState))
+	e.limits.pending.Store(e.maxPending(0))
 	if err := w.sample(); err != nil {
 		e.opts.Logger.Warn("memory usage not known", "component", "engine", "err", err)
 	}
@@ -96,7 +99,7 @@ func (w *memoryWatcher) wake() {
 }
 
 func (w *memoryWatcher) run() {
-	defer w.setRuntimeLimit(w.runtimeLimit)
+	defer func() { w.setRuntimeLimit(w.runtimeLimit.Load()) }()
 	for {
 		select {
 		case <-w.engine.quit:
@@ -133,6 +136,7 @@ func (w *memoryWatcher) sample() error {
 	if err != nil {
 		return err
 	}
+	w.followBudget(u.Budget)
 	free, reserve, wasFull := u.Free(), u.Reserve(), w.state.Load().Full
 	room := free - reserve
 	if wasFull { // so that the state does not change with every collection
@@ -153,7 +157,7 @@ func (w *memoryWatcher) sample() error {
 	e.limits.accept.Store(max(conns+spare, min(w.exhaustedAt, conns)+minSpare))
 	e.limits.resample.Store(conns + max(step/4, 1))
 	e.limits.handshakes.Store(max((free-reserve/2)/2/memory.HandshakeBytes, minHandshakes))
-	e.limits.pending.Store(min(e.opts.MaxPending, max(pending+(free-reserve/4)/2, reserve/8)))
+	e.limits.pending.Store(min(e.maxPending(u.Budget), max(pending+(free-reserve/4)/2, reserve/8)))
 	w.fitRuntime(u)
 	w.state.Store(&MemoryState{u, full})
 	e.checkLimits()
@@ -167,10 +171,24 @@ func (w *memoryWatcher) sample() error {
 	return nil
 }
 
+// followBudget moves the runtime's limit with a changed memory limit, if that is where it has come from.
+func (w *memoryWatcher) followBudget(budget int64) {
+	before := w.state.Load().Budget
+	if before != 0 && budget != before {
+		w.runtimeLimit.CompareAndSwap(before, budget)
+		w.engine.opts.Logger.Info("memory limit changed", "component", "engine", "bytes", budget, "before", before)
+	}
+}
+
+// maxPending returns Options.MaxPending, or its default for a memory budget, which is 0 if unknown.
+func (e *Engine) maxPending(budget int64) int64 {
+	return cmp.Or(e.opts.MaxPending, min(e.RuntimeLimit(), cmp.Or(budget, math.MaxInt64))/4)
+}
+
 // fitRuntime keeps garbage out of the memory that sockets have taken. It leaves the heap some room in
 // any case, or the collector would never pause.
 func (w *memoryWatcher) fitRuntime(u memory.Usage) {
-	limit := w.runtimeLimit
+	limit := w.runtimeLimit.Load()
 	if u.Source != memory.GoRuntime {
 		heap := memory.ReadRuntime()
 		limit = min(limit, max(heap.Held+u.Free()-u.Reserve()*3/4, heap.Needed+heap.Needed/8+u.Reserve()/4))
@@ -181,11 +199,12 @@ func (w *memoryWatcher) fitRuntime(u memory.Usage) {
 // setRuntimeLimit leaves a process alone that has set no limit. Setting one stops the world, so
 // small changes are skipped.
 func (w *memoryWatcher) setRuntimeLimit(limit int64) {
-	if w.runtimeLimit == math.MaxInt64 {
+	usual := w.runtimeLimit.Load()
+	if usual == math.MaxInt64 {
 		return
 	}
 	now := debug.SetMemoryLimit(-1)
-	if change := max(limit-now, now-limit); change > now/32 || change > 0 && limit == w.runtimeLimit {
+	if change := max(limit-now, now-limit); change > now/32 || change > 0 && limit == usual {
 		debug.SetMemoryLimit(limit)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -153,6 +154,28 @@ func TestSendQueuesLeaveMemory(t *testing.T) {
 	_, _ = dial(t, ln.Addr()).Write([]byte("go"))
 	if err := receive(t, "Closed", closed); !errors.Is(err, ErrMaxPending) {
 		t.Errorf("Closed(%v), want ErrMaxPending", err)
+	}
+}
+
+// Not parallel: it sets the runtime's limit.
+func TestLimitsFollowTheMemoryBudget(t *testing.T) {
+	var limit atomic.Int64
+	limit.Store(10 << 30)
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(8 << 30))
+	e := start(t, Options{Loops: 1, readMemory: func(int) (memory.Usage, error) {
+		now := limit.Load()
+		return memory.Usage{Source: memory.GoRuntime, Limit: now, Budget: now / 5 * 4}, nil
+	}})
+	for _, gigabytes := range []int64{20, 5, 10} {
+		limit.Store(gigabytes << 30)
+		e.limits.watcher.wake()
+		budget := gigabytes << 30 / 5 * 4
+		testkit.Eventually(t, "the send queues and the runtime follow", func() bool {
+			return e.limits.pending.Load() == budget/4 && e.RuntimeLimit() == budget && debug.SetMemoryLimit(-1) == budget
+		})
+	}
+	if err := e.Stop(t.Context()); err != nil { // before the limit is restored
+		t.Error(err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 type Stats struct {
 	Conns        int           // gauge: conns at present, connecting ones included
 	ConnsPerLoop []int         // gauge: the same by loop
+	Rings        int           // gauge: loops that send through io_uring
 	Pending      int64         // gauge: bytes queued behind slow peers
 	Lag          time.Duration // gauge: until the slowest loop answered, 100 ms when it did not
 
@@ -34,7 +35,7 @@ type Stats struct {
 
 // counters are a loop's own, plain integers.
 type counters struct {
-	dialed, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends, zeroCopyBytes int64
+	dialed, turns, slowConsumers, sendTimeouts, panics, handshakes, handshakeErrs, ringSends, rings, zeroCopyBytes int64
 }
 
 // A snapshot is what a loop had counted at some time.
@@ -49,6 +50,9 @@ type published struct {
 }
 
 func (l *Loop) publish(ports int) {
+	if l.count.rings = 0; l.batch.ring != nil {
+		l.count.rings = 1
+	}
 	l.published.Store(&snapshot{l.count, slices.Clone(l.ports[:ports])})
 }
 
@@ -108,6 +112,7 @@ func (s *Stats) add(i int, n *snapshot) {
 	s.SendTimeouts += n.sendTimeouts
 	s.Panics += n.panics
 	s.RingSends += n.ringSends
+	s.Rings += int(n.rings)
 	s.ZeroCopyBytes += n.zeroCopyBytes
 	s.Handshakes += n.handshakes
 	s.HandshakeErrs += n.handshakeErrs

@@ -44,6 +44,7 @@ func (g *Gateway) doctor() *doctor {
 	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
 	d.examinations = []examination{
 		{"open files", "the open file limit is high enough", d.checkFiles},
+		{"io_uring", "busy event loops send through io_uring", g.process.checkRing},
 		{"addresses", "the host names given to clients resolve", d.checkNames},
 		{"public names", "balancer host names resolve to this member, and only to members", g.members.CheckPublicNames},
 		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},

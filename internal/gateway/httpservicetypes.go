@@ -16,7 +16,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
@@ -146,7 +145,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		g.log.Warn("directory missing", "service", s.conf.Name, "directory", p.Directory)
 	}
 	if g.services.files == nil {
-		g.services.files = directory.NewMemory(min(mostInMemory, memory.Share(16)))
+		g.services.files = directory.NewMemory(mostInMemory)
 	}
 	o.Memory = g.services.files
 	if accept.Limited(s.conf.AcceptOptions.MaximumOutboundRate) > 0 {

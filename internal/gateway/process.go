@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"math"
 	"os"
 	"runtime"
@@ -160,12 +161,21 @@ func (p *process) troubles(time.Time) []api.Trouble {
 	return []api.Trouble{t}
 }
 
+// checkRing says whether io_uring is in use. Its absence is no fault.
+func (p *process) checkRing(context.Context) []api.Finding {
+	if p.engine.Stats().Rings > 0 {
+		return nil
+	}
+	return []api.Finding{{Text: "io_uring is not in use, which costs a few percent of CPU time under load; the system, a seccomp filter or KZFAST_SENDS rules it out"}}
+}
+
 // compatible is the last release of KAAZING Gateway whose configurations and clients are served.
 const compatible = "5.6"
 
 // measure is for a [metrics.Source].
 func (p *process) measure(e metrics.Emitter) {
 	e.Value(metrics.BuildInfo, 1, p.version, build.This().Commit, runtime.Version(), compatible)
+	e.Value(metrics.RingLoops, float64(p.engine.Stats().Rings))
 	e.Value(metrics.StartTime, float64(p.began.UnixMilli())/1000)
 	e.Value(metrics.ReloadTime, float64(p.loaded.UnixMilli())/1000)
 	e.Value(metrics.ConfigHash, 1, p.cfg.Hash())

@@ -18,6 +18,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 )
 
 // A Source names where a limit comes from.
@@ -36,6 +37,7 @@ type Usage struct {
 	Limit  int64
 	Used   int64 // by all processes that share the limit
 	Own    int64 // an estimate of this process's part of Used
+	Budget int64 // see [Meter.Budget]; it does not depend on Source
 }
 
 // Free is the number of bytes left below the limit; it is negative above the limit.
@@ -48,7 +50,8 @@ func (u Usage) String() string {
 
 // A Meter reads the limits of this process. It holds no open file, and is safe for any goroutine.
 type Meter struct {
-	goLimit int64 // 0 unless GOMEMLIMIT sets one
+	goLimit    int64 // 0 unless GOMEMLIMIT sets one
+	goLimitOff bool  // GOMEMLIMIT=off
 
 	mu     sync.Mutex
 	system system
@@ -58,7 +61,11 @@ type Meter struct {
 // the meter is usable nevertheless, and reads the other limits.
 func NewMeter() (*Meter, error) {
 	m := new(Meter)
-	if limit := debug.SetMemoryLimit(-1); os.Getenv("GOMEMLIMIT") != "" && limit != math.MaxInt64 {
+	switch limit := debug.SetMemoryLimit(-1); {
+	case os.Getenv("GOMEMLIMIT") == "":
+	case limit == math.MaxInt64:
+		m.goLimitOff = true
+	default:
 		m.goLimit = limit
 	}
 	return m, m.system.find("/proc")
@@ -75,6 +82,8 @@ func (m *Meter) Read(sockets int) (Usage, error) {
 	if m.goLimit > 0 {
 		u = tighter(u, Usage{Source: GoRuntime, Limit: m.goLimit, Used: heap.Needed, Own: heap.Needed})
 	}
+	u.Budget = m.Budget()
+	latestBudget.Store(u.Budget)
 	return u, nil
 }
 
@@ -95,18 +104,36 @@ func (m *Meter) readSystem(heap Runtime, sockets int) (Usage, error) {
 }
 
 // Limit returns the machine's memory or the lowest limit of the control groups, whichever is less,
-// as NewMeter found them; 0 when neither is known.
-func (m *Meter) Limit() int64 { return m.system.limit }
+// as of the latest reading; 0 when neither is known.
+func (m *Meter) Limit() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.system.limit
+}
 
-// RuntimeLimit returns the memory limit for the Go runtime: GOMEMLIMIT, or else four fifths of
+// Budget returns what the sizes of queues and caches derive from: GOMEMLIMIT, or else four fifths of
 // [Meter.Limit]; math.MaxInt64 when there is neither.
-func (m *Meter) RuntimeLimit() int64 { return cmp.Or(m.goLimit, m.Limit()/5*4, math.MaxInt64) }
+func (m *Meter) Budget() int64 { return cmp.Or(m.goLimit, m.Limit()/5*4, math.MaxInt64) }
 
-// Share returns an nth of [Meter.RuntimeLimit], as the size of a cache. The runtime's present limit is
-// no measure for that, because the engine lowers it under pressure.
+// RuntimeLimit returns the memory limit for the Go runtime: [Meter.Budget], or none with GOMEMLIMIT=off.
+func (m *Meter) RuntimeLimit() int64 {
+	if m.goLimitOff {
+		return math.MaxInt64
+	}
+	return m.Budget()
+}
+
+// latestBudget is the result of the latest [Meter.Read], which the engine calls every second; 0 before the first.
+var latestBudget atomic.Int64
+
+// Share returns an nth of the present [Meter.Budget], as the size of a cache. It is cheap enough to call for each
+// insertion, so that the cache follows a limit that changes.
 func Share(n int64) int64 {
-	m, _ := NewMeter()
-	return m.RuntimeLimit() / n
+	if latestBudget.Load() == 0 {
+		m, _ := NewMeter()
+		latestBudget.CompareAndSwap(0, m.Budget())
+	}
+	return latestBudget.Load() / n
 }
 
 func tighter(a, b Usage) Usage {

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -25,11 +26,10 @@ func (s *system) find(proc string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	for i, g := range groups {
+	for _, g := range groups {
 		limit, limitErr := g.readLimit(&s.files)
 		err = errors.Join(err, limitErr)
-		// The process's own group may be given a limit later.
-		if limitErr == nil && (i == 0 || limit < s.machine) {
+		if limitErr == nil { // any of them may be given a limit later
 			s.groups, s.limit = append(s.groups, g), min(s.limit, limit)
 		}
 	}
@@ -42,11 +42,13 @@ func (s *system) read(own, sockets int64) (Usage, error) {
 	if err != nil {
 		return Usage{}, err
 	}
+	lowest := s.machine
 	for _, g := range s.groups {
 		limit, err := g.readLimit(&s.files)
 		if err != nil {
 			return Usage{}, err
 		}
+		lowest = min(lowest, limit)
 		if limit >= s.machine {
 			continue
 		}
@@ -56,6 +58,7 @@ func (s *system) read(own, sockets int64) (Usage, error) {
 		}
 		u = tighter(u, Usage{Source: ControlGroup, Limit: limit, Used: used})
 	}
+	s.limit = lowest
 	return u, nil
 }
 
@@ -66,7 +69,7 @@ func (s *system) readMachine(own int64) (Usage, error) {
 		return Usage{}, err
 	}
 	total, available := field(text, "MemTotal:")<<10, field(text, "MemAvailable:")<<10
-	if total == 0 || available == 0 {
+	if total == 0 || !bytes.Contains(text, []byte("MemAvailable:")) {
 		return Usage{Source: Machine, Limit: s.machine, Used: own}, nil
 	}
 	return Usage{Source: Machine, Limit: total, Used: total - available}, nil

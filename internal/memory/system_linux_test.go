@@ -1,8 +1,11 @@
 package memory
 
 import (
+	"math"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -68,6 +71,9 @@ func TestTightestLimitIsReported(t *testing.T) {
 			"1/cgroup": "0::/\n", "1/mountinfo": mountV2, "fs/memory.max": "67108864\n",
 			"meminfo": "MemTotal:        1048576 kB\nMemFree:            1024 kB\nMemAvailable:      24576 kB\n",
 		}, Usage{Source: Machine, Limit: 1024 * mib, Used: 1000 * mib}},
+		"a machine with nothing available": {map[string]string{
+			"meminfo": "MemTotal:        1048576 kB\nMemAvailable:          0 kB\n",
+		}, Usage{Source: Machine, Limit: 1024 * mib, Used: 1024 * mib}},
 		"no control groups": {map[string]string{
 			"meminfo": "MemTotal:        1048576 kB\nMemAvailable:     524288 kB\n",
 		}, Usage{Source: Machine, Limit: 1024 * mib, Used: 512 * mib}},
@@ -89,9 +95,22 @@ func TestHiddenMeminfoCountsOnlyTheProcess(t *testing.T) {
 }
 
 func TestLimitSetLaterIsFollowed(t *testing.T) {
-	s, dir := fakeSystem(t, map[string]string{"1/cgroup": "0::/\n", "1/mountinfo": mountV2, "fs/memory.max": "max\n"})
-	write(t, filepath.Join(dir, "fs/memory.max"), "67108864\n")
-	if got, err := s.read(0, 0); err != nil || got.Limit != 64*mib {
-		t.Errorf("got %+v, %v", got, err)
+	for _, group := range []string{"pod/app", "pod"} {
+		s, dir := fakeSystem(t, map[string]string{"1/cgroup": "0::/pod/app\n", "1/mountinfo": mountV2, "fs/pod/app/memory.max": "max\n", "fs/pod/memory.max": "max\n"})
+		m := &Meter{system: *s}
+		for _, limit := range []int64{80 * mib, 160 * mib, 40 * mib} {
+			write(t, filepath.Join(dir, "fs", group, "memory.max"), strconv.FormatInt(limit, 10))
+			if got, err := m.Read(0); err != nil || got.Limit != limit || got.Budget != limit/5*4 || Share(8) != limit/10 {
+				t.Errorf("%s has the limit %d: got %+v, %v, and a share of %d", group, limit, got, err, Share(8))
+			}
+		}
+	}
+}
+
+func TestGOMEMLIMITOffLeavesTheRuntimeWithoutALimit(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "off")
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	if m, _ := NewMeter(); m.RuntimeLimit() != math.MaxInt64 || m.Budget() != m.Limit()/5*4 {
+		t.Errorf("the runtime's limit is %d, and the budget %d of %d", m.RuntimeLimit(), m.Budget(), m.Limit())
 	}
 }

@@ -13,6 +13,7 @@ var (
 // The process.
 var (
 	BuildInfo         = gauge("build_info", "Build information; always 1. compat is the latest KAAZING Gateway release whose configurations and clients are supported.", "version", "revision", "goversion", "compat")
+	RingLoops         = gauge("io_uring_loops", "Event loops that send through io_uring. 0 if the system, a seccomp filter or KZFAST_SENDS rules it out.")
 	StartTime         = gauge("start_time_seconds", "Start time of the process, as a Unix timestamp.")
 	State             = gauge("state", "1 for the member's current state, 0 for the other states.", "state")
 	ReloadSuccessful  = gauge("config_last_reload_successful", "Whether the last reload succeeded.")

@@ -5,6 +5,7 @@
 package logincache
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
@@ -44,7 +45,7 @@ type Login struct {
 type Clients struct {
 	log      *slog.Logger
 	logged   throttle.Throttle
-	maxBytes int64    // of all tables together
+	maxBytes int64    // of all tables together; 0, except in tests, for a share of the memory budget
 	keys     [][]byte // the first is used for new hashes
 	recent   atomic.Pointer[[]lostMember]
 	local    local
@@ -75,7 +76,7 @@ func New(log *slog.Logger, keys [][]byte) *Clients {
 		return nil
 	}
 	return &Clients{
-		log: log, maxBytes: memory.Share(memoryShare), keys: trust.DeriveKeys(keys, "kzfast admitted client"),
+		log: log, keys: trust.DeriveKeys(keys, "kzfast admitted client"),
 		remotes: make(map[string]*remote), local: local{logins: make(map[Key]*localLogin), changed: make(map[Key]bool)},
 	}
 }
@@ -154,7 +155,9 @@ func (c *Clients) addRemote(id string) *remote {
 	return o
 }
 
-// freeBytes is what is left of maxBytes. The caller holds mu.
+func (c *Clients) limit() int64 { return cmp.Or(c.maxBytes, memory.Share(memoryShare)) }
+
+// freeBytes is what is left of the limit. The caller holds mu.
 func (c *Clients) freeBytes() int64 {
 	var tables []*table
 	for _, o := range c.remotes {
@@ -167,7 +170,7 @@ func (c *Clients) freeBytes() int64 {
 			}
 		}
 	}
-	free := c.maxBytes
+	free := c.limit()
 	for _, t := range tables {
 		free -= t.bytes
 	}

@@ -17,7 +17,7 @@ func TestRecorded(t *testing.T) {
 	}, Read: func(b []byte) (any, error) {
 		c := New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
 		o := &remote{synced: true, logins: newTable()}
-		o.logins.put(&Login{Key: Key{2}}, c.maxBytes)
+		o.logins.put(&Login{Key: Key{2}}, c.limit())
 		err := c.applyUpdate(o, b)
 		l := o.logins.get(Key{1})
 		if l == nil {

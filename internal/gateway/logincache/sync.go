@@ -211,7 +211,7 @@ func (c *Clients) applyUpdate(o *remote, b []byte) error {
 
 func (c *Clients) reportFull() {
 	if c.logged.First("full", time.Now()) {
-		c.log.Warn("cache of shared logins is full", "bytes", c.maxBytes,
+		c.log.Warn("cache of shared logins is full", "bytes", c.limit(),
 			"remedy", "raise the memory limit, or more clients will hit the authentication server when a member fails")
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/memory"
 )
 
 // A Memory holds small files for the sites of a gateway, so that event loops answer without
@@ -38,7 +40,10 @@ const (
 // A set has the files whose paths have one hash.
 type set [ways]atomic.Pointer[kept]
 
-// NewMemory makes a memory for limit bytes.
+// budgetShare is the part of the process's memory budget that files may take.
+const budgetShare = 16
+
+// NewMemory makes a memory for limit bytes, or less while the process has little.
 func NewMemory(limit int64) *Memory {
 	return &Memory{limit: limit, quiet: quiet, seed: maphash.MakeSeed(), maxDescriptors: descriptorLimit(), descriptorLife: maxAge}
 }
@@ -98,14 +103,15 @@ func (m *Memory) keep(k *kept, opened *os.File) {
 
 // makeRoom drops files until so many more bytes fit, and reports whether they do. The caller has the lock.
 func (m *Memory) makeRoom(bytes int64) bool {
+	limit := min(m.limit, memory.Share(budgetShare))
 	for range 2 * sets { // by then each has been passed over once
-		if m.used.Load()+bytes <= m.limit {
+		if m.used.Load()+bytes <= limit {
 			break
 		}
 		m.sweep(&m.sets[m.hand])
 		m.hand = (m.hand + 1) % sets
 	}
-	return m.used.Load()+bytes <= m.limit
+	return m.used.Load()+bytes <= limit
 }
 
 // sweep drops what nobody has asked for since the last time.

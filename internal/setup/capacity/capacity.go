@@ -5,11 +5,15 @@
 package capacity
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/memory"
 )
@@ -26,14 +30,38 @@ func (l Load) sockets() int64 { return l.Clients * l.Sockets() }
 type Host struct {
 	Sysctl    fs.FS // like /proc/sys
 	OpenFiles int64 // the hard limit; 0 when unknown
+	InShell   bool  // there is no systemd unit, so OpenFiles is the limit of this process
 	Memory    int64 // bytes of the machine or the control group; 0 when unknown
 	PageBytes int64
 }
 
-// ThisHost returns the limits that a gateway would have if this process started it.
+// ThisHost returns the limits of a gateway that the unit kzfast starts or, without that unit, this process.
 func ThisHost() Host {
 	meter, _ := memory.NewMeter() // without control groups it still knows the machine
-	return Host{Sysctl: os.DirFS("/proc/sys"), OpenFiles: openFilesLimit(), Memory: meter.Limit(), PageBytes: int64(os.Getpagesize())}
+	h := Host{Sysctl: os.DirFS("/proc/sys"), OpenFiles: openFilesLimit(), InShell: true, Memory: meter.Limit(), PageBytes: int64(os.Getpagesize())}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	properties, _ := exec.CommandContext(ctx, "systemctl", "show", "kzfast", "--property=LoadState,LimitNOFILE,MemoryMax").Output() // none without systemd
+	return h.withUnit(string(properties))
+}
+
+// withUnit returns h with the limits in the output of systemctl show, if that describes an existing unit.
+func (h Host) withUnit(properties string) Host {
+	if !strings.Contains(properties, "LoadState=loaded") {
+		return h
+	}
+	h.InShell, h.OpenFiles = false, math.MaxInt64 // "infinity"
+	for line := range strings.FieldsSeq(properties) {
+		name, value, _ := strings.Cut(line, "=")
+		switch n, err := strconv.ParseInt(value, 10, 64); {
+		case err != nil:
+		case name == "LimitNOFILE":
+			h.OpenFiles = n
+		case name == "MemoryMax":
+			h.Memory = min(h.Memory, n)
+		}
+	}
+	return h
 }
 
 // A Verdict says whether a limit suffices.
@@ -53,11 +81,12 @@ type Place string
 const (
 	Sysctl        Place = "In /etc/sysctl.d/90-kzfast.conf, then run 'sysctl --system'"
 	Unit          Place = "Under [Service] in 'systemctl edit kzfast', then restart the member"
+	Shell         Place = "As root in the shell that starts the member, or as the limit nofile of its container"
 	Configuration Place = "In the <connect-options> of the service"
 )
 
 // Places lists all places in order.
-func Places() []Place { return []Place{Sysctl, Unit, Configuration} }
+func Places() []Place { return []Place{Sysctl, Unit, Shell, Configuration} }
 
 // A Result is the outcome of one check.
 type Result struct {

@@ -86,3 +86,18 @@ func TestUnreadableLimitsAreNotJudged(t *testing.T) {
 		t.Errorf("only %q are undecided", got)
 	}
 }
+
+func TestOpenFilesAreJudgedWhereTheAdviceApplies(t *testing.T) {
+	shell := Host{OpenFiles: 1024, InShell: true}
+	for properties, want := range map[string]string{
+		"": "ulimit -n 125000",
+		"LimitNOFILE=524288\nLoadState=not-found\n": "ulimit -n 125000",
+		"LimitNOFILE=16777216\nLoadState=loaded\n":  "",
+		"LimitNOFILE=infinity\nLoadState=loaded\n":  "",
+		"LimitNOFILE=4096\nLoadState=loaded\n":      "LimitNOFILE=125000",
+	} {
+		if got := shell.withUnit(properties).checkOpenFiles(Load{Clients: 100_000}); got.Line != want {
+			t.Errorf("%q: got %+v, want the advice %q", properties, got, want)
+		}
+	}
+}

@@ -16,8 +16,12 @@ func (h Host) checkOpenFiles(l Load) Result {
 	if h.OpenFiles == 0 {
 		return unreadable("open files", "the limit")
 	}
-	r := compare("open files", h.OpenFiles, filesFor(l), "files", Unit, fmt.Sprint("LimitNOFILE=", filesFor(l)))
-	r.Text += " in this shell (ulimit -Hn); a service has its own"
+	place, setting, where := Unit, "LimitNOFILE=", " in the unit kzfast"
+	if h.InShell {
+		place, setting, where = Shell, "ulimit -n ", " in this shell (ulimit -Hn)"
+	}
+	r := compare("open files", h.OpenFiles, filesFor(l), "files", place, fmt.Sprint(setting, filesFor(l)))
+	r.Text += where
 	return r
 }
 
