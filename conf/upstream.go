@@ -19,6 +19,9 @@ type Upstream struct {
 	Maximum int             `conf:"kz:connect.maximum"` // this member's connections to each back end; 0 is unlimited
 	Rate    int             `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
 	Probe   string          `conf:"kz:connect.probe"`   // health check path, which must respond with 2xx; if "", a successful connect suffices
+
+	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
+	Rehome          bool `conf:"kz:connect.rehome"`
 }
 
 var upstreamRows = []Entry{
@@ -29,6 +32,8 @@ var upstreamRows = []Entry{
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").within(0, 1<<31-1),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").within(0, 1<<31-1),
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only backends that have failed are checked"),
+	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
+	oneOf("kz:connect.rehome", "off", "Close clients with 1012 when their `hash` key leads to another healthy backend, which reunites a [split room](../load-balancing.md#same-room-same-backend)", means("on", true), means("off", false)),
 }
 
 const maxWeight = 65535
@@ -75,6 +80,21 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 		}
 	}
 	l.checkProbe(n, s, p, u.Probe)
+	if u.RefuseUnhealthy && u.Probe == "" && !n.one("properties").spoilt("kz:connect.probe") {
+		l.errorf(p.pos("kz:connect.unhealthy"), "KZ-16", "%s: <kz:connect.unhealthy> refuse needs a health check; add <kz:connect.probe>/health</kz:connect.probe>, or remove <kz:connect.unhealthy>", l.service(n))
+	}
+	if u.Rehome {
+		l.checkRehome(n, p, u)
+	}
+}
+
+func (l *loader) checkRehome(n *node, p settings, u *Upstream) {
+	switch at := p.pos("kz:connect.rehome"); {
+	case u.Policy != upstream.Hash && !n.one("properties").spoilt("kz:connect.policy"):
+		l.errorf(at, "KZ-16", "%s: <kz:connect.rehome> needs <kz:connect.policy> hash, found %s; correct it, or remove <kz:connect.rehome>", l.service(n), p.text("kz:connect.policy"))
+	case u.Hash.Cookie+u.Hash.SessionHeader != "":
+		l.errorf(at, "KZ-16", "%s: <kz:connect.rehome> cannot be used with <kz:connect.hash> %s, whose sessions stay on the backend that has them; remove <kz:connect.rehome>", l.service(n), shown(p.text("kz:connect.hash")))
+	}
 }
 
 // parseHashKey parses kz:connect.hash, and reports whether it names a part of a request.

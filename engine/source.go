@@ -83,6 +83,9 @@ func (s *Sources) tryPath(p path, connect func(from netip.Addr) error) error {
 		return f.err
 	}
 	err := connect(p.from)
+	if errors.Is(err, syscall.EADDRNOTAVAIL) && !p.from.IsValid() && lacksIPv6(p.to) {
+		return os.NewSyscallError("connect", syscall.EAFNOSUPPORT) // as from a kernel without IPv6
+	}
 	if lacksPort(err) { // of two concurrent updates one is lost, which costs another attempt
 		now := time.Now()
 		next := map[path]pathFailure{}
@@ -97,6 +100,19 @@ func (s *Sources) tryPath(p path, connect func(from netip.Addr) error) error {
 // lacksPort reports whether another source address may succeed where one has failed with err. EAGAIN is that of UDP.
 func lacksPort(err error) bool {
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EAGAIN)
+}
+
+// lacksIPv6 reports whether this host has no IPv6 address from which to reach to. A TCP connect fails in the same way
+// as when the ports have run out. A UDP connect tells the two apart, and sends nothing.
+func lacksIPv6(to netip.AddrPort) bool {
+	if to.Addr().Unmap().Is4() {
+		return false
+	}
+	c, err := net.DialUDP("udp6", nil, net.UDPAddrFromAddrPort(to))
+	if err == nil {
+		_ = c.Close()
+	}
+	return errors.Is(err, syscall.EADDRNOTAVAIL)
 }
 
 // Connect starts to connect the non-blocking socket fd.

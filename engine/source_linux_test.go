@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"syscall"
 	"testing"
 
@@ -93,4 +94,28 @@ func TestKernelsThatScanEvenPortsFirst(t *testing.T) {
 			t.Errorf("%s: %v, want %v", release, got, want)
 		}
 	}
+}
+
+// The kernel reports both with EADDRNOTAVAIL.
+func TestDisabledIPv6IsToldFromALackOfPorts(t *testing.T) {
+	t.Parallel()
+	testkit.WithPorts(t, 40000, 40000, func() {
+		const setting = "/proc/sys/net/ipv6/conf/lo/disable_ipv6"
+		if state, _ := os.ReadFile(setting); string(state) != "0\n" {
+			t.Skip("needs IPv6")
+		}
+		to := idleListener(t, "[::1]:2001")
+		for i, want := range []error{nil, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT} {
+			if i == 2 {
+				if err := os.WriteFile(setting, []byte("1"), 0); err != nil {
+					t.Fatal(err)
+				}
+			}
+			fd := testkit.Must(streamSocket(unix.AF_INET6))
+			t.Cleanup(func() { sysClose(fd) })
+			if err := new(Sources).Connect(fd, to); !errors.Is(err, want) {
+				t.Errorf("connect %d: %v, want %v", i+1, err, want)
+			}
+		}
+	})
 }

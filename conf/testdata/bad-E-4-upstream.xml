@@ -85,4 +85,14 @@
       <kz:connect.probe>//health</kz:connect.probe>
     </properties>
   </service>
+  <service>
+    <name>switches</name>
+    <accept>ws://example.com:8001/switches</accept>
+    <connect>ws://10.0.0.7/chat</connect>
+    <type>proxy</type>
+    <properties>
+      <kz:connect.unhealthy>503</kz:connect.unhealthy>
+      <kz:connect.rehome>soon</kz:connect.rehome>
+    </properties>
+  </service>
 </gateway-config>

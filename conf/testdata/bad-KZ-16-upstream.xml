@@ -29,4 +29,33 @@
       <kz:connect.probe>/health</kz:connect.probe>
     </properties>
   </service>
+  <service>
+    <name>unchecked</name>
+    <accept>ws://example.com:8001/unchecked</accept>
+    <connect>ws://10.0.0.7/chat</connect>
+    <type>proxy</type>
+    <properties>
+      <kz:connect.unhealthy>refuse</kz:connect.unhealthy>
+    </properties>
+  </service>
+  <service>
+    <name>homeless</name>
+    <accept>ws://example.com:8001/homeless</accept>
+    <connect>ws://10.0.0.7/chat</connect>
+    <type>proxy</type>
+    <properties>
+      <kz:connect.rehome>on</kz:connect.rehome>
+    </properties>
+  </service>
+  <service>
+    <name>pinned</name>
+    <accept>ws://example.com:8001/pinned</accept>
+    <connect>ws://10.0.0.7/chat</connect>
+    <type>proxy</type>
+    <properties>
+      <kz:connect.policy>hash</kz:connect.policy>
+      <kz:connect.hash>cookie:id</kz:connect.hash>
+      <kz:connect.rehome>on</kz:connect.rehome>
+    </properties>
+  </service>
 </gateway-config>

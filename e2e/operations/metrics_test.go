@@ -39,6 +39,7 @@ var unmoved = map[*metrics.Metric]string{
 	metrics.UpstreamWaiting:      "the same",
 	metrics.UpstreamResent:       "the same",
 	metrics.UpstreamGap:          "the same",
+	metrics.UpstreamDisplaced:    "no service hashes its clients; package gateway tests it",
 	metrics.TunnelUp:             "there is no meeting place; TestOperatorsSeeTunnels",
 	metrics.Tunnels:              "the same",
 	metrics.TunnelClients:        "the same",

@@ -29,6 +29,7 @@ type KeptRelay struct {
 	Unframed        bool   // the protocol does not show truncation
 	NearEOF, FarEOF bool   // that side has half-closed
 	BackEnd         string // URI, of an upgrade through a site
+	HashKey         uint64 // by which BackEnd was chosen; 0 if unknown
 	Throttle        *session.KeptThrottle
 }
 
@@ -105,7 +106,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	}
 	y.watchSilence()
 	y.throttle(&y.near, session.Unframed, k.Throttle)
-	upgrade.restoreClaim(k.BackEnd, p)
+	upgrade.restoreClaim(k, p)
 	if lost := k.lostEnd(y); lost != nil {
 		lost.Closed(net.ErrClosed)
 		return

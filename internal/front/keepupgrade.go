@@ -16,18 +16,18 @@ func (u *upgradeRelay) Served() any { return u.claim }
 func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
 	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.deaf}
 	if u.claim != nil {
-		k.BackEnd = u.claim.BackEnd()
+		k.BackEnd, k.HashKey = u.claim.BackEnd(), u.claim.HashKey()
 	}
 	return u.keep(k, &u.expiry, p)
 }
 
 // restoreClaim has the site of p count the connection to the backend.
-func (u *upgradeRelay) restoreClaim(backend string, p Passage) {
+func (u *upgradeRelay) restoreClaim(k *KeptRelay, p Passage) {
 	site, ok := p.(session.ClaimHolder)
-	if !ok || backend == "" || u.far.t == nil {
+	if !ok || k.BackEnd == "" || u.far.t == nil {
 		return
 	}
-	u.claim = site.RestoreClaim(backend, u.far.t.RemoteAddr())
+	u.claim = site.RestoreClaim(k.BackEnd, u.far.t.RemoteAddr(), k.HashKey)
 	u.far.t.SetHandler(claimedEnd{&u.far, u})
 }
 

@@ -199,7 +199,7 @@ func (g builder) build(previous *Gateway) (err error) {
 	g.stores.OpenClientKeys()
 	g.balancers.Relays = g.dial.NewRelays(g.cfg)
 	for _, s := range g.services.list {
-		g.backEnds.Watch(&s.backEnds, s.upstreams())
+		g.backEnds.Watch(&s.backEnds, s.pool(), s.upstreams())
 	}
 	if g.cfg.Gateway.Operators.Profiles && runtime.MemProfileRate == 0 {
 		runtime.MemProfileRate = 512 << 10 // a process without profiles has switched it off

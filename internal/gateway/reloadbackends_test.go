@@ -21,9 +21,15 @@ import (
 type chatServer struct{ *httptest.Server }
 
 func newChatServer(t *testing.T, name string) *chatServer {
+	return newChatServerWith(t, name, func(http.ResponseWriter, *http.Request) {})
+}
+
+// newChatServerWith has pages serve the requests that are no handshakes.
+func newChatServerWith(t *testing.T, name string, pages http.HandlerFunc) *chatServer {
 	s := new(chatServer)
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") == "" {
+			pages(w, r)
 			return
 		}
 		conn, _, _, err := ws.UpgradeHTTP(r, w)

@@ -74,7 +74,7 @@ func makeRedirect(_ *Gateway, s *service) error {
 func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver) upstream.Options {
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
-		Resolver: names,
+		RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names,
 	}
 }
 
@@ -242,7 +242,7 @@ func (g builder) buildServices(previous *Gateway) error {
 }
 
 func (g builder) buildService(s *service) error {
-	s.backEnds = backends.Service{Config: s.conf, Withdrawn: &s.withdrawn}
+	s.backEnds = backends.Service{Config: s.conf, Withdrawn: &s.withdrawn, Log: g.log}
 	switch build := makers[s.conf.Type]; {
 	case s.conf.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
 		return nil

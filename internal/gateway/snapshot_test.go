@@ -82,6 +82,7 @@ var notRestored = map[string]string{
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
 	"front.KeptAdmission.Charged":  "as the admission",
 	"front.KeptAdmission.Asked":    "as the admission",
+	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",
@@ -93,7 +94,7 @@ var notRestored = map[string]string{
 // A random snapshot that is restored gives the same snapshot again. A new field or kind fails this test until it comes
 // through as well, or notRestored says why it does not.
 func TestSnapshotOfRestoredSnapshotIsTheSame(t *testing.T) {
-	const seeds = 24
+	const seeds = 64
 	covered := make(map[string]bool)
 	for seed := range uint64(seeds) {
 		if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareSample(t, seed, covered) }) {
@@ -310,6 +311,7 @@ func (g *generator) subjects() (*state, *background) {
 		steering.State = balance.Draining
 	}
 	steering.Down[0].Service = "http"
+	steering.Down[0].Pool.Tested = nil
 	steering.Down[0].Pool.Places[0].URI, steering.Down[0].Pool.Places[0].Addr = g.backEndAt("http"), g.backEnd
 	s.Members.Lives[0].State = balance.Up
 

@@ -233,6 +233,9 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 	cursor.Skip([]byte{0x82, 126, 1, 0, 0}[:g.IntN(6)])
 	k.BackEnd, k.Frames = backEnd, append(cursor.Append(nil), byte(1+g.IntN(3)))
 	k.ClientFrames = cursor.Append(nil)
+	if backEnd == "" {
+		k.HashKey = 0
+	}
 	g.busyStream(&k.Near)
 	g.stream(&k.Far, netip.AddrPort{})
 	return k
@@ -242,6 +245,9 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 func (g *generator) visit(visitor any) *front.KeptVisit {
 	k := random[front.KeptVisit](g.sample)
 	k.Visitor = visitor
+	if k.Unframed { // a compressed response is always chunked
+		k.Encoding = nil
+	}
 	g.request(&k.Request)
 	return k
 }
@@ -342,6 +348,7 @@ func (g *generator) proxyLoop() *proxy.KeptLoop {
 	k.Prepared[0].BackEnd, k.Prepared[0].Far = uri, g.byteStream(netip.AddrPort{}, nil)
 	g.outage(k.BackEnds, uri)
 	k.Places, k.Moves = random[upstream.Snapshot](g.sample), random[proxy.FailoverStatsSnapshot](g.sample)
+	k.Places.Tested = nil
 	k.Places.Places[0].URI, k.Places.Places[0].Addr, k.Moves.Gaps = uri, g.backEnd, g.histogram()
 	return k
 }

@@ -66,6 +66,11 @@ func (g *Gateway) startTasks() {
 	if g.acme != nil {
 		g.acme.Start()
 	}
+	if g.backEnds.HasRooms() {
+		g.tasks.Go(func() {
+			_ = g.panics.Run("count of displaced clients", func() error { g.backEnds.WatchRooms(g.tasks.Ctx, g.traffic.Sessions); return nil })
+		})
+	}
 	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer()}, g.listeners)
 }
 

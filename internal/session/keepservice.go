@@ -67,12 +67,14 @@ type Claim interface {
 	Visitor
 	// BackEnd is the URI of that back end.
 	BackEnd() string
+	// HashKey is what the backend was chosen by, or 0.
+	HashKey() uint64
 }
 
 // A ClaimHolder is a service that counts upgraded connections with their backends, whichever service has made them.
 type ClaimHolder interface {
 	// RestoreClaim counts a connection of the previous process to the backend with that URI, at addr.
-	RestoreClaim(backend string, addr netip.AddrPort) Claim
+	RestoreClaim(backend string, addr netip.AddrPort, hashKey uint64) Claim
 	// MigrateClaim takes over a claim after a reload, and returns the one that replaces it.
 	MigrateClaim(Claim) Claim
 }

@@ -179,6 +179,18 @@ func SendBack(ctx context.Context, workers []*Worker, n int, which func(Conversa
 	return n - int(q.left.Load()), err
 }
 
+// CountReturnable returns the number of clients that [SendBack] would consider. It must not be called on a loop.
+func CountReturnable(ctx context.Context, workers []*Worker, which func(Conversation) bool) (int, error) {
+	var n atomic.Int64
+	err := WalkAll(ctx, workers, func(_ *Worker, c Conversation) bool {
+		if canLeave(c) && which(c) {
+			n.Add(1)
+		}
+		return true
+	})
+	return int(n.Load()), err
+}
+
 func endsItself(c Conversation) bool {
 	r, ok := c.(interface{ Tunnels() bool })
 	return ok && !r.Tunnels()

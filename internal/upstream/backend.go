@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -71,6 +72,7 @@ func (b *Backend) SetDrained(drained bool) {
 		for _, e := range b.endpoints() {
 			e.beginSlowStart()
 		}
+		defer b.pool.noteRoutingChange()
 	}
 	b.drained.Store(drained)
 	b.pool.queue.dispatch()
@@ -86,6 +88,11 @@ func (b *Backend) endpoints() (list []*Endpoint) {
 		}
 	}
 	return list
+}
+
+// InRotation reports whether any address of the backend is not marked down.
+func (b *Backend) InRotation() bool {
+	return b.pool != nil && slices.ContainsFunc(b.endpoints(), func(e *Endpoint) bool { return !e.down.Load() })
 }
 
 // Leases yields each address of the backend, with the number of clients that use it or are connecting to it.

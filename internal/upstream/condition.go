@@ -11,11 +11,23 @@ import (
 
 // A Health is the condition of a backend as operators see it. It lags behind the state of the endpoints on purpose: one
 // failure takes an endpoint out of rotation, but raises no alarm until a probe or another client has confirmed it.
+// A backend that fails its active check is down for exactly as long as it does.
 type Health struct {
 	Condition outage.Condition // "" if all is well
 	Since     time.Time
 	Reason    string
+	Clients   Fate // of a backend that is down
 }
+
+// A Fate is what becomes of the clients that are sent to a backend which is down.
+type Fate uint8
+
+// The fates. Only a backend that fails an active check has another than the first.
+const (
+	Rejected Fate = iota // they cannot connect, or are lost
+	Accepted             // it accepts connections; no client has come lately, or most get errors
+	Served               // it serves them
+)
 
 // A history is the recent past of a backend.
 type history struct {
@@ -49,7 +61,7 @@ func (b *Backend) Excuse(until time.Time) {
 // Evaluate updates the backend's [Health] from its statistics, and requests a probe if these leave a doubt. The owner
 // of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
-	stats, totals, h := b.Figures(), b.Totals(b.HTTP), &b.history
+	stats, totals, failure, h := b.Figures(), b.Totals(b.HTTP), b.failedCheck(), &b.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if now.Before(h.excusedUntil) {
@@ -58,7 +70,7 @@ func (b *Backend) Evaluate(now time.Time) {
 		return
 	}
 	isFirst, used := h.lastUsed.IsZero(), h.window.Look(now, totals)
-	if isFirst && !stats.Up { // the previous process saw it fail
+	if isFirst && !stats.Up && failure == nil { // the previous process saw it fail
 		h.window.Add(outage.Spell{At: now, Failed: 1})
 	}
 	if isFirst || used {
@@ -66,6 +78,9 @@ func (b *Backend) Evaluate(now time.Time) {
 	}
 	h.resolved = h.resolved || len(b.Addrs()) > 0
 	h.health = h.summarize(now, stats.Error, b.HTTP)
+	if failure != nil {
+		h.health = h.describe(failure, b.HTTP)
+	}
 	if !b.canVerify() {
 		return
 	}
@@ -83,16 +98,30 @@ func (b *Backend) Evaluate(now time.Time) {
 func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health {
 	if !h.resolved {
 		h.unresolvedSince = cmp.Or(h.unresolvedSince, now)
-		return Health{outage.Down, h.unresolvedSince, outage.ErrUnknownName.Error()}
+		return Health{Condition: outage.Down, Since: h.unresolvedSince, Reason: outage.ErrUnknownName.Error()}
 	}
 	condition, since := h.window.Judge(now, isHTTP)
+	health := Health{Condition: condition, Since: since, Reason: lastError}
 	switch condition {
 	case outage.Faulty:
-		return Health{condition, since, "most requests get a status of 500 or above"}
+		health.Reason = "most requests get a status of 500 or above"
 	case outage.Slow:
-		return Health{condition, since, "most clients wait longer than " + outage.LateTime.String() + " for it"}
+		health.Reason = "most clients wait longer than " + outage.LateTime.String() + " for it"
 	}
-	return Health{condition, since, lastError}
+	return health
+}
+
+// describe returns the health of a backend that fails its active check, whatever its clients find.
+func (h *history) describe(f *checkFailure, isHTTP bool) Health {
+	health := Health{Condition: outage.Down, Since: f.since, Reason: outage.Reason(f.err)}
+	switch last := h.window.Latest(f.since); {
+	case !f.hasConnected(), last.Failed > last.Worked:
+	case isHTTP && last.Timed > 2*last.Errors, !isHTTP && last.Worked > 0:
+		health.Clients = Served
+	default:
+		health.Clients = Accepted
+	}
+	return health
 }
 
 // recordProbe adds the result of a probe of e to the statistics and the history.
@@ -109,7 +138,7 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 	}
 	b.Probed(err)
 	// A routine probe does not end an outage that only clients can see, such as a rejected handshake.
-	if err == nil && (why == checkHealth || e.down.Load() && b.Figures().Shows) {
+	if err == nil && (why == checkHealth || e.failure.Load() != nil || e.down.Load() && b.Figures().Shows) {
 		b.Works()
 	}
 }

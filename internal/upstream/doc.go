@@ -16,8 +16,8 @@
 //	}
 //
 // An endpoint goes down when a connection attempt or a probe fails, and comes up when either succeeds; with active
-// checks, only a probe brings it up. Clients avoid endpoints that are down, and try them only when no other is left. An
-// endpoint that returns gets a slow start.
+// checks, only a probe brings it up, and an endpoint that joins a pool is untested until its first probe. Clients avoid
+// endpoints that are untested or down, and try them only when no other is left. An endpoint that returns gets a slow start.
 //
 // A pool is configuration. Health, statistics, lease counts and the wait queue are in the service's [State], which the
 // pools of all its configurations share, so a reload copies nothing:
@@ -26,15 +26,17 @@
 //	next.Activate()
 //	pool.Stop()
 //
-//	policy.go     which endpoint a client gets
-//	sticky.go     how a client is recognized, for sticky sessions
-//	queue.go      clients that wait for a free endpoint
-//	health.go     which endpoints are probed, and when
-//	relookup.go   how a client follows a backend to a new address
-//	lastresort.go what follows when a client reaches an endpoint that is down
-//	condition.go  the summary of a backend's recent past that alarms report; it does not affect routing
-//	state.go      what outlasts a reload, and how leases move to the next pool
-//	snapshot.go   what a new process inherits
+//	policy.go      which endpoint a client gets
+//	sticky.go      how a client is recognized, for sticky sessions
+//	queue.go       clients that wait for a free endpoint
+//	health.go      which endpoints are probed, and when
+//	activecheck.go the result of an active check, which both routing and operators see
+//	displaced.go   which clients are no longer where their key belongs
+//	relookup.go    how a client follows a backend to a new address
+//	lastresort.go  what follows when a client reaches an endpoint that is down
+//	condition.go   the summary of a backend's recent past that alarms report; it does not affect routing
+//	state.go       what outlasts a reload, and how leases move to the next pool
+//	snapshot.go    what a new process inherits
 //
 // Every gateway of a cluster (a member) has its own pools. They share no state, but hash clients alike.
 //

@@ -25,6 +25,9 @@ type endpointState struct {
 	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
 	nextLease atomic.Int64  // when the rate limit allows the next lease, in Unix nanoseconds
 
+	untested atomic.Bool                  // it has joined a pool with active checks, and none has ended yet
+	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
+
 	probe probeState // guarded by healthChecker.mu
 }
 

@@ -16,7 +16,7 @@ const (
 	healthyInterval   = 5 * time.Second        // between two probes of an endpoint that is up, at least
 	minBackoff        = time.Second            // between two probes of one that is down; it doubles
 	defaultMaxBackoff = 15 * time.Second       // up to this,
-	monitoredBackoff  = 2 * time.Second        // or this in a pool that is monitored,
+	monitoredBackoff  = 2 * time.Second        // or this in a pool that is monitored or refuses clients,
 	waitersBackoff    = 250 * time.Millisecond // or this while clients wait
 )
 
@@ -108,6 +108,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	h.mu.Unlock()
 	e.beginSlowStart()
 	e.down.Store(false)
+	h.state.noteRoutingChange()
 	h.changed()
 }
 
@@ -288,6 +289,9 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	}
 	h.mu.Unlock()
 
+	if p := h.pool(); p.o.ActiveChecks && !inconclusive {
+		p.recordCheck(e, err)
+	}
 	if reachable && isCurrent {
 		h.markUp(e)
 	}
@@ -296,7 +300,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 }
 
 func (h *healthChecker) maxBackoff() time.Duration {
-	if h.pool().monitored.Load() {
+	if h.pool().monitored.Load() || h.pool().o.RefuseUnhealthy {
 		return min(h.pool().o.MaxBackoff, monitoredBackoff)
 	}
 	return h.pool().o.MaxBackoff

@@ -30,6 +30,7 @@ type Lease struct {
 	hasConn    bool
 	lastResort bool // the endpoint was down when it was acquired
 	dequeued   bool // the slot came from the wait queue, which awaits the outcome of the attempt
+	rejected   bool // an endpoint has rejected the client, and would do so again
 }
 
 // A retryState is what a lease remembers from its first attempt until one succeeds.
@@ -125,8 +126,10 @@ func (l *Lease) noEndpoint() error {
 		return l.Err()
 	case len(endpoints) == 0:
 		return outage.ErrUnknownName
-	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Backend.Drained() }):
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Backend.Drained() && !l.pool.refuses(e) }):
 		return outage.ErrNoneFree // it is down, and full as well
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Backend.Drained() }):
+		return ErrUnhealthy
 	}
 	return ErrDrained
 }
@@ -202,6 +205,7 @@ func (l *Lease) Fail(err error) {
 func (l *Lease) Skip(err error) {
 	r := l.retryState()
 	r.skipped, r.err = append(r.skipped, l.endpoint), err
+	l.rejected = true
 	l.Release()
 }
 
@@ -245,7 +249,7 @@ func (l *Lease) endAttempt(o outcome) {
 // CountUnserved counts a client that is turned away with err, an error of Acquire or Wait, in the outage log.
 func (l *Lease) CountUnserved(err error) {
 	switch {
-	case errors.Is(err, ErrDrained): // the operator wants it so
+	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator wants it so
 	case l.endpoint != nil:
 		l.Backend().Failed(err, 1)
 	case errors.Is(err, outage.ErrUnknownName):

@@ -17,10 +17,12 @@ const (
 type tier uint8
 
 const (
-	pinned     tier = iota // has the client's session
-	primary                // the usual case
-	backup                 // has the weight 0
-	pinnedDown             // has the client's session, but is down
+	pinned   tier = iota // has the client's session
+	primary              // the usual case
+	backup               // has the weight 0
+	untested             // awaits its first active check
+	backupUntested
+	pinnedDown // has the client's session, but is down
 	down
 	backupDown
 )
@@ -54,7 +56,7 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 		case e.Backend.Drained() || l.retry.hasSkipped(e):
 		case isDown && l.healthyOnly:
 			mayBeFreed = true
-		case !l.healthyOnly && l.retry.hasFailed(e):
+		case !l.healthyOnly && l.retry.hasFailed(e), isDown && p.refuses(e):
 		case policy != Hash && e.isFull(&p.o):
 			someFull = someFull || !isDown
 			if !isDown && e.Backend.weight > 0 {
@@ -93,6 +95,10 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 		c.tier = backupDown
 	case isDown:
 		c.tier = down
+	case e.untested.Load() && c.tier == backup:
+		c.tier = backupUntested
+	case e.untested.Load():
+		c.tier = untested
 	}
 	switch policy {
 	case InOrder: // all scores are equal, so the first wins

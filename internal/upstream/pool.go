@@ -20,8 +20,10 @@ type Options struct {
 	Maximum int    // leases on one endpoint; 0 is unlimited
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
 
-	ActiveChecks bool          // healthy endpoints are probed too, and must respond
-	MaxBackoff   time.Duration // between two probes of an endpoint that is down; 0 is 15 s
+	ActiveChecks bool // healthy endpoints are probed too, and must respond
+	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.
+	RefuseUnhealthy bool
+	MaxBackoff      time.Duration // between two probes of an endpoint that is down; 0 is 15 s
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
@@ -121,8 +123,12 @@ func (p *Pool) Endpoints() []*Endpoint {
 		return r.endpoints
 	}
 	defer p.resolving.Unlock()
-	r = p.resolve(p.resolved.Load())
+	old := p.resolved.Load()
+	r = p.resolve(old)
 	p.resolved.Store(r)
+	if p.o.ActiveChecks && !slices.Equal(r.endpoints, old.endpoints) {
+		p.health.wake() // a new endpoint waits for its first probe
+	}
 	return r.endpoints
 }
 
@@ -145,7 +151,25 @@ func (p *Pool) resolve(old *resolution) *resolution {
 			}
 		}
 	}
+	if len(known) > 0 {
+		p.noteArrivals(r.endpoints, old.endpoints)
+	}
 	return r
+}
+
+// noteArrivals has the endpoints that a reload or the DNS has added tested before they get clients.
+func (p *Pool) noteArrivals(endpoints, before []*Endpoint) {
+	changed := len(endpoints) != len(before)
+	for i, e := range endpoints {
+		if i < len(before) && before[i].endpointState == e.endpointState || e.isIn(before) {
+			continue
+		}
+		changed = true
+		e.untested.Store(p.o.ActiveChecks)
+	}
+	if changed {
+		p.noteRoutingChange()
+	}
 }
 
 // endpointAt returns the endpoint of b at addr, with the state that it has in known, if it is there.

@@ -3,6 +3,7 @@ package upstream
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
@@ -10,6 +11,7 @@ import (
 // A Snapshot is the health of a [Pool] across an upgrade. Its field names are part of the saved state.
 type Snapshot struct {
 	Places []EndpointSnapshot // those that are down
+	Tested []EndpointSnapshot // with active checks, all that are not untested; without any, none is untested
 }
 
 // An EndpointSnapshot names an [Endpoint].
@@ -25,17 +27,28 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 		if e.down.Load() {
 			s.Places = append(s.Places, EndpointSnapshot{e.Backend.URI, e.Addr})
 		}
+		if p.o.ActiveChecks && !e.untested.Load() {
+			s.Tested = append(s.Tested, EndpointSnapshot{e.Backend.URI, e.Addr})
+		}
 	}
 	p.health.mu.Lock()
 	defer p.health.mu.Unlock()
 	return s, p.health.unavailable
 }
 
-// Restore marks the endpoints down that were down in the previous process. It must be called before Start.
+// Restore marks the endpoints down that were down in the previous process, and those untested that it did not know. It
+// must be called before Start.
 func (p *Pool) Restore(s *Snapshot) {
 	for _, e := range p.Endpoints() {
-		if slices.Contains(s.Places, EndpointSnapshot{e.Backend.URI, e.Addr}) {
+		name := EndpointSnapshot{e.Backend.URI, e.Addr}
+		switch {
+		case slices.Contains(s.Places, name):
 			e.down.Store(true)
+			if p.o.ActiveChecks { // until the first probe gives the reason
+				e.failure.Store(&checkFailure{BadResponse("it failed its last health check"), time.Now()})
+			}
+		case p.o.ActiveChecks && len(s.Tested) > 0 && !slices.Contains(s.Tested, name):
+			e.untested.Store(true)
 		}
 	}
 }
@@ -43,14 +56,14 @@ func (p *Pool) Restore(s *Snapshot) {
 // RestoreAvailability sets what the previous process knew about the same backends, so that they need no probe at the
 // start. It must be called before Start.
 func (p *Pool) RestoreAvailability(unavailable bool) {
-	h := &p.health
+	h, endpoints := &p.health, p.Endpoints()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.restored, h.unavailable = true, unavailable
 	if !unavailable {
 		return
 	}
-	for _, e := range p.Endpoints() {
+	for _, e := range endpoints {
 		e.probe.confirmed = true
 		e.down.Store(true)
 	}

@@ -18,6 +18,8 @@ type State struct {
 	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 	retestUntil atomic.Int64  // in Unix nanoseconds; see onLastResort
 
+	routingChanged atomic.Int64 // in Unix nanoseconds; see Pool.RoutingChanged
+
 	removed *BackendState // of all backends that a reload has removed while they had clients
 }
 
@@ -56,6 +58,10 @@ func (p *Pool) activate() {
 	p.resolved.Store(p.resolve(known))
 	p.removed.SetLogger(p.log)
 	p.active.Store(p)
+	p.noteRoutingChange()
+	if !p.o.ActiveChecks {
+		p.forgetChecks()
+	}
 	if hasNewBackend || p.o.OnAvailability == nil {
 		p.health.resetAvailability()
 	}

@@ -52,6 +52,9 @@ func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 				list = append(list, t)
 			}
 		}
+		if t, ok := s.splitRooms(); ok {
+			list = append(list, t)
+		}
 	}
 	return append(list, w.portTroubles(now, engine.EphemeralPorts())...)
 }
@@ -85,9 +88,20 @@ func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
 		var means string
 		t.Severity, means = s.withoutBackEnd()
 		t.Text += "; " + means
+	} else if first.Condition == outage.Down && s.Config.Broadcast == nil {
+		t.Text += "; " + besideOthers(ill)
 	}
 	t.Remedy = ill[0].remedy(first)
 	return t
+}
+
+// besideOthers says what it means that some backends are down. Without an active check, one that accepts connections stays
+// in rotation.
+func besideOthers(down []*BackEnd) string {
+	if slices.ContainsFunc(down, (*BackEnd).InRotation) {
+		return "new clients are still sent there"
+	}
+	return "new clients go to the other backends"
 }
 
 // withoutBackEnd says what it means that no back end of s works.
@@ -98,10 +112,30 @@ func (s *Service) withoutBackEnd() (api.Severity, string) {
 	case s.Withdrawn.Load() && len(s.Config.Balances) > 0:
 		return api.Warning, "clients are sent to other members until it recovers"
 	}
-	if p := s.Config.Proxy; p != nil && p.HandsOver() {
+	if p := s.Config.Proxy; p != nil && p.HandsOver() && !s.Withdrawn.Load() {
 		return api.Critical, fmt.Sprintf("its clients wait for %v and are then rejected", p.HandoverWait)
 	}
+	switch s.lastResort() {
+	case upstream.Served:
+		return api.Critical, "no backend passes its health check, but clients are still served"
+	case upstream.Accepted:
+		return api.Critical, "no backend passes its health check, but clients are still forwarded"
+	case upstream.Rejected:
+	}
 	return api.Critical, "its clients are rejected"
+}
+
+// lastResort returns what becomes of a new client while all backends are down.
+func (s *Service) lastResort() (best upstream.Fate) {
+	if p := s.Config.Proxy; s.upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
+		return upstream.Rejected
+	}
+	for _, b := range s.List {
+		if !b.Drained() {
+			best = max(best, b.Health().Clients)
+		}
+	}
+	return best
 }
 
 // remedy says what to do about a back end, and where it stands in the configuration.
@@ -112,6 +146,9 @@ func (b *BackEnd) remedy(h upstream.Health) string {
 		return "check its load; <connect> is at " + report.Place(at)
 	case outage.Faulty:
 		return "check its log and its dependencies; <connect> is at " + report.Place(at)
+	}
+	if h.Clients != upstream.Rejected {
+		return "check its log and its dependencies, or correct <kz:connect.probe>; <connect> is at " + report.Place(at)
 	}
 	if b.reversed {
 		return "its tunnel is up: run 'kzfast doctor' on the inner gateway to find the cause; <connect> is at " + report.Place(at)

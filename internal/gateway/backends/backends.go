@@ -3,6 +3,7 @@
 package backends
 
 import (
+	"log/slog"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -28,8 +29,24 @@ func (w *BackEnds) Through(reached func(*conf.Service, conf.URI) bool) { w.reach
 type Service struct {
 	Config    *conf.Service
 	Withdrawn *atomic.Bool // the service is, because of them
+	Log       *slog.Logger
 	List      []*BackEnd
+	pool      *upstream.Pool // nil if it dials none
 	sources   []netip.Addr
+
+	displaced atomic.Int64 // clients; see WatchRooms
+	batch     int          // how many of them are closed at a time
+}
+
+// upstream returns the load balancing options of the service.
+func (s *Service) upstream() *conf.Upstream {
+	switch c := s.Config; {
+	case c.Proxy != nil:
+		return &c.Proxy.Upstream
+	case c.HTTPProxy != nil:
+		return &c.HTTPProxy.Upstream
+	}
+	return new(conf.Upstream)
 }
 
 // A BackEnd is one of a service, with its place in the configuration.
@@ -42,7 +59,8 @@ type BackEnd struct {
 }
 
 // Watch adds the back ends of a service.
-func (w *BackEnds) Watch(s *Service, list []*upstream.Backend) {
+func (w *BackEnds) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backend) {
+	s.pool = pool
 	connects := s.Config.Connects
 	s.sources, _ = s.Config.ConnectOptions.SourceAddrs(conf.SystemResolver{}) // building the service has reported an error
 	for i, b := range list {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -24,11 +25,16 @@ func (s *Service) Show(to *api.Service) {
 			to.Health = api.Impaired
 			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s has no tunnel to an inner gateway; see 'kzfast tunnels'", f.URI))
 		case h.Condition != "":
+			if h.Clients == upstream.Served {
+				h.Reason += ", but it still serves clients"
+			}
 			t.State, t.Reason = string(h.Condition), h.Reason
 			to.Health = api.Impaired
 			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s is %s: %s; %s", f.URI, h.Condition, h.Reason, b.remedy(h)))
 		case !f.Up:
 			t.State, t.Reason = "down", f.Error
+		case b.Untested():
+			t.State, t.Reason = "untested", "its first health check has not ended"
 		}
 		none = none && (t.State == "drained" || lacks || h.Condition == outage.Down)
 		to.BackEnds = append(to.BackEnds, t)
@@ -36,7 +42,11 @@ func (s *Service) Show(to *api.Service) {
 			to.LastError, to.LastErrorAt = f.URI+": "+f.Error, f.ErrorAt
 		}
 	}
-	if none {
+	if t, ok := s.splitRooms(); ok {
+		to.Health = api.Impaired
+		to.Troubles = append(to.Troubles, t.Text)
+	}
+	if none && s.lastResort() == upstream.Rejected {
 		to.Health = api.Failing
 		if len(to.Troubles) == 0 {
 			to.Troubles = []string{"all backends are drained, so clients are rejected; restore one with kzfast undrain --backend"}
@@ -47,11 +57,14 @@ func (s *Service) Show(to *api.Service) {
 // Measure is for a [metrics.Source].
 func (s *Service) Measure(e metrics.Emitter) {
 	for _, b := range s.List {
-		measureBackEnd(e, s.Config.Name, b.Stats)
+		measureBackEnd(e, s.Config.Name, b.Backend)
+	}
+	if s.hasRooms() {
+		e.Value(metrics.UpstreamDisplaced, float64(s.displaced.Load()), s.Config.Name)
 	}
 }
 
-func measureBackEnd(e metrics.Emitter, service string, b *outage.BackEnd) {
+func measureBackEnd(e metrics.Emitter, service string, b *upstream.Backend) {
 	f := b.Figures()
 	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
 	e.Value(metrics.UpstreamConnections, float64(f.Connections), service, f.URI)

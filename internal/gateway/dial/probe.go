@@ -157,14 +157,14 @@ func expectSuccess(conn net.Conn, request, path string) error {
 			return err
 		}
 		if _, err = fmt.Sscanf(line, "HTTP/1.%d %d", new(int), &status); err != nil {
-			return fmt.Errorf("it responded with %.64q", line)
+			return upstream.BadResponse(fmt.Sprintf("it responded with %.64q", line))
 		}
 		if _, err = lines.ReadMIMEHeader(); err != nil {
 			return err
 		}
 	}
 	if status/100 != 2 {
-		return fmt.Errorf("it responded to %s with %d %s", path, status, http.StatusText(status))
+		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", path, status, http.StatusText(status)))
 	}
 	return nil
 }

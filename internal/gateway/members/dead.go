@@ -18,4 +18,5 @@ func (m *Members) gone(e cluster.Event) {
 	last := o.advert
 	o.advert, o.claim = nil, nil
 	eventLog{m}.memberDown(e, last)
+	m.forgetReplaced(o.name)
 }

@@ -16,6 +16,9 @@ func (m *Members) hear(id string, a *balance.Advert) {
 	if a.Name != "" {
 		o.name = a.Name
 	}
+	if o.advert == nil { // the first advert of a process
+		m.forgetReplaced(o.name)
+	}
 	if a.State != o.state {
 		if a.State == balance.Draining {
 			m.Report.Tell(api.Event{Kind: "cluster.member_draining", Severity: api.Info, Text: m.called(id) + " is draining: it accepts no new clients"}, "more members are draining")

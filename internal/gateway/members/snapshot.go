@@ -50,6 +50,7 @@ func (m *Members) Restore(k *KeptMembers) {
 		m.others[l.ID] = &other{instance: l.Instance, name: cmp.Or(l.Name, l.ID), state: l.State, since: l.Since, unlinked: l.Unlinked}
 	}
 	m.replayAdverts()
+	m.forgetReplaced(m.Config.Cluster.MemberName) // an earlier release has kept this member's predecessor
 	for _, id := range k.Open {
 		m.Table.SetOpen(id, time.Now().Add(doorProof))
 	}

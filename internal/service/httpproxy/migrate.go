@@ -43,8 +43,8 @@ func (c *connection) followLease() error {
 type tunnel struct{ lease upstream.Lease }
 
 // RestoreClaim implements [session.ClaimHolder].
-func (h *Handler) RestoreClaim(uri string, addr netip.AddrPort) session.Claim {
-	t := &tunnel{h.upstreams.NewLease(upstream.Request{})}
+func (h *Handler) RestoreClaim(uri string, addr netip.AddrPort, hashKey uint64) session.Claim {
+	t := &tunnel{h.upstreams.NewLease(upstream.Request{Key: hashKey})}
 	t.lease.Restore(uri, addr)
 	return t
 }
@@ -65,8 +65,10 @@ func (h *Handler) MigrateClaim(claim session.Claim) session.Claim {
 
 // BackEnd implements [session.Claim], as the following methods do.
 func (c visitor) BackEnd() string { return c.back.Connect.String() }
+func (c visitor) HashKey() uint64 { return c.lease.Request().Key }
 
 func (t *tunnel) BackEnd() string      { return t.lease.Backend().URI }
+func (t *tunnel) HashKey() uint64      { return t.lease.Request().Key }
 func (t *tunnel) Left()                { t.lease.Release() }
 func (t *tunnel) Content([]byte, bool) {}
 func (t *tunnel) Drained()             {}

@@ -122,6 +122,14 @@ func (k *Course) Tried(at time.Time, ok bool) {
 // Fails reports whether the back end has failed and not worked since, so that a try would tell more.
 func (k *Course) Fails() bool { return !k.failing.IsZero() }
 
+// Latest returns the last spell of the past minute in which clients came, if it ended after since.
+func (k *Course) Latest(since time.Time) Spell {
+	if n := len(k.lately); n > 0 && k.lately[n-1].At.After(since) {
+		return k.lately[n-1]
+	}
+	return Spell{}
+}
+
 // Late reports whether most had to wait lately, and at least two.
 func (k *Course) Late() bool {
 	all := k.sum()

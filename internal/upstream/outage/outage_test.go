@@ -113,6 +113,7 @@ func TestReason(t *testing.T) {
 		exhausted bool
 	}{
 		{fmt.Errorf("dial: %w", syscall.EADDRNOTAVAIL), "no free port", true},
+		{fmt.Errorf("dial: %w", syscall.EAFNOSUPPORT), "unreachable: IPv6 is disabled", false},
 		{os.NewSyscallError("socket", syscall.EMFILE), "no file descriptor", true},
 		{fmt.Errorf("dial: %w", os.ErrDeadlineExceeded), "does not answer", false},
 		{errors.New("its own words"), "its own words", false},

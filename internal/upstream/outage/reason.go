@@ -60,6 +60,7 @@ var reasons = []struct {
 	{syscall.EADDRNOTAVAIL, "this machine has no free port left for connections to it: add source addresses with kz:connect.source, or widen net.ipv4.ip_local_port_range", ""},
 	{syscall.EMFILE, "this process has no file descriptor left: raise its limit (ulimit -n, LimitNOFILE)", ""},
 	{syscall.ENFILE, "this machine has no file descriptor left: see fs.file-max", ""},
+	{syscall.EAFNOSUPPORT, "it is unreachable: IPv6 is disabled on this host, or the host has no IPv6 address", "enable IPv6 (net.ipv6.conf.all.disable_ipv6), or use an IPv4 address"},
 	{syscall.EHOSTUNREACH, "its host cannot be reached", hostRemedy},
 	{syscall.ENETUNREACH, "there is no route to its network", hostRemedy},
 	{syscall.ECONNRESET, "it reset the connection", "read its log"},

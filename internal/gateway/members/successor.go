@@ -1,0 +1,31 @@
+package members
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/cluster"
+)
+
+// forgetReplaced forgets the members that are gone and have returned under the given name at another address, as the
+// pods of a StatefulSet do. The successor may come before the failure is noticed, and may be this member. Held lock: mu.
+func (m *Members) forgetReplaced(name string) {
+	if m.Joined == nil {
+		return
+	}
+	var namesakes []cluster.Other
+	if name == m.Config.Cluster.MemberName {
+		namesakes = append(namesakes, cluster.Other{Member: m.Joined.Self(), Online: true})
+	}
+	for _, o := range m.Joined.Others() {
+		if known := m.others[o.ID]; known != nil && known.name == name {
+			namesakes = append(namesakes, o)
+		}
+	}
+	for _, old := range namesakes {
+		// A member that was there first is no successor: the two were given the same name by mistake.
+		i := slices.IndexFunc(namesakes, func(o cluster.Other) bool { return o.Online && o.Started.After(old.Started) })
+		if !old.Online && i >= 0 && m.Joined.Forget(old.ID) == nil {
+			m.Log.Info("member moved", "name", name, "from", old.ID, "member", namesakes[i].ID)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package upstream
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// ErrUnhealthy is the error of a client that comes while all backends fail their active checks; see Options.RefuseUnhealthy.
+const ErrUnhealthy = outage.Unavailable("all backends fail their health checks")
+
+// A BadResponse is the error of a probe that the server has responded to, but not with success.
+type BadResponse string
+
+func (r BadResponse) Error() string { return string(r) }
+
+// A checkFailure is why an endpoint fails its active check. Only a probe that succeeds ends it: a server may well serve
+// clients while it asks to get none. Routing and all that operators see derive from it. It is immutable.
+type checkFailure struct {
+	err   error // of the latest probe
+	since time.Time
+}
+
+// hasConnected reports whether the probe has reached the server, so that clients can too.
+func (f *checkFailure) hasConnected() bool {
+	var bad BadResponse
+	return errors.As(f.err, &bad) || errors.Is(f.err, ErrNoResponse)
+}
+
+// recordCheck stores the result of an active check, and logs a change.
+func (p *Pool) recordCheck(e *Endpoint, err error) {
+	before := e.failure.Load()
+	about := []any{"backend", e.Backend.Stats.Figures().URI, "addr", e.Addr}
+	switch {
+	case err != nil && before != nil:
+		e.failure.Store(&checkFailure{err, before.since})
+	case err != nil:
+		e.failure.Store(&checkFailure{err, time.Now()})
+		p.log.Warn("health check failed", append(about, "reason", outage.Reason(err))...)
+	case before != nil:
+		e.failure.Store(nil)
+		p.log.Info("health check passed", append(about, "after", time.Since(before.since).Round(time.Second/10).String())...)
+	}
+	if e.untested.Swap(false) {
+		p.noteRoutingChange()
+	}
+}
+
+// forgetChecks drops the results of active checks that a reload has switched off. A passive check decides instead.
+func (p *Pool) forgetChecks() {
+	for _, e := range p.resolved.Load().endpoints {
+		e.untested.Store(false)
+		if e.failure.Swap(nil) != nil {
+			p.health.request(e.Backend, checkHealth)
+		}
+	}
+}
+
+// failedCheck returns a failure if all addresses of the backend fail their active checks, and nil otherwise.
+func (b *Backend) failedCheck() (failure *checkFailure) {
+	if b.pool == nil || !b.pool.o.ActiveChecks {
+		return nil
+	}
+	for _, e := range b.endpoints() {
+		f := e.failure.Load()
+		if f == nil {
+			return nil
+		}
+		if failure == nil || !failure.hasConnected() { // on localhost, the other address family refuses
+			failure = f
+		}
+	}
+	return failure
+}
+
+// Up reports whether the backend passes its active check, if it has one, and has not failed since it last worked.
+func (b *Backend) Up() bool { return b.Stats.Up() && b.failedCheck() == nil }
+
+// Figures returns the statistics of the backend, with the result of [Backend.Up].
+func (b *Backend) Figures() outage.Figures {
+	f := b.Stats.Figures()
+	f.Up = b.Up()
+	return f
+}
+
+// Untested reports whether the backend is new, and is kept from clients until its first active check has passed.
+func (b *Backend) Untested() bool {
+	if b.pool == nil {
+		return false
+	}
+	endpoints := b.endpoints()
+	return len(endpoints) > 0 && !slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.untested.Load() })
+}
+
+// refuses reports whether e gets no client, even as a last resort.
+func (p *Pool) refuses(e *Endpoint) bool { return p.o.RefuseUnhealthy && e.failure.Load() != nil }
