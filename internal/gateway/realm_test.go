@@ -110,8 +110,11 @@ func TestTokenEnds(t *testing.T) {
 	defer keys.Close()
 	at := freeport.At(t, ip)
 	g := start(t, `<security>`+realmOfServer("staff", "Bearer", "jwt", "<keys>"+keys.URL+"</keys><issuer>id</issuer><audience>gw</audience>")+`</security>`+guarded(at, "staff"))
-	if r := get(t, at, "/staff", at, upgrade...); r.StatusCode != 401 || r.Header.Get("WWW-Authenticate") != `Bearer realm=""` {
+	if r := get(t, at, "/staff", at, upgrade...); r.StatusCode != 401 || r.Header.Get("WWW-Authenticate") != `Bearer realm="staff"` {
 		t.Errorf("without a token: %s, %v", r.Status, r.Header)
+	}
+	if r := get(t, at, "/staff", at, append([]string{"Authorization: Bearer forged"}, upgrade...)...); r.Header.Get("WWW-Authenticate") != `Bearer realm="staff", error="invalid_token"` {
+		t.Errorf("with a bad token: %s, %v", r.Status, r.Header)
 	}
 	claims, err := jwt.NewBuilder().Issuer("id").Audience([]string{"gw"}).Subject("joe").Expiration(time.Now().Add(time.Hour)).Build()
 	if err != nil {

@@ -83,7 +83,11 @@ func (g *guard) decide(res auth.Result, native bool) front.Login {
 	case auth.Unavailable:
 		return front.Login{Status: http.StatusServiceUnavailable, Denial: denialOf(&res)}
 	}
-	return front.Login{Status: http.StatusUnauthorized, Challenge: g.realm.Challenge(native), Native: g.realm.Challenge(true), Denial: denialOf(&res)}
+	fault := ""
+	if g.realm.Scheme == auth.Bearer && res.Denial > auth.NoCertificate { // the client has sent a token; RFC 6750 §3.1
+		fault = `, error="invalid_token"`
+	}
+	return front.Login{Status: http.StatusUnauthorized, Challenge: g.realm.Challenge(native) + fault, Native: g.realm.Challenge(true) + fault, Denial: denialOf(&res)}
 }
 
 // Check implements [front.Guard].

@@ -3,6 +3,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -82,6 +83,9 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 		return r, nil
 	}
 	r := &realm{Realm: auth.Realm{Description: c.Description, Scheme: c.Challenge}, identity: identityOf(c), ctx: l.Lifetime, atOnce: auth.AtOnce(l.Lifetime)}
+	if c.Challenge == auth.Bearer { // the other schemes send an empty description, as KAAZING Gateway does
+		r.Description = cmp.Or(c.Description, c.Name)
+	}
 	r.loginCounts = registry.Lookup[loginCounts](l.Scope, c.Name)
 	key := failuresKey{c.Name, c.UserFailures, c.ClientFailures}
 	r.Failures = registry.LookupFunc(l.Scope, key, func() *auth.Failures { return &auth.Failures{OfUser: key.ofUser, OfClient: key.ofClient} })
