@@ -34,13 +34,18 @@ type chaosBackends struct {
 	handovers          map[string]*chaosServer // the same, by the name of the member that uses it
 
 	silenced atomic.Int64 // how often the line has silently lost its connections
+
+	failsProbes  atomic.Bool // the web server responds to /health with 503
+	probesFailed atomic.Int64
 }
 
 // A chaosServer is a server that operations restart, one at a time.
 type chaosServer struct {
 	*harness.Server
 	name       string
+	authority  string // by which gateways connect to it
 	restarting sync.Mutex
+	moved      atomic.Bool // to another address
 
 	mu      sync.Mutex
 	leaving context.Context // done when the clients are to be handed over
@@ -59,6 +64,7 @@ func newChaosBackends(t *testing.T, d *perimeter.DMZ, run *chaosRun) *chaosBacke
 			serve(s, c)
 		}}
 		s.Start()
+		s.authority = s.Addr
 		t.Cleanup(s.Stop)
 		return s
 	}
@@ -165,7 +171,12 @@ func (b *chaosBackends) serveHTTP(s *chaosServer, c net.Conn) {
 			b.serveWebSocket(s, &harness.WSConn{Conn: c, In: in}, req.Header.Get("Kz-Resume"))
 			return
 		}
-		if req.RequestURI == "/" { // a gateway finds out whether the server is back
+		if req.RequestURI == "/health" && b.failsProbes.Load() {
+			b.probesFailed.Add(1)
+			fmt.Fprint(c, "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+			return
+		}
+		if req.RequestURI == "/" || req.RequestURI == "/health" { // a gateway finds out whether the server is back
 			fmt.Fprint(c, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 			return
 		}

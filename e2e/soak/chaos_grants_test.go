@@ -22,7 +22,8 @@ var (
 	inWithdrawal = []chaosEventKind{eventWithdrawal}
 	inShutdown   = []chaosEventKind{eventDrainDeadline, eventTerminate}
 	inKill       = []chaosEventKind{eventKill}
-	inCrash      = []chaosEventKind{eventBackendCrash}
+	inCrash      = []chaosEventKind{eventBackendCrash, eventBackendMove}
+	inMove       = []chaosEventKind{eventBackendMove, eventStaleAddress}
 	inOutage     = []chaosEventKind{eventLineOutage}
 	inAbsence    = []chaosEventKind{eventDrain, eventDrainDeadline, eventTerminate, eventKill}
 )
@@ -38,8 +39,8 @@ const (
 	chaosRejoin = 10 * time.Second
 )
 
-// chaosGrants is all that the manual allows; every other end is a fault. A reload as such, a backend's handover and a
-// mere cut of the tunnel's line have no row: they may end nothing. No row allows corruption or a hang.
+// chaosGrants is all that the manual allows; every other end is a fault. A reload as such, a backend's handover, a
+// mere cut of the tunnel's line, failing health checks, slow DNS and a new memory limit have no row: they may end nothing. No row allows corruption or a hang.
 var chaosGrants = []chaosGrant{
 	// An upgrade cannot carry HTTP/2. Its requests have until the deadline, and the gateway's own event streams come back.
 	{during: inUpgrade, whom: isHTTP2, ends: endRefused},
@@ -79,6 +80,9 @@ var chaosGrants = []chaosGrant{
 	{during: inCrash, whom: isWebSocket, ends: endCode1012},
 	{during: inCrash, whom: isWebSocket | isHTTPProxied, ends: endAborted},
 	{during: inCrash, whom: isTCP, ends: endAborted | endTruncated},
+
+	// New clients fail until the gateway knows a backend's new address.
+	{during: inMove, whom: isAny, ends: endRefused | endUpstreamError, linger: chaosFollowTime},
 }
 
 // chaosTraits are what grants tell flows apart by.

@@ -40,6 +40,11 @@ var chaosOperations = []struct {
 	{1, (*chaosRun).kill},
 	{3, (*chaosRun).restartChat},
 	{2, (*chaosRun).crashBackend},
+	{2, (*chaosRun).moveBackend},
+	{1, (*chaosRun).moveMember},
+	{2, (*chaosRun).disturbDNS},
+	{1, (*chaosRun).failProbes},
+	{1, (*chaosRun).changeMemory},
 	{2, (*chaosRun).cutLine},
 	{1, withdrawal(ruleAddress, eventReload)},
 	{1, withdrawal(ruleAddress, eventUpgrade)},
@@ -94,6 +99,11 @@ const (
 	eventKill           chaosEventKind = "SIGKILL, restart"
 	eventHandover       chaosEventKind = "restart with handover"
 	eventBackendCrash   chaosEventKind = "crash, restart"
+	eventBackendMove    chaosEventKind = "crash, restart at another address"
+	eventDNS            chaosEventKind = "DNS disturbed"
+	eventStaleAddress   chaosEventKind = "DNS disturbed after a move"
+	eventProbesFail     chaosEventKind = "health checks fail"
+	eventMemoryLimit    chaosEventKind = "memory limit lowered, raised"
 	eventLineCut        chaosEventKind = "connections cut"
 	eventLineOutage     chaosEventKind = "connections cut during a long upgrade"
 )
@@ -244,11 +254,11 @@ func (c *chaosRun) wantReadiness(e *chaosEvent, g *chaosGateway, want int) {
 	}
 }
 
-func (c *chaosRun) terminate(s chaosStep) { c.restart(s, eventTerminate, syscall.SIGTERM) }
-func (c *chaosRun) kill(s chaosStep)      { c.restart(s, eventKill, syscall.SIGKILL) }
+func (c *chaosRun) terminate(s chaosStep) { c.restart(s, eventTerminate, syscall.SIGTERM, nil) }
+func (c *chaosRun) kill(s chaosStep)      { c.restart(s, eventKill, syscall.SIGKILL, nil) }
 
-// restart signals a gateway, whatever else it is doing, and starts it again when it has ended.
-func (c *chaosRun) restart(s chaosStep, kind chaosEventKind, signal syscall.Signal) {
+// restart signals a gateway, whatever else it is doing, and starts it again when it has ended, after change unless that is nil.
+func (c *chaosRun) restart(s chaosStep, kind chaosEventKind, signal syscall.Signal, change func(*chaosGateway)) {
 	g := s.gateway
 	g.life.Lock()
 	defer g.life.Unlock()
@@ -261,6 +271,9 @@ func (c *chaosRun) restart(s chaosStep, kind chaosEventKind, signal syscall.Sign
 	time.Sleep(s.hold / 2)
 	g.file.Lock()
 	defer g.file.Unlock()
+	if change != nil {
+		change(g)
+	}
 	c.UpAgain(g.Member)
 }
 
@@ -283,17 +296,21 @@ func (c *chaosRun) restartChat(s chaosStep) {
 	defer c.finish(c.begin(eventHandover, chat.name, ""))
 	chat.handOver()
 	time.Sleep(s.hold)
+	c.relocate(chat)
 	chat.comeBack()
 }
 
 // crashBackend resets the connections of the web or the TCP server, which is then down for a moment.
-func (c *chaosRun) crashBackend(s chaosStep) {
+func (c *chaosRun) crashBackend(s chaosStep) { c.crash(s, eventBackendCrash, func(*chaosServer) {}) }
+
+func (c *chaosRun) crash(s chaosStep, kind chaosEventKind, meanwhile func(*chaosServer)) {
 	backend := []*chaosServer{c.web, c.tcp}[s.variant]
 	backend.restarting.Lock()
 	defer backend.restarting.Unlock()
-	defer c.finish(c.begin(eventBackendCrash, backend.name, ""))
+	defer c.finish(c.begin(kind, backend.name, ""))
 	backend.Stop()
 	time.Sleep(s.hold / 4)
+	meanwhile(backend)
 	backend.Start()
 }
 

@@ -23,6 +23,7 @@ import (
 //	chaos_clients     the kinds of clients; chaos_http, chaos_streams and chaos_feed have their protocols
 //	chaos_phases      silent, trickling and busy periods
 //	chaos_operations  reloads, upgrades, drains, signals, restarts and cuts, and their schedule
+//	chaos_world       the operations on DNS, addresses, health checks and the memory limit
 //	chaos_withdrawal  the operation that takes access away; chaos_access has its rules, and chaos_waiting its clients
 //	chaos_grants      which operation may end which flow, and how
 //	chaos_leaks       gauges, descriptors and goroutines
@@ -90,6 +91,7 @@ func (c *chaosRun) play(phases []chaosPhase, steps []chaosStep) []string {
 
 	c.awaitRoutes()
 	c.checkLeaks(base)
+	c.checkAlarms()
 	return c.verdict()
 }
 

@@ -3,6 +3,7 @@
 package soak
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"os"
@@ -24,6 +25,7 @@ import (
 type chaosTopology struct {
 	*perimeter.DMZ
 	*chaosBackends
+	chaosWorld
 	outer  []*chaosGateway
 	office *chaosGateway // the inner gateway
 
@@ -41,11 +43,12 @@ type chaosGateway struct {
 	*harness.Member
 	life, draining, withdrawing sync.Mutex // held by the operation that restarts it, drains it, or withdraws access at it
 
-	file    sync.Mutex // guards the configuration on disk, what follows, and member.process against a restart
-	loops   int
-	noSpare bool
-	renamed bool // its proxies have other names
-	access  chaosAccess
+	file           sync.Mutex // guards the configuration on disk, what follows, and member.process against a restart
+	loops          int
+	noSpare        bool
+	renamed        bool   // its proxies have other names
+	clusterAddress string // "" for its usual one
+	access         chaosAccess
 }
 
 // Names of targets other than gateways.
@@ -64,6 +67,7 @@ func newChaosTopology(t *testing.T, run *chaosRun) *chaosTopology {
 	t.Helper()
 	p := &chaosTopology{DMZ: perimeter.DMZOf(harness.NewRig(t, 3), 1), securePort: harness.FreePort(), secureRawPort: harness.FreePort(), tunnelRawPort: harness.FreePort()}
 	p.chaosBackends = newChaosBackends(t, p.DMZ, run)
+	p.surround()
 	p.queueRawPort, p.queueSecureRawPort, p.guests = harness.FreePort(), harness.FreePort(), newChaosGuests(p.Network)
 	for _, m := range p.Members {
 		p.outer = append(p.outer, &chaosGateway{Member: m, loops: chaosLoops, access: newChaosAccess(p.guests)})
@@ -106,7 +110,7 @@ func (p *chaosTopology) configOf(g *chaosGateway) string {
 	if g == p.office {
 		return xml + g.rename(p.innerServices())
 	}
-	cluster := harness.Elements("name", p.Cluster, "accept", g.ID())
+	cluster := harness.Elements("name", p.Cluster, "accept", cmp.Or(g.clusterAddress, g.ID()))
 	for _, other := range p.Connects(slices.Index(p.outer, g)) {
 		cluster += harness.Elements("connect", other)
 	}
@@ -155,16 +159,16 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 	}
 	services := []string{
 		chaosService("echo", "echo", accepts("ws", "/echo"), chaosLoginRequired),
-		chaosService("chat", "proxy", accepts("ws", "/chat")+connect("ws://"+p.chats[0].Addr+"/")+connect("ws://"+p.chats[1].Addr+"/"),
+		chaosService("chat", "proxy", accepts("ws", "/chat")+connect("ws://"+p.chats[0].authority+"/")+connect("ws://"+p.chats[1].authority+"/"),
 			harness.Props("kz:handover", "resume", "kz:handover.memory", "8M", "kz:connect.policy", "round-robin"), chaosLoginRequired),
-		chaosService("socket", "proxy", accepts("ws", "/socket")+connect("ws://"+p.web.Addr+"/")),
-		chaosService("web", "http.proxy", accepts("http", "/web/")+connect("http://"+p.web.Addr+"/"), chaosLoginRequired),
+		chaosService("socket", "proxy", accepts("ws", "/socket")+connect("ws://"+p.web.authority+"/")),
+		chaosService("web", "http.proxy", accepts("http", "/web/")+connect("http://"+p.web.authority+"/"), harness.Props("kz:connect.probe", "/health"), chaosLoginRequired),
 		chaosService("files", "directory", accepts("http", "/files/"), harness.Props("directory", "file://"+filepath.Join(p.Dir, "files"))),
-		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://{ip}:{raw}", "accept", "ssl://{ip}:"+harness.Itoa(p.secureRawPort))+connect("tcp://"+p.tcp.Addr)),
+		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://{ip}:{raw}", "accept", "ssl://{ip}:"+harness.Itoa(p.secureRawPort))+connect("tcp://"+p.tcp.authority)),
 		chaosService("feed", "broadcast", harness.Elements("accept", "ws://{ip}:{port}/feed", "accept", "sse://{ip}:{port}/news")+connect("tcp://"+p.feedAddr),
 			harness.Props("reconnect.delay", "200", "kz:message.end", `\n`, "kz:resume", "1M")),
 		chaosService("balancer", "balancer", relays, harness.Props("kz:balancer.mode", "relay"), harness.Options("ws.bind", "{ip}:{port}", "wss.bind", "{ip}:"+harness.Itoa(p.securePort))),
-		chaosService("relayed", "proxy", accepts("ws", "/"+g.Name)+connect("ws://"+p.web.Addr+"/")+p.both("balance", "ws", balancer, "/"+g.Name)),
+		chaosService("relayed", "proxy", accepts("ws", "/"+g.Name)+connect("ws://"+p.web.authority+"/")+p.both("balance", "ws", balancer, "/"+g.Name)),
 		chaosService("tunnel socket", "proxy", accepts("ws", "/tunnel-socket")+connect("ws://socket.invalid/"), tunnel),
 		chaosService("tunnel web", "http.proxy", accepts("http", "/tunnel-web/")+connect("http://web.invalid/"), tunnel),
 		chaosService("tunnel tcp", "proxy", harness.Elements("accept", "tcp://{ip}:"+harness.Itoa(p.tunnelRawPort))+connect("tcp://tcp.invalid:7"), tunnel),
@@ -178,7 +182,7 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 // innerServices name the first member's meeting place, where the inner gateway learns of the others.
 func (p *chaosTopology) innerServices() string {
 	tunnel := harness.Elements("accept-options", p.tunnelOptions(p.outer[0])+harness.Elements("kz:reverse.proxy", "http://"+p.line.Addr))
-	return chaosService("socket", "proxy", harness.Elements("accept", "ws://socket.invalid/", "connect", "ws://"+p.web.Addr+"/"), tunnel) +
-		chaosService("web", "http.proxy", harness.Elements("accept", "http://web.invalid/", "connect", "http://"+p.web.Addr+"/"), tunnel) +
-		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://tcp.invalid:7", "connect", "tcp://"+p.tcp.Addr), tunnel)
+	return chaosService("socket", "proxy", harness.Elements("accept", "ws://socket.invalid/", "connect", "ws://"+p.web.authority+"/"), tunnel) +
+		chaosService("web", "http.proxy", harness.Elements("accept", "http://web.invalid/", "connect", "http://"+p.web.authority+"/"), tunnel) +
+		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://tcp.invalid:7", "connect", "tcp://"+p.tcp.authority), tunnel)
 }
