@@ -1,0 +1,27 @@
+// Runs 20 Socket.IO sessions, each from an address of its own, whose connections go to the members in turn. A session
+// polls first and then upgrades: node socketio_sessions.mjs URL...
+import { Agent } from 'node:http';
+import { connect } from 'node:net';
+import { io } from 'socket.io-client';
+
+const members = process.argv.slice(2).map((url) => new URL(url));
+const once = (from, name) => new Promise((yes) => from.once(name, yes));
+let turn = 0;
+let working = 0;
+
+for (let session = 0; session < 20; session++) {
+  const agent = new Agent();
+  agent.createConnection = () => {
+    const { hostname, port } = members[turn++ % members.length];
+    return connect({ host: hostname, port, localAddress: `127.0.0.${10 + session}` });
+  };
+  const socket = io(members[0].href, { agent, auth: { token: 'right' }, forceNew: true, reconnection: false });
+  socket.on('connect_error', (e) => { throw new Error(`session ${session}: ${e.message} ${e.description ?? ''}`); });
+  await once(socket, 'connect');
+  const { engine } = socket.io;
+  if (engine.transport.name === 'polling') await once(engine, 'upgrade');
+  await socket.emitWithAck('seen');
+  socket.disconnect();
+  working++;
+}
+console.log(`${working} sessions`);
