@@ -99,9 +99,9 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 	if info.token != nil {
 		f.token = info.token
 	}
-	processed := f.sent
+	processed := f.Count()
 	if info.hasCount {
-		processed = min(info.processed, f.sent)
+		processed = min(info.processed, f.Count())
 	}
 	replay, replayed, complete := f.after(processed)
 	switch {

@@ -331,12 +331,12 @@ func TestMessagesAreForgotten(t *testing.T) {
 		r.pass(time.Second)
 		c.text("hello")
 		p := c.recv.(*pair)
-		if p.failover.records == nil {
+		if p.failover.Cap() == 0 {
 			t.Fatal("it is not kept")
 		}
 		r.pass(3 * sweepInterval)
-		if p.failover.records != nil || p.failover.sent != 1 {
-			t.Errorf("%d messages are still kept", p.failover.sent)
+		if p.failover.Cap() != 0 || p.failover.Count() != 1 {
+			t.Errorf("%d messages are still kept", p.failover.Count())
 		}
 	})
 }
@@ -449,12 +449,12 @@ func TestReplayBufferIsSweptAfterReload(t *testing.T) {
 		c.text("hello")
 		r.reloads(c)
 		f := c.recv.(*pair).failover
-		if f.records == nil {
+		if f.Cap() == 0 {
 			t.Fatal("the reload has lost the replay buffer")
 		}
 		r.pass(3 * sweepInterval)
-		if f.records != nil {
-			t.Errorf("%d bytes are still buffered", len(f.records.B))
+		if f.Cap() != 0 {
+			t.Errorf("%d bytes are still buffered", f.Len())
 		}
 	})
 }
@@ -467,10 +467,10 @@ func TestOversizedFrameDoesNotGrowReplayBuffer(t *testing.T) {
 		b.add(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(n), Data: make([]byte, n)}, limit)
 	}
 	add(1)
-	before := cap(b.records.B) // a pooled buffer may have any capacity
+	before := b.Cap()
 	add(before + 100*limit)
 	add(1)
-	if after := cap(b.records.B); after > before {
+	if after := b.Cap(); after > before {
 		t.Errorf("the buffer has grown from %d to %d bytes", before, after)
 	}
 	if _, _, complete := b.after(1); complete {

@@ -139,7 +139,7 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 	}
 	if s.o.Handover != mode.NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
 		p.failover = k.Trip.restore(s)
-		if p.failover.records != nil {
+		if p.failover.Len() > 0 {
 			p.listForSweep()
 		}
 	}

@@ -1,11 +1,10 @@
 package proxy
 
 import (
-	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -20,9 +19,9 @@ type FailoverSnapshot struct {
 	Answer  bool          // failover.midMessage
 	Since   time.Duration // how long ago it began to wait, or got its backend
 
-	Sent, From   uint64 // replayBuffer.sent and dropped
+	Sent, From   uint64 // see replay.Snapshot: Count and First
 	Records      []byte
-	Open, Partly bool // replayBuffer.partial and truncated
+	Open, Partly bool // InMessage and Truncated
 }
 
 // noConnection stands for the backend of a client that is between two. A release without failover would dial without
@@ -30,9 +29,10 @@ type FailoverSnapshot struct {
 var noConnection = &session.KeptWebSocket{Transport: -1}
 
 func (f *failover) snapshot(p *pair) *FailoverSnapshot {
+	held := f.Snapshot()
 	k := &FailoverSnapshot{
 		Token: f.token, NoToken: f.token == nil, Travels: f.moved && !p.isConnected(), Moved: f.moved, Hops: f.hops, Answer: f.midMessage,
-		Since: clock() - f.waitingSince, Sent: f.sent, From: f.dropped, Open: f.partial, Partly: f.truncated,
+		Since: clock() - f.waitingSince, Sent: held.Count, From: held.First, Records: held.Records, Open: held.InMessage, Partly: held.Truncated,
 	}
 	if p.isConnected() {
 		k.Since = clock() - f.connectedAt
@@ -40,26 +40,21 @@ func (f *failover) snapshot(p *pair) *FailoverSnapshot {
 	if f.request != nil {
 		k.Request = f.request.keep()
 	}
-	if f.records != nil {
-		k.Records = slices.Clone(f.records.B)
-	}
 	return k
 }
 
 func (k *FailoverSnapshot) restore(s *Service) *failover {
 	since := clock() - k.Since
+	held := replay.Snapshot{First: k.From, Count: k.Sent, Records: k.Records, InMessage: k.Open, Truncated: k.Partly}
 	f := &failover{
 		token: k.Token, moved: k.Moved, hops: k.Hops, midMessage: k.Answer, waitingSince: since, connectedAt: since,
-		replayBuffer: replayBuffer{sent: k.Sent, dropped: k.From, partial: k.Open, truncated: k.Partly},
+		replayBuffer: replayBuffer{Buffer: held.Restore()},
 	}
 	if f.token == nil && !k.NoToken {
 		f.token = []byte{}
 	}
 	if k.Request != nil {
 		f.request = k.Request.clientRequest()
-	}
-	if k.Records != nil {
-		f.records = buffers.Clone(k.Records)
 	}
 	return f
 }

@@ -59,7 +59,7 @@ func (p *pair) moveTo(s *Service) bool {
 		p.turnAway(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
 		return false
 	default:
-		f.free()
+		f.Truncate()
 		p.failover = nil
 		p.lease.AllowDown()
 	}

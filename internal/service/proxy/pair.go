@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -164,7 +165,7 @@ func (p *pair) keep(f *wsproto.Frame) {
 		p.end(wsproto.CodeTooBig, "")
 		return
 	}
-	p.early = addRecord(p.early, f)
+	p.early = replay.AppendRecord(p.early, f)
 	if !p.nearPaused && (p.failover == nil || len(p.early.B) > p.s.o.MaxPending) {
 		p.nearPaused = true
 		p.near.Pause()
@@ -178,7 +179,7 @@ func (p *pair) keep(f *wsproto.Frame) {
 }
 
 func (p *pair) forwardEarly() {
-	eachRecord(p.early.B, func(f *wsproto.Frame) {
+	replay.Records(p.early.B).Each(func(f *wsproto.Frame) {
 		if p.failover != nil {
 			p.recordForReplay(f)
 		}
@@ -244,7 +245,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 func (p *pair) release() {
 	p.lease.Release()
 	if p.failover != nil {
-		p.failover.free()
+		p.failover.Truncate()
 	}
 	p.s.forget(p)
 }

@@ -1,10 +1,11 @@
-package proxy
+package replay
 
 import (
 	"bytes"
 	"reflect"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -17,12 +18,12 @@ func TestRecord(t *testing.T) {
 			wsproto.Frame{Op: wsproto.OpBinary, Len: 1 << 40, Off: 1 << 33, Data: data},
 			wsproto.Frame{Op: wsproto.OpContinuation, Fin: true, Len: int64(n), Data: data})
 	}
-	var b []byte
+	var b *buffers.Buffer
 	for i := range want {
-		b = appendRecord(b, &want[i])
+		b = AppendRecord(b, &want[i])
 	}
 	var got []wsproto.Frame
-	eachRecord(b, func(f *wsproto.Frame) { got = append(got, *f) })
+	Records(b.B).Each(func(f *wsproto.Frame) { got = append(got, *f) })
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%d frames came back, want the %d that were kept", len(got), len(want))
 	}

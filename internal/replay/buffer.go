@@ -1,0 +1,183 @@
+// Package replay keeps the latest messages that were sent to a peer, so that they can be sent again to a connection that
+// replaces the peer's. It serves the backend handover and the resumption of clients, which decide what to drop and when.
+//
+//	dropped        held             under way
+//	0 ......... First() ......... Count() ....
+package replay
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Buffer holds a run of numbered messages, of which the last may be incomplete. The zero value is empty. An empty
+// Buffer holds no memory.
+type Buffer struct {
+	data        *buffers.Buffer
+	first, next uint64 // the complete messages in [first, next) are held
+	head        int32  // bytes at the front of data that have been dropped
+	partial     int32  // bytes at its end that belong to the message under way
+	state       state
+}
+
+// A state says what has become of the message under way.
+type state uint8
+
+const (
+	between   state = iota // there is none
+	recording              // all of it is held
+	truncated              // its beginning was dropped, so the rest is only counted
+)
+
+// Append adds a message, a fragment or a chunk.
+func (b *Buffer) Append(f *wsproto.Frame) {
+	if b.state != truncated {
+		b.compact(headSize + len(f.Data))
+		b.data, b.state = AppendRecord(b.data, f), recording
+		b.partial += int32(headSize + len(f.Data))
+	}
+	if !f.Last() {
+		return
+	}
+	if b.next++; b.state == truncated {
+		b.first = b.next
+	}
+	b.state, b.partial = between, 0
+}
+
+// compact reclaims the dropped bytes if n more do not fit. It copies at most as many bytes as have been dropped.
+func (b *Buffer) compact(n int) {
+	if d := b.data; d != nil && len(d.B)+n > cap(d.B) && int(b.head) >= b.Len() {
+		d.B, b.head = append(d.B[:0], d.B[b.head:]...), 0
+	}
+}
+
+// First returns the number of messages that have been dropped.
+func (b *Buffer) First() uint64 { return b.first }
+
+// Count returns the number of complete messages, dropped ones included.
+func (b *Buffer) Count() uint64 { return b.next }
+
+// InMessage reports whether a message is under way.
+func (b *Buffer) InMessage() bool { return b.state != between }
+
+// PartialLen returns the bytes that are held of the message under way.
+func (b *Buffer) PartialLen() int { return int(b.partial) }
+
+// Len returns the bytes that are held, with a header for each frame.
+func (b *Buffer) Len() int { return len(b.Records()) }
+
+// Cap returns the bytes of memory that b holds.
+func (b *Buffer) Cap() int {
+	if b.data == nil {
+		return 0
+	}
+	return cap(b.data.B)
+}
+
+// Records returns all that is held. They are valid until b changes.
+func (b *Buffer) Records() Records {
+	if b.data == nil {
+		return nil
+	}
+	return b.data.B[b.head:]
+}
+
+// After returns the records that follow the first n messages. It reports false if some have been dropped, or if there
+// are fewer than n messages.
+func (b *Buffer) After(n uint64) (_ Records, ok bool) {
+	if n < b.first || n > b.next || b.state == truncated {
+		return nil, false
+	}
+	rest := b.Records()
+	for range n - b.first {
+		rest = rest.skipMessage()
+	}
+	return rest, true
+}
+
+// DropBefore drops what is held of the first n messages.
+func (b *Buffer) DropBefore(n uint64) {
+	rest := b.Records()
+	for ; b.first < min(n, b.next); b.first++ {
+		rest = rest.skipMessage()
+	}
+	b.keep(len(rest))
+}
+
+// Trim drops the oldest complete messages until at most limit bytes are held, or none is left.
+func (b *Buffer) Trim(limit int) {
+	rest := b.Records()
+	for ; len(rest) > limit && b.first < b.next; b.first++ {
+		rest = rest.skipMessage()
+	}
+	b.keep(len(rest))
+}
+
+// keep drops all but the last n bytes. What is left of a burst moves into a smaller buffer.
+func (b *Buffer) keep(n int) {
+	switch old := b.data; {
+	case old == nil:
+	case n == 0:
+		b.data, b.head = nil, 0
+		buffers.Put(old)
+	case n < cap(old.B)/8:
+		b.data, b.head = buffers.Clone(old.B[len(old.B)-n:]), 0
+		buffers.Put(old)
+	default:
+		b.head = int32(len(old.B) - n)
+	}
+}
+
+// Truncate drops everything. The rest of a message that is under way is only counted.
+func (b *Buffer) Truncate() {
+	b.keep(0)
+	if b.first, b.partial = b.next, 0; b.state == recording {
+		b.state = truncated
+	}
+}
+
+// Skip counts f in place of holding it, and drops everything before it.
+func (b *Buffer) Skip(f *wsproto.Frame) {
+	b.Truncate()
+	b.state = truncated
+	b.Append(f)
+}
+
+// DropPartial forgets the message under way, as if it had never begun.
+func (b *Buffer) DropPartial() {
+	if b.data != nil {
+		b.data.B = b.data.B[:len(b.data.B)-int(b.partial)]
+		b.keep(b.Len())
+	}
+	b.state, b.partial = between, 0
+}
+
+// A Snapshot is a [Buffer] across an upgrade. Its field names are part of the saved state.
+type Snapshot struct {
+	First, Count         uint64
+	Records              []byte
+	InMessage, Truncated bool
+}
+
+// Snapshot returns a copy of what b holds.
+func (b *Buffer) Snapshot() Snapshot {
+	return Snapshot{b.first, b.next, slices.Clone(b.Records()), b.InMessage(), b.state == truncated}
+}
+
+// Restore returns the buffer that s describes.
+func (s *Snapshot) Restore() Buffer {
+	b := Buffer{first: s.First}
+	b.next = b.first
+	Records(s.Records).Each(b.Append)
+	if b.next != s.Count { // release 1.2.0 leaves First behind when it holds nothing
+		b.first, b.next = s.Count-(b.next-b.first), s.Count
+	}
+	if s.Truncated || s.InMessage && b.state == between {
+		b.Truncate()
+		b.state = truncated
+	}
+	return b
+}
