@@ -35,6 +35,7 @@ type Cluster struct {
 	pub     *publisher
 	links   *links
 	calls   *calls
+	relays  relays
 	heal    *healer
 	allowed *allowlist // nil: everybody can join
 	sockets *sockets   // nil in some tests
@@ -86,7 +87,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 		below = c.newFirewall(below)
 	}
 	c.mux = newMux(below, len(o.Keys) > 0, map[byte]func(*stream){
-		linkByte: c.links.accept(linkByte), helloByte: c.links.accept(helloByte), callByte: c.calls.take,
+		linkByte: c.links.accept(linkByte), helloByte: c.links.accept(helloByte), callByte: c.calls.take, RelayByte: c.relays.take,
 	})
 	c.links.dial = c.mux.dial
 	if err := c.begin(); err != nil {
@@ -126,7 +127,7 @@ func newCluster(o Options, seeds []seed) *Cluster {
 		loaded: func(of life, load []byte) { c.box.put(func() { c.dispatch(c.reg.loaded(of, load)) }) },
 		paused: c.reg.excuse,
 	}
-	c.calls = newCalls(&o)
+	c.calls, c.relays.memberTLS = newCalls(&o), newMemberTLS("ha-relay-1", &o)
 	if o.OnlySeeds {
 		c.allowed = newAllowlist(seeds, c.o.own, o.Before)
 	}

@@ -26,17 +26,18 @@ type Engine struct {
 	activity  activity
 	ahead     atomic.Int64 // nanoseconds by which Advance has turned the clock
 
-	_       [64]byte     // every message reads the cache lines above, and every accept writes the next
-	live    atomic.Int64 // conns, connecting ones included
-	carried atomic.Int64 // those of them that have no socket
-	shaking atomic.Int64 // TLS handshakes
-	running atomic.Int64 // those of them that have a goroutine
-	pending atomic.Int64 // queued bytes of blocked conns
-	nextRR  atomic.Uint32
-	limits  limits
-	reserve reserve
-	ports   ports
-	starved atomic.Bool // accept found no descriptor, and none was seen free since
+	_        [64]byte     // every message reads the cache lines above, and every accept writes the next
+	live     atomic.Int64 // conns, connecting ones included
+	carried  atomic.Int64 // those of them that have no socket
+	reserved atomic.Int64 // see ReserveConns
+	shaking  atomic.Int64 // TLS handshakes
+	running  atomic.Int64 // those of them that have a goroutine
+	pending  atomic.Int64 // queued bytes of blocked conns
+	nextRR   atomic.Uint32
+	limits   limits
+	reserve  reserve
+	ports    ports
+	starved  atomic.Bool // accept found no descriptor, and none was seen free since
 
 	inherited map[netip.AddrPort][]int // listening sockets that wait for Listen; see Inherit
 	pipes     sync.Map                 // of *Listener, by netip.AddrPort

@@ -43,6 +43,14 @@ func (c *Conn) Bridge() (net.Conn, error) {
 	return nc, nil
 }
 
+// Adopt makes a conn of l of the connected TCP socket fd, which package net has accepted and made non-blocking. It closes
+// fd if l has ended. It is safe for any goroutine.
+func (l *Loop) Adopt(fd int, open func(*Conn) Handler) {
+	if !l.Post(func() { l.openSocket(fd, open) }) {
+		sysClose(fd)
+	}
+}
+
 // openSocket makes a conn of fd. It may be called inside the handler of another conn.
 func (l *Loop) openSocket(fd int, open func(*Conn) Handler) *Conn {
 	c, outer := l.newConn(fd, 0), l.current

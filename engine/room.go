@@ -21,7 +21,7 @@ func (e *Engine) vacancies(passing int) int64 {
 	if conns >= e.limits.resample.Load() {
 		e.limits.watcher.wake()
 	}
-	return min(e.limits.conns.Load()-e.held(), e.limits.stay.Load()-conns) + int64(passing)
+	return min(e.limits.conns.Load()-e.held()-e.reserved.Load(), e.limits.stay.Load()-conns) + int64(passing)
 }
 
 // Full reports that more conns are held than MaxConns or memory allows, not counting some that are

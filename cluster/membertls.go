@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"io"
+	"math/big"
+	"slices"
+)
+
+// A callKey proves one cluster key.
+type callKey struct {
+	secret []byte
+	cert   tls.Certificate
+}
+
+func newCallKey(secret []byte) callKey {
+	key := ed25519.NewKeyFromSeed(secret)
+	form := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(rand.Reader, form, form, key.Public(), key)
+	if err != nil {
+		panic(err) // the form is ours
+	}
+	return callKey{secret, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}
+}
+
+// protocol stands for this key in a call to the member of that name.
+func (k *callKey) protocol(name string) string {
+	h := hmac.New(sha256.New, k.secret)
+	io.WriteString(h, name)
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// proved checks that the other side has this key too. TLS has checked that it can sign
+// with the one that it shows.
+func (k *callKey) proved(s *tls.ConnectionState) error {
+	theirs, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
+	if !ok || !theirs.Equal(k.cert.PrivateKey.(ed25519.PrivateKey).Public()) {
+		return errors.New("the other side has not proved the cluster key")
+	}
+	return nil
+}
+
+// A memberTLS is the TLS by which members prove a cluster key to each other, for one purpose.
+type memberTLS struct {
+	keys    []callKey
+	accepts *tls.Config
+}
+
+// newMemberTLS derives keys of their own for each purpose, so that a connection cannot be passed off as one for another.
+func newMemberTLS(purpose string, o *Options) *memberTLS {
+	l := new(memberTLS)
+	for _, secret := range derive(purpose, o.Name, o.Keys) {
+		l.keys = append(l.keys, newCallKey(secret))
+	}
+	name := nameOf(o.Advertise)
+	l.accepts = &tls.Config{
+		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, ClientAuth: tls.RequireAnyClientCert,
+		NextProtos: l.protocols(name),
+	}
+	l.accepts.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		i := slices.IndexFunc(l.accepts.NextProtos, func(p string) bool { return slices.Contains(hello.SupportedProtos, p) })
+		return &l.keys[max(i, 0)].cert, nil
+	}
+	l.accepts.VerifyConnection = func(s tls.ConnectionState) error { return l.proved(name, &s) }
+	return l
+}
+
+func (l *memberTLS) protocols(name string) (list []string) {
+	for i := range l.keys {
+		list = append(list, l.keys[i].protocol(name))
+	}
+	return list
+}
+
+// chosen is the key that both sides have agreed on, in a call to the member of that name.
+func (l *memberTLS) chosen(name string, s *tls.ConnectionState) *callKey {
+	i := slices.Index(l.protocols(name), s.NegotiatedProtocol)
+	if i < 0 {
+		return nil
+	}
+	return &l.keys[i]
+}
+
+func (l *memberTLS) proved(name string, s *tls.ConnectionState) error {
+	k := l.chosen(name, s)
+	if k == nil {
+		return errors.New("no common cluster key")
+	}
+	return k.proved(s)
+}
+
+// dials is what the caller of the member of that name needs. It is for one call: it
+// shows the key that the other side has shown before.
+func (l *memberTLS) dials(name string) *tls.Config {
+	var k *callKey
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, NextProtos: l.protocols(name),
+		InsecureSkipVerify: true, // VerifyConnection does it: there is no authority
+		VerifyConnection: func(s tls.ConnectionState) error {
+			k = l.chosen(name, &s)
+			return l.proved(name, &s)
+		},
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &k.cert, nil },
+	}
+}

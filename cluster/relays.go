@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"crypto/tls"
+	"net"
+	"net/netip"
+	"sync/atomic"
+)
+
+// A relay is a connection on which one member passes a client on to another. It is like a call, but the cluster only
+// accepts it and supplies the TLS: the bytes are carried by event loops at both ends.
+
+// RelayByte is the first byte of a relay. TLS 1.3 follows.
+const RelayByte = 0x52
+
+type relays struct {
+	*memberTLS
+	handler atomic.Pointer[func(net.Conn)]
+}
+
+func (r *relays) take(s *stream) {
+	if handle := r.handler.Load(); handle != nil {
+		(*handle)(s.Conn)
+	}
+	s.Close()
+}
+
+// HandleRelays has handle called with each incoming relay, behind its first byte. The connection is closed when handle
+// returns, so that has to duplicate the socket.
+func (c *Cluster) HandleRelays(handle func(net.Conn)) { c.relays.handler.Store(&handle) }
+
+// RelayServerTLS returns the TLS of incoming relays.
+func (c *Cluster) RelayServerTLS() *tls.Config { return c.relays.accepts }
+
+// RelayClientTLS returns the TLS for one relay to m.
+func (c *Cluster) RelayClientTLS(m Member) *tls.Config { return c.relays.dials(nameOf(m.Addr)) }
+
+// RelaySource returns the address from which a relay has to be dialed, so that the other members see this one at its own.
+// It is zero if any will do.
+func (c *Cluster) RelaySource() netip.Addr {
+	if c.sockets == nil || c.sockets.source == nil {
+		return netip.Addr{}
+	}
+	return c.sockets.source.(*net.TCPAddr).AddrPort().Addr().Unmap()
+}
