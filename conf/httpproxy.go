@@ -20,6 +20,7 @@ type HTTPProxyProperties struct {
 	ConnectTimeout      time.Duration  `conf:"kz:connect.timeout"`
 	ResponseTimeout     time.Duration  `conf:"kz:response.timeout"` // until the response head; 0 none
 	Handover            mode.Handover  `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
+	Resume              ResumeOptions
 	Headers             HeaderOptions
 	Upstream            Upstream
 }
@@ -48,7 +49,7 @@ var httpProxyType = &serviceType{
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),
-	).with(headerRows...).with(upstreamRows...).with(handoverRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
+	).with(headerRows...).with(upstreamRows...).with(handoverRows...).with(resumeRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }
 
@@ -63,6 +64,7 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	x.CookiePaths = mappings(properties.all("cookie-path-mapping"))
 	x.Locations = mappings(properties.all("location-mapping"))
 	l.checkHeaders(n, s, p, &x.Headers)
+	l.checkClientWindow(n, s, p)
 	for _, a := range s.Accepts {
 		l.checkNoQuery(a.Pos, n, "accept", a.URI)
 	}

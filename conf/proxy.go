@@ -17,6 +17,7 @@ type ProxyProperties struct {
 	Handover                mode.Handover `conf:"kz:handover"`
 	HandoverWait            time.Duration `conf:"kz:handover.wait"`   // of a client without a back end
 	HandoverMemory          int64         `conf:"kz:handover.memory"` // bytes of a client's latest messages
+	Resume                  ResumeOptions
 	Headers                 HeaderOptions
 	Upstream                Upstream
 }
@@ -60,7 +61,7 @@ var proxyRows = slices.Concat([]Entry{
 	oneOf("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000",
 		means("any-end", mode.AnyEnd), means("failure", mode.Failure), means("never", mode.Never)).on(sessionAccepts),
 	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
-}, headerRows, handoverRows, upstreamRows)
+}, headerRows, handoverRows, resumeRows, upstreamRows)
 
 // checkProxySchemes finds accepts and connects of a proxy that have nothing to say to each other.
 // A plain HTTP request carries its body to a stream, or to another HTTP server, and back.
@@ -143,6 +144,7 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 	l.checkUpstream(n, s, p, &x.Upstream)
 	l.checkPrepared(n, s, p)
 	l.checkHandover(n, s, p)
+	l.checkClientWindow(n, s, p)
 }
 
 // checkPrepared finds choices among back ends that come too late.

@@ -19,7 +19,12 @@ type Service struct {
 	Accepts  []*Accept // in document order, without repetitions
 	Connects []URI
 	Balances []URI
-	Weight   int // kz:weight
+
+	// Of the proxy that takes the WebSockets of an http.proxy.
+	SiteBalances  []URI
+	OnlyResumable bool // it leaves those that do not ask for resumption to the http.proxy
+
+	Weight int // kz:weight
 
 	AcceptOptions  AcceptOptions
 	ConnectOptions ConnectOptions

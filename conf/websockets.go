@@ -8,18 +8,23 @@ import (
 // webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
 const webSocketsSuffix = "-websockets"
 
-// webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover, and nil for any other service.
-// An http.proxy relays bytes, whereas a handover must know where messages begin.
+// webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover or kz:client.grace, and nil
+// for any other service. An http.proxy relays bytes, whereas both must know where messages begin.
 func (l *loader) webSocketsOf(n *node, site *Service) *Service {
-	if !handoverSites.includes(site) {
+	handsOver := handoverSites.includes(site)
+	if site.HTTPProxy == nil || !handsOver && site.HTTPProxy.Resume.Grace == 0 {
 		return nil
 	}
 	p := settingsOf(l.typeOf(n).properties, n.one("properties"))
-	if obstacle := l.handoverObstacle(site); obstacle != "" {
+	if obstacle := l.handoverObstacle(site); obstacle != "" && handsOver {
 		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s", l.service(n), obstacle)
+		return nil
+	} else if obstacle != "" {
+		l.warnf(p.pos("kz:client.grace"), "KZ-16", "%s: <kz:client.grace> applies only to event streams here; for WebSockets it %s", l.service(n), obstacle)
 		return nil
 	}
 	s := *site
+	s.SiteBalances, s.OnlyResumable = site.Balances, !handsOver
 	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = site.Name+webSocketsSuffix, "proxy", nil, nil, nil
 	for _, a := range site.Accepts {
 		ws := *a

@@ -65,6 +65,8 @@ type Answer struct {
 	Dial       netip.AddrPort // relay: where the member listens
 	TLS        session.TLS    // relay: nil when the member's accept URI is plain
 	Authority  string         // relay: Host of the member's accept URI
+	Method     string         // relay: "" is GET
+	Lines      []byte         // relay: further header lines
 	Path       string         // relay: path of the member's accept URI, with Query.Subpath
 	Client     string         // relay: value of [RelayedClient] for the member
 	Patient    bool           // relay: the member may take its time

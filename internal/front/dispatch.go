@@ -13,6 +13,9 @@ import (
 // anything.
 func (x *exchange) serve(req *request) outcome {
 	head := req.Head
+	if x.port.FromMembers {
+		return x.serveRelayedReturn(req)
+	}
 	if _, key := head.Header("Sec-WebSocket-Key"); key || head.IsUpgrade() {
 		req.upgrade = head.Minor > 0
 		if route, rest := x.port.Routes.Load().Route(head.Authority, head.Path, KindWebSocket); route != nil {

@@ -32,20 +32,18 @@ func lastEventID(r *http1.Request, header []byte) []byte {
 	if len(header) > 0 {
 		return header
 	}
-	for _, name := range [...]string{"lastEventId", "evs_last_event_id"} {
-		if id, _ := r.QueryParam(name); len(id) > 0 {
-			return id
-		}
+	if id := sse.LastEventID(r); id != nil {
+		return id
 	}
 	return session.Position(r)
 }
 
 // readerHeaders are the request headers with which libraries built on fetch read an event stream.
-var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position"}
+var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position", "kz-resume"}
 
 // allowReaderHeaders adds those that the preflight req asks for to its response.
 func (req *request) allowReaderHeaders() {
-	if req.place != placeEvents && req.place != placeBalance || len(req.cors) == 0 {
+	if req.place != placeEvents && req.place != placeBalance && req.route.Resumption == nil || len(req.cors) == 0 {
 		return
 	}
 	for _, name := range readerHeaders {

@@ -21,7 +21,7 @@ const (
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
-	case !ok || x.state == stateDone || x.visit != nil && x.visit.isUnlisted():
+	case !ok || x.state == stateDone || x.visit != nil && x.visit.route.Admin:
 		return ConnOther
 	case x.held != nil || x.visit != nil || x.up != nil || x.poll != nil:
 		return ConnActive

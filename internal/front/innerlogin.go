@@ -49,7 +49,7 @@ func (i *inner) followReloads() bool {
 	if _, retired := i.route.Retired(); !retired {
 		return true
 	}
-	next := i.w.options.Successor(i.route)
+	next := i.w.options.Current(&i.route.Route)
 	if next == nil || next.Site != nil || next.Events || (next.Balancer == nil) != (i.route.Balancer == nil) {
 		return false
 	}

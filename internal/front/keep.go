@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -34,6 +35,10 @@ func (w *Worker) GoOn(about *session.Kept, r *Route, p Passage) {
 			return
 		}
 		what.Continue(w.Worker, about, &r.Route, p)
+	case *resume.SocketSnapshot:
+		w.resumable.RestoreSocket(what, about, &r.Route, r.Resumption, p)
+	case *resume.StreamSnapshot:
+		w.restoreStream(what, about, r, p)
 	case interface {
 		Continue(w *session.Worker, about *session.Kept, r *session.Route, p session.Passage)
 	}:

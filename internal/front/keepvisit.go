@@ -24,6 +24,7 @@ type KeptVisit struct {
 	Retries uint8
 
 	HTTP10, HalfClosed, Paused, Duplex, Unframed bool
+	Chunked, CountsBytes                         bool // for a resumable stream, since version 3
 	EventSource, Relayed, Varies                 bool // see delivery
 
 	Life      time.Duration // until the login expires; 0 for never
@@ -60,13 +61,14 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return v.keep(k, end, p)
 	}
 	visitor, ok := v.visitor.(session.Keeper)
-	if !ok || isDowngrade(p) || v.encoding != nil && lacksCompression(p) {
+	if !ok || !session.Reads(p, 2) || v.encoding != nil && !session.Reads(p, 3) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
 		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.retries,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
-		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Offer: v.offer, Encoding: v.encoding.keep(),
+		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Chunked: v.framing == framedByUs, CountsBytes: v.countsBytes,
+		Offer: v.offer, Encoding: v.encoding.keep(),
 	}
 	if !end.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
@@ -77,21 +79,14 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-func isDowngrade(p session.Passage) bool {
-	d, ok := p.(interface{ IsDowngrade() bool })
-	return ok && d.IsDowngrade()
-}
-
-func lacksCompression(p session.Passage) bool {
-	l, ok := p.(interface{ LacksCompression() bool })
-	return ok && l.LacksCompression()
-}
-
 func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	var v *visit
 	var visitor session.Visitor
 	p.Continue(k.Request.Stream, func(t session.Transport) session.Handler {
-		v = k.restore(w, t, p.Port(k.Request.Stream, t), about, r)
+		v = k.restore(w, t, p.Port(k.Request.Stream, t), r)
+		v.user = about.User
+		w.Continue(v, about, &r.Route)
+		k.restoreExpiry(v)
 		if kept, ok := k.Visitor.(session.KeptVisitor); ok {
 			visitor = kept.Continue(v, unwrap(r.Site), p)
 		}
@@ -117,17 +112,18 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	}
 }
 
-// restore returns the visit of k on t, without a visitor. port is nil if nothing listens any more where t came in.
-func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *session.Kept, r *Route) *visit {
+// restore returns the visit of k on t, unlisted and without a visitor. port is nil if nothing listens any more where t came in.
+func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route) *visit {
 	v := w.takeVisit()
 	x := k.Request.exchange(w, t, port)
-	v.x, v.visitor, v.delivery, v.user = x, session.NoVisitor{}, k.Request.delivery(r), about.User
-	w.Continue(v, about, &r.Route)
+	v.x, v.visitor, v.delivery, v.countsBytes = x, session.NoVisitor{}, k.Request.delivery(r), k.CountsBytes
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.bodySize, v.status, v.retryLen = k.Body.Body(), k.Size, k.Status, k.Head
 	v.bodyDone, v.http10, v.paused, v.duplex = v.body.Done(), k.HTTP10, k.Paused, k.Duplex
 	if k.Unframed {
 		v.framing = unframed
+	} else if k.Chunked {
+		v.framing = framedByUs
 	}
 	v.offer = k.Offer
 	k.Encoding.restore(v)
@@ -139,13 +135,16 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, about *s
 	if r.Options.Tune != nil {
 		r.Tune(t)
 	}
+	return v
+}
+
+func (k *KeptVisit) restoreExpiry(v *visit) {
 	if k.Life > 0 {
 		v.EndsIn(k.Life, k.EndCode, k.EndReason)
 	}
 	if k.Expiring {
 		v.expiry.arm(v, &v.Entry, 0)
 	}
-	return v
 }
 
 // unwrap returns s without what limits it to the logins of its clients.

@@ -61,15 +61,6 @@ func (x *exchange) findClient(r *http1.Request) {
 	}
 }
 
-// UserOf returns the name of whoever has logged in for c, or "".
-func UserOf(w *session.Worker, c session.Conversation) string {
-	if v, ok := c.(*visit); ok {
-		return v.user
-	}
-	about, _ := w.About(c)
-	return about.User
-}
-
 // Reassign moves an open conversation to r, a route of the next generation. site is the service of r if that counts
 // upgraded connections with its backends, or nil. Reassign reports false, and changes nothing, if the conversation cannot move yet.
 func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
@@ -78,7 +69,7 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
 	}
 	user := ""
 	if r.Options.Clients != nil {
-		user = UserOf(session.WorkerOf(c), c)
+		user = session.WorkerOf(c).UserOf(c)
 	}
 	switch c := c.(type) {
 	case interface{ Reassign(*session.Route) }:

@@ -2,6 +2,7 @@ package front
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -23,17 +24,22 @@ func (x *exchange) relay(req *request, a *Answer) outcome {
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
+	return x.startRelay(req, a)
+}
+
+// startRelay is relay for a request that has been admitted.
+func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	w, route, r := x.w, req.route, req.Head
 	y := w.newRelay()
 	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, buffers.Get(0), bytes.Clone(a.SetCookie)
 	y.charged = x.admission.charged
 	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
-	if w.res.source {
+	if y.isReturn = req.purpose == forReturn; w.res.source || y.isReturn && !req.upgrade {
 		d := w.res.delivery
 		d.own()
 		y.source = &d
 	}
-	w.Out = appendRelayed(w.Out[:0], r, a)
+	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: req.Host, Secure: req.Secure})
 	// If the member refuses, it says so to the client and closes.
@@ -71,7 +77,7 @@ const memberTimeout = time.Second
 // appendRelayed renders the client's request for the member, up to its last lines.
 // The member may trust us to name the client: what the client says of that is left out.
 func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
-	dst = append(dst, "GET "...)
+	dst = append(append(dst, cmp.Or(a.Method, "GET")...), ' ')
 	dst = append(dst, a.Path...)
 	if len(r.RawQuery) > 0 {
 		dst = append(append(dst, '?'), r.RawQuery...)
@@ -80,7 +86,7 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 	dst = append(strconv.AppendInt(dst, int64(r.Minor), 10), "\r\nHost: "...)
 	dst = append(append(dst, a.Authority...), "\r\n"...)
 	for _, f := range r.Headers() {
-		if http1.IsOneOf(f.Name, "Host", RelayedClient) || headers.InRelay.Replaces(f.Name) {
+		if http1.IsOneOf(f.Name, "Host", RelayedClient, relayedReturn, "Content-Length", "Transfer-Encoding", "Expect") || headers.InRelay.Replaces(f.Name) {
 			continue
 		}
 		dst = append(append(dst, f.Name...), ": "...)
@@ -109,7 +115,7 @@ func (y *relay) readResponse(p []byte) {
 		agrees = 200
 	}
 	switch {
-	case status == 503 && y.retries():
+	case status == 503 && y.retries(), status == 410 && y.isReturn && y.asks():
 		far := y.far.t
 		y.again()
 		far.Abort()
@@ -171,7 +177,7 @@ func (y *relay) asks() bool { return !y.open && y.State == session.StateOpen && 
 
 // retries reports whether another member may be asked for the client.
 func (y *relay) retries() bool {
-	return y.asks() && len(y.tried) < maxTries
+	return y.asks() && !y.isReturn && len(y.tried) < maxTries
 }
 
 // again gives the client's connection back to an exchange, which serves the

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -45,6 +46,10 @@ type request struct {
 	balanced    bool   // a balancer of this member has chosen route, which the request does not name
 	cookie      []byte // that balancer's Set-Cookie value for the client that gets in
 
+	// Of resumable sessions.
+	resume          resume.Request
+	addsLastEventID bool // see allowLastEventID
+
 	// Of KAAZING's emulations.
 	params    wse.Params
 	wse       wse.Path
@@ -77,10 +82,11 @@ const (
 	forResponse                       // for one response
 	forBalancer                       // for a member
 	forTunnel                         // from an inner gateway
-	forResumption                     // takes up a session after its connection was lost
+	forResumption                     // takes up an event stream of a session service after its connection was lost
+	forReturn                         // takes up a session of package resume
 	forMessages                       // carries messages of a session whose ID it knows, or uses the cookie helper
 
-	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forMessages
+	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forMessages
 )
 
 // begin fills in the worker's request from the head that has just been parsed from raw[:headLen].

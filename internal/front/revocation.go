@@ -72,7 +72,7 @@ const loginGrace = time.Second
 // limitStream has a response without a Content-Length end with the client's login. One with a length may finish, also if
 // a reload withdraws its origin.
 func (v *visit) limitStream(sized bool) {
-	if v.expiry.at.IsZero() && session.OriginOf(v) == "" {
+	if !v.IsListed() || v.expiry.at.IsZero() && session.OriginOf(v) == "" {
 		return
 	}
 	if sized {
@@ -119,8 +119,6 @@ func (y *relay) Revoke(code wsproto.Code, reason string) {
 func ConnectionOf(c session.Conversation) session.Transport {
 	var t session.Transport
 	switch c := c.(type) {
-	case *visit:
-		t = c.x.t
 	case *backendHandshake:
 		t = c.x.t
 	case *relay:

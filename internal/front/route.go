@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
@@ -15,8 +16,9 @@ import (
 // A Port is one listening address and the routes behind it. Its fields are
 // set before the first connection; Routes may be replaced at any time.
 type Port struct {
-	Secure bool // the clients' side is TLS, here or in front of us
-	Routes atomic.Pointer[Routes]
+	FromMembers bool // it is the cluster port, which has no routes and serves only relayed returns
+	Secure      bool // the clients' side is TLS, here or in front of us
+	Routes      atomic.Pointer[Routes]
 	// Head bounds request heads; the zero value is [Options.Head].
 	Head http1.Limits
 	// Idle bounds the wait for the first byte of a connection; 0 is
@@ -98,6 +100,11 @@ type Route struct {
 	SessionTimeout time.Duration
 	Origins        *origin.Policy // which pages may use it; never nil
 	Hosts          headers.Hosts  // that count as a forwarded host
+
+	// Resumption is nil without kz:client.grace. With OnlyResumable, other WebSockets go to the site of the same path.
+	Resumption    *resume.Options
+	OnlyResumable bool
+	Aliases       []Alias
 
 	KeepAlive    time.Duration // http.keepalive.timeout
 	MaxBody      int64         // kz:request.body.max in bytes; 0 for none

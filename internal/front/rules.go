@@ -47,14 +47,14 @@ func init() {
 	}
 	set(ruleCertificate, checkCertificate, anyPurpose)
 	set(ruleNetwork, checkNetwork, anyPurpose)
-	set(ruleRate, checkRate, newClients|forTunnel)
+	set(ruleRate, checkRate, newClients|forTunnel|forReturn)
 	set(rulePath, checkPath, anyPurpose)
 	set(ruleAvailable, checkAvailable, newClients)
-	set(ruleEnclosing, checkEnclosing, forSession|forResponse)
+	set(ruleEnclosing, checkEnclosing, forSession|forResponse|forReturn)
 	set(ruleOrigin, checkOrigin, anyPurpose&^forTunnel) // checkProtocol keeps pages from opening a tunnel
 	set(ruleBody, checkBody, forSession|forResponse)
-	set(ruleLogin, checkLogin, newClients|forResumption)
-	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel)
+	set(ruleLogin, checkLogin, newClients|forResumption|forReturn)
+	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel|forReturn)
 	// A balancer sends clients on while its member drains or is full, and existing clients depend on tunnels. A drain lets
 	// requests pass, because a load balancer in front of us may send some more.
 	set(ruleDrain, checkDrain, forSession)
@@ -147,7 +147,7 @@ const enclosingRules = ruleSet(1<<ruleNetwork | 1<<ruleRate | 1<<ruleOrigin | 1<
 // [Router].Guards. The login at the request's own route follows, and prevails.
 func checkEnclosing(w *Worker, req *request) verdict {
 	own, kind := req.route, req.routedAs
-	if req.Head == nil || own.Site == nil && !own.Forwards {
+	if req.Head == nil || req.port.FromMembers || own.Site == nil && !own.Forwards {
 		return admitted
 	}
 	if own.Site == nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -27,8 +28,17 @@ func (x *exchange) serveSite(req *request) outcome {
 		req.wrongPath = !req.restoreMethod()
 		req.identify()
 	}
+	if req.purpose == forResponse && x.w.knowsReturns(req.route) && req.route.Passes {
+		req.resume = resume.ParseRequest(req.Head)
+		if then, ok := x.serveReturn(req); ok {
+			return then
+		}
+	}
 	if then, ok := x.admit(req); !ok {
 		return then
+	}
+	if req.route.Resumption != nil {
+		req.hideResumption()
 	}
 	return x.startVisit(req)
 }
@@ -61,6 +71,11 @@ func (req *request) restoreMethod() (proven bool) {
 func (x *exchange) startVisit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.visitor = req.route.Site.Visit(v)
+	return x.runVisit(v, req)
+}
+
+// runVisit gives the visitor of v what has come of the request body.
+func (x *exchange) runVisit(v *visit, req *request) outcome {
 	v.request = nil
 	if v.visitor == nil {
 		v.finishWithReply()
@@ -92,12 +107,14 @@ func (x *exchange) beginVisit(req *request) *visit {
 	v.target = append(append(v.target, head.Authority...), req.decodedPath...)
 	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
 	v.close = head.Close && !(v.http10 && head.HasToken("Connection", "keep-alive"))
-	if route.Admin { // operators who look on do not hold up a drain
+	v.countsBytes, v.addsLastEventID = req.resume.Intent == resume.BeginBytes, req.addsLastEventID
+	if route.Admin || req.purpose == forReturn { // operators who look on do not hold up a drain, and a stream is listed itself
 		v.Entry = w.Unlisted(&route.Route)
 	} else {
 		w.Add(v, &route.Route, session.Requests)
+		w.SetUser(v, req.Principal)
 	}
-	if req.Origin != nil && req.isForeign() { // a reload may withdraw it
+	if req.Origin != nil && v.IsListed() && req.isForeign() { // a reload may withdraw it
 		w.ComesFrom(v, req.Origin)
 	}
 	if route.Compresses {

@@ -12,7 +12,10 @@ const maxPooledTarget = 256
 // TargetOf returns what the client of c has asked the router for. The target is empty if that was the accept URI itself.
 func TargetOf(c session.Conversation) (session.Target, Kind) {
 	v, ok := c.(*visit)
-	if !ok {
+	switch {
+	case !ok && session.IsRequest(c):
+		return session.TargetOf(c), KindHTTP
+	case !ok:
 		return session.TargetOf(c), KindWebSocket
 	}
 	kind := KindHTTP

@@ -6,6 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -14,8 +15,21 @@ import (
 // upgrade serves an HTTP Upgrade request that has found a route. rest is the part of its path below the route's.
 func (x *exchange) upgrade(req *request, rest []byte) outcome {
 	route, head := req.route, req.Head
+	if x.w.knowsReturns(route) && !route.Events && route.Meeting == nil {
+		req.form, req.carrier, req.resume = formHandshake, session.WebSockets, resume.ParseHandshake(head)
+		if then, ok := x.serveReturn(req); ok {
+			return then
+		}
+		if route.OnlyResumable && !req.beginsSocket() {
+			route, rest = x.port.Routes.Load().Route(head.Authority, head.Path, KindHTTP)
+			req.route = route
+		}
+	}
 	switch {
+	case route == nil:
+		return x.nothing()
 	case route.Site != nil:
+		req.carrier = session.Requests
 		req.takeMethodFromPath() // serveSite decides whether that counts
 		if then, ok := x.addSlash(req); ok {
 			return then
@@ -75,10 +89,12 @@ func arrival(r *http1.Request) session.Arrival {
 func (x *exchange) accept(req *request, came session.Arrival, location []byte) outcome {
 	w, route, head := x.w, req.route, req.Head
 	granted := wsx.Negotiate(head, route.extensions())
-	var extension string
+	isResumable := req.beginsSocket() && !granted.PingPong && granted.Idle == 0
+	extension, deflate := "", false
 	if route.Compression && !granted.PingPong { // whose text messages travel as they are
-		extension, req.Deflate = wsproto.AcceptDeflate(head)
+		extension, deflate = wsproto.AcceptDeflate(head)
 	}
+	req.Deflate = deflate && !isResumable
 	offered := headers.Offered(head)
 	agreed, then := x.negotiateProtocol(req, offered)
 	if agreed == nil {
@@ -88,11 +104,14 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	if len(location) > 0 {
 		own = append(slices.Clip(own), http1.Field{Name: nameOfMember, Value: location})
 	}
+	if isResumable {
+		own = append(slices.Clip(own), req.resumeField())
+	}
 	a := wsproto.Answer{
 		Protocol: route.Subprotocols.selected(req.Protocol, offered), Extensions: granted.Lines(),
 		Headers: route.handshakeFields(agreed.Fields, own), SetCookie: req.cookie, Server: w.server(route), Date: w.Date(),
 	}
-	if req.Deflate {
+	if deflate {
 		a.Extensions = append(a.Extensions, extension)
 	}
 	w.Out = a.Append(w.Out[:0], head)
@@ -100,7 +119,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		w.Out = wsx.AppendContinue(w.Out)
 	}
 	beat := session.Heartbeat(head)
-	if beat != nil {
+	if beat != nil && !isResumable {
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)
 	}
 	x.served(req.delivery, 101, 0, true)
@@ -109,10 +128,20 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	req.Since = session.Position(head)
 	w.upgrade = session.Upgrade{Request: req.Request, Heartbeat: beat, Mover: session.Mover(head), Extensions: granted, Arrival: came}
 	early := req.early()
-	s := w.Accept(x.t, &route.Route, &w.upgrade)
-	s.Hold(&x.admission.claim)
+	var handler session.Handler
+	if isResumable {
+		w.upgrade.LinkDeflate = deflate
+		x.t.SetTimeout(0)
+		s, link := w.resumable.AcceptSocket(x.t, &route.Route, route.Resumption, &req.resume, &w.upgrade)
+		s.Hold(&x.admission.claim)
+		handler = link
+	} else {
+		s := w.Accept(x.t, &route.Route, &w.upgrade)
+		s.Hold(&x.admission.claim)
+		handler = s.HandlerFor(s)
+	}
 	if len(early) > 0 {
-		s.HandlerFor(s).Data(early)
+		handler.Data(early)
 	}
 	x.recycle() // early may stand in a buffer of x
 	return ended

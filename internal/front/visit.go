@@ -24,18 +24,20 @@ type visit struct {
 	call    callState
 
 	// The request.
-	request      *session.Request // is nil once Site.Visit has returned
-	user         string
-	target       []byte // is its [session.Target]
-	expiry       accessDeadline
-	body         http1.Body // tracks what has yet to come of the body
-	bodySize     int64      // counts the bytes of the body so far, without its framing
-	bodyDoneAt   time.Time  // is when a body that came after the head was complete
-	retryLen     int        // is the length of the request at the front of exchange.held if it may be retried, else 0
-	bodyDone     bool       // the site has the last of the body
-	paused       bool       // the site takes no more of the body for now
-	http10       bool       // the client speaks HTTP/1.0
-	wantsUpgrade bool
+	request         *session.Request // is nil once Site.Visit has returned
+	user            string
+	target          []byte // is its [session.Target]
+	expiry          accessDeadline
+	body            http1.Body // tracks what has yet to come of the body
+	bodySize        int64      // counts the bytes of the body so far, without its framing
+	bodyDoneAt      time.Time  // is when a body that came after the head was complete
+	retryLen        int        // is the length of the request at the front of exchange.held if it may be retried, else 0
+	bodyDone        bool       // the site has the last of the body
+	paused          bool       // the site takes no more of the body for now
+	http10          bool       // the client speaks HTTP/1.0
+	countsBytes     bool       // the client resumes a stream by byte offset
+	addsLastEventID bool       // see request.allowLastEventID
+	wantsUpgrade    bool
 
 	// The response.
 	status   int // is 0 until the head has left
@@ -94,7 +96,7 @@ func (v *visit) recycle(why session.End) {
 	v.Ends(why)
 	v.stopWaking()
 	v.stopWatching()
-	if v.isUnlisted() {
+	if !v.IsListed() { // an operator's request, or one for a resumable stream
 		v.ReleaseLimits()
 	} else {
 		w.Answered(v)
@@ -108,9 +110,6 @@ func (v *visit) recycle(why session.End) {
 		w.visits = append(w.visits, v)
 	}
 }
-
-// isUnlisted reports whether v is an operator's request, which is no session.
-func (v *visit) isUnlisted() bool { return v.route != nil && v.route.Admin }
 
 // Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
 func (v *visit) Tunnels() bool { return v.status == 101 }
@@ -130,6 +129,9 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 	}
 	return v.x.remoteAddr()
 }
+
+// Connection returns the client's.
+func (v *visit) Connection() session.Transport { return v.x.t }
 
 func (v *visit) LocalAddr() netip.AddrPort { return session.LocalAddr(v.x.t) }
 
@@ -193,12 +195,35 @@ func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
 }
 
 func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
+	if v.addsLastEventID {
+		fields = append(fields, allowsLastEventID)
+	}
+	if v.route.Resumption != nil && v.respondResumable(status, reason, fields) {
+		return
+	}
+	fields = v.beginBody(status, fields)
+	v.writeHead(status, reason, fields, isUnframed && v.encoding == nil)
+}
+
+// RespondUnsized is Respond for a body that comes without framing, and whose length is not known.
+func (v *visit) RespondUnsized(status int, reason []byte, fields []http1.Field) {
+	if fields = v.beginBody(status, fields); v.encoding == nil && !v.http10 {
+		fields, v.framing = append(fields, chunkedEncoding), framedByUs
+	}
+	v.writeHead(status, reason, fields, v.framing != framedByUs)
+}
+
+// beginBody applies the rules for the body that a site's fields announce, and returns the fields for the client.
+func (v *visit) beginBody(status int, fields []http1.Field) []http1.Field {
 	_, sized := http1.Find(fields, "Content-Length")
 	v.limitStream(sized)
 	if v.offer.Enabled {
-		fields = v.compressResponse(status, fields)
-		isUnframed = isUnframed && v.encoding == nil
+		return v.compressResponse(status, fields)
 	}
+	return fields
+}
+
+func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnframed bool) {
 	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
 	v.setUnframed(isUnframed)
 	status, reason, fields = v.toPage(status, reason, fields)

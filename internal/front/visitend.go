@@ -23,7 +23,7 @@ func (v *visit) Cut() {
 // recordInterruption lists the visit among the closed sessions. Complete responses are not listed: they would crowd out
 // all else.
 func (v *visit) recordInterruption(why session.End) session.Ending {
-	if v.Ends(why); v.isUnlisted() {
+	if v.Ends(why); !v.IsListed() {
 		return session.Ending{}
 	}
 	return v.w.RecordEnd(v, 0).Ending

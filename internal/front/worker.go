@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -32,8 +33,12 @@ type Options struct {
 	// Trusts reports false for a client whose certificate does not verify any more. It is called on every loop; nil trusts
 	// all.
 	Trusts func(Client) bool
-	// Successor returns the route that has replaced a retired one, or nil. It is called on every loop.
-	Successor func(*Route) *Route
+	// Current returns a route, or the one that has replaced it if it is retired, or nil. It is called on every loop.
+	Current func(*session.Route) *Route
+	// Resumable is the same for all generations; it may be nil if no route is resumable.
+	Resumable *resume.Registry
+	// Owners is nil without a cluster.
+	Owners Owners
 
 	// Holding reports whether [Worker.Hold] applies to the requests of a connection. It is
 	// called on every loop; nil means that it applies to none.
@@ -59,6 +64,9 @@ type Options struct {
 func (o *Options) fill() {
 	if o.strays == nil {
 		o.strays = new(strays)
+	}
+	if o.Resumable == nil {
+		o.Resumable = new(resume.Registry)
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
@@ -102,11 +110,12 @@ type Worker struct {
 	date     [dateLen]byte
 	dateUnix int64
 
-	phases   map[*Route]*phase // of inner handshakes
-	emulated map[wse.ID]*emulated
-	streams  map[sse.ID]*eventStream
-	queued   int // bytes in the queues of sessions without a response
-	waiting  waitingList
+	resumable *resume.Table
+	phases    map[*Route]*phase // of inner handshakes
+	emulated  map[wse.ID]*emulated
+	streams   map[sse.ID]*eventStream
+	queued    int // bytes in the queues of sessions without a response
+	waiting   waitingList
 
 	redirects redirectRate
 	silent    atomic.Int32 // see Silent
@@ -130,7 +139,7 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 		emulated: make(map[wse.ID]*emulated), streams: make(map[sse.ID]*eventStream),
 		waiting: waitingList{places: 8192, byClient: make(map[netip.Addr]int32)},
 	}
-	w.name = []byte(o.Server)
+	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	return w
 }
 

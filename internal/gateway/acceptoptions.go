@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/returns"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -73,6 +74,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoCookieAPI:  !o.CookieAPI,
 		NoServer:     !o.ServerHeader,
 	}
+	returns.Configure(r, c, g.scope)
 	if c.Protected {
 		r.SessionTimeout = c.Realm.SessionTimeout
 	}

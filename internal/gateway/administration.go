@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/gateway/returns"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin"
@@ -95,7 +96,7 @@ func (m *management) blockChanges() (unblock func()) {
 func (g *Gateway) sources() []metrics.Source {
 	return []metrics.Source{
 		g.measure, g.listeners.Measure, g.stores.Measure, g.services.measure, g.logins.Measure, g.balancers.Measure, g.members.Measure,
-		g.traffic.Measure, g.refusals.Measure,
+		g.traffic.Measure, g.refusals.Measure, func(e metrics.Emitter) { returns.Measure(g.services.routes(), e) },
 	}
 }
 

@@ -71,13 +71,13 @@ func (m *migration) newDetour(k detour) *successor {
 func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
 	switch {
 	case session.IsRequest(c):
-		return v.ofRequest(front.UserOf(w, c), session.OriginOf(c))
+		return v.ofRequest(w.UserOf(c), session.OriginOf(c))
 	case v == nil && !continues:
 		return &notContinued
 	case v == nil:
 		return nil
 	}
-	k := &session.Kept{User: front.UserOf(w, c), Origin: session.OriginOf(c)}
+	k := &session.Kept{User: w.UserOf(c), Origin: session.OriginOf(c)}
 	if !v.sameType() { // which only works between two messages
 		if whole, _ := w.Keep(c, session.Inspection{}); whole != nil {
 			k.Paused, k.What = whole.Paused, whole.What

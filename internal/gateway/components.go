@@ -3,6 +3,8 @@ package gateway
 import (
 	"slices"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/gateway/returns"
 )
 
 // A component is a part of the process's state that an upgrade carries to the next process, besides connections. A reload
@@ -71,6 +73,12 @@ func components() []component {
 		stage:    beforeClients,
 		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Closed = g.traffic.SnapshotClosed() },
 		Restore:  func(g *Gateway, s *wholeState) { g.traffic.RestoreClosed(s.seen.Closed) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.Returns = returns.Snapshot(g.services.routes()) },
+		Restore: func(g *Gateway, s *wholeState) {
+			returns.Restore(s.seen.Counts.Returns, g.services.nextRoutes(s.Routes))
+		},
 	}, {
 		stage:    beforeClients,
 		Snapshot: func(g *Gateway, s *wholeState) { s.seen.Counts.SentOn = g.balancers.Snapshot() },

@@ -27,7 +27,6 @@ func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*se
 	k, ok := w.Keep(c, p)
 	if ok && k != nil && k.What != nil {
 		if k.Carrier == session.Requests { // upgraded or not
-			k.User = front.UserOf(w, c)
 			k.Target, _ = front.TargetOf(c)
 		}
 		return k, nil

@@ -31,7 +31,7 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 		return g.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.HandoverGrace || g.sockets.IsFlushingHTTP2())
 	}
 	for isLong := true; isLong && wait.Err() == nil; { // more may have begun meanwhile, but holdRequests suffices for short ones
-		open, round := g.findUnfinished(ctx, false), time.Now()
+		open, round := g.findUnfinished(ctx, 0), time.Now()
 		if n := open.count(); n > 0 {
 			g.log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
 		}
@@ -53,7 +53,7 @@ func (g handover) holdRequests(ctx context.Context) (goOn func()) {
 		return g.management.visits.active.Load() > 0 || g.sockets.LeaveHTTP2() > 0 && time.Since(began) < closeGrace
 	}
 	for again := true; again && wait.Err() == nil; { // in a downgrade, a request is lost from its response head on
-		open := g.findUnfinished(ctx, g.downgrade)
+		open := g.findUnfinished(ctx, g.version)
 		again = open.count() > 0
 		g.awaitUnfinished(wait, open, others)
 	}
@@ -83,14 +83,14 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 }
 
 // findUnfinished lists them, without the overdue ones.
-func (g handover) findUnfinished(ctx context.Context, downgrade bool) *unfinished {
+func (g handover) findUnfinished(ctx context.Context, version byte) *unfinished {
 	u := &unfinished{visits: make([][]doomed, len(g.traffic.Sessions))}
 	// A stopped loop makes the freeze fail.
 	_ = session.WalkAll(context.WithoutCancel(ctx), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
 		if !session.IsRequest(c) {
 			return true
 		}
-		if _, why := snapshot(w, c, &accept.Passage{Downgrade: downgrade, NoCompression: g.noCompression}); why != nil {
+		if _, why := snapshot(w, c, &accept.Passage{Version: version}); why != nil {
 			if d := doom(w, c, why); !g.overdue[d.id] {
 				u.visits[w.Index] = append(u.visits[w.Index], d)
 			}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -34,7 +33,7 @@ type ServiceOutlook struct {
 
 // Outlook describes g, which has not been started.
 func (g *Gateway) Outlook() *Outlook {
-	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg), Reads: formats.State.Reads, Compresses: true}
+	o := &Outlook{Release: g.given.Version, Config: g.cfg.Files(), Realms: realmsOf(g.cfg), Reads: formats.State.Reads}
 	for _, s := range g.services.list {
 		about := ServiceOutlook{Name: s.conf.Name, Type: s.conf.Type}
 		about.Allow, about.Deny = s.conf.AcceptOptions.Clients.Allow, s.conf.AcceptOptions.Clients.Deny
@@ -159,7 +158,7 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 		if method == api.InPlace {
 			l.outcomes[p.outcome(p.inPlace(w, c))]++
 		} else {
-			l.outcomes[p.outcome(p.inUpgrade(w, c, l.cuts, next))]++
+			l.outcomes[p.outcome(p.inUpgrade(w, c, l.cuts, next.stateFormat()))]++
 		}
 		return true
 	})
@@ -196,11 +195,9 @@ func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell 
 }
 
 // inUpgrade is inPlace for a new process.
-func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, next *Outlook) *farewell {
+func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, version byte) *farewell {
 	var pipes []string
-	about, why := snapshot(w, c, &accept.Passage{
-		Downgrade: next.isDowngrade(), NoCompression: !next.Compresses, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) },
-	})
+	about, why := snapshot(w, c, &accept.Passage{Version: version, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
 	switch {
 	case about == nil:
 		return cmp.Or(why, p.ofReplayed(w, c))
@@ -232,7 +229,7 @@ func (p *prospect) ofReplayed(w *session.Worker, c session.Conversation) *farewe
 	if p.next == nil {
 		return &serviceGone
 	}
-	why := cmp.Or(p.ofAddress(c.RemoteAddr()), p.review.ofRequest(front.UserOf(w, c), session.OriginOf(c)))
+	why := cmp.Or(p.ofAddress(c.RemoteAddr()), p.review.ofRequest(w.UserOf(c), session.OriginOf(c)))
 	if why == nil || why.code != wsproto.CodePolicyViolation { // the request may have the login that is needed now
 		return nil
 	}

@@ -84,12 +84,12 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 	w := g.listeners.Workers[l.Index()]
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
-	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Downgrade: g.downgrade, NoCompression: g.noCompression}
+	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: g.version}
 	k := loopState{
 		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
 		services: g.services.keepLoop(w.Worker, p),
 	}
-	if g.downgrade || !takeover.Supported {
+	if !p.Reads(2) || !takeover.Supported {
 		k.conversations = make([]session.Kept, 0, w.Count())
 	} else {
 		spool, err := k.openSpool()
@@ -109,6 +109,12 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 			}
 		} else if why := g.prospects[w.RouteOf(c).Latest()].ofReplayed(w.Worker, c); why != nil {
 			f.refused = append(f.refused, why)
+		}
+	}
+	for about, route := range w.Resumable().Lingering(p) {
+		about.Route = routes.of(route)
+		if err := k.add(about); err != nil {
+			return err
 		}
 	}
 	k.Requests, k.Arrivals, k.Endings = p.KeepRest(l)
@@ -137,7 +143,7 @@ func (g handover) findUnkeepable(ctx context.Context, lists [][]doomed, match fu
 	_ = session.WalkAll(context.WithoutCancel(ctx), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool { // a stopped loop makes the freeze fail
 		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
 			p := &passages[w.Index]
-			p.Streams, p.Downgrade = p.Streams[:0], g.downgrade
+			p.Streams, p.Version = p.Streams[:0], g.version
 			if _, why := snapshot(w, c, p); why != nil {
 				lists[w.Index] = append(lists[w.Index], doom(w, c, why))
 			}

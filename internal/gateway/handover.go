@@ -20,19 +20,17 @@ import (
 // connections that an upgrade ends: see snapshot. number is that of the reload.
 func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, replace func(state []byte, files []int) error) error {
 	h := newHandover(g)
-	h.downgrade, h.prospects = next.isDowngrade(), prospectsOf(g, next, realmsOf(g.cfg))
-	h.noCompression = !next.Compresses
+	h.version, h.prospects = next.stateFormat(), prospectsOf(g, next, realmsOf(g.cfg))
 	return h.run(ctx, number, next, replace)
 }
 
 // A handover is the old process's side of an upgrade.
 type handover struct {
 	*Gateway
-	sockets       accept.Handover
-	downgrade     bool            // see [Outlook.isDowngrade]
-	noCompression bool            // see [Outlook.Compresses]
-	overdue       map[uint32]bool // the requests that finishRequests has given up on
-	prospects     map[*session.Route]*prospect
+	sockets   accept.Handover
+	version   byte            // of the snapshot; 0 is the latest
+	overdue   map[uint32]bool // the requests that finishRequests has given up on
+	prospects map[*session.Route]*prospect
 }
 
 func newHandover(g *Gateway) handover {

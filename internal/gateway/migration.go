@@ -84,12 +84,13 @@ func (m *migration) usedSuccessors() (all []*successor) {
 	return all
 }
 
-// currentRoute returns the route of the current generation that has replaced r, or nil.
-func (m *migration) currentRoute(r *front.Route) *front.Route {
-	if s := m.g.current.Load().migration.successorOf(&r.Route); s != nil {
+// currentRoute returns the route of the current generation that is r or has replaced it, or nil.
+func (m *migration) currentRoute(r *session.Route) *front.Route {
+	g := m.g.current.Load()
+	if s := g.migration.successorOf(r); s != nil {
 		return s.route
 	}
-	return nil
+	return g.refusals.RouteOf(r)
 }
 
 // run calls move for all conversations and requests, a few in each turn of a loop, and returns how many it closes, by reason.

@@ -18,17 +18,16 @@ import (
 // process describes it to the present one, which may be of another release: fields may be added,
 // and none changes its meaning.
 type Outlook struct {
-	Release    string
-	Config     conf.Files // what was read
-	Faults     string     // what 'kzfast check' says, if that is why there is no gateway
-	Services   []ServiceOutlook
-	Realms     map[string]*keptRealm
-	Addresses  []string          // where it would listen
-	Invalid    map[string]string // why clients would refuse its certificate, by host
-	Meetings   []tunnels.Outlook
-	Blocked    []accept.Blocked // addresses that it could not open, those of the present process included
-	Reads      byte             // the highest version of [formats.State] that its program reads; 0 means 1
-	Compresses bool             // its program can continue a compressed response
+	Release   string
+	Config    conf.Files // what was read
+	Faults    string     // what 'kzfast check' says, if that is why there is no gateway
+	Services  []ServiceOutlook
+	Realms    map[string]*keptRealm
+	Addresses []string          // where it would listen
+	Invalid   map[string]string // why clients would refuse its certificate, by host
+	Meetings  []tunnels.Outlook
+	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
+	Reads     byte             // the highest version of [formats.State] that its program reads; 0 means 1
 
 	migration *migration // nil in another process
 }

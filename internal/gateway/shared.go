@@ -8,10 +8,13 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/report"
+	"github.com/kzfast/kzfast/internal/gateway/returns"
 	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
 )
@@ -26,6 +29,8 @@ type shared struct {
 	// and the cluster. Each generation looks up its part while it is built.
 	registry     registry.Registry
 	names        *resolver.Resolver
+	resumable    resume.Registry
+	owners       *returns.Owners
 	clientLimits *clientlimit.Tables
 	drain        *drain
 	management   *management
@@ -40,7 +45,7 @@ type shared struct {
 }
 
 func newShared(o *Options) *shared {
-	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables()}
+	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables(), owners: new(returns.Owners)}
 	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
 	s.drain = &drain{shared: s, log: o.Logger}
@@ -49,6 +54,15 @@ func newShared(o *Options) *shared {
 
 func (s *shared) reportSendTimeout(peer netip.AddrPort) {
 	s.current.Load().refusals.AddSendTimeout(peer)
+}
+
+// acceptReturns lets the members relay returning clients to each other.
+func (s *shared) acceptReturns(g *Gateway) {
+	if joined := g.members.Joined; joined != nil {
+		s.resumable.Owner = joined.Self().Instance
+		s.owners.Start(joined, login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)
+		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))
+	}
 }
 
 // migrateLater moves a conversation that has just begun on a retired route, once its service has opened it.

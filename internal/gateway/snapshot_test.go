@@ -28,6 +28,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
@@ -267,7 +268,7 @@ func newSnapshotRig(t *testing.T) *snapshotRig {
 	const resumes = "<kz:resume>1M</kz:resume>"
 	service("echo", "echo", web("ws", "/echo"), "", "<balance>"+r.balancer+"</balance>")
 	service("balancer", "balancer", r.balancer, "", "")
-	service("ws", "proxy", web("ws", "/ws"), r.backEndAt("ws"), "<properties><kz:handover>any-end</kz:handover></properties>"+
+	service("ws", "proxy", web("ws", "/ws"), r.backEndAt("ws"), "<properties><kz:handover>any-end</kz:handover><kz:client.grace>1 hour</kz:client.grace></properties>"+
 		"<connect-options><kz:proxy.protocol>enabled</kz:proxy.protocol></connect-options>"+protected)
 	service("wse", "proxy", web("ws", "/wse"), r.backEndAt("wse"), "")
 	service("tcp", "proxy", "tcp://"+r.raw.String(), r.backEndAt("tcp"), "<properties><prepared.connection.count>1</prepared.connection.count></properties>")
@@ -318,6 +319,10 @@ func (g *generator) subjects() (*state, *background) {
 	counts := &seen.Counts
 	counts.Requests = nil
 	counts.Refusals[0].Route, counts.Refusals[0].ByWhy = g.routeOf("ws"), slices.Repeat(counts.Refusals[0].ByWhy, int(front.NumReasons))
+	for _, returns := range counts.Returns {
+		returns.Returns, returns.Gaps = slices.Repeat(returns.Returns, int(resume.NumResults)), g.histogram()
+		counts.Returns = map[int]resume.StatsSnapshot{g.routeOf("ws"): returns}
+	}
 	counts.SentOn = map[string]uint64{g.balancer: g.Uint64N(100) + 1}
 	counts.Sent[0].Balancer, counts.Sent[0].URI = g.balancer, target
 	counts.Sent[0].Counts = slices.Repeat(counts.Sent[0].Counts, 6) // one for each balance.Via

@@ -244,7 +244,7 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 // visit is a request in flight.
 func (g *generator) visit(visitor any) *front.KeptVisit {
 	k := random[front.KeptVisit](g.sample)
-	k.Visitor = visitor
+	k.Visitor, k.Chunked = visitor, k.Chunked && !k.Unframed
 	if k.Unframed { // a compressed response is always chunked
 		k.Encoding = nil
 	}
@@ -302,6 +302,7 @@ func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 		k.Trip = nil
 	}
 	if k.Trip != nil {
+		g.fitReplay(k.Trip)
 		if k.Trip.Travels = false; k.Trip.NoToken {
 			k.Trip.Token = nil
 		}
@@ -320,8 +321,14 @@ func (g *generator) travellingPair() *proxy.KeptPair {
 	k := g.pair("ws", &session.KeptWebSocket{Transport: -1})
 	k.Trip, k.BackEnd = random[proxy.FailoverSnapshot](g.sample), ""
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
+	g.fitReplay(k.Trip)
 	g.change(&k.Dialing)
 	return k
+}
+
+func (g *generator) fitReplay(k *proxy.FailoverSnapshot) {
+	held := g.replayBuffer()
+	k.From, k.Sent, k.Records, k.Open, k.Partly = held.First, held.Count, held.Records, held.InMessage, held.Truncated
 }
 
 func (g *generator) histogram() []byte {
@@ -468,6 +475,8 @@ func (g *generator) all() {
 	for _, visitor := range []any{g.proxiedRequest(true), g.proxiedRequest(false), g.download(), random[directory.KeptSending](g.sample)} {
 		g.conversation("http", session.Requests, g.visit(visitor))
 	}
+	g.conversation("ws", session.WebSockets, g.resumableSocket())
+	g.conversation("http", session.Requests, g.resumableStream())
 	g.udp()
 	l.Tallies = []session.KeptTally{g.tally("feed", session.WebSockets, g.coin()), g.tally("tcp", session.Raw, true)}
 	l.Tallies[1].Counts.Opened += 2 // for its client, and for one that has left

@@ -33,6 +33,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if err = g.joinCluster(ctx); err != nil {
 		return err
 	}
+	g.shared.acceptReturns(g)
 	if err = g.listen(); err != nil {
 		return err
 	}
@@ -88,6 +89,7 @@ func (g *Gateway) startLoops() error {
 		return err
 	}
 	g.limitConnections(e)
+	g.resumable.Budget = e
 	if g.before != nil {
 		e.Inherit(g.before.Listeners)
 	}
@@ -124,7 +126,9 @@ func (g *Gateway) frontOptions() *front.Options {
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
 		Full:          g.listeners.Full,
 		Trusts:        g.listeners.Trusts,
-		Successor:     g.migration.currentRoute,
+		Current:       g.migration.currentRoute,
+		Resumable:     &g.resumable,
+		Owners:        g.owners,
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,
 		Refused:       g.refusals.Add,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/resume"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
@@ -118,6 +119,7 @@ type keptCounts struct {
 	SentOn     map[string]uint64 // by balancer
 	Sent       []balance.KeptSent
 	Failures   map[string][]auth.KeptFailures // by realm
+	Returns    map[int]resume.StatsSnapshot   // by route
 	Handshakes []clientlimit.KeptBucket
 }
 

@@ -13,6 +13,9 @@ var Bounds = [...]time.Duration{
 	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second,
 }
 
+// GapScale stretches the buckets for durations of up to minutes, which are divided by it before they are counted.
+const GapScale = 10
+
 // Seconds gives Bounds in seconds.
 func Seconds() (list []float64) {
 	for _, b := range Bounds {

@@ -241,6 +241,10 @@ func (s *WebSocket) finish(code wsproto.Code, reason []byte, cause error) {
 	if s.told {
 		return
 	}
+	if s.index == linked {
+		s.finishLink(code, reason, cause)
+		return
+	}
 	s.Fails(cause)
 	s.Worker().Over(s, code)
 	if s.dials() {

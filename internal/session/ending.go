@@ -101,8 +101,8 @@ func (e *Entry) EndedBy(who Party, err error) {
 
 // BackendEnded is [Entry.EndedBy] for a service, whose client is a [Channel] or a [Visit], or nil.
 func BackendEnded(client any, err error) {
-	if c, ok := client.(Conversation); ok {
-		c.entry().EndedBy(Backend, err)
+	if c, ok := client.(interface{ EndedBy(Party, error) }); ok {
+		c.EndedBy(Backend, err)
 	}
 }
 

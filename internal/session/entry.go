@@ -291,7 +291,8 @@ type About struct {
 	In, Out  Volume
 	Balanced bool // a balancer sent the client
 	Closing  bool
-	Ending   Ending // zero while it is open
+	Ending   Ending        // zero while it is open
+	Absent   time.Duration // for how long a resumable session has been without its client; 0 if it has one
 }
 
 // About describes c, without its client. It reports false when c is over.
@@ -311,6 +312,11 @@ func (w *Worker) about(c Conversation) About {
 	}
 	if s, ok := c.(*WebSocket); ok {
 		a.Heard = w.Loop.Now().Add(-s.silence.lasts(w))
+	}
+	if r, ok := c.(interface{ AbsentFor() (time.Duration, bool) }); ok {
+		if d, isAbsent := r.AbsentFor(); isAbsent {
+			a.Absent = max(d, 1)
+		}
 	}
 	return a
 }

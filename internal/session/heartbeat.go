@@ -26,14 +26,14 @@ const maxWord = 32
 // Heartbeat is the message that r asks for, nil when it asks for none.
 func Heartbeat(r *http1.Request) []byte {
 	word, _ := r.QueryParam(".kh")
-	if !isWord(word) {
+	if !IsWord(word) {
 		return nil
 	}
 	return append([]byte("\uf0ffH"), word...)
 }
 
-// isWord reports whether word is one that a client may choose for itself.
-func isWord(word []byte) bool {
+// IsWord reports whether word is one that a client may choose for itself.
+func IsWord(word []byte) bool {
 	for _, c := range word {
 		if (c < '0' || c > '9') && (c < 'a' || c > 'z') {
 			return false

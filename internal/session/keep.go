@@ -33,6 +33,12 @@ type Passage interface {
 	Continue(number int, open func(Transport) Handler)
 }
 
+// Reads reports whether the program that p leads to reads that version of the snapshot.
+func Reads(p Passage, version byte) bool {
+	next, canTell := p.(interface{ Reads(version byte) bool })
+	return !canTell || next.Reads(version)
+}
+
 // A Keeper is a conversation, or the [Receiver] of one, that can go on in
 // the new process.
 type Keeper interface {
@@ -89,7 +95,7 @@ func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	e.id, e.In, e.Out, e.State, e.Arrival = k.ID, k.In, k.Out, k.State, k.Arrival
 	e.began -= uint32(k.Age / Tick)
 	w.ComesFrom(c, []byte(k.Origin))
-	w.setTarget(e, k.Target)
+	w.SetTarget(c, k.Target)
 	if k.User != "" {
 		w.users[e] = k.User
 	}

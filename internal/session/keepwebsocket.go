@@ -89,7 +89,9 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 		}
 	}
 	var ok bool
-	if !s.dials() {
+	if s.index == linked {
+		k.State = s.State
+	} else if !s.dials() {
 		k.Mover = w.movers[&s.Entry]
 		recv := s.recv
 		if h, beats := recv.(*heartbeat); beats {
@@ -141,37 +143,41 @@ func (k *KeptWebSocket) Continue(w *Worker, about *Kept, r *Route, p Passage) {
 	p.Continue(k.Transport, func(t Transport) Handler {
 		s := &WebSocket{t: t, recv: Discard{}}
 		w.Continue(s, about, r)
-		k.restore(s)
-		if k.Mover != "" {
-			w.movers[&s.Entry] = k.Mover
-		}
-		if k.Deflate != nil {
-			c := newCompression(&r.Options)
-			c.op = k.Deflate.Op
-			if k.Deflate.Open {
-				c.message = buffers.Clone(k.Deflate.Message)
-			}
-			c.out.begun = k.Deflate.Begun
-			if k.Deflate.Part != nil {
-				c.out.part = buffers.Clone(k.Deflate.Part)
-			}
-			s.more().deflate = c
-		}
-		if k.Extension != nil {
-			s.more().ext = k.Extension.open(w)
-		}
-		r.Tune(t)
-		s.t = k.Throttle.Restore(&s.Entry, t, s, Frames)
-		if s.State == StateOpen {
-			s.silence.allow(w, r.Options.Inactivity)
-			s.arm()
-		}
+		k.restoreClient(s)
+		w.SetMover(s, k.Mover)
 		s.recv = r.Resume(s, k.Receiver, p)
 		if k.Heartbeat != nil {
 			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
 		}
 		return s.HandlerFor(s)
 	})
+}
+
+// restoreClient gives s what the connection of a client has.
+func (k *KeptWebSocket) restoreClient(s *WebSocket) {
+	w, r := s.Worker(), s.Route()
+	k.restore(s)
+	if k.Deflate != nil {
+		c := newCompression(&r.Options)
+		c.op = k.Deflate.Op
+		if k.Deflate.Open {
+			c.message = buffers.Clone(k.Deflate.Message)
+		}
+		c.out.begun = k.Deflate.Begun
+		if k.Deflate.Part != nil {
+			c.out.part = buffers.Clone(k.Deflate.Part)
+		}
+		s.more().deflate = c
+	}
+	if k.Extension != nil {
+		s.more().ext = k.Extension.open(w)
+	}
+	r.Tune(s.t)
+	s.t = k.Throttle.Restore(&s.Entry, s.t, s, Frames)
+	if s.State == StateOpen {
+		s.silence.allow(w, r.Options.Inactivity)
+		s.arm()
+	}
 }
 
 // ContinueDialed goes on with a WebSocket to a back end; nil when that is not there.

@@ -19,7 +19,7 @@ func Mover(r *http1.Request) string {
 	if word == nil {
 		word, _ = r.QueryParam(".kmove")
 	}
-	if !isWord(word) {
+	if !IsWord(word) {
 		return ""
 	}
 	return string(word)
@@ -45,14 +45,43 @@ func (w *Worker) moveSome(q *quota, done func()) {
 
 // ask asks the client of e to move. It reports false when that is not possible now.
 func (w *Worker) ask(e *Entry) bool {
-	s, ok := (*w.conversations.at(int(e.index))).(*WebSocket)
-	if !ok || s.State != StateOpen || s.out.inMessage || s.out.inFrame {
+	s, ok := (*w.conversations.at(int(e.index))).(Signaler)
+	if !ok || !s.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...)) {
 		return false
 	}
-	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, append([]byte("\uf0ffM"), w.movers[e]...))
-	s.write(w.Out)
 	w.movers[e] = asked
 	w.leaving++
 	e.Ends(ByDrain)
 	return true
 }
+
+// A Signaler is a [Conversation] that can send its client a text message which the service knows nothing of.
+type Signaler interface {
+	// SendSignal reports false if that is not possible now.
+	SendSignal(text []byte) bool
+}
+
+// SendSignal implements [Signaler].
+func (s *WebSocket) SendSignal(text []byte) bool {
+	if s.State != StateOpen || s.out.inMessage || s.out.inFrame {
+		return false
+	}
+	w := s.Worker()
+	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, text)
+	s.write(w.Out)
+	return true
+}
+
+// SetMover notes the word of a client that can move, unless that is empty. The client may be asked again.
+func (w *Worker) SetMover(c Conversation, word string) {
+	if word == "" {
+		return
+	}
+	if before, moves := w.movers[c.entry()]; moves && before == asked {
+		w.leaving--
+	}
+	w.movers[c.entry()] = word
+}
+
+// MoverOf returns the word of a client that can move and has not been asked to.
+func (w *Worker) MoverOf(c Conversation) string { return w.movers[c.entry()] }

@@ -38,13 +38,15 @@ type Withholder interface {
 	DropHeld()
 }
 
-// ConnectionOf returns the connection of a [WebSocket] or a [Stream], and nil for any other conversation.
+// ConnectionOf returns the connection of a [WebSocket], a [Stream] or a resumable socket, and nil for any other conversation.
 func ConnectionOf(c Conversation) Transport {
 	switch c := c.(type) {
 	case *WebSocket:
 		return c.t
 	case *Stream:
 		return c.t
+	case interface{ Connection() Transport }:
+		return c.Connection()
 	}
 	return nil
 }

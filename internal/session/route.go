@@ -81,8 +81,16 @@ func (Discard) Closed(Channel, wsproto.Code, []byte) {}
 // Identify notes the user, the origin and the target of c, for which req has asked.
 func (w *Worker) Identify(c Conversation, req *Request) {
 	w.ComesFrom(c, req.Origin)
-	w.setTarget(c.entry(), req.Target)
-	if req.Principal != "" {
-		w.users[c.entry()] = req.Principal
+	w.SetTarget(c, req.Target)
+	w.SetUser(c, req.Principal)
+}
+
+// SetUser notes who has logged in to c, which is listed.
+func (w *Worker) SetUser(c Conversation, user string) {
+	if user != "" {
+		w.users[c.entry()] = user
 	}
 }
+
+// UserOf returns who has logged in to c, or "".
+func (w *Worker) UserOf(c Conversation) string { return w.users[c.entry()] }

@@ -18,8 +18,9 @@ func TargetOf(c Conversation) Target {
 	return e.Worker().targets[e]
 }
 
-func (w *Worker) setTarget(e *Entry, t Target) {
-	if t != "" && e.index >= 0 {
+// SetTarget notes the target of c, unless c is not listed.
+func (w *Worker) SetTarget(c Conversation, t Target) {
+	if e := c.entry(); t != "" && e.index >= 0 {
 		w.targets[e] = t
 	}
 }

@@ -301,8 +301,7 @@ func KeepThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
 	if tracks {
 		k.Cursor = th.cursor.Append(nil)
 	}
-	d, canTell := p.(interface{ IsDowngrade() bool })
-	return k, !th.waiting || !canTell || !d.IsDowngrade()
+	return k, !th.waiting || Reads(p, 2)
 }
 
 // Restore is [Entry.Throttled] in the new process. k may be nil, and f is for that case.

@@ -66,6 +66,16 @@ func (e *Entry) recount(r *Route) {
 // Reassign moves the WebSocket of a client to the service and the options of r.
 func (s *WebSocket) Reassign(r *Route) {
 	Reassign(s, r)
+	s.applyOptions(r)
+	recv := &s.recv
+	if h, ok := s.recv.(*heartbeat); ok {
+		recv = &h.Receiver
+	}
+	*recv = Transfer(r.Service, s, *recv)
+}
+
+// applyOptions makes the options of r those of the client's connection.
+func (s *WebSocket) applyOptions(r *Route) {
 	if x := s.extra; x != nil && x.deflate != nil {
 		fresh := newCompression(&r.Options)
 		x.deflate.limits, x.deflate.out.off, x.deflate.passes = fresh.limits, fresh.out.off, false
@@ -74,11 +84,6 @@ func (s *WebSocket) Reassign(r *Route) {
 	s.t = s.Throttled(s.t, s, Frames)
 	s.silence.allow(s.Worker(), r.Options.Inactivity)
 	s.arm()
-	recv := &s.recv
-	if h, ok := s.recv.(*heartbeat); ok {
-		recv = &h.Receiver
-	}
-	*recv = Transfer(r.Service, s, *recv)
 }
 
 // Reassign moves the stream of a client to the service and the options of r.

@@ -45,6 +45,8 @@ type Upgrade struct {
 	Mover      string         // the word of a client that can move; see [Mover]
 	Extensions wsx.Extensions // of the vendor
 	Arrival    Arrival
+
+	LinkDeflate bool // in place of Request.Deflate for a resumable session, whose compression ends at its link
 }
 
 // Accept begins the conversation of a client whose handshake is complete.
@@ -73,9 +75,7 @@ func (s *WebSocket) Continue(r *Route, u *Upgrade) {
 
 func (s *WebSocket) begin(u *Upgrade) {
 	r := s.Route()
-	if s.Arrival = u.Arrival; u.Arrival != Direct {
-		s.Tally.Balanced++
-	}
+	s.Worker().Arrives(s, u)
 	if u.Deflate {
 		s.more().deflate = newCompression(&r.Options)
 	}
@@ -84,9 +84,6 @@ func (s *WebSocket) begin(u *Upgrade) {
 	}
 	if u.Since != nil {
 		s.more().marks = true
-	}
-	if u.Mover != "" {
-		s.Worker().movers[&s.Entry] = u.Mover
 	}
 	s.silence.heard(s.Worker())
 	r.Tune(s.t)
@@ -97,6 +94,15 @@ func (s *WebSocket) begin(u *Upgrade) {
 		s.recv = &heartbeat{Receiver: s.recv, ws: s, text: u.Heartbeat}
 	}
 	s.arm()
+}
+
+// Arrives notes how the client of c has come, and whether it can move.
+func (w *Worker) Arrives(c Conversation, u *Upgrade) {
+	e := c.entry()
+	if e.Arrival = u.Arrival; u.Arrival != Direct {
+		e.Tally.Balanced++
+	}
+	w.SetMover(c, u.Mover)
 }
 
 // Served is for the function of that name.

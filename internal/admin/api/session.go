@@ -23,6 +23,7 @@ type Session struct {
 	MessagesOut uint64         `json:"messagesOut"`
 	Balanced    bool           `json:"balanced"` // a balancer sent the client here
 	Closing     bool           `json:"closing,omitempty"`
+	AbsentSince time.Time      `json:"absentSince,omitzero"` // when a resumable session lost its client; zero while it has one
 }
 
 // From is where the client came from, for people: an address, or for another service of the same

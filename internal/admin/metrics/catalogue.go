@@ -55,6 +55,11 @@ var (
 	HandshakeDuration = histogram(Delays, "handshake_duration_seconds", "Latency from handshake request to response.", "service", "transport")
 	HandshakeFailures = counter("handshake_failures_total", "Rejected clients. reason: bad_request, unauthorized, forbidden_origin, forbidden_address, version, limit, timeout, upstream, no_target.", "service", "reason")
 	ClientLimited     = counter("client_limited_total", "Clients refused, paused or closed by a per-client limit. option: its name, such as kz:client.connections.", "service", "option")
+	ResumableAbsent   = gauge("resumable_absent", "Resumable sessions that are waiting for their client.", "service")
+	ResumableKept     = gauge("resumable_kept_bytes", "Memory of the replay buffers of resumable sessions.", "service")
+	ResumableReturns  = counter("resumable_returns_total", "Returns of clients to their sessions. result: resumed, relayed (to the owner), unknown, denied (wrong secret, user or service), too_old (beyond kz:client.window), owner_gone, owner_unreachable.", "service", "result")
+	ResumableDropped  = counter("resumable_dropped_total", "Resumable sessions that ended without their client. reason: grace (it did not return in time), memory (the budget for slow clients was spent).", "service", "reason")
+	ResumableGap      = histogram(Gaps, "resumable_gap_seconds", "Time from the noticed loss of a connection to the client's return; 0 if the return came first.", "service")
 	Bytes             = counter("bytes_total", "Payload bytes.", "service", "transport", "dir")
 	Messages          = counter("messages_total", "Messages received and sent.", "service", "transport", "dir", "kind")
 	MessageSize       = histogram(Sizes, "message_size_bytes", "Message sizes.", "service", "dir")
@@ -160,3 +165,11 @@ var (
 	LogDropped         = counter("log_dropped_total", "Log lines dropped because the log's reader stalled.")
 	ShutdownRemaining  = gauge("shutdown_remaining_sessions", "Sessions left while the member drains.")
 )
+
+// Gaps are the bounds for the absence of a client: those of [Delays], times [latency.GapScale].
+var Gaps = func() (bounds []float64) {
+	for _, b := range latency.Bounds {
+		bounds = append(bounds, (b * latency.GapScale).Seconds())
+	}
+	return bounds
+}()

@@ -31,15 +31,14 @@ type KeptStream struct {
 // A Passage takes the connections of one loop into the new process: one side
 // fills it, the other empties it.
 type Passage struct {
-	Streams       []KeptStream
-	Listeners     *Listeners   // that go on with them
-	Refused       string       // why the last stream that cannot go on could not
-	Resumed       []bool       // by index of Streams
-	Loop          *engine.Loop // of Listeners
-	Panics        *panics.Catcher
-	Tunnelled     func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
-	Downgrade     bool              // the next program reads only version 1 of the snapshot
-	NoCompression bool              // it would continue a compressed response without compression
+	Streams   []KeptStream
+	Listeners *Listeners   // that go on with them
+	Refused   string       // why the last stream that cannot go on could not
+	Resumed   []bool       // by index of Streams
+	Loop      *engine.Loop // of Listeners
+	Panics    *panics.Catcher
+	Tunnelled func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
+	Version   byte              // the highest version of the snapshot that the next program reads; 0 for all
 
 	Incomplete bool // KeepRest has found work for [Passage.EndLeftovers]
 
@@ -69,7 +68,7 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 			s.Conn, ok = at.Keep()
 		case *engine.TLS:
 			s.Conn, ok = at.Keep()
-			if !ok || p.Downgrade && s.Conn.TLS.IsExtended() {
+			if !ok || !p.Reads(2) && s.Conn.TLS.IsExtended() {
 				p.Refused = tls.VersionName(at.ConnectionState().Version)
 			}
 		case *datagrams.BackEnd:
@@ -83,7 +82,7 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 		}
 		break
 	}
-	if ok && p.Downgrade && s.Conn.IsExtended() {
+	if ok && !p.Reads(2) && s.Conn.IsExtended() {
 		ok, p.Refused = false, cmp.Or(p.Refused, tls.VersionName(tls.VersionTLS12)) // of the tunnel, if not its own
 	}
 	if ok {
@@ -95,11 +94,8 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 	return len(p.Streams) - 1, ok
 }
 
-// IsDowngrade reports whether requests in flight must stay out of the snapshot.
-func (p *Passage) IsDowngrade() bool { return p.Downgrade }
-
-// LacksCompression reports whether compressed responses must stay out of the snapshot.
-func (p *Passage) LacksCompression() bool { return p.NoCompression }
+// Reads is for [session.Reads].
+func (p *Passage) Reads(version byte) bool { return p.Version == 0 || p.Version >= version }
 
 // Continue implements [session.Passage].
 func (p *Passage) Continue(number int, open func(session.Transport) session.Handler) {

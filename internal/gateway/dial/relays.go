@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/tasks"
@@ -86,4 +88,14 @@ func (r *Relays) TLS(t *balance.Target, shown bool) session.TLS {
 		}
 	}))
 	return made.(session.TLS)
+}
+
+// ToMember returns how a loop dials the cluster port of another member: from source unless that is zero, with the first byte
+// of its purpose, and then over TLS by config.
+func ToMember(source netip.Addr, first byte, config *tls.Config) session.TLS {
+	over := holding(engine.NewHandshaker(config, engine.HandshakeOptions{Client: true}), nil).Behind([]byte{first})
+	if !source.IsValid() {
+		return over
+	}
+	return sourced(&engine.Sources{Addrs: []netip.Addr{source}}, over)
 }

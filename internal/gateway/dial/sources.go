@@ -28,10 +28,14 @@ func fromSources(c *conf.Service, over session.TLS) (session.TLS, error) {
 	if err != nil || len(sources.Addrs) == 0 {
 		return over, err
 	}
+	return sourced(sources, over), nil
+}
+
+func sourced(sources *engine.Sources, over session.TLS) session.TLS {
 	return func(open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
 		next := over.Open(open)
 		return func(t session.Transport) session.Handler { return engine.Sourced{Handler: next(t), Sources: sources} }
-	}, nil
+	}
 }
 
 // dialFrom connects from one of the sources, for an owner that blocks.

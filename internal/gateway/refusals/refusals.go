@@ -50,6 +50,9 @@ func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
 	c.routes[&r.Route] = r
 }
 
+// RouteOf returns the route that has r in it, or nil.
+func (c *Counter) RouteOf(r *session.Route) *front.Route { return c.routes[r] }
+
 // OfAccept counts the clients turned away at one accept URI. Each reason has a line in the
 // log and in the journal a second at most. Any goroutine may use it.
 type OfAccept struct {

@@ -142,6 +142,11 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 	case upgrade != "":
 		fmt.Fprintf(conn, switching, upgrade, "")
 		b.echoBytes(conn, in)
+	case strings.HasSuffix(req.URL.Path, "/events"):
+		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+		fmt.Fprintf(&b.received, "%s %q\n", req.URL, req.Header)
+		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\ndata: %s\n\n\r\n", len(text)+8, text) }})()
+		io.Copy(io.Discard, in)
 	case strings.HasSuffix(req.URL.Path, "/stream"):
 		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\n%s\r\n", len(text), text) }})()

@@ -10,16 +10,17 @@ import (
 type route int
 
 const (
-	direct   route = iota
-	balanced       // a balancer on the same member
-	relayed        // a balancer on another member
-	tunneled       // an outer gateway and a reverse tunnel
+	direct       route = iota
+	balanced           // a balancer on the same member
+	relayed            // a balancer on another member
+	tunneled           // an outer gateway and a reverse tunnel
+	eitherMember       // two members run the service, each at its own address, without a balancer
 )
 
 // start runs the gateways of a site, and returns when a client can reach the service.
 func (s *site) start() {
 	s.t.Helper()
-	if s.route == relayed || s.route == tunneled {
+	if s.route == relayed || s.route == tunneled || s.route == eitherMember {
 		s.links = [2]string{freeport.At(s.t, loopback), freeport.At(s.t, loopback)}
 	}
 	configs := s.configurations()
@@ -30,6 +31,10 @@ func (s *site) start() {
 	switch s.route {
 	case relayed:
 		await(s.t, "the balancer has a target", func() bool { return s.members[1].metric("gateway_balancer_targets", `"active"`) > 0 })
+	case eitherMember:
+		for _, m := range s.members {
+			await(s.t, "the members know each other", func() bool { return m.metric("gateway_cluster_members{") == 2 })
+		}
 	case tunneled:
 		await(s.t, "the tunnel is up", func() bool { return s.members[1].metric("gateway_tunnels{", `"up"`) > 0 })
 	}
@@ -52,6 +57,14 @@ func (s *site) configurations() []string {
 		return []string{s.balancerXML() + s.serviceXML(s.certificateOption()) + security}
 	case relayed:
 		return []string{s.serviceXML(s.certificateOption()) + security + s.clusterXML(0), s.balancerXML() + security + s.clusterXML(1)}
+	case eitherMember:
+		var configs []string
+		for i, address := range []string{s.behind, s.address} {
+			own := *s
+			own.address, own.behind = address, address
+			configs = append(configs, own.serviceXML(s.listenerOptions())+own.pagesXML()+own.otherXML()+security+s.clusterXML(i))
+		}
+		return configs
 	case tunneled:
 		reverse := element("kz:reverse", "ws://"+s.links[0]+"/tunnel")
 		outer := element("service", element("name", "outer"), element("accept", s.uri(s.address)), element("connect", s.uri(s.behind)), element("type", "proxy"),
@@ -74,4 +87,11 @@ func (s *site) clusterXML(member int) string {
 	key := writeFile(s.t, s.dir, "cluster.key", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n")
 	return element("cluster", element("name", "rules"), element("accept", "tcp://"+s.links[member]), element("connect", "tcp://"+s.links[1-member]),
 		element("kz:key-file", key), element("kz:profile", "wan"))
+}
+
+// otherXML is a second service like the one under test.
+func (s *site) otherXML() string {
+	other := *s
+	other.name = "other"
+	return other.serviceXML(s.listenerOptions())
 }

@@ -100,6 +100,11 @@ var rules = []rule{
 		over(tcpStream).exempt("its users have certificates and are in no file; ca-removed withdraws them"),
 		always.check(withdrawsUser),
 	}},
+	{name: "user-kicked", clauses: []clause{
+		noLoginOnUDP,
+		in(idle, awaitingLogin).exempt("there is no session to kick"),
+		always.check(kicksUser),
+	}},
 	{name: "ca-removed", clauses: []clause{noTLSOnUDP, noTLSInTunnel, always.check(withdrawsCAByReload)}},
 	{name: "ca-removed-from-file", clauses: []clause{noTLSOnUDP, noTLSInTunnel, always.check(withdrawsCAByFile)}},
 	{name: "address-denied-below", clauses: []clause{notYetRouted, servesBelow.check(deniesAddressBelow), onlyAtAccept}},

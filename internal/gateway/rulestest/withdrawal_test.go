@@ -48,6 +48,20 @@ func withdrawsUser(c *cell) {
 	c.withdraws(withdrawal{closeCode: 1008, refusal: http.StatusUnauthorized, grace: grace, byReload: func() { c.users = []string{c.bystander.user} }})
 }
 
+func kicksUser(c *cell) {
+	c.requireLogin()
+	c.start()
+	c.occupy()
+	cl := c.enter(c.subject)
+	c.members[0].call("POST", "/api/v1/sessions/close", `{"filter":["user=`+c.subject.user+`"]}`)
+	cl.await("the client is closed or refused", func(o observed) bool { return o.hasEnded() })
+	cl.send(lateMessage)
+	c.occupant.wantServed()
+	c.release()
+	c.closeAll()
+	c.wantNoMessages()
+}
+
 func withdrawsCAByReload(c *cell) {
 	c.requireCertificate()
 	c.withdraws(withdrawal{closeCode: 1008, refusal: disconnected, grace: grace, byReload: func() {

@@ -43,10 +43,14 @@ func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session 
 	if c == nil {
 		return rows // its handshake inside a WebSocket has not ended
 	}
+	var absentSince time.Time
+	if a.Absent > 0 {
+		absentSince = time.Now().Add(-a.Absent)
+	}
 	return append(rows, api.Session{
 		Member: t.Member, ID: a.ID, Service: c.Name, Type: c.Type, Transport: a.Carrier.String(), Client: a.Client, User: a.User, Opened: a.Opened, Active: a.Heard,
 		BytesIn: a.In.Bytes, BytesOut: a.Out.Bytes, MessagesIn: a.In.Messages, MessagesOut: a.Out.Messages,
-		Balanced: a.Balanced, Closing: a.Closing,
+		Balanced: a.Balanced, Closing: a.Closing, AbsentSince: absentSince,
 	})
 }
 

@@ -236,3 +236,9 @@ func controls(b []byte) uint64 {
 	del := w ^ 0x7F*ones
 	return ((w-0x20*ones)&^w | (del-ones)&^del) & tops
 }
+
+// IsMediaType reports whether a Content-Type names that type, which is in lower case, with any parameters.
+func IsMediaType(contentType []byte, mediaType string) bool {
+	name, _, _ := bytes.Cut(contentType, []byte{';'})
+	return EqualFold(bytes.TrimSpace(name), mediaType)
+}

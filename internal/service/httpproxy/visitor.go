@@ -55,3 +55,6 @@ func (c *connection) sendContent(p []byte, whole bool) {
 		c.armTimeout()
 	}
 }
+
+// Divert implements [session.Divertible].
+func (c visitor) Divert(to session.Visit) { c.v, c.dechunk = to, true }

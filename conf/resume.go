@@ -1,0 +1,39 @@
+package conf
+
+import "time"
+
+// ResumeOptions let the clients of a proxy or an http.proxy continue their sessions on another connection.
+type ResumeOptions struct {
+	Grace  time.Duration `conf:"kz:client.grace"` // 0 off
+	Window int64         `conf:"kz:client.window"`
+}
+
+var resumingClients = needing("kz:client.grace", "add that, or remove it", func(s *Service) bool { return s.ResumeOptions().Grace > 0 })
+
+var resumeRows = []Entry{
+	row("kz:client.grace", Interval, "0", "How long a [resumable](../resumable-streams.md) event stream or WebSocket waits for a client that has lost its connection, such as `30 s`. 0 turns resumption off").on(webSocketAccepts.or(httpProxies)),
+	row("kz:client.window", Size, "256k", "Bytes that are kept for a resumable client in each direction, from `4k` to `4M`").zeroIsDefault().on(resumingClients),
+}
+
+// ResumeOptions returns zero for a type of service that has none.
+func (s *Service) ResumeOptions() ResumeOptions {
+	switch {
+	case s.Proxy != nil:
+		return s.Proxy.Resume
+	case s.HTTPProxy != nil:
+		return s.HTTPProxy.Resume
+	}
+	return ResumeOptions{}
+}
+
+// The bounds of kz:client.window. A return is sent up to twice the window at once, which must fit the send queue.
+const (
+	minWindow = 4 << 10
+	maxWindow = 4 << 20
+)
+
+func (l *loader) checkClientWindow(n *node, s *Service, p settings) {
+	if o := s.ResumeOptions(); o.Window < minWindow || o.Window > maxWindow {
+		l.errorf(p.pos("kz:client.window"), "E-4", "%s: <kz:client.window> %s is out of range; write a size from 4k to 4M", l.service(n), shown(p.text("kz:client.window")))
+	}
+}

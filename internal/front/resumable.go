@@ -1,0 +1,102 @@
+package front
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the beginning of the sessions of package resume, and return.go the requests that continue them.
+
+// knowsReturns reports whether requests at route are searched for the ID of a session. Those of a service without
+// kz:client.grace are, for as long as sessions from before a reload are left.
+func (w *Worker) knowsReturns(route *Route) bool {
+	return route.Resumption != nil || route.Balancer != nil || w.resumable.Len() > 0
+}
+
+// beginsSocket reports whether the handshake gets a resumable session.
+func (req *request) beginsSocket() bool {
+	return req.resume.Intent == resume.BeginSocket && req.route.Resumption != nil && req.form == formHandshake
+}
+
+// resumeField confirms in a 101 that the gateway knows what the client has asked for.
+func (req *request) resumeField() http1.Field {
+	return http1.Field{Name: []byte(resume.Header), Value: req.resume.Word}
+}
+
+// hideResumption removes from a request what only we understand, before a backend gets it.
+func (req *request) hideResumption() {
+	head := req.Head
+	switch req.resume.Intent {
+	case resume.BeginBytes:
+		head.DeleteHeader(resume.Header)
+		head.DeleteParam(resume.Param)
+	case resume.ResumeEvents:
+		sse.DeleteLastEventID(head)
+	case resume.None:
+		req.allowLastEventID()
+	}
+	req.Query, req.Fields = head.RawQuery, head.Headers()
+}
+
+// allowLastEventID takes Last-Event-ID out of a preflight that the backend answers, and allows it in the response. The
+// backend has sent no IDs, so it need not know the header that ours make a page send.
+func (req *request) allowLastEventID() {
+	const name, token = "Access-Control-Request-Headers", "last-event-id"
+	if string(req.Method) == "OPTIONS" && req.Head.HasToken(name, token) {
+		req.Head.DeleteToken(name, token)
+		req.addsLastEventID = true
+	}
+}
+
+var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte("last-event-id")}
+
+// respondResumable makes the response a [resume.Stream] if it can be one. v is then only the first request of that.
+func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field) bool {
+	source, ok := v.visitor.(session.Divertible)
+	if !ok || !v.bodyDone || v.isHead || !resume.IsResumable(status, fields) {
+		return false
+	}
+	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
+		return http1.IsOneOf(f.Name, "Content-Length", "Transfer-Encoding", "Trailer")
+	})
+	until := v.expiry.at
+	if earliest := time.Now().Add(loginGrace); !until.IsZero() && until.Before(earliest) {
+		until = earliest
+	}
+	v.expiry.disarm()
+	v.expiry = accessDeadline{}
+	v.w.SetTarget(v, session.Target(v.target)) // which the stream inherits
+	v.visitor, fields = v.w.resumable.BeginStream(v, source, v.route.Resumption, v.countsBytes, fields, until)
+	v.RespondUnsized(status, reason, fields)
+	return true
+}
+
+// restoreStream continues a resumable stream of the old process on r.
+func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Kept, r *Route, p Passage) {
+	s := w.resumable.RestoreStream(k, about, &r.Route, unwrap(r.Site), r.Resumption, p, func(link session.Visitor) (restored resume.ClientVisit) {
+		kept, ok := k.Visit.(*KeptVisit)
+		if !ok {
+			return nil
+		}
+		p.Continue(kept.Request.Stream, func(t session.Transport) session.Handler {
+			v := kept.restore(w, t, p.Port(kept.Request.Stream, t), r)
+			v.Entry, v.user, v.visitor, restored = w.Unlisted(&r.Route), about.User, link, v
+			v.limitSilence()
+			v.wakeIn(0)
+			return v.x
+		})
+		return restored
+	})
+	if _, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
+		s.Close(wsproto.CodeServiceRestart, "")
+	}
+}
+
+// Resumable returns the loop's table of resumable sessions.
+func (w *Worker) Resumable() *resume.Table { return w.resumable }

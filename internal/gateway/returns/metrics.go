@@ -1,0 +1,47 @@
+package returns
+
+import (
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/resume"
+)
+
+// Measure emits the counts of the resumable ones among routes.
+func Measure(routes []*front.Route, e metrics.Emitter) {
+	for _, r := range routes {
+		if r.Resumption == nil {
+			continue
+		}
+		s := r.Resumption.Stats
+		e.Value(metrics.ResumableAbsent, float64(s.Absent.Load()), r.Name)
+		e.Value(metrics.ResumableKept, float64(s.KeptBytes.Load()), r.Name)
+		e.Value(metrics.ResumableDropped, float64(s.Expired.Load()), r.Name, "grace")
+		e.Value(metrics.ResumableDropped, float64(s.Evicted.Load()), r.Name, "memory")
+		for result := range resume.NumResults {
+			e.Value(metrics.ResumableReturns, float64(s.Returns[result].Load()), r.Name, result.String())
+		}
+		counts, sum := s.Gaps.Read()
+		e.Histogram(metrics.ResumableGap, counts, sum*latency.GapScale, r.Name)
+	}
+}
+
+// Snapshot returns the counts for an upgrade, by the index of the route.
+func Snapshot(routes []*front.Route) map[int]resume.StatsSnapshot {
+	all := make(map[int]resume.StatsSnapshot)
+	for i, r := range routes {
+		if r.Resumption != nil {
+			all[i] = r.Resumption.Stats.Snapshot()
+		}
+	}
+	return all
+}
+
+// Restore adds the counts of a snapshot. routes replace those of the snapshot, and are nil for services that are gone.
+func Restore(all map[int]resume.StatsSnapshot, routes []*front.Route) {
+	for i, counts := range all {
+		if i < len(routes) && routes[i] != nil && routes[i].Resumption != nil {
+			routes[i].Resumption.Stats.Restore(&counts)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+// Package returns connects the resumable sessions of package resume to the configuration and the cluster.
+package returns
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// joinTime is how long a member that has just started may not know all the others.
+const joinTime = 5 * time.Second
+
+// Owners implements [front.Owners]. Until Start it knows no member.
+type Owners struct{ membership atomic.Pointer[membership] }
+
+type membership struct {
+	cluster  *cluster.Cluster
+	vouchers login.Vouchers
+	settled  time.Time // when this member knows all the others
+}
+
+// Start gives o the cluster. isNew is false after an upgrade, which keeps the list of members.
+func (o *Owners) Start(c *cluster.Cluster, vouchers login.Vouchers, isNew bool) {
+	m := &membership{cluster: c, vouchers: vouchers}
+	if isNew {
+		m.settled = time.Now().Add(joinTime)
+	}
+	o.membership.Store(m)
+}
+
+func (m *membership) find(instance uint64) (cluster.Member, bool) {
+	all := m.cluster.Members()
+	if i := slices.IndexFunc(all, func(other cluster.Member) bool { return other.Instance == instance }); i >= 0 {
+		return all[i], true
+	}
+	return cluster.Member{}, false
+}
+
+// Find implements [front.Owners].
+func (o *Owners) Find(instance uint64) front.OwnerState {
+	m := o.membership.Load()
+	if m == nil {
+		return front.OwnerGone
+	}
+	if _, ok := m.find(instance); ok {
+		return front.OwnerOnline
+	}
+	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 { // whoever has joined has the whole list
+		return front.OwnerUnknown
+	}
+	return front.OwnerGone
+}
+
+// Reach implements [front.Owners].
+func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Answer) bool {
+	m := o.membership.Load()
+	owner, ok := m.find(instance)
+	if !ok {
+		return false
+	}
+	a.Member, a.Dial = owner.ID, owner.Addr
+	a.TLS = dial.ToMember(m.cluster.RelaySource(), cluster.RelayByte, m.cluster.RelayClientTLS(owner))
+	key, _ := req.Head.Header("Sec-WebSocket-Key")
+	client := login.RelayedClient{Addr: req.Client.RemoteAddr(), Chain: accept.CertificateOn(req.Client)}
+	a.Client = m.vouchers.Voucher(client, login.RequestTo([]byte(a.Authority), []byte(a.Path), key), time.Now())
+	return true
+}

@@ -1,0 +1,32 @@
+package returns
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/reload/registry"
+	"github.com/kzfast/kzfast/internal/resume"
+)
+
+// Configure gives r, a route of s, what resumption needs of the configuration.
+func Configure(r *front.Route, s *conf.Service, scope *registry.Scope) {
+	r.Aliases = aliasesOf(s)
+	if o := s.ResumeOptions(); o.Grace > 0 {
+		r.Resumption = &resume.Options{Grace: o.Grace, Window: int(o.Window), Stats: registry.Lookup[resume.Stats](scope, r.State)}
+		r.OnlyResumable = s.OnlyResumable
+	}
+}
+
+func aliasesOf(s *conf.Service) (aliases []front.Alias) {
+	if s.Name != "" {
+		aliases = append(aliases, front.AliasOf("service "+s.Name))
+	}
+	for _, a := range s.Accepts {
+		aliases = append(aliases, front.AliasOf(a.URI.String()))
+	}
+	for _, u := range slices.Concat(s.Balances, s.SiteBalances) {
+		aliases = append(aliases, front.AliasOf(u.String()))
+	}
+	return aliases
+}

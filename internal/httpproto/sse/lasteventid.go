@@ -1,0 +1,30 @@
+package sse
+
+import "github.com/kzfast/kzfast/internal/httpproto/http1"
+
+const lastEventIDHeader = "Last-Event-ID"
+
+// lastEventIDParams are used by polyfills, and by pages that open a new EventSource, which cannot set a header.
+var lastEventIDParams = [...]string{"lastEventId", "evs_last_event_id"}
+
+// LastEventID returns the ID with which a client returns to an event stream. The header wins over the query, because a
+// browser reconnects with the URL that it began with.
+func LastEventID(r *http1.Request) []byte {
+	if id, _ := r.Header(lastEventIDHeader); len(id) > 0 {
+		return id
+	}
+	for _, name := range lastEventIDParams {
+		if id, _ := r.QueryParam(name); len(id) > 0 {
+			return id
+		}
+	}
+	return nil
+}
+
+// DeleteLastEventID makes r the request of a client that has seen no event.
+func DeleteLastEventID(r *http1.Request) {
+	r.DeleteHeader(lastEventIDHeader)
+	for _, name := range lastEventIDParams {
+		r.DeleteParam(name)
+	}
+}

@@ -1,0 +1,19 @@
+// Package resume keeps a client's session when its connection is lost, so that the backend sees only a pause.
+//
+//	client ◀── link, replaced at each return ──▶ Socket | Stream ◀──▶ service ◀──▶ backend
+//
+// The member that holds the backend connection is the session's owner. A [Socket] is a WebSocket whose client
+// acknowledges messages; a [Stream] is a response of type text/event-stream. Both are listed as conversations, so that
+// limits, reloads, drains and operators reach them while the client is away, and both keep what they have sent in a
+// [replay.Buffer].
+//
+// A return passes the admission in package front like any request. Then
+//
+//	loop, local := registry.Locate(ret.ID) // else front relays it to the member ret.ID.Owner
+//	s := tables[loop].Find(ret.ID)         // on that loop
+//	result := s.Verify(ret, user)          // which disturbs nobody
+//
+// and only then does the new connection displace the old one. docs/reference/protocol.md has the wire format.
+//
+// A [Registry] belongs to the process and is safe for any goroutine. Everything else belongs to one event loop.
+package resume

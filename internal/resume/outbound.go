@@ -1,0 +1,151 @@
+package resume
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the way of messages to the client of a [Socket]:
+//
+//	acknowledged │ in flight: sent, and kept │ unsent: the window is full, or the client is absent
+//
+// A message begins only while less than the window is in flight, and is then sent to its end, so that no control message
+// waits behind half a message for an acknowledgement.
+
+// SendFrame implements [session.Channel].
+func (s *Socket) SendFrame(f *wsproto.Frame) {
+	if s.State != session.StateOpen {
+		return
+	}
+	s.Out.Bytes += uint64(len(f.Data))
+	if !s.out.InMessage() {
+		s.Out.Messages++
+	}
+	s.enqueue(f)
+}
+
+// SendShared implements [session.Channel].
+func (s *Socket) SendShared(m *session.Shared) {
+	for _, message := range m.Messages {
+		s.SendFrame(&wsproto.Frame{Op: message.Op, Fin: true, Len: int64(len(message.Payload)), Data: message.Payload})
+	}
+}
+
+func (s *Socket) enqueue(f *wsproto.Frame) {
+	direct, before := s.unsent == 0 && s.maySend(), s.out.Len()
+	s.out.Append(f)
+	if direct {
+		s.transmit(f)
+	} else {
+		s.unsent += int32(s.out.Len() - before)
+	}
+	s.dropOversized()
+	if s.out.Cap()+s.in.size() != int(s.charged) {
+		s.account()
+	}
+}
+
+// maySend reports whether the link may be given the next frame.
+func (s *Socket) maySend() bool {
+	switch {
+	case s.link == nil:
+		return false
+	case s.is(linkMidway):
+		return true
+	case s.is(linkPaused): // the client's acknowledgements are stuck behind its data, so it is served as an ordinary one
+		s.out.Trim(s.options.Window + int(s.unsent))
+		return true
+	}
+	return s.out.Len()-int(s.unsent) < s.options.Window && s.acked >= s.out.First()
+}
+
+func (s *Socket) transmit(f *wsproto.Frame) {
+	last := f.Last()
+	s.link.SendFrame(f)
+	if !last {
+		s.flags |= linkMidway
+		return
+	}
+	if s.flags &^= linkMidway; s.is(ackDue) {
+		s.acknowledge()
+	}
+}
+
+// dropOversized stops keeping a message that is larger than the window. The session is lost if the connection is, before
+// the client has that message.
+func (s *Socket) dropOversized() {
+	if s.is(linkMidway) && s.out.PartialLen() > s.options.Window {
+		s.out.Truncate()
+	}
+}
+
+// flush sends what the window allows of the unsent messages, and lets the service go on.
+func (s *Socket) flush() {
+	for f := &s.table.frame; s.unsent > 0 && s.maySend(); {
+		held := s.out.Records()
+		s.unsent = int32(len(held[len(held)-int(s.unsent):].Next(f)))
+		s.transmit(f)
+	}
+	s.dropOversized()
+	s.account()
+	if s.State == session.StateOpen && !s.Over() {
+		s.recv.Drained(s)
+	}
+}
+
+// onAck handles the client's count of the messages that it has.
+func (s *Socket) onAck(count uint64) {
+	if count < s.acked || count > s.out.Count() {
+		s.fail(errCount)
+		return
+	}
+	progressed := count > s.acked
+	s.acked = count
+	if s.out.DropBefore(count); s.out.Len() < int(s.unsent) { // it claims messages that it was never sent
+		s.fail(errCount)
+		return
+	}
+	switch {
+	case s.State == session.StateClosing && count == s.out.Count():
+		s.finishClose()
+		return
+	case s.State == session.StateClosing && progressed:
+		s.awaitClient() // a slow client is not cut off
+	}
+	s.flush()
+}
+
+// finishClose forgets a session whose client has acknowledged its end.
+func (s *Socket) finishClose() {
+	s.end(s.code, nil)
+	s.dropLink().Close(frameCode(s.code), "")
+	s.forget()
+}
+
+// Over implements [session.Channel].
+func (s *Socket) Over() bool {
+	if s.link != nil && s.link.Over() {
+		return true
+	}
+	return (s.link == nil || s.unsent > 0) && s.out.Len() >= s.options.Window
+}
+
+// SetHighWater implements [session.Channel]. The window takes the place of that mark.
+func (s *Socket) SetHighWater(int) {}
+
+// SendSignal implements [session.Signaler].
+func (s *Socket) SendSignal(text []byte) bool {
+	if s.State != session.StateOpen || s.link == nil || s.is(linkMidway) {
+		return false
+	}
+	s.sendControl(text)
+	return true
+}
+
+// sendControl sends a message that is not counted. text may be the table's scratch.
+func (s *Socket) sendControl(text []byte) {
+	w := s.Worker()
+	w.Out = wsproto.AppendFrame(w.Out[:0], wsproto.OpText, text)
+	s.link.SendFrames(w.Out)
+	s.table.scratch = text[:0]
+}

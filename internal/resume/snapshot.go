@@ -1,0 +1,274 @@
+package resume
+
+import (
+	"iter"
+	"net/netip"
+	"slices"
+	"time"
+	"unique"
+
+	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/replay"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// This file has the sessions across an upgrade, which version 3 of the snapshot has added. A connection that cannot be
+// kept, as one of HTTP/2, is left out: its client returns. Field names are part of the saved state.
+
+func init() {
+	columns.Register("resumable socket", new(SocketSnapshot))
+	columns.Register("resumable stream", new(StreamSnapshot))
+}
+
+// snapshotVersion is the first version of the snapshot that has resumable sessions.
+const snapshotVersion = 3
+
+// A CoreSnapshot is what sockets and streams have in common.
+type CoreSnapshot struct {
+	Key    uint64
+	Secret []byte
+	Client netip.AddrPort
+	Grace  time.Duration
+	Window int
+
+	Waits        bool
+	Waited, Left time.Duration
+}
+
+func (c *core) snapshot() CoreSnapshot {
+	k := CoreSnapshot{Key: c.key, Secret: slices.Clone(c.secret[:]), Client: c.RemoteAddr(), Grace: c.options.Grace, Window: c.options.Window}
+	if w := c.wait; w != nil {
+		k.Waits, k.Waited, k.Left = true, time.Since(w.since), time.Until(w.deadline)
+	}
+	return k
+}
+
+// restore puts s into the table. current are the options of its route, or nil.
+func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
+	c := s.common()
+	c.table, c.key, c.options = t, k.Key, current
+	copy(c.secret[:], k.Secret)
+	c.setClient(k.Client)
+	if current == nil {
+		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: &t.registry.orphans}
+	} else if current.Grace != k.Grace || current.Window != k.Window {
+		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats}
+	}
+	t.sessions[c.key] = s
+	t.registry.shards.LoadOrStore(shardOf(c.key), t)
+}
+
+// restoreWait starts a wait that lasts d, unless it continues one of the old process.
+func (k *CoreSnapshot) restoreWait(s Session, kind waitKind, d time.Duration) {
+	if k.Waits {
+		d = k.Left
+	}
+	startWait(s, kind, max(d, 0))
+	w := s.common().wait
+	w.since = w.since.Add(-k.Waited)
+}
+
+// A SocketSnapshot is a [Socket].
+type SocketSnapshot struct {
+	Core     CoreSnapshot
+	Link     *session.KeptWebSocket // nil if the client is absent
+	Receiver any
+	Protocol string
+	Mover    string
+
+	Out                            replay.Snapshot
+	Acked, Taken                   uint64
+	Unsent, Owed                   int32
+	Inbox                          []byte
+	InboxWaiting, InboxWhole, Cost int
+	Attempt                        uint32
+	Code                           wsproto.Code
+	Flags                          uint8
+}
+
+// Keep implements [session.Keeper].
+func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
+	if !session.Reads(p, snapshotVersion) {
+		return nil, false
+	}
+	k := &SocketSnapshot{
+		Core: s.snapshot(), Protocol: s.Protocol(), Mover: s.Worker().MoverOf(s),
+		Out: s.out.Snapshot(), Acked: s.acked, Taken: s.taken, Unsent: s.unsent, Owed: s.owed,
+		Attempt: s.attempt, Code: s.code, Flags: uint8(s.flags &^ (ackTimed | drainPosted)),
+	}
+	if in := s.in; in != nil {
+		k.Inbox, k.InboxWaiting, k.InboxWhole, k.Cost = slices.Clone(in.records.B[in.head:]), in.waiting-in.head, in.whole-in.head, in.cost
+	}
+	if s.link != nil {
+		if link, ok := s.link.Keep(p); ok {
+			k.Link = link.(*session.KeptWebSocket)
+		}
+	}
+	if _, isReleased := s.recv.(session.Discard); isReleased {
+		return k, true
+	}
+	k.Receiver, ok = session.KeepReceiver(s.recv, p)
+	return k, ok
+}
+
+// Busy is for [session.Kept].Busy: a service of another type cannot go on in the middle of a message.
+func (k *SocketSnapshot) Busy() bool { return k.Out.InMessage || k.InboxWaiting > 0 }
+
+// Evict is for [session.Evict]: the next program knows no returns, so the session ends for good.
+func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
+
+// RestoreSocket continues a socket as a conversation of r.
+func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session.Route, current *Options, p session.Passage) {
+	s := &Socket{
+		recv: session.Discard{}, protocol: unique.Make(k.Protocol), out: k.Out.Restore(), acked: k.Acked, taken: k.Taken,
+		unsent: k.Unsent, owed: k.Owed, attempt: k.Attempt, code: k.Code, flags: socketFlags(k.Flags),
+	}
+	if len(k.Inbox) > 0 {
+		s.in = &inbox{records: buffers.Clone(k.Inbox), waiting: k.InboxWaiting, whole: k.InboxWhole, cost: k.Cost}
+	}
+	t.restore(s, &k.Core, current)
+	t.w.Continue(s, about, r)
+	t.w.SetMover(s, k.Mover)
+	if k.Link != nil {
+		s.link = k.Link.ContinueLink(t.w, r, (*socketLink)(s), p)
+	}
+	switch {
+	case s.link == nil:
+		s.forgetLink()
+		k.Core.restoreWait(s, absent, s.options.Grace)
+	case s.State == session.StateClosing:
+		k.Core.restoreWait(s, closing, s.options.Grace+noticeTime)
+	}
+	s.charge(s.out.Cap() + s.in.size())
+	t.acknowledgeLater(s)
+	if s.State == session.StateClosing && k.Receiver == nil {
+		return
+	}
+	if s.State == session.StateClosing {
+		s.releaseService(s.code, nil)
+	}
+	if s.recv = r.Resume(s, k.Receiver, p); !s.is(paused) {
+		s.Resume()
+	}
+}
+
+// A StreamSnapshot is a [Stream].
+type StreamSnapshot struct {
+	Core   CoreSnapshot
+	Visit  any // of the client's request; nil if the client is absent
+	Source any // a [session.KeptVisitor]; nil if the response has ended
+	Header string
+
+	History         replay.Snapshot
+	End             uint64
+	Parser          eventParser
+	Unit, Outcome   uint8
+	LoginLeft       time.Duration // 0 if the login does not expire
+	MissedLineStart bool
+}
+
+// Keep implements [session.Keeper].
+func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
+	if !session.Reads(p, snapshotVersion) {
+		return nil, false
+	}
+	k := s.snapshotAlone()
+	if s.link != nil {
+		if visit, ok := s.link.visit.Keep(p); ok {
+			k.Visit, k.MissedLineStart = visit, s.link.missedLineStart
+		} else if !s.canResume() {
+			return nil, false
+		}
+	}
+	if s.source == nil {
+		return k, true
+	}
+	source, ok := s.source.(session.Keeper)
+	if ok {
+		k.Source, ok = source.Keep(p)
+	}
+	return k, ok
+}
+
+func (s *Stream) snapshotAlone() *StreamSnapshot {
+	k := &StreamSnapshot{
+		Core: s.snapshot(), Header: s.header.Value(), History: s.history.Snapshot(), End: s.end, Parser: s.parser,
+		Unit: uint8(s.unit), Outcome: uint8(s.outcome),
+	}
+	if s.login != nil {
+		k.LoginLeft = max(time.Until(s.login.at), 1)
+	}
+	return k
+}
+
+// Keep implements [session.Keeper]. The stream has all the state.
+func (l *streamLink) Keep(session.Passage) (any, bool) { return nil, true }
+
+// Busy is for [session.Kept].Busy: a service of another type cannot complete the response.
+func (k *StreamSnapshot) Busy() bool { return k.Source != nil }
+
+// Lingering describes the streams that are over and not listed any more, each with its route, if the next program can
+// continue them.
+func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.Route] {
+	return func(yield func(*session.Kept, *session.Route) bool) {
+		if !session.Reads(p, snapshotVersion) {
+			return
+		}
+		for _, s := range t.sessions {
+			stream, ok := s.(*Stream)
+			if !ok || !stream.isWaiting(lingering) {
+				continue
+			}
+			about := &session.Kept{Carrier: session.Requests, State: session.StateEnded, User: stream.wait.user, What: stream.snapshotAlone()}
+			if !yield(about, s.Route().Latest()) {
+				return
+			}
+		}
+	}
+}
+
+// RestoreStream continues a stream as a conversation of r, whose site is given. restoreVisit continues k.Visit for a
+// visitor, and returns nil if the connection is not there.
+func (t *Table) RestoreStream(
+	k *StreamSnapshot, about *session.Kept, r *session.Route, site session.Site, current *Options, p session.Passage,
+	restoreVisit func(session.Visitor) ClientVisit,
+) *Stream {
+	s := &Stream{
+		header: unique.Make(k.Header), history: k.History.Restore(), end: k.End, parser: k.Parser,
+		unit: unit(k.Unit), outcome: outcome(k.Outcome),
+	}
+	t.restore(s, &k.Core, current)
+	if about.State == session.StateEnded {
+		s.Entry = t.w.Unlisted(r)
+		s.State = session.StateEnded
+		k.Core.restoreWait(s, lingering, 0)
+		s.wait.user = about.User
+		s.charge(s.history.Cap() + lingerCost)
+		return s
+	}
+	t.w.Continue(s, about, r)
+	if link := (&streamLink{stream: s, missedLineStart: k.MissedLineStart}); k.Visit != nil {
+		if link.visit = restoreVisit(link); link.visit != nil {
+			s.link = link
+		}
+	}
+	if s.link == nil {
+		k.Core.restoreWait(s, absent, s.options.Grace)
+	}
+	if k.LoginLeft > 0 {
+		s.expireAt(time.Now().Add(k.LoginLeft))
+	}
+	s.charge(s.history.Cap())
+	s.scheduleSweep()
+	if source, ok := k.Source.(session.KeptVisitor); ok {
+		if s.source = source.Continue(s.Body(), site, p); s.source == nil {
+			r.Lost.Add(1)
+			s.finish(broken)
+		} else if !s.isOver() { // a connection that was left out may have paused it
+			s.source.Drained()
+		}
+	}
+	return s
+}

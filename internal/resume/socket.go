@@ -1,0 +1,202 @@
+package resume
+
+import (
+	"errors"
+	"unique"
+
+	"github.com/kzfast/kzfast/internal/replay"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Socket is a WebSocket that outlives its connections. To its service it is a [session.Channel] like any other.
+// outbound.go has the way to the client, inbound.go the way from it, and socketlink.go the change of connections.
+//
+//	open ──Close──▶ closing ──E acknowledged──▶ forgotten
+//	  └──the client's E, Revoke, a fault──▶ ended ──Close frame, or the grace period──▶ forgotten
+type Socket struct {
+	core
+	link     *session.WebSocket // nil while the client is absent
+	recv     session.Receiver
+	protocol unique.Handle[string]
+
+	out    replay.Buffer // messages that the client has not acknowledged
+	acked  uint64        // how many it has
+	in     *inbox        // nil unless messages of the client wait for the service
+	taken  uint64        // messages that the service has been given
+	unsent int32         // bytes at the end of out that the link has not been given
+	owed   int32         // cost of the taken messages that we have not acknowledged
+
+	attempt uint32       // of the latest return
+	code    wsproto.Code // with which the session closes or has ended
+	flags   socketFlags
+}
+
+// socketFlags are independent conditions of a [Socket]. Their values are part of the upgrade snapshot.
+type socketFlags uint8
+
+const (
+	opening     socketFlags = 1 << iota // the client has not answered the greeting, and may not know of the window yet
+	paused                              // the service takes no messages
+	linkPaused                          // we do not read the link, which happens only while opening
+	linkMidway                          // the link has been given a part of a message
+	ackDue                              // an acknowledgement waits for the end of that message
+	ackOnDrain                          // the client has asked for one that covers what is in the inbox
+	ackTimed                            // the socket is in Table.owingAcks
+	drainPosted                         // a call of deliver has been posted
+)
+
+func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
+
+// AcceptSocket begins the session of a client whose handshake has asked for one by r, and is complete. It returns the
+// session, and the handler for what the client has sent behind its handshake.
+func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Options, r *Request, u *session.Upgrade) (*Socket, session.Handler) {
+	s := &Socket{recv: session.Discard{}, protocol: unique.Make(u.Protocol), flags: opening}
+	s.setClient(conn.RemoteAddr())
+	t.add(s, o)
+	t.w.Add(s, route, session.WebSockets)
+	t.w.Arrives(s, u)
+	link := t.w.AcceptLink(conn, route, u.LinkDeflate, (*socketLink)(s))
+	s.link = link
+
+	text := s.secret.append(append(appendWordTag(t.scratch[:0], letterGreeting, r.Word), ' '))
+	text = s.id().append(append(text, ' '))
+	s.sendControl(appendNumber(appendNumber(text, uint64(o.Window)), uint64(o.Grace.Milliseconds())))
+	s.recv = route.Open(s, &u.Request)
+	return s, link.HandlerFor(link)
+}
+
+// Protocol returns the subprotocol that was agreed on.
+func (s *Socket) Protocol() string { return s.protocol.Value() }
+
+// Served is for [session.Served].
+func (s *Socket) Served() any { return s.recv }
+
+// Connection returns the client's, or nil while it has none.
+func (s *Socket) Connection() session.Transport {
+	if s.link == nil {
+		return nil
+	}
+	return session.ConnectionOf(s.link)
+}
+
+// Reassign moves the session to the service and the options of r.
+func (s *Socket) Reassign(r *session.Route) {
+	session.Reassign(s, r)
+	if s.link != nil {
+		s.link.ReassignLink(r)
+	}
+	s.recv = session.Transfer(r.Service, s, s.recv)
+}
+
+// Close implements [session.Channel]. The client gets the code behind all complete messages, also if it is absent.
+func (s *Socket) Close(code wsproto.Code, reason string) {
+	if s.State != session.StateOpen {
+		return
+	}
+	s.Ends(session.ByServer)
+	if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
+		s.dropLink().Close(wsproto.CodeAbnormal, "")
+	}
+	s.unsent = max(s.unsent-int32(s.out.PartialLen()), 0)
+	s.out.DropPartial()
+	s.dropInbox()
+	s.State, s.code = session.StateClosing, code
+	s.releaseService(code, nil)
+	s.awaitClient()
+	end := textFrame(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, reason))
+	s.enqueue(&end)
+}
+
+// Abort implements [session.Channel].
+func (s *Socket) Abort() {
+	s.Ends(session.ByServer)
+	s.terminate(wsproto.CodeAbnormal, lostReason)
+}
+
+// Revoke implements [session.Revoker]: nothing more passes in either direction.
+func (s *Socket) Revoke(code wsproto.Code, reason string) {
+	if held, ok := session.Served(s).(session.Withholder); ok {
+		held.DropHeld()
+	}
+	s.terminate(code, reason)
+}
+
+var (
+	errWindow = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("more unacknowledged data than kz:client.window")}
+	errCount  = &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: errors.New("acknowledgement out of range")}
+)
+
+// fail ends the session for a fault of its client.
+func (s *Socket) fail(err *wsproto.CloseError) {
+	s.Fails(err)
+	s.terminate(err.Code, err.Err.Error())
+}
+
+// terminate ends the session without delivering what it holds. A client that misses the X gets it when it returns.
+func (s *Socket) terminate(code wsproto.Code, reason string) {
+	if s.State == session.StateEnded {
+		return
+	}
+	if s.link != nil && !s.is(linkMidway) {
+		s.sendControl(appendCloseCode(appendSecretTag(s.table.scratch[:0], letterLost, &s.secret), code, reason))
+	}
+	s.end(code, nil)
+	if s.link != nil {
+		s.link.Close(frameCode(code), reason)
+	}
+}
+
+// lingerCost is charged for a session that is over, so that the budget bounds their number.
+const lingerCost = 512
+
+// end takes the session off the list. It lingers until the client's Close frame shows that the client knows.
+func (s *Socket) end(code wsproto.Code, reason []byte) {
+	if s.State == session.StateOpen {
+		s.releaseService(code, reason)
+	}
+	s.State, s.code, s.unsent = session.StateEnded, code, 0
+	s.out.Truncate()
+	s.dropInbox()
+	startWait(s, lingering, s.options.Grace)
+	s.Worker().Over(s, code)
+	s.Worker().Remove(s)
+	s.charge(lingerCost)
+}
+
+// releaseService tells the service that the session is over. That is posted, because the service may be the caller.
+func (s *Socket) releaseService(code wsproto.Code, reason []byte) {
+	text := string(reason)
+	s.Worker().Loop.Post(func() {
+		recv := s.recv
+		s.recv = session.Discard{}
+		recv.Closed(s, code, []byte(text))
+	})
+}
+
+func (s *Socket) discard(why session.End) {
+	s.Ends(why)
+	s.terminate(wsproto.CodeAbnormal, lostReason)
+	if s.link != nil {
+		s.dropLink()
+	}
+	s.forget()
+}
+
+// awaitClient starts the wait that goes with the state of the session, unless its client is absent already.
+func (s *Socket) awaitClient() {
+	switch {
+	case s.State == session.StateEnded, s.link == nil && s.isWaiting(absent):
+	case s.link == nil:
+		startWait(s, absent, s.options.Grace)
+	case s.State == session.StateClosing:
+		startWait(s, closing, s.options.Grace+noticeTime)
+	}
+}
+
+// account charges the buffers to the budget, which may end the session.
+func (s *Socket) account() {
+	if s.State != session.StateEnded {
+		account(s, s.out.Cap()+s.in.size())
+	}
+}

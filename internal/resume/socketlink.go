@@ -1,0 +1,198 @@
+package resume
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A socketLink is a [Socket] as the receiver of its present connection.
+type socketLink Socket
+
+// Frame implements [session.LinkReceiver].
+func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
+	s := (*Socket)(l)
+	if s.State == session.StateEnded {
+		return
+	}
+	c, isControl := s.controlIn(f)
+	if !isControl {
+		s.receive(f, false)
+		return
+	}
+	s.flags &^= opening
+	s.resumeLink()
+	if c.letter == letterEnd {
+		s.receive(f, true)
+		return
+	}
+	count, ok := parseCount(c.fields)
+	if !ok || c.letter != letterAck && c.letter != letterQuery {
+		s.fail(errControl)
+		return
+	}
+	if c.letter == letterQuery && !s.link.Over() { // a client that does not read gets no answers to pile up
+		s.acknowledge()
+	}
+	if c.letter == letterQuery && s.in != nil {
+		s.flags |= ackOnDrain
+	}
+	s.onAck(count)
+}
+
+var errControl = &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: errors.New("malformed control message")}
+
+// Drained implements [session.LinkReceiver].
+func (l *socketLink) Drained(session.Channel) {
+	s := (*Socket)(l)
+	if s.State != session.StateEnded && !s.is(linkMidway) && (s.owed > 0 || s.is(ackOnDrain)) {
+		s.acknowledge()
+	}
+	s.flush()
+}
+
+// Closed implements [session.LinkReceiver]. A Close frame ends no session, because proxies invent them, unless the client
+// may not know yet that it has a session.
+func (l *socketLink) Closed(_ session.Channel, code wsproto.Code, reason []byte) {
+	s := (*Socket)(l)
+	s.dropLink()
+	switch {
+	case s.State == session.StateEnded: // the client has confirmed the end
+		s.forget()
+	case s.is(opening) && s.State == session.StateOpen:
+		end := textFrame(append(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, ""), reason...))
+		s.awaitClient()
+		s.receive(&end, true)
+	default:
+		s.awaitClient()
+	}
+}
+
+// Failed implements [session.LinkReceiver]. A client that has broken the protocol or a limit would do so again.
+func (l *socketLink) Failed(_ session.Channel, err error) {
+	s := (*Socket)(l)
+	s.dropLink()
+	if fault, ok := errors.AsType[*wsproto.CloseError](err); ok {
+		s.Fails(err)
+		s.terminate(fault.Code, "")
+	}
+	s.awaitClient()
+}
+
+// dropLink fences the present connection: nothing that arrives on it counts any more. It returns that connection.
+func (s *Socket) dropLink() *session.WebSocket {
+	link := s.link
+	link.SetLinkReceiver(session.Discard{})
+	s.forgetLink()
+	return link
+}
+
+func (s *Socket) forgetLink() {
+	s.link = nil
+	s.flags &^= linkMidway | linkPaused | ackDue | ackOnDrain
+	if s.in != nil {
+		s.cutInbox(s.in.whole)
+	}
+}
+
+// Verify implements [Session]. The secret and the position follow inside the WebSocket.
+func (s *Socket) Verify(r *Request, user string) Result {
+	if r.Intent != ResumeSocket || user != userOf(s) {
+		return Denied
+	}
+	return Resumed
+}
+
+// proofTimeout is how long a returning client has to show its secret.
+const proofTimeout = 5 * time.Second
+
+// A candidate is the connection of a return until its first message. The session knows nothing of it.
+type candidate struct {
+	socket *Socket
+	link   *session.WebSocket
+	word   []byte
+	mover  string
+	stop   func() // of the timer
+}
+
+// Return asks a client whose handshake r is complete for its secret. It returns the handler for what the client has sent
+// behind its handshake.
+func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request, u *session.Upgrade) session.Handler {
+	w := s.Worker()
+	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover}
+	c.link = w.AcceptLink(conn, route, u.LinkDeflate, c)
+	c.stop = w.Loop.After(proofTimeout, c.link.Abort)
+	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, appendWordTag(nil, letterPrompt, c.word)))
+	return c.link.HandlerFor(c.link)
+}
+
+// Frame implements [session.LinkReceiver].
+func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
+	c.stop()
+	c.link.SetLinkReceiver(session.Discard{})
+	s := c.socket
+	proof, ok := s.controlIn(f)
+	attempt, count, hasCounts := proof.counts()
+	switch {
+	case !ok || proof.letter != letterContinue || !hasCounts || attempt > math.MaxUint32:
+		c.refuse(Denied, wsproto.CodeAbnormal)
+	case s.State == session.StateEnded:
+		c.refuse(Unknown, s.code)
+	case uint32(attempt) <= s.attempt: // it was delayed, and its count is outdated
+		c.link.Close(wsproto.CodeNormal, "")
+	case count < s.acked || count > s.out.Count():
+		s.fail(errCount)
+		c.refuse(Denied, errCount.Code)
+	default:
+		s.attempt = uint32(attempt)
+		s.attach(c, count)
+	}
+}
+
+// refuse tells the client that it has no session.
+func (c *candidate) refuse(why Result, code wsproto.Code) {
+	c.socket.options.Stats.Returns[why].Add(1)
+	reason := ""
+	if code == wsproto.CodeAbnormal {
+		reason = lostReason
+	}
+	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, appendCloseCode(appendWordTag(nil, letterLost, c.word), code, reason)))
+	c.link.Close(frameCode(code), "")
+}
+
+// Drained implements [session.LinkReceiver].
+func (c *candidate) Drained(session.Channel) {}
+
+// Closed implements [session.LinkReceiver].
+func (c *candidate) Closed(session.Channel, wsproto.Code, []byte) { c.stop() }
+
+// Failed implements [session.LinkReceiver].
+func (c *candidate) Failed(session.Channel, error) { c.stop() }
+
+// attach continues the session on the connection of c, whose client has count messages.
+func (s *Socket) attach(c *candidate, count uint64) {
+	if s.link != nil {
+		s.dropLink().Abort()
+	}
+	missed, ok := s.out.After(count)
+	if !ok {
+		s.terminate(wsproto.CodeAbnormal, lostReason)
+		c.refuse(TooOld, wsproto.CodeAbnormal)
+		return
+	}
+	if s.in != nil { // the client sends them again
+		s.cutInbox(s.in.waiting)
+	}
+	s.link, s.unsent, s.owed = c.link, int32(len(missed)), 0
+	s.flags &^= opening
+	s.link.SetLinkReceiver((*socketLink)(s))
+	s.link.ReassignLink(s.Route()) // a reload may have come since the handshake
+	s.Worker().SetMover(s, c.mover)
+	noteReturn(s, s.link.RemoteAddr())
+	s.awaitClient()
+	s.sendControl(appendNumber(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), s.taken))
+	s.onAck(count)
+}

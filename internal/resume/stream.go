@@ -1,0 +1,277 @@
+package resume
+
+import (
+	"strconv"
+	"time"
+	"unique"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/replay"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Stream is a response of type text/event-stream that outlives the request that began it. It takes the body from its
+// site, and gives it to the visit of the client's latest request: see streamlink.go.
+//
+// Its client sends no acknowledgements, so the stream keeps its recent past: at most the window, for the grace period
+// and noticeTime. While the client is absent nothing is dropped, and a full window pauses the backend.
+type Stream struct {
+	core
+	source  session.Visitor // nil once the response has ended
+	link    *streamLink     // nil while the client is absent
+	header  unique.Handle[string]
+	history replay.Buffer // a message for each event, or for each write if the client counts bytes
+	end     uint64        // the position of a client that has everything so far
+	stale   uint64        // messages that the history had at the last sweep
+	login   *loginExpiry  // nil if the login does not expire
+	parser  eventParser
+
+	unit    unit
+	outcome outcome
+	isSwept bool // a sweep is scheduled
+}
+
+// A unit is what the position of a client counts. The values are part of the upgrade snapshot.
+type unit uint8
+
+const (
+	inEvents unit = iota
+	inBytes
+)
+
+// An outcome is how the response has ended. The values are part of the upgrade snapshot.
+type outcome uint8
+
+const (
+	running outcome = iota
+	complete
+	broken // the backend has failed
+)
+
+// A loginExpiry ends a stream with the login of its client.
+type loginExpiry struct {
+	at   time.Time
+	stop func()
+}
+
+// IsResumable reports whether a response can become a [Stream]. A position in a compressed body would mean nothing.
+func IsResumable(status int, fields []http1.Field) bool {
+	contentType, _ := http1.Find(fields, "Content-Type")
+	coding, isCoded := http1.Find(fields, "Content-Encoding")
+	return status == 200 && http1.IsMediaType(contentType, "text/event-stream") && (!isCoded || http1.EqualFold(coding, "identity"))
+}
+
+// BeginStream takes over a response with these fields from source, and the place of v among the conversations.
+// countsBytes says that the client has asked by [BeginBytes], and until is the end of its login, or zero. The caller gives v the returned visitor, and responds
+// with the returned fields.
+func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (session.Visitor, []http1.Field) {
+	s := &Stream{source: source, header: repeatedHeader(fields)}
+	s.setClient(v.RemoteAddr())
+	t.add(s, o)
+	t.w.Replace(v, s)
+	s.link = &streamLink{stream: s, visit: v}
+	s.expireAt(until)
+	source.Divert(s.Body())
+	if !countsBytes {
+		return s.link, fields
+	}
+	s.unit = inBytes
+	value := s.secret.append(append(s.id().append(nil), ' '))
+	return s.link, withResumeHeader(fields, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10))
+}
+
+func (s *Stream) expireAt(at time.Time) {
+	if !at.IsZero() {
+		expire := func() { session.Revoke(s, session.ByLogin, wsproto.CodePolicyViolation, "") }
+		s.login = &loginExpiry{at, s.Worker().Loop.After(time.Until(at), expire)}
+	}
+}
+
+// Body returns the visit to which the site writes the rest of the response.
+func (s *Stream) Body() session.Visit { return streamBody{stream: s} }
+
+// A streamBody is a [Stream] as its site sees it.
+type streamBody struct {
+	session.Responded
+	stream *Stream
+}
+
+func (b streamBody) Worker() *session.Worker { return b.stream.Worker() }
+func (b streamBody) Write(p []byte)          { b.stream.write(p) }
+func (b streamBody) Over() bool              { return b.stream.isOver() }
+func (b streamBody) End()                    { b.stream.finish(complete) }
+func (b streamBody) Cut()                    { b.stream.finish(broken) }
+
+// EndedBy is for [session.BackendEnded].
+func (b streamBody) EndedBy(who session.Party, err error) { b.stream.EndedBy(who, err) }
+
+func (s *Stream) write(p []byte) {
+	if s.State != session.StateOpen || len(p) == 0 {
+		return
+	}
+	t := s.table
+	if s.unit == inBytes {
+		s.end += uint64(len(p))
+		s.record(p, true)
+	} else {
+		t.scratch = t.scratch[:0]
+		s.parser.parse(p, (*streamSink)(s))
+		p = t.scratch
+	}
+	if s.link != nil {
+		s.Out.Bytes += uint64(len(p))
+		s.link.visit.Write(p)
+		s.trim()
+	}
+	account(s, s.history.Cap())
+}
+
+func (s *Stream) record(p []byte, last bool) {
+	s.history.Append(&wsproto.Frame{Op: wsproto.OpBinary, Fin: last, Len: int64(len(p)), Data: p})
+}
+
+// A streamSink is a [Stream] as the [eventSink] of its parser. What is for the client collects in the table's scratch.
+type streamSink Stream
+
+func (k *streamSink) writeEvent(p []byte, last bool) {
+	k.table.scratch = append(k.table.scratch, p...)
+	if (*Stream)(k).record(p, last); k.parser.BackendID { // a client that had this event would not return by our ID
+		k.end = k.history.Count()
+	}
+}
+
+func (k *streamSink) writeKeepAlive(p []byte, first bool) {
+	if l := k.link; l != nil && (first || !l.missedLineStart) {
+		l.missedLineStart = false
+		k.table.scratch = append(k.table.scratch, p...)
+	}
+}
+
+func (k *streamSink) endWithID(eol string) {
+	t := k.table
+	start := len(t.scratch)
+	t.scratch = appendEventID(append(t.scratch, "id: "...), k.id(), &k.secret, k.history.Count()+1)
+	t.scratch = append(append(t.scratch, eol...), eol...)
+	(*Stream)(k).record(t.scratch[start:], true)
+	k.end = k.history.Count()
+}
+
+// canResume reports whether the client has been told how to return.
+func (s *Stream) canResume() bool { return s.unit == inBytes || s.parser.SentID }
+
+// smallHistory is what a connected client keeps while memory is short.
+const smallHistory = 16 << 10
+
+// trim drops the oldest part of the history of a connected client.
+func (s *Stream) trim() {
+	limit := s.options.Window
+	switch {
+	case !s.canResume():
+		limit = 0
+	case s.history.Len() > smallHistory && s.table.registry.pressure() >= halfSpent:
+		limit = smallHistory
+	}
+	if s.history.Trim(limit); s.history.PartialLen() > s.options.Window {
+		s.history.Truncate()
+	}
+	s.scheduleSweep()
+}
+
+func (s *Stream) scheduleSweep() {
+	if s.isSwept || s.history.First() == s.history.Count() {
+		return
+	}
+	s.isSwept, s.stale = true, s.history.Count()
+	s.Worker().Loop.After(s.options.Grace+noticeTime, s.sweep)
+}
+
+// sweep drops what a client that is still connected must have received.
+func (s *Stream) sweep() {
+	if s.isSwept = false; s.State == session.StateOpen && s.link != nil && !s.link.visit.Over() {
+		s.history.DropBefore(s.stale)
+		s.charge(s.history.Cap())
+	}
+	if s.State == session.StateOpen {
+		s.scheduleSweep()
+	}
+}
+
+func (s *Stream) isOver() bool {
+	if s.link != nil {
+		return s.link.visit.Over()
+	}
+	return s.history.Len() >= s.options.Window
+}
+
+// finish is the end of the response. An absent client keeps its place until it has fetched the rest.
+func (s *Stream) finish(how outcome) {
+	if s.source = nil; s.State != session.StateOpen {
+		return
+	}
+	if s.outcome = how; how == broken {
+		s.Ends(session.ByFault)
+	}
+	if s.link != nil {
+		s.endLink()
+	}
+}
+
+// linger takes a stream whose end has been sent off the list. It stays for a client that has missed that.
+func (s *Stream) linger() {
+	if s.State != session.StateOpen {
+		return
+	}
+	if !s.canResume() {
+		s.discard(session.ByServer)
+		return
+	}
+	s.Ends(session.ByServer)
+	startWait(s, lingering, s.options.Grace+noticeTime)
+	s.unlist()
+	account(s, s.history.Cap()+lingerCost)
+}
+
+func (s *Stream) unlist() {
+	s.State = session.StateEnded
+	if s.login != nil {
+		s.login.stop()
+	}
+	s.Worker().Answered(s)
+	s.Worker().Remove(s)
+}
+
+func (s *Stream) discard(why session.End) {
+	if s.State == session.StateOpen {
+		s.Ends(why)
+		s.unlist()
+	}
+	if s.source != nil {
+		s.Worker().Loop.Post(s.releaseSource) // the site may be the caller
+	}
+	if s.link != nil {
+		s.dropLink().Cut()
+	}
+	s.history.Truncate()
+	s.forget()
+}
+
+// releaseSource cancels the backend's request, unless its response has ended meanwhile.
+func (s *Stream) releaseSource() {
+	if source := s.source; source != nil {
+		s.source = nil
+		source.Left()
+	}
+}
+
+// Close implements [session.Conversation]. The response is cut, and cannot be resumed.
+func (s *Stream) Close(wsproto.Code, string) { s.discard(session.ByServer) }
+
+// Tunnels is for [session.IsRequest].
+func (s *Stream) Tunnels() bool { return false }
+
+// Served is for [session.Served].
+func (s *Stream) Served() any { return s.source }
+
+// Reassign counts the stream with r. The old site finishes the response.
+func (s *Stream) Reassign(r *session.Route) { session.Reassign(s, r) }

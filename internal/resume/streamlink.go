@@ -1,0 +1,195 @@
+package resume
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"unique"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/replay"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A ClientVisit is a request of the client of a [Stream].
+type ClientVisit interface {
+	session.Visit
+	session.Conversation
+	session.Keeper
+	Connection() session.Transport
+	// RespondUnsized is Respond for a body that the visit has to frame.
+	RespondUnsized(status int, reason []byte, fields []http1.Field)
+}
+
+// A streamLink is the [session.Visitor] of the request that a [Stream] writes to.
+type streamLink struct {
+	stream          *Stream // nil once the link has been displaced
+	visit           ClientVisit
+	position        uint64 // from which a return continues
+	isNew           bool   // the response to that return has not begun
+	missedLineStart bool   // the client has come in the middle of a keep-alive comment
+}
+
+// Content implements [session.Visitor]. A return may repeat the body of the first request, which nobody needs. The first
+// call says that the visit is ready for its response.
+func (l *streamLink) Content([]byte, bool) {
+	if l.isNew {
+		l.isNew = false
+		l.stream.replayFrom(l.position)
+	}
+}
+
+// Drained implements [session.Visitor].
+func (l *streamLink) Drained() {
+	if s := l.stream; s != nil && s.source != nil {
+		s.source.Drained()
+	}
+}
+
+// Left implements [session.Visitor].
+func (l *streamLink) Left() {
+	s := l.stream
+	if s == nil {
+		return
+	}
+	if s.dropLink(); !s.canResume() {
+		s.discard(session.ByClient)
+	}
+	if s.State != session.StateOpen {
+		return
+	}
+	startWait(s, absent, s.options.Grace)
+	if s.source != nil && !s.isOver() { // the old connection may have paused the site
+		s.source.Drained()
+	}
+}
+
+// dropLink fences the present request, and returns its visit.
+func (s *Stream) dropLink() ClientVisit {
+	l := s.link
+	s.link, l.stream = nil, nil
+	return l.visit
+}
+
+// endLink ends the response to the present request as the backend has ended its own.
+func (s *Stream) endLink() {
+	v := s.dropLink()
+	if s.linger(); s.outcome == complete {
+		v.End()
+	} else {
+		v.Cut()
+	}
+}
+
+// Verify implements [Session].
+func (s *Stream) Verify(r *Request, user string) Result {
+	countsBytes := r.Intent == ResumeBytes || r.Intent == Cancel
+	if !r.secret.equal(&s.secret) || user != userOf(s) || r.Intent == ResumeSocket || countsBytes != (s.unit == inBytes) {
+		return Denied
+	}
+	if r.Intent == Cancel {
+		return Resumed
+	}
+	missed, _, ok := s.after(r.position)
+	switch {
+	case !ok:
+		return TooOld
+	case s.outcome == broken && len(missed) == 0, s.unit == inEvents && s.isWaiting(lingering) && r.position >= s.end:
+		return Unknown // the client has seen the end
+	}
+	return Resumed
+}
+
+// after returns the records that a client at position lacks, of which it has the first skip bytes of data.
+func (s *Stream) after(position uint64) (missed replay.Records, skip int, ok bool) {
+	if s.unit == inEvents {
+		missed, ok = s.history.After(position)
+		return missed, 0, ok
+	}
+	start := s.end
+	s.history.Records().Each(func(f *wsproto.Frame) { start -= uint64(len(f.Data)) })
+	if position < start || position > s.end {
+		return nil, 0, false
+	}
+	var f wsproto.Frame
+	for missed = s.history.Records(); len(missed) > 0; start += uint64(len(f.Data)) {
+		rest := missed.Next(&f)
+		if start+uint64(len(f.Data)) > position {
+			break
+		}
+		missed = rest
+	}
+	return missed, int(position - start), true
+}
+
+// Cancel ends the stream for a verified request of its client.
+func (s *Stream) Cancel() { s.discard(session.ByClient) }
+
+// Return continues the response for the verified request r, which displaces the client's last one. It returns the visitor
+// of v.
+func (s *Stream) Return(v ClientVisit, r *Request) session.Visitor {
+	if s.link != nil {
+		s.dropLink().Cut()
+	}
+	s.link = &streamLink{stream: s, visit: v, position: r.position, isNew: true, missedLineStart: true}
+	noteReturn(s, v.RemoteAddr())
+	return s.link
+}
+
+func (s *Stream) replayFrom(position uint64) {
+	v, fields := s.link.visit, parseHeader(s.header.Value())
+	if s.unit == inBytes {
+		fields = withResumeHeader(fields, strconv.AppendUint(nil, position, 10))
+	}
+	v.RespondUnsized(200, []byte("OK"), fields)
+	missed, skip, _ := s.after(position)
+	out := s.table.scratch[:0]
+	missed.Each(func(f *wsproto.Frame) { out = append(out, f.Data...) })
+	s.Out.Bytes += uint64(len(out) - skip)
+	v.Write(out[skip:])
+	switch {
+	case s.outcome != running:
+		s.endLink()
+	case !v.Over():
+		s.source.Drained()
+	}
+}
+
+// repeatedHeader returns the lines of a response that the responses to its returns need too. Few streams differ in those,
+// so they share the memory.
+func repeatedHeader(fields []http1.Field) unique.Handle[string] {
+	var text strings.Builder
+	for _, f := range fields {
+		const cors = "Access-Control-"
+		if len(f.Name) > len(cors) && http1.EqualFold(f.Name[:len(cors)], cors) ||
+			http1.IsOneOf(f.Name, "Content-Type", "Cache-Control", "Vary", "X-Accel-Buffering", "X-Content-Type-Options", "Cross-Origin-Resource-Policy") {
+			text.WriteString(string(f.Name) + ":" + string(f.Value) + "\n")
+		}
+	}
+	return unique.Make(text.String())
+}
+
+func parseHeader(text string) (fields []http1.Field) {
+	for line := range bytes.Lines([]byte(text)) {
+		name, value, _ := bytes.Cut(line[:len(line)-1], []byte{':'})
+		fields = append(fields, http1.Field{Name: name, Value: value})
+	}
+	return append(fields, http1.Field{Name: []byte("Cache-Control"), Value: []byte("no-store")})
+}
+
+// withResumeHeader adds our header, and lets pages read it.
+func withResumeHeader(fields []http1.Field, value []byte) []http1.Field {
+	return append(slices.Clip(fields),
+		http1.Field{Name: []byte(Header), Value: value},
+		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(Header)})
+}
+
+// Connection returns the client's, or nil while it has none.
+func (s *Stream) Connection() session.Transport {
+	if s.link == nil {
+		return nil
+	}
+	return s.link.visit.Connection()
+}

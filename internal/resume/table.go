@@ -1,0 +1,92 @@
+package resume
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// Options are those of one service. A session keeps the ones with which it began, because its client has been told them.
+type Options struct {
+	Grace  time.Duration // how long a session waits for its client
+	Window int           // bytes that are kept in each direction
+	Stats  *Stats
+}
+
+// A Registry knows which loop of the process has a session.
+type Registry struct {
+	Owner  uint64 // see [ID]; set before the first session
+	Budget Budget // the same
+
+	orphans Stats    // of sessions whose service has lost kz:client.grace in an upgrade
+	shards  sync.Map // *Table by shard. After an upgrade a table also has the shards of the loops that it continues
+	tables  atomic.Pointer[[]*Table]
+}
+
+// Locate returns the index of the loop that has the session, if any has. It reports false if the ID is not of this
+// process or of one that it has replaced.
+func (r *Registry) Locate(id ID) (loop int, ok bool) {
+	t, ok := r.shards.Load(shardOf(id.Key))
+	if !ok {
+		return 0, false
+	}
+	return t.(*Table).w.Index, true
+}
+
+// A Table has the sessions of one loop.
+type Table struct {
+	registry *Registry
+	w        *session.Worker
+	shard    uint32
+	sessions map[uint64]Session // by ID.Key
+
+	owingAcks []*Socket // whose client is owed an acknowledgement when ackDelay is over
+	scratch   []byte
+	frame     wsproto.Frame
+
+	evictable  evictionHeap
+	oldest     atomic.Int64 // rank of the first in evictable, for other loops
+	isShedding atomic.Bool  // another loop has posted a call of shed
+}
+
+// NewTable returns the table of the loop of w.
+func (r *Registry) NewTable(w *session.Worker) *Table {
+	t := &Table{registry: r, w: w, sessions: make(map[uint64]Session)}
+	t.oldest.Store(noRank)
+	for taken := true; taken; {
+		t.shard = w.Rand.Uint32()
+		_, taken = r.shards.LoadOrStore(t.shard, t)
+	}
+	for {
+		old, all := r.tables.Load(), []*Table{t}
+		if old != nil {
+			all = append(all, *old...)
+		}
+		if r.tables.CompareAndSwap(old, &all) {
+			return t
+		}
+	}
+}
+
+// Registry returns that of the process.
+func (t *Table) Registry() *Registry { return t.registry }
+
+// Len returns the number of sessions, those that linger included.
+func (t *Table) Len() int { return len(t.sessions) }
+
+// Find returns nil if the table has no such session.
+func (t *Table) Find(id ID) Session { return t.sessions[id.Key] }
+
+// add gives s an ID and a secret.
+func (t *Table) add(s Session, o *Options) {
+	c := s.common()
+	c.table, c.options, c.secret = t, o, newSecret()
+	for taken := true; taken; {
+		c.key = uint64(t.shard)<<32 | uint64(t.w.Rand.Uint32())
+		_, taken = t.sessions[c.key]
+	}
+	t.sessions[c.key] = s
+}

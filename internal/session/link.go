@@ -1,0 +1,87 @@
+package session
+
+import "github.com/kzfast/kzfast/wsproto"
+
+// A link is a [WebSocket] that carries another conversation for a while: see package resume. Its traffic is counted, but
+// it is not listed, and its end is not the end of a conversation.
+
+// linked is the index in the [Entry] of a link.
+const linked = -2
+
+// A LinkReceiver gets the events of a link. Its last call is Closed after a Close frame, and otherwise Failed.
+type LinkReceiver interface {
+	Receiver
+	// Failed says that the connection is lost. err is a [*wsproto.CloseError] if the client has broken a rule.
+	Failed(link Channel, err error)
+}
+
+// Failed implements [LinkReceiver].
+func (Discard) Failed(Channel, error) {}
+
+// AcceptLink begins a link on t, whose handshake at r is complete.
+func (w *Worker) AcceptLink(t Transport, r *Route, deflate bool, recv LinkReceiver) *WebSocket {
+	s := &WebSocket{Entry: Entry{Tally: w.Tally(r, WebSockets), index: linked}, t: t, recv: recv}
+	t.SetHandler(s)
+	if deflate {
+		s.more().deflate = newCompression(&r.Options)
+	}
+	s.silence.heard(w)
+	s.applyOptions(r)
+	return s
+}
+
+// SetLinkReceiver makes recv receive all further events of a link.
+func (s *WebSocket) SetLinkReceiver(recv LinkReceiver) { s.recv = recv }
+
+// ReassignLink moves a link to the options of r.
+func (s *WebSocket) ReassignLink(r *Route) {
+	if w := s.Worker(); s.Route() != r {
+		w.reply.settle()
+		s.Tally = w.Tally(r, WebSockets)
+		s.applyOptions(r)
+	}
+}
+
+// finishLink is [WebSocket.finish] for a link.
+func (s *WebSocket) finishLink(code wsproto.Code, reason []byte, cause error) {
+	s.told = true
+	s.Resumes()
+	delete(s.Worker().pinged, &s.Entry)
+	if cause == nil && code != wsproto.CodeAbnormal {
+		s.recv.Closed(s, code, reason)
+	} else {
+		s.recv.(LinkReceiver).Failed(s, cause)
+	}
+}
+
+// ContinueLink continues a link of the old process. It returns nil if the connection is not there.
+func (k *KeptWebSocket) ContinueLink(w *Worker, r *Route, recv LinkReceiver, p Passage) (s *WebSocket) {
+	p.Continue(k.Transport, func(t Transport) Handler {
+		s = &WebSocket{Entry: Entry{Tally: w.Tally(r, WebSockets), index: linked, State: k.State}, t: t, recv: recv}
+		k.restoreClient(s)
+		return s.HandlerFor(s)
+	})
+	return s
+}
+
+// Replace gives successor the place of c on the list, with its ID, counts, login and limits. c is not listed any more.
+func (w *Worker) Replace(c, successor Conversation) {
+	from, to := c.entry(), successor.entry()
+	*to = *from
+	w.conversations.put(int(to.index), successor)
+	from.index = -1
+	moveKey(w.users, from, to)
+	moveKey(w.targets, from, to)
+	moveKey(w.clients, from, to)
+	moveKey(w.limits.claims, from, to)
+}
+
+func moveKey[V any](m map[*Entry]V, from, to *Entry) {
+	if v, ok := m[from]; ok {
+		delete(m, from)
+		m[to] = v
+	}
+}
+
+// IsListed reports whether lists, drains and reloads see the conversation.
+func (e *Entry) IsListed() bool { return e.index >= 0 }
