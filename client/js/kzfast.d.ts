@@ -32,6 +32,11 @@ export interface Options {
    * sent is this old, and for at least a second. Default 10000.
    */
   responseTimeout?: number;
+  /**
+   * Whether to ask for a session that outlasts its connection; default true. It has an effect only at a
+   * service with kz:client.grace: the socket then stays open while it reconnects, and loses no message.
+   */
+  resume?: boolean;
   /** For one socket's handshake; default 3000. The second retry has twice, later ones four times as long. */
   connectTimeout?: number;
   /** Retry n waits random(0, min(maxDelay, baseDelay * 2**n)); default 500. */
@@ -116,6 +121,10 @@ export interface Events {
   error: ErrorEvent;
   close: CloseEvent;
   gap: GapEvent;
+  /** The connection of a resumable session is lost. The socket stays open, and send() queues. */
+  interrupted: Event;
+  /** The session continues on a new connection. */
+  resumed: Event;
 }
 
 export type Listener<E> = ((event: E) => void) | { handleEvent(event: E): void } | null;
@@ -153,6 +162,8 @@ export class ReconnectingWebSocket extends EventTarget {
   set onclose(handler: ((event: CloseEvent) => void) | null);
   get ongap(): ((event: any) => void) | null;
   set ongap(handler: ((event: GapEvent) => void) | null);
+  oninterrupted: ((event: Event) => void) | null;
+  onresumed: ((event: Event) => void) | null;
 
   /** CONNECTING also between two connections, CLOSED only when there will be no other. */
   readonly readyState: 0 | 1 | 3;
@@ -240,3 +251,22 @@ export class Client {
   /** Ends the client for good; onclose is called before it returns. */
   close(code?: number, reason?: string): void;
 }
+
+/** Times are in milliseconds. */
+export interface FetchOptions {
+  /** What sends the requests; default globalThis.fetch. */
+  fetch?: typeof globalThis.fetch;
+  /** A stream that is silent for so long is continued on a new connection, which does no harm; default 15000, 0 for never. */
+  silence?: number;
+  /** For the first attempt to continue a stream; later ones get up to eight times as long. Default 3000. */
+  connectTimeout?: number;
+}
+
+/**
+ * The standard fetch, except that an event stream from a service with kz:client.grace continues after a lost
+ * connection. The request is never repeated: a stream that cannot be continued fails. An abort reaches the backend at once.
+ */
+export const fetch: typeof globalThis.fetch;
+
+/** Returns such a fetch with other options. */
+export function createFetch(options?: FetchOptions): typeof globalThis.fetch;

@@ -19,6 +19,9 @@
 // By ".kpos=STATE" it asks for the places in a feed, and comes back to the one it has. If the service
 // names them, its first message is a mark: U+F0FF "P" WORD NAME. Later marks name the place of the
 // message before them, and U+F0FF "G" WORD MILLISECONDS says that messages are missing.
+//
+// By ".kresume=WORD" it asks for a session that outlasts its connection; see Session. The function
+// fetch does the same for an event stream; see Download.
 
 /** U+F0FF. Minifiers write an escape as the character itself, which a page without a charset misreads. */
 const MARK = String.fromCharCode(...new Uint16Array([0xf0ff]));
@@ -49,6 +52,7 @@ const DEFAULTS = {
   directiveTimeout: 3000, // a server silent for so long after that speaks no directives
   heartbeat: 4500, // a server silent for so long is lost; it is asked halfway
   responseTimeout: 10000, // after a move, the old connection is read until its last message sent is this old
+  resume: true, // ask for a session that outlasts its connection
   moves: true, // the server may ask us to go to another member; false for Client alone
 };
 
@@ -63,6 +67,15 @@ const MOVE_CHECK = 50;
 
 const CLOSING = 3000; // ms; how long a server may take for its last answers after close()
 const CLOSE_EVENT = 50; // ms; a close event that has not followed an error by then will not come
+
+// Resumable sessions and streams. Times are in ms.
+const MESSAGE_COST = 16; // what a message counts in the window besides its bytes
+const EARLY_BYTES = 1 << 20; // kept of what is sent before the server has said whether it resumes sessions
+const EARLY_TIME = 5000; // and for how long
+const ACK_DELAY = 4000; // the gateway expects an acknowledgement within 5 s
+const REPLY_TIME = 2000; // a server that is silent for so long after a return may know no returns
+const RETURN_DELAY = 100; // the first backoff between two returns; it doubles up to MAX_RETURN_DELAY
+const MAX_RETURN_DELAY = 2000;
 
 const CLOCK = {
   setTimeout: (fn, ms) => setTimeout(fn, ms),
@@ -86,6 +99,8 @@ export class ReconnectingWebSocket extends EventTarget {
   onerror = null;
   onclose = null;
   ongap = null;
+  oninterrupted = null;
+  onresumed = null;
 
   #o;
   #clock;
@@ -134,7 +149,7 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#o = options;
     for (const name in options) if (!(name in DEFAULTS)) console.warn(`kzfast: there is no option ${name}`);
     for (const name in DEFAULTS) this.#o[name] ??= DEFAULTS[name];
-    if (!this.#o.kzfast) this.#o.heartbeat = 0;
+    if (!this.#o.kzfast) Object.assign(this.#o, { heartbeat: 0, resume: false });
     if (!this.#o.kzfast || !this.#o.retry) this.#o.moves = false;
     this.#clock = { ...CLOCK, ...options.clock };
     this.#o.WebSocket ??= globalThis.WebSocket;
@@ -150,7 +165,7 @@ export class ReconnectingWebSocket extends EventTarget {
     if (typeof url !== 'function') this.#origin = this.#target(url, globalThis.location?.href);
     if (typeof this.#o.protocols !== 'function') this.#protocols = subprotocols(this.#o.protocols);
     if (!callsHandlers(this)) {
-      for (const type of ['open', 'message', 'error', 'close', 'gap']) this.addEventListener(type, (e) => this['on' + type]?.(e));
+      for (const type of ['open', 'message', 'error', 'close', 'gap', 'interrupted', 'resumed']) this.addEventListener(type, (e) => this['on' + type]?.(e));
     }
     this.#wait(0, () => this.#start());
   }
@@ -256,13 +271,18 @@ export class ReconnectingWebSocket extends EventTarget {
     if (!this.#renews()) return this.#dial(this.#target(this.#origin.href));
     const timer = this.#wait(this.#o.maxDelay, () => this.#lost(1006, 'no URL in time'));
     const mine = (fn) => (value) => { if (this.#timer === timer) fn(value); };
-    const ask = async (value) => (typeof value === 'function' ? value() : value);
-    Promise.all([ask(this.#source), ask(this.#o.protocols)])
+    this.#renew()
       .then(mine(([url, protocols]) => {
         this.#origin = this.#target(url, globalThis.location?.href);
         this.#protocols = subprotocols(protocols);
       }))
       .then(mine(() => this.#dial(this.#origin)), mine((e) => this.#lost(1006, `no URL: ${e?.message ?? e}`)));
+  }
+
+  /** @returns {Promise<[any, any]>} the URL and the subprotocols for the next attempt */
+  #renew() {
+    const ask = async (value) => (typeof value === 'function' ? value() : value);
+    return Promise.all([ask(this.#source), ask(this.#o.protocols)]);
   }
 
   // renews reports whether the next attempt may have a new token.
@@ -272,19 +292,17 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#visited.add(url.name);
     let ws;
     try {
-      const cookie = this.#cookies.of(url, this.#clock.now());
-      const href = this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href;
-      ws = new this.#o.WebSocket(href, this.#protocols, ...(cookie ? [{ headers: { Cookie: cookie } }] : []));
+      ws = this.#connect(url, this.#o.moves ? `${url.href}&.kpos=${this.#place.say()}` : url.href, this.#protocols);
     } catch (e) {
       const reason = String(e?.message ?? e);
       if (!this.#return(1006, reason, true)) this.#finish(1006, reason);
       return;
     }
-    this.#socket = ws;
-    ws.binaryType = 'arraybuffer';
-    const mine = this.#listen(ws, url);
-    ws.onopen = mine(() => this.#wait(this.#directed ? this.#o.directiveTimeout : 0, () => this.#opened(url)));
-    ws.onerror = mine((e) => this.#failed(ws, e?.message));
+    const socket = this.#o.resume ? new Session(ws, this.#word, { ...this.#o, clock: this.#clock }, (id) => this.#reconnectSession(id)) : ws;
+    this.#socket = socket;
+    const mine = this.#listen(socket, url);
+    socket.onopen = mine(() => this.#wait(this.#directed ? this.#o.directiveTimeout : 0, () => this.#opened(url)));
+    socket.onerror = mine((e) => this.#failed(ws, e?.message));
     // The package 'ws' shows the answer, and keeps no cookies; browsers do neither.
     ws.on?.('upgrade', (res) => this.#cookies.keep(url, res, this.#clock.now()));
     ws.on?.('unexpected-response', (req, res) => {
@@ -296,11 +314,28 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#wait(limit, () => this.#lost(1006, 'connect timeout'));
   }
 
+  /** @param {ReturnType<typeof address>} url @param {string} href @param {string[]} protocols @returns {any} a WebSocket */
+  #connect(url, href, protocols) {
+    const cookie = this.#cookies.of(url, this.#clock.now());
+    const ws = new this.#o.WebSocket(href, protocols, ...(cookie ? [{ headers: { Cookie: cookie } }] : []));
+    ws.binaryType = 'arraybuffer';
+    return ws;
+  }
+
+  /** @param {string} id of a session @returns {Promise<() => any>} what opens a WebSocket to return to it, with fresh credentials */
+  async #reconnectSession(id) {
+    const [source, protocols] = await this.#renew();
+    const url = address(source, globalThis.location?.href);
+    const href = `${url.href}${url.query ? '&' : '?'}.kh=${this.#word}&.kresume=${this.#word}.${id}`;
+    return () => this.#connect(url, href, subprotocols(protocols));
+  }
+
   // listen hears ws as long as it is our socket.
   #listen(ws, url) {
     const mine = (fn) => (e) => { if (this.#socket === ws) fn(e); };
     ws.onmessage = mine((e) => this.#received(url, e));
     ws.onclose = mine((e) => this.#lost(e.code || 1006, e.reason ?? '')); // Deno has 0 for 1006
+    ws.onsession = mine((type) => (type === 'began' ? this.#state === 'open' || this.#opened(url) : this.#tell(type)));
     return mine;
   }
 
@@ -383,6 +418,7 @@ export class ReconnectingWebSocket extends EventTarget {
     const wishes = [];
     if (this.#directed) wishes.push('.kl=Y');
     if (this.#beat) wishes.push(`.kh=${this.#word}`);
+    if (this.#o.resume) wishes.push(`.kresume=${this.#word}`);
     if (this.#o.moves) wishes.push(`.kmove=${this.#word}`);
     if (this.#o.moves && redirected) wishes.push('.kback=Y'); // we return to the original URI
     url.href += wishes.length > 0 ? (url.query ? '&' : '?') + wishes.join('&') : '';
@@ -649,6 +685,497 @@ export class ReconnectingWebSocket extends EventTarget {
   }
 }
 
+/** An Outbox holds the messages of a session that the gateway has not acknowledged, and sends them within its window. */
+class Outbox {
+  /** @type {{ data: any, cost: number, isLast: boolean }[]} */
+  #messages = [];
+  #acknowledged = 0; // the number of messages before those
+  #sent = 0; // how many of them the present connection has carried
+  #inFlight = 0; // their cost
+  #total = 0; // the cost of all
+
+  get isEmpty() { return this.#messages.length === 0; }
+
+  /** The bytes that no connection has been given. */
+  get unsent() { return this.#total - this.#inFlight - MESSAGE_COST * (this.#messages.length - this.#sent); }
+
+  /** @param {any} data @param {boolean} isLast it ends the session, and needs no room in the window */
+  add(data, isLast = false) {
+    const cost = size(data) + MESSAGE_COST;
+    this.#messages.push({ data: copy(data), cost, isLast });
+    this.#total += cost;
+  }
+
+  /** @param {{ send(data: any): void }} ws @param {number} window @returns {boolean} whether all are sent */
+  flush(ws, window) {
+    for (; this.#sent < this.#messages.length; this.#sent++) {
+      const { data, cost, isLast } = this.#messages[this.#sent];
+      if (this.#inFlight > 0 && this.#inFlight + cost > window && !isLast) return false;
+      this.#inFlight += cost;
+      ws.send(data);
+    }
+    return true;
+  }
+
+  /** Forgets the oldest messages that were sent, until the rest costs at most limit. @param {number} limit */
+  trim(limit) {
+    let n = 0;
+    for (let left = this.#inFlight; left > limit; n++) left -= this.#messages[n].cost;
+    this.acknowledge(this.#acknowledged + n);
+  }
+
+  /** @param {number} count of the messages that the gateway has taken @returns {boolean} false if that many were never sent */
+  acknowledge(count) {
+    const n = Math.max(0, count - this.#acknowledged);
+    if (!(n <= this.#sent)) return false;
+    for (const { cost } of this.#messages.splice(0, n)) {
+      this.#inFlight -= cost;
+      this.#total -= cost;
+    }
+    this.#sent -= n;
+    this.#acknowledged += n;
+    return true;
+  }
+
+  /** Starts again behind count, for a new connection. @param {number} count @returns {boolean} false if those messages are gone */
+  rewind(count) {
+    if (count < this.#acknowledged || !this.acknowledge(count)) return false;
+    this.#sent = this.#inFlight = 0;
+    return true;
+  }
+}
+
+/**
+ * A Session looks like one WebSocket. If the gateway greets it, it returns on a new connection whenever one is lost, and
+ * each side resends what the other lacks; otherwise it passes everything through. docs/reference/protocol.md has the messages.
+ */
+class Session {
+  /** @type {any} */ onopen = null;
+  /** @type {any} */ onmessage = null;
+  /** @type {any} */ onerror = null;
+  /** @type {any} */ onclose = null;
+  /** @type {((type: 'began' | 'interrupted' | 'resumed') => void) | null} */ onsession = null;
+
+  /** @type {'asking' | 'ordinary' | 'connected' | 'away' | 'closed'} */
+  #state = 'asking';
+  /** @type {any} */ #ws;
+  /** @type {any} */ #first; // the connection whose handshake the application has seen
+  #word;
+  #o;
+  #reconnect;
+  #secret = '';
+  #id = '';
+  #window = 0;
+  #grace = 0;
+  #outbox = new Outbox();
+  #earlyBytes = EARLY_BYTES;
+  #blocked = false; // the gateway has been told that a message waits for the window
+  #received = 0; // messages
+  #unacknowledged = 0; // the cost of the latest
+  /** @type {{ code: number, reason: string } | null} */
+  #closing = null; // after close()
+  #attempts = 0; // to return, in the whole session
+  #failures = 0; // since the interruption
+  #mute = 0; // of these, connections on which the server said nothing
+  #silent = 0; // quarters of the heartbeat without a message
+  #unread = 0; // bytes that the gateway may still have to read
+  #patience;
+  /** @type {Map<string, unknown>} */
+  #timers = new Map();
+  #listeners = new AbortController();
+
+  /**
+   * @param {any} ws a WebSocket that has asked with word
+   * @param {string} word
+   * @param {{ heartbeat: number, connectTimeout: number, clock: typeof CLOCK }} o
+   * @param {(id: string) => Promise<() => any>} reconnect
+   */
+  constructor(ws, word, o, reconnect) {
+    this.#ws = this.#first = ws;
+    this.#word = word;
+    this.#o = o;
+    this.#reconnect = reconnect;
+    this.#patience = o.heartbeat;
+    ws.onopen = (e) => this.onopen?.(e);
+    ws.onerror = (e) => this.#isResumable || this.onerror?.(e);
+    this.#listen(ws);
+  }
+
+  get #isResumable() { return this.#secret !== ''; }
+
+  get readyState() {
+    if (!this.#isResumable) return this.#ws.readyState;
+    if (this.#state === 'closed') return 3;
+    return this.#closing ? 2 : 1;
+  }
+
+  get protocol() { return this.#first.protocol; }
+
+  get extensions() { return this.#first.extensions; }
+
+  get bufferedAmount() { return this.#outbox.unsent + (this.#ws?.bufferedAmount ?? 0); }
+
+  terminate() { this.#ws?.terminate?.(); }
+
+  /** @param {any} data */
+  send(data) {
+    if (this.#state === 'ordinary') return this.#ws.send(data);
+    this.#outbox.add(data);
+    if (this.#state !== 'asking') return this.#flush();
+    this.#outbox.flush(this.#ws, Infinity);
+    this.#outbox.trim(this.#earlyBytes);
+    if (this.#earlyBytes > 0 && !this.#timers.has('early')) this.#after('early', EARLY_TIME, () => this.#outbox.trim(this.#earlyBytes = 0));
+  }
+
+  /** @param {number} [code] @param {string} [reason] */
+  close(code, reason) {
+    if (this.#closing || this.#state === 'closed') return;
+    if (!this.#isResumable) this.#ws.close(...[code, reason].filter((arg) => arg !== undefined)); // which may throw
+    this.#closing = { code: code ?? 1005, reason: reason ?? '' };
+    if (!this.#isResumable) return this.#stop('early');
+    this.#outbox.add(`${MARK}E${this.#secret} ${this.#closing.code} ${this.#closing.reason}`, true);
+    this.#flush();
+  }
+
+  /** @param {any} ws */
+  #listen(ws) {
+    ws.onmessage = (e) => ws === this.#ws && this.#take(e);
+    ws.onclose = (e) => {
+      if (ws !== this.#ws) return;
+      if (this.#isResumable) return this.#lost();
+      this.#stop('early');
+      this.onclose?.(e);
+    };
+  }
+
+  /** @param {any} data @param {string} tag @returns {string[]} the letter and the fields of a control message with that tag, or nothing */
+  #parse(data, tag) {
+    return typeof data === 'string' && data[0] === MARK && data.startsWith(tag, 2) ? [data[1], ...data.slice(3 + tag.length).split(' ')] : [];
+  }
+
+  /** @param {{ data: any }} event */
+  #take(event) {
+    if (this.#state === 'asking') return this.#takeFirst(event);
+    if (this.#state === 'ordinary') return this.onmessage?.(event);
+    if (this.#state === 'away') return this.#takeReply(event.data);
+    this.#silent = 0;
+    this.#unread = this.#ws.bufferedAmount ?? 0;
+    const [letter, number, ...words] = this.#parse(event.data, this.#secret);
+    if (letter === 'A') return this.#acknowledged(Number(number));
+    if (letter === 'E') this.#acknowledge('A', ++this.#received);
+    if (letter === 'E' || letter === 'X') return this.#finish(Number(number), words.join(' '));
+    if (event.data !== `${MARK}M${this.#word}`) this.#count(event.data);
+    this.onmessage?.(event);
+  }
+
+  /** @param {{ data: any }} event */
+  #takeFirst(event) {
+    const [letter, secret, id, window, grace] = this.#parse(event.data, this.#word);
+    if (letter !== 'S') {
+      if (directive(event.data) === null) {
+        this.#state = 'ordinary';
+        this.#outbox = new Outbox();
+        this.#stop('early');
+      }
+      return this.onmessage?.(event);
+    }
+    this.#stop('early');
+    [this.#state, this.#secret, this.#id, this.#window, this.#grace] = ['connected', secret, id, Number(window), Number(grace)];
+    if (this.#closing) return this.#outbox.trim(0); // the gateway takes the Close frame as the end
+    this.#acknowledge('A', 0);
+    this.#watch();
+    const { signal } = this.#listeners;
+    globalThis.addEventListener?.('pagehide', (e) => e.persisted || this.close(1001, ''), { signal });
+    globalThis.addEventListener?.('online', () => this.#state === 'away' && this.#return(), { signal });
+    this.onsession?.('began');
+  }
+
+  /** @param {any} data of a message that has come */
+  #count(data) {
+    this.#received++;
+    this.#unacknowledged += MESSAGE_COST + (data.byteLength ?? 3 * data.length); // at most, in UTF-8
+    if (this.#unacknowledged >= this.#window / 4) this.#acknowledge('A', this.#received);
+    else if (!this.#timers.has('ack')) this.#after('ack', ACK_DELAY, () => this.#acknowledge('A', this.#received));
+  }
+
+  /** @param {'A' | 'Q'} letter Q asks for an A in return @param {number} count */
+  #acknowledge(letter, count) {
+    this.#stop('ack');
+    this.#unacknowledged = 0;
+    if (this.#ws.readyState === 1) this.#ws.send(`${MARK}${letter}${this.#secret} ${count}`);
+  }
+
+  /** @param {number} count */
+  #acknowledged(count) {
+    if (!this.#outbox.acknowledge(count)) return this.#finish(1006, 'session lost');
+    if (this.#outbox.isEmpty) this.#blocked = false;
+    this.#flush();
+  }
+
+  #flush() {
+    if (this.#state !== 'connected' || this.#ws.readyState !== 1) return;
+    const before = this.#outbox.unsent;
+    const isAllSent = this.#outbox.flush(this.#ws, this.#window);
+    const sent = before - this.#outbox.unsent;
+    this.#unread += sent;
+    if (!isAllSent && (sent > 0 || !this.#blocked)) this.#acknowledge('Q', this.#received);
+    this.#blocked = !isAllSent;
+  }
+
+  // watch is the heartbeat, as in ReconnectingWebSocket.
+  #watch() {
+    if (!(this.#patience > 0)) return;
+    this.#after('watch', this.#patience / 4, () => {
+      if (++this.#silent === 2) this.#acknowledge('Q', this.#received);
+      if (this.#silent < 4 + Math.min(60, this.#unread / SLOWEST)) return this.#watch();
+      this.#patience = Math.min(MAX_PATIENCE, 2 * this.#patience); // a long message shows nothing of itself until it is whole
+      this.#after('patience', MAX_PATIENCE, () => { this.#patience = this.#o.heartbeat; });
+      this.#lost();
+    });
+  }
+
+  // lost takes the end of a connection, or of an attempt to return.
+  #lost() {
+    if (this.#closing && this.#outbox.isEmpty) return this.#finish(this.#closing.code, this.#closing.reason);
+    this.#drop();
+    if (this.#state === 'away') {
+      return this.#after('return', this.#o.clock.random() * Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** this.#failures++), () => this.#return());
+    }
+    this.#state = 'away';
+    this.#failures = this.#mute = 0;
+    this.#after('grace', this.#grace, () => this.#finish(1006, 'session not resumed in time'));
+    this.#return();
+    this.onsession?.('interrupted');
+  }
+
+  #return() {
+    this.#drop();
+    const attempt = ++this.#attempts;
+    const isCurrent = () => attempt === this.#attempts && this.#state === 'away' && this.#timers.has('attempt');
+    this.#after('attempt', this.#o.connectTimeout * 2 ** Math.min(3, this.#failures), () => this.#lost());
+    this.#reconnect(this.#id).then((connect) => {
+      if (!isCurrent()) return;
+      const ws = this.#ws = connect();
+      ws.onopen = () => ws === this.#ws && this.#after('reply', REPLY_TIME, () => (++this.#mute < 2 ? this.#lost() : this.#finish(1006, 'session lost')));
+      ws.onerror = () => ws === this.#ws && this.#lost();
+      this.#listen(ws);
+    }).catch(() => isCurrent() && this.#lost());
+  }
+
+  /** @param {any} data of a message on a connection that has not been accepted yet */
+  #takeReply(data) {
+    this.#stop('reply');
+    const [byWord, bySecret] = [this.#parse(data, this.#word), this.#parse(data, this.#secret)];
+    const [letter, number, ...words] = byWord.length > 0 ? byWord : bySecret;
+    if (letter === 'R') return this.#ws.send(`${MARK}C${this.#secret} ${this.#attempts} ${this.#received}`);
+    if (letter === 'X') return this.#finish(Number(number), words.join(' '));
+    if (letter !== 'C' || !this.#outbox.rewind(Number(number))) return this.#finish(1006, 'session lost');
+    this.#stop('attempt', 'grace');
+    this.#state = 'connected';
+    this.#silent = this.#unread = this.#unacknowledged = 0;
+    this.#blocked = false;
+    this.#watch();
+    this.#flush();
+    this.onsession?.('resumed');
+  }
+
+  /** @param {number} code @param {string} reason */
+  #finish(code, reason) {
+    this.#drop(true);
+    this.#stop(...this.#timers.keys());
+    this.#listeners.abort();
+    this.#state = 'closed';
+    this.onclose?.({ code, reason });
+  }
+
+  /** Lets go of the connection: nothing that arrives on it later counts. @param {boolean} inOrder */
+  #drop(inOrder = false) {
+    const ws = this.#ws;
+    this.#ws = null;
+    this.#stop('watch', 'ack', 'attempt', 'reply', 'return');
+    if (!ws || ws.readyState > 1) return;
+    if (!inOrder && ws.terminate) ws.terminate();
+    else ws.close(...(ws.readyState === 1 ? [1000] : []));
+  }
+
+  /** @param {string} name @param {number} ms @param {() => void} fn */
+  #after(name, ms, fn) {
+    this.#stop(name);
+    this.#timers.set(name, this.#o.clock.setTimeout(() => {
+      this.#timers.delete(name);
+      fn();
+    }, ms));
+  }
+
+  /** @param {...string} names of timers */
+  #stop(...names) {
+    for (const name of names) {
+      if (this.#timers.has(name)) this.#o.clock.clearTimeout(this.#timers.get(name));
+      this.#timers.delete(name);
+    }
+  }
+}
+
+/**
+ * Returns a fetch whose event streams continue after a lost connection, if the gateway has kz:client.grace.
+ * @param {{ fetch?: typeof globalThis.fetch, silence?: number, connectTimeout?: number }} options see kzfast.d.ts
+ * @returns {typeof globalThis.fetch}
+ */
+export function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = 15000, connectTimeout = DEFAULTS.connectTimeout } = {}) {
+  return async (input, init) => {
+    const request = input instanceof Request ? input : undefined;
+    const url = new URL(request?.url ?? String(input), globalThis.location?.href);
+    const headers = new Headers(init?.headers ?? request?.headers);
+    // A header of our own would need a preflight that the backend does not allow.
+    if (globalThis.location && url.origin !== globalThis.location.origin) {
+      input = withResume(url.href, 'stream');
+      if (request) input = new Request(input, await contentsOf(request));
+    } else {
+      headers.set('Kz-Resume', 'stream');
+    }
+    const response = await send(input, { ...init, headers });
+    if (!/^\S+ \S+ \d+$/.test(response.headers.get('Kz-Resume') ?? '') || !response.body) return response;
+
+    const from = response.url || url.href;
+    for (const name of [...headers.keys()]) {
+      const isCredential = name === 'authorization' || name === 'cookie'; // which a redirect to another origin has not passed on
+      if (/^(content-|if-|expect$|range$)/.test(name) || (isCredential && new URL(from).origin !== url.origin)) headers.delete(name);
+    }
+    const again = { ...init, method: 'GET', body: undefined, headers, credentials: init?.credentials ?? request?.credentials, cache: 'no-store' };
+    const download = new Download(response, from, again, init?.signal ?? request?.signal, { send, silence, connectTimeout });
+    const resumable = new Response(new ReadableStream(download, { highWaterMark: 0 }), response);
+    resumable.headers.delete('Kz-Resume');
+    return Object.defineProperties(resumable, { url: { value: withResume(from, '') }, redirected: { value: response.redirected } });
+  };
+}
+
+/** The result of createFetch with the default options. */
+export const fetch = /* @__PURE__ */ createFetch();
+
+/** @param {Request} request @returns {Promise<RequestInit>} what makes the same request for another URL */
+async function contentsOf(request) {
+  const { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal } = request;
+  const body = method === 'GET' || method === 'HEAD' ? undefined : await request.blob();
+  return { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal, body };
+}
+
+/** @param {string} href @param {string} value '' for none @returns {string} href with that parameter .kresume, and the others as they were written */
+function withResume(href, value) {
+  const url = new URL(href);
+  const others = url.search.slice(1).split('&').filter((p) => p !== '' && !p.startsWith('.kresume='));
+  url.search = [...others, ...(value ? [`.kresume=${value}`] : [])].join('&');
+  return url.href;
+}
+
+/** A Download is the source of a response body that asks the gateway for the rest whenever its connection is lost. */
+class Download {
+  /** @type {ReadableStreamDefaultReader<Uint8Array>} */
+  #reader;
+  #url;
+  #init;
+  #secret;
+  #grace;
+  #o;
+  #offset = 0;
+  #ended = new AbortController(); // the body is complete, has failed, or is not wanted any more
+  #signal;
+
+  /**
+   * @param {Response} response the first
+   * @param {string} url
+   * @param {any} init of a return
+   * @param {AbortSignal | null | undefined} signal of the application
+   * @param {{ send: typeof globalThis.fetch, silence: number, connectTimeout: number }} o
+   */
+  constructor(response, url, init, signal, o) {
+    const [id, secret, grace] = response.headers.get('Kz-Resume').split(' ');
+    [this.#url, this.#init, this.#secret, this.#grace, this.#signal, this.#o] = [withResume(url, id), init, secret, Number(grace), signal, o];
+    this.#reader = response.body.getReader();
+  }
+
+  /** @param {ReadableStreamDefaultController} controller */
+  start(controller) {
+    const abort = () => {
+      this.cancel();
+      controller.error(this.#signal.reason);
+    };
+    if (this.#signal?.aborted) abort();
+    else this.#signal?.addEventListener('abort', abort, { signal: this.#ended.signal });
+  }
+
+  /** @param {ReadableStreamDefaultController} controller */
+  async pull(controller) {
+    for (;;) {
+      const result = await this.#within(this.#o.silence, this.#reader.read()).catch(() => null);
+      if (this.#ended.signal.aborted) return;
+      if (result?.done) {
+        this.#ended.abort();
+        return controller.close();
+      }
+      if (result) {
+        this.#offset += result.value.byteLength;
+        return controller.enqueue(result.value);
+      }
+      this.#reader.cancel().catch(() => {});
+      await this.#return().catch((e) => {
+        this.cancel();
+        throw e;
+      });
+    }
+  }
+
+  // cancel tells the gateway, which would otherwise let the backend go on for the grace period.
+  cancel() {
+    if (this.#ended.signal.aborted) return;
+    this.#ended.abort();
+    this.#reader.cancel().catch(() => {});
+    this.#ask('cancel', { keepalive: true, signal: AbortSignal.timeout(this.#o.connectTimeout) }).catch(() => {});
+  }
+
+  async #return() {
+    const deadline = Date.now() + this.#grace;
+    for (let failures = 0; !this.#ended.signal.aborted; failures++) {
+      const attempt = new AbortController();
+      const asking = this.#ask(String(this.#offset), { signal: attempt.signal });
+      const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
+      if (response?.status === 200 && response.headers.get('Kz-Resume') === String(this.#offset) && !this.#ended.signal.aborted) {
+        this.#reader = response.body.getReader();
+        return;
+      }
+      attempt.abort();
+      if (response && ![429, 502, 503, 504].includes(response.status)) throw new TypeError(`the stream was lost, and resuming it got status ${response.status}`);
+      if (Date.now() >= deadline) throw new TypeError('the stream was lost, and could not be resumed in time');
+      await this.#within(1 + Math.random() * Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** failures), new Promise(() => {})).catch(() => {});
+    }
+  }
+
+  /** @param {string} what an offset, or 'cancel' @param {RequestInit} init @returns {Promise<Response>} */
+  async #ask(what, init) {
+    const headers = new Headers(this.#init.headers);
+    headers.set('Kz-Resume', `${this.#secret} ${what}`);
+    const { send } = this.#o; // fetch takes no this
+    return send(this.#url, { ...this.#init, headers, ...init });
+  }
+
+  /**
+   * Waits for promise, but fails after ms unless that is 0, when the browser gets a network, and at the end.
+   * @template T @param {number} ms @param {Promise<T>} promise @returns {Promise<T>}
+   */
+  #within(ms, promise) {
+    const over = new AbortController();
+    let timer;
+    return new Promise((resolve, reject) => {
+      promise.then(resolve, reject);
+      if (ms > 0) timer = setTimeout(reject, ms);
+      globalThis.addEventListener?.('online', reject, { signal: over.signal });
+      this.#ended.signal.addEventListener('abort', reject, { signal: over.signal });
+    }).finally(() => {
+      clearTimeout(timer);
+      over.abort();
+    });
+  }
+}
+
 // Marks are those of one connection. Its first message decides whether it has any.
 class Marks {
   #word; // in each of them; null: there are none
@@ -719,7 +1246,7 @@ export class Client {
   #state = 'connecting';
 
   constructor(uri, { binaryType = 'arraybuffer', onstate = null, onopen = null, onmessage = null, onclose = null, ...options } = {}) {
-    const socket = new ReconnectingWebSocket(uri, { stableAfter: 60000, connectTimeout: 10000, ...options, maxQueued: 0, heartbeat: 0, moves: false });
+    const socket = new ReconnectingWebSocket(uri, { stableAfter: 60000, connectTimeout: 10000, ...options, maxQueued: 0, heartbeat: 0, moves: false, resume: false });
     const buffers = binaryType === 'nodebuffer';
     socket.binaryType = buffers ? 'arraybuffer' : binaryType;
     socket.onopen = (e) => {
@@ -815,7 +1342,7 @@ function address(uri, base) {
   const whole = standard ? new URL(uri, base).href : String(uri);
   const [, , s, user = '', host, port = '', path, search] = /^(ws|http)(s?):\/\/([^/?#]*@)?([^/?#]+?)(:\d+)?(?=[/?#]|$)([^?#]*)\??([^#]*)/.exec(whole) ?? [];
   if (!host) throw new TypeError(`not a WebSocket URI: ${uri}`);
-  const query = search.split('&').filter((p) => p !== '' && p !== '.kl=Y' && !/^\.(kh|kmove|kback|kpos)=/.test(p)).join('&');
+  const query = search.split('&').filter((p) => p !== '' && p !== '.kl=Y' && !/^\.(kh|kmove|kback|kpos|kresume)=/.test(p)).join('&');
   const rest = `${host}${port}${path || '/'}${query && '?' + query}`;
   return { href: `ws${s}://${user}${rest}`, name: `ws${s}://${rest}`, secure: s === 's', host, path: path || '/', query };
 }

@@ -15,7 +15,7 @@ export async function startServer(t) {
   });
   http.on('upgrade', (req, socket, head) => {
     const path = req.url.split('?')[0];
-    server.requests.push(req.url.replace(/[?&]\.(kh|kmove|kback|kpos)=[\w.-]*/g, ''));
+    server.requests.push(req.url.replace(/[?&]\.(kh|kmove|kback|kpos|kresume)=[\w.-]*/g, ''));
     const answer = server.refuse[path]?.shift?.();
     if (answer) return socket.end(`HTTP/1.1 ${answer}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`);
     wss.handleUpgrade(req, socket, head, (ws) => {

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import test from 'node:test';
+import { createFetch, fetch } from '../kzfast.js';
+
+const STREAM = { 'Content-Type': 'text/event-stream', 'Kz-Resume': 'ID SECRET 30000' };
+
+// serve plays a gateway: each request gets the next of the handlers.
+async function serve(t, ...handlers) {
+  const requests = [];
+  const server = createServer((request, response) => {
+    requests.push([request.method, request.url, request.headers['kz-resume'], request.headers.authorization, request.headers['content-type']].join(' ').trim());
+    handlers.shift()(response);
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.after(() => server.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${server.address().port}/chat?a=%20b`, requests };
+}
+
+const begins = (text) => (response) => response.writeHead(200, STREAM).write(text);
+const continues = (offset, text) => (response) => response.writeHead(200, { 'Kz-Resume': offset }).end(text);
+const status = (code) => (response) => response.writeHead(code).end();
+const POST = { method: 'POST', body: '{}', headers: { Authorization: 'key', 'Content-Type': 'application/json' } };
+
+// cutAfterFirstRead returns the text of a response whose connection is destroyed once its first bytes are read.
+async function cutAfterFirstRead(response, connection) {
+  let text = '';
+  for await (const bytes of response.body) {
+    text += Buffer.from(bytes);
+    connection().destroy();
+  }
+  return text;
+}
+
+test('a stream continues at its offset, and the request is not repeated', async (t) => {
+  let first;
+  const { url, requests } = await serve(t, (r) => begins('data: 1\n')(first = r), status(503), continues(8, '\n'));
+  const response = await fetch(url, POST);
+  assert.deepEqual([response.url, response.headers.has('Kz-Resume')], [url, false]);
+  assert.equal(await cutAfterFirstRead(response, () => first), 'data: 1\n\n');
+  const again = 'GET /chat?a=%20b&.kresume=ID SECRET 8 key';
+  assert.deepEqual(requests, ['POST /chat?a=%20b stream key application/json', again, again]);
+});
+
+test('a silent stream continues on a new connection', async (t) => {
+  const { url } = await serve(t, begins('a'), continues(1, 'b'));
+  assert.equal(await (await createFetch({ silence: 200 })(new Request(url, POST))).text(), 'ab');
+});
+
+for (const [name, reply] of Object.entries({ 'is gone': status(410), 'reaches an older release': status(200) })) {
+  test(`a stream fails when it ${name}`, async (t) => {
+    let first;
+    const { url } = await serve(t, (r) => begins('a')(first = r), reply, status(204));
+    await assert.rejects(cutAfterFirstRead(await fetch(url), () => first), /the stream was lost/);
+  });
+}
+
+for (const [name, stop] of Object.entries({ 'an abort': (abort) => abort.abort(), 'a cancelled body': (_, response) => response.body.cancel() })) {
+  test(`${name} reaches the gateway`, async (t) => {
+    let told;
+    const isTold = new Promise((resolve) => { told = resolve; });
+    const { url, requests } = await serve(t, begins('a'), (r) => told(status(204)(r)));
+    const abort = new AbortController();
+    await stop(abort, await fetch(url, { signal: abort.signal }));
+    await isTold;
+    assert.equal(requests[1], 'GET /chat?a=%20b&.kresume=ID SECRET cancel');
+  });
+}
+
+test('other responses pass unchanged', async (t) => {
+  const { url } = await serve(t, (r) => r.writeHead(404).end('missing'));
+  const response = await fetch(url);
+  assert.deepEqual([response.status, await response.text()], [404, 'missing']);
+});
+
+test('a page asks another origin in the query', async (t) => {
+  const { url, requests } = await serve(t, (r) => r.writeHead(200, STREAM).end('a'));
+  globalThis.location = new URL('https://page.example.com/');
+  t.after(() => delete globalThis.location);
+  const response = await fetch(new Request(url, POST));
+  assert.deepEqual([response.url, await response.text()], [url, 'a']);
+  assert.deepEqual(requests, ['POST /chat?a=%20b&.kresume=stream  key application/json']);
+});

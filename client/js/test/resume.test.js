@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { FakeSocket, quiet } from './quiet.js';
+
+const WORD = 'i'.repeat(16);
+const SECRET = 's'.repeat(22);
+const control = (letter, ...fields) => [`\uf0ff${letter}${SECRET}`, ...fields].join(' ');
+const greeting = (window = 1000) => `\uf0ffS${WORD} ${SECRET} ID ${window} 30000`;
+const isControl = (data) => data[0] === '\uf0ff';
+const messagesOf = (ws) => ws.sent.filter((data) => !isControl(data));
+
+function cut(ws) {
+  ws.readyState = 3;
+  ws.onclose({ code: 1006 });
+}
+
+// start opens a resumable session. answer plays the gateway's side of a return, up to the given reply.
+function start(options = {}, window = undefined) {
+  const q = quiet({ heartbeat: 0, ...options }, [greeting(window)]);
+  const events = [];
+  for (const type of ['open', 'interrupted', 'resumed']) q.client.addEventListener(type, () => events.push(type));
+  const answer = async (...replies) => {
+    await turn();
+    const ws = FakeSocket.list.at(-1);
+    ws.readyState = 1;
+    ws.onopen({});
+    for (const data of replies) ws.onmessage({ data });
+    return ws;
+  };
+  return { ...q, events, first: q.open(), answer, accept: (count) => answer(`\uf0ffR${WORD}`, control('C', count)) };
+}
+
+test('a session stays open across a cut, and resends what the gateway lacks', async () => {
+  const { client, got, closes, events, first, accept } = start();
+  client.send('a');
+  client.send('b');
+  first.onmessage({ data: 'one' });
+  cut(first);
+  client.send('c');
+  assert.deepEqual([client.readyState, client.bufferedAmount], [1, 1]);
+  const second = await accept(1);
+  first.onmessage({ data: 'late' });
+  second.onmessage({ data: 'two' });
+  assert.match(second.url, new RegExp(`^ws://b/x\\?\\.kh=${WORD}&\\.kresume=${WORD}\\.ID$`));
+  assert.deepEqual(second.sent, [control('C', 1, 1), 'b', 'c']);
+  assert.deepEqual([got, events, closes], [['one', 'two'], ['open', 'interrupted', 'resumed'], []]);
+});
+
+test('messages sent before the greeting count, and are resent', async () => {
+  const q = quiet({ heartbeat: 0 }, []);
+  const first = q.open();
+  q.client.send('early');
+  first.onmessage({ data: greeting() });
+  cut(first);
+  await turn();
+  const second = FakeSocket.list.at(-1);
+  second.readyState = 1;
+  for (const data of [`\uf0ffR${WORD}`, control('C', 0)]) second.onmessage({ data });
+  assert.deepEqual([messagesOf(first), messagesOf(second), q.got], [['early'], ['early'], []]);
+});
+
+test('a server that does not greet is sent no control message', () => {
+  const q = quiet({ heartbeat: 0 }, ['hello', greeting()]);
+  const ws = q.open();
+  q.client.send('a');
+  q.clock.advance(60000);
+  assert.deepEqual([ws.sent, q.got], [['a'], ['hello', greeting()]]);
+});
+
+test('a message waits for room in the window, and asks for it once', () => {
+  const { client, first } = start({}, 100);
+  for (const letter of 'abc') client.send(letter.repeat(60));
+  assert.deepEqual(first.sent.map((data) => data.slice(0, 2)), ['\uf0ffA', 'aa', '\uf0ffQ']);
+  first.onmessage({ data: control('A', 1) });
+  first.onmessage({ data: control('A', 2) });
+  assert.deepEqual(messagesOf(first).map((data) => data[0]), ['a', 'b', 'c']);
+});
+
+test('messages are acknowledged by size and by time', () => {
+  const { clock, first } = start();
+  first.onmessage({ data: new ArrayBuffer(250) });
+  first.onmessage({ data: 'small' });
+  assert.equal(first.sent.at(-1), control('A', 1));
+  clock.advance(5000);
+  assert.equal(first.sent.at(-1), control('A', 2));
+});
+
+test('a silent connection is replaced', async () => {
+  const { clock, first, events, accept } = start({ heartbeat: 4000 });
+  clock.advance(4000);
+  assert.equal(first.sent.at(-1), control('Q', 0));
+  await accept(0);
+  assert.deepEqual(events, ['open', 'interrupted', 'resumed']);
+});
+
+test('close during a gap delivers the queue first', async () => {
+  const { client, closes, first, accept } = start();
+  cut(first);
+  client.send('last');
+  client.close(4000, 'bye now');
+  const second = await accept(0);
+  assert.deepEqual(second.sent.slice(1), ['last', control('E', 4000, 'bye now')]);
+  second.onmessage({ data: control('A', 2) });
+  cut(second);
+  await turn();
+  assert.equal(FakeSocket.list.at(-1), second);
+  assert.deepEqual(closes.map((e) => e.code), [4000]);
+});
+
+test('the end from the backend is acknowledged and reported', () => {
+  const { closes, first } = start();
+  first.onmessage({ data: control('E', 4001, 'no more') });
+  assert.equal(first.sent.at(-1), control('A', 1));
+  assert.deepEqual(closes.map((e) => [e.code, e.reason, e.willReconnect]), [[4001, 'no more', false]]);
+});
+
+for (const [name, replies] of Object.entries({
+  'the owner is gone': [`\uf0ffX${WORD} 1006 `],
+  'the member is an older release': [`\uf0ffH${WORD}`],
+  'the count is out of range': [`\uf0ffR${WORD}`, control('C', 5)],
+})) {
+  test(`a session is lost when ${name}`, async () => {
+    const { closes, got, first, answer } = start();
+    cut(first);
+    await answer(...replies);
+    assert.deepEqual([got, closes.map((e) => [e.code, e.willReconnect])], [[], [[1006, true]]]);
+  });
+}
+
+test('returns go on for the whole grace period, each with a fresh URL', async () => {
+  let asked = 0;
+  const q = quiet({ heartbeat: 0 }, [greeting()], () => `ws://b/x?token=${++asked}`);
+  await turn();
+  cut(q.open());
+  while (q.closes.length === 0) {
+    await turn();
+    q.clock.advance(500);
+  }
+  assert.deepEqual([q.closes[0].at, q.closes[0].code], [30000, 1006]);
+  assert.ok(asked >= 4 && FakeSocket.list.at(-1).url.includes(`token=${asked}&`), `${asked} attempts`);
+});
