@@ -12,7 +12,7 @@ import (
 // Where a request speaks of resumption. Pages use the query, because they cannot add a header to a handshake, and would
 // need a preflight for one in a request.
 const (
-	Header = "Kz-Resume"
+	Header = "Kz-Session"
 	Param  = ".kresume"
 )
 

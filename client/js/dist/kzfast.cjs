@@ -1014,10 +1014,10 @@ function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), sil
       input = withResume(url.href, "stream");
       if (request) input = new Request(input, await contentsOf(request));
     } else {
-      headers.set("Kz-Resume", "stream");
+      headers.set("Kz-Session", "stream");
     }
     const response = await send(input, { ...init, headers });
-    if (!/^\S+ \S+ \d+$/.test(response.headers.get("Kz-Resume") ?? "") || !response.body) return response;
+    if (!/^\S+ \S+ \d+$/.test(response.headers.get("Kz-Session") ?? "") || !response.body) return response;
     const from = response.url || url.href;
     for (const name of [...headers.keys()]) {
       const isCredential = name === "authorization" || name === "cookie";
@@ -1026,7 +1026,7 @@ function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), sil
     const again = { ...init, method: "GET", body: void 0, headers, credentials: init?.credentials ?? request?.credentials, cache: "no-store" };
     const download = new Download(response, from, again, init?.signal ?? request?.signal, { send, silence, connectTimeout });
     const resumable = new Response(new ReadableStream(download, { highWaterMark: 0 }), response);
-    resumable.headers.delete("Kz-Resume");
+    resumable.headers.delete("Kz-Session");
     return Object.defineProperties(resumable, { url: { value: withResume(from, "") }, redirected: { value: response.redirected } });
   };
 }
@@ -1062,7 +1062,7 @@ class Download {
    * @param {{ send: typeof globalThis.fetch, silence: number, connectTimeout: number }} o
    */
   constructor(response, url, init, signal, o) {
-    const [id, secret, grace] = response.headers.get("Kz-Resume").split(" ");
+    const [id, secret, grace] = response.headers.get("Kz-Session").split(" ");
     [this.#url, this.#init, this.#secret, this.#grace, this.#signal, this.#o] = [withResume(url, id), init, secret, Number(grace), signal, o];
     this.#reader = response.body.getReader();
   }
@@ -1111,7 +1111,7 @@ class Download {
       const attempt = new AbortController();
       const asking = this.#ask(String(this.#offset), { signal: attempt.signal });
       const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
-      if (response?.status === 200 && response.headers.get("Kz-Resume") === String(this.#offset) && !this.#ended.signal.aborted) {
+      if (response?.status === 200 && response.headers.get("Kz-Session") === String(this.#offset) && !this.#ended.signal.aborted) {
         this.#reader = response.body.getReader();
         return;
       }
@@ -1126,7 +1126,7 @@ class Download {
   /** @param {string} what an offset, or 'cancel' @param {RequestInit} init @returns {Promise<Response>} */
   async #ask(what, init) {
     const headers = new Headers(this.#init.headers);
-    headers.set("Kz-Resume", `${this.#secret} ${what}`);
+    headers.set("Kz-Session", `${this.#secret} ${what}`);
     const { send } = this.#o;
     return send(this.#url, { ...this.#init, headers, ...init });
   }

@@ -4,13 +4,13 @@ import { createServer } from 'node:http';
 import test from 'node:test';
 import { createFetch, fetch } from '../kzfast.js';
 
-const STREAM = { 'Content-Type': 'text/event-stream', 'Kz-Resume': 'ID SECRET 30000' };
+const STREAM = { 'Content-Type': 'text/event-stream', 'Kz-Session': 'ID SECRET 30000' };
 
 // serve plays a gateway: each request gets the next of the handlers.
 async function serve(t, ...handlers) {
   const requests = [];
   const server = createServer((request, response) => {
-    requests.push([request.method, request.url, request.headers['kz-resume'], request.headers.authorization, request.headers['content-type']].join(' ').trim());
+    requests.push([request.method, request.url, request.headers['kz-session'], request.headers.authorization, request.headers['content-type']].join(' ').trim());
     handlers.shift()(response);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -19,7 +19,7 @@ async function serve(t, ...handlers) {
 }
 
 const begins = (text) => (response) => response.writeHead(200, STREAM).write(text);
-const continues = (offset, text) => (response) => response.writeHead(200, { 'Kz-Resume': offset }).end(text);
+const continues = (offset, text) => (response) => response.writeHead(200, { 'Kz-Session': offset }).end(text);
 const status = (code) => (response) => response.writeHead(code).end();
 const POST = { method: 'POST', body: '{}', headers: { Authorization: 'key', 'Content-Type': 'application/json' } };
 
@@ -37,7 +37,7 @@ test('a stream continues at its offset, and the request is not repeated', async 
   let first;
   const { url, requests } = await serve(t, (r) => begins('data: 1\n')(first = r), status(503), continues(8, '\n'));
   const response = await fetch(url, POST);
-  assert.deepEqual([response.url, response.headers.has('Kz-Resume')], [url, false]);
+  assert.deepEqual([response.url, response.headers.has('Kz-Session')], [url, false]);
   assert.equal(await cutAfterFirstRead(response, () => first), 'data: 1\n\n');
   const again = 'GET /chat?a=%20b&.kresume=ID SECRET 8 key';
   assert.deepEqual(requests, ['POST /chat?a=%20b stream key application/json', again, again]);

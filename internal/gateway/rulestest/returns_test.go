@@ -95,7 +95,7 @@ var returnRules = map[string]func(*returnCell){
 		c.begin()
 		c.leave()
 		second := &roamer{site: c.site, by: c.roamer.by, who: c.subject}
-		res := second.request(c.behind, "Kz-Resume: word")
+		res := second.request(c.behind, "Kz-Session: word")
 		if res.Body.Close(); res.StatusCode != http.StatusTooManyRequests {
 			c.t.Errorf("beside an absent session, a new one got %s", res.Status)
 		}

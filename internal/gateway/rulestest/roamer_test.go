@@ -18,7 +18,7 @@ type resumption int
 const (
 	bySocket  resumption = iota // the protocol inside a WebSocket
 	byEventID                   // Last-Event-ID
-	byOffset                    // Kz-Resume
+	byOffset                    // Kz-Session
 )
 
 const controlMark = "\uf0ff"
@@ -71,11 +71,11 @@ func (r *roamer) request(address string, lines ...string) *http.Response {
 // begin opens a session at the first member, and receives one message.
 func (r *roamer) begin() {
 	r.site.t.Helper()
-	ask := map[resumption]string{bySocket: "Kz-Resume: word", byEventID: "Accept: */*", byOffset: "Kz-Resume: stream"}[r.by]
+	ask := map[resumption]string{bySocket: "Kz-Session: word", byEventID: "Accept: */*", byOffset: "Kz-Session: stream"}[r.by]
 	before, _ := r.site.backend.counts()
 	res := r.request(r.site.behind, ask)
 	defer r.site.t.Cleanup(func() { res.Body.Close() })
-	switch fields := strings.Fields(res.Header.Get("Kz-Resume")); r.by {
+	switch fields := strings.Fields(res.Header.Get("Kz-Session")); r.by {
 	case bySocket:
 		fields = strings.Fields(r.readMessage())
 		r.secret, r.id = fields[1], fields[2]
@@ -145,9 +145,9 @@ func (r *roamer) comeBack(address string) int {
 	r.site.t.Helper()
 	before, _ := r.site.backend.counts()
 	res := r.request(address, map[resumption]string{
-		bySocket:  "Kz-Resume: word." + r.id,
+		bySocket:  "Kz-Session: word." + r.id,
 		byEventID: fmt.Sprintf("Last-Event-ID: kz.%s.%s.%d", r.id, r.secret, r.position),
-		byOffset:  fmt.Sprintf("Kz-Resume: %s %d", r.secret, r.position),
+		byOffset:  fmt.Sprintf("Kz-Session: %s %d", r.secret, r.position),
 	}[r.by])
 	r.site.t.Cleanup(func() { res.Body.Close() })
 	switch {
