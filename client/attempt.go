@@ -31,7 +31,9 @@ func (d *dialer) prepare(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.o.HandshakeTimeout)
 	defer cancel()
+	d.preparing.Lock()
 	err := d.o.Prepare(ctx, &a)
+	d.preparing.Unlock()
 	if err == nil {
 		err = d.begin(a)
 	}

@@ -26,15 +26,18 @@ func Text(s string) Message { return Message{Text: true, Data: []byte(s)} }
 // goroutine. Messages are read one at a time: while nobody calls Read, a few
 // are buffered and then the peer is held back, and its pings
 // go unanswered. Every Conn must be closed, or read until its end.
+//
+// At a service with kz:client.grace, a Conn outlasts its network connection; see Options.NoResume.
 type Conn struct {
-	raw    net.Conn
-	o      *Options
-	uri    string
-	addr   netip.Addr
-	header http.Header
-	in     reader
-	first  *Message // read before start
-	move   string   // the message that asks us to move; "" for none
+	raw     net.Conn
+	o       *Options
+	uri     string
+	addr    netip.Addr
+	header  http.Header
+	in      reader
+	first   *Message   // read before start
+	session *resumable // if set, it carries the messages, and raw is nil
+	move    string     // the message that asks us to move; "" for none
 
 	// Owned by the goroutine of Client.Run.
 	follows bool   // we have asked for marks
@@ -133,6 +136,9 @@ func (c *Conn) Write(ctx context.Context, m Message) error {
 	c.owed.Add(1)
 	c.noteSend()
 	defer c.noteSend() // a long message takes its time
+	if c.session != nil {
+		return c.session.write(ctx, m)
+	}
 	return c.write(ctx, op, m.Data)
 }
 
@@ -161,7 +167,11 @@ func (c *Conn) Close(code wsproto.Code, reason string) error {
 		c.inbox.grow(true) // its reader may be the caller
 		timer := time.NewTimer(c.o.CloseTimeout)
 		defer timer.Stop()
-		c.sendClose(code, reason)
+		if c.session != nil {
+			c.session.close(code, reason)
+		} else {
+			c.sendClose(code, reason)
+		}
 		select {
 		case <-c.done:
 		case <-timer.C:
@@ -184,7 +194,9 @@ func (c *Conn) end(e *CloseError) {
 		e = c.why
 	}
 	c.ended, c.err = true, e
-	c.raw.Close()
+	if c.raw != nil {
+		c.raw.Close()
+	}
 	close(c.done)
 }
 

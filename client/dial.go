@@ -5,10 +5,13 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"strconv"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -44,6 +47,11 @@ type dialer struct {
 	late     int          // attempts since then that ended without an answer in time
 	cursor   cursor       // of a Client in a feed
 	sessions sessionCache
+
+	word      string      // by which we ask for a resumable session
+	preparing *sync.Mutex // held during Options.Prepare; shared with the dialers of returns
+	sessionID string      // in a dialer of returns, as is session
+	session   *Conn
 }
 
 func newDialer(uri string, o Options) (*dialer, error) {
@@ -51,7 +59,8 @@ func newDialer(uri string, o Options) (*dialer, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dialer{o: o, uri: uri, cursor: cursor{unpinned: make(chan struct{}, 1)}}
+	d := &dialer{o: o, uri: uri, cursor: cursor{unpinned: make(chan struct{}, 1)}, preparing: new(sync.Mutex)}
+	d.word = strconv.FormatUint(rand.Uint64(), 36)
 	// What cannot be sent is told now, not at every attempt.
 	return d, d.begin(Attempt{URI: uri, Header: o.Header, Subprotocols: o.Subprotocols})
 }
@@ -77,6 +86,9 @@ func (d *dialer) dial(ctx context.Context) (c *Conn, err error) {
 	d.stays = refused() || d.stays && err == nil
 	if refused() {
 		err = fmt.Errorf("%w: %w", errNotTaken, err)
+	}
+	if err == nil && d.session == nil && c.header.Get(sessionHeader) == d.word {
+		c, err = d.beginSession(ctx, c)
 	}
 	switch {
 	case err == nil:
@@ -172,6 +184,9 @@ func (d *dialer) upgrade(ctx context.Context, first *contact, u *url.URL) (c *Co
 	c.in.lim.RSV1 = a.small
 	if d.mover != "" {
 		c.move = "\uf0ffM" + d.mover
+	}
+	if d.session != nil {
+		c.move, c.moves = d.session.move, d.session.moves
 	}
 	c.follows = d.follows()
 	if d.o.InBand && !d.stays {

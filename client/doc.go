@@ -28,6 +28,12 @@
 // the old one ends, and [Closed] and [Open] follow each other at once, with
 // State.Moved set (docs/clients.md).
 //
+// # Resumable sessions and streams
+//
+// At a service with kz:client.grace, a lost network connection ends nothing: the [Conn] returns by itself, at any
+// member, and no message is lost or repeated. [Transport] does the same for event streams over net/http
+// (docs/resumable-streams.md).
+//
 // # A feed without gaps
 //
 // A broadcast with kz:resume names the places in its feed. A Client comes back to its place, at whatever
@@ -53,5 +59,5 @@
 // followed, be they HTTP answers or directives inside the opened socket.
 //
 // A Conn owns two goroutines, one that reads and one that pings and answers
-// pings; both have ended when [Conn.Close] returns.
+// pings, and a resumable one three more. All have ended when [Conn.Close] returns.
 package client

@@ -41,13 +41,32 @@ func (b *inbox) put(m Message) bool {
 	if len(b.list) >= inboxSize && (!b.grown && !b.closing || b.bytes >= maxInboxBytes) {
 		return false
 	}
+	b.append(m)
+	return true
+}
+
+// force appends m even if the inbox is full.
+func (b *inbox) force(m Message) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.append(m)
+}
+
+// append adds m. Held lock: mu.
+func (b *inbox) append(m Message) {
 	if len(b.list) == 0 {
 		b.list = b.initial[:0]
 	}
 	b.list = append(b.list, m)
 	b.bytes += len(m.Data) + perMessage
 	signal(b.ready)
-	return true
+}
+
+// size returns the number of messages and the sum of their lengths.
+func (b *inbox) size() (messages, bytes int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.list), b.bytes - len(b.list)*perMessage
 }
 
 // take removes the oldest message, or returns false if there is none.

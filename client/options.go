@@ -72,6 +72,10 @@ type Options struct {
 	// MaxMessage is the longest message received, in bytes; 0 means 16 MiB,
 	// negative no limit. A longer one fails the connection with 1009.
 	MaxMessage int64
+	// NoResume declines a resumable session. Otherwise, at a service with kz:client.grace, a [Conn] whose network
+	// connection is lost makes a new one unnoticed: each message arrives once and in order, and Write waits only while
+	// the gateway's window is full. It ends with [ErrSessionLost] if that does not succeed in time.
+	NoResume bool
 	// Retry shapes the waits of a [Client]; Dial ignores it.
 	Retry Retry
 

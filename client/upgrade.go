@@ -109,6 +109,9 @@ func (d *dialer) handshake(u *url.URL) (*wsproto.Handshake, error) {
 	if d.mover != "" && d.header.Get(moveHeader) == "" {
 		h.Headers = append(h.Headers, http1.Field{Name: []byte(moveHeader), Value: []byte(d.mover)})
 	}
+	if !d.o.NoResume && d.header.Get(sessionHeader) == "" {
+		h.Headers = append(h.Headers, http1.Field{Name: []byte(sessionHeader), Value: []byte(strings.TrimSuffix(d.word+"."+d.sessionID, "."))})
+	}
 	if u.User != nil && d.header.Get("Authorization") == "" {
 		h.Headers = append(h.Headers, http1.Field{Name: []byte("Authorization"), Value: []byte(basic(u.User))})
 	}

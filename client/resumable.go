@@ -1,0 +1,196 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// sessionHeader asks a gateway for a session that outlasts its connection, or names the session that a request returns to.
+// docs/reference/protocol.md has the control messages.
+const sessionHeader = "Kz-Session"
+
+// ErrSessionLost is the cause of a [*CloseError], or of a failed response body, that could not be resumed.
+var ErrSessionLost = errors.New("session lost")
+
+// A resumable carries the messages of a [Conn] over a series of other Conns, its links. Each side numbers its messages,
+// and on a new link resends those that the other lacks. The Conn that the application holds has no socket of its own.
+type resumable struct {
+	conn     *Conn
+	dialer   *dialer // of returns; owned by run
+	secret   string
+	grace    time.Duration
+	window   int
+	attempts int // to return; owned by run
+
+	wakeSender chan struct{}
+	hasRoom    chan struct{} // holds a token after an acknowledgement
+
+	mu           sync.Mutex
+	outbox       []Message // not acknowledged yet
+	outboxCost   int
+	acknowledged uint64      // the number of messages before those
+	sent         int         // how many of outbox the present link has been given
+	closing      *CloseError // after Close; the last message of outbox is then the end
+	blocked      bool        // a Write waits for room in the window
+	asks         bool        // the gateway is yet to be told so
+	received     tally
+	told         tally // the part of received that the gateway knows of
+}
+
+// A tally counts messages and what they cost in the window.
+type tally struct{ messages, cost uint64 }
+
+// messageCost is what a message counts in the window besides its bytes.
+const messageCost = 16
+
+// beginSession reads the gateway's greeting on link, and returns the connection for the application.
+func (d *dialer) beginSession(ctx context.Context, link *Conn) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.o.HandshakeTimeout)
+	defer cancel()
+	s := &resumable{wakeSender: make(chan struct{}, 1), hasRoom: make(chan struct{}, 1)}
+	greeting, err := link.Read(ctx)
+	var id string
+	var graceMillis int64
+	if letter, fields := parseControl(greeting, d.word); err == nil && letter != 'S' {
+		err = fmt.Errorf("%w: no greeting", ErrHandshake)
+	} else if err == nil {
+		_, err = fmt.Sscan(fields, &s.secret, &id, &s.window, &graceMillis)
+	}
+	if err != nil {
+		link.abandon()
+		return nil, err
+	}
+	c := newConn(nil, nil, link.o)
+	c.uri, c.header, c.addr, c.follows, c.move, c.moves, c.session = link.uri, link.header, link.addr, link.follows, link.move, link.moves, s
+	s.conn, s.grace, s.dialer = c, time.Duration(graceMillis)*time.Millisecond, d.forReturns(id, c)
+	c.running.Go(func() { s.run(link) })
+	return c, nil
+}
+
+// parseControl returns the letter and the fields of a control message with that tag, or 0.
+func parseControl(m Message, tag string) (letter byte, fields string) {
+	rest, isMarked := bytes.CutPrefix(m.Data, []byte(markSign))
+	if !m.Text || !isMarked || len(rest) == 0 || !bytes.HasPrefix(rest[1:], []byte(tag)) {
+		return 0, ""
+	}
+	return rest[0], strings.TrimPrefix(string(rest[1+len(tag):]), " ")
+}
+
+func (s *resumable) control(letter byte, format string, args ...any) Message {
+	return Text(markSign + string(letter) + s.secret + " " + fmt.Sprintf(format, args...))
+}
+
+// parseEnd reads the fields of E and X.
+func parseEnd(fields string) *CloseError {
+	number, reason, _ := strings.Cut(fields, " ")
+	code, err := strconv.ParseUint(number, 10, 16)
+	if err != nil {
+		code = uint64(wsproto.CodeAbnormal)
+	}
+	e := &CloseError{Code: wsproto.Code(code), Reason: reason, Remote: true}
+	if e.Code == wsproto.CodeAbnormal {
+		e.Remote, e.Err = false, ErrSessionLost
+	}
+	return e
+}
+
+func sessionLost(cause error) *CloseError {
+	return &CloseError{Code: wsproto.CodeAbnormal, Err: fmt.Errorf("%w: %w", ErrSessionLost, cause)}
+}
+
+// run serves one link after the other until the session ends.
+func (s *resumable) run(link *Conn) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	watcher.Go(func() {
+		<-s.conn.done
+		cancel()
+	})
+	var end *CloseError
+	for end == nil {
+		if end = s.serve(ctx, link); end == nil {
+			s.dialer.blame(link.addr)
+			link, end = s.comeBack(ctx)
+		}
+	}
+	s.conn.end(end)
+}
+
+// serve exchanges messages on link. It returns the end of the session, or nil if only the link has ended.
+func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
+	defer link.abandon()
+	sending, stop := context.WithCancel(ctx)
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	defer stop()
+	sender.Go(func() { s.send(sending, link) })
+	for {
+		m, err := link.Read(ctx)
+		if err != nil {
+			return s.endAfter(err)
+		}
+		switch letter, fields := parseControl(m, s.secret); letter {
+		case 'A':
+			if err := s.acknowledge(fields); err != nil {
+				return sessionLost(err)
+			}
+		case 'E':
+			s.confirmEnd(ctx, link)
+			return parseEnd(fields)
+		case 'X':
+			return parseEnd(fields)
+		default:
+			s.deliver(m)
+		}
+	}
+}
+
+// endAfter returns the end of the session if the error of a link amounts to one.
+func (s *resumable) endAfter(err error) *CloseError {
+	if _, broke := errors.AsType[*wsproto.CloseError](err); broke { // the same message would come again
+		return &CloseError{Code: closeCode(err), Err: errors.Unwrap(err)}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.outbox) == 0 {
+		return s.closing
+	}
+	return nil
+}
+
+// confirmEnd acknowledges the gateway's E, so that it need not wait for a return.
+func (s *resumable) confirmEnd(ctx context.Context, link *Conn) {
+	ctx, cancel := context.WithTimeout(ctx, link.o.CloseTimeout)
+	defer cancel()
+	if link.Write(ctx, s.control('A', "%d", s.received.messages+1)) == nil {
+		link.sendClose(wsproto.CodeNormal, "")
+	}
+}
+
+// deliver never blocks, or acknowledgements would wait behind data. The window bounds the inbox instead.
+func (s *resumable) deliver(m Message) {
+	if s.conn.owed.Load() > 0 {
+		s.conn.owed.Add(-1)
+	}
+	s.mu.Lock()
+	s.received.messages++
+	s.received.cost += uint64(len(m.Data)) + messageCost
+	s.conn.inbox.force(m)
+	s.mu.Unlock()
+	signal(s.wakeSender)
+}
+
+// abandon closes the socket without a closing handshake, and waits for the goroutines.
+func (c *Conn) abandon() {
+	c.lost(context.Canceled)
+	c.running.Wait()
+}

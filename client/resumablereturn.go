@@ -1,0 +1,112 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/backoff"
+)
+
+// The backoff between two attempts to return, for WebSockets and streams.
+const (
+	minReturnDelay = 100 * time.Millisecond
+	maxReturnDelay = 2 * time.Second
+)
+
+var errNoReturns = errors.New("the member does not know resumable sessions")
+
+func returnDelay(failures int) time.Duration {
+	return rand.N(backoff.Exponential(minReturnDelay, maxReturnDelay, failures))
+}
+
+// forReturns returns a dialer for the links of a session. It runs beside d, which may be looking for a connection to move to.
+func (d *dialer) forReturns(id string, session *Conn) *dialer {
+	r := &dialer{o: d.o, uri: d.uri, origin: d.origin, header: d.header, protocols: d.protocols, preparing: d.preparing, word: d.word, sessionID: id, session: session}
+	r.o.TLS, r.o.InBand, r.o.Rand = d.tlsConfig(), false, rand.Float64
+	return r
+}
+
+// comeBack tries to return for the whole grace period. It returns a link that the gateway has accepted, or the end.
+func (s *resumable) comeBack(ctx context.Context) (*Conn, *CloseError) {
+	ctx, cancel := context.WithTimeout(ctx, s.grace)
+	defer cancel()
+	for failures, renewed := 0, false; ; failures++ {
+		link, end, err := s.tryReturn(ctx)
+		if err == nil {
+			return link, end
+		}
+		if s.dialer.final(err) || errors.Is(err, errNoReturns) || renewed && expired(err) || !sleep(ctx, returnDelay(failures)) {
+			return nil, sessionLost(errors.New(err.Error())) // unwrapped, a refusal would end the Client too
+		}
+		renewed = expired(err)
+	}
+}
+
+// tryReturn makes one attempt. Without an error, either the link or the end is set.
+func (s *resumable) tryReturn(ctx context.Context) (link *Conn, end *CloseError, err error) {
+	if link, err = s.dialer.dial(ctx); err != nil {
+		return nil, nil, err
+	}
+	if end, err = s.prove(ctx, link); end != nil || err != nil {
+		link.abandon()
+		return nil, end, err
+	}
+	return link, nil, nil
+}
+
+// prove shows the secret on a new link, and goes on from the count that the gateway replies with.
+func (s *resumable) prove(ctx context.Context, link *Conn) (*CloseError, error) {
+	if link.header.Get(sessionHeader) != s.dialer.word {
+		return nil, errNoReturns
+	}
+	ctx, cancel := context.WithTimeout(ctx, link.o.HandshakeTimeout)
+	defer cancel()
+	for {
+		m, err := link.Read(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("return: %s", err.Error()) // no close code of a link is final
+		}
+		letter, fields := parseControl(m, s.dialer.word)
+		if letter == 0 {
+			letter, fields = parseControl(m, s.secret)
+		}
+		switch letter {
+		case 'R':
+			s.attempts++
+			if err := link.Write(ctx, s.control('C', "%d %d", s.attempts, s.received.messages)); err != nil {
+				return nil, fmt.Errorf("return: %s", err.Error())
+			}
+		case 'C':
+			return s.rewind(fields), nil
+		case 'X':
+			return cmp.Or(s.closedCleanly(), parseEnd(fields)), nil
+		default:
+			return nil, errNoReturns
+		}
+	}
+}
+
+// rewind has the next link begin behind the gateway's count.
+func (s *resumable) rewind(count string) *CloseError {
+	if err := s.acknowledge(count); err != nil {
+		return sessionLost(err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sent, s.told, s.asks = 0, s.received, s.blocked
+	return nil
+}
+
+// closedCleanly returns the end if Close was called and every message before that is acknowledged, or else nil.
+func (s *resumable) closedCleanly() *CloseError {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.outbox) > 1 {
+		return nil
+	}
+	return s.closing
+}

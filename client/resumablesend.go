@@ -1,0 +1,158 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// ackInterval is the longest that an acknowledgement waits; the gateway expects one within 5 s.
+const ackInterval = 4 * time.Second
+
+// write adds m to the outbox once the window has room, whether or not there is a link.
+func (s *resumable) write(ctx context.Context, m Message) error {
+	c := s.conn
+	select {
+	case c.lock <- struct{}{}:
+		defer func() { <-c.lock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-c.done:
+		return c.err
+	}
+	defer s.unblock()
+	for ctx.Err() == nil && !c.over() {
+		added, err := s.add(m)
+		signal(s.wakeSender)
+		if added || err != nil {
+			return err
+		}
+		select {
+		case <-s.hasRoom:
+		case <-ctx.Done():
+		case <-c.done:
+		}
+	}
+	if c.over() {
+		return c.err
+	}
+	return ctx.Err()
+}
+
+// add reports whether the window had room for m.
+func (s *resumable) add(m Message) (added bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing != nil {
+		return false, errClosing
+	}
+	if len(s.outbox) > 0 && s.outboxCost+len(m.Data)+messageCost > s.window {
+		s.asks, s.blocked = s.asks || !s.blocked, true
+		return false, nil
+	}
+	s.push(Message{m.Text, bytes.Clone(m.Data)})
+	return true, nil
+}
+
+// push appends m to the outbox. Held lock: mu.
+func (s *resumable) push(m Message) {
+	s.outbox, s.outboxCost = append(s.outbox, m), s.outboxCost+len(m.Data)+messageCost
+}
+
+func (s *resumable) unblock() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.blocked = false
+}
+
+// close sends the end behind all messages. It needs no room in the window.
+func (s *resumable) close(code wsproto.Code, reason string) {
+	const maxReason = 123 // as in a Close frame
+	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
+	s.mu.Lock()
+	s.closing = &CloseError{Code: code, Reason: reason}
+	s.push(s.control('E', "%d %s", uint16(code), reason))
+	s.mu.Unlock()
+	signal(s.wakeSender)
+	signal(s.hasRoom)
+}
+
+// acknowledge drops the messages that the gateway has counted.
+func (s *resumable) acknowledge(text string) error {
+	count, err := strconv.ParseUint(text, 10, 64)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil || count < s.acknowledged || count-s.acknowledged > uint64(s.sent) {
+		return fmt.Errorf("the gateway has counted %q messages, not %d to %d", text, s.acknowledged, s.acknowledged+uint64(s.sent))
+	}
+	n := int(count - s.acknowledged)
+	for _, m := range s.outbox[:n] {
+		s.outboxCost -= len(m.Data) + messageCost
+	}
+	clear(s.outbox[:n])
+	s.outbox, s.sent, s.acknowledged = s.outbox[n:], s.sent-n, count
+	signal(s.hasRoom)
+	return nil
+}
+
+// send writes messages and acknowledgements to link until that or ctx ends.
+func (s *resumable) send(ctx context.Context, link *Conn) {
+	tick := time.NewTicker(ackInterval)
+	defer tick.Stop()
+	s.mu.Lock()
+	first := s.control('A', "%d", s.told.messages) // shows the gateway that the client speaks the protocol
+	s.mu.Unlock()
+	for m, ok, isAckDue := first, true, false; ; m, ok = s.next(isAckDue) {
+		if isAckDue = false; ok {
+			if link.Write(ctx, m) != nil {
+				return
+			}
+			continue
+		}
+		select {
+		case <-s.wakeSender:
+		case <-s.conn.inbox.notFull:
+		case <-tick.C:
+			isAckDue = true
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// next returns what is to be sent now, if anything.
+func (s *resumable) next(isAckDue bool) (m Message, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	taken := s.taken()
+	switch untold := taken.cost - s.told.cost; {
+	case untold >= uint64(s.window/4), untold > 0 && isAckDue:
+		s.told = taken
+		return s.control('A', "%d", taken.messages), true
+	case s.sent < len(s.outbox):
+		s.sent++
+		return s.outbox[s.sent-1], true
+	case s.asks:
+		s.asks, s.told = false, taken
+		return s.control('Q', "%d", taken.messages), true
+	}
+	return m, false
+}
+
+// taken returns what may be acknowledged: the messages that the application has read. While it waits in Write or Close,
+// the backend may wait for it to read, so unread messages count too, within the limit of the inbox. Held lock: mu.
+func (s *resumable) taken() tally {
+	unread, bytes := s.conn.inbox.size()
+	if (s.blocked || s.closing != nil) && bytes < maxInboxBytes {
+		return s.received
+	}
+	if uint64(unread) > s.received.messages-s.told.messages {
+		return s.told
+	}
+	return tally{s.received.messages - uint64(unread), s.received.cost - uint64(bytes+unread*messageCost)}
+}
