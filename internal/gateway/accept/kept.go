@@ -102,7 +102,7 @@ func (p *Passage) Continue(number int, open func(session.Transport) session.Hand
 	if number >= 0 && number < len(p.Streams) && p.Streams[number].UDP != nil {
 		p.Resumed[number] = true
 		c := p.Streams[number].UDP
-		if k := p.Listeners.udpAt(c.Accept); k != nil && k.inherited != nil {
+		if k := udpAt(p.Listeners.sockets, c.Accept); k != nil && k.inherited != nil {
 			k.inherited.Resume(c, p.Listeners.Workers[p.Loop.Index()].Worker, p.tracked(number, open))
 		}
 		return
@@ -290,8 +290,8 @@ func (p *Passage) opener(number int) func(accepted) session.Handler {
 	}
 }
 
-func (ls *Listeners) udpAt(addr netip.AddrPort) *socket {
-	for _, k := range ls.sockets {
+func udpAt(sockets []*socket, addr netip.AddrPort) *socket {
+	for _, k := range sockets {
 		if k.udp && k.addr == addr {
 			return k
 		}
@@ -323,7 +323,7 @@ func (ls Handover) Keep() (listening []engine.KeptListener, datagrams []datagram
 func (ls *Listeners) Inherit(list []datagrams.KeptSocket) {
 	for i := range list {
 		s := &list[i]
-		k := ls.udpAt(s.Addr)
+		k := udpAt(ls.sockets, s.Addr)
 		if k == nil || k.owner.AcceptOptions.UDPInterface != s.Interface {
 			inherit.Close(s.FD)
 			continue

@@ -24,7 +24,7 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 	}
 	others := m.addressesOfOthers(ctx)
 	seen := make(map[string]bool)
-	for _, a := range m.balancerAccepts() {
+	for _, a := range balancerAccepts(m.Config.Services) {
 		host, bind := a.URI.Host, a.Bind
 		if _, literal := a.URI.Addr(); literal || host == "localhost" || a.URI.Iface != "" || bind.Pipe != "" || seen[host+bind.Socket()] {
 			continue
@@ -52,8 +52,8 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 }
 
 // balancerAccepts are where clients come who are sent to a member.
-func (m *Members) balancerAccepts() (list []*conf.Accept) {
-	for _, s := range m.Config.Services {
+func balancerAccepts(services []*conf.Service) (list []*conf.Accept) {
+	for _, s := range services {
 		if s.Type == "balancer" && s.Tolerated == "" {
 			list = append(list, s.Accepts...)
 		}
