@@ -133,14 +133,18 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 	b.headers = append(b.headers, req.Header)
 	b.mu.Unlock()
 	io.Copy(&b.received, req.Body)
+	session := ""
+	if id := req.Header.Get(sessionIDHeader); id != "" {
+		session = sessionIDHeader + ": " + id + "\r\n"
+	}
 	const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s\r\n"
 	switch upgrade := req.Header.Get("Upgrade"); {
 	case strings.EqualFold(upgrade, "websocket"):
 		sum := sha1.Sum([]byte(req.Header.Get("Sec-WebSocket-Key") + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
-		fmt.Fprintf(conn, switching, upgrade, "Sec-WebSocket-Accept: "+base64.StdEncoding.EncodeToString(sum[:])+"\r\n")
+		fmt.Fprintf(conn, switching, upgrade, "Sec-WebSocket-Accept: "+base64.StdEncoding.EncodeToString(sum[:])+"\r\n"+session)
 		b.echoFrames(conn, in)
 	case upgrade != "":
-		fmt.Fprintf(conn, switching, upgrade, "")
+		fmt.Fprintf(conn, switching, upgrade, session)
 		b.echoBytes(conn, in)
 	case strings.HasSuffix(req.URL.Path, "/events"):
 		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
@@ -148,7 +152,7 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\ndata: %s\n\n\r\n", len(text)+8, text) }})()
 		io.Copy(io.Discard, in)
 	case strings.HasSuffix(req.URL.Path, "/stream"):
-		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
+		io.WriteString(conn, "HTTP/1.1 200 OK\r\n"+session+"Content-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\n%s\r\n", len(text), text) }})()
 		io.Copy(io.Discard, in)
 	case req.URL.Path == "/text.txt":
@@ -158,7 +162,7 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 		if req.URL.Path != "/" { // a health check
 			b.add(nil)()
 		}
-		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\npage")
+		io.WriteString(conn, "HTTP/1.1 200 OK\r\n"+session+"Content-Length: 4\r\n\r\npage")
 		return true
 	}
 	return false

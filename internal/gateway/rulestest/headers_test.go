@@ -3,6 +3,7 @@ package rulestest
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -86,6 +87,24 @@ func keepsSourceHeadersOfPrivatePeers(c *cell) {
 	c.connect(c.subject).wantServed().close()
 	c.connect(c.bystander, forgeSource).wantServed()
 	c.wantSources(kept, c.sourceOf(c.subject.address), c.sourceOf(c.bystander.address))
+}
+
+// sessionIDHeader is repeated by the backend in its response.
+const sessionIDHeader = "Mcp-Session-Id"
+
+// pinsSessionID sends an ID whose backend is gone. The remaining backend must get the bare ID, and the client a new pin.
+func pinsSessionID(c *cell) {
+	const stale = "kz0123456789abcdef.session-1"
+	c.service.properties += element("kz:connect.policy", "hash") + element("kz:connect.hash", "session-header:"+sessionIDHeader)
+	c.start()
+	c.occupy()
+	cl := c.enter(c.subject, func(req *http.Request) { req.Header.Set(sessionIDHeader, stale) })
+	c.reload()
+	c.release()
+	got := cl.wantAdmitted().observed().response.Header.Get(sessionIDHeader)
+	if got == stale || !regexp.MustCompile(`^kz[0-9a-f]{16}\.session-1$`).MatchString(got) {
+		c.t.Errorf("the client got the ID %q, want session-1 behind the pin of its new backend", got)
+	}
 }
 
 func keepsPath(c *cell) {

@@ -44,6 +44,10 @@ var rules = []rule{
 		condition(path.sendsOwnRequest).exempt("no header of the client reaches the backend"),
 		always.check(keepsSourceHeadersOfPrivatePeers),
 	}},
+	{name: "session-header", clauses: []clause{
+		servesBelow.check(pinsSessionID),
+		always.exempt("no header of the client reaches a backend"),
+	}},
 	{name: "bare-path", clauses: []clause{ofType("http.proxy").check(servesPathWithoutSlash), always.exempt("other types never needed a trailing slash")}},
 	{name: "keep-path", clauses: []clause{ofType("http.redirect").check(keepsPath), always.exempt("only http.redirect has the option")}},
 	{name: "fallback", clauses: []clause{ofType("directory").check(fallsBackBehindTheLogin), always.exempt("only directory has the option")}},
