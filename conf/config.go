@@ -39,7 +39,8 @@ type Config struct {
 	Skipped int // elements and attributes without effect, of which findings tell
 
 	files      Files
-	rootedDirs []rootedDir
+	rootedDirs []writtenPath
+	fallbacks  []writtenPath
 }
 
 // Files are the texts that the configuration was read from.

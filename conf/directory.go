@@ -76,10 +76,10 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 	if p.has("directory") {
 		d.Directory = l.webPath(n, p.nodes["directory"], l.cfg.WebDir)
 		if written := p.text("directory"); strings.HasPrefix(written, "/") && d.Directory != l.cfg.WebDir && !holdsCommandCenter(n) {
-			l.cfg.rootedDirs = append(l.cfg.rootedDirs, rootedDir{s, written, p.pos("directory")})
+			l.cfg.rootedDirs = append(l.cfg.rootedDirs, writtenPath{s, written, p.pos("directory")})
 		}
 	}
-	l.checkFallback(n, d, p)
+	l.checkFallback(n, s, p)
 	d.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 	if p.has("error-pages-directory") {
 		d.ErrorPages = l.webPath(n, p.nodes["error-pages-directory"], d.ErrorPages)
@@ -102,14 +102,15 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 	l.resolveMIME(n, s)
 }
 
-// A rootedDir is a <directory> that begins with a slash, and is relative to the web root all the same.
-type rootedDir struct {
+// A writtenPath is a path in the properties of a directory service, which CheckDirectories looks for on disk.
+type writtenPath struct {
 	service *Service
 	written string
 	pos     Pos
 }
 
-// CheckDirectories warns of each <directory> that reads like an absolute path, and does not exist where it really leads.
+// CheckDirectories warns of each <directory> that reads like an absolute path, and does not exist where it really leads,
+// and of each <kz:fallback> that an existing directory lacks.
 func (c *Config) CheckDirectories() (found Diagnostics) {
 	for _, d := range c.rootedDirs {
 		resolved := d.service.Directory.Directory
@@ -119,17 +120,29 @@ func (c *Config) CheckDirectories() (found Diagnostics) {
 				shown(d.service.Name), d.written, resolved, &url.URL{Scheme: "file", Path: d.written})})
 		}
 	}
+	for _, f := range c.fallbacks {
+		d := f.service.Directory
+		_, dirErr := os.Stat(d.Directory)
+		if _, err := os.Stat(filepath.Join(d.Directory, d.Fallback)); dirErr == nil && errors.Is(err, fs.ErrNotExist) {
+			found = append(found, Diagnostic{Pos: f.pos, Rule: "S-10", Severity: Warning, Text: fmt.Sprintf(
+				"service %q: <kz:fallback> %q does not exist in %s, so deep links get 404; create the file, or correct its name",
+				shown(f.service.Name), shown(f.written), d.Directory)})
+		}
+	}
 	return found
 }
 
-func (l *loader) checkFallback(n *node, d *DirectoryProperties, p settings) {
+func (l *loader) checkFallback(n *node, s *Service, p settings) {
+	d := s.Directory
 	if d.Fallback == "" {
 		return
 	}
 	d.Fallback = strings.TrimPrefix(strings.TrimPrefix(d.Fallback, "/"), "./")
-	if !fs.ValidPath(d.Fallback) || d.Fallback == "." || strings.ContainsAny(d.Fallback, `\:?$`) || slices.Contains(switchWords, strings.ToLower(d.Fallback)) {
+	if !fs.ValidPath(d.Fallback) || d.Fallback == "." || strings.ContainsAny(d.Fallback, `\:?$"`) || strings.Contains(d.Fallback, " =") || slices.Contains(switchWords, strings.ToLower(d.Fallback)) {
 		l.errorf(p.pos("kz:fallback"), "S-10", "%s: <kz:fallback> %q is not a file in <directory>; write its path from there, such as index.html", l.service(n), shown(p.text("kz:fallback")))
+		return
 	}
+	l.cfg.fallbacks = append(l.cfg.fallbacks, writtenPath{s, p.text("kz:fallback"), p.pos("kz:fallback")})
 }
 
 // webPath resolves a directory against base, even with a leading slash; only a

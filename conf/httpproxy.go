@@ -2,6 +2,7 @@ package conf
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/service/mode"
@@ -67,6 +68,9 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	l.checkClientWindow(n, s, p)
 	for _, a := range s.Accepts {
 		l.checkNoQuery(a.Pos, n, "accept", a.URI)
+		if strings.HasSuffix(a.URI.Path, "*") { // Caddy's spelling of a prefix would match only a literal asterisk
+			l.errorf(a.Pos, "S-9", "%s: accept %s ends in an asterisk, but a path takes its subpaths without one; remove it", l.service(n), a.URI)
+		}
 	}
 	for _, c := range n.all("connect") {
 		if u, err := ParseURI(c.text); err == nil && slices.Contains(s.Connects, u) {

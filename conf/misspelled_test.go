@@ -1,6 +1,8 @@
 package conf
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -45,5 +47,36 @@ func TestWildcardHostsAndUnixSocketsAreCalledUnsupported(t *testing.T) {
 	}
 	if got := faultsOfService("<accept>http://*.example.com/</accept><connect>unix:/run/a.sock</connect><type>http.proxy</type>"); !strings.Contains(got, wildcard) || !strings.Contains(got, unix) {
 		t.Errorf("in a file: %s", got)
+	}
+}
+
+func TestPrefixWithAnAsteriskIsExplained(t *testing.T) {
+	for path, refused := range map[string]bool{"/api*": true, "/api/*": true, "/*": true, "/api": false, "/*/": false} {
+		got := faultsOfService("<accept>http://a:80" + path + "</accept><connect>http://b:80/</connect><type>http.proxy</type>")
+		if strings.Contains(got, "takes its subpaths without one; remove it") != refused {
+			t.Errorf("%s: want refused %v, got %s", path, refused, got)
+		}
+	}
+}
+
+func TestFallbackWithNginxArgumentsOrQuotesIsRefused(t *testing.T) {
+	for _, value := range []string{"/index.html =404", `"index.html"`} {
+		_, found := parseIn(t.TempDir(), "a.xml", directoryWith(element("directory", "/")+element("kz:fallback", value)), "")
+		if !strings.Contains(found.String(), "such as index.html") {
+			t.Errorf("%s: got %s", value, found)
+		}
+	}
+}
+
+func TestMistypedFallbackFileGetsAWarning(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "index.html"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, warned := range map[string]bool{"index.html": false, "index.htm": true} {
+		c := mustParse(t, "a.xml", directoryWith(element("directory", "file://"+filepath.ToSlash(dir))+element("kz:fallback", name)))
+		if got := c.CheckDirectories().String(); strings.Contains(got, "correct its name") != warned {
+			t.Errorf("%s: want a warning %v, got %q", name, warned, got)
+		}
 	}
 }
