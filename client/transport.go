@@ -137,7 +137,9 @@ func (s *stream) tryReturn(timeout time.Duration) (isFinal bool, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer time.AfterFunc(timeout, cancel).Stop()
 	offset := strconv.FormatInt(s.offset, 10)
-	res, err := s.ask(ctx, offset) //nolint:bodyclose // it becomes s.body
+	req := s.requestFor(ctx, offset)
+	req.Close = true                  // or HTTP/2 would send every attempt on the connection that has gone silent
+	res, err := s.base.RoundTrip(req) //nolint:bodyclose // it becomes s.body
 	if err != nil {
 		cancel()
 		return false, err
@@ -169,14 +171,14 @@ func (b cancelingBody) Close() error {
 func (s *stream) cancel() {
 	ctx, cancel := context.WithTimeout(context.Background(), returnTimeout)
 	defer cancel()
-	if res, err := s.ask(ctx, "cancel"); err == nil {
+	if res, err := s.base.RoundTrip(s.requestFor(ctx, "cancel")); err == nil {
 		res.Body.Close()
 	}
 }
 
-// ask sends a return. what is an offset, or "cancel".
-func (s *stream) ask(ctx context.Context, what string) (*http.Response, error) {
+// requestFor makes a return. what is an offset, or "cancel".
+func (s *stream) requestFor(ctx context.Context, what string) *http.Request {
 	req := s.request.Clone(ctx)
 	req.Header.Set(sessionHeader, s.secret+" "+what)
-	return s.base.RoundTrip(req)
+	return req
 }
