@@ -45,6 +45,8 @@ var drills = []drill{
 	{"flood", "one client sends 100 times its limit beside 1,000 others", drillFlood},
 	{"renew", "the certificate of a member is replaced under its clients", drillRenew},
 	{"relay", "a relayed message against a proxied one", drillRelay},
+	{"roam", "resumable clients lose their connections in every way, while members reload, upgrade and die", drillRoam},
+	{"roam-cost", "a message and an idle client with kz:client.grace against the same without", drillRoamCost},
 	{"reload", "a member reloads a hundred times under 15,000 WebSockets", drillReload},
 	{"reload-proxy", "the same with proxied pairs over TLS and event streams", drillReloadProxy},
 	{"upgrade", "a member becomes the next release, and the one before again", drillUpgrade},
