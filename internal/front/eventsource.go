@@ -39,7 +39,7 @@ func lastEventID(r *http1.Request, header []byte) []byte {
 }
 
 // readerHeaders are the request headers with which libraries built on fetch read an event stream.
-var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position", "kz-resume"}
+var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position", "kz-session"}
 
 // allowReaderHeaders adds those that the preflight req asks for to its response.
 func (req *request) allowReaderHeaders() {

@@ -230,6 +230,9 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 	v.countResponse(status)
 	out := appendHead(v.w.Out[:0], status, reason, fields)
 	switch {
+	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil:
+		// After "Connection: close", Node's fetch takes a cut for the end of a chunked body, and would not resume it.
+		out = append(out, "Keep-Alive: timeout=0\r\n"...)
 	case v.close:
 		out = append(out, "Connection: close\r\n"...)
 	case v.http10:
