@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,7 +23,8 @@ const aboutFilters = `A session must match every FILTER: field=value, !=, <, <=,
 ^= (starts with), $= (ends with), field? (is set) or !field (is not set). Quote filters
 that contain shell operators. Fields are member, id, service, type, transport, client,
 user, opened, bytesIn, bytesOut, messagesIn, messagesOut, balanced, closing, and the
-durations age and idle. Numbers may end in k, M or G:
+durations age, idle and absent (how long a resumable session has been without its client).
+Numbers may end in k, M or G:
 
   service=echo 'age>10m' 'bytesIn>=1M' client=10.1.0.0/16 '!user'`
 
@@ -200,9 +202,20 @@ func cursor(link string) (next string, ok bool) {
 
 func sessionTable(sessions []api.Session) *table {
 	l := &table{titles: []string{">ID", "MEMBER", "SERVICE", "VIA", "CLIENT", "USER", ">AGE", ">IN", ">OUT", ">MSGS IN", ">MSGS OUT"}}
+	// Scripts read the other columns, so this one is the last, and is there only when it says something.
+	showsAbsence := slices.ContainsFunc(sessions, func(s api.Session) bool { return !s.AbsentSince.IsZero() })
+	if showsAbsence {
+		l.titles = append(l.titles, ">ABSENT")
+	}
 	for _, s := range sessions {
-		l.add(fmt.Sprint(s.ID), s.Member, s.Service, s.Transport, s.From(), or(s.User), since(s.Opened),
-			size(s.BytesIn), size(s.BytesOut), size(s.MessagesIn), size(s.MessagesOut))
+		row := []string{
+			fmt.Sprint(s.ID), s.Member, s.Service, s.Transport, s.From(), or(s.User), since(s.Opened),
+			size(s.BytesIn), size(s.BytesOut), size(s.MessagesIn), size(s.MessagesOut),
+		}
+		if showsAbsence {
+			row = append(row, since(s.AbsentSince))
+		}
+		l.add(row...)
 	}
 	return l
 }

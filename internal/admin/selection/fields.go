@@ -57,8 +57,10 @@ var fields = []field{
 	{name: "messagesOut", number: func(s *api.Session) uint64 { return s.MessagesOut }},
 	{name: "balanced", flag: func(s *api.Session) bool { return s.Balanced }},
 	{name: "closing", flag: func(s *api.Session) bool { return s.Closing }},
+	{name: "absentSince", moment: func(s *api.Session) time.Time { return s.AbsentSince }},
 	{name: "age", span: func(s *api.Session) time.Time { return s.Opened }},
 	{name: "idle", span: func(s *api.Session) time.Time { return s.Active }},
+	{name: "absent", span: func(s *api.Session) time.Time { return s.AbsentSince }},
 }
 
 // Fields are the names of what sessions are filtered and sorted by.

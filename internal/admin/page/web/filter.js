@@ -14,6 +14,7 @@ export const FIELDS = {
   type: { name: 'Service type', ops: TEXT },
   age: { name: 'Age', ops: ['>', '<'], hint: '30s, 10m or 2h' },
   idle: { name: 'Idle time', ops: ['>', '<'], hint: '30s, 10m or 2h' },
+  absent: { name: 'Absent for', ops: ['>', '<'], hint: '0s, 10s or 1m' },
   bytesIn: { name: 'Bytes in', ops: NUMBER, hint: '200, 10k or 1.5M' },
   bytesOut: { name: 'Bytes out', ops: NUMBER, hint: '200, 10k or 1.5M' },
   messagesIn: { name: 'Messages in', ops: NUMBER, hint: '1000 or 10k' },

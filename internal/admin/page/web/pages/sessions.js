@@ -35,6 +35,7 @@ export function Sessions({ route }) {
     { id: 'transport', name: 'Transport', by: true, show: (s) => html`${FIELDS.transport.values[s.transport] ?? s.transport}${s.balanced && html` <small title="A balancer sent the client to this member">balanced</small>`}` },
     { id: 'age', name: 'Age', num: true, by: true, show: (s) => html`<${Ago} at=${s.opened} words="" />` },
     rows.some((s) => s.active) && { id: 'idle', name: 'Idle time', num: true, by: true, show: (s) => html`<${Ago} at=${s.active} words="" />` },
+    rows.some((s) => s.absentSince) && { id: 'absent', name: 'Absent for', num: true, by: true, show: (s) => s.absentSince && html`<${Ago} at=${s.absentSince} words="" />` },
     { id: 'bytesIn', name: 'Bytes in', num: true, by: true, show: (s) => html`<span title=${many(s.messagesIn, 'message')}>${bytes(s.bytesIn)}</span>` },
     { id: 'bytesOut', name: 'Bytes out', num: true, by: true, show: (s) => html`<span title=${many(s.messagesOut, 'message')}>${bytes(s.bytesOut)}</span>` },
     change && { name: 'Close', quiet: true, kind: 'actions', head: html`<span class="hidden">Close</span>`, show: (s) => (s.closing ? html`<small>closing</small>` : html`
