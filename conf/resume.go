@@ -37,3 +37,6 @@ func (l *loader) checkClientWindow(n *node, s *Service, p settings) {
 		l.errorf(p.pos("kz:client.window"), "E-4", "%s: <kz:client.window> %s is out of range; write a size from 4k to 4M", l.service(n), shown(p.text("kz:client.window")))
 	}
 }
+
+// ParseInterval reads a duration as a configuration writes it, such as 30, 30s or 1.5 min.
+func ParseInterval(text string) (d time.Duration, ok bool) { return parseInterval(text) }

@@ -13,13 +13,13 @@ import (
 // newFlags are the answers that are given as flags.
 type newFlags struct {
 	behind, files, fronts, certificates, pages, hosts, proxies []string
-	handover                                                   string
+	handover, grace                                            string
 	firewall, sticky, noRedirect, force                        bool
 	named                                                      bool // FILE is given
 }
 
 // planFlags are the names of the flags that describe a gateway.
-var planFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "sticky", "trusted-proxies", "no-redirect"}
+var planFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect"}
 
 // add registers the planFlags.
 func (f *newFlags) add(cmd *cobra.Command) {
@@ -32,6 +32,7 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringArrayVar(&f.pages, "pages", nil, "allowed `origins` of web pages, such as https://www.example.com")
 	p.StringArrayVar(&f.hosts, "hosts", nil, "comma-separated `addresses` of the members of a cluster, or one DNS name that resolves to them all")
 	p.StringVar(&f.handover, "handover", "", "keep WebSocket clients connected while a backend restarts; `mode` is resume, restart or any-end")
+	p.StringVar(&f.grace, "grace", "", "let a client that loses its connection resume its event stream or WebSocket within this `duration`, such as 30s")
 	p.BoolVar(&f.sticky, "sticky", false, "keep each client IP address on one backend, as Socket.IO needs")
 	p.StringArrayVar(&f.proxies, "trusted-proxies", nil, "`networks` of the proxies in front that may name the client's IP address, such as 10.0.0.0/8")
 	p.BoolVar(&f.noRedirect, "no-redirect", false, "do not redirect port 80 to a front with TLS on port 443")
@@ -58,6 +59,7 @@ func (f *newFlags) complete(p *draft.Plan) error {
 		{"pages", strings.Join(f.pages, ","), p.Pages},
 		{"hosts", strings.Join(f.hosts, ","), p.Hosts},
 		{"handover", f.handover, p.Handover},
+		{"grace", f.grace, p.Grace},
 		{"trusted-proxies", strings.Join(f.proxies, ","), p.TrustProxies},
 	} {
 		if err := a.take(a.answer); err != nil {

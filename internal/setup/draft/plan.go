@@ -28,6 +28,7 @@ type Plan struct {
 	KeepForwarded bool
 
 	handover    string // value of kz:handover; "" none
+	grace       string // value of kz:client.grace; "" none
 	routes      []backEnd
 	back        backEnd // the route that stands for all; in the plan of a service, its own
 	front       front

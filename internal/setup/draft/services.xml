@@ -49,7 +49,7 @@
          <connect>tcp://HOST:PORT</connect>: recipes -->
 {{- end}}
     <type>{{.Type}}</type>
-{{- if or .Back.TakesRequests (and (not .Firewall) .ConnectPolicy)}}
+{{- if or .Back.TakesRequests (and (not .Firewall) .ConnectPolicy) .ClientGrace}}
     <properties>
 {{- if .Back.HTTP}}
       <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
@@ -61,6 +61,10 @@
 {{- end}}
 {{- if not .Firewall}}
 {{- template "servers" .}}
+{{- end}}
+{{- with .ClientGrace}}
+      <!-- A client that loses its connection can continue its event stream or WebSocket for this long: resumable-streams.md -->
+      <kz:client.grace>{{x .}}</kz:client.grace>
 {{- end}}
     </properties>
 {{- end}}

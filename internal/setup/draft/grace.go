@@ -1,0 +1,39 @@
+package draft
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+)
+
+// Grace takes the value of kz:client.grace, or nothing.
+func (p *Plan) Grace(answer string) error {
+	answer = strings.TrimSpace(answer)
+	if answer == "" || strings.EqualFold(answer, "off") {
+		return nil
+	}
+	grace, ok := conf.ParseInterval(answer)
+	switch {
+	case !ok:
+		return fmt.Errorf("%q is not a duration; write one such as 30s or 2m", answer)
+	case grace == 0:
+		return nil
+	case !slices.ContainsFunc(p.Services(), (*Plan).canResume):
+		return errors.New("resumption needs a backend; name one with --behind")
+	}
+	p.grace = answer
+	return nil
+}
+
+func (p *Plan) canResume() bool { return p.Type() == "proxy" || p.Type() == "http.proxy" }
+
+// ClientGrace returns the value of kz:client.grace, or "" for none.
+func (p *Plan) ClientGrace() string {
+	if !p.canResume() {
+		return ""
+	}
+	return p.grace
+}
