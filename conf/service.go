@@ -94,6 +94,7 @@ func (l *loader) resolveServices() {
 				l.cfg.Services = append(l.cfg.Services, ws)
 			}
 			l.checkScopes(n, s)
+			l.checkResumption(n, s)
 		} else {
 			l.unsure = true
 		}
