@@ -122,6 +122,7 @@ func installAll() {
 	_, scripts := ScriptJars()
 	_, kubernetes := KubernetesPrograms()
 	_, apps := AppPackages()
+	_, openAI := OpenAIPackage()
 	_, dotnet := Chat()
 	_, spring := SpringAdder()
 	_, latest := Latest.build()
@@ -130,7 +131,7 @@ func installAll() {
 		name string
 		err  error
 	}{
-		{"Node", errors.Join(NodeModules(), RecipeModules(), AppModules(), k.Node)}, {"Python", errors.Join(python, scanner, apps, k.Python)}, {"Java", errors.Join(k.Java, scripts, spring)}, {"Go", errors.Join(k.Golang, GorillaAdder())},
+		{"Node", errors.Join(NodeModules(), RecipeModules(), AppModules(), k.Node)}, {"Python", errors.Join(python, scanner, apps, openAI, k.Python)}, {"Java", errors.Join(k.Java, scripts, spring)}, {"Go", errors.Join(k.Golang, GorillaAdder())},
 		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"the releases", errors.Join(latest, earlier)},
 	} {
 		if l.err != nil {

@@ -35,9 +35,10 @@ var KubernetesPrograms = sync.OnceValues(func() (string, error) {
 // Servers as people run them, behind the configuration that 'kzfast new' writes, and their own clients.
 
 var (
-	AppModules  = sync.OnceValue(func() error { return npmInstall("apps") })
-	AppPackages = sync.OnceValues(func() (string, error) { return PipInstall("python3", "apps/requirements.txt") })
-	Chat        = sync.OnceValues(func() (string, error) {
+	AppModules    = sync.OnceValue(func() error { return npmInstall("apps") })
+	AppPackages   = sync.OnceValues(func() (string, error) { return PipInstall("python3", "apps/requirements.txt") })
+	OpenAIPackage = sync.OnceValues(func() (string, error) { return PipInstall("python3", "apps/resume/requirements.txt") })
+	Chat          = sync.OnceValues(func() (string, error) {
 		files, _ := filepath.Glob("apps/signalr/*")
 		more, _ := filepath.Glob("apps/sum/aspnet/*")
 		var key []byte
