@@ -154,9 +154,9 @@ func (r *roamer) post(ctx context.Context, via http.RoundTripper, lastID string)
 	return send()
 }
 
-// checkResponse makes sure that the drill covers what it claims to.
+// checkResponse makes sure that the drill covers what it claims to. A return may get HTTP/1.1 from a member that is upgrading.
 func (r *roamer) checkResponse(res *http.Response) error {
-	if res.StatusCode != http.StatusOK || r.http2 != (res.ProtoMajor == 2) {
+	if res.StatusCode != http.StatusOK || r.received.Load() == 0 && r.http2 != (res.ProtoMajor == 2) {
 		return fmt.Errorf("%s %s", res.Proto, res.Status)
 	}
 	return nil
