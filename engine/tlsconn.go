@@ -43,8 +43,10 @@ func (t *TLS) write(p []byte, send func(*Conn, []byte)) {
 			return
 		}
 		l, n := t.c.Loop(), min(len(p), 4*maxPlain)
-		l.sealed = t.records.seal(&l.keysOf(t).tx, l.sealed[:0], p[:n])
-		send(t.c, l.sealed)
+		sealed := t.records.seal(&l.keysOf(t).tx, l.sealed[:0], p[:n])
+		l.sealed = nil // the carrier of t.c may be TLS too, and must not encrypt into the bytes that it is given
+		send(t.c, sealed)
+		l.sealed = sealed
 		p = p[n:]
 	}
 }
