@@ -156,6 +156,9 @@ func (x *exchange) serveRequests(p []byte) {
 		case n == 0 && x.state != stateNew && string(p) == "\r\n": // belongs to the content before, for old clients
 			p, x.seen = nil, 0
 			continue
+		case n == 0 && x.halfClosed:
+			x.end()
+			return
 		case n == 0:
 			x.holdPartialHead(p)
 			return
@@ -185,6 +188,11 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 	}
+	x.awaitRequest()
+}
+
+// awaitRequest follows the last request at hand.
+func (x *exchange) awaitRequest() {
 	if x.halfClosed {
 		x.end()
 		return
@@ -285,16 +293,9 @@ func (x *exchange) Drained() {
 		x.visit.drained()
 		return
 	}
-	if x.state != stateBlocked {
-		return
+	if x.state == stateBlocked {
+		x.resume()
 	}
-	x.state = stateReady
-	x.t.Resume()
-	if x.held == nil {
-		x.t.SetTimeout(x.idleTimeout())
-		return
-	}
-	x.serveHeld()
 }
 
 // block stops reading until the client has read its responses.
@@ -304,10 +305,14 @@ func (x *exchange) block() {
 	x.t.SetTimeout(0)
 }
 
-// resume ends the wait of the request at the front of held.
+// resume ends a wait, and goes on with the request at the front of held, or with the next one to come.
 func (x *exchange) resume() {
 	x.state = stateReady
 	x.t.Resume()
+	if x.held == nil {
+		x.awaitRequest()
+		return
+	}
 	x.serveHeld()
 }
 

@@ -188,14 +188,14 @@ func (req *request) detectEmulation() {
 	case placeWSE:
 		req.carrier = session.Emulations
 		req.wse = wse.ParsePath(req.decodedPath)
-		req.params.Parse(req.wse.Params)
+		_ = req.params.Parse(req.wse.Params) // a bad sequence number in the path counts as none
 	case placeEvents:
 		req.carrier = session.EventStream
 		var ok bool
 		if req.events, ok = sse.ParsePath(req.decodedPath); !ok {
 			req.events.Service = nil
 		}
-		req.params.Parse(req.events.Params)
+		_ = req.params.Parse(req.events.Params) // an event stream has no sequence numbers
 	}
 	if req.place == placeEvents || req.place == placeBalance {
 		req.identify()

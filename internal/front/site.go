@@ -93,6 +93,7 @@ func (x *exchange) runVisit(v *visit, req *request) outcome {
 		v.retryLen, rest = headLen, raw
 	}
 	x.park(rest)
+	v.hasEarlyBytes = false
 	if x.halfClosed && v.bodyDone {
 		v.onHalfClose()
 	}
@@ -107,6 +108,7 @@ func (x *exchange) beginVisit(req *request) *visit {
 	v.target = append(append(v.target, head.Authority...), req.decodedPath...)
 	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
 	v.close = head.Close && !(v.http10 && head.HasToken("Connection", "keep-alive"))
+	v.hasEarlyBytes = len(req.early()) > 0
 	v.countsBytes, v.addsLastEventID = req.resume.Intent == resume.BeginBytes, req.addsLastEventID
 	if route.Admin || req.purpose == forReturn { // operators who look on do not hold up a drain, and a stream is listed itself
 		v.Entry = w.Unlisted(&route.Route)

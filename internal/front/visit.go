@@ -37,6 +37,7 @@ type visit struct {
 	http10          bool       // the client speaks HTTP/1.0
 	countsBytes     bool       // the client resumes a stream by byte offset
 	addsLastEventID bool       // see request.allowLastEventID
+	hasEarlyBytes   bool       // the request came with more bytes, which exchange.held does not have yet
 	wantsUpgrade    bool
 
 	// The response.
@@ -179,7 +180,7 @@ func (v *visit) editReply() {
 // isLast reports whether the connection ends with this response, whatever becomes of the request body.
 func (v *visit) isLast() bool {
 	x := v.x
-	pipelined := x.held != nil && len(x.held.B) > v.retryLen
+	pipelined := v.hasEarlyBytes || x.held != nil && len(x.held.B) > v.retryLen
 	return v.close || x.halfClosed && !pipelined || v.Route().Draining.Load()
 }
 
@@ -398,9 +399,8 @@ func (x *exchange) nextRequest(answered int) {
 		x.block()
 		return
 	}
-	x.t.SetTimeout(x.idleTimeout())
-	x.t.Resume()
 	if x.held != nil {
-		x.serveHeld()
+		x.t.SetTimeout(x.idleTimeout())
 	}
+	x.resume()
 }

@@ -2,11 +2,14 @@ package gateway
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -161,6 +164,48 @@ func TestRefusalsAreAlike(t *testing.T) {
 		later, again := answer(good, request)
 		if first.StatusCode != want || later.Status != first.Status || again != text || !maps.EqualFunc(first.Header, later.Header, slices.Equal) {
 			t.Errorf("%.40q: first %s %v %q, later %s %v %q", request, first.Status, first.Header, text, later.Status, later.Header, again)
+		}
+	}
+}
+
+// A client may send all its requests, end its direction, and only then read the responses.
+func TestPipelinedFilesOfAHalfClosedClientArrive(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	at := freeport.At(t, freeport.Loopback("127.0.0.48"))
+	sizes := []int{4, 70_000, 4, 4, 300_000, 2 << 20}
+	for _, size := range sizes {
+		if err := os.WriteFile(filepath.Join(s.web, fmt.Sprint(size)), make([]byte, size), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	start(t, s.directory("http://"+at+"/", "", ""))
+	sizes = slices.Repeat(sizes, 10)
+	var requests []byte
+	for _, size := range sizes {
+		requests = fmt.Appendf(requests, "GET /%d HTTP/1.1\r\nHost: %s\r\n\r\n", size, at)
+	}
+	for _, tail := range []string{"", "GET /4 HTT"} {
+		c, err := net.Dial("tcp", at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		c.SetDeadline(time.Now().Add(patience))
+		io.WriteString(c, string(requests)+tail)
+		c.(*net.TCPConn).CloseWrite()
+		r := bufio.NewReader(c)
+		for i, size := range sizes {
+			response, err := http.ReadResponse(r, nil)
+			if err != nil {
+				t.Fatalf("head %d: %v", i, err)
+			}
+			if n, err := io.Copy(io.Discard, response.Body); err != nil || n != int64(size) {
+				t.Fatalf("body %d: %d of %d bytes, %v", i, n, size, err)
+			}
+		}
+		if _, err := r.ReadByte(); !errors.Is(err, io.EOF) {
+			t.Errorf("behind the last response: %v", err)
 		}
 	}
 }
