@@ -4,6 +4,7 @@ package reload
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -199,10 +200,10 @@ func awaitLogged(m *harness.Member, want map[loggedRequest]int) {
 }
 
 // A step of a script is what happens between two upgrades: the client sends up, then the backend sends down. The client
-// reads that, or else seen if that is not nil.
+// reads that, or else seen if that is not nil. Likewise, the backend reads forwarded in place of up.
 type step struct {
-	up, down string
-	seen     *string
+	up, down        string
+	forwarded, seen *string
 }
 
 func seen(text string) *string { return &text }
@@ -220,7 +221,9 @@ var scripts = []struct {
 	{line: "HEAD head HTTP/1.1", steps: [3]step{{}, {}, {down: strings.TrimSuffix(shortAnswer, "ok")}}},
 	{line: "PUT sized-upload HTTP/1.1", headers: "Content-Length: 9\r\n", bytes: 2, steps: [3]step{{up: "abc"}, {up: "def"}, {up: "ghi", down: shortAnswer}}},
 	{line: "POST chunked-upload HTTP/1.1", headers: "Transfer-Encoding: chunked\r\n", bytes: 2, steps: [3]step{
-		{up: "1"}, {up: "0\r\n0123456789abcdef\r\n0\r\nSum:"}, {up: " 1\r\n\r\n", down: shortAnswer},
+		{up: "1"},
+		{up: "0\r\n0123456789abcdef\r\n0\r\nSum:", forwarded: seen("0\r\n0123456789abcdef\r\n0\r\n")}, // a trailer is filtered whole
+		{up: " 1\r\n\r\n", forwarded: seen("Sum: 1\r\n\r\n"), down: shortAnswer},
 	}},
 	{line: "POST continue HTTP/1.1", headers: "Content-Length: 3\r\nExpect: 100-continue\r\n", bytes: 2, steps: [3]step{
 		{down: "HTTP/1.1 100 Continue\r\n\r\n"}, {up: "abc"}, {down: shortAnswer},
@@ -240,13 +243,10 @@ var scripts = []struct {
 
 func (s *step) run(client, server *wire) {
 	client.t.Helper()
-	pass(client, server, s.up)
+	client.send(s.up)
+	server.expect(*cmp.Or(s.forwarded, &s.up))
 	server.send(s.down)
-	if s.seen != nil {
-		client.expect(*s.seen)
-	} else {
-		client.expect(s.down)
-	}
+	client.expect(*cmp.Or(s.seen, &s.down))
 }
 
 func TestProxiedRequestsSurviveUpgradesInEveryPhase(t *testing.T) {

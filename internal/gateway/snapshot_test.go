@@ -81,8 +81,6 @@ var notRestored = map[string]string{
 	"gateway.keptCounts.Handshakes":  "run down with time, see package clientlimit",
 
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
-	"front.KeptAdmission.Charged":  "as the admission",
-	"front.KeptAdmission.Asked":    "as the admission",
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
