@@ -2,7 +2,9 @@ package resolver
 
 import (
 	"context"
+	"errors"
 	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -123,10 +125,31 @@ func (n *Name) start() {
 	n.asked = time.Now()
 	n.pending = &lookup{began: n.asked, cancel: cancel, done: make(chan struct{})}
 	n.r.lookups = append(n.r.lookups, n.pending)
+	known := n.addrs
 	go func() {
 		defer cancel()
-		n.finish(n.r.Query(ctx, n.host))
+		found, err := n.r.Query(ctx, n.host)
+		if err == nil {
+			found = n.r.complete(ctx, n.host, found, known)
+		}
+		n.finish(found, err)
 	}()
+}
+
+// complete adds to found the known addresses of a family whose query has failed. Go's resolver asks for both families at
+// once, and reports no error if one of them gets an answer.
+func (r *Resolver) complete(ctx context.Context, host string, found, known []netip.Addr) []netip.Addr {
+	for network, isOfFamily := range map[string]func(netip.Addr) bool{"ip4": netip.Addr.Is4, "ip6": netip.Addr.Is6} {
+		if slices.ContainsFunc(found, isOfFamily) || !slices.ContainsFunc(known, isOfFamily) {
+			continue
+		}
+		more, err := r.system()(ctx, network, host)
+		if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.Temporary() {
+			more = slices.DeleteFunc(slices.Clone(known), func(a netip.Addr) bool { return !isOfFamily(a) })
+		}
+		return InOrder(append(found, more...))
+	}
+	return found
 }
 
 func (n *Name) finish(addrs []netip.Addr, err error) {
@@ -148,14 +171,12 @@ type KeptName struct {
 	Addrs []netip.Addr
 }
 
-// Snapshot returns the names that have addresses.
+// Snapshot returns the names, also those without addresses: the next process must not wait for them again.
 func (r *Resolver) Snapshot() (list []KeptName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, host := range slices.Sorted(maps.Keys(r.names)) {
-		if n := r.names[host]; len(n.addrs) > 0 {
-			list = append(list, KeptName{host, n.addrs})
-		}
+		list = append(list, KeptName{host, r.names[host].addrs})
 	}
 	return list
 }

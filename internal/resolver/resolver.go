@@ -166,15 +166,18 @@ func (l *lookup) wait(ctx context.Context) error {
 
 // Query asks the name servers, bypassing the cache, for a diagnosis of DNS itself.
 func (r *Resolver) Query(ctx context.Context, host string) ([]netip.Addr, error) {
-	system := r.System
-	if system == nil {
-		system = net.DefaultResolver.LookupNetIP
-	}
-	found, err := system(ctx, "ip", host)
+	found, err := r.system()(ctx, "ip", host)
 	if err == nil && len(found) == 0 {
 		err = &net.DNSError{Name: host, Err: "no such host", IsNotFound: true}
 	}
 	return InOrder(found), err
+}
+
+func (r *Resolver) system() func(ctx context.Context, network, host string) ([]netip.Addr, error) {
+	if r.System != nil {
+		return r.System
+	}
+	return net.DefaultResolver.LookupNetIP
 }
 
 // InOrder puts IPv4 addresses first and leaves out repetitions.

@@ -209,6 +209,44 @@ func TestNextProcessKnowsTheNames(t *testing.T) {
 	wantAddr(t, next.Snapshot()[0].Addrs, oldAddr)
 }
 
+func TestNextProcessDoesNotWaitForANameThatNeverResolved(t *testing.T) {
+	withResolver(t, func(t *testing.T, old *Resolver, dns *fakeDNS) {
+		dns.set(oldAddr, nil, time.Hour)
+		old.Prepare("backend")
+		next, began := &Resolver{System: dns.lookup}, time.Now()
+		defer next.Stop()
+		next.Restore(old.Snapshot())
+		if next.Prepare("backend"); time.Since(began) != Grace {
+			t.Errorf("waited for %v", time.Since(began))
+		}
+	})
+}
+
+func TestFailedQueryOfOneFamilyKeepsItsAddresses(t *testing.T) {
+	v6 := netip.MustParseAddr("2001:db8::1")
+	for name, c := range map[string]struct {
+		err  *net.DNSError
+		want []netip.Addr
+	}{
+		"SERVFAIL":  {&net.DNSError{IsTemporary: true}, []netip.Addr{oldAddr, v6}},
+		"silence":   {&net.DNSError{IsTimeout: true}, []netip.Addr{oldAddr, v6}},
+		"no record": {&net.DNSError{IsNotFound: true}, []netip.Addr{v6}},
+	} {
+		r := &Resolver{System: func(_ context.Context, network, _ string) ([]netip.Addr, error) {
+			if network == "ip4" {
+				return nil, c.err
+			}
+			return []netip.Addr{v6}, nil
+		}}
+		r.Restore([]KeptName{{"backend", []netip.Addr{oldAddr, v6}}})
+		synctest.Test(t, func(t *testing.T) {
+			if got, err := r.Refresh(t.Context(), "backend"); !slices.Equal(got, c.want) {
+				t.Errorf("%s: got %v, %v; want %v", name, got, err, c.want)
+			}
+		})
+	}
+}
+
 func TestAddressesInOrder(t *testing.T) {
 	a := func(s string) netip.Addr { return netip.MustParseAddr(s) }
 	got := InOrder([]netip.Addr{a("2001:db8::1"), a("::ffff:192.0.2.1"), a("192.0.2.2"), a("192.0.2.1"), a("2001:db8::1")})
