@@ -269,6 +269,9 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	if !inconclusive {
 		e.Backend.recordProbe(e, err, why, time.Since(began))
 	}
+	if p := h.pool(); err != nil && !inconclusive && p.o.ActiveChecks && p.o.Resolver != nil {
+		p.o.Resolver.Unreachable(e.Addr.Addr()) // another server may have got the address
+	}
 	// Only a health endpoint is bound to respond. Any other resource may be a long poll.
 	reachable := err == nil || errors.Is(err, ErrNoResponse) && !h.pool().o.ActiveChecks
 

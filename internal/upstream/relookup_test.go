@@ -60,3 +60,34 @@ func TestClientOfAFailedAddressWaitsForTheLookup(t *testing.T) {
 		})
 	}
 }
+
+func TestFailedHealthCheckLooksTheNameUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		before, after := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
+		answer := make(chan netip.Addr, 1)
+		answer <- before
+		names := &resolver.Resolver{System: func(context.Context, string, string) ([]netip.Addr, error) {
+			select {
+			case first := <-answer:
+				return []netip.Addr{first}, nil
+			default:
+				return []netip.Addr{after}, nil
+			}
+		}}
+		defer names.Stop()
+		held := names.Hold("backend")
+		<-time.After(time.Second) // the least time between two lookups
+		p := New([]*Backend{{
+			URI:   "http://backend:80",
+			Addrs: func() []netip.AddrPort { return []netip.AddrPort{netip.AddrPortFrom(held.Addrs()[0], 80)} },
+			Probe: func(context.Context, netip.AddrPort) error { return BadResponse("404") },
+		}}, Options{Resolver: names, ActiveChecks: true}, slog.New(slog.DiscardHandler))
+		p.Activate()
+		p.Start()
+		defer p.Stop()
+		<-time.After(time.Second)
+		if got := held.Addrs()[0]; got != after {
+			t.Errorf("the name still has %v", got)
+		}
+	})
+}

@@ -25,7 +25,7 @@ func (s *Service) Show(to *api.Service) {
 			to.Health = api.Impaired
 			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s has no tunnel to an inner gateway; see 'kzfast tunnels'", f.URI))
 		case h.Condition != "":
-			if h.Clients == upstream.Served {
+			if h.Clients == upstream.Served && !s.upstream().RefuseUnhealthy {
 				h.Reason += ", but it still serves clients"
 			}
 			t.State, t.Reason = string(h.Condition), h.Reason

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -98,10 +101,36 @@ func (c *connector) dial() {
 	}
 }
 
-// dialLater begins again with the first back end after the delay.
+// dialLater begins again with the first back end after the delay, or as soon as DNS has a new address.
 func (c *connector) dialLater() {
 	c.lease = c.s.pool.NewLease(upstream.Request{})
-	c.worker().Loop.After(c.s.o.ReconnectDelay, c.dial)
+	redial := sync.OnceFunc(c.dial)
+	c.worker().Loop.After(c.s.o.ReconnectDelay, redial)
+	c.awaitNewAddress(c.addresses(), c.s.o.ReconnectDelay, redial)
+}
+
+// addressPoll is how often a connector without a feed looks into the resolver's cache.
+const addressPoll = 250 * time.Millisecond
+
+// awaitNewAddress calls then if a back end gets an address that is not known, within the time that is left.
+func (c *connector) awaitNewAddress(known []netip.AddrPort, left time.Duration, then func()) {
+	if left <= addressPoll || c.stopped.Load() {
+		return
+	}
+	c.worker().Loop.After(addressPoll, func() {
+		if slices.ContainsFunc(c.addresses(), func(a netip.AddrPort) bool { return !slices.Contains(known, a) }) {
+			then()
+			return
+		}
+		c.awaitNewAddress(known, left-addressPoll, then)
+	})
+}
+
+func (c *connector) addresses() (all []netip.AddrPort) {
+	for _, b := range c.s.pool.Backends() {
+		all = append(all, b.Addrs()...)
+	}
+	return all
 }
 
 // Connected implements [session.Connecter].
