@@ -8,7 +8,11 @@ import (
 // tagEnds are the ends of the entity tags that markTag returns.
 var tagEnds = [...][]byte{Gzip: []byte(`-kz-gzip"`), Zstd: []byte(`-kz-zstd"`)}
 
-var weakStart = []byte(`W/"`)
+var (
+	weakStart = []byte(`W/"`)
+	// neverMatches is an If-Range that gets the whole response (RFC 9110 §13.1.5).
+	neverMatches = []byte(`W/"kz"`)
+)
 
 // markTag returns the entity tag of a compressed response: "x" becomes W/"x-kz-gzip".
 //
@@ -19,7 +23,7 @@ func markTag(tag []byte, c Coding) []byte {
 	switch {
 	case bytes.HasPrefix(tag, weakStart[:2]):
 		return tag
-	case len(tag) < 2 || tag[0] != '"' || tag[len(tag)-1] != '"': // malformed but common, and no validator for a range
+	case len(tag) < 2 || tag[0] != '"' || tag[len(tag)-1] != '"': // malformed but common
 		return tag
 	}
 	return slices.Concat(weakStart, tag[1:len(tag)-1], tagEnds[c])

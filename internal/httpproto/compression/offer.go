@@ -40,6 +40,8 @@ func Negotiate(request []http1.Field, isHTTP10 bool) Offer {
 			f.Value, o.Revalidates = restored, o.Revalidates || len(restored) != len(f.Value)
 		case http1.EqualFold(f.Name, "If-Match"):
 			f.Value = restoreTags(restoreTags(f.Value, Gzip), Zstd)
+		case o.Coding != Identity && http1.EqualFold(f.Name, "If-Range") && !bytes.HasPrefix(f.Value, []byte{'"'}):
+			f.Value = neverMatches // a date or a malformed tag may stem from compressed bytes, which no range continues
 		}
 	}
 	return o

@@ -119,7 +119,10 @@ func TestConditionsGetTheirOriginalTags(t *testing.T) {
 		`If-Match: W/"x-kz-zstd", W/"y-kz-gzip"`:            `If-Match: "x", "y"`,
 		`If-None-Match: W/"x-kz-zstd"`:                      "", // this client cannot use that response
 		`If-None-Match: W/"a", "x-kz-gzip", -kz-gzip"`:      "",
-		`If-Range: W/"x-kz-gzip"`:                           "", // a range of the original must not follow compressed bytes
+		`If-Range: W/"x-kz-gzip"`:                           `If-Range: W/"kz"`, // a range of the original must not follow compressed bytes
+		`If-Range: Sun, 06 Nov 1994 08:49:37 GMT`:           `If-Range: W/"kz"`,
+		`If-Range: unquoted`:                                `If-Range: W/"kz"`,
+		`If-Range: "x"`:                                     "",
 	} {
 		request := parse(line + "|Accept-Encoding: gzip")
 		Negotiate(request, false)
