@@ -97,5 +97,11 @@ func (s Source) has(name string) bool {
 	return slices.ContainsFunc(s.Received, func(f http1.Field) bool { return http1.EqualFold(f.Name, name) })
 }
 
-// isPrivate reports whether a is a loopback address, or private by RFC 1918 or RFC 4193.
-func isPrivate(a netip.Addr) bool { return bare(a).IsLoopback() || bare(a).IsPrivate() }
+// sharedSpace is that of RFC 6598, where Tailscale and many Kubernetes clusters have their proxies.
+var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
+
+// isPrivate reports whether a is a loopback address, or one that the internet does not route.
+func isPrivate(a netip.Addr) bool {
+	a = bare(a)
+	return a.IsLoopback() || a.IsPrivate() || sharedSpace.Contains(a)
+}

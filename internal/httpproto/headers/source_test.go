@@ -14,6 +14,8 @@ func TestOnlyPrivatePeersKeepTheirSourceFields(t *testing.T) {
 		{"::ffff:192.168.0.1", "", "claimed"},
 		{"fd00::1", "", "claimed"},
 		{"::1", "", "claimed"},
+		{"100.100.0.1", "", "claimed"},
+		{"100.128.0.1", "", "100.128.0.1"},
 		{"::ffff:192.0.2.1", "", "192.0.2.1"},
 		{"10.1.2.3", "10.9.9.9", "claimed"},
 		{"10.1.2.3", "192.0.2.1", "10.1.2.3"}, // a member without a cluster key
