@@ -71,6 +71,10 @@ func TestFallbackServesPagesButNotAssets(t *testing.T) {
 			t.Errorf("%v: %s, %.40q", tt, res.Status, body)
 		}
 	}
+	// Without TLS, a browser sends no Sec-Fetch-Dest.
+	if res, body := s.fetch("GET", "/packages/chart.js", "Accept: text/html,*/*;q=0.8"); body != "index.html" {
+		t.Errorf("a route that ends like a script: %s, %.40q", res.Status, body)
+	}
 	if res, _ := s.fetch("POST", "/users/42", ""); res.StatusCode != 405 {
 		t.Errorf("POST: %s", res.Status)
 	}
@@ -82,7 +86,7 @@ func TestFallbackIsRevalidated(t *testing.T) {
 	res, body := s.fetch("HEAD", "/about", "")
 	h := res.Header
 	if res.StatusCode != 200 || body != "" || res.ContentLength != int64(len("index.html")) ||
-		h.Get("Content-Type") != "text/html" || h.Get("Cache-Control") != "no-cache" || h.Get("Vary") != "Sec-Fetch-Dest" {
+		h.Get("Content-Type") != "text/html" || h.Get("Cache-Control") != "no-cache" || h.Get("Vary") != "Sec-Fetch-Dest, Accept" {
 		t.Errorf("HEAD: %s, %v", res.Status, h)
 	}
 	condition := "If-None-Match: " + h.Get("ETag")

@@ -19,8 +19,8 @@ func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t targe
 		h.fail(w, r, status)
 		return
 	}
-	w.Header().Add("Vary", fetchDest)
-	if !h.isPage(t.name, r.Header.Get(fetchDest)) {
+	w.Header().Add("Vary", fetchDest+", Accept")
+	if !h.isPage(t.name, r.Header) {
 		h.fail(w, r, status)
 		return
 	}
@@ -43,13 +43,13 @@ func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t targe
 
 // isPage reports whether a request is for a route of an application, rather than for a script, an image or another asset.
 // A dot alone does not tell: /users/jane.doe is a route.
-func (h *Handler) isPage(name, dest string) bool {
-	switch dest {
+func (h *Handler) isPage(name string, request http.Header) bool {
+	switch request.Get(fetchDest) {
 	case "document", "iframe", "frame":
 		return true
 	case "", "empty": // no browser, one without TLS, or a script's fetch
 		media := h.mediaType(name)
-		return media == "" || strings.HasPrefix(media, "text/html")
+		return media == "" || strings.HasPrefix(media, "text/html") || strings.HasPrefix(request.Get("Accept"), "text/html")
 	}
 	return false
 }

@@ -38,7 +38,7 @@ type variants struct {
 
 // needsHeader reports whether ServeHTTP reads a request header.
 func (h *Handler) needsHeader(name []byte) bool {
-	return conditional(name) || h.precompressed && http1.IsOneOf(name, codingHeaders...) || h.fallback != "" && http1.EqualFold(name, fetchDest)
+	return conditional(name) || h.precompressed && http1.IsOneOf(name, codingHeaders...) || h.fallback != "" && http1.IsOneOf(name, fetchDest, "Accept")
 }
 
 // accepted returns the codings in which a request may get a file. A range counts the bytes of the original.
