@@ -13,7 +13,7 @@ const maxPooledTarget = 256
 func TargetOf(c session.Conversation) (session.Target, Kind) {
 	v, ok := c.(*visit)
 	switch {
-	case !ok && session.IsRequest(c):
+	case !ok && session.IsRequest(c) && !IsHandshake(c):
 		return session.TargetOf(c), KindHTTP
 	case !ok:
 		return session.TargetOf(c), KindWebSocket
