@@ -47,7 +47,7 @@ foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kub
 deps: ## fetch all that make test, slow and foreign need, also for clients in other languages (Go modules, npm, pip, Maven)
 	@set -e; for m in $(MODULES); do $(GO) -C $$m mod download; done; $(GO) mod download -modfile=.ci/tools.mod
 	@if command -v npm >/dev/null; then cd client/js && npm ci --silent --no-audit --no-fund; else echo "npm is not installed: apt install npm"; fi
-	@$(GO) -C e2e test -count=1 -install
+	@$(GO) -C e2e test -count=1 -timeout 30m -install
 
 short: ## what to run after each change: all packages, without the tests that need seconds
 	$(GO) test -short -p 4 -parallel 8 ./...
