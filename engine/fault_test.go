@@ -250,7 +250,7 @@ func TestLimitsAreSaid(t *testing.T) {
 	if want := fmt.Sprintf("files=%d connections=%d", soft, soft/10*8); !strings.Contains(log.String(), want) {
 		t.Errorf("log %q, want %q in it", log, want)
 	}
-	if e.opts.MaxPending <= 0 || e.opts.MaxPending > debug.SetMemoryLimit(-1)/4 {
-		t.Errorf("MaxPending %d", e.opts.MaxPending)
+	if got := e.maxPending(0); got <= 0 || got > debug.SetMemoryLimit(-1)/4 {
+		t.Errorf("MaxPending %d", got)
 	}
 }

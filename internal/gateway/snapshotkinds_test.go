@@ -244,7 +244,7 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 // visit is a request in flight.
 func (g *generator) visit(visitor any) *front.KeptVisit {
 	k := random[front.KeptVisit](g.sample)
-	k.Visitor, k.Chunked = visitor, k.Chunked && !k.Unframed
+	k.Visitor, k.Chunked = visitor, !k.Unframed && (k.Chunked || k.Encoding != nil)
 	if k.Unframed { // a compressed response is always chunked
 		k.Encoding = nil
 	}
