@@ -108,7 +108,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 // One that writes another format reads this one; the way back is refused.
 func TestReleasesLaterStateFormat(t *testing.T) {
 	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/reload/formats/formats.go", Before: `{"state of a reload", 1, 2}`, After: `{"state of a reload", 3, 3}`})
+	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/reload/formats/formats.go", Before: `{"state of a reload", 1, 3}`, After: `{"state of a reload", 4, 4}`})
 	s := newSuccession(t, now)
 	s.Upgrade(now, later)
 	s.undisturbed("to the later release")
