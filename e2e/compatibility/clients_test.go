@@ -107,10 +107,11 @@ func TestReleasesNpmReadme(t *testing.T) {
 }
 
 // This tree's npm package passes the tests that each release had for its own. Some list all that the client adds to a URL:
-// they are told of .kpos.
+// they are told of .kpos and .kresume.
 func TestReleasesNpmTests(t *testing.T) {
 	t.Parallel()
-	adds := strings.NewReplacer(`|kback)=\w+`, `|kback|kpos)=\w*`, `\.kmove=i{16}$/`, `\.kmove=i{16}&\.kpos=$/`)
+	adds := strings.NewReplacer(`|kback)=\w+`, `|kback|kpos)=\w*`, `\.kmove=i{16}$/`, `\.kmove=i{16}&\.kpos=$/`,
+		`(kh|`, `(kh|kresume|`, `\.kh=i{16}&`, `\.kh=i{16}&\.kresume=i{16}&`)
 	for _, r := range harness.Releases {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
