@@ -40,7 +40,7 @@ test('a member that the policy of the page forbids is given up for the public ad
   blocked.readyState = 3;
   blocked.onerror({}); // and no close event
   clock.advance(50);
-  assert.deepEqual(FakeSocket.list.slice(began).map((ws) => ws.url.replace(/[?&]\.k(h|move|back|pos)=\w*/g, '')), ['ws://m/x?.kl=Y', 'ws://b/x']);
+  assert.deepEqual(FakeSocket.list.slice(began).map((ws) => ws.url.replace(/[?&]\.k(h|resume|move|back|pos)=\w*/g, '')), ['ws://m/x?.kl=Y', 'ws://b/x']);
   const last = FakeSocket.list.at(-1);
   last.readyState = 1;
   last.onopen({});

@@ -1,13 +1,13 @@
 // What every backend here streams: 1, 2, 3 and so on, until the process gets SIGUSR2.
 import { setTimeout } from 'node:timers/promises';
 
-let isEnough = false;
-process.on('SIGUSR2', () => { isEnough = true; });
+const enough = new AbortController();
+process.on('SIGUSR2', () => enough.abort());
 
 export async function* numbers() {
   console.log('request');
   let n = 0;
-  while (!isEnough) {
+  while (!enough.signal.aborted) {
     yield ++n;
     await setTimeout(20);
   }
