@@ -17,6 +17,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
+// knowsResetPeers reports whether the kernel still names a peer that has reset its connection, as only Linux does.
+var knowsResetPeers bool
+
 // Without an access log no address is stored for an open session, and the kernel forgets it with the socket.
 func TestClosedSessionsSayWhoEndedThemAndHow(t *testing.T) {
 	t.Parallel()
@@ -52,7 +55,9 @@ func TestClosedSessionsSayWhoEndedThemAndHow(t *testing.T) {
 		var got api.ClosedSession
 		eventually(t, c.name+" is listed with its client", func() bool {
 			list := testkit.Must(g.traffic.Closed(t.Context()))
-			i := slices.IndexFunc(list, func(s api.ClosedSession) bool { return s.Client.String() == conn.LocalAddr().String() })
+			i := slices.IndexFunc(list, func(s api.ClosedSession) bool {
+				return s.Client.String() == conn.LocalAddr().String() || c.name == "reset" && !knowsResetPeers && !s.Client.IsValid()
+			})
 			if i >= 0 {
 				got = list[i]
 			}
