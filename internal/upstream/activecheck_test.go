@@ -160,3 +160,21 @@ func TestUpgradeKeepsTheResultsOfActiveChecks(t *testing.T) {
 		}
 	})
 }
+
+// The caller of Evaluate reads the clock first, and may then be delayed for as long as a check takes to fail.
+func TestServedClientCountsInADelayedEvaluation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, Options{ActiveChecks: true})
+		b, before := r.Backends()[0], time.Now()
+		b.Probe = func(context.Context, netip.AddrPort) error { return BadResponse("503") }
+		b.Evaluate(before)
+		<-time.After(time.Second)
+		r.Start()
+		synctest.Wait()
+		r.serve(t, Request{}).Release()
+		b.Evaluate(before)
+		if h := b.Health(); h.Condition != outage.Down || h.Clients != Served {
+			t.Errorf("%+v", h)
+		}
+	})
+}

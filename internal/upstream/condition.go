@@ -61,9 +61,13 @@ func (b *Backend) Excuse(until time.Time) {
 // Evaluate updates the backend's [Health] from its statistics, and requests a probe if these leave a doubt. The owner
 // of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
-	stats, totals, failure, h := b.Figures(), b.Totals(b.HTTP), b.failedCheck(), &b.history
+	h := &b.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	failure, stats, totals := b.failedCheck(), b.Figures(), b.Totals(b.HTTP)
+	if failure != nil && !now.After(failure.since) { // the caller read the clock first, but this sample is the later one
+		now = failure.since.Add(1)
+	}
 	if now.Before(h.excusedUntil) {
 		h.window, h.health, h.lastUsed = outage.Course{}, Health{}, cmp.Or(h.lastUsed, now)
 		h.window.Look(now, totals)
