@@ -42,9 +42,11 @@ func serveFile(t *testing.T, e *Engine, head, content []byte) (server *Conn, rea
 func TestHeadSharesItsPacketWithTheFile(t *testing.T) {
 	c, read := serveFile(t, start(t, Options{Loops: 1}), []byte("head"), noise(500))
 	read()
-	if info := testkit.Must(unix.GetsockoptTCPInfo(int(c.fd), unix.IPPROTO_TCP, unix.TCP_INFO)); info.Data_segs_out-info.Total_retrans != 1 {
-		t.Errorf("%d packets have data", info.Data_segs_out)
-	}
+	onLoop(t, c.Loop(), func() {
+		if info := testkit.Must(unix.GetsockoptTCPInfo(int(c.fd), unix.IPPROTO_TCP, unix.TCP_INFO)); info.Data_segs_out-info.Total_retrans != 1 {
+			t.Errorf("%d packets have data", info.Data_segs_out)
+		}
+	})
 }
 
 func TestFileMayFillTheKernelBufferButLaterWritesMayNot(t *testing.T) {
