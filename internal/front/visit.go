@@ -2,7 +2,6 @@ package front
 
 import (
 	"net/netip"
-	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/buffers"
@@ -58,16 +57,6 @@ const (
 	callNone   callState = iota
 	callActive           // the site is being called
 	callEnded            // and has called End, which takes effect when it returns
-)
-
-// A framing is how the client finds the end of the response body.
-type framing uint8
-
-const (
-	framedBySite framing = iota // by the length or the chunks that the site has announced
-	framedByUs                  // by chunks that Write makes
-	unframed                    // by the end of the connection
-	bodiless                    // there is none, whatever the site writes
 )
 
 // endCall follows a call of the site in callActive.
@@ -186,64 +175,6 @@ func (v *visit) isLast() bool {
 
 func (v *visit) Duplex() { v.duplex = true }
 
-func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
-	if v.http10 {
-		return
-	}
-	v.w.Out = appendHead(v.w.Out[:0], status, reason, fields)
-	v.x.t.Send(append(v.w.Out, '\r', '\n'))
-	v.limitSilence()
-}
-
-func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
-	if v.addsLastEventID {
-		fields = append(fields, allowsLastEventID)
-	}
-	if v.route.Resumption != nil && v.respondResumable(status, reason, fields) {
-		return
-	}
-	fields = v.beginBody(status, fields)
-	v.writeHead(status, reason, fields, isUnframed && v.encoding == nil)
-}
-
-// RespondUnsized is Respond for a body that comes without framing, and whose length is not known.
-func (v *visit) RespondUnsized(status int, reason []byte, fields []http1.Field) {
-	if fields = v.beginBody(status, fields); v.encoding == nil && !v.http10 {
-		fields, v.framing = append(fields, chunkedEncoding), framedByUs
-	}
-	v.writeHead(status, reason, fields, v.framing != framedByUs)
-}
-
-// beginBody applies the rules for the body that a site's fields announce, and returns the fields for the client.
-func (v *visit) beginBody(status int, fields []http1.Field) []http1.Field {
-	_, sized := http1.Find(fields, "Content-Length")
-	v.limitStream(sized)
-	if v.offer.Enabled {
-		return v.compressResponse(status, fields)
-	}
-	return fields
-}
-
-func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnframed bool) {
-	v.close = isUnframed || v.isLast() || v.x.bodyUnread && !v.duplex
-	v.setUnframed(isUnframed)
-	status, reason, fields = v.toPage(status, reason, fields)
-	v.countResponse(status)
-	out := appendHead(v.w.Out[:0], status, reason, fields)
-	switch {
-	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil:
-		// After "Connection: close", Node's fetch takes a cut for the end of a chunked body, and would not resume it.
-		out = append(out, "Keep-Alive: timeout=0\r\n"...)
-	case v.close:
-		out = append(out, "Connection: close\r\n"...)
-	case v.http10:
-		out = append(out, "Connection: keep-alive\r\n"...)
-	}
-	v.w.Out = append(out, '\r', '\n')
-	v.x.t.Write(v.w.Out)
-	v.limitSilence()
-}
-
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	v.countResponse(101)
 	v.close = true
@@ -287,24 +218,6 @@ func (upgradedClient) ReadsToEnd() {}
 
 // IsClosing is for the function [IsClosing].
 func (c upgradedClient) IsClosing() bool { return IsClosing(c.exchange) }
-
-// appendHead appends a head without its last line.
-func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []byte {
-	dst = strconv.AppendInt(append(dst, "HTTP/1.1 "...), int64(status), 10)
-	dst = append(append(append(dst, ' '), reason...), '\r', '\n')
-	for i := range fields {
-		dst = append(append(dst, fields[i].Name...), ':', ' ')
-		dst = append(append(dst, fields[i].Value...), '\r', '\n')
-	}
-	return dst
-}
-
-// countResponse notes the status of the response whose head is being sent, and counts it with its latency.
-func (v *visit) countResponse(status int) {
-	v.status = status
-	v.Tally.Statuses.Count(status, 1)
-	v.Tally.Answers.Observe(time.Since(v.x.since))
-}
 
 func (v *visit) CloseWrite() {
 	v.close = true

@@ -31,7 +31,7 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 		return g.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.HandoverGrace || g.sockets.IsFlushingHTTP2())
 	}
 	for isLong := true; isLong && wait.Err() == nil; { // more may have begun meanwhile, but holdRequests suffices for short ones
-		open, round := g.findUnfinished(ctx, g.patientVersion()), time.Now()
+		open, round := g.findUnfinished(ctx, g.versionToWaitFor()), time.Now()
 		if n := open.count(); n > 0 {
 			g.log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
 		}
@@ -42,9 +42,9 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 	return undo
 }
 
-// patientVersion is the snapshot version whose gaps are worth kz:drain.timeout. Version 1 holds no response in progress, and
-// waiting for all of them would hold up every downgrade.
-func (g handover) patientVersion() byte {
+// versionToWaitFor is the snapshot version whose gaps are worth kz:drain.timeout. Version 1 holds no response in progress,
+// and waiting for all of them would hold up every downgrade.
+func (g handover) versionToWaitFor() byte {
 	if g.version == 1 {
 		return 2
 	}
