@@ -1,5 +1,7 @@
 package resume
 
+import "bytes"
+
 // An eventParser finds the ends of server-sent events (HTML §9.2.6) in a body that arrives in arbitrary pieces. It
 // holds no byte back, so that no event is delayed.
 //
@@ -175,9 +177,18 @@ func (p *eventParser) endBlock(c byte, kind lineKind) {
 
 // lineEnd returns the index of the first CR or LF, or len(in).
 func lineEnd(in []byte) int {
-	for i, c := range in {
-		if c == '\n' || c == '\r' {
-			return i
+	const span = 256 // or each line of a stream that has only one of the two would search all the rest for the other
+	for at := 0; at < len(in); at += span {
+		part := in[at:min(at+span, len(in))]
+		lf := bytes.IndexByte(part, '\n')
+		if lf >= 0 {
+			part = part[:lf]
+		}
+		if cr := bytes.IndexByte(part, '\r'); cr >= 0 {
+			return at + cr
+		}
+		if lf >= 0 {
+			return at + lf
 		}
 	}
 	return len(in)

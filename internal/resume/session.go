@@ -150,5 +150,6 @@ func noteReturn(s Session, from netip.AddrPort) {
 func (c *core) forget() {
 	c.stopWait()
 	c.charge(0)
-	delete(c.table.sessions, c.key)
+	delete(c.table.sockets, c.key)
+	delete(c.table.streams, c.key)
 }

@@ -56,7 +56,7 @@ func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 	} else if current.Grace != k.Grace || current.Window != k.Window {
 		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats}
 	}
-	t.sessions[c.key] = s
+	t.put(s)
 	t.registry.shards.LoadOrStore(shardOf(c.key), t)
 }
 
@@ -216,13 +216,12 @@ func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.R
 		if !session.Reads(p, snapshotVersion) {
 			return
 		}
-		for _, s := range t.sessions {
-			stream, ok := s.(*Stream)
-			if !ok || !stream.isWaiting(lingering) {
+		for _, stream := range t.streams {
+			if !stream.isWaiting(lingering) {
 				continue
 			}
 			about := &session.Kept{Carrier: session.Requests, State: session.StateEnded, User: stream.wait.user, What: stream.snapshotAlone()}
-			if !yield(about, s.Route().Latest()) {
+			if !yield(about, stream.Route().Latest()) {
 				return
 			}
 		}

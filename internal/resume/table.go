@@ -41,7 +41,10 @@ type Table struct {
 	registry *Registry
 	w        *session.Worker
 	shard    uint32
-	sessions map[uint64]Session // by ID.Key
+
+	// By ID.Key. A single map of interface values would take half as much again.
+	sockets map[uint64]*Socket
+	streams map[uint64]*Stream
 
 	owingAcks []*Socket // whose client is owed an acknowledgement when ackDelay is over
 	scratch   []byte
@@ -54,7 +57,7 @@ type Table struct {
 
 // NewTable returns the table of the loop of w.
 func (r *Registry) NewTable(w *session.Worker) *Table {
-	t := &Table{registry: r, w: w, sessions: make(map[uint64]Session)}
+	t := &Table{registry: r, w: w, sockets: make(map[uint64]*Socket), streams: make(map[uint64]*Stream)}
 	t.oldest.Store(noRank)
 	for taken := true; taken; {
 		t.shard = w.Rand.Uint32()
@@ -75,10 +78,18 @@ func (r *Registry) NewTable(w *session.Worker) *Table {
 func (t *Table) Registry() *Registry { return t.registry }
 
 // Len returns the number of sessions, those that linger included.
-func (t *Table) Len() int { return len(t.sessions) }
+func (t *Table) Len() int { return len(t.sockets) + len(t.streams) }
 
 // Find returns nil if the table has no such session.
-func (t *Table) Find(id ID) Session { return t.sessions[id.Key] }
+func (t *Table) Find(id ID) Session {
+	if s, ok := t.sockets[id.Key]; ok {
+		return s
+	}
+	if s, ok := t.streams[id.Key]; ok {
+		return s
+	}
+	return nil
+}
 
 // add gives s an ID and a secret.
 func (t *Table) add(s Session, o *Options) {
@@ -86,7 +97,16 @@ func (t *Table) add(s Session, o *Options) {
 	c.table, c.options, c.secret = t, o, newSecret()
 	for taken := true; taken; {
 		c.key = uint64(t.shard)<<32 | uint64(t.w.Rand.Uint32())
-		_, taken = t.sessions[c.key]
+		taken = t.Find(ID{Key: c.key}) != nil
 	}
-	t.sessions[c.key] = s
+	t.put(s)
+}
+
+func (t *Table) put(s Session) {
+	switch s := s.(type) {
+	case *Socket:
+		t.sockets[s.key] = s
+	case *Stream:
+		t.streams[s.key] = s
+	}
 }
