@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,7 +114,7 @@ func load(file string, o conf.Options) (*conf.Config, string) {
 func faultsOf(file string, o conf.Options, err error) string {
 	var faults strings.Builder
 	if check.Report(&faults, []string{file}, o, true) {
-		fmt.Fprintln(&faults, err)
+		fmt.Fprintln(&faults, cmp.Or(err, errChangedWhileRead))
 	}
 	return faults.String()
 }
@@ -125,6 +126,9 @@ func openAccessLog(log *logs.Log, cfg *conf.Config) (*logs.AccessLog, error) {
 	}
 	return log.Access(cfg.Gateway.AccessLog, cfg.Gateway.AccessLogJSON)
 }
+
+// errChangedWhileRead is why a file has failed to load in which a second reading finds no fault.
+var errChangedWhileRead = errors.New("the configuration changed while it was being read; reload again")
 
 // errNoExec is why a system without upgrades refuses a reload that needs one.
 var errNoExec = errors.New("that needs a new process, which only Linux can start without closing connections; drain the member and restart it")

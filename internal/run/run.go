@@ -105,6 +105,9 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	all.SetTimestamps(o.timestamps(cfg))
 	o.Reading.Text = cfg.Files().Text() // for reloads: a stream cannot be read again
 
+	if before != nil && !before.Returned && cfg.Changed() { // while SIGHUP was ignored
+		signals.askForReload()
+	}
 	limitMemory(log)
 	r := newReloader(all, o, signals)
 	g, err := start(ctx, cfg, all, before, r, o.Version)
@@ -123,9 +126,6 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	}
 	resumeCollector()
 	defer tendHeap()()
-	if before != nil && !before.Returned && cfg.Changed() { // while it was loaded
-		signals.askForReload()
-	}
 	r.use(g, cfg, before != nil && before.Returned)
 	tellManager(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
 	r.serve(ctx)
