@@ -19,7 +19,7 @@ type chaosGrant struct {
 var (
 	inUpgrade    = []chaosEventKind{eventUpgrade}
 	inRemoval    = []chaosEventKind{eventServiceRemoved}
-	inWithdrawal = []chaosEventKind{eventWithdrawal}
+	inWithdrawal = []chaosEventKind{eventWithdrawal, eventLateWithdrawal}
 	inShutdown   = []chaosEventKind{eventDrainDeadline, eventTerminate}
 	inKill       = []chaosEventKind{eventKill}
 	inCrash      = []chaosEventKind{eventBackendCrash, eventBackendMove}
@@ -52,6 +52,8 @@ var chaosGrants = []chaosGrant{
 	// A reload ends only what the new file withdraws.
 	{during: inRemoval, whom: isSpare, ends: endRefused | endNotFound | endCode1001},
 	{during: inWithdrawal, whom: isGuest, ends: endForbidden | endRefused},
+	// A shutdown ends the clients that hold the backends, so a queued request may have been forwarded by then.
+	{during: []chaosEventKind{eventLateWithdrawal}, whom: isGuest | isRequest, ends: endAborted},
 
 	// A gateway that drains or is down takes no new clients, and closes idle connections.
 	{during: inAbsence, whom: isAny, ends: endRefused},

@@ -47,6 +47,9 @@ func (g *chaosGateway) get(path string) (status int, body string, err error) {
 
 var (
 	chaosSample = regexp.MustCompile(`(?m)^((?:` + strings.Join(append(chaosGauges, chaosDescriptors), "|") + `)(?:\{.*\})?) (\S+)$`)
+	// chaosTransient matches goroutines that come and go without clients: the reader of this very request, and the timer of
+	// a ping on behalf of another member.
+	chaosTransient = regexp.MustCompile(`\.backgroundRead$|\.handleIndirectPing\.`)
 	// chaosStack matches the count and the outermost function of a stack in the goroutine profile.
 	chaosStack = regexp.MustCompile(`(?m)^(\d+) @.*\n(?:#.*\n)*#\s+\S+\s+(\S+)\+0x.*\n`)
 )
@@ -69,12 +72,24 @@ func (c *chaosRun) usage() chaosUsage {
 			}
 		}
 		for _, stack := range find("/debug/pprof/goroutine?debug=1", chaosStack) {
-			if !strings.HasSuffix(stack[2], ".backgroundRead") { // may or may not have begun for this very request
+			if !chaosTransient.MatchString(stack[2]) {
 				usage[g.Name+" "+stack[2]+" "+chaosGoroutines] += float64(harness.Atoi(c.t, stack[1]))
 			}
 		}
+		// Under the profile wan, the old address of a member that has moved counts as a member for up to three minutes,
+		// and one goroutine keeps dialing it.
+		if listed := strings.Count(g.lastMembers(), "Member ["); listed > len(c.outer) {
+			usage[g.Name+" sync.(*WaitGroup).Go.func1 "+chaosGoroutines]--
+		}
 	}
 	return usage
+}
+
+// lastMembers returns the latest list of members in the gateway's log.
+func (g *chaosGateway) lastMembers() string {
+	text := g.Text(0)
+	list, _, _ := strings.Cut(text[max(0, strings.LastIndex(text, "Members [")):], "}")
+	return list
 }
 
 // chaosSettleTime is longer than idle connections to backends are kept.

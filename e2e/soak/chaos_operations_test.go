@@ -3,6 +3,7 @@
 package soak
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"os/exec"
@@ -93,6 +94,7 @@ const (
 	eventBadReload      chaosEventKind = "reload of a bad file"
 	eventServiceRemoved chaosEventKind = "spare service removed"
 	eventWithdrawal     chaosEventKind = "access withdrawn"
+	eventLateWithdrawal chaosEventKind = "access withdrawn during a shutdown"
 	eventDrain          chaosEventKind = "drain, undrain"
 	eventDrainDeadline  chaosEventKind = "drain with a deadline, undrain"
 	eventTerminate      chaosEventKind = "SIGTERM, restart"
@@ -210,6 +212,8 @@ func (c *chaosRun) reloadWithoutService(s chaosStep) {
 	c.reload(s, eventReload, "one service less", func(g *chaosGateway) { g.noSpare = true })
 	time.Sleep(s.hold)
 	c.reload(s, eventReload, "one service more", func(g *chaosGateway) { g.noSpare = false })
+	s.gateway.life.Lock() // a gateway that is stopping has refused that reload, and lacks the service until it has restarted
+	defer s.gateway.life.Unlock()
 }
 
 // reloadBadFile adds a service of an unknown type, or one on the port of the feed.
@@ -331,7 +335,8 @@ func (c *chaosRun) cutLine(s chaosStep) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.variant == 0 && slices.ContainsFunc(c.events, func(o *chaosEvent) bool {
-		return o.kind == eventUpgrade && o.ended.IsZero() && time.Since(o.began) > chaosTunnelWait/2
+		until := cmp.Or(o.ended, time.Now())
+		return o.kind == eventUpgrade && min(until.Sub(o.began), until.Sub(e.began)) > chaosTunnelWait/2
 	}) {
 		e.kind = eventLineOutage
 	}

@@ -90,6 +90,11 @@ func (c *chaosRun) withdraw(s chaosStep, rule chaosRule, by chaosEventKind) bool
 		}
 	})
 	c.finish(e)
+	if c.wasUnder(g.Name, inShutdown, w.began) {
+		c.mu.Lock()
+		e.kind = eventLateWithdrawal
+		c.mu.Unlock()
+	}
 	w.release()
 	return w.judge(report)
 }
