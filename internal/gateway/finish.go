@@ -30,14 +30,16 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 	http2 := func() bool {
 		return g.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.HandoverGrace || g.sockets.IsFlushingHTTP2())
 	}
-	for isLong := true; isLong && wait.Err() == nil; { // more may have begun meanwhile, but holdRequests suffices for short ones
-		open, round := g.findUnfinished(ctx, g.versionToWaitFor()), time.Now()
+	for round := began; wait.Err() == nil; round = time.Now() {
+		open := g.findUnfinished(ctx, g.versionToWaitFor())
 		if n := open.count(); n > 0 {
 			g.log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
 		}
 		g.awaitUnfinished(wait, open, http2)
 		open.addTo(g.overdue)
-		isLong = time.Since(round) >= accept.HandoverGrace
+		if time.Since(round) < accept.HandoverGrace { // more may have begun meanwhile, but holdRequests suffices for short ones
+			break
+		}
 	}
 	return undo
 }
