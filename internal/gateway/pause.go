@@ -15,11 +15,28 @@ type pausing struct {
 	cancel context.CancelFunc // nil while the member takes clients
 	ended  chan struct{}      // closed when nothing of the drain runs any more
 	until  time.Time          // when it ends the sessions that are left; zero: never
+
+	commands   sync.Mutex // held for the whole of an operator's drain or undrain; guards isStopping
+	isStopping bool
+}
+
+// beginShutdown ends an operator's drain, and rules out a later undrain, which would let clients in again.
+func (d *drain) beginShutdown() {
+	p := &d.pausing
+	p.commands.Lock()
+	defer p.commands.Unlock()
+	p.isStopping = true
+	d.endPause()
 }
 
 // Drain implements [admin.Steering].
 func (d *drain) Drain(deadline time.Duration, force bool) error {
 	p := &d.pausing
+	p.commands.Lock()
+	defer p.commands.Unlock()
+	if p.isStopping {
+		return nil // the shutdown drains already
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cancel != nil {
@@ -57,6 +74,12 @@ func (d *drain) drainUntil(ctx context.Context, deadline time.Duration) {
 
 // Undrain implements [admin.Steering].
 func (d *drain) Undrain() error {
+	p := &d.pausing
+	p.commands.Lock()
+	defer p.commands.Unlock()
+	if p.isStopping {
+		return errors.New("the gateway is shutting down")
+	}
 	if !d.endPause() {
 		return errors.New("the member is not draining")
 	}

@@ -40,6 +40,20 @@ func TestDrainTakenBack(t *testing.T) {
 	}
 }
 
+func TestShutdownCannotBeTakenBack(t *testing.T) {
+	ip := freeport.Loopback("127.0.0.39")
+	uri := "ws://" + freeport.At(t, ip) + "/echo"
+	g, _ := started(t, "<kz:gateway><kz:drain.linger>10ms</kz:drain.linger></kz:gateway>"+echoAt("echo", uri, ""))
+	defer stopGateway(t, g)
+	g.Drain(t.Context())
+	if err := g.steering().Drain(0, true); err != nil {
+		t.Error(err)
+	}
+	if g.steering().Undrain() == nil {
+		t.Error("a member that shuts down was undrained")
+	}
+}
+
 func TestDrainWithDeadline(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.38")
 	uri := "ws://" + freeport.At(t, ip) + "/echo"

@@ -19,7 +19,7 @@ import (
 func (g *Gateway) Drain(ctx context.Context) {
 	g.bulletin.Stops()
 	d := g.drain
-	d.endPause()
+	d.beginShutdown()
 	d.withdraw()
 	g.bulletin.Drains(g.Sessions())
 	timeout := g.cfg.Gateway.DrainTimeout
