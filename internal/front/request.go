@@ -93,12 +93,11 @@ const (
 func (x *exchange) begin(head *http1.Request, raw []byte, headLen int) *request {
 	w := x.w
 	w.res.begin(delivery{close: head.Close, isHead: string(head.Method) == "HEAD"})
-	req := &w.request
-	*req = request{
-		Request:  session.Request{Client: x.t, Head: head, Method: head.Method, Path: head.RawPath, Query: head.RawQuery, Fields: head.Headers()},
-		delivery: &w.res.delivery, port: x.port, admission: &x.admission, waiter: x,
-		raw: raw, headLen: headLen, decodedPath: head.Path, envelope: req.envelope,
-	}
+	req, envelope := &w.request, w.request.envelope
+	*req = request{} // in place: a literal with fields would be built on the stack and then copied
+	req.Client, req.Head, req.Method, req.Path, req.Query, req.Fields = x.t, head, head.Method, head.RawPath, head.RawQuery, head.Headers()
+	req.delivery, req.port, req.admission, req.waiter = &w.res.delivery, x.port, &x.admission, x
+	req.raw, req.headLen, req.decodedPath, req.envelope = raw, headLen, head.Path, envelope
 	return req
 }
 

@@ -95,7 +95,9 @@ func (v *visit) recycle(why session.End) {
 	if cap(v.target) > maxPooledTarget {
 		v.target = nil
 	}
-	*v = visit{w: w, target: v.target[:0], Entry: v.Entry} // by which those who listed it see that it is over
+	target, entry := v.target[:0], v.Entry // by the entry, those who listed it see that it is over
+	*v = visit{}
+	v.w, v.target, v.Entry = w, target, entry
 	if len(w.visits) < maxIdleExchanges {
 		w.visits = append(w.visits, v)
 	}
