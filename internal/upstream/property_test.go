@@ -226,11 +226,13 @@ func (w *world) post(fn func()) bool {
 
 // settle delivers what the queue has decided, until neither it nor the health checker has anything left to do.
 func (w *world) settle() {
+	synctest.Wait()
+	endpoints := w.Endpoints() // first, because a new address wakes the health checker, whose probe may serve waiters
 	for synctest.Wait(); w.posted.Swap(false); synctest.Wait() {
 		w.loop.Turn()
 	}
 	w.clients = slices.DeleteFunc(w.clients, func(c *client) bool { return c.state == gone })
-	w.healthy = slices.DeleteFunc(slices.Clone(w.Endpoints()), func(e *Endpoint) bool { return e.down.Load() })
+	w.healthy = slices.DeleteFunc(slices.Clone(endpoints), func(e *Endpoint) bool { return e.down.Load() })
 }
 
 // checkCounts compares the pool's counters with what the clients hold.
