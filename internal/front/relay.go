@@ -2,6 +2,7 @@ package front
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
@@ -147,7 +148,9 @@ func (w *Worker) VerifyTunnels(member string) {
 		if t, ok := y.far.t.(session.Verifier); ok && y.open {
 			t.Verify()
 		} else if !y.open {
-			y.far.t.Abort() // another member is asked
+			// The balancer now prefers any other member. If there is none, this one may have been only slow.
+			y.tried = slices.DeleteFunc(y.tried, func(m string) bool { return m == member })
+			y.far.t.Abort()
 		}
 		return true
 	}, nil)

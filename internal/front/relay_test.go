@@ -171,6 +171,27 @@ func TestRelayAsksAnotherMember(t *testing.T) {
 	}
 }
 
+// A member that misses its heartbeats remains the last resort, also for a client that was waiting for its response.
+func TestRelayAsksTheOnlyMemberAgainAfterAFalseAlarm(t *testing.T) {
+	w, l := newTestWorker()
+	route, _ := balancerRoute(Answer{})
+	route.Balancer = memberList{members: []string{"a"}}
+	c := connect(w, route)
+	c.data([]byte(upgradeHead))
+	w.VerifyTunnels("a")
+	if !l.dials[0].aborted {
+		t.Fatal("the client keeps waiting for a silent member")
+	}
+	l.dials[0].handler.Closed(errors.New("reset"))
+	if len(l.dials) != 2 {
+		t.Fatalf("the member was not asked again, and the client got %q", c.text())
+	}
+	l.dials[1].data([]byte(upgradeAnswer))
+	if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 101 ") {
+		t.Errorf("client got %q, want 101", got)
+	}
+}
+
 func TestRelayGivesUp(t *testing.T) {
 	for name, end := range map[string]func(*tape){
 		"refused": func(m *tape) { m.handler.Closed(errors.New("connection refused")) },
