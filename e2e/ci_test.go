@@ -44,9 +44,16 @@ func TestRerunFailsCI(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "unit.rerun"), []byte(report), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		log := "=== FAIL: engine TestRacy (0.01s)\nlost a byte\n=== FAIL: engine TestBroken (0.01s)\nbroken\n"
+		if err := os.WriteFile(filepath.Join(dir, "unit.log"), []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
 		out, err := exec.Command("../.ci/flaky", filepath.Join(dir, "unit.rerun"), filepath.Join(dir, "missing.rerun")).CombinedOutput()
 		if (err == nil) != (want == "") || !strings.HasPrefix(string(out), want) {
 			t.Errorf("for\n%sgot %q, %v; want %q", report, out, err, want)
+		}
+		if want != "" && !strings.HasSuffix(string(out), "unit.log\nlost a byte\n") {
+			t.Errorf("got %q, want it to end with the output of TestRacy", out)
 		}
 	}
 }
