@@ -73,16 +73,10 @@ func (w *Worker) admit(req *request) verdict {
 
 // apply checks the rules of the set in order, until one does not admit req.
 func (w *Worker) apply(req *request, set ruleSet) verdict {
-	first := checkedFirst[req.form]
-	for i := range len(first) + int(numRules) {
-		r := rule(i - len(first))
-		if i < len(first) {
-			r = first[i]
-		}
+	for _, r := range &ruleOrder[req.form] {
 		if set&(1<<r) == 0 || rules[r].applies&req.purpose == 0 {
 			continue
 		}
-		set &^= 1 << r
 		if v := rules[r].check(w, req); v != admitted {
 			return v
 		}

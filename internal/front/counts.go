@@ -33,12 +33,11 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	if x.since.IsZero() { // it was no request
 		return
 	}
-	now := time.Now()
-	took := now.Sub(x.since)
+	took := time.Since(x.since)
 	t.Answers.Observe(took)
 	if begins {
 		t.Handshakes.Observe(took)
-		x.w.Handshakes.Observe(now, took)
+		x.w.Handshakes.Observe(x.since.Add(took), took)
 	}
 	if s := x.record; s != nil {
 		s.Route, s.Status, s.Bytes, s.Duration = d.route, status, bytes, took

@@ -72,6 +72,20 @@ var checkedFirst = [numForms][]rule{
 	formStream:   {ruleAvailable, ruleDrain, ruleMemory, ruleLogin},
 }
 
+// ruleOrder has all rules in the order of each form.
+var ruleOrder = func() (orders [numForms][numRules]rule) {
+	for f, first := range checkedFirst {
+		order := slices.Clone(first)
+		for r := range numRules {
+			if !slices.Contains(first, r) {
+				order = append(order, r)
+			}
+		}
+		orders[f] = [numRules]rule(order)
+	}
+	return orders
+}()
+
 // checkCertificate refuses a client whose certificate has lost its authority since the TLS handshake.
 func checkCertificate(w *Worker, req *request) verdict {
 	if trusts := w.options.Trusts; trusts != nil && !trusts(req.Client) {

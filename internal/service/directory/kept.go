@@ -21,6 +21,9 @@ const (
 	maxAge = 10 * time.Second
 )
 
+// epoch lets ages read only the monotonic clock, at half the cost of time.Now.
+var epoch = time.Now()
+
 // A kept file is in memory, for requests with one path.
 type kept struct {
 	*file
@@ -28,7 +31,7 @@ type kept struct {
 	path    string // as it was sent
 	trail   trail
 	content []byte       // nil for a large file
-	read    atomic.Int64 // when its content was read, or is about to be again, in Unix nanoseconds
+	read    atomic.Int64 // when its content was read, or is about to be again, in nanoseconds since epoch
 	asked   atomic.Bool  // for, since somebody looked for room
 	users   atomic.Int32 // the memory, and clients to whom it is being sent
 
@@ -49,7 +52,7 @@ func (k *kept) bytes() int64 {
 // ages reports whether it is time to read the file again. It tells one request only, while the
 // others go on.
 func (k *kept) ages() bool {
-	now, read := time.Now().UnixNano(), k.read.Load()
+	now, read := int64(time.Since(epoch)), k.read.Load()
 	return time.Duration(now-read) > maxAge && k.read.CompareAndSwap(read, now)
 }
 
@@ -78,7 +81,7 @@ func (h *Handler) keep(path string, f *file, name string, opened *os.File) {
 	if now, ok := stateIn(opened); !ok || now != end.state {
 		return
 	}
-	k.read.Store(now.UnixNano())
+	k.read.Store(int64(now.Sub(epoch)))
 	h.memory.keep(k, opened)
 }
 
