@@ -71,7 +71,6 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 	}
 	v.expiry.disarm()
 	v.expiry = accessDeadline{}
-	v.w.SetTarget(v, session.Target(v.target)) // which the stream inherits
 	v.visitor, fields = v.w.resumable.BeginStream(v, source, v.route.Resumption, v.countsBytes, fields, until)
 	v.RespondUnsized(status, reason, fields)
 	return true

@@ -3,6 +3,7 @@ package front
 import (
 	"bytes"
 
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -11,11 +12,11 @@ const maxPooledTarget = 256
 
 // TargetOf returns what the client of c has asked the router for. The target is empty if that was the accept URI itself.
 func TargetOf(c session.Conversation) (session.Target, Kind) {
+	if s, ok := c.(*resume.Stream); ok {
+		return s.Target(), KindHTTP
+	}
 	v, ok := c.(*visit)
-	switch {
-	case !ok && session.IsRequest(c) && !IsHandshake(c):
-		return session.TargetOf(c), KindHTTP
-	case !ok:
+	if !ok {
 		return session.TargetOf(c), KindWebSocket
 	}
 	kind := KindHTTP
@@ -26,6 +27,13 @@ func TargetOf(c session.Conversation) (session.Target, Kind) {
 		return session.TargetOf(c), kind
 	}
 	return session.Target(v.target), kind
+}
+
+// TakeTarget is for [resume.ClientVisit].
+func (v *visit) TakeTarget() session.Target {
+	t := session.Target(v.target)
+	v.target = nil
+	return t
 }
 
 // noteTarget sets the target of a request for a WebSocket below the accept URI. A visit keeps its own, without allocating.

@@ -103,8 +103,7 @@ func (v *visit) Write(p []byte) {
 
 func (v *visit) writeChunk(p []byte) {
 	t := v.x.t
-	var size [20]byte
-	t.Write(append(strconv.AppendInt(size[:0], int64(len(p)), 16), '\r', '\n'))
+	t.Write(append(strconv.AppendInt(v.w.chunkSize[:0], int64(len(p)), 16), '\r', '\n'))
 	t.Write(p)
 	t.Write(lastChunk[1:3])
 }

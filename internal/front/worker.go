@@ -106,6 +106,7 @@ type Worker struct {
 	uploads []*upload // ended ones
 
 	compressor compressor
+	chunkSize  [20]byte // the line in front of a chunk, which would escape from the stack
 
 	date     [dateLen]byte
 	dateUnix int64

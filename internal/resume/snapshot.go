@@ -176,8 +176,8 @@ func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
 	}
 	k := s.snapshotAlone()
 	if s.link != nil {
-		if visit, ok := s.link.visit.Keep(p); ok {
-			k.Visit, k.MissedLineStart = visit, s.link.missedLineStart
+		if visit, ok := s.link.Keep(p); ok {
+			k.Visit, k.MissedLineStart = visit, s.is(missedLineStart)
 		} else if !s.canResume() {
 			return nil, false
 		}
@@ -248,10 +248,11 @@ func (t *Table) RestoreStream(
 		return s
 	}
 	t.w.Continue(s, about, r)
-	if link := (&streamLink{stream: s, missedLineStart: k.MissedLineStart}); k.Visit != nil {
-		if link.visit = restoreVisit(link); link.visit != nil {
-			s.link = link
-		}
+	if k.MissedLineStart {
+		s.flags |= missedLineStart
+	}
+	if k.Visit != nil {
+		s.link = restoreVisit((*streamLink)(s))
 	}
 	if s.link == nil {
 		k.Core.restoreWait(s, absent, s.options.Grace)

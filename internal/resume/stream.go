@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 	"unique"
@@ -19,18 +20,28 @@ import (
 type Stream struct {
 	core
 	source  session.Visitor // nil once the response has ended
-	link    *streamLink     // nil while the client is absent
+	link    ClientVisit     // nil while the client is absent
+	target  session.Target  // of the first request; empty after an upgrade, when the worker has it
 	header  unique.Handle[string]
 	history replay.Buffer // a message for each event, or for each write if the client counts bytes
 	end     uint64        // the position of a client that has everything so far
-	stale   uint64        // messages that the history had at the last sweep
 	login   *loginExpiry  // nil if the login does not expire
 	parser  eventParser
 
 	unit    unit
 	outcome outcome
-	isSwept bool // a sweep is scheduled
+	flags   streamFlags
 }
+
+// streamFlags share a byte, which keeps a [Stream] in its size class.
+type streamFlags uint8
+
+const (
+	sweepScheduled  streamFlags = 1 << iota
+	missedLineStart             // the client has returned in the middle of a keep-alive comment
+)
+
+func (s *Stream) is(f streamFlags) bool { return s.flags&f != 0 }
 
 // A unit is what the position of a client counts. The values are part of the upgrade snapshot.
 type unit uint8
@@ -66,19 +77,18 @@ func IsResumable(status int, fields []http1.Field) bool {
 // countsBytes says that the client has asked by [BeginBytes], and until is the end of its login, or zero. The caller gives v the returned visitor, and responds
 // with the returned fields.
 func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (session.Visitor, []http1.Field) {
-	s := &Stream{source: source, header: repeatedHeader(fields)}
+	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
 	s.setClient(v.RemoteAddr())
 	t.add(s, o)
 	t.w.Replace(v, s)
-	s.link = &streamLink{stream: s, visit: v}
 	s.expireAt(until)
 	source.Divert(s.Body())
 	if !countsBytes {
-		return s.link, fields
+		return (*streamLink)(s), fields
 	}
 	s.unit = inBytes
 	value := s.secret.append(append(s.id().append(nil), ' '))
-	return s.link, withResumeHeader(fields, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10))
+	return (*streamLink)(s), withResumeHeader(fields, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10))
 }
 
 func (s *Stream) expireAt(at time.Time) {
@@ -115,13 +125,14 @@ func (s *Stream) write(p []byte) {
 		s.end += uint64(len(p))
 		s.record(p, true)
 	} else {
-		t.scratch = t.scratch[:0]
+		t.scratch, t.unrecorded = t.scratch[:0], 0
 		s.parser.parse(p, (*streamSink)(s))
+		(*streamSink)(s).flush(false)
 		p = t.scratch
 	}
 	if s.link != nil {
 		s.Out.Bytes += uint64(len(p))
-		s.link.visit.Write(p)
+		s.link.Write(p)
 		s.trim()
 	}
 	account(s, s.history.Cap())
@@ -134,26 +145,37 @@ func (s *Stream) record(p []byte, last bool) {
 // A streamSink is a [Stream] as the [eventSink] of its parser. What is for the client collects in the table's scratch.
 type streamSink Stream
 
+// flush adds what has collected of the present event to the history. Most events then take a single record.
+func (k *streamSink) flush(last bool) {
+	if t := k.table; t.unrecorded < len(t.scratch) {
+		(*Stream)(k).record(t.scratch[t.unrecorded:], last)
+		t.unrecorded = len(t.scratch)
+	}
+}
+
 func (k *streamSink) writeEvent(p []byte, last bool) {
-	k.table.scratch = append(k.table.scratch, p...)
-	if (*Stream)(k).record(p, last); k.parser.BackendID { // a client that had this event would not return by our ID
+	if k.table.scratch = append(k.table.scratch, p...); last {
+		k.flush(true)
+	}
+	if k.parser.BackendID { // a client that had this event would not return by our ID
 		k.end = k.history.Count()
 	}
 }
 
 func (k *streamSink) writeKeepAlive(p []byte, first bool) {
-	if l := k.link; l != nil && (first || !l.missedLineStart) {
-		l.missedLineStart = false
-		k.table.scratch = append(k.table.scratch, p...)
+	if t := k.table; k.link != nil && (first || !(*Stream)(k).is(missedLineStart)) {
+		k.flush(false)
+		k.flags &^= missedLineStart
+		t.scratch = append(t.scratch, p...)
+		t.unrecorded = len(t.scratch)
 	}
 }
 
 func (k *streamSink) endWithID(eol string) {
 	t := k.table
-	start := len(t.scratch)
 	t.scratch = appendEventID(append(t.scratch, "id: "...), k.id(), &k.secret, k.history.Count()+1)
 	t.scratch = append(append(t.scratch, eol...), eol...)
-	(*Stream)(k).record(t.scratch[start:], true)
+	k.flush(true)
 	k.end = k.history.Count()
 }
 
@@ -179,17 +201,18 @@ func (s *Stream) trim() {
 }
 
 func (s *Stream) scheduleSweep() {
-	if s.isSwept || s.history.First() == s.history.Count() {
+	if s.is(sweepScheduled) || s.history.First() == s.history.Count() {
 		return
 	}
-	s.isSwept, s.stale = true, s.history.Count()
-	s.Worker().Loop.After(s.options.Grace+noticeTime, s.sweep)
+	s.flags |= sweepScheduled
+	sent := s.history.Count()
+	s.Worker().Loop.After(s.options.Grace+noticeTime, func() { s.sweep(sent) })
 }
 
-// sweep drops what a client that is still connected must have received.
-func (s *Stream) sweep() {
-	if s.isSwept = false; s.State == session.StateOpen && s.link != nil && !s.link.visit.Over() {
-		s.history.DropBefore(s.stale)
+// sweep drops the first n messages, which a client that is still connected must have received.
+func (s *Stream) sweep(n uint64) {
+	if s.flags &^= sweepScheduled; s.State == session.StateOpen && s.link != nil && !s.link.Over() {
+		s.history.DropBefore(n)
 		s.charge(s.history.Cap())
 	}
 	if s.State == session.StateOpen {
@@ -199,7 +222,7 @@ func (s *Stream) sweep() {
 
 func (s *Stream) isOver() bool {
 	if s.link != nil {
-		return s.link.visit.Over()
+		return s.link.Over()
 	}
 	return s.history.Len() >= s.options.Window
 }
@@ -266,6 +289,9 @@ func (s *Stream) releaseSource() {
 
 // Close implements [session.Conversation]. The response is cut, and cannot be resumed.
 func (s *Stream) Close(wsproto.Code, string) { s.discard(session.ByServer) }
+
+// Target returns what the first request has asked the router for.
+func (s *Stream) Target() session.Target { return cmp.Or(s.target, session.TargetOf(s)) }
 
 // Tunnels is for [session.IsRequest].
 func (s *Stream) Tunnels() bool { return false }

@@ -19,39 +19,30 @@ type ClientVisit interface {
 	session.Conversation
 	session.Keeper
 	Connection() session.Transport
+	// TakeTarget returns the target of the request, which the visit then forgets.
+	TakeTarget() session.Target
 	// RespondUnsized is Respond for a body that the visit has to frame.
 	RespondUnsized(status int, reason []byte, fields []http1.Field)
 }
 
-// A streamLink is the [session.Visitor] of the request that a [Stream] writes to.
-type streamLink struct {
-	stream          *Stream // nil once the link has been displaced
-	visit           ClientVisit
-	position        uint64 // from which a return continues
-	isNew           bool   // the response to that return has not begun
-	missedLineStart bool   // the client has come in the middle of a keep-alive comment
-}
+// A streamLink is a [Stream] as the [session.Visitor] of the request that it writes to. A displaced request cannot reach
+// it, because a visit that has been cut never calls its visitor.
+type streamLink Stream
 
-// Content implements [session.Visitor]. A return may repeat the body of the first request, which nobody needs. The first
-// call says that the visit is ready for its response.
-func (l *streamLink) Content([]byte, bool) {
-	if l.isNew {
-		l.isNew = false
-		l.stream.replayFrom(l.position)
-	}
-}
+// Content implements [session.Visitor]. A return may repeat the body of the first request, which nobody needs.
+func (l *streamLink) Content([]byte, bool) {}
 
 // Drained implements [session.Visitor].
 func (l *streamLink) Drained() {
-	if s := l.stream; s != nil && s.source != nil {
-		s.source.Drained()
+	if l.link != nil && l.source != nil {
+		l.source.Drained()
 	}
 }
 
 // Left implements [session.Visitor].
 func (l *streamLink) Left() {
-	s := l.stream
-	if s == nil {
+	s := (*Stream)(l)
+	if s.link == nil {
 		return
 	}
 	if s.dropLink(); !s.canResume() {
@@ -66,11 +57,11 @@ func (l *streamLink) Left() {
 	}
 }
 
-// dropLink fences the present request, and returns its visit.
+// dropLink detaches the present request, and returns its visit, which must end.
 func (s *Stream) dropLink() ClientVisit {
-	l := s.link
-	s.link, l.stream = nil, nil
-	return l.visit
+	v := s.link
+	s.link = nil
+	return v
 }
 
 // endLink ends the response to the present request as the backend has ended its own.
@@ -133,13 +124,26 @@ func (s *Stream) Return(v ClientVisit, r *Request) session.Visitor {
 	if s.link != nil {
 		s.dropLink().Cut()
 	}
-	s.link = &streamLink{stream: s, visit: v, position: r.position, isNew: true, missedLineStart: true}
+	s.link = v
+	s.flags |= missedLineStart
 	noteReturn(s, v.RemoteAddr())
-	return s.link
+	return &returnLink{streamLink: (*streamLink)(s), position: r.position}
+}
+
+// A returnLink is the visitor of a return until its response begins.
+type returnLink struct {
+	*streamLink
+	position uint64 // from which the response continues
+}
+
+// Content implements [session.Visitor]. The call says that the visit is ready for its response.
+func (l *returnLink) Content([]byte, bool) {
+	l.link.Instead(l.streamLink)
+	(*Stream)(l.streamLink).replayFrom(l.position)
 }
 
 func (s *Stream) replayFrom(position uint64) {
-	v, fields := s.link.visit, parseHeader(s.header.Value())
+	v, fields := s.link, parseHeader(s.header.Value())
 	if s.unit == inBytes {
 		fields = withResumeHeader(fields, strconv.AppendUint(nil, position, 10))
 	}
@@ -191,5 +195,5 @@ func (s *Stream) Connection() session.Transport {
 	if s.link == nil {
 		return nil
 	}
-	return s.link.visit.Connection()
+	return s.link.Connection()
 }

@@ -46,9 +46,10 @@ type Table struct {
 	sockets map[uint64]*Socket
 	streams map[uint64]*Stream
 
-	owingAcks []*Socket // whose client is owed an acknowledgement when ackDelay is over
-	scratch   []byte
-	frame     wsproto.Frame
+	owingAcks  []*Socket // whose client is owed an acknowledgement when ackDelay is over
+	scratch    []byte
+	unrecorded int // where the part of scratch begins that a stream has yet to add to its history
+	frame      wsproto.Frame
 
 	evictable  evictionHeap
 	oldest     atomic.Int64 // rank of the first in evictable, for other loops

@@ -57,4 +57,7 @@ func (c *connection) sendContent(p []byte, whole bool) {
 }
 
 // Divert implements [session.Divertible].
-func (c visitor) Divert(to session.Visit) { c.v, c.dechunk = to, true }
+func (c visitor) Divert(to session.Visit) {
+	c.v, c.dechunk = to, true
+	c.host, c.public, c.kept = nil, nil, nil // only the response head needs them
+}
