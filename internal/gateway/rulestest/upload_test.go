@@ -88,8 +88,9 @@ func TestQueuedUploadLeavesTheQueueWithItsClient(t *testing.T) {
 			await(t, "the backend is occupied", func() bool { return c.backend.received.String() == "first" })
 			isWaiting := func() bool { return c.members[0].metric("gateway_upstream_waiting") == 1 }
 			conn := c.startUpload(strings.Repeat("x", 4<<20), -1)
+			// It holds 64 KiB, including the head, which bytesIn does not count.
 			await(t, "the gateway has read as much as it holds", func() bool {
-				return isWaiting() && strings.Contains(c.members[0].call("GET", "/api/v1/sessions?filter=bytesIn%3E65535", ""), conn.LocalAddr().String())
+				return isWaiting() && strings.Contains(c.members[0].call("GET", "/api/v1/sessions?filter=bytesIn%3E64512", ""), conn.LocalAddr().String())
 			})
 			conn.reset()
 			await(t, "the queue is empty", func() bool { return !isWaiting() })
