@@ -50,8 +50,11 @@ func drillRoamCost(t *testing.T, r *report) {
 func compareCost(r *report, name string, off, on *harness.Member, connect func(*harness.Member) costClient) {
 	const talkers = 100
 	idlers := max(size(2000), talkers)
-	plain, plainBytes := idleCost(off, idlers, connect)
-	resumable, resumableBytes := idleCost(on, idlers, connect)
+	// Both members are measured over the same period, because their metric histories grow while a stream's events expire.
+	offBefore, onBefore := footprintOf(off).heap, footprintOf(on).heap
+	plain, resumable := idleClients(off, idlers, connect), idleClients(on, idlers, connect)
+	harness.Eventually(on.T, harness.Patience, func() bool { return sumOf("gateway_resumable_kept_bytes", "", off, on) == 0 }, "idle clients keep buffers")
+	plainBytes, resumableBytes := (footprintOf(off).heap-offBefore)/float64(idlers), (footprintOf(on).heap-onBefore)/float64(idlers)
 	r.goal(name+": more live heap of an idle client", resumableBytes-plainBytes <= 300,
 		fmt.Sprintf("%.0f bytes (%.0f against %.0f)", resumableBytes-plainBytes, resumableBytes, plainBytes), "300 bytes")
 
@@ -65,16 +68,14 @@ func compareCost(r *report, name string, off, on *harness.Member, connect func(*
 		fmt.Sprintf("%.2f x (%.1f against %.1f µs)", median(ratios), median(withs), median(withouts)), "1.15 x")
 }
 
-// idleCost connects n clients that get one message each, and returns them with the bytes that each costs m.
-func idleCost(m *harness.Member, n int, connect func(*harness.Member) costClient) (clients []costClient, bytes float64) {
-	before := footprintOf(m).heap
+// idleClients connects n clients that get one message each.
+func idleClients(m *harness.Member, n int, connect func(*harness.Member) costClient) (clients []costClient) {
 	for range n {
 		c := connect(m)
 		costStep(m, []costClient{c}, costClient.send, costClient.receive, costClient.rest)
 		clients = append(clients, c)
 	}
-	harness.Eventually(m.T, harness.Patience, func() bool { return sumOf("gateway_resumable_kept_bytes", "", m) == 0 }, "idle clients keep buffers")
-	return clients, (footprintOf(m).heap - before) / float64(n)
+	return clients
 }
 
 // messageCost returns the microseconds of CPU time that m spends on a message.
