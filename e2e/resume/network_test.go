@@ -57,6 +57,9 @@ func (n *network) reset() {
 	defer n.mu.Unlock()
 	for _, c := range n.conns {
 		_ = c.(*net.TCPConn).SetLinger(0) // it may be closed already
+	}
+	// Only now, because pass closes the other side at once, and a member takes a FIN behind a request for a half-close.
+	for _, c := range n.conns {
 		_ = c.Close()
 	}
 	n.conns = nil
