@@ -34,6 +34,7 @@ func TestClosedSessionsSayWhoEndedThemAndHow(t *testing.T) {
 		return func(c *net.TCPConn) { _, _ = c.Write(f); _, _ = io.Copy(io.Discard, c) }
 	}
 	goodbye := frame(wsproto.AppendMaskedClose(nil, 4001, []byte("bye"), [4]byte{}))
+	var seen []api.ClosedSession
 	for _, c := range []struct {
 		name, path string // "" for plain TCP
 		end        func(*net.TCPConn)
@@ -56,6 +57,9 @@ func TestClosedSessionsSayWhoEndedThemAndHow(t *testing.T) {
 		eventually(t, c.name+" is listed with its client", func() bool {
 			list := testkit.Must(g.traffic.Closed(t.Context()))
 			i := slices.IndexFunc(list, func(s api.ClosedSession) bool {
+				if s.Service == "inner" || slices.ContainsFunc(seen, func(old api.ClosedSession) bool { return old.ID == s.ID }) {
+					return false // the kernel may have reused its port
+				}
 				return s.Client.String() == conn.LocalAddr().String() || c.name == "reset" && !knowsResetPeers && !s.Client.IsValid()
 			})
 			if i >= 0 {
@@ -63,6 +67,7 @@ func TestClosedSessionsSayWhoEndedThemAndHow(t *testing.T) {
 			}
 			return i >= 0
 		})
+		seen = append(seen, got)
 		if got.ClosedBy != c.by || got.Cause != c.cause || got.Code != c.code || (got.Detail == "bye") != (c.code == 4001) {
 			t.Errorf("%s: got %+v, want %s, %s, %d", c.name, got, c.by, c.cause, c.code)
 		}
