@@ -187,14 +187,17 @@ func TestGoOnInAnyState(t *testing.T) {
 			}
 		})
 	}
-	moved := 0
-	for i := range rounds {
-		moved += handOver(t, engines[i%2], engines[1-i%2])
+	// A handover without connections takes microseconds, so many can pass before the first client runs. They do not count.
+	done, deadline := 0, time.Now().Add(patience)
+	for i := 0; done < rounds && time.Now().Before(deadline); i++ {
+		if handOver(t, engines[i%2], engines[1-i%2]) > 0 {
+			done, deadline = done+1, time.Now().Add(patience)
+		}
 	}
 	close(over)
 	all.Wait()
-	if moved < rounds {
-		t.Errorf("%d conns went on in %d rounds: too few to see anything", moved, rounds)
+	if done < rounds {
+		t.Errorf("%d handovers moved a connection, want %d", done, rounds)
 	}
 }
 
