@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -67,11 +68,20 @@ func FreePort() int {
 			continue
 		}
 		if l, err := net.Listen("tcp4", fmt.Sprintf("0.0.0.0:%d", port)); err == nil {
-			l.Close()
+			closeListener(l)
 			taken.ports = append(taken.ports, claim)
 			return port
 		}
 		claim.Close()
 	}
 	panic("no free port")
+}
+
+// closeListener closes a TCP listener and frees its port at once. Close alone does not: a process that another test is
+// starting holds a copy of every socket until its exec.
+func closeListener(l net.Listener) {
+	if raw, err := l.(*net.TCPListener).SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
+	}
+	_ = l.Close()
 }

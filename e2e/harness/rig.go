@@ -188,7 +188,7 @@ func (s *Server) Stop() {
 	if s.L == nil {
 		return
 	}
-	s.L.Close()
+	closeListener(s.L)
 	s.L = nil
 	for c := range s.Conns {
 		c.(*net.TCPConn).SetLinger(0)
