@@ -3,11 +3,14 @@ package demo
 import (
 	"errors"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 func TestTakenPort(t *testing.T) {
@@ -58,12 +61,7 @@ func TestTakenPlace(t *testing.T) {
 }
 
 func TestFreePort(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := socket{"tcp", l.Addr().(*net.TCPAddr).AddrPort(), "127.0.0.1"}
-	l.Close()
+	s := socket{"tcp", netip.MustParseAddrPort(freeport.At(t, "127.0.0.1")), "127.0.0.1"}
 	if err := tryBind(t.Context(), s); err != nil {
 		t.Errorf("%s: %v, want free", s, err)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -55,12 +56,7 @@ func running(t *testing.T, backend int) string {
 // of a back end.
 func runningWith(t *testing.T, config string, backend int) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := l.Addr().(*net.TCPAddr).Port
-	l.Close()
+	port := freeport.New(t)
 	dir := t.TempDir()
 	file, pages := filepath.Join(dir, "conf", "gateway.xml"), filepath.Join(dir, "web", "pages")
 	os.MkdirAll(filepath.Dir(file), 0o755)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // answers are what a gateway says, by path below the API.
@@ -42,7 +43,7 @@ func TestUpgradeMissesWhatWasLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
+	gone, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

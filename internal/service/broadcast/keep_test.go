@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -134,12 +135,7 @@ func TestReloadHalfMessages(t *testing.T) {
 
 // A datagram that comes while nobody listens is heard by the new process.
 func TestReloadDatagrams(t *testing.T) {
-	free, err := net.ListenPacket("udp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := free.LocalAddr().(*net.UDPAddr).AddrPort()
-	free.Close()
+	at := netip.MustParseAddrPort(freeport.At(t, "127.0.0.1"))
 	o := Options{BackEnds: []BackEnd{{URI: "udp://a", UDP: true, Addrs: func() []netip.AddrPort { return []netip.AddrPort{at} }}}}
 	r := newRig(t, 1, o)
 	listener := r.open(0)
