@@ -44,7 +44,7 @@ type Pool struct {
 	monitored atomic.Bool // see Monitor
 
 	resolved     atomic.Pointer[resolution]
-	resolving    sync.Mutex  // held while resolved is replaced; no client waits for it
+	resolving    sync.Mutex  // held while resolved is replaced, which never waits for DNS
 	awaitsLookup atomic.Bool // see lookUpAgain
 }
 
@@ -119,7 +119,9 @@ func (p *Pool) Backends() []*Backend { return p.backends }
 // Endpoints returns the current endpoints. The caller must not change the slice.
 func (p *Pool) Endpoints() []*Endpoint {
 	r := p.resolved.Load()
-	if r.complete && time.Since(r.at) < resolveInterval || !p.resolving.TryLock() {
+	if len(r.endpoints) == 0 {
+		p.resolving.Lock() // a stale empty list would fail the request
+	} else if r.complete && time.Since(r.at) < resolveInterval || !p.resolving.TryLock() {
 		return r.endpoints
 	}
 	defer p.resolving.Unlock()
