@@ -333,7 +333,11 @@ func TestClientRefused(t *testing.T) {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		defer s.Close()
 		var out, errOut bytes.Buffer
-		err := runClient(t.Context(), strings.Replace(s.URL, "http", "ws", 1), clientFlags{count: 1, timeout: 100 * time.Millisecond}, nil, &out, &errOut)
+		flags := clientFlags{count: 1, timeout: patience}
+		if status >= 500 { // the client retries until its timeout
+			flags.timeout = 100 * time.Millisecond
+		}
+		err := runClient(t.Context(), strings.Replace(s.URL, "http", "ws", 1), flags, nil, &out, &errOut)
 		if !errors.Is(err, errReported) || strings.Contains(errOut.String(), "'kzfast refusals'") != (status < 500) {
 			t.Errorf("%d: %v\n%s", status, err, errOut.String())
 		}
