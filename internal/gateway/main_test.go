@@ -1,16 +1,24 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"testing"
 
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(apart{m}, lastProbe, lastLock) }
+func TestMain(m *testing.M) {
+	// A query to the machine's name server can outlive its test by seconds, even if it is canceled.
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("the tests have no name server")
+	}}
+	goleak.VerifyTestMain(apart{m}, lastProbe, lastLock)
+}
 
 // apart runs the tests with a runtime folder of their own: operators' commands look for the gateways of this
 // machine there, and would ask one that a test has started. Parallel tests mostly wait, so eight run at a
