@@ -81,15 +81,23 @@ func TestLoopContinuesKeptPoller(t *testing.T) {
 	wantRead(t, clients[1], []byte("taken"))
 	for _, c := range append(clients, dial(t, own.Addr())) {
 		roundTrip(t, c, []byte("after"))
-		if err := c.CloseWrite(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := io.ReadAll(c); err != nil {
-			t.Error(err)
-		}
+		closeAndWait(t, c)
 	}
 	awaitMode(t, l, parked)
-	roundTrip(t, dial(t, own.Addr()), []byte("parked"))
+	last := dial(t, own.Addr())
+	roundTrip(t, last, []byte("parked"))
+	closeAndWait(t, last)
+}
+
+// closeAndWait half-closes c and waits for the server to close. A [keeping] that is still open when its engine stops fails the test.
+func closeAndWait(t *testing.T, c *net.TCPConn) {
+	t.Helper()
+	if err := c.CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadAll(c); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestMakeInheritable(t *testing.T) {
@@ -98,7 +106,7 @@ func TestMakeInheritable(t *testing.T) {
 	for range 3 {
 		c := dial(t, ln.Addr())
 		roundTrip(t, c, []byte("x"))
-		defer func() { _ = c.CloseWrite(); _, _ = io.ReadAll(c) }()
+		defer closeAndWait(t, c)
 	}
 	conns, undo := e.MakeInheritable()
 	thaw, _ := e.Freeze()
