@@ -45,6 +45,7 @@ func TestWaitersKeepTheirOrderAndDeadlinesInReloads(t *testing.T) {
 		wait(4) // it was connecting during the reload
 		leases[1].Release()
 		time.Sleep(4 * time.Second)
+		synctest.Wait() // the queue's timer is due at the same instant
 		third := second.reload(t, 1, Options{Accepts: accepts, Maximum: 2, Owner: "third"})
 		lp.Settle()
 		leases[0].Release()
