@@ -56,12 +56,11 @@ func (s *shared) reportSendTimeout(peer netip.AddrPort) {
 	s.current.Load().refusals.AddSendTimeout(peer)
 }
 
-// acceptReturns lets the members relay returning clients to each other.
-func (s *shared) acceptReturns(g *Gateway) {
+// relayReturns lets this member relay returning clients to the owners of their sessions.
+func (s *shared) relayReturns(g *Gateway) {
 	if joined := g.members.Joined; joined != nil {
 		s.resumable.Owner = joined.Self().Instance
 		s.owners.Start(joined, login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)
-		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))
 	}
 }
 

@@ -33,7 +33,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if err = g.joinCluster(ctx); err != nil {
 		return err
 	}
-	g.shared.acceptReturns(g)
+	g.shared.relayReturns(g)
 	if err = g.listen(); err != nil {
 		return err
 	}
@@ -193,6 +193,9 @@ func (g *Gateway) listen() error {
 		return err
 	}
 	g.restoreConnections()
+	if joined := g.members.Joined; joined != nil { // any earlier, a returning client would be told that its session is lost
+		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))
+	}
 	if err := g.listeners.Listen(false); err != nil {
 		return err
 	}
