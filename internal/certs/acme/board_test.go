@@ -35,6 +35,8 @@ func newNet(seed uint64, members int) *net {
 				b.others[fmt.Sprint(other)] = state{} // it is there, and was not heard yet
 			}
 		}
+	}
+	for i := range members {
 		n.tell(i)
 	}
 	return n
