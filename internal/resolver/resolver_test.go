@@ -43,10 +43,12 @@ func (d *fakeDNS) lookup(ctx context.Context, _, _ string) ([]netip.Addr, error)
 	addr, err, delay := d.addr, d.err, d.delay
 	d.queries++
 	d.mu.Unlock()
-	select {
-	case <-time.After(delay):
-	case <-ctx.Done():
-		err = ctx.Err()
+	if delay > 0 { // timers that are already due fire concurrently, which can crash the race detector in a synctest bubble
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
 	}
 	if err != nil {
 		return nil, err
