@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
 // The backoff between two attempts to return, for WebSockets and streams.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

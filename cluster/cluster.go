@@ -18,7 +18,7 @@ import (
 
 	"github.com/kzfast/kzfast/cluster/multicast"
 	"github.com/kzfast/kzfast/internal/reload/formats"
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // A Cluster is this process's membership. Its methods are safe for any

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // What memberlist says in its log and its errors. TestTexts holds each against the

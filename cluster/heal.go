@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
-	"github.com/kzfast/kzfast/internal/coalesce"
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // memberlist forgets the dead and then never finds them again, so whoever is

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
 const (

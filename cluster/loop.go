@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/kzfast/kzfast/internal/coalesce"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // An Other is what this member knows of another one that was online in the last 24 hours.

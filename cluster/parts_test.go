@@ -19,7 +19,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
 // memberlist orders the claims about a name by an incarnation that begins anew

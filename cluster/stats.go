@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/kzfast/kzfast/internal/latency"
+import "github.com/kzfast/kzfast/internal/util/latency"
 
 // Stats are what a member has counted since its start, and a few lengths of the moment.
 // The words are those of the metrics' labels.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A Resolver answers what only the host knows. [SystemResolver] asks the

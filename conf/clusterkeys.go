@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/outfile"
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // A ByteKey is a secret with the id it is known by on the wire: two hex digits.

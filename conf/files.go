@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // Files are the texts that make up a configuration, by absolute path: that of its own file, those

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // parseProxy parses http://[user:password@]host[:port], or returns nil. The password may hold any character, even unescaped.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // A Setting is one value of the file as it is in effect, for people to read.

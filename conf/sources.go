@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 const (

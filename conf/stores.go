@@ -3,7 +3,7 @@ package conf
 import (
 	"net/url"
 
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 var securityBlock = blockOf("security",

@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // A node is one element of the file.

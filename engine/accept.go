@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // An echoed message allocates nothing, by Send, by Write, with the inactivity

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/memory"
-	"github.com/kzfast/kzfast/internal/overload"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 var (

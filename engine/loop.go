@@ -11,7 +11,7 @@ import (
 	"github.com/panjf2000/gnet/v2/pkg/errors"
 	"github.com/panjf2000/gnet/v2/pkg/netpoll"
 
-	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // A Loop is one event loop: one goroutine, one poller, many conns. Only Index,

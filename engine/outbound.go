@@ -2,7 +2,7 @@
 
 package engine
 
-import "github.com/kzfast/kzfast/internal/buffers"
+import "github.com/kzfast/kzfast/internal/util/buffers"
 
 const (
 	// chunkMax is the most bytes that one pooled chunk is filled with, and the

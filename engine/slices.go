@@ -5,7 +5,7 @@ package engine
 import (
 	"math"
 
-	"github.com/kzfast/kzfast/internal/paged"
+	"github.com/kzfast/kzfast/internal/util/paged"
 )
 
 // perTurn is the number of conns that a long job handles in one turn: about 5 ms if each costs a write or a close.

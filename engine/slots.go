@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/overload"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // A lane is a queue of handshakes that have not started. Lanes take turns, so that a flood of full handshakes

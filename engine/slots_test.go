@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/overload"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // A fakeJob calls itself when it starts.

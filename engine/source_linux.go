@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/pseudofile"
 )
 
 // useAllPorts has connect search the ephemeral ports in one pass. Without a range of the socket's own, Linux scans all

@@ -5,7 +5,7 @@ package engine
 import (
 	"fmt"
 
-	"github.com/kzfast/kzfast/internal/splice"
+	"github.com/kzfast/kzfast/internal/util/splice"
 )
 
 // A carried conn cannot leave its carrier's loop. When Move needs it elsewhere, it gets one end of a socket pair,

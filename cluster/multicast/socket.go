@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/net/ipv4"
 
-	"github.com/kzfast/kzfast/internal/udp"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // A socket hears the group on some interfaces and speaks on each of them. One

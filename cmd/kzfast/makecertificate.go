@@ -11,7 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/outfile"
+	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
 // makeCertificate makes a certificate for development in the current folder and

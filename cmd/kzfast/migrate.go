@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/cli"
-	"github.com/kzfast/kzfast/internal/outfile"
 	"github.com/kzfast/kzfast/internal/setup/migrate"
+	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
 const aboutMigrate = `Convert KAAZING Gateway configurations for kzfast.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/outfile"
 	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
 // mayWriteBoth returns the error that would prevent writing the outer gateway's file, or the inner one's next to it.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/coalesce"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 const (

@@ -107,7 +107,7 @@ func allowed(list []string, name string) bool {
 }
 
 // basics are the packages that any other may import.
-var basics = []string{"backoff", "buffers", "coalesce", "memory", "pseudofile", "reload/registry", "resolver", "throttle"}
+var basics = []string{"memory", "reload/registry", "util/backoff", "util/buffers", "util/coalesce", "util/pseudofile", "util/resolver", "util/throttle"}
 
 func TestImports(t *testing.T) {
 	rules := table(t)
@@ -135,11 +135,22 @@ func TestImports(t *testing.T) {
 	}
 }
 
+func TestUtilImportsOnlyUtil(t *testing.T) {
+	const util = module + "internal/util/"
+	for _, p := range list(t) {
+		for _, imp := range p.Imports {
+			if strings.HasPrefix(p.ImportPath, util) && strings.HasPrefix(imp, module) && !strings.HasPrefix(imp, util) {
+				t.Errorf("%s imports %s: a package that knows the gateway belongs outside internal/util", p.ImportPath, imp)
+			}
+		}
+	}
+}
+
 // The shared pool of bytebufferpool discards large buffers once it has seen many small ones.
 func TestOnlyBuffersImportsBytebufferpool(t *testing.T) {
 	for _, p := range list(t) {
-		if p.ImportPath != module+"internal/buffers" && slices.Contains(p.Imports, "github.com/valyala/bytebufferpool") {
-			t.Errorf("%s imports bytebufferpool: use internal/buffers, which has a pool for each size", p.ImportPath)
+		if p.ImportPath != module+"internal/util/buffers" && slices.Contains(p.Imports, "github.com/valyala/bytebufferpool") {
+			t.Errorf("%s imports bytebufferpool: use internal/util/buffers, which has a pool for each size", p.ImportPath)
 		}
 	}
 }

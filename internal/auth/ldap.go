@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/go-ldap/ldap/v3"
-	"github.com/kzfast/kzfast/internal/failover"
+	"github.com/kzfast/kzfast/internal/util/failover"
 )
 
 // An LDAP is the login module of type ldap: a directory server knows the password. Its

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/textfile"
-	"github.com/kzfast/kzfast/internal/watch"
+	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/watch"
 )
 
 const (

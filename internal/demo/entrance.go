@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/portowner"
+	"github.com/kzfast/kzfast/internal/util/portowner"
 )
 
 // An entrance opens the Command Center without a login: a click in the terminal is enough. It passes

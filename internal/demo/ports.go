@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"syscall"
 
-	"github.com/kzfast/kzfast/internal/portowner"
+	"github.com/kzfast/kzfast/internal/util/portowner"
 )
 
 // A socket is an address the members are going to open.

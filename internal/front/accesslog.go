@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // A Served is a request that has got the head of its answer. The worker reuses it, and the memory of its slices.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/splice"
+	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // An exchange is an HTTP/1.1 connection on its loop, or a stream of HTTP/2. It reads one request at a time, and responses

@@ -3,9 +3,9 @@ package front
 import (
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 func init() { columns.Register("inner", new(KeptInner)) }

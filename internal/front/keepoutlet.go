@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // A KeptOutlet is an [outlet] on its way into the new process.

@@ -4,8 +4,8 @@ import (
 	"container/list"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // An outlet is where a session writes that outlives its HTTP responses: the

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/panics"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A condition tells probes whether this member lives, and whether it takes clients. It implements [admin.Condition].

@@ -31,10 +31,10 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
-	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/setup/check"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Options of a gateway besides its configuration.

@@ -19,7 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // management lets operators in: the commands of kzfast by a unix socket, others at addresses of their own and at

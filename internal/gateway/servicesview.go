@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/report"
-	"github.com/kzfast/kzfast/internal/secrets"
 	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // Services implements [admin.Services].

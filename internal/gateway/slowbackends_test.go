@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Drain is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions, closes idle

@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/kzfast/kzfast/internal/cgroup"
-	"github.com/kzfast/kzfast/internal/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/cgroup"
+	"github.com/kzfast/kzfast/internal/util/pseudofile"
 )
 
 const filesDirectory = "/proc/self/fd"

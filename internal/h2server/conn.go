@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // A Conn is a connection over HTTP/2 on its loop, and the handler of its transport.

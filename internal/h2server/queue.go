@@ -1,6 +1,6 @@
 package h2server
 
-import "github.com/kzfast/kzfast/internal/buffers"
+import "github.com/kzfast/kzfast/internal/util/buffers"
 
 // A queue has bytes that are to be sent.
 type queue struct {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // FlushTime is how long an output has at the end for what is left to write.

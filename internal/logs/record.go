@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // An AccessLog writes a line for each record, with the bytes that slog's text or JSON handler would write. Event loops

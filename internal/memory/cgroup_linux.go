@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"github.com/kzfast/kzfast/internal/cgroup"
+	"github.com/kzfast/kzfast/internal/util/cgroup"
 )
 
 // A group is a control group with the memory controller.

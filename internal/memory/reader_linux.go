@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"strconv"
 
-	"github.com/kzfast/kzfast/internal/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/pseudofile"
 )
 
 // A reader reads the kernel's small text files into one buffer, because it does so for as long as

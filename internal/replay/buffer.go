@@ -8,7 +8,7 @@ package replay
 import (
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

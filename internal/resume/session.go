@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/latency"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // A Session is a [*Socket] or a [*Stream].

@@ -3,7 +3,7 @@ package resume
 import (
 	"sync/atomic"
 
-	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // A Result is what has become of a return.

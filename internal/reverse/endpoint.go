@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
 // An Endpoint is one address at which a rendezvous is dialed. It may be a load balancer with several outer gateways.

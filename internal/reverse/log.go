@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // A logger logs an event once, although every loop and every retry reports it. It is safe for any goroutine.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
-	"github.com/kzfast/kzfast/internal/watch"
+	"github.com/kzfast/kzfast/internal/util/watch"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/logs"
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // lastWords writes to the standard error what the process must not wait for

@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/reload/formats"
-	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // rehearsalTime bounds how long a program may take to check a configuration.

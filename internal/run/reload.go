@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
-	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
+	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
 // A reloader puts the configuration and the program on disk into effect: within the process if it can, else by execve.

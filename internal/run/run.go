@@ -23,7 +23,7 @@ import (
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/reload/takeover"
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // Options is what a gateway takes from the command line.

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/util/latency"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -3,7 +3,7 @@ package session
 import (
 	"net/netip"
 
-	"github.com/kzfast/kzfast/internal/buffers"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )

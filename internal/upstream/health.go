@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/backoff"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // Options configure a [Pool]. The zero value sends every client to the first healthy endpoint.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, in the order

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A backend that fails may have moved to another address. So a failure has its name looked up again, and a client that

@@ -5,7 +5,7 @@ import (
 	"os/user"
 	"strconv"
 
-	"github.com/kzfast/kzfast/internal/portowner"
+	"github.com/kzfast/kzfast/internal/util/portowner"
 )
 
 // callerOf names the user of this machine who has connected from there to here; "" when the kernel does

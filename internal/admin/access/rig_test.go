@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/page"
 	"github.com/kzfast/kzfast/internal/admin/record"
-	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
 // An office has the control of one member, the listener at its address, and an API that only notes what it

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // A tokenFile has the bearer tokens of programs, a line NAME ROLE TOKEN for each. It is

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
 // A List is the answer about several members.

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/outfile"
+	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
 // supportParts are what a gateway is asked for, by the file that its answer becomes.

@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // where says which gateway is asked.

@@ -1,6 +1,6 @@
 package metrics
 
-import "github.com/kzfast/kzfast/internal/latency"
+import "github.com/kzfast/kzfast/internal/util/latency"
 
 // Buckets of histograms, in seconds or bytes.
 var (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // cutShort logs scrapes that got no whole answer: one line a minute, as anybody may ask for the

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
 // maxSeries is how many series one metric may have. What is beyond is summed up in one

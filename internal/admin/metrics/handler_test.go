@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
 func scraped(t *testing.T, s Source) string {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // A Journal has the last events and refusals of this member. One that repeats within a

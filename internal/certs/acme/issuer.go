@@ -20,7 +20,7 @@ import (
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/kzfast/kzfast/internal/failover"
+	"github.com/kzfast/kzfast/internal/util/failover"
 )
 
 // An issuer asks the authority for certificates. That of certmagic opens listeners of

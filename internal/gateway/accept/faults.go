@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/gateway/report"
-	"github.com/kzfast/kzfast/internal/portowner"
+	"github.com/kzfast/kzfast/internal/util/portowner"
 )
 
 // What only the start finds out is told like what reading the configuration

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // HandoverGrace is how long new requests wait at most for those in flight before the process is replaced, and how long TLS

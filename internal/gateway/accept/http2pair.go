@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/splice"
+	"github.com/kzfast/kzfast/internal/util/splice"
 )
 
 // A stream cannot leave its loop. Where a connection would go to another loop, one end

@@ -15,7 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/reload/registry"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // options of the listeners of a gateway.

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway/report"
-	"github.com/kzfast/kzfast/internal/overload"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // measureQueue emits the state of a TLS socket's handshake queue.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
-	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // queueSamples are emitted values, by the metric's name and the labels after the listener.

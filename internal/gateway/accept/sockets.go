@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/reload/registry"
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // A socket is one listening address. A wildcard address also carries the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/udp"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // A watcher is an event loop that also looks at sockets which are not its own.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/udp"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // A KeptSocket is that of a udp accept on its way into the new process. The kernel

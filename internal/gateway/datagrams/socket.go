@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/tasks"
-	"github.com/kzfast/kzfast/internal/udp"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 // Bounds of a udp accept.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/secrets"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 func proxyAt(t *testing.T, uri string) *forwardProxy {

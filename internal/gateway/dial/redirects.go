@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/failover"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/failover"
 )
 
 // Elsewhere connects to where an http back end of c redirects us. Our certificate is for the back

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/auth"
-	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // loginResults are the values of the label result.

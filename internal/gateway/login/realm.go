@@ -18,14 +18,14 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/auth"
-	"github.com/kzfast/kzfast/internal/failover"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
-	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/reload/registry"
-	"github.com/kzfast/kzfast/internal/tasks"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/failover"
+	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Logins are the realms of one gateway and the guards of its services.

@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/auth"
-	"github.com/kzfast/kzfast/internal/overload"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 type deadServer struct{}

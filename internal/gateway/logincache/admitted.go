@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/memory"
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kzfast/kzfast/cluster"
-	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 // An update is a format number followed by fields (see package formats).

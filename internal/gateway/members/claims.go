@@ -13,8 +13,8 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/coalesce"
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // Whoever reaches the port of a cluster without a key can join it. There a

@@ -12,9 +12,9 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
-	"github.com/kzfast/kzfast/internal/panics"
-	"github.com/kzfast/kzfast/internal/resolver"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/panics"
+	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // newDoorkeeper watches members that are only in its table.

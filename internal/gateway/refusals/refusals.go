@@ -20,7 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/throttle"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // A Counter has the refusals of all accept URIs of one member.

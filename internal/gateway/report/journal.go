@@ -5,7 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 
-	"github.com/kzfast/kzfast/internal/panics"
+	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
 // inOneSecond is how many events of a kind the journal gets one by one in a second. The

@@ -11,8 +11,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/secrets"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // MishapTime is how long something may fail until an alarm is raised: it may only be restarted.

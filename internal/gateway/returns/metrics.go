@@ -3,8 +3,8 @@ package returns
 import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/latency"
 	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // Measure emits the counts of the resumable ones among routes.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway/report"
-	"github.com/kzfast/kzfast/internal/latency"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // Measure is the [metrics.Source] of requests, sessions and messages.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/coalesce"
 	"github.com/kzfast/kzfast/internal/reverse"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
 )
 
 // watchInterval is how often the adverts of other members are polled for their rendezvous.

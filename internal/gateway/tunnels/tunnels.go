@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/reverse"
-	"github.com/kzfast/kzfast/internal/tasks"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Options are the dependencies of [Tunnels].

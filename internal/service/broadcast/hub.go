@@ -3,8 +3,8 @@ package broadcast
 import (
 	"sync/atomic"
 
-	"github.com/kzfast/kzfast/internal/paged"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/paged"
 )
 
 // A hub is the subscribers of one loop. It belongs to that loop, but for

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/udp"
+	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
 func (c *connector) keep(k *KeptService, p session.Passage) {

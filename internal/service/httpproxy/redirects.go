@@ -6,11 +6,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // schemes are those that are followed, by what they are called here: balancers write ws.

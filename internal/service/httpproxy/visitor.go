@@ -1,8 +1,8 @@
 package httpproxy
 
 import (
-	"github.com/kzfast/kzfast/internal/buffers"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // A visitor is the connection as the request's client sees it.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/panics"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -18,7 +18,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/textfile"
+	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // A Source is a file to migrate.

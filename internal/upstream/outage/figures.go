@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/latency"
+	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
 // A Result is how a try to connect a back end ended.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // A KeptBackEnd is a [BackEnd] on its way into the new process. Its

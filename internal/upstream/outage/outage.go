@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/kzfast/kzfast/internal/secrets"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // ErrUnknownName is for a back end whose host name has no address.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resolver"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A name with several addresses is reached by one that answers, also when another one takes connections and

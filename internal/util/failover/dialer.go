@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resolver"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A Dialer connects to servers whose names may have several addresses. It is safe for any goroutine.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"path/filepath"
 
-	"github.com/kzfast/kzfast/internal/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/pseudofile"
 )
 
 // A CPU is the CPU controller of this process's groups. It is safe for any goroutine.
