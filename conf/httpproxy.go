@@ -16,11 +16,12 @@ type HTTPProxyProperties struct {
 	CookieDomains       []Mapping
 	CookiePaths         []Mapping
 	Locations           []Mapping
-	UseForwarded        mode.Forwarded `conf:"use-forwarded"`
-	CompatErrors        bool           `conf:"kz:errors"` // 504 for every connect failure
-	ConnectTimeout      time.Duration  `conf:"kz:connect.timeout"`
-	ResponseTimeout     time.Duration  `conf:"kz:response.timeout"` // until the response head; 0 none
-	Handover            mode.Handover  `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
+	LocationPaths       mode.LocationPaths `conf:"kz:location.paths"`
+	UseForwarded        mode.Forwarded     `conf:"use-forwarded"`
+	CompatErrors        bool               `conf:"kz:errors"` // 504 for every connect failure
+	ConnectTimeout      time.Duration      `conf:"kz:connect.timeout"`
+	ResponseTimeout     time.Duration      `conf:"kz:response.timeout"` // until the response head; 0 none
+	Handover            mode.Handover      `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
 	Resume              ResumeOptions
 	Headers             HeaderOptions
 	Upstream            Upstream
@@ -44,6 +45,9 @@ var httpProxyType = &serviceType{
 		holder("cookie-path-mapping", mappingBlock, "A [mapping](#mapping) for a cookie path").times(0, Many).
 			on(needing("rewrite-cookie-path", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteCookiePath })),
 		holder("location-mapping", mappingBlock, "A [mapping](#mapping) for a prefix of `Location`").times(0, Many).
+			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
+		oneOf("kz:location.paths", "auto", "Whose path an [ambiguous absolute `Location`](redirects.md#redirects-of-a-backend) has: `back-end` adds the stripped prefix, `public` does not, `auto` decides by the request",
+			means("auto", mode.AutoPaths), means("back-end", mode.BackendPaths), means("public", mode.PublicPaths)).
 			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
 		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them",
 			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9"),

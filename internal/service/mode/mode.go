@@ -55,3 +55,13 @@ const (
 	Exclude                  // removed
 	Inject                   // passed through with our own values appended
 )
+
+// LocationPaths says whose path an http.proxy expects in an absolute Location that could have either.
+type LocationPaths uint8
+
+// The values of kz:location.paths.
+const (
+	AutoPaths    LocationPaths = iota // decided for each request
+	BackendPaths                      // the backend's, which is mapped to the accept URI
+	PublicPaths                       // the client's, which stays
+)
