@@ -75,7 +75,7 @@ var acceptBlock = blockOf("accept-options",
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
 	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
-		except("32M", "for an `http.proxy` with `kz:handover`").zeroIsDefault().on(messageLimited, notBalancers),
+		except("32M", "for an `http.proxy` with `kz:handover`").since(Defaults14, "32M", webSocketAccepts.only()).zeroIsDefault().on(messageLimited, notBalancers),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it").needs(NewProcessForTunnels).on(inactivityWatched),
 	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
@@ -95,7 +95,8 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`").on(streamAccepts),
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
 	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M`; larger requests get 413. 0 is unlimited").on(siteAccepts, notBalancers),
-	oneOf("kz:compression", "off", "Compress responses with zstd or gzip, and serve precompressed files", means("on", true), means("off", false)).on(httpProxies.or(ofType("directory"))),
+	oneOf("kz:compression", "off", "Compress responses with zstd or gzip, and serve precompressed files", means("on", true), means("off", false)).on(httpProxies.or(ofType("directory"))).
+		since(Defaults14, "on", ofType("directory").only()),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
 	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`").on(webSocketMessages, notBalancers),
@@ -126,7 +127,6 @@ func (l *loader) connectSettings(n *node) settings {
 func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 	s.fill(o)
 	o.Binds, o.Transports = l.binds(n, s), l.transports(n, s)
-	l.checkMessageSize(n, s)
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
 	l.checkProxyURL(n, s)
 	l.clientLimits(n, s, &o.Clients)
@@ -148,10 +148,13 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 }
 
 // checkMessageSize: 0 is neither "no message" nor "no limit" anywhere. The default stays, and that is said.
-func (l *loader) checkMessageSize(n *node, s settings) {
+func (l *loader) checkMessageSize(n *node, service *Service) {
 	const tag = "ws.maximum.message.size"
-	if s.has(tag) && !s.overrides(tag) {
-		def := s.block.row(tag).Default
+	if s := l.acceptSettings(n); s.has(tag) && !s.overrides(tag) {
+		def, isNew := s.block.row(tag).newDefaultFor(l.version, n, service)
+		if !isNew {
+			def = s.block.row(tag).Default
+		}
 		l.warnf(s.pos(tag), "KZ-5", "%s: <%s> 0 does not lift the limit, the default of %s stays; write the size of the largest message, such as 1M", l.service(n), tag, def)
 	}
 }

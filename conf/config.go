@@ -41,6 +41,8 @@ type Config struct {
 	files      Files
 	rootedDirs []writtenPath
 	fallbacks  []writtenPath
+
+	defaultChanges []DefaultChange
 }
 
 // Files are the texts that the configuration was read from.

@@ -75,11 +75,13 @@ var connectBlock = blockOf("connect-options",
 	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a backend's 401 is passed on to the client"),
 	row("udp.interface", Name, "", "Interface for a UDP backend").on(udpFeeds),
 ).with(transportRows(connectSide)...).with(outerRows...).with(
-	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested", means("back-end", false), means("public", true)).on(forwardingProxies),
+	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)).on(webSocketProxies).
+		since(Defaults14, "client", directWebSockets),
+	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested", means("back-end", false), means("public", true)).on(forwardingProxies).
+		since(Defaults14, "public", plainBackends),
 	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice").on(dialedBackends),
 	row("kz:connect.via", Switch, "enabled", "Add a `Via` header, which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`").on(httpProxies),
 	row("kz:proxy.protocol", Switch, "disabled", "Send a PROXY protocol version 2 header, with the client IP and the user name in TLV 0xE1. Not with prepared connections").on(proxies),
-	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)).on(webSocketProxies),
 ).inAnyOrder().fills(ConnectOptions{})
 
 func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {

@@ -1,6 +1,9 @@
 package conf
 
-import "reflect"
+import (
+	"reflect"
+	"strings"
+)
 
 // An exception is a second default of a row, for one situation. A field gets it by the tag conf:"NAME,except".
 type exception struct {
@@ -19,6 +22,14 @@ func (e Entry) unset(applies string) Entry { e.Unset = applies; return e }
 
 // shownDefault is the default in the words of the reference.
 func (e *Entry) shownDefault() string {
+	text := e.shownOriginalDefault()
+	for _, d := range e.newDefaults {
+		text += "; " + d.value + " with defaults " + d.since.String()
+	}
+	return strings.TrimPrefix(text, "; ")
+}
+
+func (e *Entry) shownOriginalDefault() string {
 	switch {
 	case e.Unset != "":
 		return e.Unset

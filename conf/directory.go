@@ -16,16 +16,17 @@ import (
 
 // DirectoryProperties of type directory.
 type DirectoryProperties struct {
-	Directory     string     // absolute path
-	WelcomeFile   string     `conf:"welcome-file"` // "" none
-	ErrorPages    string     // absolute path of <status>.html files
-	Indexes       bool       `conf:"options"`
-	Locations     []Location // document order; the implicit one of old namespaces last
-	Range         bool       `conf:"kz:range"`
-	FollowLinks   bool       `conf:"kz:symbolic-links"`
-	ServeDotfiles bool       `conf:"kz:dotfiles"`
-	Fallback      string     `conf:"kz:fallback"` // slash-separated, relative to Directory; "" none
-	Response      HeaderChanges
+	Directory      string     // absolute path
+	WelcomeFile    string     `conf:"welcome-file"` // "" none
+	ErrorPages     string     // absolute path of <status>.html files
+	Indexes        bool       `conf:"options"`
+	Locations      []Location // document order; the implicit one of old namespaces last
+	Range          bool       `conf:"kz:range"`
+	RevalidateHTML bool       `conf:"kz:revalidate"`
+	FollowLinks    bool       `conf:"kz:symbolic-links"`
+	ServeDotfiles  bool       `conf:"kz:dotfiles"`
+	Fallback       string     `conf:"kz:fallback"` // slash-separated, relative to Directory; "" none
+	Response       HeaderChanges
 }
 
 var directoryType = &serviceType{
@@ -33,13 +34,15 @@ var directoryType = &serviceType{
 	accepts: httpSchemes,
 	properties: blockOf("directory properties",
 		row("directory", Text, "", "Directory to serve, relative to the web root (empty for the root itself), or an absolute `file:` URI. Popular files of up to 1 MiB are cached, within 64 MiB or a sixteenth of the memory limit. Changes on disk show immediately").times(1, 1).breaking("S-10", ""),
-		row("welcome-file", Name, "", "Index file of a directory").breaking("S-10", ""),
+		row("welcome-file", Name, "", "Index file of a directory, or `none`").breaking("S-10", "").reading(nameOrNone).unset("none").since(Defaults14, "index.html", always),
 		row("error-pages-directory", Name, "", "Directory with `STATUS.html` error pages, relative to the parent of the web root"),
 		oneOf("options", "", "`indexes` lists directories that have no index file", means("indexes", true)),
 		holder("location", locationBlock, "`Cache-Control` by path pattern. The most specific pattern wins").times(0, Many),
-		oneOf("kz:range", "off", "Support `Range` requests", means("on", true), means("off", false)),
+		oneOf("kz:range", "off", "Support `Range` requests", means("on", true), means("off", false)).since(Defaults14, "on", always),
+		oneOf("kz:revalidate", "none", "`html` sends `Cache-Control: no-cache` with HTML files that no `location` matches, so that browsers notice a deploy",
+			means("none", false), means("html", true)).since(Defaults14, "html", always),
 		oneOf("kz:symbolic-links", "restricted", "Symbolic links that lead out of the directory: 404 (`restricted`), or followed", means("restricted", false), means("follow", true)),
-		oneOf("kz:dotfiles", "serve", "Files whose name starts with a dot. `.well-known` at the top is always served", means("serve", true), means("hide", false)),
+		oneOf("kz:dotfiles", "serve", "Files whose name starts with a dot. `.well-known` at the top is always served", means("serve", true), means("hide", false)).since(Defaults14, "hide", always),
 		row("kz:fallback", Name, "", "File for paths that do not exist, such as `index.html`, with status 200 and by default `Cache-Control: no-cache`. Dotfiles, `/.well-known/` and assets still get 404. An asset is what a browser loads into a page (`Sec-Fetch-Dest`), or else a name with a known extension other than HTML's, unless `Accept` begins with `text/html`").unset("none"),
 	).with(responseHeaderRows...).fills(DirectoryProperties{}),
 	check: (*loader).checkDirectory,

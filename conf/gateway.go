@@ -48,7 +48,7 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),
 	row("kz:server.header", Name, "", "Value of the `Server` header").unset("`kzfast`; `Kaazing Gateway` if the root element declares a KAAZING namespace but not `kz`"),
 	row("kz:bridge.directory", Path, "", "Bridge pages for KAAZING Gateway's JavaScript client: `/?.kr=NAME` serves `NAME.html`"),
-	oneOf("kz:log.timestamps", "", "Begin each line of the text log with the time, unless the output goes to journald", means("enabled", ForceOn), means("disabled", ForceOff)).unset("enabled with `kzfast run`, disabled with `kzfast -config`"),
+	oneOf("kz:log.timestamps", "", "Begin each line of the text log with the time, unless the output goes to journald", means("enabled", ForceOn), means("disabled", ForceOff)).unset("enabled with `kzfast run`, disabled with `kzfast -config`").since(Defaults14, "enabled", always),
 	row("kz:access.log", Path, "off", "Access log file, `stdout` or `off`. One line per HTTP request and per closed session. Rotated at 100 MB, keeping 10 files, and reopened on SIGUSR1").perHost(),
 	oneOf("kz:access.log.format", "text", "Format of the access log", means("text", false), means("json", true)),
 ).with(operatorRows...).with(
@@ -59,6 +59,7 @@ func (l *loader) resolveGateway() {
 	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.root.one("kz:gateway"))
 	g := &l.cfg.Gateway
 	s.fill(g)
+	l.applyNewDefaults(l.root, nil, s, g)
 	if s.overrides("kz:handshake.timeout") {
 		g.FirstByteTimeout = g.HandshakeTimeout
 	}

@@ -59,8 +59,10 @@ func (o *HeaderOptions) describesClient() bool { return o.ClientIP != "" || o.Pr
 var headerRows = append([]Entry{
 	row("kz:user.header", Name, "", "Header that [passes the authenticated user](../authentication.md#pass-the-user-to-the-backend) to the backend, such as `Remote-User`. Clients cannot spoof it, even with other case or punctuation").unset("none"),
 	row("kz:roles.header", Name, "", "The same for the roles, separated by commas. Roles that contain a comma are omitted").unset("none"),
-	row("kz:client.ip.header", Name, "", "Header that [passes the client IP](../reverse-proxy.md#pass-the-client-ip-to-your-framework) to the backend, such as `X-Real-IP`. It replaces the client's in any spelling").unset("none").on(requestBackends),
-	row("kz:prefix.header", Name, "", "The same for the stripped path prefix, such as `X-Forwarded-Prefix`: `/app` for accept `/app/` and connect `/`. It is only removed if the prefix is empty, or the accept's path does not end in the connect path").unset("none").on(requestBackends),
+	row("kz:client.ip.header", Name, "", "Header that [passes the client IP](../reverse-proxy.md#pass-the-client-ip-to-your-framework) to the backend, such as `X-Real-IP`. It replaces the client's in any spelling. `none` disables it").unset("none").on(requestBackends).
+		sendsHeaderSince(Defaults14, "X-Real-IP"),
+	row("kz:prefix.header", Name, "", "The same for the stripped path prefix, such as `X-Forwarded-Prefix`: `/app` for accept `/app/` and connect `/`. It is only removed if the prefix is empty, or the accept's path does not end in the connect path").unset("none").on(requestBackends).
+		sendsHeaderSince(Defaults14, "X-Forwarded-Prefix"),
 	oneOf("kz:forwarded.keep", "none", "`private` passes these two headers on if a client with a private or loopback IP, such as a proxy that is not in `kz:trusted.proxies`, has sent them",
 		means("none", false), means("private", true)).on(describingClients),
 	row("kz:request.header.set", Name, "", "[Header](../reverse-proxy.md#set-and-remove-headers) for each request to the backend, as `Name: value`. It replaces the client's").times(0, Many),
@@ -93,11 +95,11 @@ func (l *loader) checkHeaders(n *node, s *Service, p settings, o *HeaderOptions)
 // what each header carries, by its folded name.
 func (l *loader) checkSourceHeader(n *node, p settings, tag, example, carries string, taken map[string]string) {
 	switch name := p.text(tag); {
-	case name == "":
+	case name == "" || name == none:
 	case !httpguts.ValidHeaderFieldName(name) || variableForm.MatchString(name):
 		l.errorf(p.pos(tag), "E-4", "%s: <%s> %q is not a header name; write the name alone, such as %s", l.service(n), tag, shown(name), example)
 	case slices.Contains(switchWords, strings.ToLower(name)):
-		l.errorf(p.pos(tag), "E-4", "%s: <%s> takes a header name, not %s; write one such as %s, or remove the option", l.service(n), tag, name, example)
+		l.errorf(p.pos(tag), "E-4", "%s: <%s> takes a header name, not %s; write one such as %s, or none", l.service(n), tag, name, example)
 	case l.checkHeaderName(n, p.nodes[tag], name, taken):
 		taken[foldHeader(name)] = carries
 	}

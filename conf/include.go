@@ -98,6 +98,9 @@ func (i *includer) content(c *node) []*node {
 		root.parent = c.parent
 		return []*node{root}
 	}
+	if root.tag() == "gateway-config" {
+		i.l.takeDefaultsAttributes(root)
+	}
 	return root.moveTo(c.parent)
 }
 

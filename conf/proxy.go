@@ -111,13 +111,17 @@ func (l *loader) checkClientRequest(n *node, s *Service) {
 	}
 }
 
-func (l *loader) checkProxy(n *node, s *Service, p settings) {
+// connectInProperties adds a backend that is named in the old form.
+func (l *loader) connectInProperties(n *node, s *Service, p settings) {
 	if c := p.nodes["connect"]; c != nil {
 		if u, ok := l.serviceURI(n, c, l.typeOf(n)); ok && !slices.Contains(s.Connects, u) {
 			l.carried(n, c, s.ConnectOptions.Transports, u)
 			s.Connects = append(s.Connects, u)
 		}
 	}
+}
+
+func (l *loader) checkProxy(n *node, s *Service, p settings) {
 	l.needConnect(n, s, p.has("connect"))
 	l.checkProxySchemes(n, s)
 	l.suggestHTTPProxy(n, s)

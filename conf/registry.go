@@ -32,6 +32,7 @@ type Entry struct {
 	meanings     []any                                 // of Values, in their order; nil for a label
 	scopes       []scope                               // all of which a service must be in for it to have an effect
 	exception    exception                             // a second default
+	newDefaults  []newDefault                          // of later versions of the defaults
 	zeroDefaults bool                                  // a written 0 selects the default
 	also         string                                // another spelling, which gets a row of its own
 }

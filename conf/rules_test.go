@@ -111,6 +111,7 @@ func Rules() map[string]string {
 		"KZ-22": "pipe that leads nowhere, or back",
 		"KZ-23": "options of reverse connectivity that do not fit",
 		"KZ-24": "meeting place that strangers can use or read",
+		"KZ-26": "version of the defaults that is unknown, or contradicts another",
 		"KZ-25": "outer and inner gateways that do not fit",
 		"M-1":   "cluster name of 3.x",
 		"M-2":   "cluster names differ",

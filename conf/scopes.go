@@ -33,7 +33,7 @@ var (
 
 	// A client that a balancer serves itself gets the options of the balanced service.
 	notBalancers = scope{
-		name: "types other than `balancer`", includes: func(s *Service) bool { return s.Balancer == nil },
+		name: "types other than `balancer`", includes: func(s *Service) bool { return s.Type != "balancer" },
 		warning: " on a balancer; write it in the balanced services",
 	}
 )

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -66,7 +67,7 @@ func sections(legacy bool) (all []section) {
 // the options that they share instead of repeating them.
 func referencePage(brief bool) string {
 	var b strings.Builder
-	b.WriteString(referenceIntro)
+	b.WriteString(referenceIntro + newDefaultsTable())
 	first := make(map[string]string) // the block in which a row was first printed
 	for _, s := range sections(false) {
 		var own, from []string
@@ -91,6 +92,20 @@ func referencePage(brief bool) string {
 		}
 	}
 	return b.String()
+}
+
+// newDefaultsTable lists the options that have more than one default, each once.
+func newDefaultsTable() string {
+	rows := []string{"\n| Option | Without a version | New default | Since | Applies |\n|---|---|---|---|---|\n"}
+	for _, e := range Registry() {
+		for _, d := range e.newDefaults {
+			row := fmt.Sprintf("| `<%s>` | %s | %s | %s | %s |\n", e.Name, cell(e.shownOriginalDefault()), d.value, d.since, cmp.Or(d.when.text, "always"))
+			if !slices.Contains(rows, row) {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return strings.Join(rows, "")
 }
 
 // anchor turns a block's name into the fragment of its heading.

@@ -138,19 +138,28 @@ func (t *serviceType) row() Entry {
 	return e
 }
 
-// resolveProperties fills the field of Properties that is for the service's type (§12.1).
+// resolveProperties fills the field of Properties that is for the service's type (§12.1). New defaults apply before
+// the type's checks, which thus see them like written values.
 func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
+	l.applyNewDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
 	if t.properties == nil || t.properties.fields == nil {
 		return
 	}
 	p := settingsOf(t.properties, l.java[t.properties], n.one("properties"))
 	all := reflect.ValueOf(&s.Properties).Elem()
+	var properties any
 	for i := range all.NumField() {
 		if of := all.Field(i); of.Type().Elem() == t.properties.fields.defaults.Type() {
 			of.Set(reflect.New(of.Type().Elem()))
-			p.fill(of.Interface())
+			properties = of.Interface()
 		}
 	}
+	p.fill(properties)
+	if s.Proxy != nil {
+		l.connectInProperties(n, s, p)
+	}
+	l.applyNewDefaults(n, s, l.connectSettings(n), &s.ConnectOptions)
+	l.applyNewDefaults(n, s, p, properties)
 	if t.check != nil {
 		t.check(l, n, s, p)
 	}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io"
+
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/spf13/cobra"
 )
@@ -22,6 +24,8 @@ Since a file may belong to another machine, findings about this host are only wa
 --resolve makes them errors: use it on the machine that runs the file. With several files
 it also shows what the host names of balancers resolve to.
 
+--defaults VERSION also lists the options whose values that version changes in each file.
+
 Exit status: 0 valid, 255 invalid, 2 usage error.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -29,7 +33,11 @@ Exit status: 0 valid, 255 invalid, 2 usage error.`,
 			if err != nil {
 				return err
 			}
-			if !check.Report(cmd.OutOrStdout(), files, o, resolve) {
+			var changes io.Writer
+			if flags.defaults != "" {
+				changes = cmd.OutOrStdout()
+			}
+			if !check.Report(cmd.OutOrStdout(), changes, files, o, resolve) {
 				return errReported
 			}
 			return nil

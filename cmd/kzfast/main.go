@@ -124,7 +124,8 @@ func socketOf(file string) (string, error) {
 	if _, err := os.Stat(file); err != nil {
 		return "", err
 	}
-	if cfg, _ := conf.Load(file, conf.Options{GatewayOpts: os.Getenv("GATEWAY_OPTS")}); cfg != nil {
+	o, _ := new(configFlags).options() // a bad version does not move the socket
+	if cfg, _ := conf.Load(file, o); cfg != nil {
 		return cmp.Or(cfg.Gateway.Operators.Socket, access.SocketPath(cfg.File)), nil
 	}
 	path, err := filepath.Abs(file) // it may have been spoilt since the gateway has read it

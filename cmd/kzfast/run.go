@@ -13,13 +13,15 @@ import (
 
 // configFlags are what says which configuration is meant.
 type configFlags struct {
-	defines []string
-	strict  bool
+	defines  []string
+	strict   bool
+	defaults string
 }
 
 func (f *configFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVarP(&f.defines, "define", "D", nil, "set a configuration parameter as `name=value`; repeatable")
 	cmd.Flags().BoolVar(&f.strict, "strict", false, "treat unsupported service types as errors instead of warnings")
+	cmd.Flags().StringVar(&f.defaults, "defaults", "", "`version` of the defaults, such as "+conf.LatestDefaults.String()+", unless the file names one; also "+variableOf("defaults"))
 }
 
 // featureGate begins what switched KAAZING Gateway's features on and does
@@ -38,7 +40,22 @@ func (f *configFlags) options() (conf.Options, error) {
 		}
 		o.Define[name] = value
 	}
-	return o, nil
+	var err error
+	if f.defaults != "" {
+		o.Defaults, err = parseDefaults("--defaults", f.defaults)
+	} else if text := strings.TrimSpace(os.Getenv(variableOf("defaults"))); text != "" {
+		o.Defaults, err = parseDefaults(variableOf("defaults"), text)
+	}
+	return o, err
+}
+
+// parseDefaults reads the version in a flag or a variable.
+func parseDefaults(source, text string) (conf.DefaultsVersion, error) {
+	v, err := conf.ParseDefaultsVersion(text)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", source, err)
+	}
+	return v, nil
 }
 
 // runFlags say how to run a gateway.

@@ -8,7 +8,7 @@ import (
 // fetchDest is the header in which a browser says what it will do with the response.
 const fetchDest = "Sec-Fetch-Dest"
 
-// revalidated is the policy of a fallback without one. A browser that guessed a lifetime would keep the old page of an
+// revalidated is the policy of a page without one. A browser that guessed a lifetime would keep the old page of an
 // application for each of its routes, with links to scripts that a deploy has removed.
 var revalidated = newPolicy([]Directive{{Name: "no-cache"}})
 

@@ -81,6 +81,9 @@ type Options struct {
 	// Locations give Cache-Control and Expires to the files they match.
 	Locations []Location
 
+	// RevalidateHTML gives Cache-Control: no-cache to HTML files that no location matches.
+	RevalidateHTML bool
+
 	// MIME gives media types by extension, in lower case and without dot.
 	MIME map[string]string
 
@@ -114,7 +117,8 @@ type Handler struct {
 	now        func() time.Time
 	disk       *httpadapter.Site // runs ServeHTTP
 
-	precompressed bool
+	precompressed  bool
+	revalidateHTML bool
 }
 
 // New checks o and returns its handler. The error names the faulty option. With
@@ -124,7 +128,7 @@ func New(o Options) (*Handler, error) {
 	h := &Handler{
 		welcome: o.Welcome, fallback: o.Fallback, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
-		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now, precompressed: o.Precompressed,
+		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now, precompressed: o.Precompressed, revalidateHTML: o.RevalidateHTML,
 	}
 	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: h.needsHeader, NoClient: true, Layout: o.Layout})
 	if h.now == nil {

@@ -89,12 +89,15 @@ func newRule(pattern string, p *policy) rule {
 	return r
 }
 
-// policy is the policy of the most specific pattern that matches name, or nil.
+// policy is the policy of the most specific pattern that matches name, or else the default, which may be nil.
 func (h *Handler) policy(name string) *policy {
 	for i := range h.rules {
 		if doublestar.MatchUnvalidated(h.rules[i].glob, name) {
 			return h.rules[i].policy
 		}
+	}
+	if h.revalidateHTML && strings.HasPrefix(h.mediaType(name), "text/html") {
+		return revalidated
 	}
 	return nil
 }

@@ -39,6 +39,11 @@ func Load(file string, o conf.Options) (*conf.Config, conf.Diagnostics) {
 // error, and the balancers' names are looked up as well. Name servers may be
 // asked, each name of a file once.
 func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
+	return checkFiles(files, o, here, nil)
+}
+
+// checkFiles is [Files], and writes to changes what o.Defaults change in each valid file.
+func checkFiles(files []string, o conf.Options, here bool, changes io.Writer) conf.Diagnostics {
 	most, names := conf.Warning, conf.Resolver(nil)
 	if here {
 		most, names = conf.Error, conf.SystemResolver{}
@@ -55,6 +60,9 @@ func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
 			all = append(all, TokenFile(cfg)...)
 			all = append(all, secretFiles(cfg)...)
 			all = append(all, cfg.CheckDirectories()...)
+			if changes != nil {
+				reportDefaults(changes, f, cfg, o)
+			}
 		}
 	}
 	if len(files) > 1 {
@@ -83,9 +91,10 @@ func Failure(found conf.Diagnostics) error {
 	return errors.New(strings.TrimSpace(found.String()))
 }
 
-// Report writes what [Files] finds, and a summary. It reports whether there is no error.
-func Report(out io.Writer, files []string, o conf.Options, here bool) bool {
-	faults := Files(files, o, here)
+// Report writes what [Files] finds, and a summary. It reports whether there is no error. If changes is not nil,
+// it gets the options whose values o.Defaults change.
+func Report(out, changes io.Writer, files []string, o conf.Options, here bool) bool {
+	faults := checkFiles(files, o, here, changes)
 	for _, d := range faults {
 		fmt.Fprintln(out, d)
 	}

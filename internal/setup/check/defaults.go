@@ -1,0 +1,34 @@
+package check
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/kzfast/kzfast/conf"
+)
+
+// reportDefaults writes which options of a file get another value from o.Defaults.
+func reportDefaults(out io.Writer, file string, loaded *conf.Config, o conf.Options) {
+	o.Files = loaded.Files() // a stream can be read only once
+	changes, ok := conf.PreviewDefaults(file, o)
+	if !ok {
+		_, _ = fmt.Fprintf(out, "%s: is not valid with defaults %s\n", file, o.Defaults)
+		return
+	}
+	_, _ = fmt.Fprintf(out, "%s: defaults %s change %d option(s) from defaults %s\n", file, o.Defaults, len(changes), conf.Defaults13)
+	for _, c := range changes {
+		_, _ = fmt.Fprintf(out, "  %s\n", c)
+	}
+}
+
+// Rollback returns an error if a configuration would change its meaning in a release that ignores kz:defaults. Such a
+// release would, for example, serve the dotfiles that are hidden now.
+func Rollback(file string, o conf.Options, release string) error {
+	cfg, _ := conf.Load(file, o)
+	if cfg == nil || len(cfg.DefaultChanges()) == 0 {
+		return nil
+	}
+	changes := cfg.DefaultChanges()
+	return fmt.Errorf("release %s ignores kz:defaults, on which %d option(s) depend, such as %s; set those that this release's 'kzfast check --defaults %s' lists, or write kz:defaults=%q",
+		release, len(changes), changes[len(changes)-1], conf.LatestDefaults, conf.Defaults13)
+}
