@@ -45,10 +45,17 @@ func (x *exchange) addSlash(req *request) (then outcome, ok bool) {
 }
 
 // isMeantFor reports whether req should leave its route for one whose path has one more slash than its own. It stays if
-// both lead to the same URL. WebSocket clients follow no redirect, so an upgrade leaves only for an http.proxy.
+// both lead to the same URL, if its client would follow no redirect, or if the other route cannot serve it.
 func (req *request) isMeantFor(other *Route) bool {
-	own := req.route
-	return len(own.Path) < len(req.decodedPath) && (own.Mount == "" || own.Mount != other.Mount) && (!req.upgrade || other.Passes)
+	switch own := req.route; {
+	case len(own.Path) >= len(req.decodedPath), own.Mount != "" && own.Mount == other.Mount:
+		return false
+	case req.upgrade && (!other.Passes || !req.Head.HasToken("Upgrade", "h2c")): // http.proxy takes h2c for an ordinary request
+		return false
+	case string(req.Method) == "OPTIONS" && req.Head.Count("Access-Control-Request-Method") > 0:
+		return false
+	}
+	return other.ServesRoot == nil || other.ServesRoot(req.Method)
 }
 
 // notUpgraded answers a plain request for the address of a WebSocket service, as a person makes it

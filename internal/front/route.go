@@ -96,6 +96,9 @@ type Route struct {
 	Subpaths func(rest []byte) bool
 	// Mount is the same for two http.proxy routes that send any one path to the same URL; "" if that is not known.
 	Mount string
+	// ServesRoot reports whether a request with that method for Path itself would be served, rather than refused or sent back
+	// to the path without its trailing slash. It is called on every loop; nil stands for true.
+	ServesRoot func(method []byte) bool
 	// SessionTimeout ends the wait of a handshake for its backend; 0 for never. The service applies it to sessions.
 	SessionTimeout time.Duration
 	Origins        *origin.Policy // which pages may use it; never nil

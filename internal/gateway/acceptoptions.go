@@ -108,12 +108,15 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if gd != nil {
 		r.Guard = gd
 	}
-	if !isHTTP {
-		return r, nil
+	var site session.Site
+	if isHTTP {
+		if site, err = s.site(a); err != nil {
+			return nil, err
+		}
+		r.Site, r.Passes, r.Admin = login.SiteWithTimeout(site, c), c.HTTPProxy != nil, s.isCenter
 	}
-	site, err := s.site(a)
-	r.Site, r.Passes, r.Admin = login.SiteWithTimeout(site, c), c.HTTPProxy != nil, s.isCenter
-	return r, err
+	r.ServesRoot = g.servesRoot(r, c, a, site)
+	return r, nil
 }
 
 // mountOf returns [front.Route].Mount: the connect URIs, without the path of a at their ends.

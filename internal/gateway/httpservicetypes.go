@@ -27,7 +27,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		Upstream: upstreamOptions(c, &p.Upstream, g.names), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
 		Forwarded: p.UseForwarded, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
-		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations),
+		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations), LocationPaths: p.LocationPaths,
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
 		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),
 		Request: requestEdit(&p.Headers), Response: responseEdit(&p.Headers), TokenMarker: tokenMarker(c),

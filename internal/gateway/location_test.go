@@ -21,7 +21,7 @@ func TestLocationIsMappedBackToTheAccept(t *testing.T) {
 		locations                     map[string]string // "" for unchanged
 	}{
 		{"by default", "/", "", "", map[string]string{
-			"http://BACKEND/app/home": "http://gw.test:80/app/app/home", "/login": "/app/login", "/app/home": "", "http://gw.test/login": "",
+			"http://BACKEND/app/home": "http://gw.test:80/app/home", "/login": "/app/login", "/app/home": "", "http://gw.test/login": "",
 		}},
 		{"the backend is told its prefix", "/", prefixed + public, "", map[string]string{
 			"http://BACKEND/app/home": "http://gw.test:80/app/home", "http://gw.test/app/home": "", "http://gw.test/login": "",

@@ -61,10 +61,10 @@ func TestMissingSlashIsRedirectedBesideAServiceAtTheRoot(t *testing.T) {
 	}{
 		{"GET", "/api?q=1", nil, 301, "./api/?q=1"},
 		{"POST", "/api", []string{"Content-Length: 0"}, 308, "./api/"},
-		{"GET", "/api", upgrade, 301, "./api/"},
+		{"GET", "/api", upgrade, 101, ""},
 		{"GET", "/same", nil, 200, ""}, // both services lead to the same URL
 		{"GET", "/apix", nil, 200, ""},
-		{"GET", "/chat", nil, 301, "./chat/"},
+		{"GET", "/chat", nil, 200, ""},     // the directory has no page there
 		{"GET", "/chat", upgrade, 101, ""}, // which a directory cannot have been meant for
 	} {
 		if r := ask(t, at, tt.method, tt.target, at, tt.lines...); r.StatusCode != tt.status || r.Header.Get("Location") != tt.location {

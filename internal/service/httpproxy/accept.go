@@ -3,6 +3,7 @@ package httpproxy
 import (
 	"net/url"
 	"strings"
+	"sync/atomic"
 )
 
 // An accept is one external accept URI.
@@ -14,13 +15,16 @@ type accept struct {
 	path      string // escaped, ends in a slash
 	root      string // path as configured, which may lack that slash
 
-	neighbors []string // escaped paths of the other accepts with this host and port
+	neighbors  []string     // escaped paths of the other accepts with this host and port
+	isMapped   bool         // a connect URI has another path
+	dropsSlash *atomic.Bool // the backend redirects path to its twin; shared by all loops
 }
 
 func newAccept(u *url.URL, neighbors ...string) accept {
 	return accept{
 		uri: withSlash(u.String()), scheme: u.Scheme, authority: authority(u.Scheme, u.Host),
 		host: strings.ToLower(u.Hostname()), path: withSlash(u.EscapedPath()), root: u.EscapedPath(), neighbors: neighbors,
+		dropsSlash: new(atomic.Bool),
 	}
 }
 

@@ -34,7 +34,7 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 		switch len(f.Name) {
 		case len("Location"):
 			if c.back.location && http1.EqualFold(f.Name, "Location") {
-				f.Value = []byte(s.h.mapLocation(c.back, string(f.Value), s.accept.calledBy(string(c.host)), string(c.public)))
+				f.Value = []byte(s.h.mapLocation(c.back, string(f.Value), s.accept.calledBy(string(c.host)), string(c.public), c.asked.hints))
 			}
 		case len("Set-Cookie"):
 			if !http1.EqualFold(f.Name, "Set-Cookie") {
@@ -75,6 +75,9 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
 	}
 	c.pool.fields = c.editResponse(r, fields)
+	if c.asked.hints.Root {
+		s.watchRoot(c, r.Status, c.pool.fields)
+	}
 	return c.pool.fields
 }
 

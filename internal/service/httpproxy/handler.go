@@ -77,6 +77,7 @@ type Options struct {
 	// applied, else the URI of a back end is replaced by the accept URI.
 	KeepLocation     bool
 	LocationMappings []Mapping
+	LocationPaths    mode.LocationPaths
 
 	// RewriteCookieDomain and RewriteCookiePath change the attributes of
 	// Set-Cookie by the first mapping that fits; a domain must be equal to From,

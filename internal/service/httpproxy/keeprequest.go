@@ -33,6 +33,7 @@ type KeptRequest struct {
 	Host      []byte
 	Public    []byte
 	Asked     KeptAsked
+	Hints     LocationHints
 	Head      []byte // of the request, if redirects are followed
 	Redirect  string // the URL that is being followed
 	Redirects int
@@ -64,7 +65,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	k := &KeptRequest{
 		BackEnd: c.BackEnd(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
 		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled,
-		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.kept),
+		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.kept), Hints: a.hints,
 		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.old, a.waits, a.told, a.once, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
 		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
 		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.trails,
@@ -121,7 +122,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 		reused: k.Reused, own: k.Own && back.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
 		asked: asked{
 			at: w.Loop.Now().Add(-a.Age), head: a.Head, old: a.HTTP10, waits: a.Waits, told: a.Told, once: a.Once, grpc: a.GRPC,
-			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles},
+			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles}, hints: k.Hints,
 		},
 		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, trails: k.Trails,
 		throttled: k.Responding && v.Over(),

@@ -23,6 +23,7 @@ type asked struct {
 	upgrade  string    // the list of protocols that the back end may switch to, "" = none
 	key      string    // Sec-WebSocket-Key, "" unless there is exactly one
 
+	hints LocationHints
 	login headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
 }
 
@@ -31,6 +32,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	h, v, b, a := s.h, c.v, c.back, &c.asked
 	req := v.Request()
 	*a = asked{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !req.CanRetry()}
+	a.hints = s.hintsOf(req, r)
 	dst = append(append(dst, req.Method...), ' ')
 	dst = b.appendPath(dst, &s.accept, req.Below)
 	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {

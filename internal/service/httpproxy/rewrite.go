@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // A rewriter turns a back end's names for itself into the gateway's. It is
@@ -17,6 +18,7 @@ type rewriter struct {
 	locations, domains, paths []Mapping
 	fixed                     []http1.Field // that every request gets
 	prefixHeader              string        // kz:prefix.header
+	locationPaths             mode.LocationPaths
 
 	scheme, authority, host string // of the connect URI
 	base                    string // escaped path of the connect URI, ends in a slash
@@ -28,7 +30,7 @@ func newRewriter(o *Options, c *url.URL) rewriter {
 		location: !o.KeepLocation, domain: o.RewriteCookieDomain, path: o.RewriteCookiePath,
 		locations: o.LocationMappings, domains: o.CookieDomainMappings, paths: o.CookiePathMappings, fixed: o.Request.Added(headers.Login{}),
 		scheme: c.Scheme, authority: authority(c.Scheme, c.Host), host: strings.ToLower(c.Hostname()),
-		base: withSlash(c.EscapedPath()), root: c.EscapedPath(),
+		base: withSlash(c.EscapedPath()), root: c.EscapedPath(), locationPaths: o.LocationPaths,
 	}
 	if o.Request != nil {
 		rw.prefixHeader = o.Request.Prefix
@@ -41,20 +43,20 @@ func (rw *rewriter) cookies() bool { return rw.domain || rw.path }
 
 // mapLocation is that of the back end which has answered, or of another one that it names. public is the public host if
 // the back end has been told it, and else empty.
-func (h *Handler) mapLocation(by *backEnd, location string, a *accept, public string) string {
-	mapped := by.mapLocation(location, a)
+func (h *Handler) mapLocation(by *backEnd, location string, a *accept, public string, hints LocationHints) string {
+	mapped := by.mapLocation(location, a, hints)
 	for i := 0; i < len(h.backEnds) && mapped == location && !isPathAbsolute(location); i++ {
-		mapped = h.backEnds[i].mapLocation(location, a)
+		mapped = h.backEnds[i].mapLocation(location, a, hints)
 	}
 	if mapped == location && public != "" {
-		return by.mapPublicLocation(location, a, public)
+		return by.mapPublicLocation(location, a, public, hints)
 	}
 	return mapped
 }
 
 // mapLocation replaces the connect URI at the front of a Location by the accept
 // URI: an absolute one as a whole, a path-absolute one in its path.
-func (rw *rewriter) mapLocation(location string, a *accept) string {
+func (rw *rewriter) mapLocation(location string, a *accept, hints LocationHints) string {
 	if mapped, ok := rw.applyMappings(location); ok {
 		return mapped
 	}
@@ -65,14 +67,13 @@ func (rw *rewriter) mapLocation(location string, a *accept) string {
 		return location
 	}
 	if strings.HasPrefix(location, "//") {
-		return rw.mapWithScheme(location, func(whole string) string { return rw.mapLocation(whole, a) })
+		return rw.mapWithScheme(location, func(whole string) string { return rw.mapLocation(whole, a, hints) })
 	}
 	u, path, ok := splitLocation(location)
 	if !ok || u.Scheme != rw.scheme || authority(rw.scheme, u.Host) != rw.authority {
 		return location
 	}
-	// A backend that names its own host names its own path too, unless the configuration tells it the prefix.
-	if rw.hasAcceptPrefix(path, a) && rw.sendsPrefix(a) {
+	if rw.hasAcceptPrefix(path, a) && (rw.sendsPrefix(a) || !rw.isBackendPath(path, false, a, hints)) {
 		return a.origin() + path
 	}
 	if mapped, ok := rw.replacePath(path, a.root, a.path); ok {
@@ -86,9 +87,9 @@ func (rw *rewriter) mapLocation(location string, a *accept) string {
 
 // mapPublicLocation maps the path of a Location that names the public host. One that leads to an accept of the gateway
 // as it is stays: the backend knows its prefix, or redirects to another service.
-func (rw *rewriter) mapPublicLocation(location string, a *accept, public string) string {
+func (rw *rewriter) mapPublicLocation(location string, a *accept, public string, hints LocationHints) string {
 	if _, isMapped := rw.applyMappings(location); !isMapped && strings.HasPrefix(location, "//") {
-		return rw.mapWithScheme(location, func(whole string) string { return rw.mapPublicLocation(whole, a, public) })
+		return rw.mapWithScheme(location, func(whole string) string { return rw.mapPublicLocation(whole, a, public, hints) })
 	}
 	u, path, ok := splitLocation(location)
 	if _, isMapped := rw.applyMappings(location); isMapped || !ok || authority(u.Scheme, u.Host) != authority(u.Scheme, public) {
@@ -98,7 +99,7 @@ func (rw *rewriter) mapPublicLocation(location string, a *accept, public string)
 	leadsToNeighbor := slices.ContainsFunc(a.neighbors, func(neighbor string) bool {
 		return len(neighbor) >= len(rw.root) && isAtOrBelow(path, neighbor)
 	})
-	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsFixedPrefix(a) {
+	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsFixedPrefix(a) || !rw.isBackendPath(path, true, a, hints) {
 		return location
 	}
 	return u.Scheme + "://" + u.Host + mapped

@@ -14,12 +14,12 @@ func FuzzRewrite(f *testing.F) {
 	f.Fuzz(func(t *testing.T, location, cookie string) {
 		a := newAccept(parse(t, "http://gw.test:8110/a/"))
 		rw := newRewriter(&Options{RewriteCookieDomain: true, RewriteCookiePath: true}, parse(t, "http://back:8080/b/"))
-		to := rw.mapLocation(location, &a)
+		to := rw.mapLocation(location, &a, LocationHints{})
 		ours := strings.HasPrefix(to, a.uri) || strings.HasPrefix(to, a.path)
 		if to != location && !ours {
 			t.Errorf("location %q becomes %q", location, to)
 		}
-		if again := rw.mapLocation(to, &a); ours && again != to {
+		if again := rw.mapLocation(to, &a, LocationHints{}); ours && again != to {
 			t.Errorf("location %q becomes %q, and then %q", location, to, again)
 		}
 		set := rw.mapCookie(cookie, &a)

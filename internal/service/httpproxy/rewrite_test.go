@@ -35,8 +35,8 @@ func TestMapLocation(t *testing.T) {
 		{"http://back/", "https://gw/", "http://back?q", "https://gw/?q"},
 		{"http://back/", "https://gw/a/", "/x", "/a/x"},
 		{"http://back/", "http://gw/app/", "/app/done", "/app/done"}, // it knows where it is
-		{"http://back/", "http://gw/app/", "http://back/app/x", "http://gw/app/app/x"},
-		{"http://back/", "http://gw/app/", "http://back/app", "http://gw/app/app"},
+		{"http://back/", "http://gw/app/", "http://back/app/x", "http://gw/app/x"},
+		{"http://back/", "http://gw/app/", "http://back/app", "http://gw/app"},
 		{"http://back/", "http://gw/app/", "/app?next=1", "/app?next=1"},
 		{"http://back/", "http://gw/app/", "/apple", "/app/apple"},
 		{"http://back/b/", "http://gw/app/", "http://back/app/x", "http://gw/app/x"},
@@ -53,7 +53,7 @@ func TestMapLocation(t *testing.T) {
 	for _, tt := range tests {
 		rw := newRewriter(new(Options), parse(t, tt.connect))
 		a := newAccept(parse(t, tt.accept))
-		if got := rw.mapLocation(tt.location, &a); got != tt.want {
+		if got := rw.mapLocation(tt.location, &a, LocationHints{}); got != tt.want {
 			t.Errorf("%s behind %s: %q becomes %q, want %q", tt.connect, tt.accept, tt.location, got, tt.want)
 		}
 	}
@@ -81,7 +81,7 @@ func TestLocationMappings(t *testing.T) {
 	for in, want := range map[string]string{
 		"http://other/x": "http://gw/other/x", "http://back/b/special/y": "/s/y", "http://back/b/z": "http://gw/a/z",
 	} {
-		if got := rw.mapLocation(in, &a); got != want {
+		if got := rw.mapLocation(in, &a, LocationHints{}); got != want {
 			t.Errorf("%q becomes %q, want %q", in, got, want)
 		}
 	}

@@ -21,7 +21,11 @@ type site struct {
 // At returns the site of an accept URI, http or https. neighbors are the escaped paths of the
 // gateway's other accepts with the same host and port, to which a backend may redirect.
 func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
-	return &site{h, newAccept(u, neighbors...)}
+	a := newAccept(u, neighbors...)
+	for i := range h.backEnds {
+		a.isMapped = a.isMapped || h.backEnds[i].base != a.path
+	}
+	return &site{h, a}
 }
 
 // Visit implements [session.Site].

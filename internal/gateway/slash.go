@@ -1,0 +1,59 @@
+package gateway
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A rootServer is a site that may have nothing to serve at the path of its accept.
+type rootServer interface {
+	ServesRoot(method []byte) bool
+}
+
+// servesRoot returns [front.Route].ServesRoot for r, the route of a. site is nil if r has none.
+func (g builder) servesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site session.Site) func(method []byte) bool {
+	if s, ok := site.(rootServer); ok {
+		return s.ServesRoot
+	}
+	switch {
+	case r.Balancer != nil:
+		return g.balanceeServesRoot(a.URI)
+	case r.Events, r.Admin:
+		return func(method []byte) bool {
+			return string(method) == http.MethodGet || r.Admin && string(method) == http.MethodHead
+		}
+	case c.Redirect != nil && dropsSlash(a.URI, c.Redirect.Location):
+		return func([]byte) bool { return false }
+	}
+	return nil
+}
+
+// balanceeServesRoot lets this member's service stand for all that a balancer URI leads to. It returns nil if there is none.
+func (g builder) balanceeServesRoot(balancer conf.URI) func(method []byte) bool {
+	i := slices.IndexFunc(g.cfg.Services, func(c *conf.Service) bool { return slices.Contains(c.Balances, balancer) })
+	if i < 0 {
+		return nil
+	}
+	s := g.services.byConf[g.cfg.Services[i]]
+	if s == nil {
+		return nil
+	}
+	return func(method []byte) bool { // s may get its routes after the balancer
+		return !slices.ContainsFunc(s.routes, func(r *front.Route) bool {
+			return r.Balancer == nil && r.ServesRoot != nil && !r.ServesRoot(method)
+		})
+	}
+}
+
+// dropsSlash reports whether location leads from an accept to its own path without the trailing slash. Scheme and port do not
+// count, since a proxy in front may change them.
+func dropsSlash(accept conf.URI, location string) bool {
+	to, err := (&url.URL{Path: accept.Path}).Parse(location)
+	return err == nil && to.Path+"/" == accept.Path && (to.Host == "" || accept.Anywhere() || strings.EqualFold(to.Hostname(), accept.Host))
+}

@@ -1,0 +1,25 @@
+package directory
+
+import "net/http"
+
+// ServesRoot reports whether a request with that method for the base directory gets a page. Like [Handler.Visit], it reads
+// only metadata from the disk.
+func (h *Handler) ServesRoot(method []byte) bool {
+	if string(method) != http.MethodGet && string(method) != http.MethodHead {
+		return false
+	}
+	return h.indexes && h.has(".", true) || h.has(h.welcome, false) || h.has(h.fallback, false)
+}
+
+// has reports whether name can be served as a directory, or else as a file.
+func (h *Handler) has(name string, asDir bool) bool {
+	if name == "" {
+		return false
+	}
+	f, info, status := h.open(name)
+	if status != 0 {
+		return false
+	}
+	_ = f.Close() // nothing was written
+	return info.IsDir() == asDir
+}
