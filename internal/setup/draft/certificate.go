@@ -25,13 +25,16 @@ type certificate struct {
 // authority is the one that is asked unless a configuration says otherwise.
 var authority = acme.Options{Directory: conf.DefaultACME().Directory}
 
-// Secure reports whether clients come over TLS.
-func (p *Plan) Secure() bool { return p.front.Secure }
+// Secure reports whether any clients come over TLS.
+func (p *Plan) Secure() bool { return len(p.secureHosts()) > 0 }
+
+// certifiedHost is the host after which a generated certificate is named.
+func (p *Plan) certifiedHost() string { return append(p.secureHosts(), p.front.Host)[0] }
 
 // ForDevelopment reports whether no authority gives a certificate for the gateway's address, and
 // none is named: then one is made that clients have to be told to trust.
 func (p *Plan) ForDevelopment() bool {
-	return p.front.Secure && !p.certificate.isNamed() && private(p.front.Host)
+	return p.Secure() && !p.certificate.isNamed() && private(p.certifiedHost())
 }
 
 // private reports whether no authority gives a certificate for a host: it is an address, or a name that is known
@@ -50,17 +53,18 @@ func (p *Plan) SetCertificates(answers []string) (err error) {
 	p.certificate = certificate{}
 	var c certificate
 	for _, answer := range answers {
-		if file, key, _ := strings.Cut(answer, ","); answer != "" {
-			c.Pairs = append(c.Pairs, pair{strings.TrimSpace(file), strings.TrimSpace(key)})
+		file, key, _ := strings.Cut(answer, ",")
+		if files := (pair{strings.TrimSpace(file), strings.TrimSpace(key)}); answer != "" && !slices.Contains(c.Pairs, files) {
+			c.Pairs = append(c.Pairs, files)
 		}
 	}
 	switch {
 	case !c.isNamed():
 		return p.checkAutomatic()
-	case !p.front.Secure:
+	case !p.Secure():
 		return fmt.Errorf("%s has no use for a certificate; let clients connect to wss://%s/", p.Address(), p.front.Host)
 	}
-	if err := c.fault(p.frontHosts()...); err != nil {
+	if err := c.fault(p.secureHosts()...); err != nil {
 		return err
 	}
 	if p.Firewall {
@@ -80,14 +84,15 @@ func (p *Plan) SetCertificates(answers []string) (err error) {
 
 // checkAutomatic says why the certificates of a secure front can be neither obtained nor generated.
 func (p *Plan) checkAutomatic() error {
-	other := slices.IndexFunc(p.aliases, func(host string) bool { return private(host) != private(p.front.Host) })
-	switch {
-	case !p.front.Secure:
-	case other >= 0:
-		return frontError("a CA issues a certificate for only one of %s and %s; name certificate files for both, or use public names", p.front.Host, p.aliases[other])
-	case p.front.Port != "443" && !p.ForDevelopment():
-		return frontError("a certificate for %s can only be obtained automatically on port 443, where the CA validates the name; "+
-			"name a certificate file, or use port 443", p.front.Host)
+	for _, f := range p.fronts {
+		switch {
+		case !f.Secure:
+		case private(f.Host) != private(p.certifiedHost()):
+			return frontError("a CA issues a certificate for only one of %s and %s; name certificate files for both, or use public names", p.certifiedHost(), f.Host)
+		case f.Port != "443" && !p.ForDevelopment():
+			return frontError("a certificate for %s can only be obtained automatically on port 443, where the CA validates the name; "+
+				"name a certificate file, or use port 443", f.Host)
+		}
 	}
 	return nil
 }
@@ -140,13 +145,13 @@ func (c certificate) fault(hosts ...string) error {
 
 // CertificateFile is the name of the file with a certificate for development and its key.
 func (p *Plan) CertificateFile() string {
-	file, _ := certs.FilesFor(p.front.Host)
+	file, _ := certs.FilesFor(p.certifiedHost())
 	return file
 }
 
 // AuthorityFile is the name of the file that clients must trust then.
 func (p *Plan) AuthorityFile() string {
-	_, file := certs.FilesFor(p.front.Host)
+	_, file := certs.FilesFor(p.certifiedHost())
 	return file
 }
 
@@ -172,7 +177,7 @@ func (p *Plan) Fits(file string) error {
 
 // Certified are the hosts that clients ask a certificate of.
 func (p *Plan) Certified() []string {
-	hosts := p.frontHosts()
+	hosts := p.secureHosts()
 	for _, m := range p.Members {
 		m = strings.Trim(m, "[]")
 		if !slices.Contains(hosts, m) {

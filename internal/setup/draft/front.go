@@ -37,12 +37,10 @@ func (p *Plan) here(port int) string {
 	return p.address(front{Host: "localhost", Port: strconv.Itoa(port), Path: p.back.Path})
 }
 
-// Front takes the answer to what clients connect to: one address, or several that differ in their host names, separated by
-// commas. A bare host is enough.
+// Front takes the answer to what clients connect to: one address, or several separated by commas. A bare host is enough.
 func (p *Plan) Front(answer string) error {
 	list := splitFronts(answer)
-	var first front
-	var aliases []string
+	var fronts []front
 	for i, text := range list {
 		f, err := p.parseFront(text)
 		var c *Correction
@@ -50,24 +48,12 @@ func (p *Plan) Front(answer string) error {
 			list[i] = c.Answer
 			c.Answer = strings.Join(list, ",")
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case i == 0:
-			first = f
-		case f == first || slices.Contains(aliases, f.Host) && f.at(first.Host) == first:
-		case f.at(first.Host) != first:
-			return fmt.Errorf("%s and %s differ in more than the host name; give them the same scheme, port and path, or write a configuration file", list[0], text)
-		case wildcard(first.Host) || wildcard(f.Host):
-			return fmt.Errorf("%s and %s overlap, because a port alone takes every host name; keep one of them", list[0], text)
-		case p.Firewall:
-			return fmt.Errorf("%s: a tunnel is written for one address; keep %s, and add the others to both files", text, list[0])
-		default:
-			aliases = append(aliases, f.Host)
 		}
+		fronts = append(fronts, f)
 	}
-	p.front, p.aliases, p.certificate = first, aliases, certificate{}
-	return nil
+	return p.setFronts(fronts)
 }
 
 // splitFronts returns at least one item. A comma in a path separates only if a space or a scheme follows.
@@ -94,7 +80,7 @@ func (f front) at(host string) front {
 	return f
 }
 
-// frontHosts returns all host names that clients connect to.
+// frontHosts returns the host of the front and its aliases.
 func (p *Plan) frontHosts() []string { return append([]string{p.front.Host}, p.aliases...) }
 
 func (p *Plan) parseFront(answer string) (f front, err error) {

@@ -32,11 +32,12 @@
 {{- end}}
   </cluster>
 {{- end}}
-{{- if or .TrustedProxies (and .Members (not .ListensEverywhere))}}
+{{- if or .TrustedProxies (and .Members .SharesBind (not .ListensEverywhere))}}
 
   <service-defaults>
     <accept-options>
-{{- if .OnOneMachine}}
+{{- if not .SharesBind}}
+{{- else if .OnOneMachine}}
       <!-- All members run on this machine and share the port. On several hosts, use instead:
       <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind> -->
       <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
@@ -105,6 +106,10 @@
 {{- if .Back.TakesRequests}}
       <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
       <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
+{{- if .Back.NeedsBackendPaths}}
+      <!-- Adds that prefix to the backend's redirects, also behind another proxy: reference/redirects.md -->
+      <kz:location.paths>back-end</kz:location.paths>
+{{- end}}
 {{- if and .KeepForwarded (not .TrustedProxies)}}
       <kz:forwarded.keep>private</kz:forwarded.keep>
 {{- end}}

@@ -29,14 +29,50 @@ func (p *Plan) Hosts(answer string) error {
 	if !slices.Equal(bare, hosts) {
 		return correct(strings.Join(bare, " "), "%s: all hosts listen on the port of %s", answer, p.Address())
 	}
+	hosts = distinct(hosts)
+	switch {
+	case len(hosts) != 1 || isDNSName(hosts[0]):
+	case len(bare) > 1:
+		return fmt.Errorf("%s is listed twice; each host needs its own address", hosts[0])
+	default:
+		return fmt.Errorf("%s: leave this empty for one host, list all hosts of the cluster, or give one DNS name that resolves to them all", answer)
+	}
+	for _, g := range p.groups() {
+		if err := g.checkHosts(hosts); err != nil {
+			return err
+		}
+	}
+	p.Members, p.discovery = nil, ""
+	if len(hosts) == 1 {
+		p.discovery = hosts[0]
+		return nil
+	}
+	for _, h := range hosts {
+		if strings.Contains(h, ":") {
+			h = "[" + h + "]"
+		}
+		p.Members = append(p.Members, h)
+	}
+	return nil
+}
+
+// distinct returns the first occurrence of each host.
+func distinct(hosts []string) (list []string) {
+	for _, h := range hosts {
+		if !slices.Contains(list, h) {
+			list = append(list, h)
+		}
+	}
+	return list
+}
+
+// checkHosts says why the hosts cannot serve one group of fronts.
+func (p *Plan) checkHosts(hosts []string) error {
 	everywhere := len(hosts) < 2 && p.Named() || wildcard(p.front.Host)
 	switch {
-	case len(hosts) == 1 && !isDNSName(hosts[0]):
-		return fmt.Errorf("%s: leave this empty for one host, list all hosts of the cluster, or give one DNS name that resolves to them all", answer)
 	case everywhere && !p.Firewall && p.behindAt("localhost", p.front.Port):
 		return frontError("the backend uses port %s of this machine, so the gateway would connect to itself; let clients connect to another port", p.front.Port)
 	case len(hosts) == 0:
-		p.Members, p.discovery = nil, ""
 		return nil
 	case p.front.Port == clusterPort:
 		return frontError("members reach one another at port %s; let clients connect to another port", clusterPort)
@@ -46,25 +82,27 @@ func (p *Plan) Hosts(answer string) error {
 		return frontError("clients connect to %s, which cannot reach any other host; "+
 			"use a name that resolves to all hosts, such as wss://gw.example.com/, or a port alone, such as :8080", p.front.Host)
 	case len(hosts) == 1:
-		p.Members, p.discovery = nil, hosts[0]
 		return nil
 	}
-	return p.setMembers(hosts)
+	return p.checkMembers(hosts)
 }
 
-// setMembers takes the addresses of several hosts.
-func (p *Plan) setMembers(hosts []string) error {
+// checkMembers is checkHosts for the addresses of several hosts.
+func (p *Plan) checkMembers(hosts []string) error {
+	for _, f := range p.fronts {
+		if f.Port == p.front.Port && f.Path != p.front.Path && p.sharePath(f, p.front) {
+			return frontError("%s and %s take the same requests at each host; keep one of them", p.Address(), p.address(f))
+		}
+	}
 	if path, _ := url.PathUnescape(p.front.Path); slices.ContainsFunc(p.routes, func(b backEnd) bool { return !b.HTTP() }) &&
 		strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
 		return frontError("clients are redirected between hosts, and %s is not valid in a redirect; use an ASCII path without spaces", path)
 	}
-	for i, h := range hosts {
+	for _, h := range hosts {
 		ip, err := netip.ParseAddr(h)
 		switch {
 		case err != nil && (strings.ContainsAny(h, "/:_*${}") || conf.CheckAccept("ws://"+h) != nil):
 			return fmt.Errorf("%q is not a host; write names or addresses without a port, such as 10.0.0.1 10.0.0.2", h)
-		case slices.Contains(hosts[:i], h):
-			return fmt.Errorf("%s is listed twice; each host needs its own address", h)
 		case slices.Contains(p.frontHosts(), h):
 			return fmt.Errorf("%s is the address for clients; it must resolve to all hosts, and each host also needs its own address", h)
 		case err == nil && ip.IsUnspecified() || h == "localhost":
@@ -77,12 +115,6 @@ func (p *Plan) setMembers(hosts []string) error {
 			return fmt.Errorf("clients are redirected to each host over wss, and no CA issues a certificate for %s; use public names, such as gw1.example.com gw2.example.com", h)
 		}
 	}
-	for i, h := range hosts {
-		if strings.Contains(h, ":") {
-			hosts[i] = "[" + h + "]"
-		}
-	}
-	p.Members, p.discovery = hosts, ""
 	return nil
 }
 
@@ -119,7 +151,7 @@ func (p *Plan) Balanced() bool {
 // ListensEverywhere reports whether clients are accepted at all addresses of the host. Members on loopback addresses share
 // one host, so each takes only its own.
 func (p *Plan) ListensEverywhere() bool {
-	return p.Named() && (len(p.Members) == 0 || wildcard(p.front.Host) && !allLocal(p.Members))
+	return p.Named() && (len(p.Members) == 0 || slices.ContainsFunc(p.socketHosts(), wildcard) && !allLocal(p.Members))
 }
 
 // Own is the address at which clients reach one member.

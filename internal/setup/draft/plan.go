@@ -30,8 +30,9 @@ type Plan struct {
 	handover    string // value of kz:handover; "" none
 	grace       string // value of kz:client.grace; "" none
 	routes      []backEnd
-	back        backEnd // the route that stands for all; in the plan of a service, its own
-	front       front
+	back        backEnd  // the route that stands for all; in the plan of a service, its own
+	fronts      []front  // all, the main one first
+	front       front    // the main one; in the plan of a group or a service, its own
 	aliases     []string // further host names of the front
 	discovery   string   // a DNS name of all members, instead of Members
 	proxies     []string // trusted networks
@@ -72,7 +73,7 @@ func (p *Plan) fill(page string) (string, error) {
 func (p *Plan) Back() backEnd             { return p.back }
 func (p *Plan) Host() string              { return p.front.Host }
 func (p *Plan) Port() string              { return p.front.Port }
-func (p *Plan) Named() bool               { return !allLocal(p.frontHosts()) }
+func (p *Plan) Named() bool               { return !allLocal(p.socketHosts()) }
 func (p *Plan) Certificates() certificate { return p.certificate }
 
 // Type is that of the service that clients connect to.

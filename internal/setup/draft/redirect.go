@@ -10,11 +10,14 @@ import (
 
 // Redirects returns a plan for each host name whose port 80 redirects to TLS.
 func (p *Plan) Redirects() (list []*Plan) {
-	if p.NoRedirect || !p.front.Secure || p.front.Port != usualPort(true) || p.backendHasPort80() {
+	hosts := p.hostsOf(func(f front) bool { return f.Secure && f.Port == usualPort(true) })
+	frontHasPort80 := slices.ContainsFunc(p.fronts, func(f front) bool { return f.Port == usualPort(false) })
+	if p.NoRedirect || len(hosts) == 0 || frontHasPort80 || p.backendHasPort80() {
 		return nil
 	}
-	for i, host := range p.frontHosts() {
+	for i, host := range hosts {
 		s := *p
+		s.aliases = hosts // they share the socket
 		s.back = backEnd{Name: "redirect", Type: "http.redirect"}
 		if i > 0 {
 			s.back.Suffix = "-" + strconv.Itoa(i+1)
@@ -35,7 +38,7 @@ func (p *Plan) backendHasPort80() bool {
 	if p.Firewall && p.Named() {
 		return false
 	}
-	hosts := slices.Concat([]string{"localhost"}, p.frontHosts(), p.Members)
+	hosts := slices.Concat([]string{"localhost"}, p.secureHosts(), p.Members)
 	addrs, _ := net.InterfaceAddrs() // without them, the names above must do
 	for _, a := range addrs {
 		if network, err := netip.ParsePrefix(a.String()); err == nil {

@@ -47,14 +47,21 @@ func fitsTunnel(routes []backEnd) bool {
 	return !slices.ContainsFunc(routes, func(b backEnd) bool { return b.Route != "" || b.Directory != "" })
 }
 
-// Services returns a plan for each route, which has only that backend and its part of the front.
+// Services returns a plan for each route of each group of fronts, which has only that backend and its part of the front.
 func (p *Plan) Services() (list []*Plan) {
-	for _, b := range p.routes {
-		s := *p
-		if s.back = b; b.Route != "" {
-			s.front.Path = strings.TrimSuffix(p.front.Path, "/") + b.Route
+	for i, g := range p.groups() {
+		for _, b := range p.routes {
+			s := *g
+			if s.back, s.front = b, g.front.below(b.Route); i > 0 {
+				s.back.Suffix = uniqueSuffix(list, b.Suffix)
+			}
+			list = append(list, &s)
 		}
-		list = append(list, &s)
 	}
 	return list
+}
+
+// NeedsBackendPaths reports whether kz:location.paths must be set for the route /api/ to map redirects as /api does by default.
+func (b backEnd) NeedsBackendPaths() bool {
+	return b.Type == "http.proxy" && strings.HasSuffix(b.Route, "/")
 }

@@ -9,6 +9,11 @@
     <accept>{{x .}}</accept>
 {{- end}}
     <type>balancer</type>
+{{- if .HasOwnBind}}
+    <accept-options>
+{{- template "bind" .}}
+    </accept-options>
+{{- end}}
 {{- range .Origins}}
     <cross-site-constraint>
       <!-- An allowed origin, in addition to the gateway's own: security.md -->
@@ -68,7 +73,7 @@
 {{- end}}
     </properties>
 {{- end}}
-{{- if or (not .Back.HTTP) .ListensEverywhere}}
+{{- if or (not .Back.HTTP) .HasOwnBind}}
     <accept-options>
 {{- if not .Back.HTTP}}
 {{- template "size"}}
@@ -115,7 +120,7 @@
 {{- define "files"}}
 
   <service>
-    <name>{{.Back.Name}}</name>
+    <name>{{.Back.Name}}{{.Back.Suffix}}</name>
     <!-- The address that clients connect to. A service with a longer path comes first. -->
 {{- range .Addresses}}
     <accept>{{x .}}</accept>
@@ -135,7 +140,7 @@
       <kz:range>on</kz:range>
       <kz:compression>on</kz:compression>
     </properties>
-{{- if .ListensEverywhere}}
+{{- if .HasOwnBind}}
     <accept-options>
 {{- template "bind" .}}
     </accept-options>
@@ -165,6 +170,8 @@
       <http.bind>80</http.bind>
 {{- else if and .Members (not .OnOneMachine)}}
       <http.bind>${member}:80</http.bind>
+{{- else if and .Members (not .SharesBind)}}
+      <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
 {{- end}}
       <!-- If port 80 cannot be opened, the gateway warns and runs without it. -->
       <kz:bind.optional>enabled</kz:bind.optional>
@@ -176,5 +183,14 @@
 {{- if .ListensEverywhere}}
       <!-- Listens on all addresses of this host; use ADDRESS:{{.Port}} for a single address. Behind a load balancer: tls.md -->
       <{{.Scheme}}.bind>{{.Port}}</{{.Scheme}}.bind>
+{{- else if .SharesBind}}
+{{- else if .OnOneMachine}}
+      <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
+{{- else if .Members}}
+      <{{.Scheme}}.bind>${member}:{{.Port}}</{{.Scheme}}.bind>
+{{- end}}
+{{- if .IsOptional}}
+      <!-- If this port cannot be opened, the gateway warns and runs without it. -->
+      <kz:bind.optional>enabled</kz:bind.optional>
 {{- end}}
 {{- end}}

@@ -165,8 +165,8 @@ func TestFilesExposeNoPrivateKey(t *testing.T) {
 
 func TestAnswersThatCannotStartAreRefused(t *testing.T) {
 	for want, a := range map[string]answers{
-		"differ in more than the host name": {front: "ws://a.test,wss://b.test"},
-		"a port alone takes every host":     {front: ":81,ws://b.test:81"},
+		"with and without TLS":              {front: "ws://a.test:81,wss://b.test:81"},
+		"requests; keep one of them":        {front: "ws://a.test/x,ws://a.test/x/"},
 		"write a.test,localhost:81":         {front: "a.test,81"},
 		"for only one of":                   {front: "a.example.com,localhost.test"},
 		"a tunnel is written for one":       {behind: "mqtt", front: "a.test,b.test", Plan: Plan{Firewall: true}},
