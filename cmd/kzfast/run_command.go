@@ -77,6 +77,7 @@ func newRun() *cobra.Command {
 				if err != nil {
 					return &cli.Failure{Status: exitFailed, Text: err.Error()}
 				}
+				printNotes(notes, f.log, plan.notes)
 				if !cmd.Flags().Changed("behind") && !cmd.Flags().Changed("files") && f.log != "json" {
 					_, _ = fmt.Fprintf(notes, "kzfast: neither --behind nor %s names a backend, so the gateway only echoes WebSocket messages\n", variableOf("behind"))
 				}

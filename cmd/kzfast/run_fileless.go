@@ -20,6 +20,7 @@ import (
 type filelessFlags struct {
 	newFlags
 	dataDir, member string
+	notes           []string // for the user, set by configure
 }
 
 func (f *filelessFlags) add(cmd *cobra.Command) {
@@ -37,9 +38,10 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	}
 	// Commands from before --trusted-proxies may run behind a proxy that sets X-Real-IP or X-Forwarded-Prefix itself.
 	p := &draft.Plan{Wildcard: true, KeepForwarded: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
-	if err := f.complete(p); err != nil {
+	if f.notes, err = f.completeRepeated(p); err != nil {
 		return "", err
 	}
+	f.notes = append(f.notes, port80Notes(p)...)
 	member, err := memberOf(p, o.Define["member"])
 	if err != nil {
 		return "", err
