@@ -115,8 +115,20 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		}
 		r.Site, r.Passes, r.Admin = login.SiteWithTimeout(site, c), c.HTTPProxy != nil, s.isCenter
 	}
-	r.ServesRoot = g.servesRoot(r, c, a, site)
+	if r.Balancer != nil {
+		r.ServesRoot = accept.BalancerServesRoot(g.cfg, a.URI, g.routesOf)
+	} else {
+		r.ServesRoot = accept.ServesRoot(r, c, a, site)
+	}
 	return r, nil
+}
+
+// routesOf returns the routes that have been made for a service.
+func (g builder) routesOf(c *conf.Service) []*front.Route {
+	if s := g.services.byConf[c]; s != nil {
+		return s.routes
+	}
+	return nil
 }
 
 // mountOf returns [front.Route].Mount: the connect URIs, without the path of a at their ends.

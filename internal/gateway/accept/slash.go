@@ -1,4 +1,4 @@
-package gateway
+package accept
 
 import (
 	"net/http"
@@ -16,14 +16,12 @@ type rootServer interface {
 	ServesRoot(method []byte) bool
 }
 
-// servesRoot returns [front.Route].ServesRoot for r, the route of a. site is nil if r has none.
-func (g builder) servesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site session.Site) func(method []byte) bool {
+// ServesRoot returns [front.Route].ServesRoot for r, the route of a. site is nil if r has none.
+func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site session.Site) func(method []byte) bool {
 	if s, ok := site.(rootServer); ok {
 		return s.ServesRoot
 	}
 	switch {
-	case r.Balancer != nil:
-		return g.balanceeServesRoot(a.URI)
 	case r.Events, r.Admin:
 		return func(method []byte) bool {
 			return string(method) == http.MethodGet || r.Admin && string(method) == http.MethodHead
@@ -34,18 +32,15 @@ func (g builder) servesRoot(r *front.Route, c *conf.Service, a *conf.Accept, sit
 	return nil
 }
 
-// balanceeServesRoot lets this member's service stand for all that a balancer URI leads to. It returns nil if there is none.
-func (g builder) balanceeServesRoot(balancer conf.URI) func(method []byte) bool {
-	i := slices.IndexFunc(g.cfg.Services, func(c *conf.Service) bool { return slices.Contains(c.Balances, balancer) })
+// BalancerServesRoot is [ServesRoot] for a balancer URI. This member's service stands for all that the URI leads to.
+// routesOf is called for each request, since that service may get its routes after the balancer.
+func BalancerServesRoot(cfg *conf.Config, balancer conf.URI, routesOf func(*conf.Service) []*front.Route) func(method []byte) bool {
+	i := slices.IndexFunc(cfg.Services, func(c *conf.Service) bool { return slices.Contains(c.Balances, balancer) })
 	if i < 0 {
 		return nil
 	}
-	s := g.services.byConf[g.cfg.Services[i]]
-	if s == nil {
-		return nil
-	}
-	return func(method []byte) bool { // s may get its routes after the balancer
-		return !slices.ContainsFunc(s.routes, func(r *front.Route) bool {
+	return func(method []byte) bool {
+		return !slices.ContainsFunc(routesOf(cfg.Services[i]), func(r *front.Route) bool {
 			return r.Balancer == nil && r.ServesRoot != nil && !r.ServesRoot(method)
 		})
 	}
