@@ -29,6 +29,8 @@ type Outlook struct {
 	Blocked   []accept.Blocked // addresses that it could not open, those of the present process included
 	Reads     byte             // the highest version of [formats.State] that its program reads; 0 means 1
 
+	KnowsDefaults bool // its program reads kz:defaults, which 1.3.0 and earlier ignore
+
 	migration *migration // nil in another process
 }
 

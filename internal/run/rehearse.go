@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"strings"
@@ -65,6 +66,15 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook,
 	return next, nil
 }
 
+// checkDefaults fails if the program of next would give its configuration another meaning than this one does.
+func checkDefaults(next *gateway.Outlook, o Options) error {
+	if next.KnowsDefaults {
+		return nil
+	}
+	o.Reading.Files = maps.Clone(next.Config)
+	return check.Rollback(o.Config, o.Reading, next.Release)
+}
+
 func firstLine(b []byte) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
 	return line
@@ -89,7 +99,7 @@ func Rehearse(format int, o Options) error {
 	}
 	if g != nil {
 		next := g.Outlook()
-		next.Blocked, next.Reads = g.BlockedAddresses(), formats.State.Reads
+		next.Blocked, next.Reads, next.KnowsDefaults = g.BlockedAddresses(), formats.State.Reads, true
 		return json.NewEncoder(os.Stdout).Encode(next)
 	}
 	return json.NewEncoder(os.Stdout).Encode(&gateway.Outlook{Release: o.Version, Config: o.Reading.Files, Faults: faultsOf(o.Config, o.Reading, err)})
