@@ -44,6 +44,7 @@ users and demos, use 'kzfast init'. To convert a KAAZING Gateway configuration, 
 
 func newNew() *cobra.Command {
 	var f newFlags
+	var version string
 	cmd := &cobra.Command{
 		Use:   "new [FILE]",
 		Short: "Generate a configuration, interactively or from flags",
@@ -54,7 +55,11 @@ func newNew() *cobra.Command {
 			if len(args) > 0 {
 				file, f.named = args[0], true
 			}
-			if err := writeDraft(cmd, file, f); err != nil {
+			defaults, err := parseDefaults("--defaults", version)
+			if err != nil {
+				return err
+			}
+			if err := writeDraft(cmd, file, f, defaults); err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "kzfast: %v\n", err)
 				return errReported
 			}
@@ -62,12 +67,13 @@ func newNew() *cobra.Command {
 		},
 	}
 	f.add(cmd)
+	cmd.Flags().StringVar(&version, "defaults", conf.LatestDefaults.String(), "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
 	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing configuration")
 	return cmd
 }
 
 // writeDraft asks or takes the flags, writes, and says what to do next.
-func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
+func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.DefaultsVersion) error {
 	if file == standardOutput {
 		file = "-"
 	}
@@ -90,7 +96,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 		return err
 	}
 	asked := !f.firewall && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
-	plan := &draft.Plan{Firewall: f.firewall}
+	plan := &draft.Plan{Firewall: f.firewall, Defaults: defaults}
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())

@@ -27,7 +27,7 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringArrayVar(&f.behind, "behind", nil, "the `backend`: echo, mqtt, stomp, amqp, redis, or a URI such as mqtt://HOST, tcp://HOST:PORT, ws://HOST/, http://HOST/; repeat it to balance several; /PATH=URI takes only that path")
 	p.StringArrayVar(&f.files, "files", nil, "`directory` with static files or a single-page app, served at all paths that no backend takes")
 	p.BoolVar(&f.firewall, "firewall", false, "reach the backend through a reverse tunnel: write an outer and an inner configuration")
-	p.StringArrayVar(&f.fronts, "front", nil, "`address` that clients connect to, such as wss://gw.example.com/ or :8080; repeat it for more host names")
+	p.StringArrayVar(&f.fronts, "front", nil, "`address` that clients connect to, such as wss://gw.example.com/ or :8080; repeat it for more addresses")
 	p.StringArrayVar(&f.certificates, "certificate", nil, "PEM `file` with certificate, chain and key, or two files CHAIN,KEY; repeat it for more host names; by default a certificate is obtained automatically")
 	p.StringArrayVar(&f.pages, "pages", nil, "allowed `origins` of web pages, such as https://www.example.com")
 	p.StringArrayVar(&f.hosts, "hosts", nil, "comma-separated `addresses` of the members of a cluster, or one DNS name that resolves to them all")

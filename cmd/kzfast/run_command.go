@@ -31,6 +31,9 @@ point for further settings.
 with paths in front, /api,/ws=URI, gets only those and their subpaths. They reach it
 unchanged, unless the URI has a path of its own: /api=http://localhost:3000/ strips /api.
 
+--defaults 1.4 selects the recommended defaults, which 'kzfast new' uses too. Without it,
+flags and files mean what they meant in release 1.3.0.
+
 With TLS on port 443, port 80 redirects there, unless you add --no-redirect.
 
 Each flag but -D can also come from the environment: KZFAST_BEHIND (separate several with

@@ -37,7 +37,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
 	// Commands from before --trusted-proxies may run behind a proxy that sets X-Real-IP or X-Forwarded-Prefix itself.
-	p := &draft.Plan{Wildcard: true, KeepForwarded: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
+	p := &draft.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Defaults, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if f.notes, err = f.completeRepeated(p); err != nil {
 		return "", err
 	}

@@ -335,6 +335,7 @@ func TestBackendsGetTheClientsAddressAndThePrefix(t *testing.T) {
 		"new":                             "/x 127.0.0.1 /app",
 		"run":                             "/x 192.0.2.1 /outer",
 		"run --trusted-proxies 192.0.2.9": "/x 127.0.0.1 /app",
+		"run --defaults 1.4":              "/x 127.0.0.1 /app",
 	} {
 		for _, backend := range []string{b.URL, strings.Replace(b.URL, "http", "ws", 1)} {
 			s, front := newShell(t), "http://"+freeport.At(t, "127.0.0.1")+"/app"

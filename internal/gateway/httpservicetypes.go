@@ -130,7 +130,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		return nil
 	}
 	o := directory.Options{
-		Dir: p.Directory, Welcome: p.WelcomeFile, Fallback: p.Fallback, ErrorPages: p.ErrorPages,
+		Dir: p.Directory, Welcome: p.WelcomeFile, Fallback: p.Fallback, ErrorPages: p.ErrorPages, RevalidateHTML: p.RevalidateHTML,
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
 		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
 	}

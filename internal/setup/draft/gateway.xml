@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
-<gateway-config xmlns:kz="urn:kzfast:config:1">
+<gateway-config xmlns:kz="urn:kzfast:config:1"{{if .Versioned}} kz:defaults="{{.Defaults}}"{{end}}>
 {{- if .Clustered}}
 
   <properties>
@@ -93,24 +93,29 @@
 {{- end}}
   </security>
 {{- end}}
-{{template "process"}}
+{{- template "process" .}}
 
 </gateway-config>
 {{- define "process"}}
+{{- if not .Versioned}}
+
   <kz:gateway>
     <kz:log.timestamps>enabled</kz:log.timestamps>
   </kz:gateway>
 {{- end}}
+{{- end}}
 {{- /* What the servers learn of the path, how clients are spread over them, and whether they outlast one. */}}
 {{- define "servers"}}
 {{- if .Back.TakesRequests}}
+{{- if .SetsForwarding}}
       <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
       <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
+{{- end}}
 {{- if .Back.NeedsBackendPaths}}
       <!-- Adds that prefix to the backend's redirects, also behind another proxy: reference/redirects.md -->
       <kz:location.paths>back-end</kz:location.paths>
 {{- end}}
-{{- if and .KeepForwarded (not .TrustedProxies)}}
+{{- if and .KeepForwarded (not .TrustedProxies) (not .Versioned)}}
       <kz:forwarded.keep>private</kz:forwarded.keep>
 {{- end}}
 {{- end}}
@@ -137,11 +142,12 @@
 {{- end}}
 {{- /* How a web server or a WebSocket server is asked. */}}
 {{define "asking"}}
-{{- if .Back.WebSocket}}
+{{- if and .Back.WebSocket .SetsForwarding}}
       <!-- Forwards the client's path, query, cookies and headers to the backend, which accepts or rejects the handshake. -->
       <kz:connect.request>client</kz:connect.request>
 {{- end}}
-{{- if .Back.AnyHost}}
+{{- if not .SetsHost}}
+{{- else if .Back.AnyHost}}
       <!-- Passes on the client's Host header, which the backend may compare with Origin. Use back-end
            if the backend only serves its own host name. -->
       <kz:connect.host>public</kz:connect.host>

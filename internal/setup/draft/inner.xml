@@ -2,7 +2,7 @@
 <!-- Made by 'kzfast new', for the gateway behind the firewall: it opens no port, and connects to the outer one.
      Run it on several hosts to balance clients across them. After a change: 'kzfast check' this file, then 'kzfast reload'.
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; begin with reverse.md. -->
-<gateway-config xmlns:kz="urn:kzfast:config:1">
+<gateway-config xmlns:kz="urn:kzfast:config:1"{{if .Versioned}} kz:defaults="{{.Defaults}}"{{end}}>
 
   <service>
     <name>{{.Back.Name}}</name>
@@ -23,7 +23,7 @@
     </properties>
 {{- end}}
     <accept-options>
-{{- if not (or .Back.HTTP .Back.Stream)}}
+{{- if not (or .Back.HTTP .Back.Stream .Versioned)}}
 {{- template "size"}}
 {{- end}}
       <!-- The tunnel endpoint of the outer gateway, and the shared key. -->
@@ -52,6 +52,6 @@
     </truststore>
   </security>
 {{- end}}
-{{template "process"}}
+{{- template "process" .}}
 
 </gateway-config>

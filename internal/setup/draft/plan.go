@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"text/template"
+
+	"github.com/kzfast/kzfast/conf"
 )
 
 // A Plan is what the answers come to. Behind, Files and Firewall are answered first, then Front, then what concerns
@@ -24,8 +26,10 @@ type Plan struct {
 	Sticky bool
 	// NoRedirect leaves port 80 closed beside port 443.
 	NoRedirect bool
-	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies.
+	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies or versioned defaults.
 	KeepForwarded bool
+	// Defaults is the version that the configuration names and relies on.
+	Defaults conf.DefaultsVersion
 
 	handover    string // value of kz:handover; "" none
 	grace       string // value of kz:client.grace; "" none

@@ -56,11 +56,11 @@
     <type>{{.Type}}</type>
 {{- if or .Back.TakesRequests (and (not .Firewall) .ConnectPolicy) .ClientGrace}}
     <properties>
-{{- if .Back.HTTP}}
+{{- if and .Back.HTTP .SetsForwarding}}
       <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
       <use-forwarded>inject</use-forwarded>
 {{- end}}
-{{- if .Back.TakesRequests}}
+{{- if and .Back.TakesRequests .SetsForwarding}}
       <!-- Passes the client's IP address, in place of a forged one. -->
       <kz:client.ip.header>X-Real-IP</kz:client.ip.header>
 {{- end}}
@@ -73,9 +73,9 @@
 {{- end}}
     </properties>
 {{- end}}
-{{- if or (not .Back.HTTP) .HasOwnBind}}
+{{- if or (not (or .Back.HTTP .Versioned)) .HasOwnBind}}
     <accept-options>
-{{- if not .Back.HTTP}}
+{{- if not (or .Back.HTTP .Versioned)}}
 {{- template "size"}}
 {{- end}}
 {{- template "bind" .}}
@@ -98,7 +98,7 @@
 {{- end}}
 {{- end}}
     </connect-options>
-{{- else if .Back.TakesRequests}}
+{{- else if and .Back.TakesRequests (or .Back.HTTP .SetsHost)}}
     <connect-options>
 {{- template "asking" .}}
     </connect-options>
@@ -128,17 +128,21 @@
     <type>directory</type>
     <properties>
       <directory>{{x .Back.DirectoryURI}}</directory>
+{{- if not .Versioned}}
       <welcome-file>index.html</welcome-file>
       <location>
         <!-- Browsers check for a new version of a page before they show it. -->
         <patterns>**/*.html</patterns>
         <cache-control>no-cache</cache-control>
       </location>
+{{- end}}
       <!-- The page for the routes of a single-page app, which are not files. -->
       <kz:fallback>index.html</kz:fallback>
+{{- if not .Versioned}}
       <kz:dotfiles>hide</kz:dotfiles>
       <kz:range>on</kz:range>
       <kz:compression>on</kz:compression>
+{{- end}}
     </properties>
 {{- if .HasOwnBind}}
     <accept-options>
@@ -162,7 +166,9 @@
     <type>http.redirect</type>
     <properties>
       <location>{{x .Location}}</location>
+{{- if not .Versioned}}
       <status-code>308</status-code>
+{{- end}}
       <kz:keep.path>on</kz:keep.path>
     </properties>
     <accept-options>

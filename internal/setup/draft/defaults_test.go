@@ -1,0 +1,42 @@
+package draft
+
+import (
+	"encoding/json"
+	"regexp"
+	"testing"
+
+	"github.com/kzfast/kzfast/conf"
+)
+
+func TestVersionShortensTheFileAndKeepsItsMeaning(t *testing.T) {
+	places := regexp.MustCompile(`"(File|ErrorPages)":"[^"]*"|"(Line|Col)":\d+`)
+	meaning := func(cfg *conf.Config) string {
+		for _, s := range cfg.Services {
+			if d := s.Directory; d != nil && len(d.Locations) == 1 && d.Locations[0].Text == "no-cache" {
+				d.Locations, d.RevalidateHTML = nil, true
+			}
+		}
+		text, err := json.Marshal([]any{cfg.Services, cfg.Gateway.LogTimestamps})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return places.ReplaceAllString(string(text), "")
+	}
+	for _, a := range []answers{
+		{behind: "echo"}, {behind: "mqtt"}, {behind: "tcp://b:1 tcp://c:1"},
+		{behind: "ws://b/"}, {behind: "wss://b/"}, {behind: "ws://b.test/"}, {behind: "wss://b.test/"},
+		{behind: "http://b/"}, {behind: "https://b/"}, {behind: "http://b.test/"}, {behind: "https://b.test/"},
+		{behind: "ws://b/", front: "wss://gw.example.com/", hosts: "a.example.com,b.example.com"},
+		{behind: "/api=http://b:3000/ /ws=ws://b:4000", files: t.TempDir(), front: "https://example.com/", proxies: "10.0.0.0/8"},
+	} {
+		old := a.load(t)
+		a.Defaults = conf.Defaults14
+		now := a.load(t)
+		if got, want := meaning(now), meaning(old); got != want {
+			t.Errorf("%s: got\n%s\nwant\n%s", a.behind, got, want)
+		}
+		if len(now.Settings) >= len(old.Settings) {
+			t.Errorf("%s: %d settings with a version, %d without", a.behind, len(now.Settings), len(old.Settings))
+		}
+	}
+}
