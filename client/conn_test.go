@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -73,7 +74,7 @@ func TestHowConnectionsEnd(t *testing.T) {
 				}
 			})
 			if m, err := conn.Read(t.Context()); err != nil || string(m.Data) != "before" {
-				t.Fatalf("before the end: %q, %v", m.Data, err)
+				t.Fatalf("%sbefore the end: %q, %v", integrity.MarkRead(err), m.Data, err)
 			}
 			e := endOf(t, conn)
 			if e.Code != c.code || e.Reason != c.reason || e.Remote != c.remote {
@@ -104,7 +105,7 @@ func TestFragmentsAndControlFramesBetween(t *testing.T) {
 	for _, want := range []Message{{true, []byte("onetwo")}, {false, nil}} {
 		m, err := c.Read(t.Context())
 		if err != nil || m.Text != want.Text || string(m.Data) != string(want.Data) {
-			t.Errorf("got %+v, %v, want %+v", m, err, want)
+			t.Errorf("%sgot %+v, %v, want %+v", integrity.MarkRead(err), m, err, want)
 		}
 	}
 	if got := <-pongs; got != "hi" {
@@ -122,7 +123,7 @@ func TestFramesBehindTheHandshake(t *testing.T) {
 	defer mustClose(t, c)
 	for _, want := range []string{"early", "half"} {
 		if m, err := c.Read(t.Context()); err != nil || string(m.Data) != want {
-			t.Errorf("got %q, %v, want %q", m.Data, err, want)
+			t.Errorf("%sgot %q, %v, want %q", integrity.MarkRead(err), m.Data, err, want)
 		}
 	}
 }
@@ -228,7 +229,7 @@ func TestContextsOfReadAndWrite(t *testing.T) {
 			t.Errorf("read: %v", err)
 		}
 		if m, err := c.Read(t.Context()); err != nil || string(m.Data) != "late" {
-			t.Errorf("after a read that gave up: %q, %v", m.Data, err)
+			t.Errorf("%safter a read that gave up: %q, %v", integrity.MarkRead(err), m.Data, err)
 		}
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -313,7 +314,7 @@ func TestMoveInAFeed(t *testing.T) {
 				}
 				synctest.Wait()
 				if got := r.heard(); !slices.Equal(got, want) {
-					t.Errorf("got %d messages of %d: %q", len(got), len(want), got)
+					t.Errorf(integrity.Marker+"got %d messages of %d: %q", len(got), len(want), got)
 				}
 				if moved := strings.Contains(r.story(), "closed 1012, open ws://two/"); moved != (name != "lost at once") {
 					t.Errorf("moved: %v, after the places %q", moved, f.states)

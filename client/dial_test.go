@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -41,7 +42,7 @@ func say(t testing.TB, c *Conn, text string) {
 	}
 	m, err := c.Read(t.Context())
 	if err != nil || !m.Text || string(m.Data) != text {
-		t.Fatalf("got %q, %v, %v, want %q", m.Data, m.Text, err, text)
+		t.Fatalf("%sgot %q, %v, %v, want %q", integrity.MarkRead(err), m.Data, m.Text, err, text)
 	}
 }
 
@@ -60,7 +61,7 @@ func TestEchoOfAllLengths(t *testing.T) {
 		go func() { errs <- c.Write(t.Context(), Message{false, sent}) }()
 		m, err := c.Read(t.Context())
 		if err != nil || m.Text || !bytes.Equal(m.Data, kept) {
-			t.Fatalf("%d bytes: got %d bytes, %v", n, len(m.Data), err)
+			t.Fatalf("%s%d bytes: got %d bytes, %v", integrity.MarkRead(err), n, len(m.Data), err)
 		}
 		if err := <-errs; err != nil || !bytes.Equal(sent, kept) {
 			t.Fatalf("%d bytes: %v, or the caller's data was changed", n, err)

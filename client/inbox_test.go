@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -34,7 +35,7 @@ func TestManyMessagesFromAHandler(t *testing.T) {
 			},
 			Message: func(m Message) {
 				if string(m.Data) != fmt.Sprint(back) {
-					t.Errorf("got %s after %d", m.Data, back)
+					t.Errorf(integrity.Marker+"got %s after %d", m.Data, back)
 				}
 				if back++; back == many {
 					c.Close(wsproto.CodeNormal, "")
@@ -45,7 +46,7 @@ func TestManyMessagesFromAHandler(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := c.Run(t.Context()); err != nil || back != many {
-			t.Errorf("%v, %d messages came back", err, back)
+			t.Errorf("%s%v, %d messages came back", integrity.MarkRead(err), err, back)
 		}
 	})
 }

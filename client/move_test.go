@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -86,7 +87,7 @@ func TestMoveLosesNoAnswer(t *testing.T) {
 		synctest.Wait()
 		want := "connecting, open ws://one/, closed 1012, open ws://two/, message quick, message slow"
 		if got := r.story(); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
+			t.Errorf(integrity.Marker+"got  %s\nwant %s", got, want)
 		}
 		if !slices.Equal(w.ends, []string{"1000 moved"}) {
 			t.Errorf("the first member was told %q", w.ends)
@@ -123,7 +124,7 @@ func TestMoveWaitsForTheNextConnection(t *testing.T) {
 		synctest.Wait()
 		story := r.story()
 		if len(errs) > 0 || strings.Count(story, "message x") != 200 || refusals > 0 {
-			t.Errorf("%v, %d refusals are left: %s", errors.Join(errs...), refusals, story)
+			t.Errorf("%s%v, %d refusals are left: %s", integrity.MarkIf(strings.Count(story, "message x") != 200), errors.Join(errs...), refusals, story)
 		}
 		if opened := strings.Count(story, "open"); opened != 2 || strings.Contains(story, "waiting") {
 			t.Errorf("%d connections in %s", opened, story)

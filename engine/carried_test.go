@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -100,7 +101,7 @@ func TestCarriedBackPressure(t *testing.T) {
 		return k.released != ""
 	})
 	if !bytes.Equal(k.taken, said) || k.delivered != len(said) || k.released != "closed" {
-		t.Errorf("%d of %d bytes came back, %d delivered, %q", len(k.taken), len(said), k.delivered, k.released)
+		t.Errorf("%s%d of %d bytes came back, %d delivered, %q", integrity.MarkIf(!bytes.Equal(k.taken, said)), len(k.taken), len(said), k.delivered, k.released)
 	}
 	if n, conns := e.pending.Load(), e.live.Load()+e.carried.Load(); n != 0 || conns != 0 {
 		t.Errorf("%d bytes and %d conns are still counted", n, conns)
@@ -213,7 +214,7 @@ func TestCarriedLeavesItsLoop(t *testing.T) {
 			})
 			until(t, l, "the end", func() bool { return k.released != "" })
 			if !bytes.Equal(k.taken, said) || k.released != "closed" {
-				t.Errorf("%d of %d bytes came back, %q", len(k.taken), len(said), k.released)
+				t.Errorf("%s%d of %d bytes came back, %q", integrity.MarkIf(!bytes.Equal(k.taken, said)), len(k.taken), len(said), k.released)
 			}
 			testkit.Eventually(t, "no conn is left", func() bool { return e.live.Load() == 0 })
 		})
@@ -271,7 +272,7 @@ func TestCarriedGoesOn(t *testing.T) {
 	})
 	until(t, l, "the end", func() bool { return next.released != "" })
 	if !bytes.Equal(next.taken, said) || next.released != "closed" || alone.released != "reset" {
-		t.Errorf("%d of %d bytes came back, %q; the carrier without a conn is %q", len(next.taken), len(said), next.released, alone.released)
+		t.Errorf("%s%d of %d bytes came back, %q; the carrier without a conn is %q", integrity.MarkIf(!bytes.Equal(next.taken, said)), len(next.taken), len(said), next.released, alone.released)
 	}
 	if err := receive(t, "the end of the conn without a carrier", lost); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("it ends with %v", err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -36,12 +37,12 @@ func TestCloseDeliversEverything(t *testing.T) {
 			break
 		}
 		if err != nil {
-			t.Fatalf("after %d bytes: %v", len(got), err)
+			t.Fatalf("%safter %d bytes: %v", integrity.MarkRead(err), len(got), err)
 		}
 		nc.Write([]byte("I talk while you close"))
 	}
 	if !bytes.Equal(got, msg) {
-		t.Fatalf("got %d bytes, want %d", len(got), len(msg))
+		t.Fatalf(integrity.Marker+"got %d bytes, want %d", len(got), len(msg))
 	}
 	nc.Close()
 	if err := receive(t, "Closed", closed); err != nil {

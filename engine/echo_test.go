@@ -12,6 +12,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -132,7 +133,7 @@ func TestHalfClose(t *testing.T) {
 	}
 	all, err := io.ReadAll(nc)
 	if err != nil || len(all) != len(msg) {
-		t.Fatalf("got %d bytes, %v; want %d", len(all), err, len(msg))
+		t.Fatalf("%sgot %d bytes, %v; want %d", integrity.MarkRead(err), len(all), err, len(msg))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -391,6 +392,6 @@ func TestRelayFlowControl(t *testing.T) {
 	go func() { nc.Write(msg); nc.CloseWrite() }()
 	all, err := io.ReadAll(nc)
 	if err != nil || !bytes.Equal(all, msg) {
-		t.Fatalf("got %d bytes, %v; want %d", len(all), err, len(msg))
+		t.Fatalf("%sgot %d bytes, %v; want %d", integrity.MarkRead(err), len(all), err, len(msg))
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 func TestMain(m *testing.M) {
@@ -161,11 +163,11 @@ func roundTrip(t testing.TB, nc net.Conn, msg []byte) {
 func wantRead(t testing.TB, r io.Reader, want []byte) {
 	t.Helper()
 	got := make([]byte, len(want))
-	if _, err := io.ReadFull(r, got); err != nil {
-		t.Fatal(err)
+	if n, err := io.ReadFull(r, got); err != nil {
+		t.Fatalf("%sgot %d of %d bytes: %v", integrity.MarkRead(err), n, len(want), err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Fatalf("got %d bytes %.40q, want %.40q", len(got), got, want)
+		t.Fatalf(integrity.Marker+"got %d bytes %.40q, want %.40q", len(got), got, want)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A keeping is an echo that goes on in another engine at any moment.
@@ -242,13 +244,13 @@ func converse(ln *Listener, config *tls.Config) error {
 		n, err = c.Read(b[:1+rand.N(len(b))])
 		for i := range n {
 			if b[i] != byte((at+i)%251) {
-				return fmt.Errorf("byte %d of %d is wrong", at+i, total)
+				return fmt.Errorf(integrity.Marker+"byte %d of %d is wrong", at+i, total)
 			}
 		}
 		at += n
 	}
 	if err != io.EOF || at != total {
-		return fmt.Errorf("%d of %d bytes came back: %w", at, total, err)
+		return fmt.Errorf("%s%d of %d bytes came back: %w", integrity.MarkRead(err), at, total, err)
 	}
 	return <-sent
 }

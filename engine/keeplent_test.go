@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -46,7 +47,7 @@ func TestKeepLent(t *testing.T) {
 		got := make([]byte, len(want))
 		_ = peer.SetReadDeadline(time.Now().Add(patience))
 		if n, err := io.ReadFull(peer, got); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%d of %d bytes, %v", n, len(want), err)
+			t.Errorf("%s%d of %d bytes, %v", integrity.MarkRead(err), n, len(want), err)
 		}
 		testkit.Eventually(t, "nothing pending", func() bool { return next.pending.Load() == 0 })
 	}

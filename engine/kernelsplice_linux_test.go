@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -88,7 +89,7 @@ func (e *relayEnd) sendAll(p []byte) {
 func (e *relayEnd) wantAll(t *testing.T, want []byte) {
 	t.Helper()
 	if got, err := io.ReadAll(e.peer); err != nil || !bytes.Equal(got, want) {
-		t.Fatalf("got %d bytes and %v, want %d bytes as they were sent", len(got), err, len(want))
+		t.Fatalf("%sgot %d bytes and %v, want %d bytes as they were sent", integrity.MarkRead(err), len(got), err, len(want))
 	}
 }
 

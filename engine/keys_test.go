@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"testing"
 	"unsafe"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // However many conns are busy, a loop holds keys for keysMax of them.
@@ -98,6 +100,6 @@ func TestJoinLongPart(t *testing.T) {
 		got = bytes.Clone(l.join(&part{b: early}, p))
 	})
 	if !bytes.Equal(got, append(early, "end"...)) {
-		t.Errorf("%d bytes, want %d", len(got), len(early)+len("end"))
+		t.Errorf(integrity.Marker+"%d bytes, want %d", len(got), len(early)+len("end"))
 	}
 }

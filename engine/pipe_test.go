@@ -6,6 +6,8 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // listenAt serves a pipe of its own.
@@ -121,6 +123,6 @@ func TestPipeSlowReader(t *testing.T) {
 	c := receive(t, "the reader", reader)
 	onLoop(t, c.Loop(), c.Resume)
 	if got := receive(t, "the sum", sum); got != size {
-		t.Errorf("read %d bytes, want %d", got, size)
+		t.Errorf(integrity.Marker+"read %d bytes, want %d", got, size)
 	}
 }

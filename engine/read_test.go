@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -67,7 +68,7 @@ func TestEveryArrivalIsRead(t *testing.T) {
 				nc.CloseWrite()
 				close(gate)
 				if got := receive(t, "closed", arrivals); got != (arrival{total, 1}) {
-					t.Errorf("got %d bytes and %d ends, want %d and 1", got.n, got.eofs, total)
+					t.Errorf(integrity.Marker+"got %d bytes and %d ends, want %d and 1", got.n, got.eofs, total)
 				}
 				testkit.Eventually(t, "gone", func() bool { return e.live.Load() == 0 })
 			})

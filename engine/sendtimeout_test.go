@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -247,7 +248,7 @@ func TestFinisherReadsBehindFailedWrite(t *testing.T) {
 	})
 	onLoop(t, e.Loop(0), c.Resume)
 	if err := receive(t, "Closed", closed); err != nil || !bytes.Equal(got, last) {
-		t.Errorf("read %d of %d bytes, Closed(%v)", len(got), len(last), err)
+		t.Errorf("%sread %d of %d bytes, Closed(%v)", integrity.MarkRead(err), len(got), len(last), err)
 	}
 }
 
@@ -257,6 +258,6 @@ func TestStopDoesNotResetClosingConn(t *testing.T) {
 	p := newSlowPeer(t, func(c *Conn) { c.Write(response); c.Close() })
 	stop(t, p.e)
 	if got, err := io.ReadAll(p); err != nil || !bytes.Equal(got, response) {
-		t.Errorf("got %d of %d bytes, %v", len(got), len(response), err)
+		t.Errorf("%sgot %d of %d bytes, %v", integrity.MarkRead(err), len(got), len(response), err)
 	}
 }

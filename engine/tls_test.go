@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -231,7 +232,7 @@ func TestTLSResumes(t *testing.T) {
 				}
 			}
 			if !bytes.Equal(got, msg) {
-				t.Errorf("got %d bytes, want %d", len(got), len(msg))
+				t.Errorf(integrity.Marker+"got %d bytes, want %d", len(got), len(msg))
 			}
 		})
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -195,7 +196,7 @@ func TestClientSendsLines(t *testing.T) {
 	lines := strings.Repeat("a line\n", 1000)
 	out, errOut, err := talkTo(t, new(echoer).serve(t), clientFlags{}, lines)
 	if err != nil || out != lines {
-		t.Errorf("got %d bytes, want %d; %v\n%s", len(out), len(lines), err, errOut)
+		t.Errorf("%sgot %d bytes, want %d; %v\n%s", integrity.MarkIf(err == nil), len(out), len(lines), err, errOut)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // listening is a page whose EventSources note what they hear: numbers that count up.
@@ -201,7 +202,7 @@ func TestWithChromiumFeed(t *testing.T) {
 			switch {
 			case s.Gaps > 0: // a busy machine has had the members too far apart
 			case s.Missed+s.Doubled > 0:
-				t.Errorf("an EventSource has not heard each message once: %+v", s)
+				t.Errorf(integrity.Marker+"an EventSource has not heard each message once: %+v", s)
 			default:
 				returns += s.Errors
 			}

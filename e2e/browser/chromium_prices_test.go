@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestWithChromiumPrices runs docs/recipes/prices.md: each member is killed in turn, and the page misses no price.
@@ -54,6 +55,6 @@ func TestWithChromiumPrices(t *testing.T) {
 		m.NamesPlaces("/prices")
 	}
 	if hears(); missed != 0 || lost == 0 {
-		t.Errorf("the page has heard %d prices and missed %d; its connection was lost %d times", heard, missed, lost)
+		t.Errorf("%sthe page has heard %d prices and missed %d; its connection was lost %d times", integrity.MarkIf(missed != 0), heard, missed, lost)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 const uploadSize = 32 << 20
@@ -79,7 +80,7 @@ func TestWithChromiumStreamAndUploadOverHTTP2SurviveReloads(t *testing.T) {
 				t.Fatalf("reload %d: %+v", i, report)
 			}
 		}
-		chrome.See(t, tab, "seen.upload", "pending")
+		chrome.SeeIntact(t, tab, "seen.upload", "pending")
 	}()
 
 	file := make([]byte, uploadSize)
@@ -87,10 +88,11 @@ func TestWithChromiumStreamAndUploadOverHTTP2SurviveReloads(t *testing.T) {
 		file[i] = byte(i % 251)
 	}
 	chrome.Until(t, tab, "seen.upload !== 'pending'")
-	chrome.See(t, tab, "seen.upload", fmt.Sprintf("%x", sha256.Sum256(file)))
+	chrome.SeeIntact(t, tab, "seen.upload", fmt.Sprintf("%x", sha256.Sum256(file)))
 	chrome.Until(t, tab, "(window.mark ??= seen.last) + 5 < seen.last")
-	chrome.See(t, tab, "`${seen.wrong} wrong, ${seen.errors} errors`", "0 wrong, 0 errors")
+	chrome.SeeIntact(t, tab, "`${seen.wrong} wrong`", "0 wrong")
+	chrome.See(t, tab, "`${seen.errors} errors`", "0 errors")
 	if streams.Load() != 1 || uploads.Load() != 1 {
-		t.Errorf("the backend has had %d streams and %d uploads, want one of each", streams.Load(), uploads.Load())
+		t.Errorf(integrity.Marker+"the backend has had %d streams and %d uploads, want one of each", streams.Load(), uploads.Load())
 	}
 }

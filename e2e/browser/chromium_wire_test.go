@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // echoScript opens a WebSocket and echoes texts and binaries.
@@ -145,7 +146,7 @@ func TestWithChromiumOnTheWire(t *testing.T) {
 		chrome.Script(t, ctx, page, longPollScript, &got)
 		for i, s := range got {
 			if want := fmt.Sprintf("message %d €", i); s != want {
-				t.Errorf("message %d: %q, want %q", i, s, want)
+				t.Errorf(integrity.Marker+"message %d: %q, want %q", i, s, want)
 			}
 		}
 		if len(got) != 20 {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A demoRun is a 'kzfast demo' with a temporary directory of its own.
@@ -236,7 +237,7 @@ func demoMemberKilled(t *testing.T) {
 		t.Fatalf("%v in the last line of:\n%s", err, c.Text(0))
 	}
 	if sum.Back != 60 || sum.Wrong != 0 || len(sum.Members) != 2 {
-		t.Errorf("got %+v, want 60 back from both members", sum)
+		t.Errorf("%sgot %+v, want 60 back from both members", integrity.MarkIf(sum.Wrong != 0), sum)
 	}
 	if !strings.Contains(c.Text(0), `"event":"closed"`) || !strings.Contains(c.Text(0), `"away":`) {
 		t.Errorf("no word of the loss in:\n%s", c.Text(0))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestHeartbeatAtEveryService asks each kind of service for a sign of life as a
@@ -37,7 +38,7 @@ func TestHeartbeatAtEveryService(t *testing.T) {
 		defer c.Close()
 		for i, want := range []string{"\uf0ffN", beat} {
 			if got, err := c.Next(); err != nil || string(got) != want {
-				t.Errorf("%s: message %d is %q, want %q: %v", path, i, got, want, err)
+				t.Errorf("%s%s: message %d is %q, want %q: %v", integrity.MarkRead(err), path, i, got, want, err)
 			}
 		}
 		for range 3 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -168,7 +169,7 @@ func TestVendorEmulatedStream(t *testing.T) {
 					t.Fatalf("message %d: %v", i, err)
 				}
 				if len(m.Data) != size || m.Data[0] != byte(i) || m.Data[size-1] != byte(i) {
-					t.Fatalf("message %d: %d bytes of %d", i, len(m.Data), m.Data[0])
+					t.Fatalf(integrity.Marker+"message %d: %d bytes of %d", i, len(m.Data), m.Data[0])
 				}
 			}
 			if err := <-sent; err != nil {

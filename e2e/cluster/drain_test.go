@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestDrainMovesClientsInOrder: SIGTERM withdraws the
@@ -92,7 +93,7 @@ func TestDrainMovesOurClients(t *testing.T) {
 		leave(m)
 		l := u.Look()
 		if u.On(m) != 0 || u.Inside() != clients || before == 0 || l.Moved != before || l.Gaps() > 0 {
-			t.Errorf("%s had %d clients and has %d: %v", m.Name, before, u.On(m), l)
+			t.Errorf("%s%s had %d clients and has %d: %v", integrity.MarkIf(l.HasWrongAnswers()), m.Name, before, u.On(m), l)
 		}
 		t.Logf("%s: %v", m.Name, l)
 	}

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // An sClient is "openssl s_client" on a WebSocket of an echo service. It sends what comes on
@@ -127,7 +128,7 @@ func (v *Visit) Echo(text string) {
 		v.R.T.Fatal(err)
 	}
 	if got, err := v.Read(v.R.Ctx); err != nil || string(got.Data) != text {
-		v.R.T.Fatalf("echo %q, %v", got.Data, err)
+		v.R.T.Fatalf("%secho %q, %v", integrity.MarkRead(err), got.Data, err)
 	}
 }
 

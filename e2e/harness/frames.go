@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -118,7 +119,7 @@ func (c *WSConn) Hears(t *testing.T, want ...string) {
 	_ = c.SetReadDeadline(Deadline())
 	for _, w := range want {
 		if got, err := c.Next(); string(got) != w || err != nil {
-			t.Fatalf("the client hears %.40q, %v; want %.40q", got, err, w)
+			t.Fatalf("%sthe client hears %.40q, %v; want %.40q", integrity.MarkRead(err), got, err, w)
 		}
 	}
 }
@@ -142,7 +143,7 @@ func CloseCode(w *WSConn) int {
 func (c *WSConn) Hear(all Tally) error {
 	got, _, err := c.Take(all.N)
 	if err == nil && got != all {
-		err = fmt.Errorf("got %+v, want %+v", got, all)
+		err = fmt.Errorf(integrity.Marker+"got %+v, want %+v", got, all)
 	}
 	return err
 }

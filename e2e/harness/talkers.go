@@ -52,6 +52,9 @@ func (l talk) String() string {
 // Gaps is how often a client was without a working connection, or noticed its move.
 func (l talk) Gaps() int { return l.lost + l.refused + l.unsent + l.wrong }
 
+// HasWrongAnswers reports whether an answer was missing, duplicated or out of order.
+func (l talk) HasWrongAnswers() bool { return l.wrong > 0 }
+
 func (f *Fleet) NewTalkers(n int, pace time.Duration) *Talkers {
 	f.T.Helper()
 	u := &Talkers{f: f, n: n, pace: pace, heard: make([]atomic.Int64, n), at: make(map[*Member]int)}

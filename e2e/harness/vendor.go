@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -97,7 +98,7 @@ func Echoes(t *testing.T, ctx context.Context, c *vendorclient.Conn, messages ..
 			t.Fatalf("echo of %d bytes: %v", len(m.Data), err)
 		}
 		if got.Text != m.Text || !bytes.Equal(got.Data, m.Data) {
-			t.Fatalf("echo: got %.40q (text %v, %d bytes), want %.40q (text %v, %d bytes)",
+			t.Fatalf(integrity.Marker+"echo: got %.40q (text %v, %d bytes), want %.40q (text %v, %d bytes)",
 				got.Data, got.Text, len(got.Data), m.Data, m.Text, len(m.Data))
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A visitor is one light client: it enters through the balancer, echoes when
@@ -157,7 +159,7 @@ func (v *visitor) check(text string) error {
 	want, first, m := v.message(v.got), v.got == 1, v.member
 	v.mu.Unlock()
 	if text != want {
-		err := fmt.Errorf("visitor %d: echo %q, want %q", v.n, text, want)
+		err := fmt.Errorf(integrity.Marker+"visitor %d: echo %q, want %q", v.n, text, want)
 		v.c.note(func(l *ledger) { l.Wrong = append(l.Wrong, err) })
 		return err
 	}

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Patience bounds every wait: longer means that something hangs.
@@ -280,7 +282,7 @@ func (c *WSConn) Echo(text string) error {
 		return err
 	}
 	if string(got) != text {
-		return fmt.Errorf("echo: got %.60q, want %.60q", got, text)
+		return fmt.Errorf(integrity.Marker+"echo: got %.60q, want %.60q", got, text)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // An adder is a server of docs/zero-downtime.md: it adds up the numbers that a client sends, and says the total.
@@ -130,7 +131,7 @@ func (c *adding) listen() error {
 			return fmt.Errorf("the client has lost its connection after %d numbers: %w", n-1, err)
 		}
 		if string(answer) != strconv.FormatInt(total, 10) {
-			return fmt.Errorf("the answer to number %d is %s, not %d", n, answer, total)
+			return fmt.Errorf(integrity.Marker+"the answer to number %d is %s, not %d", n, answer, total)
 		}
 		c.heard.Store(n)
 	}

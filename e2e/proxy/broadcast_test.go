@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestBroadcast sends what a TCP back end says to subscribers of every
@@ -63,7 +64,7 @@ func TestBroadcast(t *testing.T) {
 			got.WriteString(p)
 		}
 		if got.String() != want.String() {
-			t.Fatalf("%s: the bytes differ", l.Name)
+			t.Fatalf(integrity.Marker+"%s: the bytes differ", l.Name)
 		}
 	}
 	t.Run("event stream", func(t *testing.T) {
@@ -207,7 +208,7 @@ func TestBroadcastWithSlowSubscribers(t *testing.T) {
 				want.Add(harness.Part(i))
 				for _, c := range quick {
 					if y, _, err := c.Take(size); err != nil || y != want {
-						t.Fatalf("quick subscriber, message %d: %+v, %v; want %+v", i, y, err, want)
+						t.Fatalf("%squick subscriber, message %d: %+v, %v; want %+v", integrity.MarkRead(err), i, y, err, want)
 					}
 				}
 			}

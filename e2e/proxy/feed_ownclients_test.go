@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestGoClientKeepsItsPlace takes the member of our Go client away twice, in order and by kill -9. It gets each message
@@ -127,6 +128,6 @@ func keepsItsPlace(t *testing.T, begin func(f *harness.Fleet) (log func() string
 		want = append(want, strconv.Itoa(i))
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("the client has got %d messages of %d:\n%s", len(got), said, log())
+		t.Errorf("%sthe client has got %d messages of %d:\n%s", integrity.MarkIf(len(got) > len(want) || !slices.Equal(got, want[:len(got)])), len(got), said, log())
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestFeedWithoutGaps: members are killed, drained and reloaded, and their clients miss nothing and hear nothing twice.
@@ -46,7 +47,7 @@ func wantNoGaps(t *testing.T, disrupt func(r *backend.FeedRig, m *harness.Member
 	})
 	t.Log(all)
 	if all.Lost+all.Doubled+all.Strange > 0 {
-		t.Errorf("%v, %d strange; want none lost or doubled", all, all.Strange)
+		t.Errorf(integrity.Marker+"%v, %d strange; want none lost or doubled", all, all.Strange)
 	}
 	if all.Returns < 10 || all.Gaps > all.Returns/2 { // a busy machine may have had the members too far apart
 		t.Errorf("%v: too little to show anything", all)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // bulkChunks are 200 MB.
@@ -61,7 +62,7 @@ func TestProxyCarriesLongStreams(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := fmt.Sprintf("%d %d", want.N, want.Sum); y != want || line != got {
-				t.Errorf("down %+v, up %s; want %+v", y, line, want)
+				t.Errorf(integrity.Marker+"down %+v, up %s; want %+v", y, line, want)
 			}
 			took := time.Since(began)
 			t.Logf("200 MB in %.2f s (%.0f MB/s), %.2f s of the member's CPU", took.Seconds(), float64(want.N)/1e6/took.Seconds(), (m.CPU() - cpu).Seconds())
@@ -144,7 +145,7 @@ func TestProxyWithStoppedPeers(t *testing.T) {
 			// Nothing may be lost when the client reads after all.
 			y, _, err := all[0].Take(want)
 			if err != nil || y != harness.Wanted(want/harness.Chunk) {
-				t.Errorf("read late: %+v, %v", y, err)
+				t.Errorf("%sread late: %+v, %v", integrity.MarkRead(err), y, err)
 			}
 		}
 		for _, c := range all {
@@ -194,7 +195,7 @@ func TestProxyWithSlowPeers(t *testing.T) {
 		}
 		c.Send(harness.OpText, []byte("<end of all>"+strings.Repeat(" ", rate/100)))
 		if line, err := c.Line(nil); err != nil || line != fmt.Sprint(total) {
-			t.Errorf("slow back end: got %q, %v; want %d bytes", line, err, total)
+			t.Errorf("%sslow back end: got %q, %v; want %d bytes", integrity.MarkRead(err), line, err, total)
 		}
 	})
 	wg.Go(func() { // a slow client

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/scenario"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // endDirection sends a FIN, or a close_notify over TLS.
@@ -62,7 +63,7 @@ func TestHalfClose(t *testing.T) {
 		select {
 		case got := <-heard:
 			if !bytes.Equal(got, message) {
-				t.Errorf("the backend got %d of %d bytes", len(got), len(message))
+				t.Errorf(integrity.Marker+"the backend got %d of %d bytes", len(got), len(message))
 			}
 		case <-time.After(harness.Patience):
 			t.Error("the backend does not see the end")
@@ -107,7 +108,7 @@ func TestHalfClose(t *testing.T) {
 	})
 	each(tcpBackendFirst, func(t *testing.T, _ scenario.Entrance, c net.Conn, socket *net.TCPConn) {
 		if got, err := io.ReadAll(c); err != nil || string(got) != greeting {
-			t.Fatalf("got %q, %v", got, err)
+			t.Fatalf("%sgot %q, %v", integrity.MarkRead(err), got, err)
 		}
 		mustSend(t, c, "%s", message)
 		endDirection(t, c, socket)
@@ -122,7 +123,7 @@ func TestHalfClose(t *testing.T) {
 		defer res.Body.Close()
 		mustSend(t, c, "%s", message)
 		if got, err := io.ReadAll(res.Body); err != nil || string(got) != greeting {
-			t.Errorf("got %q, %v", got, err)
+			t.Errorf("%sgot %q, %v", integrity.MarkRead(err), got, err)
 		}
 		wantHeard(t)
 	})

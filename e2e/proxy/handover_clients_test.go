@@ -16,6 +16,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -233,7 +234,7 @@ func TestHandoverOfEmulatedClients(t *testing.T) {
 			next.Says("B")
 			for _, want := range []string{"A", "B"} {
 				if got, err := c.Receive(ctx); string(got.Data) != want || err != nil {
-					t.Errorf("%v, emulated %v: the client hears %q, %v; want %s", kind, emulated, got.Data, err, want)
+					t.Errorf("%s%v, emulated %v: the client hears %q, %v; want %s", integrity.MarkRead(err), kind, emulated, got.Data, err, want)
 				}
 			}
 		}

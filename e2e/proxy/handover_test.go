@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestBackEndHandsOver restarts the back ends of a proxy under its clients: none is closed, each message is taken once
@@ -33,10 +34,10 @@ func TestBackEndHandsOver(t *testing.T) {
 			h.Settle()
 			all.Add(h.Look())
 			if all.Silence = 0; all != (backend.Noticed{}) {
-				t.Errorf("the clients noticed it: %v", all)
+				t.Errorf("%sthe clients noticed it: %v", integrity.MarkIf(all.Missing+all.Doubled+all.Forgotten > 0), all)
 			}
 			if got := h.Backs.Taken(h.Askers); got != (backend.Faults{}) {
-				t.Errorf("messages: %+v", got)
+				t.Errorf(integrity.Marker+"messages: %+v", got)
 			}
 		})
 	}
@@ -49,7 +50,7 @@ func TestBackEndHandsOver(t *testing.T) {
 		}
 		h.Settle()
 		if got := h.Backs.Taken(h.Askers); all.Closed+all.Doubled+got.Doubled+got.Disordered > 0 {
-			t.Errorf("the clients noticed it: %v; messages: %+v", all, got)
+			t.Errorf("%sthe clients noticed it: %v; messages: %+v", integrity.MarkIf(all.Doubled+got.Doubled+got.Disordered > 0), all, got)
 		}
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -73,12 +74,12 @@ func TestNewProxyPassesLargeMessages(t *testing.T) {
 					t.Fatalf("after %d bytes: %v", len(echo), err)
 				}
 				if c.behind != "tcp" && len(m.Data) != len(message) {
-					t.Fatalf("got a message of %d bytes, want %d", len(m.Data), len(message))
+					t.Fatalf(integrity.Marker+"got a message of %d bytes, want %d", len(m.Data), len(message))
 				}
 				echo = append(echo, m.Data...)
 			}
 			if err := <-sent; err != nil || !bytes.Equal(echo, message) {
-				t.Errorf("the echo differs, or the message was not sent: %v", err)
+				t.Errorf("%sthe echo differs, or the message was not sent: %v", integrity.MarkRead(err), err)
 			}
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -41,7 +42,7 @@ func TestProxyToEcho(t *testing.T) {
 					want.Add(bytes.ToValidUTF8(p, []byte("?")))
 					got, rest, err := c.Take(want.N)
 					if err != nil || got != want || len(rest) > 0 {
-						t.Fatalf("%d bytes: got %+v and %d more, want %+v: %v", n, got, len(rest), want, err)
+						t.Fatalf("%s%d bytes: got %+v and %d more, want %+v: %v", integrity.MarkRead(err), n, got, len(rest), want, err)
 					}
 				}
 				if err := c.Send(harness.OpClose, []byte{0x03, 0xe8}); err != nil {
@@ -136,11 +137,11 @@ func TestProxyToChat(t *testing.T) {
 	}
 	for i := range heard[1:] {
 		if heard[i+1] != heard[1] {
-			t.Fatalf("p%d heard another conversation than p1", i+1)
+			t.Fatalf(integrity.Marker+"p%d heard another conversation than p1", i+1)
 		}
 	}
 	if got := strings.Count(heard[1], ": line 7 of mine\n"); got != people {
-		t.Errorf("line 7 was heard %d times, want %d", got, people)
+		t.Errorf(integrity.Marker+"line 7 was heard %d times, want %d", got, people)
 	}
 	if code, err := all[0].Ends(); code != 1012 {
 		t.Errorf("after /quit: close %d, %v; want 1012 for the back end's FIN", code, err)
@@ -183,7 +184,7 @@ func TestWithRedis(t *testing.T) {
 	c.write(pipeline)
 	for i := range 1000 {
 		if got := c.read(); got != ":"+harness.Itoa(i+1) {
-			t.Fatalf("pipelined RPUSH %d: %q", i, got)
+			t.Fatalf(integrity.Marker+"pipelined RPUSH %d: %q", i, got)
 		}
 	}
 	sub := newRESP(t, m)
@@ -203,7 +204,7 @@ func TestWithRedis(t *testing.T) {
 	}
 	wg.Wait()
 	if got := c.do("GET", "n"); got != "$1000" {
-		t.Errorf("1000 INCR over ten connections: %q", got)
+		t.Errorf(integrity.Marker+"1000 INCR over ten connections: %q", got)
 	}
 	for range 10 {
 		if got := sub.read(); got != "*[$message $news $done]" {
@@ -423,7 +424,7 @@ func TestProxyEnds(t *testing.T) {
 			if word == "much" {
 				y, _, err := c.TakeOn(rest, 64*harness.Chunk)
 				if err != nil || y != harness.Wanted(64) {
-					t.Errorf("2 MiB before the FIN: %+v, %v; want %+v", y, err, harness.Wanted(64))
+					t.Errorf("%s2 MiB before the FIN: %+v, %v; want %+v", integrity.MarkRead(err), y, err, harness.Wanted(64))
 				}
 			}
 			if code, err := c.Ends(); code != 1012 {
@@ -491,7 +492,7 @@ func TestProxyTCP(t *testing.T) {
 		line, err := in.ReadString('\n')
 		want := harness.Wanted(chunks)
 		if y != want || line != fmt.Sprintf("%d %d\n", want.N, want.Sum) {
-			t.Errorf("down %+v, up %q, %v; want %+v both ways", y, line, err, want)
+			t.Errorf("%sdown %+v, up %q, %v; want %+v both ways", integrity.MarkRead(err), y, line, err, want)
 		}
 	})
 	t.Run("echo", func(t *testing.T) {

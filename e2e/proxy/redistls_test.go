@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestWithRedisOverTLS speaks to a Redis that wants TLS and a client certificate. Both
@@ -46,6 +47,6 @@ func TestWithRedisOverTLS(t *testing.T) {
 		t.Fatalf("SET: %.60q", got)
 	}
 	if got := c.do("GET", "big"); got != "$"+big {
-		t.Errorf("GET: %.60q of %d bytes", got, len(got))
+		t.Errorf(integrity.Marker+"GET: %.60q of %d bytes", got, len(got))
 	}
 }

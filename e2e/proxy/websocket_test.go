@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // TestProxyToWebSocket joins WebSocket clients with a WebSocket back end:
@@ -60,7 +61,7 @@ func TestProxyToWebSocket(t *testing.T) {
 			c.Fragment(f.first, []byte(f.payload))
 			first, p, err := c.RawFrame()
 			if err != nil || first != f.first || string(p) != f.payload {
-				t.Fatalf("sent %02x with %d bytes, got %02x with %d: %v", f.first, len(f.payload), first, len(p), err)
+				t.Fatalf("%ssent %02x with %d bytes, got %02x with %d: %v", integrity.MarkRead(err), f.first, len(f.payload), first, len(p), err)
 			}
 		}
 		c.Send(harness.OpPing, []byte("mine"))

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Upgrades meet the requests of busy clients in phases that no script would choose.
@@ -33,7 +34,7 @@ func TestBusyHTTPClientsLoseNothingInUpgrades(t *testing.T) {
 		defer r.Body.Close()
 		got, err := io.ReadAll(r.Body)
 		if err == nil && !bytes.Equal(got, want) {
-			err = fmt.Errorf("%s with %d bytes that are not the %d expected", r.Status, len(got), len(want))
+			err = fmt.Errorf("%s%s with %d bytes that are not the %d expected", integrity.MarkIf(r.StatusCode == http.StatusOK), r.Status, len(got), len(want))
 		}
 		return err
 	}
@@ -73,7 +74,7 @@ func TestBusyHTTPClientsLoseNothingInUpgrades(t *testing.T) {
 	}
 	stop()
 	if got := s.app.count("/mirror"); got != int(posts.Load()) {
-		t.Errorf("the backend has got %d of %d requests", got, posts.Load())
+		t.Errorf(integrity.Marker+"the backend has got %d of %d requests", got, posts.Load())
 	}
 	s.AwaitGauges("gateway_http_requests_in_flight", "gateway_sessions")
 }

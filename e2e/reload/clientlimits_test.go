@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Counts, used handshakes and the messages that a throttle holds all outlast a reload.
@@ -43,7 +44,7 @@ func TestClientLimitsSurviveAReload(t *testing.T) {
 		knock("/rate", 429)
 		for i := range messages {
 			if got, err := slow.Next(); err != nil || string(got) != "hi" {
-				t.Fatalf("message %d: %q, %v", i, got, err)
+				t.Fatalf("%smessage %d: %q, %v", integrity.MarkRead(err), i, got, err)
 			}
 		}
 	})

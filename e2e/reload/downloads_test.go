@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
 	"github.com/kzfast/kzfast/e2e/harness/scenario"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // writeRandom writes a file of that size, and returns its content.
@@ -61,7 +62,7 @@ func (d *download) read(t *testing.T, n int) {
 	t.Helper()
 	got := make([]byte, n)
 	if _, err := io.ReadFull(d.body, got); err != nil || !bytes.Equal(got, d.rest[:n]) {
-		t.Fatalf("%q: wrong bytes with %d left: %v", d.name, len(d.rest), err)
+		t.Fatalf("%s%q: wrong bytes with %d left: %v", integrity.MarkRead(err), d.name, len(d.rest), err)
 	}
 	d.rest = d.rest[n:]
 }

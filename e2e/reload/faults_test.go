@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A subject is a member that is reloaded while something goes wrong. Its program is a file of its
@@ -73,7 +74,7 @@ func (p *subject) undisturbed() {
 	p.crowd.Speak()
 	p.crowd.Settle(harness.Patience, "visitors")
 	if l := p.crowd.Since(p.since); len(l.Ends)+len(l.Wrong) > 0 {
-		p.F.T.Errorf("%d visitors lost their connection, %d got a wrong echo", len(l.Ends), len(l.Wrong))
+		p.F.T.Errorf("%s%d visitors lost their connection, %d got a wrong echo", integrity.MarkIf(len(l.Wrong) > 0), len(l.Ends), len(l.Wrong))
 	}
 }
 

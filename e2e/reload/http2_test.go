@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 func dialALPN(t *testing.T, addr string, protocols ...string) *tls.Conn {
@@ -94,7 +95,7 @@ func TestMemberServesOnWhileHTTP2RequestsFinish(t *testing.T) {
 	s.app.release()
 	for _, body := range append(late, rows) {
 		if got, err := io.ReadAll(body); err != nil || string(got) != firstRow+lastRow {
-			t.Errorf("the response is %q, %v", got, err)
+			t.Errorf("%sthe response is %q, %v", integrity.MarkRead(err), got, err)
 		}
 	}
 	s.WaitFor("reloaded", at, harness.Patience)
@@ -110,6 +111,6 @@ func TestShutdownEndsTheWaitOfAnUpgrade(t *testing.T) {
 	s.WaitFor("the gateway is shutting down", at, harness.Patience)
 	s.app.release()
 	if got, err := io.ReadAll(rows); err != nil || string(got) != firstRow+lastRow {
-		t.Errorf("the response is %q, %v", got, err)
+		t.Errorf("%sthe response is %q, %v", integrity.MarkRead(err), got, err)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A wire is one end of a connection on which a test speaks HTTP by hand.
@@ -49,7 +50,7 @@ func (w *wire) expect(text string) {
 	_ = w.SetDeadline(harness.Deadline())
 	got := make([]byte, len(text))
 	if n, err := io.ReadFull(w.in, got); err != nil || string(got) != text {
-		w.t.Fatalf("got %.200q, %v; want %.200q", got[:n], err, text)
+		w.t.Fatalf("%sgot %.200q, %v; want %.200q", integrity.MarkRead(err), got[:n], err, text)
 	}
 }
 

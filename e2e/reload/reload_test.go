@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Clients of a member that is reloaded notice nothing, wherever in a message they are. The process
@@ -63,7 +64,7 @@ func testReload(t *testing.T) {
 			}
 			_ = c.SetReadDeadline(time.Now().Add(harness.Patience))
 			if got, err := c.Next(); err != nil || string(got) != text {
-				t.Fatalf("%s, cut at %d: %d bytes, %v", name, cut, len(got), err)
+				t.Fatalf("%s%s, cut at %d: %d bytes, %v", integrity.MarkRead(err), name, cut, len(got), err)
 			}
 		}
 	}

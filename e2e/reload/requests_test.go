@@ -26,6 +26,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A slowApp is a web application whose responses wait until it is released.
@@ -307,7 +308,7 @@ func TestResponseInTunnelSurvivesUpgrades(t *testing.T) {
 	upgrade(g.Outer)
 	app.release()
 	if got, err := io.ReadAll(rest); err != nil || !strings.HasSuffix(string(got), "\r\n\r\n"+firstRow+lastRow) || app.count("/rows") != 1 {
-		t.Errorf("the response is %q, %v, to %d requests", got, err, app.count("/rows"))
+		t.Errorf("%sthe response is %q, %v, to %d requests", integrity.MarkRead(err), got, err, app.count("/rows"))
 	}
 }
 
@@ -331,7 +332,7 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 		}
 		n, err := io.Copy(io.Discard, r.Body)
 		if r.Body.Close(); err != nil || n != queuedBytes {
-			t.Errorf("%s: %d of %d bytes, %v", name, n, queuedBytes, err)
+			t.Errorf("%s%s: %d of %d bytes, %v", integrity.MarkRead(err), name, n, queuedBytes, err)
 		}
 	}
 }
@@ -368,7 +369,7 @@ func TestDowngradeRepeatsOnlyIdempotentRequests(t *testing.T) {
 			t.Fatalf("%s: %v", method, err)
 		}
 		if body, err := io.ReadAll(r.Body); err != nil || string(body) != lastRow {
-			t.Errorf("%s gets %q, %v", method, body, err)
+			t.Errorf("%s%s gets %q, %v", integrity.MarkRead(err), method, body, err)
 		}
 		r.Body.Close()
 	}
@@ -415,7 +416,7 @@ func TestNginxCachesWholeResponseAcrossUpgrade(t *testing.T) {
 	upgrade(s.Member)
 	s.app.release()
 	if _, body, err := read(first); err != nil || body != firstRow+lastRow {
-		t.Errorf("the response in flight is %q, %v", body, err)
+		t.Errorf("%sthe response in flight is %q, %v", integrity.MarkRead(err), body, err)
 	}
 	if cache, body, err := read(sendRequest(t, harness.Plain, addr, request)); err != nil || cache != "HIT" || body != firstRow+lastRow {
 		t.Errorf("%s %q, %v; want a HIT with both rows", cache, body, err)
@@ -515,7 +516,7 @@ func TestTakenPortIsFoundBeforeAnythingIsCut(t *testing.T) {
 	}
 	s.app.release()
 	if got, err := io.ReadAll(rows); err != nil || !strings.HasSuffix(string(got), firstRow+lastRow) {
-		t.Errorf("the response in flight is %q, %v", got, err)
+		t.Errorf("%sthe response in flight is %q, %v", integrity.MarkRead(err), got, err)
 	}
 	if err := old.Echo("still here"); err != nil {
 		t.Errorf("WebSocket over TLS 1.2: %v", err)

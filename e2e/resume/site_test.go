@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A site is two members with one resumable service, and the network in front of them.
@@ -111,7 +112,7 @@ func (s *site) finish(out output) {
 	want.WriteString("done\n")
 	harness.Holds(harness.Patience, func() bool { return strings.HasSuffix(out(), "done\n") })
 	if got := out(); got != want.String() {
-		s.t.Errorf("want 1 to %d and done, got %q", sent, got)
+		s.t.Errorf("%swant 1 to %d and done, got %q", integrity.MarkIf(!strings.HasPrefix(want.String(), got)), sent, got)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // The configurations of this file have the forms that users of KAAZING Gateway have written.
@@ -252,7 +253,7 @@ func wantPage(dial harness.Dialer, uri string, want []byte) error {
 	}
 	defer answer.Body.Close()
 	if got, err := io.ReadAll(answer.Body); err != nil || !bytes.Equal(got, want) {
-		return fmt.Errorf("%s: %s, %d bytes of %d, %v", uri, answer.Status, len(got), len(want), err)
+		return fmt.Errorf("%s%s: %s, %d bytes of %d, %v", integrity.MarkRead(err), uri, answer.Status, len(got), len(want), err)
 	}
 	return nil
 }
@@ -278,7 +279,7 @@ func datagramsKeepBounds(t *testing.T, addr string) {
 			_ = c.SetReadDeadline(harness.Deadline())
 			for i, want := range sent {
 				if n, err := c.Read(buf); err != nil || !bytes.Equal(buf[:n], want) {
-					t.Fatalf("datagram %d of %v: %d bytes, %v", i+1, burst, n, err)
+					t.Fatalf("%sdatagram %d of %v: %d bytes, %v", integrity.MarkRead(err), i+1, burst, n, err)
 				}
 			}
 		}

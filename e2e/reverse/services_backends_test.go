@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Back ends inside are told the address of each client, also where clients take turns at one loop of an outer
@@ -84,7 +85,7 @@ func TestReverseHandover(t *testing.T) {
 	h := &backend.Handover{Proxy: g.Outer, Backs: backs, Askers: backend.NewAskers(t, g.Outer.Addr(), 20, 200*time.Millisecond)}
 	all := h.Restart(0, (*backend.Handover).Stop)
 	if all.Silence = 0; all != (backend.Noticed{}) {
-		t.Errorf("the clients noticed that the back end restarted: %v", all)
+		t.Errorf("%sthe clients noticed that the back end restarted: %v", integrity.MarkIf(all.Missing+all.Doubled+all.Forgotten > 0), all)
 	}
 
 	d.Up(d.Inner[1], inner).WaitFor("name bound", 0, harness.Patience)
@@ -92,6 +93,6 @@ func TestReverseHandover(t *testing.T) {
 	d.Inner[0].Exit(harness.Patience)
 	h.Answered()
 	if all = h.Look(); all.Closed+all.Doubled > 0 {
-		t.Errorf("the clients noticed that their inner gateway left: %v", all)
+		t.Errorf("%sthe clients noticed that their inner gateway left: %v", integrity.MarkIf(all.Doubled > 0), all)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A tunnel passes on the end of one direction, and messages that are larger than a client's window.
@@ -45,7 +46,7 @@ func TestReverseEndsAndLargeMessages(t *testing.T) {
 			g.ReloadUnnoticed(g.Outer)
 		}
 		if got, err := io.ReadAll(c); err != nil || !bytes.Equal(got, said) {
-			t.Errorf("%d of %d bytes came back after the client's end: %v", len(got), len(said), err)
+			t.Errorf("%s%d of %d bytes came back after the client's end: %v", integrity.MarkRead(err), len(got), len(said), err)
 		}
 	}
 
@@ -71,7 +72,7 @@ func TestReverseEndsAndLargeMessages(t *testing.T) {
 		}
 	}
 	if !bytes.Equal(got, large) {
-		t.Errorf("%d of %d bytes came back, or others", len(got), len(large))
+		t.Errorf(integrity.Marker+"%d of %d bytes came back, or others", len(got), len(large))
 	}
 }
 
@@ -118,7 +119,7 @@ func TestReverseWithStoppedPeers(t *testing.T) {
 		g.ReloadUnnoticed(m)
 	}
 	if y, _, err := deaf[0].Take(total); err != nil || y != harness.Wanted(total/harness.Chunk) {
-		t.Errorf("read late: %+v, %v", y, err)
+		t.Errorf("%sread late: %+v, %v", integrity.MarkRead(err), y, err)
 	}
 	u.End()
 }
@@ -184,7 +185,7 @@ func hearEvent(t *testing.T, stream io.ReadCloser, text string) (id string) {
 		}
 	}
 	if data != text {
-		t.Fatalf("event %q, want %q", data, text)
+		t.Fatalf(integrity.Marker+"event %q, want %q", data, text)
 	}
 	return id
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/chrome"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Redis behind a firewall serves its own client, and a subscriber stays while both gateways are reloaded.
@@ -33,7 +34,7 @@ func TestWithRedisInReverse(t *testing.T) {
 	}
 	large := strings.Repeat("0123456789", 1<<20)
 	if redis(large, "-x", "set", "large"); redis("", "get", "large") != large {
-		t.Error("another value has come back")
+		t.Error(integrity.Marker + "another value has come back")
 	}
 	if said := redis(strings.Repeat("INCR n\r\n", 20000), "--pipe"); !strings.Contains(said, "errors: 0, replies: 20000") {
 		t.Error(said)
@@ -79,6 +80,6 @@ func TestWithChromiumInReverse(t *testing.T) {
 		harness.Output(t, exec.Command(curl, append(args, "--noproxy", "*", "--silent", "--fail", "--output", file, "http://"+at+"/large.bin")...))
 	}
 	if !bytes.Equal(harness.ReadFile(t, file), large) {
-		t.Error("curl has got another file")
+		t.Error(integrity.Marker + "curl has got another file")
 	}
 }

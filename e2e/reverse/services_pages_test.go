@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -57,7 +58,7 @@ func (r *reader) wants(a *http.Response, status int, want []byte) {
 	defer time.AfterFunc(harness.Patience, func() { a.Body.Close() }).Stop()
 	got, err := io.ReadAll(a.Body)
 	if err != nil || a.StatusCode != status || want != nil && !bytes.Equal(got, want) {
-		r.t.Fatalf("%s %s: status %d, %d bytes %.30q, %v; want %d, %d bytes %.30q", a.Request.Method, a.Request.URL, a.StatusCode, len(got), got, err, status, len(want), want)
+		r.t.Fatalf("%s%s %s: status %d, %d bytes %.30q, %v; want %d, %d bytes %.30q", integrity.MarkIf(err == nil && a.StatusCode == status), a.Request.Method, a.Request.URL, a.StatusCode, len(got), got, err, status, len(want), want)
 	}
 }
 

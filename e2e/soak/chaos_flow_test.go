@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A chaosFlow is one request, WebSocket or TCP connection. Client and backend share it, and find it by its id.
@@ -125,7 +126,7 @@ func (c *chaosRun) flowByID(text string) *chaosFlow {
 	flows := c.flows
 	c.mu.Unlock()
 	if err != nil || id < 0 || id >= len(flows) {
-		c.failf("a backend got %.40q, which no client has sent", text)
+		c.failf("%sa backend got %.40q, which no client has sent", integrity.MarkRead(err), text)
 		return nil
 	}
 	c.sight(flows[id].identity.user, flows[id].String())

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A run fails for each fault that is planted in it, and for nothing else.
@@ -47,9 +48,17 @@ func TestChaosFindsPlantedFaults(t *testing.T) {
 		if f := planted[i]; f.end != p.want || !strings.Contains(report, f.String()) {
 			t.Errorf("%v ended as %q; want it reported as %q", f, f.end, p.want)
 		}
+		if got, want := strings.Contains(report, integrity.Marker+planted[i].String()), p.want != endCode1012; got != want {
+			t.Errorf("%v: marked is %v, want %v", planted[i], got, want)
+		}
 	}
 	if t.Failed() || len(faults) != len(plants) {
-		t.Errorf("want the %d planted faults, got:\n%s", len(plants), report)
+		unmarked := report
+		for _, f := range planted { // a planted fault is not the gateway's
+			unmarked = strings.ReplaceAll(unmarked, integrity.Marker+f.String(), f.String())
+		}
+		unmarked = strings.TrimPrefix(unmarked, integrity.Marker)
+		t.Errorf("want the %d planted faults, got:\n%s", len(plants), unmarked)
 	}
 
 	base := c.baseUsage()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // The chaos test runs all features together while overlapping operations disturb them. Each file has one job:
@@ -114,11 +115,11 @@ func (c *chaosRun) verdict() []string {
 	faults := slices.Clone(c.faults)
 	for _, f := range c.flows {
 		if err := f.backendFault.Load(); err != nil {
-			faults = append(faults, fmt.Sprintf("%s %v: at the backend: %v", c.clock(f.ended), f, *err))
+			faults = append(faults, fmt.Sprintf("%s %s%v: at the backend: %v", c.clock(f.ended), integrity.Marker, f, *err))
 		}
 		if f.end != endCompleted && !f.probe && !slices.ContainsFunc(c.events, f.mayBeEndedBy) {
-			faults = append(faults, fmt.Sprintf("%s %v, begun at %s: %v after %d bytes: %v",
-				c.clock(f.ended), f, strings.TrimSpace(c.clock(f.began)), f.end, f.received, f.err))
+			faults = append(faults, fmt.Sprintf("%s %s%v, begun at %s: %v after %d bytes: %v",
+				c.clock(f.ended), integrity.MarkIf(f.end&(endCorrupted|endTruncated) != 0), f, strings.TrimSpace(c.clock(f.began)), f.end, f.received, f.err))
 		}
 	}
 	return faults
@@ -127,7 +128,8 @@ func (c *chaosRun) verdict() []string {
 // report renders faults with all that is needed to understand and repeat them.
 func (c *chaosRun) report(faults []string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %d faults\n", c.seed, len(faults))
+	mark := integrity.MarkIf(strings.Contains(strings.Join(faults, "\n"), integrity.Marker)) // not all faults are shown
+	fmt.Fprintf(&b, "%sseed %d: %d faults\n", mark, c.seed, len(faults))
 	for _, fault := range faults[:min(len(faults), chaosMostShown)] {
 		fmt.Fprintln(&b, fault)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -52,7 +53,7 @@ func (r *roamer) url() string { return r.cluster.url(r.scheme, r.service) + "?cl
 
 func (r *roamer) verify(got string) error {
 	if n := int(r.received.Load()); got != roamMessage(r.name, n) {
-		return fmt.Errorf("got %.60q in place of message %d", got, n)
+		return fmt.Errorf(integrity.Marker+"got %.60q in place of message %d", got, n)
 	}
 	r.received.Add(1)
 	r.network.begin()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A roamCluster has members with kz:client.grace under one name, in front of backends that know nothing of it.
@@ -129,7 +130,7 @@ func (c *roamCluster) arrive(name string) (leave func()) {
 	isRepeated := c.requests[name] > 1
 	c.mu.Unlock()
 	if isRepeated {
-		c.failf("%s: the backend has seen a second request", name)
+		c.failf(integrity.Marker+"%s: the backend has seen a second request", name)
 	}
 	return func() {
 		c.mu.Lock()
@@ -183,7 +184,7 @@ func (c *roamCluster) echoNumbered(_ *http.Request, ws *harness.WSConn) {
 	defer c.arrive(name)()
 	for n := 0; err == nil; n++ {
 		if string(message) != roamMessage(name, n) {
-			c.failf("%s: the backend got %.60q in place of message %d", name, message, n)
+			c.failf(integrity.Marker+"%s: the backend got %.60q in place of message %d", name, message, n)
 			return
 		}
 		ws.Reply(0x80|harness.OpText, message)

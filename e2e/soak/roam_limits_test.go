@@ -14,6 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -51,7 +52,7 @@ func TestResumableClientAndBackendBothWriteBeforeTheyRead(t *testing.T) {
 		}
 		for i := range messages + 1 {
 			if m, err := conn.Read(ctx); !bytes.Equal(m.Data, part(i)) {
-				t.Fatalf("%s: message %d is wrong: %v", service, i, err)
+				t.Fatalf("%s%s: message %d is wrong: %v", integrity.MarkRead(err), service, i, err)
 			}
 		}
 		_ = conn.Close(wsproto.CodeNormal, "")

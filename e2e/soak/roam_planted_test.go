@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // missingFence lets the messages of a displaced connection reach the backend.
@@ -38,7 +39,9 @@ func TestRoamFindsMissingFence(t *testing.T) {
 			w.add(kind, w.Members[0], &faults, w.wantNoError)
 		}
 	}
-	isOutOfOrder := func(failure string) bool { return strings.Contains(failure, "the backend got") }
+	isOutOfOrder := func(failure string) bool {
+		return strings.Contains(failure, integrity.Marker) && strings.Contains(failure, "the backend got")
+	}
 	if !harness.Holds(harness.Patience, func() bool { return slices.ContainsFunc(w.failed(), isOutOfOrder) }) {
 		t.Errorf("no backend has noticed %d late writes; failures: %q", faults[faultLate].Load(), w.failed())
 	}

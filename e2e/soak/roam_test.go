@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A roamCrowd is the running clients of a cluster.
@@ -42,7 +44,8 @@ func (w *roamCrowd) await(what string, cond func() bool) {
 	w.T.Helper()
 	holds := harness.Holds(2*harness.Patience, func() bool { return len(w.failed()) > 0 || cond() })
 	if all := w.failed(); len(all) > 0 || !holds {
-		w.T.Fatalf("waiting until %s: %d failures: %q", what, len(all), all[:min(len(all), 10)])
+		mark := integrity.MarkIf(strings.Contains(strings.Join(all, "\n"), integrity.Marker)) // not all failures are shown
+		w.T.Fatalf("%swaiting until %s: %d failures: %q", mark, what, len(all), all[:min(len(all), 10)])
 	}
 }
 
@@ -122,6 +125,9 @@ func roam(t *testing.T, r *report, clients, rounds int, pace time.Duration) {
 	}
 	w.awaitMessages(w.roamers, 5)
 	messages := w.finish()
+	for _, failure := range w.failed() {
+		t.Log(failure)
+	}
 
 	r.goal("messages lost, doubled or reordered; second requests", len(w.failed()) == 0, fmt.Sprintf("%d of %d", len(w.failed()), messages), "0")
 	for f := faultReset; f < numFaults; f++ {

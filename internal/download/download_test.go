@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
@@ -95,7 +96,7 @@ func TestPipelinedDownloadsOfAHalfClosedClientArriveWhole(t *testing.T) {
 				c.CloseWrite()
 			}
 			if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, s.content[1:]) {
-				t.Fatalf("response %d: %d bytes, %v", i, len(got), err)
+				t.Fatalf("%sresponse %d: %d bytes, %v", integrity.MarkRead(err), i, len(got), err)
 			}
 		}
 	})
@@ -109,7 +110,7 @@ func TestFileThatShrinksCutsTheResponse(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := io.ReadAll(r.Body); !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Equal(got, s.content[1:len(s.content)-100]) {
-			t.Errorf("%d bytes, %v", len(got), err)
+			t.Errorf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 		}
 	})
 }
@@ -136,7 +137,7 @@ func TestRateOfTheRouteHolds(t *testing.T) {
 			s, began := newSite(t, 50_000, mode), time.Now()
 			r := respond(t, bufio.NewReader(sitetest.Serve(t, &front.Route{Site: s, Rate: 100_000}).Dial(t, get)))
 			if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, s.content[1:]) {
-				t.Fatalf("%d bytes, %v", len(got), err)
+				t.Fatalf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 			}
 			if took := time.Since(began); took < 400*time.Millisecond {
 				t.Errorf("half a second's worth took %v", took)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -39,7 +40,7 @@ func TestRestoredDownloadUsesSendfile(t *testing.T) {
 	fd := testkit.Must(unix.Dup(int(openLocal(t, file.path).Fd())))
 	server := sitetest.ServeSite(t, &restoringSite{KeptDownload{FD: fd, Offset: 1000, Left: int64(len(want))}})
 	if got, err := io.ReadAll(respond(t, bufio.NewReader(server.Dial(t, get))).Body); err != nil || !bytes.Equal(got, want) {
-		t.Fatalf("%d bytes, %v", len(got), err)
+		t.Fatalf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 	}
 	testkit.Eventually(t, "the count of sendfile", func() bool { return server.Engine.Stats().ZeroCopyBytes == int64(len(want)) })
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -108,7 +109,7 @@ func TestAcceptsOverTLS(t *testing.T) {
 		go io.WriteString(s, sent)
 		got := make([]byte, len(sent))
 		if _, err := io.ReadFull(s, got); err != nil || string(got) != sent {
-			t.Errorf("ssl accept: %v, the echo is not what was sent", err)
+			t.Errorf("%sssl accept: %v, the echo is not what was sent", integrity.MarkRead(err), err)
 		}
 		s.Close()
 	}

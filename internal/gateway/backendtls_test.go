@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -106,7 +107,7 @@ func TestProxyOverTLS(t *testing.T) {
 						got += read(t, c) // a raw stream has no messages
 					}
 					if got != sent {
-						t.Errorf("%s: echo of %d bytes is not what was sent", scheme, len(got))
+						t.Errorf(integrity.Marker+"%s: echo of %d bytes is not what was sent", scheme, len(got))
 					}
 					continue
 				}

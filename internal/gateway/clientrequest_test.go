@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -228,7 +229,7 @@ func TestClientWhileTheBackEndThinks(t *testing.T) {
 	}
 	got := make([]byte, 7)
 	if _, err := io.ReadFull(b, got); err != nil || string(got) != "\x82\x05early" {
-		t.Errorf("echo %q, %v", got, err)
+		t.Errorf("%secho %q, %v", integrity.MarkRead(err), got, err)
 	}
 	c = ask("")
 	eventually(t, "the back end is asked again", func() bool { return j.count() == 2 })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -93,7 +94,7 @@ func TestGoClientCompresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		if m, err := c.Read(t.Context()); err != nil || string(m.Data) != text {
-			t.Errorf("%d bytes came back, %v", len(m.Data), err)
+			t.Errorf("%s%d bytes came back, %v", integrity.MarkRead(err), len(m.Data), err)
 		}
 	}
 }
@@ -141,7 +142,7 @@ func TestCompressedMessagesPass(t *testing.T) {
 						got, err = wsproto.Inflate(nil, got, 1<<20)
 					}
 					if op != wsproto.OpText || err != nil || !bytes.Equal(got, text) || !packed || same != tt.passes {
-						t.Errorf("in %d fragments: %d bytes, %v, compressed %v, the same %v", fragments, len(got), err, packed, same)
+						t.Errorf("%sin %d fragments: %d bytes, %v, compressed %v, the same %v", integrity.MarkIf(!bytes.Equal(got, text)), fragments, len(got), err, packed, same)
 					}
 				}
 				// What the service refuses is refused in compressed messages too.

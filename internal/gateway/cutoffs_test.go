@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -239,7 +240,7 @@ func TestCompressedMessageOfMaximumSizeReachesBackend(t *testing.T) { // not par
 			}
 			write(t, c, message)
 			if got := read(t, c); got != fmt.Sprint(size) {
-				t.Errorf("the backend got %s bytes, want %d", got, size)
+				t.Errorf(integrity.Marker+"the backend got %s bytes, want %d", got, size)
 			}
 		})
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -219,7 +220,7 @@ func emulationPolling(t *testing.T, running func(*testing.T, int) string) {
 				want = append(want, message(fmt.Sprint(n))...)
 			}
 			if !bytes.Equal(got, want) {
-				t.Errorf("echo %q, want %q", got, want)
+				t.Errorf(integrity.Marker+"echo %q, want %q", got, want)
 			}
 		})
 	}

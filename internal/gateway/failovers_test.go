@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -43,7 +44,7 @@ func TestMovesAreCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m, err := c.Read(t.Context()); err != nil || string(m.Data) != "after the first" {
-		t.Errorf("the client hears %q, %v", m.Data, err)
+		t.Errorf("%sthe client hears %q, %v", integrity.MarkRead(err), m.Data, err)
 	}
 	g.wants(t, scraped{
 		"upstream_moves_total chat moved": 1, "upstream_moves_total chat timeout": 0, "upstream_resent_total chat": 1,

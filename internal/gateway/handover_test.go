@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -37,7 +38,7 @@ func TestHandOverFails(t *testing.T) {
 			t.Fatal(err)
 		}
 		if m, err := news.Read(t.Context()); err != nil || string(m.Data) != said {
-			t.Fatalf("news %q, %v", m.Data, err)
+			t.Fatalf("%snews %q, %v", integrity.MarkRead(err), m.Data, err)
 		}
 		if got := datagram(t, c, said); got != said {
 			t.Fatalf("got %q", got)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -38,7 +39,7 @@ func TestBroadcastOfLines(t *testing.T) {
 	}
 	for _, want := range []string{"1\n", "2\n", "3,5\n"} {
 		if m, err := c.Read(t.Context()); err != nil || string(m.Data) != want {
-			t.Errorf("a client hears %q, %v; want %q", m.Data, err, want)
+			t.Errorf("%sa client hears %q, %v; want %q", integrity.MarkRead(err), m.Data, err, want)
 		}
 	}
 }

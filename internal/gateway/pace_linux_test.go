@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 type socketOf struct {
@@ -60,7 +61,7 @@ func TestPassedPagesArePaced(t *testing.T) {
 		"<accept-options><tcp.maximum.outbound.rate>1MB/s</tcp.maximum.outbound.rate></accept-options></service>")
 	began := time.Now()
 	if got := body(t, get(t, at, "/", at)); got != text {
-		t.Fatalf("%d bytes, want %d", len(got), len(text))
+		t.Fatalf(integrity.Marker+"%d bytes, want %d", len(got), len(text))
 	}
 	if took := time.Since(began); took < 100*time.Millisecond {
 		t.Errorf("600 kB at 1 MB/s took %v", took)

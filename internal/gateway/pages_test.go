@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -81,7 +82,7 @@ func TestRateOfPages(t *testing.T) {
 	start(t, s.directory("http://"+at+"/", "<tcp.maximum.outbound.rate>200kB/s</tcp.maximum.outbound.rate>", ""))
 	began := time.Now()
 	if got := body(t, get(t, at, "/long.txt", at)); got != text {
-		t.Fatalf("%d bytes, want %d", len(got), len(text))
+		t.Fatalf(integrity.Marker+"%d bytes, want %d", len(got), len(text))
 	}
 	if took := time.Since(began); took < 150*time.Millisecond {
 		t.Errorf("60 kB at 200 kB/s took %v", took)
@@ -270,7 +271,7 @@ func TestFilesOfAllSizes(t *testing.T) { // not parallel: it needs the CPUs
 				got, err := io.ReadAll(r.Body)
 				r.Body.Close()
 				if err != nil || r.ProtoMajor != c.major || r.ContentLength != int64(len(want)) || !bytes.Equal(got, want) {
-					t.Errorf("%s, %s: %s, %d bytes, %v", r.Proto, name, r.Status, len(got), err)
+					t.Errorf("%s%s, %s: %s, %d bytes, %v", integrity.MarkIf(err == nil && !bytes.Equal(got, want)), r.Proto, name, r.Status, len(got), err)
 				}
 			}
 			return g.services.files.Used() > 0

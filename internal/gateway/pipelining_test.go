@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -113,7 +114,7 @@ func TestPipelinedRequestsAreNotLost(t *testing.T) {
 			t.Fatalf("echo %d: %v", i, err)
 		}
 		if want := fmt.Sprintf("%03d ", i); string(frame[4:8]) != want {
-			t.Fatalf("echo %d begins with %q", i, frame[:12])
+			t.Fatalf(integrity.Marker+"echo %d begins with %q", i, frame[:12])
 		}
 	}
 }
@@ -201,7 +202,7 @@ func TestPipelinedFilesOfAHalfClosedClientArrive(t *testing.T) {
 				t.Fatalf("head %d: %v", i, err)
 			}
 			if n, err := io.Copy(io.Discard, response.Body); err != nil || n != int64(size) {
-				t.Fatalf("body %d: %d of %d bytes, %v", i, n, size, err)
+				t.Fatalf("%sbody %d: %d of %d bytes, %v", integrity.MarkRead(err), i, n, size, err)
 			}
 		}
 		if _, err := r.ReadByte(); !errors.Is(err, io.EOF) {

@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 func udpDial(t *testing.T, addr string) net.Conn {
@@ -48,7 +49,7 @@ func TestUDPEcho(t *testing.T) {
 		for who, c := range map[string]net.Conn{"a": a, "b": b} {
 			want := fmt.Sprintf("%s %d %s", who, i, strings.Repeat("x", i*500))
 			if got := datagram(t, c, want); got != want {
-				t.Fatalf("client %s got %.20q of %d bytes, want %.20q", who, got, len(got), want)
+				t.Fatalf(integrity.Marker+"client %s got %.20q of %d bytes, want %.20q", who, got, len(got), want)
 			}
 		}
 	}
@@ -98,7 +99,7 @@ func TestTCP(t *testing.T) {
 		go io.WriteString(c, sent)
 		got := make([]byte, len(sent))
 		if _, err := io.ReadFull(c, got); err != nil || string(got) != sent {
-			t.Errorf("%s: %v, echo of %d bytes is not what was sent", addr, err, len(got))
+			t.Errorf("%s%s: %v, echo of %d bytes is not what was sent", integrity.MarkRead(err), addr, err, len(got))
 		}
 		c.Close()
 	}
@@ -232,7 +233,7 @@ func TestEchoRepeats(t *testing.T) {
 		}
 		for i := range 3 {
 			if got := read(t, c); got != want {
-				t.Errorf("echo %d of %d bytes has %d", i, n, len(got))
+				t.Errorf(integrity.Marker+"echo %d of %d bytes has %d", i, n, len(got))
 			}
 		}
 	}

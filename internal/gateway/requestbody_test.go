@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // httpProxyAt is an http.proxy service; rest follows its type.
@@ -218,7 +219,7 @@ func TestFullDuplex(t *testing.T) {
 				t.Fatal(err)
 			}
 			if n := <-received; n != size {
-				t.Errorf("the back end got %d bytes of %d", n, size)
+				t.Errorf(integrity.Marker+"the back end got %d bytes of %d", n, size)
 			}
 			if body(t, r); c.reusable {
 				fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", at)
@@ -324,7 +325,7 @@ func TestLastBytesBehindAnUpgradeReachAClientThatKeepsSending(t *testing.T) {
 		got += n
 	}
 	if got != size {
-		t.Errorf("the client got %d of %d bytes", got, size)
+		t.Errorf(integrity.Marker+"the client got %d of %d bytes", got, size)
 	}
 	eventually(t, "the session to end", func() bool { return g.Sessions() == 0 })
 }
@@ -389,6 +390,6 @@ func TestLastBytesBehindAnUpgradeReachABackendThatKeepsSending(t *testing.T) {
 		t.Skip("the socket buffers of this system do not hold the stream: raise net.core.rmem_max to 1 MiB")
 	}
 	if got := <-received; got != size {
-		t.Errorf("the backend got %d of %d bytes", got, size)
+		t.Errorf(integrity.Marker+"the backend got %d of %d bytes", got, size)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -231,7 +232,7 @@ func echoes(t *testing.T, c *client.Conn, text string) {
 	t.Helper()
 	write(t, c, text)
 	if got := read(t, c); got != text {
-		t.Fatalf("echo %q, want %q", got, text)
+		t.Fatalf(integrity.Marker+"echo %q, want %q", got, text)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -128,7 +129,7 @@ func TestShutdownWaitsForSlowReaders(t *testing.T) {
 				_, err = io.CopyN(&got, r.Body, 16_000)
 			}
 			if err != io.EOF || !bytes.Equal(got.Bytes(), content) {
-				t.Errorf("%d bytes of %d, %v", got.Len(), len(content), err)
+				t.Errorf("%s%d bytes of %d, %v", integrity.MarkRead(err), got.Len(), len(content), err)
 			}
 		})
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -40,7 +41,7 @@ func bulkFramings() map[string]string {
 func wantBulk(t *testing.T, r io.Reader) {
 	t.Helper()
 	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, bulk()) {
-		t.Errorf("got %d bytes and %v, want %d bytes as they were sent", len(got), err, len(bulk()))
+		t.Errorf("%sgot %d bytes and %v, want %d bytes as they were sent", integrity.MarkRead(err), len(got), err, len(bulk()))
 	}
 }
 
@@ -109,7 +110,7 @@ func TestSplicedResponseThatIsCutNeverLooksComplete(t *testing.T) {
 			fmt.Fprintf(c, "GET %s HTTP/%s\r\nHost: %s\r\n\r\n", path, version, at)
 			got, err := io.ReadAll(testkit.Must(http.ReadResponse(in, nil)).Body)
 			if err == nil || errors.Is(err, os.ErrDeadlineExceeded) || !bytes.HasPrefix(bulk(), got) {
-				t.Errorf("%s: the response ends with %v after %d bytes", path, err, len(got))
+				t.Errorf("%s%s: the response ends with %v after %d bytes", integrity.MarkRead(err), path, err, len(got))
 			}
 		}
 	})
@@ -182,7 +183,7 @@ func TestSurplusBehindASplicedResponseReachesNoOtherRequest(t *testing.T) {
 	for i := range requests {
 		r := testkit.Must(http.ReadResponse(in, nil))
 		if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, bulk()[:size]) {
-			t.Fatalf("response %d has status %d, %d bytes and %v", i, r.StatusCode, len(got), err)
+			t.Fatalf("%sresponse %d has status %d, %d bytes and %v", integrity.MarkRead(err), i, r.StatusCode, len(got), err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -55,7 +56,7 @@ func TestClientLimitsDeliverTheBacklogOfAClosedClient(t *testing.T) {
 			continue
 		}
 		if got.String() != sent {
-			t.Errorf("the backend got %d of %d bytes, %v", got.Len(), len(sent), err)
+			t.Errorf("%sthe backend got %d of %d bytes, %v", integrity.MarkRead(err), got.Len(), len(sent), err)
 		}
 		eventually(t, "the session ends although the backend keeps sending", func() bool {
 			_, _ = io.WriteString(far, "y")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
@@ -122,7 +123,7 @@ func TestLargeBodyInFullDuplex(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, sent) || r.Close {
-		t.Errorf("%d of %d bytes came back, close %v: %v", len(got), len(sent), r.Close, err)
+		t.Errorf("%s%d of %d bytes came back, close %v: %v", integrity.MarkRead(err), len(got), len(sent), r.Close, err)
 	}
 }
 

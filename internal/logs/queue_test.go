@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -85,7 +86,7 @@ func TestQueueLosesNothingInOrder(t *testing.T) {
 	}
 	q.Close(patience)
 	if out.String() != want.String() {
-		t.Errorf("got %d bytes, want %d", out.Len(), want.Len())
+		t.Errorf(integrity.Marker+"got %d bytes, want %d", out.Len(), want.Len())
 	}
 	q.Close(patience)
 	io.WriteString(q, "too late\n")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -204,7 +205,7 @@ func runSocketModel(t *testing.T, r *rand.Rand) {
 	}
 	settle(func() bool { return o.Len() == 0 })
 	if !slices.Equal(c.got, sent) || !slices.Equal(o.service.got, c.outbox) || c.endCode != "4000" {
-		t.Errorf("the backend has %d of %d messages, the client %d of %d and the code %q", len(o.service.got), len(c.outbox), len(c.got), len(sent), c.endCode)
+		t.Errorf(integrity.Marker+"the backend has %d of %d messages, the client %d of %d and the code %q", len(o.service.got), len(c.outbox), len(c.got), len(sent), c.endCode)
 	}
 	o.loop.Advance(time.Minute)
 	o.wantNothingLeft()

@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -143,7 +144,7 @@ func TestEventsArriveOnceUnderRandomCuts(t *testing.T) {
 		}
 		got = append(got, dispatched(v.body.String())...)
 		if want := dispatched(body); !slices.EqualFunc(got, want, func(a, b event) bool { return a.kind == b.kind && a.data == b.data }) {
-			t.Fatalf("seed %d: got %q, want %q", seed, got, want)
+			t.Fatalf(integrity.Marker+"seed %d: got %q, want %q", seed, got, want)
 		}
 		o.wantNothingLeft()
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -40,11 +41,11 @@ func talk(c net.Conn, seed uint64, stop *atomic.Bool) error {
 	for read := int64(0); ; {
 		n, err := c.Read(got)
 		if data.Read(want[:n]); !bytes.Equal(got[:n], want[:n]) {
-			return fmt.Errorf("other bytes behind %d", read)
+			return fmt.Errorf(integrity.Marker+"other bytes behind %d", read)
 		}
 		if read += int64(n); err == io.EOF {
 			if all := <-sent; read != all {
-				return fmt.Errorf("%d of %d bytes came back", read, all)
+				return fmt.Errorf(integrity.Marker+"%d of %d bytes came back", read, all)
 			}
 			return nil
 		} else if err != nil {
@@ -117,7 +118,7 @@ func TestSlowClientHoldsUpNobody(t *testing.T) {
 	}
 	roundTrip(t, other, "still there")
 	if n, err := io.CopyN(io.Discard, slow, int64(sent)); err != nil {
-		t.Errorf("%d of %d bytes came back: %v", n, sent, err)
+		t.Errorf("%s%d of %d bytes came back: %v", integrity.MarkRead(err), n, sent, err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -141,7 +142,7 @@ func roundTrip(t testing.TB, c net.Conn, text string) {
 	got := make([]byte, len(text))
 	c.Write([]byte(text))
 	if _, err := io.ReadFull(c, got); err != nil || string(got) != text {
-		t.Fatalf("%q came back as %q: %v", text, got, err)
+		t.Fatalf("%s%q came back as %q: %v", integrity.MarkRead(err), text, got, err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -39,7 +40,7 @@ func TestEarlyDataIsBounded(t *testing.T) {
 			w.requeue()
 		})
 		if want := data[:min(size, minWindow)]; !bytes.Equal(early, want) {
-			t.Fatalf("%d bytes written: the offer has %d, want the first %d", size, len(early), len(want))
+			t.Fatalf(integrity.Marker+"%d bytes written: the offer has %d, want the first %d", size, len(early), len(want))
 		}
 
 		newTestInner(t, "inner", o.addr)
@@ -50,7 +51,7 @@ func TestEarlyDataIsBounded(t *testing.T) {
 			return len(got) >= len(want)
 		})
 		if !bytes.Equal(got, want) {
-			t.Errorf("%d bytes written: the echo differs", size)
+			t.Errorf(integrity.Marker+"%d bytes written: the echo differs", size)
 		}
 	}
 }

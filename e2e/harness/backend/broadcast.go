@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A Station is a back end of broadcast services: what it says all its
@@ -66,7 +67,7 @@ func All(t *testing.T, list []harness.Listener, want string) {
 	t.Helper()
 	for _, l := range list {
 		if got, err := l.Next(); err != nil || got != want {
-			t.Fatalf("%s: got %.60q, %v; want %.60q", l.Name, got, err, want)
+			t.Fatalf("%s%s: got %.60q, %v; want %.60q", integrity.MarkRead(err), l.Name, got, err, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Counters are servers of counter/main.go, each on an address of its own.
@@ -80,7 +81,7 @@ func (s *Counters) Taken(a *Askers) (sum Faults) {
 	for lines.Scan() {
 		var client, n int
 		if _, err := fmt.Sscan(lines.Text(), &client, &n); err != nil || client >= len(seen) || n >= len(seen[client]) {
-			s.t.Fatalf("%s has the line %q", s.file, lines.Text())
+			s.t.Fatalf("%s%s has the line %q", integrity.MarkRead(err), s.file, lines.Text())
 		}
 		switch {
 		case seen[client][n]:

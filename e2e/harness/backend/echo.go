@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // numberSize is the length of a number in a stream of them.
@@ -28,7 +29,7 @@ func (c *Counter) add(p []byte) error {
 	for len(c.rest) >= numberSize {
 		want := Numbered(int(c.Next.Load()))
 		if got := c.rest[:numberSize]; string(got) != string(want) {
-			return fmt.Errorf("got %.20q, want %.20q", got, want)
+			return fmt.Errorf(integrity.Marker+"got %.20q, want %.20q", got, want)
 		}
 		c.Next.Add(1)
 		c.rest = c.rest[numberSize:]

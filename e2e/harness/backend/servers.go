@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // BackEnds are those of one service. The test plays them: it gets the gateway's connections one after the other, and
@@ -126,7 +127,7 @@ func (s *ServedClient) Takes(want ...string) {
 			got, whole = append(got, p...), first&0x80 != 0
 		}
 		if string(got) != w {
-			s.t.Fatalf("the back end gets %.40q of %d bytes; want %.40q of %d", got, len(got), w, len(w))
+			s.t.Fatalf(integrity.Marker+"the back end gets %.40q of %d bytes; want %.40q of %d", got, len(got), w, len(w))
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // NewBrowser starts a headless Chromium with a profile of its own; the test is
@@ -95,6 +96,14 @@ func See(t *testing.T, ctx context.Context, expression, want string) {
 	t.Helper()
 	if got, err := chromedp.Run(ctx, chromedp.Evaluate[string](expression)); err != nil || got != want {
 		t.Errorf("%s is %q, want %q; %v", expression, got, want, err)
+	}
+}
+
+// SeeIntact is [See] for a value that shows whether data has arrived as it was sent.
+func SeeIntact(t *testing.T, ctx context.Context, expression, want string) {
+	t.Helper()
+	if got, err := chromedp.Run(ctx, chromedp.Evaluate[string](expression)); err != nil || got != want {
+		t.Errorf("%s%s is %q, want %q; %v", integrity.MarkIf(err == nil), expression, got, want, err)
 	}
 }
 

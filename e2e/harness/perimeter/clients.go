@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // ServedSoon is how long a new client may wait on a busy machine when something has died: less than socks.timeout, and
@@ -135,7 +136,7 @@ func StreamEcho(dial harness.Dialer, addr, text string) error {
 		return err
 	}
 	if string(got) != text {
-		return fmt.Errorf("got %.40q, want %.40q", got, text)
+		return fmt.Errorf(integrity.Marker+"got %.40q, want %.40q", got, text)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 const (
@@ -187,7 +188,7 @@ func (b *Bulk) End() {
 	b.t.Helper()
 	for _, x := range b.transfers {
 		if got, err := io.ReadAll(x.in); err != nil || !bytes.Equal(got, x.rest) {
-			b.t.Errorf("%s: got %d bytes and %v, want the last %d of the content", x.name, len(got), err, len(x.rest))
+			b.t.Errorf("%s%s: got %d bytes and %v, want the last %d of the content", integrity.MarkRead(err), x.name, len(got), err, len(x.rest))
 		}
 	}
 }
@@ -195,10 +196,10 @@ func (b *Bulk) End() {
 func (x *bulkTransfer) read(n int) error {
 	got := make([]byte, n)
 	if _, err := io.ReadFull(x.in, got); err != nil {
-		return fmt.Errorf("with %d bytes left: %w", len(x.rest), err)
+		return fmt.Errorf("%swith %d bytes left: %w", integrity.MarkRead(err), len(x.rest), err)
 	}
 	if !bytes.Equal(got, x.rest[:n]) {
-		return fmt.Errorf("wrong bytes with %d left", len(x.rest))
+		return fmt.Errorf(integrity.Marker+"wrong bytes with %d left", len(x.rest))
 	}
 	x.rest = x.rest[n:]
 	return nil

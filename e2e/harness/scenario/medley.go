@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
@@ -47,7 +48,7 @@ func (k *talker) talk(quit <-chan struct{}) {
 		for i := range k.ahead {
 			got, err := k.hear()
 			if want := fmt.Sprint("message ", first+i); err != nil || got != want {
-				k.err = fmt.Errorf("got %.60q, %v; want %q", got, err, want)
+				k.err = fmt.Errorf("%sgot %.60q, %v; want %q", integrity.MarkRead(err), got, err, want)
 				return
 			}
 		}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/backend"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // Megabyte is what a slow reader is sent: random letters, which every protocol can carry.
@@ -322,7 +323,7 @@ func (r *slowRig) Run(t *testing.T, check func(t *testing.T, pace ReadPace, sock
 // WantMegabyte is the check for a peer that reads.
 func WantMegabyte(t *testing.T, _ ReadPace, _ *net.TCPConn, read func() ([]byte, error)) {
 	if got, err := read(); err != nil || !bytes.Equal(got, Megabyte()) {
-		t.Errorf("got %d of %d bytes, or others: %v", len(got), len(Megabyte()), err)
+		t.Errorf("%sgot %d of %d bytes, or others: %v", integrity.MarkRead(err), len(got), len(Megabyte()), err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
@@ -64,7 +65,7 @@ func TestClientKeepsOrder(t *testing.T) {
 			p.client.Resume()
 		}
 		if !slices.Equal(p.data, sent) {
-			t.Fatalf("seed %d: got %v, want %v", seed, p.data, sent)
+			t.Fatalf(integrity.Marker+"seed %d: got %v, want %v", seed, p.data, sent)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 const bodyLimit = 1024
@@ -65,7 +67,7 @@ func TestBodyLimitCountsChunksTogether(t *testing.T) {
 		t.Errorf("got %s, close %v, with %v", res.Status, res.Close, res.Header)
 	}
 	if got := c.backend.received.String(); len(got) != bodyLimit {
-		t.Errorf("the backend got %d bytes, want %d", len(got), bodyLimit)
+		t.Errorf(integrity.Marker+"the backend got %d bytes, want %d", len(got), bodyLimit)
 	}
 }
 

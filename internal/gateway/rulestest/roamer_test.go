@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/gobwas/ws"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 // A resumption is a way in which a client continues its session.
@@ -135,7 +137,7 @@ func (r *roamer) want(texts ...string) {
 	r.site.t.Helper()
 	for _, want := range texts {
 		if got := r.next(); got != want {
-			r.site.t.Fatalf("got %q, want %q", got, want)
+			r.site.t.Fatalf(integrity.Marker+"got %q, want %q", got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 func (r *rig) openMany(n int) (list []*client) {
@@ -39,7 +40,7 @@ func (c *client) receivedAll(t *testing.T, first, last int) {
 	}
 	for i, n := range got {
 		if n != last-len(got)+1+i {
-			t.Fatalf("got %v, want consecutive numbers up to %d", got, last)
+			t.Fatalf(integrity.Marker+"got %v, want consecutive numbers up to %d", got, last)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
@@ -115,7 +116,7 @@ func TestTravellersMissNothing(t *testing.T) {
 			want := strings.SplitAfter(strings.Join(said[begin:len(said)-lags[at]], ""), "\n")
 			want = want[:len(want)-1]
 			if !slices.Equal(c.heard, want) {
-				t.Fatalf("seed %d, lags %v: heard %d messages, want %d; %d gaps\n%q\n%q", seed, lags, len(c.heard), len(want), c.gaps, c.heard[:min(20, len(c.heard))], want[:20])
+				t.Fatalf(integrity.Marker+"seed %d, lags %v: heard %d messages, want %d; %d gaps\n%q\n%q", seed, lags, len(c.heard), len(want), c.gaps, c.heard[:min(20, len(c.heard))], want[:20])
 			}
 		})
 	}

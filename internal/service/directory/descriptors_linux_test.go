@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -63,7 +64,7 @@ func (s *fileSite) makePopular(t *testing.T, file int) {
 	t.Helper()
 	for range 2 + memoryFileAfter {
 		if got := s.Raw(t, fmt.Sprintf("GET /%d HTTP/1.0\r\n\r\n", file)); !strings.HasSuffix(got, string(s.content)) {
-			t.Fatalf("wrong content in a response of %d bytes", len(got))
+			t.Fatalf(integrity.Marker+"wrong content in a response of %d bytes", len(got))
 		}
 	}
 }
@@ -82,7 +83,7 @@ const getFirst = "GET /0 HTTP/1.1\r\nHost: a\r\n\r\n"
 func wantBody(t *testing.T, r *http.Response, want []byte) {
 	t.Helper()
 	if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, want) {
-		t.Fatalf("got %d bytes and %v, want %d bytes of the file", len(got), err, len(want))
+		t.Fatalf("%sgot %d bytes and %v, want %d bytes of the file", integrity.MarkRead(err), len(got), err, len(want))
 	}
 }
 
@@ -133,7 +134,7 @@ func TestPopularFileThatShrinksArrivesWholeOrIsCut(t *testing.T) {
 		if size < maxKept {
 			wantBody(t, r, s.content)
 		} else if got, err := io.ReadAll(r.Body); !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Equal(got, s.content[:size]) {
-			t.Errorf("got %d bytes and %v", len(got), err)
+			t.Errorf("%sgot %d bytes and %v", integrity.MarkRead(err), len(got), err)
 		}
 		_, in = s.beginSlowly(t, getFirst)
 		wantBody(t, testkit.Must(http.ReadResponse(in, nil)), s.content[:size])

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 func TestConditional(t *testing.T) {
@@ -259,7 +261,7 @@ func TestLargeFile(t *testing.T) {
 	n, err := io.Copy(sum, resp.Body)
 	check(t, err)
 	if want := sha256.Sum256(data); n != int64(len(data)) || [32]byte(sum.Sum(nil)) != want {
-		t.Errorf("got %d bytes with another sum, want %d", n, len(data))
+		t.Errorf(integrity.Marker+"got %d bytes with another sum, want %d", n, len(data))
 	}
 }
 

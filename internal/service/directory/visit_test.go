@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
@@ -257,7 +258,7 @@ func TestSlowReaderOfKeptFile(t *testing.T) {
 		if leaves {
 			s.Left()
 		} else if v.body.String() != content {
-			t.Errorf("got %d bytes, want %d", v.body.Len(), len(content))
+			t.Errorf(integrity.Marker+"got %d bytes, want %d", v.body.Len(), len(content))
 		}
 		if h.memory.Used() != 0 {
 			t.Errorf("%d bytes are in use behind the last client", h.memory.Used())

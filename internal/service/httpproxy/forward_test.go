@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 func TestRequestAsSeenByBackend(t *testing.T) {
@@ -274,7 +276,7 @@ func TestLargeTransfers(t *testing.T) {
 		n, err := io.Copy(sum, resp.Body)
 		resp.Body.Close()
 		if err != nil || n != size || [32]byte(sum.Sum(nil)) != want || (resp.ContentLength < 0) != (query != "") {
-			t.Errorf("download %q: %d bytes, %v, length %d", query, n, err, resp.ContentLength)
+			t.Errorf("%sdownload %q: %d bytes, %v, length %d", integrity.MarkRead(err), query, n, err, resp.ContentLength)
 		}
 		var body io.Reader = strings.NewReader(string(data))
 		encoding := "[]"

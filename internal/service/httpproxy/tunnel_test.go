@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
 const (
@@ -54,7 +56,7 @@ func TestTunnel(t *testing.T) {
 	sum := sha256.New()
 	n, err := io.Copy(sum, r)
 	if wantSum := sha256.Sum256(data); err != nil || n != int64(len(data)) || !bytes.Equal(sum.Sum(nil), wantSum[:]) {
-		t.Errorf("through the tunnel: %d bytes, %v, want %d", n, err, len(data))
+		t.Errorf("%sthrough the tunnel: %d bytes, %v, want %d", integrity.MarkRead(err), n, err, len(data))
 	}
 }
 
