@@ -17,6 +17,8 @@ import (
 
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // A tunneller is a proxy on this machine for HTTP's CONNECT and for SOCKS5. All names lead to
@@ -31,7 +33,7 @@ type tunneller struct {
 
 func newTunneller(t *testing.T, target *httptest.Server, secure bool) *tunneller {
 	p := &tunneller{target: target.Listener.Addr().String()}
-	p.Server = httptest.NewUnstartedServer(p)
+	p.Server = freeport.NewUnstartedServer(t, p)
 	if secure {
 		p.StartTLS()
 	} else {
@@ -95,7 +97,7 @@ func (p *tunneller) join(c net.Conn) {
 
 // socksServer speaks RFC 1928 and RFC 1929 on a listener of its own.
 func (p *tunneller) socksServer(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +154,7 @@ func echoes(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestProxies(t *testing.T) {
-	plain, secure := httptest.NewServer(http.HandlerFunc(echoes)), httptest.NewTLSServer(http.HandlerFunc(echoes))
+	plain, secure := freeport.NewServer(t, http.HandlerFunc(echoes)), httptest.NewTLSServer(http.HandlerFunc(echoes))
 	defer plain.Close()
 	defer secure.Close()
 	roots := x509.NewCertPool()
@@ -195,10 +197,10 @@ func TestProxies(t *testing.T) {
 
 // What a proxy refuses is told as such, without the passwords.
 func TestProxyRefusals(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(echoes))
+	s := freeport.NewServer(t, http.HandlerFunc(echoes))
 	defer s.Close()
 	p := newTunneller(t, s, false)
-	gone := httptest.NewServer(nil)
+	gone := freeport.NewServer(t, nil)
 	gone.Close()
 	for _, c := range []struct {
 		uri, proxy string

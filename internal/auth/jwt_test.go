@@ -23,6 +23,8 @@ import (
 	"github.com/lestrrat-go/jwx/v3/jwk"
 	"github.com/lestrrat-go/jwx/v3/jws"
 	"github.com/lestrrat-go/jwx/v3/jwt"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // An issuer signs tokens and publishes its latest key.
@@ -35,7 +37,7 @@ type issuer struct {
 
 func newIssuer(t testing.TB) *issuer {
 	i := new(issuer)
-	i.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	i.Server = freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		i.fetches.Add(1)
 		if set := i.set.Load(); set != nil {
 			w.Write(*set)

@@ -224,7 +224,7 @@ func TestNamesOfDirectory(t *testing.T) {
 
 // A server that accepts and says nothing holds a login only until its context ends.
 func TestSilentLDAP(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +248,7 @@ func TestSilentLDAP(t *testing.T) {
 
 // Older 389 Directory Servers and their kin answer a bind as nobody with noSuchObject.
 func TestLDAPWithoutSuchUser(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,7 +277,7 @@ type fakeLDAP struct {
 
 func newFakeLDAP(t *testing.T, silent bool) *fakeLDAP {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

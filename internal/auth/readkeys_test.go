@@ -14,12 +14,13 @@ import (
 	"log/slog"
 	"math/big"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/lestrrat-go/jwx/v3/jwa"
 	"github.com/lestrrat-go/jwx/v3/jwk"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // keyOf is the one key of the set that i publishes, as fields.
@@ -165,7 +166,7 @@ func TestIssuerAndAudience(t *testing.T) {
 func TestKeysByDiscovery(t *testing.T) {
 	i := newIssuer(t)
 	i.rotate(t, "one")
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/old" {
 			http.Redirect(w, r, i.URL, http.StatusMovedPermanently)
 			return

@@ -4,18 +4,19 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 func TestRemote(t *testing.T) {
 	status, answer := 0, http.Header{}
 	asked := ""
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked = r.Header.Get("Authorization")
 		for name, values := range answer {
 			w.Header()[name] = values
@@ -54,7 +55,7 @@ func TestRemote(t *testing.T) {
 
 // What goes wrong with a login server is told without the passwords in its URL.
 func TestErrorsHideLoginOfServer(t *testing.T) {
-	s := httptest.NewServer(http.NotFoundHandler())
+	s := freeport.NewServer(t, http.NotFoundHandler())
 	at := strings.Replace(s.URL, "http://", "http://gateway:ge@heim@", 1) + "/?code=geheim"
 	modules := map[string]Login{
 		"kz:http": &Remote{URL: at, Client: s.Client()},
@@ -79,7 +80,7 @@ func TestErrorsHideLoginOfServer(t *testing.T) {
 // Credentials from a query may have line ends. They are refused, and say nothing against
 // the server.
 func TestRemoteIsNotAskedWithLineEnds(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the server is asked") }))
+	s := freeport.NewServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the server is asked") }))
 	defer s.Close()
 	for scheme, value := range map[Scheme]string{Basic: "Basic am9l\r\nOndlbGNvbWU=", Bearer: "Bearer x\r\nRemote-User: joe"} {
 		r := Realm{Scheme: scheme, Modules: []Module{{Required, &Remote{URL: s.URL, Client: s.Client()}}}}
@@ -92,7 +93,7 @@ func TestRemoteIsNotAskedWithLineEnds(t *testing.T) {
 // A login server gets names and passwords in UTF-8, also of clients that write them otherwise.
 func TestRemoteIsAskedInUTF8(t *testing.T) {
 	var asked []string
-	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	s := freeport.NewServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.Header.Get("Authorization"))
 	}))
 	defer s.Close()
@@ -109,7 +110,7 @@ func TestRemoteIsAskedInUTF8(t *testing.T) {
 
 func TestRemoteReusesItsConnection(t *testing.T) {
 	var connections atomic.Int32
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s := freeport.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(make([]byte, 20_000))
 	}))
 	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -251,7 +250,7 @@ func TestProductName(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.47")
 	const own = ` xmlns:kz="urn:kzfast:config:1"`
 	via := make(chan string, 1)
-	back := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { via <- r.Header.Get("Via") }))
+	back := freeport.NewServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { via <- r.Header.Get("Via") }))
 	defer back.Close()
 	for _, c := range []struct{ root, more, server, via string }{
 		{own, "", "kzfast", "1.1 kzfast-"},

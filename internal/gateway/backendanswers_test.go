@@ -60,7 +60,7 @@ func TestWebSocketBackEndRedirects(t *testing.T) {
 	echo := freeport.At(t, ip)
 	start(t, "<service><name>echo</name><accept>ws://"+echo+"/echo</accept><type>echo</type></service>")
 	var back *httptest.Server
-	back = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back = freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/first" {
 			_, port, _ := net.SplitHostPort(back.Listener.Addr().String())
 			http.Redirect(w, r, "http://localhost:"+port+"/second", http.StatusFound)
@@ -92,7 +92,7 @@ func TestBackEndRedirectsToTLS(t *testing.T) {
 	id := testkit.NewIdentity(ip)
 	sealed, at := freeport.At(t, ip), freeport.At(t, ip)
 	start(t, "<security>"+store(t, "keystore", id)+"</security>"+echoAt("echo", "wss://"+sealed+"/echo", ""))
-	back := httptest.NewServer(http.RedirectHandler("wss://"+sealed+"/echo", http.StatusFound))
+	back := freeport.NewServer(t, http.RedirectHandler("wss://"+sealed+"/echo", http.StatusFound))
 	defer back.Close()
 	start(t, "<security>"+store(t, "truststore", id)+"</security><service><name>proxy</name><accept>ws://"+at+"/</accept><connect>ws"+strings.TrimPrefix(back.URL, "http")+
 		"/</connect><type>proxy</type><connect-options><http.maximum.redirects>1</http.maximum.redirects></connect-options></service>")
@@ -119,11 +119,11 @@ func TestHTTPBackEndRedirectsToTLS(t *testing.T) {
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.74")
 	id := testkit.NewIdentity("127.0.0.1")
-	sealed := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "sealed") }))
+	sealed := freeport.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "sealed") }))
 	sealed.TLS = &tls.Config{Certificates: []tls.Certificate{id.Cert}}
 	sealed.StartTLS()
 	defer sealed.Close()
-	back := httptest.NewServer(http.RedirectHandler(sealed.URL, http.StatusFound))
+	back := freeport.NewServer(t, http.RedirectHandler(sealed.URL, http.StatusFound))
 	defer back.Close()
 	at := freeport.At(t, ip)
 	start(t, "<security>"+store(t, "truststore", id)+"</security><service><name>proxy</name><accept>http://"+at+"/</accept><connect>"+back.URL+

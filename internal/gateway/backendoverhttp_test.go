@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +38,7 @@ func TestProxyOverHTTP(t *testing.T) {
 		}
 	}()
 	asked := make(chan string, 10)
-	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	web := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		asked <- fmt.Sprintf("%s %s %s%s by %s", r.Method, r.URL, b, r.Header.Get("X-Mine"), r.UserAgent())
 		w.Header().Set("Content-Type", "text/x")
@@ -47,7 +46,7 @@ func TestProxyOverHTTP(t *testing.T) {
 		fmt.Fprint(w, "short and stout")
 	}))
 	defer web.Close()
-	door := httptest.NewServer(http.RedirectHandler(web.URL+"/back", http.StatusFound))
+	door := freeport.NewServer(t, http.RedirectHandler(web.URL+"/back", http.StatusFound))
 	defer door.Close()
 	const once = `<type>proxy</type><connect-options><http.maximum.redirects>1</http.maximum.redirects></connect-options></service>`
 	start(t, `<service><name>stream</name><accept>http://`+public+`/stream</accept><accept>ws://`+public+`/ws</accept><connect>tcp://`+stream+`</connect><type>proxy</type></service>
@@ -119,7 +118,7 @@ func TestProxyOverHTTP(t *testing.T) {
 func TestProxyToHTTPAnswers(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.69")
 	public := freeport.At(t, ip)
-	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	web := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			_ = http.NewResponseController(w).EnableFullDuplex()
 			w.WriteHeader(http.StatusRequestEntityTooLarge)

@@ -7,7 +7,6 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -171,7 +170,7 @@ func TestTrustStoreReachesBackEnds(t *testing.T) {
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.125")
 	back, other := testkit.NewIdentity("localhost"), testkit.NewIdentity("other")
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Remote-User", "joe") }))
+	server := freeport.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Remote-User", "joe") }))
 	server.Config.ErrorLog = log.New(io.Discard, "", 0) // it is not trusted throughout
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{back.Cert}}
 	server.StartTLS()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -248,7 +247,7 @@ func TestVoucherIsForOneService(t *testing.T) {
 // A back end is told by the gateway alone who its client is.
 func TestBackEndLearnsUser(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.123")
-	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%q %q %q", r.Header["X-User"], r.Header["X_user"], r.Header["X-Roles"])
 	}))
 	defer back.Close()

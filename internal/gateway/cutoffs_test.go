@@ -221,7 +221,7 @@ func TestCompressedMessageOfMaximumSizeReachesBackend(t *testing.T) { // not par
 	for _, strategy := range []string{"immediate", "deferred"} {
 		t.Run(strategy, func(t *testing.T) {
 			t.Parallel()
-			l, err := net.Listen("tcp", ip+":0")
+			l, err := net.Listen("tcp", freeport.At(t, ip))
 			if err != nil {
 				t.Fatal(err)
 			}

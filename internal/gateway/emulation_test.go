@@ -233,7 +233,7 @@ func TestEventStreams(t *testing.T) { overBoth(t, emulationConfig, eventStreams)
 
 func eventStreams(t *testing.T, running func(*testing.T, int) string) {
 	noLeaks(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,7 +23,7 @@ const accepts = "Accept: text/event-stream"
 
 // newsroom is a back end that says the same thing again and again to each member.
 func newsroom(t *testing.T) (addr string) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +204,7 @@ func TestEventSourceWithoutAConnection(t *testing.T) {
 func TestEventSourceAtHTTPBalancer(t *testing.T) {
 	t.Parallel()
 	heads := make(chan http.Header, 10)
-	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		heads <- r.Header
 		w.Header().Set("Content-Type", "text/event-stream")
 		io.WriteString(w, "data:news\n\n")

@@ -118,7 +118,7 @@ func TestBackEndDropsConnections(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.40")
 	for _, how := range []string{"closed", "reset"} {
 		t.Run(how, func(t *testing.T) {
-			l, err := net.Listen("tcp", ip+":0")
+			l, err := net.Listen("tcp", freeport.At(t, ip))
 			if err != nil {
 				t.Fatal(err)
 			}

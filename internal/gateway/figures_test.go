@@ -75,7 +75,7 @@ func (g *Gateway) wants(t *testing.T, want scraped) {
 // A member says of its clients, back ends and itself what is so.
 func TestFigures(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.61")
-	back, err := net.Listen("tcp", ip+":0")
+	back, err := net.Listen("tcp", freeport.At(t, ip))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -93,7 +92,7 @@ func TestFollowerStaysInAStorm(t *testing.T) {
 func TestFollowerStaysAfterItsBackendHasAnswered(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int64
-	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	backend := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		asked.Add(1)
 		w.WriteHeader(http.StatusTeapot)
 	}))

@@ -3,7 +3,6 @@ package gateway
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -14,7 +13,7 @@ import (
 func recorder(t *testing.T, answer func(h http.Header, r *http.Request)) (url string, seen chan string) {
 	t.Helper()
 	seen = make(chan string, 10)
-	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		seen <- strings.TrimSpace(r.Method + " " + r.RequestURI + " " + r.Header.Get("Origin"))
 		if answer != nil {
 			answer(w.Header(), r)

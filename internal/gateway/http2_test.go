@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -21,7 +20,7 @@ import (
 // http2Client starts a gateway before a back end, and returns a client with one connection over HTTP/2
 // and where the back end's pages are.
 func http2Client(t *testing.T, ip string, backend http.HandlerFunc) (*http.Client, string) {
-	b := httptest.NewServer(backend)
+	b := freeport.NewServer(t, backend)
 	t.Cleanup(b.Close)
 	id := testkit.NewIdentity(ip)
 	at := freeport.At(t, ip)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +16,7 @@ import (
 // proxied runs a gateway with an http.proxy in front of h and connects to it.
 func proxied(t *testing.T, ip string, h http.HandlerFunc) (c net.Conn, at string) {
 	t.Helper()
-	back := httptest.NewServer(h)
+	back := freeport.NewServer(t, h)
 	t.Cleanup(back.Close)
 	at = freeport.At(t, ip)
 	start(t, "<service><name>proxy</name><accept>http://"+at+"/</accept><connect>"+back.URL+"/</connect><type>http.proxy</type></service>")

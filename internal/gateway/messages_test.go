@@ -15,7 +15,7 @@ import (
 func TestBroadcastOfLines(t *testing.T) {
 	t.Parallel()
 	at := freeport.At(t, freeport.Loopback("127.0.0.158"))
-	l, err := net.Listen("tcp", freeport.Loopback("127.0.0.158")+":0")
+	l, err := net.Listen("tcp", freeport.At(t, freeport.Loopback("127.0.0.158")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 const optionalBind = "<kz:bind.optional>on</kz:bind.optional>"
@@ -31,7 +33,7 @@ func TestOptionalPortIsSkippedUntilAReloadFindsItFree(t *testing.T) {
 
 func TestPortIsRequiredIfOneOfItsServicesNeedsIt(t *testing.T) {
 	t.Parallel()
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

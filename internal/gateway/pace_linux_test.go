@@ -3,7 +3,6 @@ package gateway
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -54,7 +53,7 @@ func TestPassedPagesArePaced(t *testing.T) {
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.63")
 	text := strings.Repeat("0123456789", 60_000)
-	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) }))
+	back := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) }))
 	defer back.Close()
 	at := freeport.At(t, ip)
 	start(t, "<service><name>proxy</name><accept>http://"+at+"/</accept><connect>"+back.URL+"/</connect><type>http.proxy</type>"+

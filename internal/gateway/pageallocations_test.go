@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // The race detector makes pools drop buffers. Not parallel, because the allocations of the whole process count.
@@ -67,7 +68,7 @@ func TestProxiedPageWithAccessLogAllocatesNothing(t *testing.T) {
 // fixedPage returns the address of a backend that serves one connection, and allocates nothing for a request.
 func fixedPage(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,6 @@ import (
 	"math/big"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -94,7 +93,7 @@ func TestSecureBackEnd(t *testing.T) {
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.64")
 	cert, der := certificate(t, "127.0.0.1")
-	back := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back := freeport.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Write([]byte("secret of " + r.URL.Path))
 	}))
 	back.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}

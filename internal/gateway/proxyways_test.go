@@ -3,13 +3,13 @@ package gateway
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // A proxyWay is how clients reach a proxy or an http.proxy. All come through a trusted proxy.
@@ -53,7 +53,7 @@ type arrival struct {
 
 // tokenRealm is the realm "demo".
 func tokenRealm(t *testing.T) string {
-	logins := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	logins := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer secret-")
 		if !ok {
 			w.WriteHeader(http.StatusUnauthorized)

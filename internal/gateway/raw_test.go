@@ -127,7 +127,7 @@ func TestSeveralConnects(t *testing.T) {
 // feed says "news" over and over to whoever connects; it gives its port.
 func feed(t *testing.T, ip string) int {
 	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	l, err := net.Listen("tcp", freeport.At(t, ip))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -271,7 +271,7 @@ func rawEcho(t *testing.T, addr, target, frames string, n int) string {
 func TestPreparedConnections(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.58")
 	at := freeport.At(t, ip)
-	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	l, err := net.Listen("tcp", freeport.At(t, ip))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -42,7 +41,7 @@ func TestSlowAndDeadLoginServers(t *testing.T) {
 	const clients = 3 * asked
 	var asking, most atomic.Int32
 	release := make(chan struct{})
-	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	slow := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := asking.Add(1)
 		for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
 		}
@@ -104,7 +103,7 @@ func TestTokenEnds(t *testing.T) {
 	}
 	key.Set(jwk.KeyIDKey, "one")
 	public, _ := key.PublicKey()
-	keys := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	keys := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(map[string]any{"keys": []any{public}})
 	}))
 	defer keys.Close()

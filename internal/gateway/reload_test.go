@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"os"
 	"runtime"
@@ -89,7 +88,7 @@ func localAddr(t *testing.T) string { return hostPort("127.0.0.1", freeport.New(
 
 // namedSite responds with its name. At /slow it sends that, and the rest when release is closed.
 func namedSite(t *testing.T, name string, release <-chan struct{}) string {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, name)
 		if r.URL.Path == "/slow" {
 			_ = http.NewResponseController(w).Flush()
@@ -177,7 +176,7 @@ func TestRequestOfRemovedServiceIsAbortedAtTheDrainTimeout(t *testing.T) {
 func TestReloadThatCannotBindChangesNothing(t *testing.T) {
 	t.Parallel()
 	at, free := localAddr(t), localAddr(t)
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +226,7 @@ func TestBackendLimitHoldsAcrossGenerations(t *testing.T) {
 	t.Parallel()
 	var open, most atomic.Int32
 	release := make(chan struct{})
-	backend := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	backend := freeport.NewServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/work" {
 			if n := open.Add(1); n > most.Load() {
 				most.Store(n)

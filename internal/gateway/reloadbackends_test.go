@@ -13,6 +13,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -27,7 +28,7 @@ func newChatServer(t *testing.T, name string) *chatServer {
 // newChatServerWith has pages serve the requests that are no handshakes.
 func newChatServerWith(t *testing.T, name string, pages http.HandlerFunc) *chatServer {
 	s := new(chatServer)
-	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s.Server = freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") == "" {
 			pages(w, r)
 			return

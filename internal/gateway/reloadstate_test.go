@@ -96,7 +96,7 @@ func TestCountersOfARemovedServiceKeepTheirValues(t *testing.T) {
 func TestDiscardedGenerationLeavesTheProcessAsItWas(t *testing.T) {
 	t.Parallel()
 	at, port, backend := localAddr(t), freeport.New(t), newChatServer(t, "one")
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -37,7 +36,7 @@ func dialRaw(t *testing.T, at string) (*net.TCPConn, *bufio.Reader) {
 // rawBackEnd has serve handle each request, whose head has been read, and returns the back end's URL.
 func rawBackEnd(t *testing.T, serve func(c *net.TCPConn, in *bufio.Reader, r *http.Request)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +54,7 @@ func rawBackEnd(t *testing.T, serve func(c *net.TCPConn, in *bufio.Reader, r *ht
 func TestRequestBodyIsNeverARequest(t *testing.T) {
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.170")
-	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/smuggled":
 			t.Errorf("the back end got the body as a request")
@@ -234,7 +233,7 @@ func TestFullDuplex(t *testing.T) {
 // A client may half-close behind its request, also after a slow upload and while a login server is asked.
 func TestHalfCloseBehindARequest(t *testing.T) {
 	t.Parallel()
-	back := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	back := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body)
 		time.Sleep(400 * time.Millisecond)
 		w.Write(text)

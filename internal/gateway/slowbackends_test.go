@@ -3,7 +3,6 @@ package gateway
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"sync"
@@ -21,7 +20,7 @@ import (
 // if it is slow throughout. It opens WebSockets, and says nothing there.
 func slowServer(t *testing.T, throughout bool) (at string, pages *atomic.Int32) {
 	pages = new(atomic.Int32)
-	s := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+	s := freeport.NewServer(t, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" {
 			defer pages.Add(1)
 		}
@@ -100,7 +99,7 @@ func TestSlowBackEnd(t *testing.T) {
 // A back end may answer, and say that it cannot do its work: as a web server does whose application is gone.
 func TestFaultyBackEnd(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.45")
-	s := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusBadGateway) }))
+	s := freeport.NewServer(t, http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusBadGateway) }))
 	defer s.Close()
 	at := freeport.At(t, ip)
 	g := start(t, fmt.Sprintf("<service><name>shop</name><accept>http://%s/</accept><connect>%s/</connect><type>http.proxy</type></service>", at, s.URL))

@@ -242,7 +242,7 @@ type snapshotRig struct {
 const tunnelName = "tcp://office.invalid:5432"
 
 func newSnapshotRig(t *testing.T) *snapshotRig {
-	l, err := net.Listen("tcp4", "127.0.0.1:0") // the kernel accepts for it
+	l, err := net.Listen("tcp4", freeport.At(t, "127.0.0.1")) // the kernel accepts for it
 	if err != nil {
 		t.Fatal(err)
 	}

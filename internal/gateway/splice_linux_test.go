@@ -207,7 +207,7 @@ func TestSpliceStopsAtTheLimitOfARequestBody(t *testing.T) {
 // startBulkTCPProxy returns a proxy whose backend reads bulk up to a half-close, and then sends it.
 func startBulkTCPProxy(t *testing.T, options string) (g *Gateway, at string) {
 	t.Helper()
-	l := testkit.Must(net.Listen("tcp", "127.0.0.1:0"))
+	l := testkit.Must(net.Listen("tcp", freeport.At(t, "127.0.0.1")))
 	handle(t, l, func(c net.Conn) {
 		wantBulk(t, c)
 		c.Write(bulk())

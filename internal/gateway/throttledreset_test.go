@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -39,7 +40,7 @@ func TestClientLimitsReleaseAThrottledClientAtItsReset(t *testing.T) {
 // Writes to the closed socket fail while the backlog is still held.
 func TestClientLimitsDeliverTheBacklogOfAClosedClient(t *testing.T) {
 	t.Parallel()
-	at, backend := localAddr(t), testkit.Must(net.Listen("tcp", "127.0.0.1:0"))
+	at, backend := localAddr(t), testkit.Must(net.Listen("tcp", freeport.At(t, "127.0.0.1")))
 	defer backend.Close()
 	g := start(t, fmt.Sprintf("<service><name>slow</name><accept>tcp://%s</accept><connect>tcp://%s</connect><type>proxy</type>"+
 		"<accept-options><kz:client.byte.rate>100</kz:client.byte.rate></accept-options></service>", at, backend.Addr()))

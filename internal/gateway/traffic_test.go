@@ -214,7 +214,7 @@ func TestSessionsAreListedAndClosed(t *testing.T) {
 
 // silentServer takes connections and never answers.
 func silentServer(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ type shopServer struct {
 
 func newShopServer(t *testing.T, name string) *shopServer {
 	s := new(shopServer)
-	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s.Server = freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/health" && s.ill.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
@@ -157,7 +157,7 @@ func TestWebSocketFollowsTheSession(t *testing.T) {
 	var connects string
 	reached := make(chan string, 1)
 	for _, name := range []string{"1", "2", "3"} {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if key := r.Header.Get("Sec-WebSocket-Key"); key != "" {
 				w.Header().Set("Connection", "Upgrade")
 				w.Header().Set("Upgrade", "websocket")

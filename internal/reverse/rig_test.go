@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -163,7 +164,7 @@ type relayed struct {
 }
 
 func newRelay(t testing.TB, to ...netip.AddrPort) *relay {
-	ln := testkit.Must(net.Listen("tcp", "127.0.0.1:0"))
+	ln := testkit.Must(net.Listen("tcp", freeport.At(t, "127.0.0.1")))
 	r := &relay{addr: ln.Addr().(*net.TCPAddr).AddrPort()}
 	t.Cleanup(func() { ln.Close(); r.cut() })
 	go func() {

@@ -38,7 +38,7 @@ func has(open, opened int, others ...api.Member) answers {
 
 // An upgrade fails for what is missing without anybody having ended it, and for nothing else.
 func TestUpgradeMissesWhatWasLost(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

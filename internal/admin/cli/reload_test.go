@@ -3,10 +3,10 @@ package cli
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // The end of a reload is found when the member has another id then, and when another member answers
@@ -26,7 +26,7 @@ func TestReloadFindsItsMember(t *testing.T) {
 				json.NewEncoder(w).Encode(api.Reload{Number: number, State: api.Reloaded})
 			})
 		}
-		s := httptest.NewServer(mux)
+		s := freeport.NewServer(t, mux)
 		g := &gateway{name: "gw", base: s.URL + "/", http: s.Client(), ctx: t.Context()}
 		if v, err := g.reload(api.Member{ID: "gw1", Self: true}, false, nil); err != nil || v.Number != asked || v.State != api.Reloaded {
 			t.Errorf("%s: %+v, %v", name, v, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
@@ -91,7 +92,7 @@ func TestDialThroughAProxy(t *testing.T) {
 		"TLS later": {"wss", "HTTP/1.1 407 Who?\r\n\r\n", []string{"407"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := testkit.Must(net.Listen("tcp", "127.0.0.1:0"))
+			l := testkit.Must(net.Listen("tcp", freeport.At(t, "127.0.0.1")))
 			defer l.Close()
 			e := testkit.Must(engine.New(engine.Options{Loops: 1}))
 			defer func() { _ = e.Stop(context.Background()) }()

@@ -5,18 +5,18 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // A back end works while it answers its page with 2xx. Without a page it is enough that it can be connected.
 func TestProbe(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/health":
 			w.WriteHeader(http.StatusEarlyHints)
@@ -57,7 +57,7 @@ func TestProbeTellsAStrictServerFromADeadForwarder(t *testing.T) {
 		scheme         string
 		reads, healthy bool
 	}{{"ws", true, true}, {"tcp", true, true}, {"http", true, false}, {"ws", false, false}, {"tcp", false, false}} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 		if err != nil {
 			t.Fatal(err)
 		}

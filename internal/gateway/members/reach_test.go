@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -113,7 +114,7 @@ func TestSilentDoorHoldsUpNobody(t *testing.T) {
 	t.Parallel()
 	k := newDoorkeeper(t)
 	listen := func() net.Listener {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 		if err != nil {
 			t.Fatal(err)
 		}

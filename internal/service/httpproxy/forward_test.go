@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
@@ -151,7 +151,7 @@ func TestResponsePassesThrough(t *testing.T) {
 
 func TestBackendFailures(t *testing.T) {
 	refused := func() string {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 		check(t, err)
 		defer l.Close()
 		return "http://" + l.Addr().String() + "/"
@@ -221,7 +221,7 @@ func TestShortResponseIsCut(t *testing.T) {
 func TestKeepAlive(t *testing.T) {
 	var conns atomic.Int32
 	closing := make(chan bool, 1)
-	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { closing <- r.Close }))
+	srv := freeport.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { closing <- r.Close }))
 	srv.Config.ConnState = func(_ net.Conn, s http.ConnState) {
 		if s == http.StateNew {
 			conns.Add(1)

@@ -7,17 +7,18 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // A server that logs in connections, as IIS does with NTLM and Negotiate, serves everybody on such a
 // connection as the user who has logged in (RFC 4559 §6): it belongs to that user's client alone.
 func TestLoginOfAConnectionIsItsClientsAlone(t *testing.T) {
 	type connKey struct{}
-	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := freeport.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user := r.Context().Value(connKey{}).(*string)
 		if _, name, ok := strings.Cut(r.Header.Get("Authorization"), " "); ok {
 			*user = name

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
@@ -147,7 +147,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 
 func backend(t testing.TB, h http.HandlerFunc) string {
 	t.Helper()
-	srv := httptest.NewServer(h)
+	srv := freeport.NewServer(t, h)
 	t.Cleanup(srv.Close)
 	return srv.URL + "/"
 }
@@ -155,7 +155,7 @@ func backend(t testing.TB, h http.HandlerFunc) string {
 // rawBackend gives each accepted connection to fn and closes it afterwards.
 func rawBackend(t testing.TB, fn func(c net.Conn, r *bufio.Reader)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	check(t, err)
 	var all sync.WaitGroup
 	all.Go(func() {

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -101,7 +101,7 @@ func TestUsersOfAStoppedServerSpreadAndStay(t *testing.T) {
 	var targets []Target
 	var sessions atomic.Int32
 	for i := range 4 {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		server := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if _, err := r.Cookie("sid"); err != nil {
 				http.SetCookie(w, &http.Cookie{Name: "sid", Value: fmt.Sprint("session", sessions.Add(1))})
 			}

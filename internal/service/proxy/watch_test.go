@@ -111,7 +111,7 @@ func TestNoWatch(t *testing.T) {
 // A back end that can be connected but not spoken to is not back.
 func TestWatchFinishesOpening(t *testing.T) {
 	noLeak(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
