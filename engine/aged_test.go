@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestSlowReadersQueueAllocatesNothingAfterManySmallMessages(t *testing.T) {
@@ -38,7 +40,7 @@ func TestSlowReadersQueueAllocatesNothingAfterManySmallMessages(t *testing.T) {
 	}
 
 	got := make([]byte, len(large))
-	n := testing.AllocsPerRun(50, func() {
+	n := testkit.AllocsPerRun(50, func() {
 		if _, err := nc.Write(got[:1]); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -45,7 +46,7 @@ func TestEchoAllocatesNothing(t *testing.T) {
 			for range 100 {
 				once()
 			}
-			if n := testing.AllocsPerRun(300, once); n > 0 {
+			if n := testkit.AllocsPerRun(300, once); n > 0 {
 				t.Errorf("%v allocations per echo, want 0", n)
 			}
 		})
@@ -80,7 +81,7 @@ func TestTLSEchoAllocatesNothing(t *testing.T) {
 				for range 100 {
 					once()
 				}
-				if n := testing.AllocsPerRun(300, once); n > 0 {
+				if n := testkit.AllocsPerRun(300, once); n > 0 {
 					t.Errorf("%v allocations per echo, want 0", n)
 				}
 			})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // The race detector makes pools drop buffers. Not parallel, because the allocations of the whole process count.
@@ -44,12 +45,12 @@ func TestProxiedPageWithAccessLogAllocatesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = c.Close() }()
-			_ = c.SetDeadline(time.Now().Add(time.Minute))
 
 			const runs = 2000
 			request := []byte("GET /page?a=b HTTP/1.1\r\nHost: " + at + "\r\nUser-Agent: Mozilla/5.0 (\"é\")\r\nAccept: */*\r\nConnection: keep-alive\r\nCookie: a=b\r\n\r\n")
 			space := make([]byte, 4096)
-			n := testing.AllocsPerRun(runs, func() {
+			n := testkit.AllocsPerRun(runs, func() {
+				_ = c.SetDeadline(time.Now().Add(patience))
 				if _, err := c.Write(request); err != nil || !readUntil(c, space, "the page") {
 					t.Fatal("no response:", err)
 				}

@@ -5,6 +5,8 @@ package reverse
 import (
 	"io"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // Pools drop what they hold under the race detector.
@@ -13,7 +15,7 @@ func TestMessageAllocatesNothing(t *testing.T) {
 	newTestInner(t, "inner", o.addr)
 	c, _ := o.client(t)
 	b := make([]byte, 200)
-	if n := testing.AllocsPerRun(3000, func() {
+	if n := testkit.AllocsPerRun(3000, func() {
 		c.Write(b)
 		if _, err := io.ReadFull(c, b); err != nil {
 			t.Fatal(err)
