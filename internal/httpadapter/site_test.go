@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func serve(t *testing.T, o httpadapter.Options, h http.HandlerFunc) *sitetest.Server {
@@ -197,12 +198,13 @@ func TestHalfClosedClientGetsItsResponse(t *testing.T) {
 
 func TestMaxConcurrent(t *testing.T) {
 	var running atomic.Int32
-	release := make(chan struct{})
+	held, release := context.WithCancel(t.Context())
+	defer release()
 	s := serve(t, httpadapter.Options{MaxConcurrent: 2}, func(http.ResponseWriter, *http.Request) {
 		if n := running.Add(1); n > 2 {
 			t.Errorf("%d requests at once", n)
 		}
-		<-release
+		<-held.Done()
 		running.Add(-1)
 	})
 	var clients []io.Reader
@@ -210,7 +212,8 @@ func TestMaxConcurrent(t *testing.T) {
 		clients = append(clients, s.Dial(t, get))
 	}
 	s.Raw(t, "OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n") // the loop has seen the others
-	close(release)
+	testkit.Eventually(t, "two requests run at once", func() bool { return running.Load() >= 2 })
+	release()
 	for _, c := range clients {
 		if got, _ := io.ReadAll(c); !bytes.HasPrefix(got, []byte(head)) {
 			t.Errorf("got %q", got)

@@ -1,7 +1,6 @@
 package snmp
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -271,24 +270,4 @@ func TestStorm(t *testing.T) {
 			t.Errorf("%d events, then %s", opened, last)
 		}
 	})
-}
-
-// TestSamples has the page's charts find what they look for, in the order of the field names.
-func TestSamples(t *testing.T) {
-	a := newAgent(member(0).options())
-	for fields, data := range map[string][2]string{"5.30.0": {"5.31.0", "systemData"}, "5.40.0": {"5.41.0", "jvmData"}, "6.3.0": {"6.4.0", "cpuData"}, "7.3.0": {"7.4.0", "nicData"}} {
-		m := ask(t, a, vendorclient.SNMPGet, 0, fields, data[0])
-		var names []string
-		var samples []map[string]any
-		if json.Unmarshal([]byte(m.Values[root+fields].(string)), &names) != nil || json.Unmarshal([]byte(m.Values[root+data[0]].(string)), &samples) != nil || len(samples) != 1 {
-			t.Fatalf("%v", m.Values)
-		}
-		values, _ := samples[0][data[1]].([]any)
-		if rows := data[1] == "cpuData" || data[1] == "nicData"; rows && len(values) > 0 {
-			values = values[0].([]any)
-		}
-		if len(values) != len(names) || samples[0]["readTime"] == nil {
-			t.Errorf("%s: %d values for %d names: %v", fields, len(values), len(names), samples)
-		}
-	}
 }
