@@ -31,6 +31,7 @@ import (
 	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // connectLine is where 'kzfast new' says how to connect.
@@ -62,7 +63,7 @@ func (n neighbour) dial(t *testing.T, uri string) (answer string, err error) {
 	here := func(_ context.Context, host string) ([]netip.Addr, error) {
 		return []netip.Addr{netip.MustParseAddr(n.at)}, nil
 	}
-	c, err := client.Dial(ctx, uri, client.Options{TLS: n.trust, LookupNetIP: here})
+	c, err := client.Dial(ctx, uri, client.Options{TLS: n.trust, LookupNetIP: here, AnswerTimeout: testkit.Patience, HandshakeTimeout: testkit.Patience})
 	if err != nil {
 		return "", err
 	}

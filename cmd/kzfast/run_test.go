@@ -22,6 +22,7 @@ import (
 
 	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A shell runs kzfast in an empty directory, with a runtime directory of its own.
@@ -100,14 +101,14 @@ func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
 			if got, want := timestamp.MatchString(log), way == "environment"; got != want {
 				t.Errorf("timestamps: %v, want %v:\n%s", got, want, log)
 			}
-			c, err := client.Dial(t.Context(), uri, client.Options{})
+			c, err := client.Dial(t.Context(), uri, client.Options{AnswerTimeout: testkit.Patience, HandshakeTimeout: testkit.Patience})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer c.Close(closeNormal, "")
 			s.expect(0, "echo", "services")
 			s.expect(0, uri, "config")
-			leaver, err := client.Dial(t.Context(), uri, client.Options{})
+			leaver, err := client.Dial(t.Context(), uri, client.Options{AnswerTimeout: testkit.Patience, HandshakeTimeout: testkit.Patience})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -81,7 +81,7 @@ func TestGoClientCompresses(t *testing.T) {
 	at := freeport.At(t, freeport.Loopback("127.0.0.159"))
 	start(t, "<service><name>echo</name><accept>ws://"+at+"/echo</accept><type>echo</type>"+
 		"<accept-options><kz:ws.compression>enabled</kz:ws.compression></accept-options></service>")
-	c, err := client.Dial(t.Context(), "ws://"+at+"/echo", client.Options{Compress: true})
+	c, err := client.Dial(t.Context(), "ws://"+at+"/echo", client.Options{Compress: true, AnswerTimeout: patience, HandshakeTimeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}

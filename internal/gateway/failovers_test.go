@@ -35,7 +35,7 @@ func TestMovesAreCounted(t *testing.T) {
 	}))
 	g := start(t, "<service><name>chat</name><accept>ws://"+at+"/chat</accept><connect>ws://"+back+"/</connect><type>proxy</type>"+
 		"<properties><kz:handover>resume</kz:handover></properties></service>")
-	c, err := client.Dial(t.Context(), "ws://"+at+"/chat", client.Options{})
+	c, err := client.Dial(t.Context(), "ws://"+at+"/chat", client.Options{AnswerTimeout: patience, HandshakeTimeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}

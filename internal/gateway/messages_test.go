@@ -27,7 +27,7 @@ func TestBroadcastOfLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer feed.Close()
-	c, err := client.Dial(t.Context(), "ws://"+at+"/feed", client.Options{})
+	c, err := client.Dial(t.Context(), "ws://"+at+"/feed", client.Options{AnswerTimeout: patience, HandshakeTimeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}

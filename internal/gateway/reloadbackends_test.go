@@ -102,7 +102,7 @@ func chatWith(t *testing.T, at, path string, header http.Header) (reply <-chan s
 	result, done := make(chan string, 1), make(chan struct{})
 	go func() {
 		defer close(done)
-		c, err := client.Dial(ctx, "ws://"+at+"/"+path+"/", client.Options{Ping: -1, Header: header})
+		c, err := client.Dial(ctx, "ws://"+at+"/"+path+"/", client.Options{Ping: -1, Header: header, AnswerTimeout: patience, HandshakeTimeout: patience})
 		if err != nil {
 			result <- err.Error()
 			return

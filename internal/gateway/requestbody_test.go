@@ -317,14 +317,15 @@ func TestLastBytesBehindAnUpgradeReachAClientThatKeepsSending(t *testing.T) {
 		t.Skip("the socket buffers of this system do not hold the stream: raise net.core.rmem_max to 1 MiB")
 	}
 	got, piece := 0, make([]byte, 8<<10)
-	for err := error(nil); err == nil; time.Sleep(time.Millisecond) {
+	var end error
+	for ; end == nil; time.Sleep(time.Millisecond) {
 		var n int
 		io.WriteString(conn, "a")
-		n, err = in.Read(piece)
+		n, end = in.Read(piece)
 		got += n
 	}
 	if got != size {
-		t.Errorf(integrity.Marker+"the client got %d of %d bytes", got, size)
+		t.Errorf("%sthe client got %d of %d bytes: %v", integrity.MarkRead(end), got, size, end)
 	}
 	eventually(t, "the session to end", func() bool { return g.Sessions() == 0 })
 }

@@ -159,7 +159,7 @@ func eventually(t *testing.T, what string, cond func() bool) {
 func dialAs(t *testing.T, ip, uri string, edit ...func(*client.Options)) (*client.Conn, error) {
 	t.Helper()
 	o := client.Options{
-		Ping: -1, MaxRedirects: 3,
+		Ping: -1, MaxRedirects: 3, AnswerTimeout: patience, HandshakeTimeout: patience,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			_, port, _ := net.SplitHostPort(address)
 			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(ip, port))
@@ -171,9 +171,11 @@ func dialAs(t *testing.T, ip, uri string, edit ...func(*client.Options)) (*clien
 	for _, fn := range edit {
 		fn(&o)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	c, err := client.Dial(ctx, uri, o)
+	c, err := testkit.RetryIfStalled(t, func() (*client.Conn, error) {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		return client.Dial(ctx, uri, o)
+	})
 	if err == nil {
 		t.Cleanup(func() { c.Close(1000, "") })
 	}

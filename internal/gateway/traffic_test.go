@@ -162,8 +162,11 @@ func TestSessionsAreListedAndClosed(t *testing.T) {
 	at := freeport.At(t, ip)
 	g := start(t, s.realm("Basic", "")+echoAt("echo", "ws://"+at+"/echo", "")+
 		"<service><name>closed</name><accept>ws://"+at+"/closed</accept><type>echo</type>"+protected+"</service>"+
-		"<service><name>slow</name><accept>http://"+at+"/slow/</accept><connect>http://"+silentServer(t)+"/</connect><type>http.proxy</type></service>")
+		"<service><name>slow</name><accept>http://"+at+"/slow/</accept><connect>http://"+silentServer(t)+"/</connect><type>http.proxy</type>"+
+		"<properties><kz:response.timeout>0</kz:response.timeout></properties></service>")
+	earliest := time.Now().Add(-time.Second) // the clock of a loop is coarse
 	joe := mustEcho(t, ip, "ws://"+at+"/closed", func(o *client.Options) { o.Header = http.Header{"Authorization": {"Basic " + token("joe")}} })
+	latest := time.Now().Add(time.Second)
 	for range many {
 		c, err := net.Dial("tcp", at)
 		if err != nil {
@@ -194,7 +197,7 @@ func TestSessionsAreListedAndClosed(t *testing.T) {
 	if len(seen) != many+2 {
 		t.Errorf("%d ids for %d sessions", len(seen), many+2)
 	}
-	if his.User != "joe" || his.Transport != "ws" || his.BytesIn != 5 || his.MessagesOut != 1 || his.Client.Addr().String() != "127.0.0.1" || time.Since(his.Opened).Abs() > time.Minute {
+	if his.User != "joe" || his.Transport != "ws" || his.BytesIn != 5 || his.MessagesOut != 1 || his.Client.Addr().String() != "127.0.0.1" || his.Opened.Before(earliest) || his.Opened.After(latest) {
 		t.Errorf("joe's session is %+v", his)
 	}
 	if slow.Transport != "http" || slow.Type != "http.proxy" {

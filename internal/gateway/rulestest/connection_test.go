@@ -29,6 +29,10 @@ const downloadBuffer = 128 << 10
 
 // dial returns a connection that is closed when the test ends.
 func (s *site) dial(id identity) (*connection, error) {
+	return testkit.RetryIfStalled(s.t, func() (*connection, error) { return s.dialOnce(id) })
+}
+
+func (s *site) dialOnce(id identity) (*connection, error) {
 	network := "tcp"
 	if s.carrier == udpFlow {
 		network = "udp"

@@ -104,9 +104,11 @@ func (m *member) stop() {
 // call sends a request to the admin API, and returns the body of a successful response.
 func (m *member) call(method, target, body string) string {
 	m.t.Helper()
-	req := testkit.Must(http.NewRequest(method, "http://kzfast"+target, strings.NewReader(body)))
-	req.Header.Set("X-Requested-With", "kzfast")
-	res, err := m.admin.Do(req)
+	res, err := testkit.RetryIfStalled(m.t, func() (*http.Response, error) {
+		req := testkit.Must(http.NewRequest(method, "http://kzfast"+target, strings.NewReader(body)))
+		req.Header.Set("X-Requested-With", "kzfast")
+		return m.admin.Do(req)
+	})
 	if err != nil {
 		m.t.Fatal(err)
 	}

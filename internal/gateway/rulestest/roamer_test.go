@@ -12,6 +12,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A resumption is a way in which a client continues its session.
@@ -46,12 +47,21 @@ const (
 
 // request sends the first request or a return at address.
 func (r *roamer) request(address string, lines ...string) *http.Response {
-	s := *r.site
-	s.t.Helper()
-	s.address = address
-	conn, err := s.dial(r.who)
+	r.site.t.Helper()
+	res, err := testkit.RetryIfStalled(r.site.t, func() (*http.Response, error) { return r.requestOnce(address, lines) })
 	if err != nil {
-		s.t.Fatal(err)
+		r.site.t.Fatal(err)
+	}
+	r.body = bufio.NewReader(res.Body)
+	return res
+}
+
+func (r *roamer) requestOnce(address string, lines []string) (*http.Response, error) {
+	s := *r.site
+	s.address = address
+	conn, err := s.dialOnce(r.who)
+	if err != nil {
+		return nil, err
 	}
 	r.conn = conn
 	conn.socket.SetDeadline(time.Now().Add(*patience))
@@ -62,12 +72,7 @@ func (r *roamer) request(address string, lines ...string) *http.Response {
 	} else if r.by == byOffset && r.id != "" {
 		req.URL.RawQuery = ".kresume=" + r.id
 	}
-	res, err := conn.roundTrip(req)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	r.body = bufio.NewReader(res.Body)
-	return res
+	return conn.roundTrip(req)
 }
 
 // begin opens a session at the first member, and receives one message.
