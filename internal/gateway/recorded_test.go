@@ -30,6 +30,7 @@ func TestRecorded(t *testing.T) {
 		}, nil
 	}, Other: map[string]string{
 		"loop.4.0.Counts.LastFault": "its text is in Fault", "background.Counts.Requests.0.Counts.LastFault": "its text is in Fault",
+		"loop.4.1.Counts.LastFault": "its text is in Fault",
 	}})
 }
 
