@@ -18,7 +18,7 @@ import (
 // Compressed responses go through an upgrade. A rollback to 1.2.0, which could not continue them, waits for them.
 func TestUpgradeKeepsCompressedResponses(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	old, now := harness.Release120.Program(t), harness.Kzfast(t)
 	r, root := harness.NewRig(t, 1), t.TempDir()
 	m := r.Members[0]
 	noise := make([]byte, downloadBytes/2)

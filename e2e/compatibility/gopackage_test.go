@@ -17,9 +17,8 @@ import (
 )
 
 // A program that was written for package client of any release compiles with this tree's: each
-// name is there, with its type.
+// name is there, with its type. The test compiles packages, so it does not run in parallel.
 func TestReleasesGoPackage(t *testing.T) {
-	t.Parallel()
 	is := exported(t, "..")
 	for _, r := range harness.Releases {
 		was := exported(t, r.Source(t))
@@ -39,7 +38,7 @@ func exported(t *testing.T, folder string) map[string]string {
 	t.Helper()
 	const path = "github.com/kzfast/kzfast/client"
 	list := exec.Command("go", "list", "-trimpath", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", path)
-	list.Dir = folder
+	list.Dir, list.Env = folder, append(os.Environ(), "CGO_ENABLED=0") // as the programs are built, to share Go's cache
 	files := make(map[string]string)
 	for line := range strings.Lines(harness.Output(t, list) + "\n") {
 		name, file, _ := strings.Cut(strings.TrimSpace(line), " ")

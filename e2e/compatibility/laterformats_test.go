@@ -3,7 +3,9 @@
 package compatibility
 
 import (
+	"maps"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,8 +32,8 @@ var moreToSay = []harness.Change{
 
 // Members of the next release, which says more in every format, are one cluster with those of this one.
 func TestReleasesLaterMembers(t *testing.T) {
-	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.4.0", moreToSay...)
+	buildThenParallel(t, withMoreFields)
+	now, later := harness.Kzfast(t), withMoreFields.program
 	f := harness.NewFleet(t, harness.FleetSpec{Extra: relayedEcho, Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}})
 	f.Members[0].Program, f.Members[2].Program = later, later
 	f.Start()
@@ -50,23 +52,24 @@ func TestReleasesLaterMembers(t *testing.T) {
 
 // A member is refused for its release. Operators hear of it within seconds, with both releases and what to do.
 func TestReleasesRefused(t *testing.T) {
-	t.Parallel()
+	byFormat := map[string]*laterRelease{
+		"metadata":        withFormat("99.5.0", `Format{"metadata of members", 1, 1}`, `Format{"metadata of members", 2, 2}`),
+		"links":           withFormat("99.6.0", `Format{"links", 1, 2}`, `Format{"links", 3, 3}`),
+		"relayed clients": withFormat("99.7.0", `Format{"relayed clients", 1, 2}`, `Format{"relayed clients", 3, 3}`),
+	}
+	buildThenParallel(t, slices.Collect(maps.Values(byFormat))...)
 	const within = 10 * time.Second
 	now := releaseOf(t, harness.Kzfast(t))
-	for _, c := range []struct{ version, about, before, after string }{
-		{"99.5.0", "metadata", `Format{"metadata of members", 1, 1}`, `Format{"metadata of members", 2, 2}`},
-		{"99.6.0", "links", `Format{"links", 1, 2}`, `Format{"links", 3, 3}`},
-		{"99.7.0", "relayed clients", `Format{"relayed clients", 1, 2}`, `Format{"relayed clients", 3, 3}`},
-	} {
-		t.Run(c.about, func(t *testing.T) {
+	for format, later := range byFormat {
+		t.Run(format, func(t *testing.T) {
 			t.Parallel()
 			f := harness.NewFleet(t, harness.FleetSpec{Members: 2, Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}})
-			f.Members[0].Program = harness.LaterRelease(t, c.version, harness.Change{File: "internal/reload/formats/formats.go", Before: c.before, After: c.after})
+			f.Members[0].Program = later.program
 			for _, m := range f.Members {
 				m.Start()
 			}
 			began := time.Now()
-			f.WantAlarm(f.Members[1], "member_release", c.version, now, c.about, "docs/zero-downtime.md")
+			f.WantAlarm(f.Members[1], "member_release", later.version, now, format, "docs/zero-downtime.md")
 			if took := time.Since(began); took > within {
 				t.Errorf("raised after %v", took)
 			}

@@ -4,9 +4,21 @@
 package compatibility
 
 import (
+	"fmt"
+	"os"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m.Run) }
+// A build can take minutes and starves the tests beside it, so nothing is built while a test's deadline runs. TestMain
+// builds the releases and this tree, and [buildThenParallel] builds the later releases.
+func TestMain(m *testing.M) {
+	harness.Main(func() int {
+		if err := harness.BuildReleasesAndTree(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		return m.Run()
+	})
+}

@@ -13,6 +13,8 @@ var (
 	numbered = harness.Releases[2:]
 	// since110 are the releases that have tunnels and backend handover.
 	since110 = harness.Releases[3:]
+	// since120 are the releases whose upgrade keeps requests in flight.
+	since120 = harness.Releases[4:]
 )
 
 // besideEach runs a test with the program of each release.

@@ -26,7 +26,7 @@ import (
 
 var withGrace = harness.Props("kz:client.grace", "5 minutes")
 
-// A graceCluster has a member of this tree with kz:client.grace, and a member of the latest release, which lacks the option.
+// A graceCluster has a member of this tree with kz:client.grace, and a member of 1.2.0, which lacks the option.
 type graceCluster struct {
 	*harness.Rig
 	now, old *harness.Member
@@ -37,7 +37,7 @@ func newGraceCluster(t *testing.T) *graceCluster {
 	c := &graceCluster{Rig: harness.NewRig(t, 2)}
 	c.now, c.old = c.Members[0], c.Members[1]
 	c.now.Install(harness.Kzfast(t))
-	c.old.Program = harness.Latest.Program(t)
+	c.old.Program = harness.Release120.Program(t)
 	sockets := harness.WSBackend(t, c.now.IP, func(_ *http.Request, ws *harness.WSConn) {
 		for first, payload, err := ws.RawFrame(); err == nil; first, payload, err = ws.RawFrame() {
 			if strings.HasPrefix(string(payload), "\uf0ff") {
@@ -185,7 +185,21 @@ func TestReleasesResumptionInOneCluster(t *testing.T) {
 	}
 }
 
-// A rollback keeps ordinary connections. Resumable sessions end, and their clients are served when they connect again.
+// A resumable WebSocket outlasts a rollback to the latest release and the upgrade from it, and resumes after each.
+func TestReleasesUpgradeKeepsResumableSessions(t *testing.T) {
+	t.Parallel()
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	c := newGraceCluster(t)
+	conn, path := c.chat(c.now, client.Options{})
+	for _, way := range []struct{ from, to string }{{now, old}, {old, now}} {
+		c.now.Upgrade(way.from, way.to)
+		c.wantEcho(conn)
+		path.cut(c.now)
+		c.wantEcho(conn)
+	}
+}
+
+// A rollback to 1.2.0 keeps ordinary connections. Resumable sessions end, and their clients are served when they connect again.
 func TestReleasesResumptionRollback(t *testing.T) {
 	t.Parallel()
 	c := newGraceCluster(t)

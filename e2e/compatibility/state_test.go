@@ -58,24 +58,27 @@ func (s *succession) refused(from, to string, words ...string) {
 	s.undisturbed("after a refused upgrade")
 }
 
+// moreState adds a field to each part of the state, and an open file.
+var moreState = []harness.Change{
+	{File: "internal/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
+	{File: "internal/gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
+	{File: "internal/gateway/handover.go", Before: "	s.LastID = session.LastID()\n",
+		After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.LastID = session.LastID()\n"},
+	{File: "internal/gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
+	{File: "internal/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
+	{File: "internal/gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
+	{File: "internal/gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
+	{File: "internal/gateway/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
+	{File: "internal/session/keep.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
+	{File: "internal/session/keep.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
+	{File: "internal/session/keepwebsocket.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
+	{File: "internal/session/keepwebsocket.go", Before: "	k := &KeptWebSocket{\n", After: "	k := &KeptWebSocket{Later: &KeptDeflate{Open: true},\n"},
+}
+
 // The next release leaves more, and has a file open that this one knows nothing of.
 func TestReleasesLaterStateHasMore(t *testing.T) {
-	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.1.0",
-		harness.Change{File: "internal/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
-		harness.Change{File: "internal/gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
-		harness.Change{File: "internal/gateway/handover.go", Before: "	s.LastID = session.LastID()\n",
-			After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.LastID = session.LastID()\n"},
-		harness.Change{File: "internal/gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
-		harness.Change{File: "internal/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
-		harness.Change{File: "internal/gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
-		harness.Change{File: "internal/gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
-		harness.Change{File: "internal/gateway/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
-		harness.Change{File: "internal/session/keep.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
-		harness.Change{File: "internal/session/keep.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
-		harness.Change{File: "internal/session/keepwebsocket.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
-		harness.Change{File: "internal/session/keepwebsocket.go", Before: "	k := &KeptWebSocket{\n", After: "	k := &KeptWebSocket{Later: &KeptDeflate{Open: true},\n"},
-	)
+	buildThenParallel(t, withMoreFields)
+	now, later := harness.Kzfast(t), withMoreFields.program
 	s := newSuccession(t, now)
 	file := filepath.Join(s.F.Dir, s.Name+".xml.later")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -93,24 +96,28 @@ func TestReleasesLaterStateHasMore(t *testing.T) {
 	}
 }
 
+// retypedState changes the type of a field in the state.
+var retypedState = []harness.Change{
+	{File: "internal/gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
+	{File: "internal/gateway/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
+	{File: "internal/gateway/restore.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
+}
+
 // A new release that cannot go on with what it was handed changes nothing.
 func TestReleasesLaterStateHasAnotherType(t *testing.T) {
-	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.2.0",
-		harness.Change{File: "internal/gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
-		harness.Change{File: "internal/gateway/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
-		harness.Change{File: "internal/gateway/restore.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
-	)
-	newSuccession(t, now).refused(now, later, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
-	newSuccession(t, later).refused(later, now, "keptLoop.Uptime", "99.2.0", releaseOf(t, now), "restart")
+	buildThenParallel(t, withBreakingChanges)
+	now, later := harness.Kzfast(t), withBreakingChanges.program
+	newSuccession(t, now).refused(now, later, "keptLoop.Uptime", withBreakingChanges.version, releaseOf(t, now), "restart")
+	newSuccession(t, later).refused(later, now, "keptLoop.Uptime", withBreakingChanges.version, releaseOf(t, now), "restart")
 }
 
 // One that writes another format reads this one; the way back is refused.
 func TestReleasesLaterStateFormat(t *testing.T) {
-	t.Parallel()
-	now, later := harness.Kzfast(t), harness.LaterRelease(t, "99.3.0", harness.Change{File: "internal/reload/formats/formats.go", Before: `{"state of a reload", 1, 3}`, After: `{"state of a reload", 4, 4}`})
+	next := withFormat("99.3.0", `{"state of a reload", 1, 3}`, `{"state of a reload", 4, 4}`)
+	buildThenParallel(t, next)
+	now, later := harness.Kzfast(t), next.program
 	s := newSuccession(t, now)
 	s.Upgrade(now, later)
 	s.undisturbed("to the later release")
-	s.refused(later, now, "format", "99.3.0", releaseOf(t, now), "restart")
+	s.refused(later, now, "format", next.version, releaseOf(t, now), "restart")
 }

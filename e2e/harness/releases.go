@@ -27,13 +27,15 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = newRelease("acaff8e2") // 1.2.0
+	Latest = newRelease("1bf454f8") // 1.3.0
+	// Release120 is 1.2.0, which has no resumable sessions, no compression of responses and no splice.
+	Release120 = newRelease("acaff8e2")
 	// Release110 is 1.1.0, whose upgrade keeps neither requests in flight nor TLS 1.2 connections.
 	Release110 = newRelease("aa9c6938")
 	// Release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
 	Release100 = newRelease("4add6fd7")
 	// Releases are all: programs that were written for any of them go on.
-	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Latest}
+	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Latest}
 	// Operated are those that have more than a gateway and its client: an API, metrics, and commands
 	// that write configurations.
 	Operated = Releases[1:]
@@ -44,6 +46,24 @@ func newRelease(commit string) *Release {
 	r.unpack = sync.OnceValues(r.unpackOnce)
 	r.build = sync.OnceValues(r.buildOnce)
 	return r
+}
+
+// BuildReleases builds every release that is not in bin yet. It must run inside [Main]. A release whose commit or
+// modules are missing is an error only with [Install]; otherwise its tests are skipped.
+func BuildReleases() error {
+	var errs []error
+	for _, r := range Releases {
+		if _, err := r.build(); *Install || !errors.As(err, new(lack)) {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// BuildReleasesAndTree is [BuildReleases], and also builds the program that [Kzfast] returns.
+func BuildReleasesAndTree() error {
+	_, err := builtBinary()
+	return errors.Join(err, BuildReleases())
 }
 
 // Program answers the path of its program, which is built once and kept in bin.
