@@ -13,6 +13,10 @@ KZFAST_BIN ?= $(BIN)
 MODULES   := . bench e2e release
 GOFILES    = $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')
 
+# One set of build flags, that of a release: programs, tests, linters and other clones then share Go's cache.
+export CGO_ENABLED := 0
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+
 .PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchall benchquick benchcmp soak scale dist release clean FORCE
 
 help: ## list the targets
@@ -21,7 +25,7 @@ help: ## list the targets
 build: $(BIN) ## build bin/kzfast
 
 $(BIN): FORCE # without libraries of this machine, as in a release: a copy runs in any container
-	CGO_ENABLED=0 $(GO) build -o $@ ./cmd/kzfast
+	$(GO) build -o $@ ./cmd/kzfast
 
 demo: build ## run two members on this machine (Ctrl-C ends it)
 	$(BIN) demo
@@ -38,8 +42,8 @@ run: build ## run one member: make run CONFIG=member.xml
 test: ## the tests, offline after make deps; skips what this machine has no programs for, and says how to get them
 	@.ci/test
 
-slow: ## what make test leaves out: the race detector, end-to-end tests that build other releases or take long, and the tests of the benchmark tools
-	@.ci/test race slow bench
+slow: ## what make test leaves out: the race detector, end-to-end tests that need other releases or take long, and the tests of the benchmark tools
+	@.ci/test race slow compatibility bench
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python
 	@.ci/test foreign
@@ -47,7 +51,7 @@ foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kub
 deps: ## fetch all that make test, slow and foreign need, also for clients in other languages (Go modules, npm, pip, Maven)
 	@set -e; for m in $(MODULES); do $(GO) -C $$m mod download; done; $(GO) mod download -modfile=.ci/tools.mod
 	@if command -v npm >/dev/null; then cd client/js && npm ci --silent --no-audit --no-fund; else echo "npm is not installed: apt install npm"; fi
-	@$(GO) -C e2e test -count=1 -timeout 30m -install
+	@$(GO) -C e2e test -vet=off -count=1 -timeout 30m -install
 
 short: ## what to run after each change: all packages, without the tests that need seconds
 	$(GO) test -short -p 4 -parallel 8 ./...

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -32,28 +33,18 @@ func TestMustRun(t *testing.T) {
 	}
 }
 
-// A run in CI fails when a test has passed only on a rerun.
-func TestRerunFailsCI(t *testing.T) {
+func TestCIStopsAtTheFirstFailedStage(t *testing.T) {
 	t.Parallel()
-	for report, want := range map[string]string{
-		"": "",
-		"engine.TestBroken: 3 runs, 3 failures\n":                                      "", // has failed .ci/test already
-		"engine.TestBroken: 3 runs, 3 failures\nengine.TestRacy: 2 runs, 1 failures\n": "flaky: engine.TestRacy failed, ",
+	const row = ` +\d+:\d\d`
+	for lanes, want := range map[string]string{
+		"a() { stage one true; }; b() { stage one true; }":                         "(==== one" + row + "  passed\n){2}==== last" + row + "  passed\n",
+		"a() { stage one false; stage two true; }; b() { stage other sleep 600; }": "==== one" + row + "  FAILED\n",
 	} {
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "unit.rerun"), []byte(report), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		log := "=== FAIL: engine TestRacy (0.01s)\nlost a byte\n=== FAIL: engine TestBroken (0.01s)\nbroken\n"
-		if err := os.WriteFile(filepath.Join(dir, "unit.log"), []byte(log), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		out, err := exec.Command("../.ci/flaky", filepath.Join(dir, "unit.rerun"), filepath.Join(dir, "missing.rerun")).CombinedOutput()
-		if (err == nil) != (want == "") || !strings.HasPrefix(string(out), want) {
-			t.Errorf("for\n%sgot %q, %v; want %q", report, out, err, want)
-		}
-		if want != "" && !strings.HasSuffix(string(out), "unit.log\nlost a byte\n") {
-			t.Errorf("got %q, want it to end with the output of TestRacy", out)
+		cmd := exec.Command("bash", "-euc", ". ../.ci/stages; "+lanes+"; lanes b a; stage last true")
+		cmd.Env = append(os.Environ(), "times="+filepath.Join(t.TempDir(), "times"))
+		out, err := cmd.Output()
+		if (err != nil) != strings.Contains(want, "FAILED") || !regexp.MustCompile("\n\n"+want+"==== total"+row+"\n$").Match(out) {
+			t.Errorf("%s: got %v and\n%s", lanes, err, out)
 		}
 	}
 }

@@ -19,6 +19,14 @@ type Build struct {
 	Env  []string
 }
 
+// GoBuild returns a go build with the flags of the Makefile, so that it finds what other builds have compiled. Without cgo,
+// the program runs in a container too.
+func GoBuild(args ...string) *exec.Cmd {
+	cmd := exec.Command("go", append([]string{"build", "-trimpath"}, args...)...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	return cmd
+}
+
 // To builds the program and copies it to path, where no later build replaces it. All packages and runs share
 // the file in bin/built, so Go links the program only when its source has changed.
 func (b Build) To(path string) error {
@@ -31,8 +39,8 @@ func (b Build) To(path string) error {
 		return err
 	}
 	defer lock.Close()
-	build := exec.Command("go", slices.Concat([]string{"build", "-o", shared}, b.Args)...)
-	build.Dir, build.Env = b.Dir, append(os.Environ(), b.Env...)
+	build := GoBuild(slices.Concat([]string{"-o", shared}, b.Args)...)
+	build.Dir, build.Env = b.Dir, append(build.Env, b.Env...)
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("build of %s: %w\n%s", b.Name, err, out)
 	}

@@ -51,6 +51,10 @@ func runTests(run func() int) int {
 		installAll()
 		return 0
 	}
+	if *prebuild != "" {
+		buildPrograms(*prebuild == "all")
+		return 0
+	}
 	return run()
 }
 
@@ -105,8 +109,7 @@ var builtBinary = sync.OnceValues(func() (string, error) {
 		return filepath.Abs(path)
 	}
 	path := filepath.Join(Scratch, "kzfast")
-	// Without cgo, as in a release: the program runs in a container too.
-	return path, Build{Name: "kzfast", Dir: "..", Args: []string{"./cmd/kzfast"}, Env: []string{"CGO_ENABLED=0"}}.To(path)
+	return path, Build{Name: "kzfast", Dir: "..", Args: []string{"./cmd/kzfast"}}.To(path)
 })
 
 // sweepFolders removes what runs that were cut short have left.

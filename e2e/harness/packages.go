@@ -125,14 +125,12 @@ func installAll() {
 	_, openAI := OpenAIPackage()
 	_, dotnet := Chat()
 	_, spring := SpringAdder()
-	_, latest := Latest.build()
-	_, earlier := Release110.build() // which has the modules of the releases before it
 	for _, l := range []struct {
 		name string
 		err  error
 	}{
 		{"Node", errors.Join(NodeModules(), RecipeModules(), AppModules(), k.Node)}, {"Python", errors.Join(python, scanner, apps, openAI, k.Python)}, {"Java", errors.Join(k.Java, scripts, spring)}, {"Go", errors.Join(k.Golang, GorillaAdder())},
-		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"the releases", errors.Join(latest, earlier)},
+		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"the releases", BuildReleases()},
 	} {
 		if l.err != nil {
 			fmt.Printf("what is needed for %s is left out: %v\n", l.name, l.err)
@@ -208,7 +206,7 @@ func GoLibraries() string { return filepath.Join(Scratch, "libraries") }
 
 // buildGo makes a program of a module of its own.
 func buildGo(module, program string) error {
-	cmd := exec.Command("go", "build", "-o", program, ".")
+	cmd := GoBuild("-o", program, ".")
 	cmd.Dir = module
 	if *Install {
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -216,7 +214,7 @@ func buildGo(module, program string) error {
 		}
 		return nil
 	}
-	cmd.Env = append(os.Environ(), "GOPROXY=off")
+	cmd.Env = append(cmd.Env, "GOPROXY=off")
 	if cmd.Run() != nil {
 		return errNoLibraries
 	}

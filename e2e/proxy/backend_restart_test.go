@@ -47,6 +47,7 @@ func TestBackEndRestarts(t *testing.T) {
 	command := harness.Start(t, r.Dir, "client", nil, harness.Kzfast(t), "client", "-n", "40", "-r", "10", uri)
 	command.WaitFor("\n", 0, harness.Patience)
 
+	t.Run("kzfast.js", func(t *testing.T) { harness.Need(t, harness.NodeModules) }) // reports what is left out below
 	var script *harness.Process
 	if harness.NodeModules() == nil {
 		script = harness.Start(t, r.Dir, "client-js", nil, "node", harness.Absolute(t, "node/client.js"), uri)

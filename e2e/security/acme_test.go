@@ -3,7 +3,6 @@
 package security
 
 import (
-	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -14,18 +13,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
-
-// pebble builds Let's Encrypt's ACME server for tests, and the name server that it asks.
-var pebble = sync.OnceValue(func() error {
-	const commands = "github.com/letsencrypt/pebble/v2/cmd/"
-	return cmp.Or(harness.BuildTool(commands+"pebble"), harness.BuildTool(commands+"pebble-challtestsrv"))
-})
 
 // An authority is an ACME server with a name server of its own.
 type authority struct {
@@ -42,7 +34,7 @@ type authority struct {
 func newAuthority(f *harness.Fleet, plain, secure, seconds int, names map[string]string, customers bool) *authority {
 	t := f.T
 	t.Helper()
-	harness.Need(t, pebble)
+	harness.Need(t, harness.Pebble)
 	ip := f.Network + ".200"
 	if out, err := exec.Command("sh", "-c", `cd "$0" && "$1" certs --make "$2"`, f.Dir, harness.Kzfast(t), ip).CombinedOutput(); err != nil {
 		t.Fatalf("certificate of the ACME server: %v\n%s", err, out)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -24,11 +23,6 @@ type Counters struct {
 	run   []*harness.Process
 }
 
-var counterProgram = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(harness.Scratch, "counter")
-	return path, harness.Build{Name: "counter", Args: []string{"./counter"}}.To(path)
-})
-
 func NewCounters(r *harness.Rig, n int) *Counters {
 	r.T.Helper()
 	s := &Counters{t: r.T, dir: r.Dir, file: filepath.Join(r.Dir, "taken"), run: make([]*harness.Process, n)}
@@ -41,7 +35,7 @@ func NewCounters(r *harness.Rig, n int) *Counters {
 
 func (s *Counters) start(i int) {
 	s.t.Helper()
-	program, err := counterProgram()
+	program, err := harness.Counter()
 	if err != nil {
 		s.t.Fatal(err)
 	}

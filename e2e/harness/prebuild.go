@@ -1,0 +1,35 @@
+//go:build linux
+
+package harness
+
+import (
+	"errors"
+	"flag"
+	"path/filepath"
+	"sync"
+)
+
+var prebuild = flag.String("build", "", "build the `programs` that tests run, and exit: own, or all with the releases")
+
+// Counter returns the path of the backend in e2e/counter.
+var Counter = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(Scratch, "counter")
+	return path, Build{Name: "counter", Args: []string{"./counter"}}.To(path)
+})
+
+// Pebble builds Let's Encrypt's ACME server for tests, and the name server that it asks.
+var Pebble = sync.OnceValue(func() error {
+	const commands = "github.com/letsencrypt/pebble/v2/cmd/"
+	return errors.Join(BuildTool(commands+"pebble"), BuildTool(commands+"pebble-challtestsrv"))
+})
+
+// buildPrograms runs before the tests, so that their timeouts do not compete with the compiler. A test that needs a
+// program reports why it could not be built.
+func buildPrograms(withReleases bool) {
+	_, _ = builtBinary()
+	_, _ = Counter()
+	_ = Pebble()
+	if withReleases {
+		_ = BuildReleases()
+	}
+}
