@@ -119,7 +119,11 @@ func TestReleasesNpmTests(t *testing.T) {
 			cmd.Dir = filepath.Join(r.Scripts(t, true), "client/js")
 			for _, name := range []string{"test/server.js", "test/kzfast.test.js"} {
 				file := filepath.Join(cmd.Dir, name)
-				if err := os.WriteFile(file, []byte(adds.Replace(string(harness.ReadFile(t, file)))), 0o600); err != nil {
+				text := string(harness.ReadFile(t, file))
+				if strings.Contains(text, "kresume") { // it knows both
+					continue
+				}
+				if err := os.WriteFile(file, []byte(adds.Replace(text)), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
