@@ -63,6 +63,7 @@ func newGraceCluster(t *testing.T) *graceCluster {
 	for i, properties := range []string{withGrace, ""} {
 		c.Run(i, harness.Elements("cluster", harness.Elements("name", c.Cluster, "accept", c.Members[i].ID(), "connect", c.Members[1-i].ID(),
 			"kz:name", c.Members[i].Name, "kz:profile", "wan", "kz:key-file", key))+
+			harness.Elements("kz:gateway", harness.Elements("kz:drain.timeout", "2 s"))+ // a rollback waits this long for the endless stream
 			sharedService(c.now.IP, "chat", "proxy", "ws", sockets.Addr, properties)+
 			sharedService(c.now.IP, "events", "http.proxy", "http", events.Listener.Addr().String(), properties))
 	}
