@@ -79,7 +79,12 @@ var deployments = []deployment{
 		probes: ingressRedirects("http://example.com"),
 	},
 	{
-		name: "a prefix behind an ingress, by flags", backends: []int{3000},
+		name: "a front with a path behind an ingress", backends: []int{3000},
+		commands: []string{"run --front http://example.com/app/ --behind " + app + "/"},
+		probes:   ingressRedirects("http://example.com"),
+	},
+	{
+		name: "a route behind an ingress", backends: []int{3000},
 		commands: []string{"run --front :80 --behind /app=" + app + "/"},
 		probes:   ingressRedirects("http://example.com"),
 	},
