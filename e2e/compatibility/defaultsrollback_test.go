@@ -1,0 +1,29 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// Release 1.3.0 ignores the version of the defaults, and would silently apply its own.
+func TestReleasesRollbackCannotChangeDefaults(t *testing.T) {
+	t.Parallel()
+	old, r := harness.Latest.Program(t), harness.NewRig(t, 1)
+	m := r.Members[0]
+	m.Install(harness.Kzfast(t))
+	m.Env = append(m.Env, "KZFAST_DEFAULTS=1.4")
+	r.Run(0, harness.Svc("echo", "echo", "ws", "/", "", ""))
+
+	said, err := m.Try("upgrade", old, "--watch", "10ms")
+	if err == nil || !strings.Contains(said, "release 1.3.0 ignores kz:defaults") || !strings.Contains(said, "<ws.maximum.message.size> is 32M instead of 128k") {
+		t.Fatalf("got %v: %s", err, said)
+	}
+
+	r.WriteConfig(m, harness.Svc("echo", "echo", "ws", "/", "", harness.Options("ws.maximum.message.size", "32M"))+
+		harness.Elements("kz:gateway", harness.Elements("kz:log.timestamps", "enabled")))
+	m.Upgrade(harness.Kzfast(t), old)
+}
