@@ -45,6 +45,7 @@ type Query struct {
 	Client   netip.Addr // for ByCookieOrAddress; the zero value means unknown
 	Avoid    []string   // members to pass over while there is another
 	Visitor  Visitor    // of a client that will be redirected; 0: unknown
+	Counted  bool       // an earlier pick has given the client to this member
 
 	// Trial is 0 for a client. Else it only shows where the Trial-th one from now would be
 	// sent: nothing is counted, no turn is taken.
@@ -68,7 +69,9 @@ func (d *Directory) pick(q *Query, near bool) (t *Target, ok bool) {
 	since := d.picks.begin()
 	t = d.choose(g, q, near)
 	d.picks.end(since)
-	t.load.drawn.Add(1)
+	if !q.Counted || !t.Local {
+		t.load.drawn.Add(1)
+	}
 	return t, true
 }
 

@@ -20,11 +20,6 @@ func (e Entry) on(scopes ...scope) Entry {
 	return e
 }
 
-// only returns the condition that a service is in the scope.
-func (c scope) only() condition {
-	return condition{"for " + c.name, func(_ *node, s *Service) bool { return c.includes(s) }}
-}
-
 // or returns the services that are in any of the scopes.
 func (c scope) or(others ...scope) scope {
 	name, all := c.name, append([]scope{c}, others...)

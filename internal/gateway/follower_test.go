@@ -111,3 +111,28 @@ func TestFollowerStaysAfterItsBackendHasAnswered(t *testing.T) {
 		t.Errorf("the backend was asked %d times, and %d clients got its response", asked.Load(), answered)
 	}
 }
+
+func TestClientThatWaitsForItsBackendTakesOneTurn(t *testing.T) {
+	t.Parallel()
+	var asked [2]atomic.Int64
+	p := newPairOf(t, [2]string{"127.0.155.3", "127.0.155.4"}, func(i int, services string) string {
+		backend := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			asked[i].Add(1)
+			w.WriteHeader(http.StatusTeapot)
+		}))
+		t.Cleanup(backend.Close)
+		return strings.NewReplacer(
+			"<type>balancer</type>", "<type>balancer</type><properties><kz:balancer.policy>round-robin</kz:balancer.policy></properties>",
+			"<type>echo</type>", "<connect>ws://"+backend.Listener.Addr().String()+"/</connect><type>proxy</type>"+
+				"<connect-options><kz:connect.request>client</kz:connect.request></connect-options>").Replace(services)
+	})
+	var clients int64
+	eventually(t, "each member to serve ten clients", func() bool {
+		p.ask(0)
+		clients++
+		return asked[0].Load() >= 10 && asked[1].Load() >= 10
+	})
+	if a, b := asked[0].Load(), asked[1].Load(); a+b != clients {
+		t.Errorf("%d clients caused %d and %d backend handshakes", clients, a, b)
+	}
+}

@@ -18,13 +18,9 @@ func (b *balancer) mayKeep(q *balance.Query, sq *front.Query) bool {
 		front.Follows(sq.Request) && front.IsRedirectOptional(sq.Request) && !b.all.Full()
 }
 
-// preferLocal makes q choose this member for a client that it may keep, in a storm or when the client's login or
-// backend connection has been made here already. In a storm, affinity to a living member still holds.
-func (b *balancer) preferLocal(q *balance.Query, sq *front.Query) {
-	switch {
-	case sq.Admitted:
-		q.Policy, q.Affinity = balance.Local, balance.NoAffinity
-	case b.all.Table.IsStorm(time.Now()):
+// preferLocal makes q choose this member for a client that it may keep in a storm. Affinity to a living member still holds.
+func (b *balancer) preferLocal(q *balance.Query) {
+	if b.all.Table.IsStorm(time.Now()) {
 		q.Policy = balance.Local
 	}
 }

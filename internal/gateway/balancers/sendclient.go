@@ -75,6 +75,9 @@ func (b *balancer) query(sq *front.Query, now time.Time) balance.Query {
 	if b.affinity == balance.ByCookieOrAddress {
 		q.Client = sq.Transport.RemoteAddr().Addr()
 	}
+	if sq.Admitted { // its login or its backend connection has been made here
+		q.Policy, q.Affinity, q.Counted = balance.Local, balance.NoAffinity, true
+	}
 	return q
 }
 
@@ -93,7 +96,7 @@ func (b *balancer) choose(q *balance.Query, sq *front.Query, a *front.Answer, st
 		q.Visitor = balance.VisitorAt(sq.Transport.RemoteAddr().Addr())
 		mayKeep := b.mayKeep(q, sq)
 		if mayKeep {
-			b.preferLocal(q, sq)
+			b.preferLocal(q)
 		}
 		if t, _ = b.all.Table.Pick(q); t != nil {
 			b.redirect(t, sq, a)
