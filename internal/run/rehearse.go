@@ -57,7 +57,7 @@ func rehearse(ctx context.Context, program string, o Options) (*gateway.Outlook,
 	case said && next.Faults != "":
 		return next, faulty(next.Faults)
 	case errors.As(err, &failed):
-		return nil, fmt.Errorf("%s cannot take over from release %s (%w): %s", program, o.Version, err, firstLine(problem.Bytes()))
+		return nil, fmt.Errorf("%s cannot take over from release %s (%w): %s", program, o.Version, err, reasonIn(problem.Bytes()))
 	case err != nil:
 		return nil, fmt.Errorf("%s cannot be started: %w", program, err)
 	case !said:
@@ -75,8 +75,13 @@ func checkDefaults(next *gateway.Outlook, o Options) error {
 	return check.Rollback(o.Config, o.Reading, next.Release)
 }
 
-func firstLine(b []byte) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
+// reasonIn returns the line of a program's error output that says why it failed: the first, or the one after its usage.
+func reasonIn(output []byte) string {
+	text := strings.TrimSpace(string(output))
+	if strings.HasPrefix(text, "Usage:") {
+		return text[strings.LastIndexByte(text, '\n')+1:]
+	}
+	line, _, _ := strings.Cut(text, "\n")
 	return line
 }
 
