@@ -46,6 +46,11 @@ var (
 	// A proxy also sizes its buffers by the largest message.
 	messageLimited = webSocketAccepts.or(handoverSites, scope{name: "any `proxy`", includes: func(s *Service) bool { return s.Proxy != nil && sessionAccepts.includes(s) }})
 
+	// A broadcast would queue one client's message for all others, and exceed their send queues.
+	largeMessagesFit = condition{"for WebSocket accepts, except those of a `broadcast`", func(_ *node, s *Service) bool {
+		return webSocketAccepts.includes(s) && s.Type != "broadcast"
+	}}
+
 	// For other HTTP accepts, the inactivity timeout can only stand in for the keep-alive timeout.
 	inactivityWatched = scope{name: "WebSocket and `udp` accepts, `http.proxy` and tunnels", includes: func(s *Service) bool {
 		o := &s.AcceptOptions
@@ -75,7 +80,7 @@ var acceptBlock = blockOf("accept-options",
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
 	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
-		except("32M", "for an `http.proxy` with `kz:handover`").since(Defaults14, "32M", webSocketAccepts.only()).zeroIsDefault().on(messageLimited, notBalancers),
+		except("32M", "for an `http.proxy` with `kz:handover`").since(Defaults14, "32M", largeMessagesFit).zeroIsDefault().on(messageLimited, notBalancers),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it").needs(NewProcessForTunnels).on(inactivityWatched),
 	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
@@ -96,7 +101,7 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
 	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M`; larger requests get 413. 0 is unlimited").on(siteAccepts, notBalancers),
 	oneOf("kz:compression", "off", "Compress responses with zstd or gzip, and serve precompressed files", means("on", true), means("off", false)).on(httpProxies.or(ofType("directory"))).
-		since(Defaults14, "on", ofType("directory").only()),
+		since(Defaults14, "on", condition{"for a `directory`", func(_ *node, s *Service) bool { return s.Type == "directory" }}),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
 	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`").on(webSocketMessages, notBalancers),

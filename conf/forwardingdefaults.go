@@ -18,7 +18,7 @@ var (
 	}}
 
 	directWebSockets = condition{
-		"between WebSocket clients and backends, without a tunnel, a pipe, `http.maximum.redirects` or another `connect.strategy`",
+		"between WebSocket clients and backends, without a tunnel, a pipe, `http.maximum.redirects`, `prepared.connection.count` or another `connect.strategy`",
 		func(_ *node, s *Service) bool {
 			return s.Proxy != nil && s.Proxy.ConnectStrategy == mode.Immediate && s.Proxy.PreparedConnections == 0 &&
 				s.ConnectOptions.MaximumRedirects == 0 && s.isOnlyHop() &&

@@ -69,6 +69,10 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	x.CookiePaths = mappings(properties.all("cookie-path-mapping"))
 	x.Locations = mappings(properties.all("location-mapping"))
 	l.checkHeaders(n, s, p, &x.Headers)
+	// The outer gateway would count as a proxy in front. Release 1.2.0, whose results that rule restores, had no prefix header.
+	if x.LocationPaths == mode.AutoPaths && x.Headers.Prefix != "" && innerGateways.includes(s) {
+		x.LocationPaths = mode.BackendPaths
+	}
 	l.checkClientWindow(n, s, p)
 	for _, a := range s.Accepts {
 		l.checkNoQuery(a.Pos, n, "accept", a.URI)

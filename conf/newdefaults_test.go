@@ -27,6 +27,7 @@ const (
 var defaults14 = map[string]struct{ kind, accept, connect, properties, want string }{
 	"echo":             {"echo", "ws://a/", "", "", largeMessages},
 	"TCP echo":         {"echo", "tcp://a:1", "", "", ""},
+	"broadcast":        {"broadcast", "ws://a/", "tcp://b:1", "", ""},
 	"files":            {"directory", "http://a/", "", "directory=x", "kz:compression=on welcome-file=index.html kz:range=on kz:revalidate=html kz:dotfiles=hide"},
 	"redirect":         {"http.redirect", "http://a/", "", "location=/x", "status-code=302"},
 	"redirect of path": {"http.redirect", "http://a/", "", "location=http://b/ kz:keep.path=on", ""},

@@ -3,6 +3,8 @@
 package compatibility
 
 import (
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -26,4 +28,13 @@ func TestReleasesRollbackCannotChangeDefaults(t *testing.T) {
 	r.WriteConfig(m, harness.Svc("echo", "echo", "ws", "/", "", harness.Options("ws.maximum.message.size", "32M"))+
 		harness.Elements("kz:gateway", harness.Elements("kz:log.timestamps", "enabled")))
 	m.Upgrade(harness.Kzfast(t), old)
+}
+
+func TestReleasesRunWhatNewWritesWithOldDefaults(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "member.xml")
+	harness.Output(t, exec.Command(harness.Kzfast(t), "new", file, "--defaults", "1.3", "--files", t.TempDir(), "--behind", "/api/=http://localhost:3000/,/ws=ws://localhost:4000"))
+	if said := harness.Output(t, exec.Command(harness.Latest.Program(t), "check", file)); strings.Contains(said, "ignored") {
+		t.Error(said)
+	}
 }

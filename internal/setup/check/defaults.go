@@ -9,6 +9,9 @@ import (
 
 // reportDefaults writes which options of a file get another value from o.Defaults.
 func reportDefaults(out io.Writer, file string, loaded *conf.Config, o conf.Options) {
+	if o.Defaults == conf.Defaults13 {
+		return
+	}
 	o.Files = loaded.Files() // a stream can be read only once
 	changes, ok := conf.PreviewDefaults(file, o)
 	if !ok {

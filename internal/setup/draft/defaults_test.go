@@ -40,3 +40,20 @@ func TestVersionShortensTheFileAndKeepsItsMeaning(t *testing.T) {
 		}
 	}
 }
+
+// Every request reaches an inner gateway through a proxy, the outer one. Its backend's redirects need the prefix all the same.
+func TestInnerGatewayMapsRedirectsWithEitherVersion(t *testing.T) {
+	for _, version := range []conf.DefaultsVersion{conf.Defaults13, conf.Defaults14} {
+		p, err := answers{behind: "http://b:3000/", front: "http://localhost:8000/app/", Plan: Plan{Firewall: true, Defaults: version}}.plan()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, inner, faults := bothSides(t, folderWithKeys(t), p)
+		if len(faults) > 0 {
+			t.Fatal(faults)
+		}
+		if got := inner.Services[0].HTTPProxy; conf.Word(got.LocationPaths) != "back-end" || got.InjectsForwarded() || got.Headers.ClientIP != "" {
+			t.Errorf("defaults %s: got %+v", version, got)
+		}
+	}
+}

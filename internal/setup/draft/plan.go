@@ -30,6 +30,8 @@ type Plan struct {
 	KeepForwarded bool
 	// Defaults is the version that the configuration names and relies on.
 	Defaults conf.DefaultsVersion
+	// Portable leaves out the options that release 1.3.0 would refuse.
+	Portable bool
 
 	handover    string // value of kz:handover; "" none
 	grace       string // value of kz:client.grace; "" none
