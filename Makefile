@@ -90,14 +90,16 @@ docs: bin/sphinx ## make a site of the documents, with search: bin/docs/index.ht
 	bin/sphinx/bin/sphinx-build -q -W --keep-going -j auto -d bin/sphinx/doctrees -c docs/site . bin/docs
 	@echo "open bin/docs/index.html, or put bin/docs on any web server"
 
+# Nobody runs these programs. That for linux/arm64 shares its packages with make dist.
+UNOPTIMIZED := -gcflags='all=-N -l -dwarf=false'
 cross: ## build and vet for the other systems
-	GOOS=darwin GOARCH=arm64 $(GO) vet ./engine ./internal/run ./cmd/kzfast
-	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
-	GOOS=freebsd GOARCH=amd64 $(GO) vet ./engine ./internal/run ./cmd/kzfast
-	GOOS=freebsd GOARCH=amd64 $(GO) build -o /dev/null ./cmd/kzfast
+	GOOS=darwin GOARCH=arm64 $(GO) vet $(UNOPTIMIZED) ./engine ./internal/run ./cmd/kzfast
+	GOOS=darwin GOARCH=arm64 $(GO) build $(UNOPTIMIZED) -o /dev/null ./cmd/kzfast
+	GOOS=freebsd GOARCH=amd64 $(GO) vet $(UNOPTIMIZED) ./engine ./internal/run ./cmd/kzfast
+	GOOS=freebsd GOARCH=amd64 $(GO) build $(UNOPTIMIZED) -o /dev/null ./cmd/kzfast
 	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
-	GOOS=windows GOARCH=amd64 $(GO) vet ./cmd/kzfast
-	GOOS=windows GOARCH=amd64 $(GO) build -o /dev/null ./cmd/kzfast
+	GOOS=windows GOARCH=amd64 $(GO) vet $(UNOPTIMIZED) ./cmd/kzfast
+	GOOS=windows GOARCH=amd64 $(GO) build $(UNOPTIMIZED) -o /dev/null ./cmd/kzfast
 
 libraries: ## fetch the libraries of the Command Center's page again (npm)
 	internal/admin/page/libraries.sh

@@ -27,8 +27,8 @@
 //	f.Members[0].Program = harness.Latest.Program(t)
 //
 // A test that needs a program of others, beyond Go, git and Node, is named TestWith and that
-// program: make test leaves it out, and make foreign runs it. A test that builds another release
-// or takes half a minute goes on the list in .ci/test that make slow runs.
+// program: make test leaves it out, and make foreign runs it. make slow runs package compatibility.
+// Any other test that needs another release or takes half a minute goes on its list in .ci/test.
 //
 // KZFAST_BIN names the binary to test; without it the one of this tree is
 // built once, into bin/built. Figures are printed with -v and decide nothing; what decides are
