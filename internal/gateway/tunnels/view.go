@@ -92,7 +92,7 @@ func (v *View) Reached(s *conf.Service, u conf.URI) bool { return v.isReachable(
 
 // refresh polls the loops unless the cache is fresh. The caller holds mu.
 func (v *View) refresh(now time.Time) {
-	if len(v.list) == 0 || now.Sub(v.polledAt) < cacheTTL {
+	if len(v.list) == 0 || now.Sub(v.polledAt) < cacheTTL && !slices.ContainsFunc(v.list, (*rendezvous).isStale) {
 		return
 	}
 	began := time.Now()
@@ -106,6 +106,12 @@ func (v *View) refresh(now time.Time) {
 		}
 	}
 	v.polledAt = now.Add(time.Since(began))
+}
+
+// isStale reports whether a name at an outer gateway has gained its first tunnel or lost its last since a successful poll.
+func (p *rendezvous) isStale() bool {
+	sameState := func(a, b reverse.NameStatus) bool { return (a.Missing == "") == (b.Missing == "") }
+	return p.isOuter() && p.err == nil && !slices.EqualFunc(p.status.Names, p.Counters().Names, sameState)
 }
 
 // update stores a new status and extends the history.

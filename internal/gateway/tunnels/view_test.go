@@ -127,3 +127,15 @@ func TestPeersHaveFewSeries(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestNewTunnelIsShownAtOnce(t *testing.T) {
+	p := &fakeSource{NameStatus: reverse.NameStatus{Missing: "none has bound it"}}
+	v, now := viewOf(t, outerService, p), time.Now()
+	if got := v.Troubles(now); len(got) != 1 {
+		t.Fatalf("without a tunnel: %v", got)
+	}
+	p.NameStatus = peersIn(reverse.Up)
+	if got := v.Troubles(now); len(got) != 0 {
+		t.Errorf("with a tunnel: %v", got)
+	}
+}
