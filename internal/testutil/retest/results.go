@@ -64,11 +64,12 @@ func readResults(events io.Reader) ([]*result, error) {
 	return all, nil
 }
 
-// skipped returns the value of -run and the packages that select the skipped tests.
+// skipped returns the value of -run and the packages that select the skipped tests. That includes flaky ones, whose
+// repetitions may have ended in a skip.
 func skipped(all []*result) (pattern string, packages []string) {
 	var patterns []string
 	for _, r := range all {
-		if r.action == "skip" && r.Name != "" {
+		if r.action != "pass" && r.Name != "" {
 			patterns, packages = append(patterns, r.pattern()), append(packages, r.Package)
 		}
 	}

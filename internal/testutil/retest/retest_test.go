@@ -98,6 +98,12 @@ func TestOnlySkippedTestsRunAgain(t *testing.T) {
 	}
 }
 
+func TestFlakyTestRunsWithTheSkippedOnes(t *testing.T) {
+	if pattern, _ := skipped(runSubject(t, "fail timeout", "^TestSubject$")); !strings.HasPrefix(pattern, "^TestSubject$|") {
+		t.Errorf("got %q", pattern)
+	}
+}
+
 func TestRepetitionKeepsTheFlagsOfTheTestProgram(t *testing.T) {
 	got := strings.Join(withTest([]string{"test", "-run", "X", "-args", "-y"}, test{"p", "TestA"}), " ")
 	if want := "test -run X -count=1 -run ^TestA$ p -args -y"; got != want {
