@@ -96,7 +96,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 		return err
 	}
 	asked := !f.firewall && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
-	plan := &draft.Plan{Firewall: f.firewall, Defaults: defaults, Portable: defaults == conf.Defaults13}
+	plan := &draft.Plan{Firewall: f.firewall, Defaults: defaults, Portable: true}
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())

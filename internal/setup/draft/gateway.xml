@@ -111,7 +111,7 @@
       <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
       <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
 {{- end}}
-{{- if and .Back.NeedsBackendPaths (not .Portable)}}
+{{- if and .Back.NeedsBackendPaths (or .Versioned (not .Portable))}}
       <!-- Adds that prefix to the backend's redirects, also behind another proxy: reference/redirects.md -->
       <kz:location.paths>back-end</kz:location.paths>
 {{- end}}

@@ -30,7 +30,7 @@ type Plan struct {
 	KeepForwarded bool
 	// Defaults is the version that the configuration names and relies on.
 	Defaults conf.DefaultsVersion
-	// Portable leaves out the options that release 1.3.0 would refuse.
+	// Portable leaves out the options that release 1.3.0 would refuse, unless the configuration names a version.
 	Portable bool
 
 	handover    string // value of kz:handover; "" none
