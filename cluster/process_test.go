@@ -67,7 +67,7 @@ func spawn(t *testing.T, bind string, seed *realNode) (*exec.Cmd, netip.AddrPort
 func TestKilledProcess(t *testing.T) {
 	t.Parallel()
 	a := begin(t, "127.0.0.4:0", keyed("0123456789abcdef"), func(o *Options) { o.Name = "processes" })
-	cmd, addr := spawn(t, freeport.Loopback("127.0.0.5")+":0", a)
+	cmd, addr := spawn(t, freeport.At(t, freeport.Loopback("127.0.0.5")), a) // the port must stay free for the restart
 	m := Member{ID: idOf(addr.String())}
 	a.await(t, "link up", of(LinkUp, m))
 	begun := time.Now()
