@@ -116,7 +116,7 @@ func testLogger(t testing.TB) *slog.Logger {
 	if !testing.Verbose() {
 		return slog.New(slog.DiscardHandler)
 	}
-	return slog.New(slog.NewTextHandler(t.Output(), nil))
+	return slog.New(slog.NewTextHandler(testkit.Output(t), nil))
 }
 
 // serve has h answer HTTP at an address until the test ends.
