@@ -116,10 +116,10 @@ func components() []component {
 }
 
 // snapshot puts the components into s, either the late ones or the others.
-func (g handover) snapshot(s *wholeState, late bool) {
+func (u *upgrader) snapshot(s *wholeState, late bool) {
 	for _, c := range components() {
 		if c.late == late {
-			c.Snapshot(g.Gateway, s)
+			c.Snapshot(u.Gateway, s)
 		}
 	}
 }

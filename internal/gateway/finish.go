@@ -20,24 +20,24 @@ const (
 
 // finishRequests sends GOAWAY on all HTTP/2 connections, and gives the requests that no snapshot can hold up to
 // kz:drain.timeout to finish. The member serves on meanwhile: until undo is called, new TLS connections agree on HTTP/1.1.
-func (g handover) finishRequests(ctx context.Context) (undo func()) {
-	undo = g.sockets.AvoidHTTP2()
-	began, timeout := time.Now(), min(max(g.cfg.Gateway.DrainTimeout, accept.HandoverGrace), maxFinishTime)
+func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
+	undo = u.sockets.AvoidHTTP2()
+	began, timeout := time.Now(), min(max(u.cfg.Gateway.DrainTimeout, accept.UpgradeGrace), maxFinishTime)
 	wait, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	// Some requests are not listed yet, such as those that wait for a login. Streams that never end by themselves, such as
 	// those of a broadcast, are not worth more time than these.
 	http2 := func() bool {
-		return g.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.HandoverGrace || g.sockets.IsFlushingHTTP2())
+		return u.sockets.LeaveHTTP2() > 0 && (time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2())
 	}
 	for round := began; wait.Err() == nil; round = time.Now() {
-		open := g.findUnfinished(ctx, g.versionToWaitFor())
+		open := u.findUnfinished(ctx, u.versionToWaitFor())
 		if n := open.count(); n > 0 {
-			g.log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
+			u.log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
 		}
-		g.awaitUnfinished(wait, open, http2)
-		open.addTo(g.overdue)
-		if time.Since(round) < accept.HandoverGrace { // more may have begun meanwhile, but holdRequests suffices for short ones
+		u.awaitUnfinished(wait, open, http2)
+		open.addTo(u.overdue)
+		if time.Since(round) < accept.UpgradeGrace { // more may have begun meanwhile, but holdRequests suffices for short ones
 			break
 		}
 	}
@@ -46,30 +46,30 @@ func (g handover) finishRequests(ctx context.Context) (undo func()) {
 
 // versionToWaitFor is the snapshot version whose gaps are worth kz:drain.timeout. Version 1 holds no response in progress,
 // and waiting for all of them would hold up every downgrade.
-func (g handover) versionToWaitFor() byte {
-	if g.version == 1 {
+func (u *upgrader) versionToWaitFor() byte {
+	if u.version == 1 {
 		return 2
 	}
-	return g.version
+	return u.version
 }
 
 // holdRequests has new requests wait until goOn is called. Operators' streams end in order, and the requests that
-// cannot be continued get [accept.HandoverGrace], unless they have had their time.
-func (g handover) holdRequests(ctx context.Context) (goOn func()) {
-	release, began := g.sockets.Hold(), time.Now()
-	g.management.visits.end()
-	wait, cancel := context.WithTimeout(ctx, accept.HandoverGrace)
+// cannot be continued get [accept.UpgradeGrace], unless they have had their time.
+func (u *upgrader) holdRequests(ctx context.Context) (goOn func()) {
+	release, began := u.sockets.Hold(), time.Now()
+	u.management.visits.end()
+	wait, cancel := context.WithTimeout(ctx, accept.UpgradeGrace)
 	defer cancel()
 	others := func() bool {
-		return g.management.visits.active.Load() > 0 || g.sockets.LeaveHTTP2() > 0 && time.Since(began) < closeGrace
+		return u.management.visits.active.Load() > 0 || u.sockets.LeaveHTTP2() > 0 && time.Since(began) < closeGrace
 	}
 	for again := true; again && wait.Err() == nil; { // in a downgrade, a request is lost from its response head on
-		open := g.findUnfinished(ctx, g.version)
+		open := u.findUnfinished(ctx, u.version)
 		again = open.count() > 0
-		g.awaitUnfinished(wait, open, others)
+		u.awaitUnfinished(wait, open, others)
 	}
 	return func() {
-		g.management.visits.begin(g.lifetime.Ctx)
+		u.management.visits.begin(u.lifetime.Ctx)
 		release()
 	}
 }
@@ -94,30 +94,30 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 }
 
 // findUnfinished lists them, without the overdue ones.
-func (g handover) findUnfinished(ctx context.Context, version byte) *unfinished {
-	u := &unfinished{visits: make([][]doomed, len(g.traffic.Sessions))}
+func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
+	open := &unfinished{visits: make([][]doomed, len(u.traffic.Sessions))}
 	// A stopped loop makes the freeze fail.
-	_ = session.WalkAll(context.WithoutCancel(ctx), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
 		if !session.IsRequest(c) {
 			return true
 		}
 		if _, why := snapshot(w, c, &accept.Passage{Version: version}); why != nil {
-			if d := doom(w, c, why); !g.overdue[d.id] {
-				u.visits[w.Index] = append(u.visits[w.Index], d)
+			if d := doom(w, c, why); !u.overdue[d.id] {
+				open.visits[w.Index] = append(open.visits[w.Index], d)
 			}
 		}
 		return true
 	})
-	return u
+	return open
 }
 
-// awaitUnfinished removes requests from u as they end. It returns when u is empty and busy reports false, or with ctx.
-func (g handover) awaitUnfinished(ctx context.Context, u *unfinished, busy func() bool) {
-	for ctx.Err() == nil && (busy() || u.count() > 0) {
+// awaitUnfinished removes requests from open as they end. It returns when open is empty and busy reports false, or with ctx.
+func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy func() bool) {
+	for ctx.Err() == nil && (busy() || open.count() > 0) {
 		tasks.Pause(ctx, finishPoll)
-		for i, w := range g.traffic.Sessions {
-			if len(u.visits[i]) > 0 {
-				onLoop(ctx, w, func() { u.visits[i] = withoutEnded(w, u.visits[i]) })
+		for i, w := range u.traffic.Sessions {
+			if len(open.visits[i]) > 0 {
+				onLoop(ctx, w, func() { open.visits[i] = withoutEnded(w, open.visits[i]) })
 			}
 		}
 	}

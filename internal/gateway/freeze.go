@@ -27,21 +27,21 @@ type frozenLoop struct {
 	err     error
 }
 
-// keepLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
+// freezeLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
 // the others into s. No loop reads meanwhile, so none takes the end of a response at a pipe for that of its body.
-func (g handover) keepLoops(ctx context.Context, s *state, late int, routes routeNumbers) (files []int, thaw func(), err error) {
-	loops := make([]frozenLoop, len(g.listeners.Workers))
+func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes routeNumbers) (files []int, thaw func(), err error) {
+	loops := make([]frozenLoop, len(u.listeners.Workers))
 	var evicts atomic.Bool // rarely; all other reloads take one snapshot
 	step := func(always bool, fn func(*engine.Loop, *frozenLoop) error) func(*engine.Loop) {
 		return func(l *engine.Loop) {
 			if f := &loops[l.Index()]; f.err == nil && (always || evicts.Load()) {
-				f.err = g.panics.Run("reload", func() error { return fn(l, f) }) // after a panic the loop would not hear that it may go on
+				f.err = u.panics.Run("reload", func() error { return fn(l, f) }) // after a panic the loop would not hear that it may go on
 			}
 		}
 	}
-	keep := func(l *engine.Loop, f *frozenLoop) error { return g.keepLoop(l, f, routes) }
+	keep := func(l *engine.Loop, f *frozenLoop) error { return u.keepLoop(l, f, routes) }
 	settle := step(false, func(l *engine.Loop, _ *frozenLoop) error { l.CatchUp(); return nil })
-	thaw, ok := g.sockets.Freeze(ctx, late,
+	thaw, ok := u.sockets.Freeze(ctx, late,
 		step(true, func(l *engine.Loop, f *frozenLoop) error {
 			f.stopped = time.Now()
 			err := keep(l, f)
@@ -50,7 +50,7 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes rout
 			}
 			return err
 		}),
-		step(false, g.evictConversations), settle, step(false, endLeftovers), settle, step(false, keep),
+		step(false, u.evictConversations), settle, step(false, endLeftovers), settle, step(false, keep),
 	)
 	if !ok {
 		return nil, nil, session.ErrStopped
@@ -80,14 +80,14 @@ func (g handover) keepLoops(ctx context.Context, s *state, late int, routes rout
 }
 
 // keepLoop takes the snapshot of a loop, on its goroutine.
-func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
-	w := g.listeners.Workers[l.Index()]
+func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
+	w := u.listeners.Workers[l.Index()]
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
-	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: g.version}
+	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}
 	k := loopState{
 		keptLoop: keptLoop{Uptime: w.Uptime(), Tallies: w.KeepTallies(routes.of)},
-		services: g.services.keepLoop(w.Worker, p),
+		services: u.services.keepLoop(w.Worker, p),
 	}
 	if !p.Reads(2) || !takeover.Supported {
 		k.conversations = make([]session.Kept, 0, w.Count())
@@ -107,7 +107,7 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 			if err := k.add(about); err != nil {
 				return err
 			}
-		} else if why := g.prospects[w.RouteOf(c).Latest()].ofReplayed(w.Worker, c); why != nil {
+		} else if why := u.prospects[w.RouteOf(c).Latest()].ofReplayed(w.Worker, c); why != nil {
 			f.refused = append(f.refused, why)
 		}
 	}
@@ -124,10 +124,10 @@ func (g handover) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (
 	return err
 }
 
-func (g handover) evictConversations(l *engine.Loop, f *frozenLoop) error {
+func (u *upgrader) evictConversations(l *engine.Loop, f *frozenLoop) error {
 	f.closed = make(map[string]int)
-	evict(g.listeners.Workers[l.Index()].Worker, f.doomed, session.EvictNow, f.closed)
-	g.sockets.EvictHTTP2(l)
+	evict(u.listeners.Workers[l.Index()].Worker, f.doomed, session.EvictNow, f.closed)
+	u.sockets.EvictHTTP2(l)
 	return nil
 }
 
@@ -138,12 +138,12 @@ func endLeftovers(l *engine.Loop, f *frozenLoop) error {
 
 // findUnkeepable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
 // the loops serve on. It describes only those that match.
-func (g handover) findUnkeepable(ctx context.Context, lists [][]doomed, match func(id uint32) bool) {
+func (u *upgrader) findUnkeepable(ctx context.Context, lists [][]doomed, match func(id uint32) bool) {
 	passages := make([]accept.Passage, len(lists))
-	_ = session.WalkAll(context.WithoutCancel(ctx), g.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool { // a stopped loop makes the freeze fail
+	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool { // a stopped loop makes the freeze fail
 		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
 			p := &passages[w.Index]
-			p.Streams, p.Version = p.Streams[:0], g.version
+			p.Streams, p.Version = p.Streams[:0], u.version
 			if _, why := snapshot(w, c, p); why != nil {
 				lists[w.Index] = append(lists[w.Index], doom(w, c, why))
 			}
@@ -154,11 +154,11 @@ func (g handover) findUnkeepable(ctx context.Context, lists [][]doomed, match fu
 
 // closeUnkeepable closes the conversations of lists with the code after which clients come back, and counts them in closed
 // by reason.
-func (g handover) closeUnkeepable(ctx context.Context, lists [][]doomed, closed map[string]int) {
-	for i, w := range g.traffic.Sessions {
+func (u *upgrader) closeUnkeepable(ctx context.Context, lists [][]doomed, closed map[string]int) {
+	for i, w := range u.traffic.Sessions {
 		for some := range slices.Chunk(lists[i], session.PerTurn) {
 			onLoop(ctx, w, func() { evict(w, some, session.Evict, closed) })
 		}
 	}
-	awaitEnd(ctx, g.traffic.Sessions, lists, time.Now().Add(closeGrace))
+	awaitEnd(ctx, u.traffic.Sessions, lists, time.Now().Add(closeGrace))
 }

@@ -45,12 +45,12 @@ func (o *Outlook) stateFormat() byte {
 
 // CheckUpgrade returns why the process could not be replaced safely by the program of next.
 func (g *Gateway) CheckUpgrade(next *Outlook) error {
-	return cmp.Or(g.CutOff(next), newHandover(g).checkMemory(next))
+	return cmp.Or(g.CutOff(next), newUpgrader(g).checkMemory(next))
 }
 
 // checkMemory fails if the kernel would kill the process during an upgrade to next.
-func (g handover) checkMemory(next *Outlook) error {
-	stats := g.listeners.Engine.Stats()
+func (u *upgrader) checkMemory(next *Outlook) error {
+	stats := u.listeners.Engine.Stats()
 	meter, _ := memory.NewMeter() // without control groups it reads the machine's memory
 	if usage, err := meter.ReadSystem(stats.Conns); err == nil {
 		return next.checkFit(usage, stats)
@@ -83,7 +83,7 @@ func (o *Outlook) checkFit(usage memory.Usage, stats engine.Stats) error {
 // BlockedAddresses returns the addresses for clients, operators and probes that g, which has not been started, could not
 // open now.
 func (g *Gateway) BlockedAddresses() []accept.Blocked {
-	list := newHandover(g).sockets.Blocked()
+	list := newUpgrader(g).sockets.Blocked()
 	for _, b := range operatorBinds(g.cfg) {
 		addrs, _ := b.Resolve(conf.SystemResolver{}) // the start reports a name that is not found
 		for _, addr := range addrs {
@@ -104,7 +104,7 @@ func (g *Gateway) BlockedAddresses() []accept.Blocked {
 func (g *Gateway) CheckAddresses(next *Outlook) error {
 	for _, b := range next.Blocked {
 		forOperators := !b.UDP && slices.ContainsFunc(operatorBinds(g.cfg), func(own conf.Bind) bool { return int(own.Port) == int(b.Port) })
-		if !forOperators && !newHandover(g).sockets.Uses(b) {
+		if !forOperators && !newUpgrader(g).sockets.Uses(b) {
 			return errors.New(b.Fault)
 		}
 	}

@@ -21,7 +21,7 @@ func (l *services) hold() (goOn func()) {
 			held = append(held, h.Hold())
 		}
 	}
-	held = append(held, accept.Handover{Listeners: l.listeners}.HoldDatagrams()...)
+	held = append(held, accept.Upgrade{Listeners: l.listeners}.HoldDatagrams()...)
 	return func() {
 		for _, goOn := range held {
 			goOn()

@@ -182,7 +182,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 		t.Fatal(err)
 	}
 	defer stopGateway(t, g)
-	old, h, s := g.before, newHandover(g), new(state)
+	old, h, s := g.before, newUpgrader(g), new(state)
 	routes := g.services.numberRoutes()
 	old.Routes, old.Realms = g.services.describeRoutes(), realmsOf(g.cfg)
 	if err := g.startLoops(); err != nil {

@@ -15,7 +15,7 @@ type Blocked struct {
 }
 
 // Blocked tries to bind each planned address, and releases it at once. A multicast group shares its port.
-func (ls Handover) Blocked() (list []Blocked) {
+func (ls Upgrade) Blocked() (list []Blocked) {
 	for _, k := range ls.sockets {
 		if engine.PipeName(k.addr) != "" || k.addr.Addr().IsMulticast() {
 			continue
@@ -39,7 +39,7 @@ func (k *socket) tryBind() error {
 }
 
 // Uses reports whether the port of b is one of these listeners.
-func (ls Handover) Uses(b Blocked) bool {
+func (ls Upgrade) Uses(b Blocked) bool {
 	return slices.ContainsFunc(ls.sockets, func(k *socket) bool {
 		return k.udp == b.UDP && k.addr.Port() == b.Port && engine.PipeName(k.addr) == ""
 	})

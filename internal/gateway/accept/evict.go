@@ -32,4 +32,4 @@ func (p *Passage) EndLeftovers(l *engine.Loop) {
 }
 
 // EvictHTTP2 ends the HTTP/2 connections of a loop, on that loop.
-func (ls Handover) EvictHTTP2(l *engine.Loop) { ls.streams[l.Index()].Evict() }
+func (ls Upgrade) EvictHTTP2(l *engine.Loop) { ls.streams[l.Index()].Evict() }

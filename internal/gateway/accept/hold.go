@@ -12,14 +12,14 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// HandoverGrace is how long new requests wait at most for those in flight before the process is replaced, and how long TLS
+// UpgradeGrace is how long new requests wait at most for those in flight before the process is replaced, and how long TLS
 // handshakes have to end.
-const HandoverGrace = time.Second
+const UpgradeGrace = time.Second
 
-// A Handover is what the old process does with its listeners in a reload.
-type Handover struct{ *Listeners }
+// An Upgrade is what the old process does with its listeners in a binary upgrade.
+type Upgrade struct{ *Listeners }
 
-// Holds reports whether the requests of t wait during a [Handover.Hold]. Those over HTTP/2 cannot go on in the new process,
+// Holds reports whether the requests of t wait during a [Upgrade.Hold]. Those over HTTP/2 cannot go on in the new process,
 // so they are served at once.
 func (ls *Listeners) Holds(t session.Transport) bool {
 	_, shared := streamOf(t)
@@ -36,7 +36,7 @@ func (ls *Listeners) Answering() (n int) {
 
 // HoldClients leaves new connections in the listen queue until release is called. Reverse tunnels have no such queue and
 // keep delivering clients, so TLS handshakes are deferred too: the new process can begin one, but not continue it.
-func (ls Handover) HoldClients() (release func()) {
+func (ls Upgrade) HoldClients() (release func()) {
 	ls.deferring.Store(true)
 	resume := ls.Engine.HoldAccept()
 	return func() {
@@ -45,9 +45,9 @@ func (ls Handover) HoldClients() (release func()) {
 	}
 }
 
-// AwaitHandshakes returns when no TLS handshake is under way, or with ctx. It must follow [Handover.HoldClients]. More
+// AwaitHandshakes returns when no TLS handshake is under way, or with ctx. It must follow [Upgrade.HoldClients]. More
 // connections than late are being answered if some have agreed on HTTP/2 just before the hold.
-func (ls Handover) AwaitHandshakes(ctx context.Context, late int) {
+func (ls Upgrade) AwaitHandshakes(ctx context.Context, late int) {
 	for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.Answering() > late) {
 		ls.leaveHTTP2()
 		tasks.Pause(ctx, time.Millisecond)
@@ -55,7 +55,7 @@ func (ls Handover) AwaitHandshakes(ctx context.Context, late int) {
 }
 
 // Freeze is [engine.Engine.Freeze] at a moment in which no TLS handshake is under way, if there is one before ctx ends.
-func (ls Handover) Freeze(ctx context.Context, late int, steps ...func(*engine.Loop)) (thaw func(), ok bool) {
+func (ls Upgrade) Freeze(ctx context.Context, late int, steps ...func(*engine.Loop)) (thaw func(), ok bool) {
 	for {
 		ls.AwaitHandshakes(ctx, late)
 		last := ctx.Err() != nil
@@ -80,21 +80,21 @@ func (ls Handover) Freeze(ctx context.Context, late int, steps ...func(*engine.L
 }
 
 // AvoidHTTP2 has new TLS connections agree on HTTP/1.1, if their clients speak it, until undo is called.
-func (ls Handover) AvoidHTTP2() (undo func()) {
+func (ls Upgrade) AvoidHTTP2() (undo func()) {
 	ls.holding.Store(true)
 	return func() { ls.holding.Store(false) }
 }
 
 // LeaveHTTP2 sends GOAWAY on the HTTP/2 connections that have not had one, and returns how many are open.
-func (ls Handover) LeaveHTTP2() int { return ls.leaveHTTP2() }
+func (ls Upgrade) LeaveHTTP2() int { return ls.leaveHTTP2() }
 
 // IsFlushingHTTP2 reports whether an HTTP/2 client has yet to take the end of a complete response.
-func (ls Handover) IsFlushingHTTP2() bool {
+func (ls Upgrade) IsFlushingHTTP2() bool {
 	return slices.ContainsFunc(ls.streams, func(w *h2server.Worker) bool { return w.Unfinished() > 0 })
 }
 
 // Hold has new HTTP/1 requests for pages wait on the loops until release is called.
-func (ls Handover) Hold() (release func()) {
+func (ls Upgrade) Hold() (release func()) {
 	hold := func(on bool) {
 		for _, w := range ls.Workers {
 			w.Hold(on)

@@ -300,7 +300,7 @@ func udpAt(sockets []*socket, addr netip.AddrPort) *socket {
 }
 
 // Keep describes the sockets, and gives their files.
-func (ls Handover) Keep() (listening []engine.KeptListener, datagrams []datagrams.KeptSocket, files []int) {
+func (ls Upgrade) Keep() (listening []engine.KeptListener, datagrams []datagrams.KeptSocket, files []int) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
@@ -336,7 +336,7 @@ func (ls *Listeners) Inherit(list []datagrams.KeptSocket) {
 }
 
 // HoldDatagrams has the readers of udp accepts wait.
-func (ls Handover) HoldDatagrams() (held []func()) {
+func (ls Upgrade) HoldDatagrams() (held []func()) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
