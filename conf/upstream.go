@@ -139,12 +139,18 @@ func (l *loader) checkProbe(n *node, s *Service, p settings, path string) {
 		return
 	}
 	at := p.pos("kz:connect.probe")
-	if u, err := url.Parse(path); err != nil || path[0] != '/' || u.RequestURI() != path || strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r > '~' }) {
+	if !IsProbePath(path) {
 		l.errorf(at, "E-4", "%s: <kz:connect.probe> %q is not the path of a request; write one such as /health", l.service(n), shown(path))
 	}
 	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !slices.Contains(probeSchemes, u.Scheme) }); i >= 0 {
 		l.errorf(at, "KZ-16", "%s: <kz:connect.probe> cannot be used with %s, which does not respond to GET; remove one of the two", l.service(n), s.Connects[i])
 	}
+}
+
+// IsProbePath reports whether path is a valid value of kz:connect.probe.
+func IsProbePath(path string) bool {
+	u, err := url.Parse(path)
+	return err == nil && strings.HasPrefix(path, "/") && u.RequestURI() == path && !strings.ContainsFunc(path, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 // probeSchemes are the schemes of back ends that can respond to a GET.
