@@ -16,8 +16,8 @@ func unmap(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr()
 
 // listen opens the cluster's sockets and decides what is advertised.
 func (o *Options) listen() (memberlist.Transport, error) {
-	if o.transport != nil {
-		return o.transport, o.settleAddress(o.Bind.Port())
+	if o.Transport != nil {
+		return o.Transport, o.settleAddress(o.Bind.Port())
 	}
 	s, err := listen(append([]netip.Addr{o.Bind.Addr()}, o.Extra...), o.Bind.Port(), o.Before, o.Logger)
 	if err != nil {

@@ -7,8 +7,6 @@ import (
 	"net/netip"
 	"testing"
 	"time"
-
-	"github.com/hashicorp/memberlist"
 )
 
 func open(change func(*Options)) func(*Options) {
@@ -75,8 +73,7 @@ func TestForgedPackets(t *testing.T) {
 		for range 50 {
 			for _, from := range []string{memName(2), memName(3), memName(9)} {
 				for _, m := range forged {
-					p := &memberlist.Packet{Buf: append([]byte("\xf4\x07"+label("sim")), m...), From: memAddr(from), Timestamp: time.Now()}
-					s.net.host(memName(1)).packets <- p
+					s.net.Inject(from, memName(1), append([]byte("\xf4\x07"+label("sim")), m...))
 				}
 			}
 			time.Sleep(100 * time.Millisecond)

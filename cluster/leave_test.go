@@ -13,7 +13,7 @@ func TestLeaveWaitsUntilItsRecordIsRead(t *testing.T) {
 	simulate(t, 31, func(s *sim) {
 		s.startAll(3)
 		gone := memName(3)
-		s.net.streamDelay.Store(int64(flushBudget * 3 / 5))
+		s.net.SetStreamDelay(flushBudget * 3 / 5)
 		if err := s.nodes[gone].Leave(context.Background()); err != nil {
 			t.Error(err)
 		}
@@ -30,7 +30,7 @@ func TestLeaveWaitsUntilItsRecordIsRead(t *testing.T) {
 func TestLeaveGivesUpOnAMemberThatDoesNotRead(t *testing.T) {
 	simulate(t, 32, func(s *sim) {
 		s.startAll(3)
-		s.net.streamDelay.Store(int64(time.Hour))
+		s.net.SetStreamDelay(time.Hour)
 		began := time.Now()
 		if err := s.nodes[memName(3)].Leave(context.Background()); err != nil {
 			t.Error(err)

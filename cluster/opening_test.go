@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -106,7 +107,7 @@ type fromAddr struct {
 	addr string
 }
 
-func (c fromAddr) RemoteAddr() net.Addr { return memAddr(c.addr) }
+func (c fromAddr) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.addr)) }
 
 // Large streams are read one per address and few at a time; small ones pass.
 func TestLargeStreamsTakeTurns(t *testing.T) {

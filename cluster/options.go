@@ -10,6 +10,9 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
+// A Transport carries the packets and streams of a member.
+type Transport = memberlist.Transport
+
 // Options says how to be a member. Name and Bind are needed, the zero value of
 // all else works.
 type Options struct {
@@ -48,14 +51,16 @@ type Options struct {
 	// The others see no member come or go then.
 	Before *Past
 
+	// Transport replaces TCP and UDP on Bind, for a simulated network.
+	Transport Transport
+
 	found netip.Addr // what a wildcard Bind advertises, once that is decided
 
 	// For tests.
-	transport memberlist.Transport // nil = TCP and UDP on Bind
-	settle    time.Duration        // longest that Start waits for a first member; 0 = 1.5 s, negative = not at all
-	lookup    lookup               // nil = the system's
-	now       time.Time            // process start; zero = now
-	instance  uint64               // 0 = random
+	settle   time.Duration // longest that Start waits for a first member; 0 = 1.5 s, negative = not at all
+	lookup   lookup        // nil = the system's
+	now      time.Time     // process start; zero = now
+	instance uint64        // 0 = random
 }
 
 // complete checks the options and fills in defaults.

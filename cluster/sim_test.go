@@ -17,12 +17,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/memnet"
 )
 
-// A sim is a cluster on a memNet, in virtual time.
+// A sim is a cluster on an in-memory network, in virtual time.
 type sim struct {
 	t     *testing.T
-	net   *memNet
+	net   *memnet.Network
 	nodes map[string]*simNode
 	order []string
 }
@@ -40,7 +42,7 @@ type simNode struct {
 
 func simulate(t *testing.T, seed uint64, run func(s *sim)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &sim{t: t, net: newMemNet(seed), nodes: make(map[string]*simNode)}
+		s := &sim{t: t, net: memnet.New(seed), nodes: make(map[string]*simNode)}
 		defer s.end()
 		run(s)
 	})
@@ -62,7 +64,7 @@ func (s *sim) start(i int, change ...func(*Options)) *simNode {
 	o := Options{
 		Name: "sim", Bind: netip.MustParseAddrPort(name), Seeds: []string{memName(1)},
 		Keys:   [][]byte{[]byte("0123456789abcdef")},
-		settle: -1, Events: n.take, transport: s.net.attach(name),
+		settle: -1, Events: n.take, Transport: s.net.Attach(name),
 	}
 	for _, f := range change {
 		f(&o)

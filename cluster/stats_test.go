@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/memnet"
 )
 
 // of gives what the i-th member knows of another one.
@@ -27,16 +29,16 @@ func TestOthers(t *testing.T) {
 		s.startAll(3)
 		s.within(5*time.Second, "round trips", func() bool { return s.other(1, 2).RTT > 0 && s.other(1, 3).RTT > 0 })
 		o := s.other(1, 2)
-		if !o.Online || !o.Linked || o.NoUDP || o.Skew.Abs() > s.net.delay || o.RTT > 3*s.net.delay || o.Since.IsZero() {
+		if !o.Online || !o.Linked || o.NoUDP || o.Skew.Abs() > memnet.DefaultDelay || o.RTT > 3*memnet.DefaultDelay || o.Since.IsZero() {
 			t.Errorf("a healthy member is seen as %+v", o)
 		}
 		if counts, sum := o.Probes.Read(); sum <= 0 || len(counts) == 0 {
 			t.Errorf("probes: %v, %v", counts, sum)
 		}
 
-		s.net.setNoUDP(true)
+		s.net.BlockUDP(true)
 		s.within(time.Minute, "UDP blocked", func() bool { return s.other(1, 2).NoUDP && s.other(2, 1).NoUDP })
-		s.net.setNoUDP(false)
+		s.net.BlockUDP(false)
 		s.within(5*time.Second, "UDP works again", func() bool { return !s.other(1, 2).NoUDP })
 
 		_ = s.nodes[memName(2)].Leave(context.Background())
@@ -99,7 +101,7 @@ func TestStats(t *testing.T) {
 
 		// Gossip tells of what the direct way does not bring.
 		a, b := memName(2), memName(3)
-		s.net.setCut(func(from, to string) bool { return from == a && to == b || from == b && to == a })
+		s.net.SetCut(func(from, to string) bool { return from == a && to == b || from == b && to == a })
 		s.nodes[a].Advertise(make([]byte, 100<<10)) // has no room in a periodic push/pull
 		s.within(5*time.Second, "lag", func() bool { return s.other(3, 2).Lag > 0 })
 		s.within(time.Minute, "repaired", func() bool { return s.other(3, 2).Lag == 0 && s.sees(b, a) })
@@ -109,7 +111,7 @@ func TestStats(t *testing.T) {
 		if s.stats(2).Queue == 0 {
 			t.Error("nothing waits for a member that cannot be reached")
 		}
-		s.net.heal()
+		s.net.Heal()
 		s.within(5*time.Second, "whole", func() bool { return s.whole() && s.stats(2).Queue == 0 })
 
 		// A member that was away for a moment has to prove that it lives.
@@ -118,9 +120,9 @@ func TestStats(t *testing.T) {
 			if absences == 5 {
 				t.Fatalf("nothing was refuted after %d absences\n%s", absences, s.dump())
 			}
-			s.net.split(memName(4))
+			s.net.Split(memName(4))
 			time.Sleep(1200 * time.Millisecond)
-			s.net.heal()
+			s.net.Heal()
 			time.Sleep(3 * time.Second)
 			s.within(10*time.Second, "whole", s.whole)
 		}

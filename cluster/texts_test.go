@@ -3,11 +3,13 @@ package cluster
 import (
 	"log"
 	"log/slog"
+	"net/netip"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/kzfast/kzfast/internal/testutil/memnet"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -33,12 +35,12 @@ func TestTexts(t *testing.T) {
 		"udp":       {patient, patient, true, "udp blocked between members", "member=tcp://10.0.0.", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			net := newMemNet(1)
-			net.setNoUDP(c.noUDP)
+			net := memnet.New(1)
+			net.BlockUDP(c.noUDP)
 			var told logBuffer
 			start := func(i int, change func(*memberlist.Config)) *memberlist.Memberlist {
 				conf := Fast.config()
-				conf.Name, conf.Label, conf.Transport = memName(i), "one", net.attach(memName(i))
+				conf.Name, conf.Label, conf.Transport = memName(i), "one", net.Attach(memName(i))
 				addr, _ := parseName(memName(i))
 				conf.AdvertiseAddr, conf.AdvertisePort = addr.Addr().String(), int(addr.Port())
 				conf.Logger = log.New(&gossipLog{log: slog.New(slog.NewTextHandler(&told, nil))}, "", 0)
@@ -66,4 +68,9 @@ func TestTexts(t *testing.T) {
 			}
 		})
 	}
+}
+
+// memName is the address of the i-th member, from 1.
+func memName(i int) string {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), 5942).String()
 }

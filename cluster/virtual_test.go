@@ -68,7 +68,7 @@ func TestPartitionHeals(t *testing.T) {
 						rest = append(rest, memName(i))
 					}
 				}
-				s.net.split(side...)
+				s.net.Split(side...)
 				cut := time.Now()
 				linkGone := s.within(2*time.Second, "links across the cut down", func() bool {
 					for _, a := range side {
@@ -88,7 +88,7 @@ func TestPartitionHeals(t *testing.T) {
 					n.Advertise([]byte("new words while apart of " + n.Self().ID))
 				}
 				time.Sleep(tt.apart - time.Since(cut))
-				s.net.heal()
+				s.net.Heal()
 				whole := s.within(5*time.Second, "whole again, with adverts", s.whole)
 				t.Logf("links down after %v, sides apart after %v, whole %v after the heal", linkGone, apart, whole)
 				s.orderly()
@@ -104,7 +104,7 @@ func TestSilentDeath(t *testing.T) {
 			simulate(t, seed, func(s *sim) {
 				s.startAll(members)
 				victim := memName(members)
-				s.net.split(victim)
+				s.net.Split(victim)
 				var rest []string
 				for i := 1; i < members; i++ {
 					rest = append(rest, memName(i))
@@ -122,14 +122,14 @@ func TestSilentDeath(t *testing.T) {
 func TestIsolated(t *testing.T) {
 	simulate(t, 3, func(s *sim) {
 		s.startAll(3)
-		s.net.split(memName(1))
+		s.net.Split(memName(1))
 		n := s.nodes[memName(1)]
 		links := s.within(1500*time.Millisecond, "links down", func() bool {
 			return n.link(memName(2)) == LinkDown && n.link(memName(3)) == LinkDown
 		})
 		alone := s.within(5*time.Second, "alone", func() bool { return len(n.Members()) == 1 })
 		t.Logf("isolated member: links down after %v, alone after %v", links, alone)
-		s.net.heal()
+		s.net.Heal()
 		s.within(5*time.Second, "whole", s.whole)
 	})
 }
@@ -172,10 +172,10 @@ func TestPause(t *testing.T) {
 		simulate(t, 5, func(s *sim) {
 			s.startAll(3)
 			victim := memName(3)
-			s.net.split(victim)
+			s.net.Split(victim)
 			down := s.within(1500*time.Millisecond, "link down", func() bool { return s.nodes[memName(1)].link(victim) == LinkDown })
 			time.Sleep(pause - down)
-			s.net.heal()
+			s.net.Heal()
 			back := s.within(5*time.Second, "back with links", func() bool { return s.whole() && s.linked(LinkUp) })
 			t.Logf("pause of %v: link down after %v, all well %v after it", pause, down, back)
 			s.orderly()
@@ -187,7 +187,7 @@ func TestLeave(t *testing.T) {
 	for _, loss := range []float64{0, 0.2} {
 		simulate(t, 6, func(s *sim) {
 			s.startAll(5)
-			s.net.setLoss(loss)
+			s.net.SetLoss(loss)
 			gone := memName(4)
 			left := make(chan error, 1)
 			begun := time.Now()
@@ -313,7 +313,7 @@ func TestAdvertsConverge(t *testing.T) {
 			s.start(i, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		}
 		s.within(5*time.Second, "formed", s.whole)
-		s.net.setLoss(0.2)
+		s.net.SetLoss(0.2)
 		for round := range 40 {
 			for name, n := range s.nodes {
 				n.Advertise(fmt.Appendf(nil, "%s says %d", name, round))
@@ -335,7 +335,7 @@ func TestLargeAdvertsRepaired(t *testing.T) {
 	simulate(t, 12, func(s *sim) {
 		s.startAll(4)
 		a, b := memName(2), memName(3)
-		s.net.setCut(func(from, to string) bool { return from == a && to == b || from == b && to == a })
+		s.net.SetCut(func(from, to string) bool { return from == a && to == b || from == b && to == a })
 		for name, n := range s.nodes {
 			big := make([]byte, 100<<10)
 			copy(big, name)
@@ -352,7 +352,7 @@ func TestLargeAdvertsRepaired(t *testing.T) {
 			return len(na.view[idOf(b)]) == 100<<10 && len(nb.view[idOf(a)]) == 100<<10
 		})
 		t.Logf("got each other's 100 KiB advert through others after %v", took)
-		s.net.heal()
+		s.net.Heal()
 		s.within(5*time.Second, "whole", s.whole)
 		if err := s.nodes[a].Advertise(make([]byte, MaxAdvert+1)); err == nil {
 			t.Error("an advert beyond the limit was accepted")
@@ -366,7 +366,7 @@ func TestBadPairDoesNotFlap(t *testing.T) {
 	simulate(t, 13, func(s *sim) {
 		s.startAll(4)
 		a, b := memName(1), memName(2)
-		s.net.setCut(func(from, to string) bool { return from == a && to == b })
+		s.net.SetCut(func(from, to string) bool { return from == a && to == b })
 		time.Sleep(2 * time.Minute)
 		changes := 0
 		for _, n := range s.nodes {
@@ -378,7 +378,7 @@ func TestBadPairDoesNotFlap(t *testing.T) {
 			t.Errorf("%d deaths declared in two minutes of one broken direction, at most 1 per member and minute allowed", changes)
 		}
 		t.Logf("one direction of one pair broken for 2 min: %d deaths declared, link states %v %v", changes, s.nodes[a].link(b), s.nodes[b].link(a))
-		s.net.heal()
+		s.net.Heal()
 		s.within(5*time.Second, "whole", s.whole)
 		s.orderly()
 	})
@@ -388,7 +388,7 @@ func TestBadPairDoesNotFlap(t *testing.T) {
 // formed, takes newcomers, and says so once a minute per pair at most.
 func TestUDPBlocked(t *testing.T) {
 	simulate(t, 17, func(s *sim) {
-		s.net.setNoUDP(true)
+		s.net.BlockUDP(true)
 		var log logBuffer
 		s.start(1, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		for i := 2; i <= 4; i++ {
@@ -430,7 +430,7 @@ func TestManyMembers(t *testing.T) {
 func TestLossyNetwork(t *testing.T) {
 	simulate(t, 14, func(s *sim) {
 		s.startAll(9)
-		s.net.setLoss(0.2)
+		s.net.SetLoss(0.2)
 		time.Sleep(30 * time.Second)
 		deaths := 0
 		for _, n := range s.nodes {
@@ -439,7 +439,7 @@ func TestLossyNetwork(t *testing.T) {
 			}
 		}
 		t.Logf("9 members, 20%% loss, 30 s: %d false deaths as seen by single members", deaths)
-		s.net.setLoss(0)
+		s.net.SetLoss(0)
 		s.within(10*time.Second, "whole", s.whole)
 		s.orderly()
 	})
@@ -532,19 +532,19 @@ func (s *sim) storm(seed uint64) time.Duration {
 				s.kill(name)
 			}
 		case 4:
-			s.net.split(name, memName(1+rng.IntN(members)))
+			s.net.Split(name, memName(1+rng.IntN(members)))
 		case 5:
-			s.net.heal()
+			s.net.Heal()
 		case 6:
-			s.net.setLoss(0.3 * rng.Float64())
+			s.net.SetLoss(0.3 * rng.Float64())
 		}
 		for _, n := range s.nodes {
 			n.Advertise(fmt.Appendf(nil, "%s %d", n.Self().ID, rng.Uint64()))
 		}
 		time.Sleep(time.Duration(rng.Int64N(int64(12 * time.Second))))
 	}
-	s.net.heal()
-	s.net.setLoss(0)
+	s.net.Heal()
+	s.net.SetLoss(0)
 	for i := 1; i <= members; i++ {
 		if s.nodes[memName(i)] == nil {
 			s.start(i, seeds)
@@ -562,9 +562,9 @@ func TestPartitionStaysWithoutHealLoop(t *testing.T) {
 		for _, n := range s.nodes {
 			n.heal.cancel()
 		}
-		s.net.split(memName(3))
+		s.net.Split(memName(3))
 		time.Sleep(90 * time.Second)
-		s.net.heal()
+		s.net.Heal()
 		time.Sleep(2 * time.Minute)
 		if s.whole() {
 			t.Error("the cluster healed without the heal loop: the loop's test proves nothing")
@@ -625,7 +625,7 @@ func TestSlowDNS(t *testing.T) {
 func TestSlowMembersFindTogether(t *testing.T) {
 	simulate(t, 16, func(s *sim) {
 		const members = 16
-		s.net.delay = 400 * time.Millisecond
+		s.net.SetDelay(400 * time.Millisecond)
 		for i := 1; i <= members; i++ {
 			s.start(i, func(o *Options) { o.Profile = LAN })
 		}

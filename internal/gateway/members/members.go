@@ -40,6 +40,8 @@ type Options struct {
 	Scope    *registry.Scope
 	Past     *cluster.Past                                               // of an upgrade; nil: none
 	Remedy   func(network string, addr netip.AddrPort, err error) string // for an address that cannot be opened
+
+	Transport cluster.Transport // a simulated network, for the cluster port and for probes; nil: the real one
 }
 
 // Members are all of a cluster, as this one knows them in one configuration. Events come one at a time and in order.
@@ -94,7 +96,7 @@ func New(o Options, version string) (m *Members, err error) {
 		if m.joining, err = clusterOptions(o.Config.Cluster, o.Log, version); err != nil {
 			return nil, err
 		}
-		m.joining.Before = o.Past
+		m.joining.Before, m.joining.Transport = o.Past, o.Transport
 		id, _ = m.joining.MemberID() // the start says what is wrong with them
 	}
 	m.State = registry.LookupFunc(o.Scope, nil, func() *State { return newState(id, &o) })

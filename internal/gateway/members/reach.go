@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/util/coalesce"
@@ -54,6 +56,8 @@ type reach struct {
 	table   *balance.Directory
 	tickets tls.ClientSessionCache // makes the next try of a TLS door cheap
 	sent    chan struct{}          // a client was sent to another member; see SentTo
+
+	transport cluster.Transport // see [Options]
 }
 
 func newReach(d *dial.Dialer, table *balance.Directory, p *panics.Catcher) *reach {
@@ -256,7 +260,7 @@ func (r *reach) Try(d balance.Door) error {
 	if !ok {
 		return fmt.Errorf("the address of %s is not known", d.Host)
 	}
-	c, err := r.dial.Names.Dial(r.tasks.Ctx, &net.Dialer{Timeout: doorTimeout}, "tcp", addr)
+	c, err := r.connect(addr)
 	if err != nil {
 		return err
 	}
@@ -272,6 +276,13 @@ func (r *reach) Try(d balance.Door) error {
 		return nil
 	}
 	return err
+}
+
+func (r *reach) connect(addr netip.AddrPort) (net.Conn, error) {
+	if r.transport != nil {
+		return r.transport.DialTimeout(addr.String(), doorTimeout)
+	}
+	return r.dial.Names.Dial(r.tasks.Ctx, &net.Dialer{Timeout: doorTimeout}, "tcp", addr)
 }
 
 // A probeConn notes whether the member has sent anything. Its timeout starts with the first read, so that the time
