@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"math"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -60,7 +61,7 @@ const evictInterval = time.Second / 2
 // backends can take at once. It gives up if a reload removes the backend, whose clients then stay.
 func (d *drain) evict(ctx context.Context, b *upstream.BackendState, until time.Time) {
 	connections := func() int { return int(b.Figures().Connections) }
-	serves := func(c session.Conversation) bool { return b.Serves(session.Served(c)) }
+	serves := func(c session.Conversation) bool { return b.MustLeave(session.Served(c), netip.AddrPort{}) }
 	all, began, sent := connections(), time.Now(), 0
 	enough := until.Sub(began) * 9 / 10 // those that move need a while
 	for ctx.Err() == nil && d.serviceOf(b) != "" && connections() > 0 && time.Now().Before(until) {

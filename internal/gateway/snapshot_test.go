@@ -81,6 +81,7 @@ var notRestored = map[string]string{
 	"gateway.keptCounts.Handshakes":  "run down with time, see package clientlimit",
 
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
+	"upstream.Snapshot.Stats":      "needs a name with several addresses, see TestUpgradeKeepsTheHealthOfReplicas in package upstream",
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",

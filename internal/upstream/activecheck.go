@@ -53,7 +53,7 @@ func (p *Pool) forgetChecks() {
 	for _, e := range p.resolved.Load().endpoints {
 		e.untested.Store(false)
 		if e.failure.Swap(nil) != nil {
-			p.health.request(e.Backend, checkHealth)
+			p.health.request(checkHealth, e)
 		}
 	}
 }

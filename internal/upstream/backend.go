@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,7 +48,7 @@ type Backend struct {
 // A BackendState is the part of a backend that outlasts reloads. It identifies the backend across configurations.
 type BackendState struct {
 	*Stats
-	drained atomic.Bool
+	drains  atomic.Pointer[Drains]
 	history history
 }
 
@@ -55,31 +56,6 @@ type BackendState struct {
 func NewBackendState(log *slog.Logger, uri string) *BackendState {
 	return &BackendState{Stats: outage.New(log, uri)}
 }
-
-// A Leaseholder is the part of a service that holds the lease of one client.
-type Leaseholder interface{ Lease() *Lease }
-
-// Serves reports whether client is a [Leaseholder] that uses the backend or is connecting to it. It must be called on the
-// client's event loop.
-func (b *BackendState) Serves(client any) bool {
-	h, ok := client.(Leaseholder)
-	return ok && h.Lease().hasSlot && h.Lease().Backend().BackendState == b
-}
-
-// SetDrained takes the backend out of rotation, or puts it back with a slow start. Existing leases are not affected.
-func (b *Backend) SetDrained(drained bool) {
-	if b.drained.Load() && !drained {
-		for _, e := range b.endpoints() {
-			e.beginSlowStart()
-		}
-		defer b.pool.noteRoutingChange()
-	}
-	b.drained.Store(drained)
-	b.pool.queue.dispatch()
-}
-
-// Drained reports whether an operator has taken the backend out of rotation.
-func (b *BackendState) Drained() bool { return b.drained.Load() }
 
 func (b *Backend) endpoints() (list []*Endpoint) {
 	for _, e := range b.pool.Endpoints() {
@@ -112,26 +88,38 @@ func (b *Backend) Leases() iter.Seq2[netip.AddrPort, int] {
 // canVerify reports whether a probe can tell if the backend works.
 func (b *Backend) canVerify() bool { return b.Probe != nil && !b.Datagrams }
 
-// Check probes all addresses of the backend at once, for the doctor command, and returns nil if one of them can be
-// reached or if the result is inconclusive. A failure is counted, so that the health checker follows it up.
-func (b *Backend) Check(ctx context.Context, timeout time.Duration) error {
+// Check probes the addresses of the backend at once, for the doctor command, except those that are drained. It returns
+// the errors of those that cannot be reached, and an error for the backend if none can. An inconclusive result is no
+// error. Failures are counted, so that the health checker follows them up.
+func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures map[netip.AddrPort]error, err error) {
 	if !b.canVerify() {
-		return nil
+		return nil, nil
 	}
 	probeCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	addrs := b.Addrs()
-	results := make(chan error, len(addrs))
-	for _, addr := range addrs {
-		go func() { results <- b.Probe(probeCtx, addr) }()
-	}
-	failure := outage.ErrUnknownName
-	for range addrs {
-		failure = <-results
-		if failure == nil || errors.Is(failure, ErrNoResponse) || ctx.Err() != nil || outage.Exhausted(failure) {
-			return nil
+	endpoints := b.endpoints()
+	results := make([]error, len(endpoints))
+	var probes sync.WaitGroup
+	for i, e := range endpoints {
+		if !e.Drained() {
+			probes.Go(func() { results[i] = b.Probe(probeCtx, e.Addr) })
 		}
 	}
-	b.Probed(failure)
-	return failure
+	probes.Wait()
+	failures, err = make(map[netip.AddrPort]error), outage.ErrUnknownName
+	for i, e := range slices.Backward(endpoints) {
+		switch result := results[i]; {
+		case e.Drained(), errors.Is(result, ErrNoResponse), ctx.Err() != nil, outage.Exhausted(result):
+		case result == nil:
+			e.stats.Probed(nil)
+		default:
+			e.stats.Probed(result)
+			failures[e.Addr], err = result, result
+		}
+	}
+	if len(failures) < len(endpoints) {
+		return failures, nil
+	}
+	b.Probed(err)
+	return failures, err
 }

@@ -29,7 +29,7 @@ const (
 	Served               // it serves them
 )
 
-// A history is the recent past of a backend.
+// A history is the recent past of a backend or an endpoint.
 type history struct {
 	mu              sync.Mutex    // guards what follows
 	window          outage.Course // the last minute: Look samples the counters, and Judge derives a condition from the samples
@@ -44,10 +44,15 @@ type history struct {
 const idleInterval = 10 * time.Second
 
 // Health returns the result of the latest [Backend.Evaluate].
-func (b *BackendState) Health() Health {
-	b.history.mu.Lock()
-	defer b.history.mu.Unlock()
-	return b.history.health
+func (b *BackendState) Health() Health { return b.history.current() }
+
+// Health returns the condition of this address alone, as of the latest [Backend.Evaluate].
+func (e *Endpoint) Health() Health { return e.history.current() }
+
+func (h *history) current() Health {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.health
 }
 
 // Excuse keeps failures out of the backend's condition until the given time, because their cause lies elsewhere, such
@@ -58,20 +63,34 @@ func (b *Backend) Excuse(until time.Time) {
 	b.history.excusedUntil = until
 }
 
-// Evaluate updates the backend's [Health] from its statistics, and requests a probe if these leave a doubt. The owner
-// of the pool calls it about once a second.
+// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests probes where
+// these leave a doubt. The owner of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
-	h := &b.history
+	current, retired := b.Addresses()
+	if why := b.history.evaluate(now, b, b.Stats, b.failedCheck()); why != noRequest {
+		b.pool.health.request(why, current...)
+	}
+	replicas := b.Replicas()
+	for _, e := range slices.Concat(current, retired) {
+		e.sample(now)
+		if why := e.history.evaluate(now, b, e.stats, e.failure.Load()); why != noRequest && e.isIn(replicas) {
+			b.pool.health.request(why, e)
+		}
+	}
+}
+
+// evaluate updates the history of b or of one of its addresses, and returns the probe that would settle a doubt.
+func (h *history) evaluate(now time.Time, b *Backend, counts *Stats, failure *checkFailure) probeRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	failure, stats, totals := b.failedCheck(), b.Figures(), b.Totals(b.HTTP)
+	stats, totals := counts.Figures(), counts.Totals(b.HTTP)
 	if failure != nil && !now.After(failure.since) { // the caller read the clock first, but this sample is the later one
 		now = failure.since.Add(1)
 	}
 	if now.Before(h.excusedUntil) {
 		h.window, h.health, h.lastUsed = outage.Course{}, Health{}, cmp.Or(h.lastUsed, now)
 		h.window.Look(now, totals)
-		return
+		return noRequest
 	}
 	isFirst, used := h.lastUsed.IsZero(), h.window.Look(now, totals)
 	if isFirst && !stats.Up && failure == nil { // the previous process saw it fail
@@ -86,17 +105,18 @@ func (b *Backend) Evaluate(now time.Time) {
 		h.health = h.describe(failure, b.HTTP)
 	}
 	if !b.canVerify() {
-		return
+		return noRequest
 	}
 	checker, reproducible := &b.pool.health, stats.Shows // a probe would meet the last error too
 	switch {
 	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
 		stats.ErrorAt.After(h.lastUsed), // it has closed connections, and no client has tried it since
 		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
-		checker.request(b, checkHealth)
+		return checkHealth
 	case b.HTTP && h.window.Late(): // the server may be slow, or the requests long polls
-		checker.request(b, checkLatency)
+		return checkLatency
 	}
+	return noRequest
 }
 
 func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health {
@@ -131,18 +151,28 @@ func (h *history) describe(f *checkFailure, isHTTP bool) Health {
 // recordProbe adds the result of a probe of e to the statistics and the history.
 func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed time.Duration) {
 	if elapsed >= outage.LateTime {
-		b.history.mu.Lock()
-		b.history.window.Waited(time.Now())
-		b.history.mu.Unlock()
+		b.history.noteSlowProbe()
+		e.history.noteSlowProbe()
 	}
-	// A backend works if any of its addresses does: a server on localhost may listen on [::1] alone.
-	worksElsewhere := slices.ContainsFunc(b.endpoints(), func(other *Endpoint) bool { return other.endpointState != e.endpointState && !other.down.Load() })
-	if why == checkLatency && !b.pool.o.ActiveChecks || err != nil && worksElsewhere {
+	if why == checkLatency && !b.pool.o.ActiveChecks {
 		return
 	}
-	b.Probed(err)
-	// A routine probe does not end an outage that only clients can see, such as a rejected handshake.
-	if err == nil && (why == checkHealth || e.failure.Load() != nil || e.down.Load() && b.Figures().Shows) {
-		b.Works()
+	record := func(stats *Stats) {
+		stats.Probed(err)
+		// A routine probe does not end an outage that only clients can see, such as a rejected handshake.
+		if err == nil && (why == checkHealth || e.failure.Load() != nil || e.down.Load() && stats.Figures().Shows) {
+			stats.Works()
+		}
 	}
+	record(e.stats)
+	// A backend works if any of its addresses does: a server on localhost may listen on [::1] alone.
+	if err == nil || !e.hasOther(b.endpoints(), (*Endpoint).InRotation) {
+		record(b.Stats)
+	}
+}
+
+func (h *history) noteSlowProbe() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.window.Waited(time.Now())
 }

@@ -32,7 +32,7 @@ func (p *Pool) HomeOf(client any) *Backend {
 	var home candidate
 	for _, e := range p.Endpoints() {
 		isOwn := e.endpointState == l.endpoint.endpointState
-		if !isOwn && (e.down.Load() || e.untested.Load() || e.Backend.Drained()) {
+		if !isOwn && (e.down.Load() || e.untested.Load() || e.Drained()) {
 			continue
 		}
 		if c := rank(e, false, l, Hash); home.endpoint == nil || c.isBetter(&home) {

@@ -35,6 +35,9 @@
 //	relookup.go    how a client follows a backend to a new address
 //	lastresort.go  what follows when a client reaches an endpoint that is down
 //	condition.go   the summary of a backend's recent past that alarms report; it does not affect routing
+//	replicas.go    which addresses are servers of their own, and who reports a failure
+//	traffic.go     the latency and errors of each endpoint
+//	drain.go       what an operator has taken out of rotation, and which sessions stay
 //	state.go       what outlasts a reload, and how leases move to the next pool
 //	snapshot.go    what a new process inherits
 //

@@ -18,6 +18,8 @@ type Endpoint struct {
 // An endpointState is the part of an endpoint that outlasts reloads.
 type endpointState struct {
 	id uint64 // a hash of the address, the same on every member
+	*meter
+	adopted time.Time // when Pool.Lookup made it for a client at an address that has left the DNS
 
 	leases    atomic.Int64
 	down      atomic.Bool   // it has failed, and has not worked since
@@ -42,8 +44,8 @@ const (
 	turnUnit = 1 << 20
 )
 
-func newEndpoint(b *Backend, addr netip.AddrPort) *Endpoint {
-	return &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: endpointID(addr)}}
+func newEndpoint(b *Backend, addr netip.AddrPort, m *meter) *Endpoint {
+	return &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: endpointID(addr), meter: m}}
 }
 
 func endpointID(addr netip.AddrPort) uint64 {

@@ -118,12 +118,11 @@ func (h *healthChecker) changed() {
 	h.state.queue.dispatch()
 }
 
-// request has each endpoint of b probed once, as soon as its schedule allows.
-func (h *healthChecker) request(b *Backend, why probeRequest) {
-	endpoints := b.endpoints()
+// request has the endpoints probed once, as soon as its schedule allows.
+func (h *healthChecker) request(why probeRequest, endpoints ...*Endpoint) {
 	h.mu.Lock()
 	for _, e := range endpoints {
-		e.probe.requested = why
+		e.probe.requested = max(e.probe.requested, why)
 	}
 	h.mu.Unlock()
 	h.wake()

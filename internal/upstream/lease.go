@@ -113,6 +113,8 @@ func (l *Lease) takeSlot() error {
 			continue
 		case policy == RoundRobin || policy == LeastConnections:
 			c.endpoint.advanceTurn(&p.round, c.weight)
+		case c.endpoint.Drained():
+			c.endpoint.pinnedRequests.Add(1)
 		}
 		l.endpoint, l.hasSlot, l.lastResort = c.endpoint, true, c.endpoint.down.Load()
 		return nil
@@ -126,9 +128,9 @@ func (l *Lease) noEndpoint() error {
 		return l.Err()
 	case len(endpoints) == 0:
 		return outage.ErrUnknownName
-	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Backend.Drained() && !l.pool.refuses(e) }):
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Drained() && !l.pool.refuses(e) }):
 		return outage.ErrNoneFree // it is down, and full as well
-	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Backend.Drained() }):
+	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.Drained() }):
 		return ErrUnhealthy
 	}
 	return ErrDrained
@@ -156,7 +158,7 @@ func (l *Lease) AcquireAt(e *Endpoint) {
 
 // Connected records that the endpoint was reached, and how long that took.
 func (l *Lease) Connected(elapsed time.Duration) {
-	l.Backend().Connected(elapsed)
+	l.endpoint.connected(elapsed)
 	if l.lastResort {
 		l.pool.onLastResort(l.endpoint)
 	}
@@ -166,7 +168,7 @@ func (l *Lease) Connected(elapsed time.Duration) {
 // Restore counts a connection to a backend at addr that the process has inherited in an upgrade. It ignores health and limits.
 func (l *Lease) Restore(uri string, addr netip.AddrPort) {
 	l.AcquireAt(l.pool.Lookup(uri, addr))
-	l.Backend().Opened()
+	l.endpoint.opened()
 	l.holdConn()
 }
 
@@ -184,7 +186,7 @@ func (l *Lease) holdConn() {
 // Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
 // machine has run out of ports or files, the endpoint stays up, and a sticky client does not move to another.
 func (l *Lease) Fail(err error) {
-	l.Backend().Refused(err)
+	l.endpoint.Refused(err)
 	r := l.retryState()
 	switch exhausted := outage.Exhausted(err); {
 	case exhausted && l.IsSticky():
@@ -233,7 +235,7 @@ func (l *Lease) Release() {
 	}
 	if l.hasConn {
 		l.hasConn = false
-		l.Backend().Ended()
+		l.endpoint.ended()
 	}
 	l.Idle()
 }
@@ -251,7 +253,7 @@ func (l *Lease) CountUnserved(err error) {
 	switch {
 	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator wants it so
 	case l.endpoint != nil:
-		l.Backend().Failed(err, 1)
+		l.endpoint.Failed(err, 1)
 	case errors.Is(err, outage.ErrUnknownName):
 		for _, b := range l.pool.backends {
 			b.Failed(err, 1)

@@ -53,7 +53,7 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	for _, e := range p.Endpoints() {
 		isDown := e.down.Load()
 		switch {
-		case e.Backend.Drained() || l.retry.hasSkipped(e):
+		case e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
 		case isDown && l.healthyOnly:
 			mayBeFreed = true
 		case !l.healthyOnly && l.retry.hasFailed(e), isDown && p.refuses(e):

@@ -19,6 +19,8 @@ type Options struct {
 	Weights []int  // by backend, nil for equal weights; 0 marks a backup
 	Maximum int    // leases on one endpoint; 0 is unlimited
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
+	// DrainKeepsSessions lets sessions that are pinned to a drained endpoint go on there; see [Drain].
+	DrainKeepsSessions bool
 
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
 	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.
@@ -148,7 +150,7 @@ func (p *Pool) resolve(old *resolution) *resolution {
 			}
 		}
 		for _, e := range known {
-			if e.Backend.BackendState == b.BackendState && e.Leases() > 0 && !slices.Contains(addrs, e.Addr) {
+			if e.Backend.BackendState == b.BackendState && (e.Leases() > 0 || r.at.Sub(e.adopted) < resolveInterval) && !slices.Contains(addrs, e.Addr) {
 				r.retired = append(r.retired, b.endpointAt(e.Addr, known))
 			}
 		}
@@ -178,7 +180,7 @@ func (p *Pool) noteArrivals(endpoints, before []*Endpoint) {
 func (b *Backend) endpointAt(addr netip.AddrPort, known []*Endpoint) *Endpoint {
 	switch e := find(known, b, addr); {
 	case e == nil:
-		return newEndpoint(b, addr)
+		return newEndpoint(b, addr, &meter{stats: b.At(addr)})
 	case e.Backend == b:
 		return e
 	default:
@@ -200,12 +202,36 @@ func find(list []*Endpoint, b *Backend, addr netip.AddrPort) *Endpoint {
 func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	b := p.backendAt(uri)
 	if b == nil {
-		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.removed, pool: p}, addr)
+		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.removed, pool: p}, addr, &p.unlisted)
 	}
 	if e := find(p.Endpoints(), b, addr); e != nil {
 		return e
 	}
-	return b.endpointAt(addr, p.resolved.Load().retired)
+	if !addr.IsValid() {
+		return newEndpoint(b, addr, &p.unlisted)
+	}
+	return p.adopt(b, addr)
+}
+
+// maxAdopted bounds the retired endpoints to which Lookup adds.
+const maxAdopted = 1024
+
+// adopt returns the retired endpoint of b at addr, and adds it if necessary, so that operators see its clients.
+func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
+	p.resolving.Lock()
+	defer p.resolving.Unlock()
+	r := *p.resolved.Load()
+	if e := cmp.Or(find(r.retired, b, addr), find(r.endpoints, b, addr)); e != nil {
+		return e
+	}
+	if len(r.retired) >= maxAdopted {
+		return newEndpoint(b, addr, &p.unlisted)
+	}
+	e := b.endpointAt(addr, nil)
+	e.adopted = time.Now()
+	r.retired = append(slices.Clip(r.retired), e)
+	p.resolved.Store(&r)
+	return e
 }
 
 // Healthy reports whether any endpoint is up and not drained. Without [Pool.Monitor], the result may not change until
@@ -213,7 +239,7 @@ func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 func (p *Pool) Healthy() bool {
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		b := e.Backend
-		return !b.Drained() && !e.down.Load() && (b.Probe != nil || b.Up())
+		return !e.Drained() && !e.down.Load() && (b.Probe != nil || b.Up())
 	})
 }
 

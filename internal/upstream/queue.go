@@ -255,7 +255,8 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	}
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
-		return (lastResort || !e.down.Load()) && !e.Backend.Drained() && !e.isFull(&p.o)
+		_, keepsSessions := e.KeepsSessions()
+		return (lastResort || !e.down.Load()) && (keepsSessions || !e.Drained()) && !e.isFull(&p.o)
 	})
 }
 

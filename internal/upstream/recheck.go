@@ -8,11 +8,17 @@ import (
 
 // Recheck probes the backend at once, whatever its backoff, and waits until an endpoint is up, all have failed, or ctx
 // ends. Probes that outlast ctx still count. It returns nil if the backend is up then, or if no probe can tell.
-func (b *Backend) Recheck(ctx context.Context) error {
+func (b *Backend) Recheck(ctx context.Context) error { return b.recheck(ctx, b.endpoints(), b.Up) }
+
+// Recheck is [Backend.Recheck] for one address.
+func (e *Endpoint) Recheck(ctx context.Context) error {
+	return e.Backend.recheck(ctx, []*Endpoint{e}, e.Up)
+}
+
+func (b *Backend) recheck(ctx context.Context, endpoints []*Endpoint, isUp func() bool) error {
 	if !b.canVerify() {
 		return nil
 	}
-	endpoints := b.endpoints()
 	results := b.pool.health.probeNow(endpoints)
 	if results == nil {
 		return nil
@@ -26,13 +32,13 @@ func (b *Backend) Recheck(ctx context.Context) error {
 				return nil
 			}
 		case <-ctx.Done():
-			if b.Up() { // the probe may have met a long poll
+			if isUp() { // the probe may have met a long poll
 				return nil
 			}
 			return ErrNoResponse
 		}
 	}
-	if outage.Exhausted(failure) && b.Up() {
+	if outage.Exhausted(failure) && isUp() {
 		return nil
 	}
 	return failure

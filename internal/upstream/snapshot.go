@@ -12,6 +12,13 @@ import (
 type Snapshot struct {
 	Places []EndpointSnapshot // those that are down
 	Tested []EndpointSnapshot // with active checks, all that are not untested; without any, none is untested
+	Stats  []EndpointStats    // of the backends that have several addresses
+}
+
+// EndpointStats are the statistics of one [Endpoint] in a [Snapshot].
+type EndpointStats struct {
+	Endpoint EndpointSnapshot
+	Stats    []outage.KeptBackEnd
 }
 
 // An EndpointSnapshot names an [Endpoint].
@@ -24,6 +31,9 @@ type EndpointSnapshot struct {
 func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 	s = new(Snapshot)
 	for _, e := range p.Endpoints() {
+		if len(e.Backend.Addrs()) > 1 {
+			s.Stats = append(s.Stats, EndpointStats{EndpointSnapshot{e.Backend.URI, e.Addr}, outage.Snapshot([]*Stats{e.stats})})
+		}
 		if e.down.Load() {
 			s.Places = append(s.Places, EndpointSnapshot{e.Backend.URI, e.Addr})
 		}
@@ -41,6 +51,9 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 func (p *Pool) Restore(s *Snapshot) {
 	for _, e := range p.Endpoints() {
 		name := EndpointSnapshot{e.Backend.URI, e.Addr}
+		if i := slices.IndexFunc(s.Stats, func(k EndpointStats) bool { return k.Endpoint == name }); i >= 0 {
+			outage.Restore([]*Stats{e.stats}, s.Stats[i].Stats)
+		}
 		switch {
 		case slices.Contains(s.Places, name):
 			e.down.Store(true)

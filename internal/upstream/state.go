@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -20,12 +21,14 @@ type State struct {
 
 	routingChanged atomic.Int64 // in Unix nanoseconds; see Pool.RoutingChanged
 
-	removed *BackendState // of all backends that a reload has removed while they had clients
+	removed  *BackendState // of all backends that a reload has removed while they had clients
+	unlisted meter         // of all endpoints that the pool does not list; nobody reads it
 }
 
 // NewState returns the state of a service that has no backends yet.
 func NewState() *State {
 	s := &State{removed: NewBackendState(nil, "a former backend")}
+	s.unlisted.stats = s.removed.At(netip.AddrPort{})
 	s.queue.state, s.health.state = s, s
 	return s
 }
@@ -102,9 +105,9 @@ func (l *Lease) Migrate(p *Pool) {
 		return
 	}
 	l.endpoint = p.Lookup(from.Backend().URI, from.endpoint.Addr)
-	if l.hasConn && l.Backend().BackendState != from.Backend().BackendState {
-		l.Backend().Opened()
-		from.Backend().Ended()
+	if l.hasConn && l.endpoint.endpointState != from.endpoint.endpointState {
+		l.endpoint.opened()
+		from.endpoint.ended()
 	}
 	if l.hasSlot && l.endpoint.endpointState != from.endpoint.endpointState {
 		l.endpoint.leases.Add(1)

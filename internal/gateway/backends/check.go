@@ -29,7 +29,7 @@ func (w *BackEnds) Check(ctx context.Context) []api.Finding {
 			tries.Go(func() {
 				places <- struct{}{}
 				defer func() { <-places }()
-				err := b.Check(ctx, checkTimeout)
+				_, err := b.Check(ctx, checkTimeout)
 				if err == nil {
 					return
 				}

@@ -172,7 +172,7 @@ func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.gone(ch)
 	if c.up {
 		c.lease.Release()
-		c.lease.Backend().Failed(cmp.Or(c.fault, causeOf(ch)), 0)
+		c.lease.Endpoint().Failed(cmp.Or(c.fault, causeOf(ch)), 0)
 	} else {
 		c.lease.Fail(causeOf(ch))
 	}

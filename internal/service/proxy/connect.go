@@ -168,7 +168,7 @@ func (p *pair) onDialError(err error) {
 	case p.forwardsRequest():
 		p.lease.Skip(err)
 	default: // the request is our own, so the operator has to know
-		p.lease.Backend().Refused(err)
+		p.lease.Endpoint().Refused(err)
 		p.lease.Skip(err)
 	}
 	if p.failover != nil && p.failover.unauthorized {

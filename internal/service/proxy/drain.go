@@ -22,7 +22,7 @@ func (s *Service) closeDrained(w *session.Worker) {
 	all := q.ready
 	q.ready = nil
 	for _, r := range all {
-		if r.lease.Backend().Drained() {
+		if r.lease.Endpoint().Drained() {
 			s.prepared.Add(-1)
 			r.ch.Close(wsproto.CodeNormal, "")
 		} else {

@@ -60,9 +60,9 @@ func (p *pair) countLoss(cause error, connected bool) {
 		case !connected:
 			p.countUnserved(cause)
 		case errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < time.Second:
-			p.lease.Backend().Lost(io.ErrUnexpectedEOF, 1) // nobody connects for that
+			p.lease.Endpoint().Lost(io.ErrUnexpectedEOF, 1) // nobody connects for that
 		default:
-			p.lease.Backend().Lost(cause, 1)
+			p.lease.Endpoint().Lost(cause, 1)
 		}
 		session.Because(p.near, session.ByFault)
 	}

@@ -96,7 +96,7 @@ func (s *Service) addSpare(r *spare) {
 	q := &s.pools[r.w.Index]
 	r.s = s
 	r.lease.Migrate(s.upstreams)
-	if !s.prepares(q) || r.lease.Backend().Drained() || !slices.Contains(s.upstreams.Endpoints(), r.lease.Endpoint()) {
+	if !s.prepares(q) || r.lease.Endpoint().Drained() || !slices.Contains(s.upstreams.Endpoints(), r.lease.Endpoint()) {
 		r.ch.Close(wsproto.CodeNormal, "")
 		return
 	}

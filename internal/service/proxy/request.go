@@ -155,7 +155,7 @@ func (s *Service) ask(w flushing, r *http.Request, body *upload, response *downl
 	}
 	if err != nil {
 		if r.Context().Err() == nil && !body.failed.Load() { // else the client has gone, or is at fault
-			e.Backend.Refused(err)
+			e.Refused(err)
 		}
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return

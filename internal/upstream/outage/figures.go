@@ -74,9 +74,12 @@ func (b *BackEnd) Ended() { b.open.Add(-1) }
 // Lost says that a connection which stood has broken, or was ended without a word, and for how many
 // clients that was the end.
 func (b *BackEnd) Lost(err error, clients int) {
-	b.lost.Add(1)
+	b.CountLost()
 	b.Failed(err, clients)
 }
+
+// CountLost counts a connection that has broken. [BackEnd.Record] follows.
+func (b *BackEnd) CountLost() { b.lost.Add(1) }
 
 // Unanswered says that a request got no answer.
 func (b *BackEnd) Unanswered(err error) {
@@ -122,9 +125,12 @@ func (b *BackEnd) Totals(http bool) Totals {
 
 // Refused says that a connect failed; clients are counted by Failed.
 func (b *BackEnd) Refused(err error) {
-	b.connects[ResultOf(err)].Add(1)
+	b.CountRefused(err)
 	b.Failed(err, 0)
 }
+
+// CountRefused counts a failed connect. [BackEnd.Record] follows.
+func (b *BackEnd) CountRefused(err error) { b.connects[ResultOf(err)].Add(1) }
 
 // Probed says how a probe ended.
 func (b *BackEnd) Probed(err error) {

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,9 @@ type BackEnd struct {
 	share   func() int  // the clients that have the back end in common; nil: each has its own connection
 	trouble atomic.Bool // it has failed since it last worked
 	counts
+
+	parent *BackEnd // see At
+	addr   netip.AddrPort
 
 	mu      sync.Mutex // guards what follows
 	log     *slog.Logger
@@ -61,25 +65,31 @@ func (b *BackEnd) SetLogger(log *slog.Logger) {
 // Failed says that the back end could not be connected or was lost, for how many
 // clients that was the end, and why. [io.EOF] is a connection that it ended in order:
 // that is said too, but no trouble. Nor are [ErrNoneFree] and what [Exhausted] reports, which come of too many clients.
-func (b *BackEnd) Failed(err error, clients int) {
+func (b *BackEnd) Failed(err error, clients int) { b.Record(err, clients, Logged) }
+
+// Record is Failed with a choice of how much the failure counts.
+func (b *BackEnd) Record(err error, clients int, impact Impact) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
 		return
 	}
-	b.clients += clients
-	if b.err == nil || !errors.Is(err, io.EOF) {
-		b.err = err
-	}
 	overloaded := isOverload(err)
 	if !overloaded || !b.trouble.Load() {
 		b.last.Store(&failure{err, time.Now()})
 	}
-	if !overloaded && !errors.Is(err, io.EOF) {
+	if impact != Noted && !overloaded && !errors.Is(err, io.EOF) {
 		b.failed.Add(1)
 		if !b.trouble.Swap(true) {
 			b.since = time.Now()
 		}
+	}
+	if impact != Logged {
+		return
+	}
+	b.clients += clients
+	if b.err == nil || !errors.Is(err, io.EOF) {
+		b.err = err
 	}
 	if b.timer == nil {
 		b.timer = time.AfterFunc(gather, b.say)
@@ -132,9 +142,9 @@ func (b *BackEnd) say() {
 	}
 	about := []any{"backend", b.uri, "reason", Reason(b.err), "clients", b.clients}
 	if errors.Is(b.err, io.EOF) {
-		b.log.Info("back end ended connections", about...)
+		b.logger().Info("back end ended connections", about...)
 	} else {
-		b.log.Warn("back end failed", about...)
+		b.logger().Warn("back end failed", about...)
 		b.said = b.trouble.Load()
 		if !b.said && !isOverload(b.err) && !b.since.IsZero() { // an upgrade keeps only the text of an overload
 			b.sayWorks()
@@ -145,6 +155,6 @@ func (b *BackEnd) say() {
 }
 
 func (b *BackEnd) sayWorks() {
-	b.log.Info("back end works again", "backend", b.uri, "after", time.Since(b.since).Round(time.Second/10).String())
+	b.logger().Info("back end works again", "backend", b.uri, "after", time.Since(b.since).Round(time.Second/10).String())
 	b.said = false
 }

@@ -1,0 +1,103 @@
+package upstream
+
+import (
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// Addresses returns the endpoints of the backend: those that its name resolves to, and those that have left the DNS but
+// still have clients.
+func (b *Backend) Addresses() (current, retired []*Endpoint) {
+	if b.pool == nil {
+		return nil, nil
+	}
+	current = b.endpoints()
+	for _, e := range b.pool.resolved.Load().retired {
+		if e.Backend.BackendState == b.BackendState && !e.isIn(current) {
+			retired = append(retired, e)
+		}
+	}
+	return current, retired
+}
+
+// Replicas returns the endpoints that are servers in their own right, each with its own alarms and log lines. It
+// returns nil for a backend that is one server.
+//
+// A name with both address families often works in only one: the servers do not listen on the other, or this host has
+// no route for it. So a family counts only once one of its addresses has worked, and localhost is always one server.
+func (b *Backend) Replicas() []*Endpoint {
+	if b.pool == nil {
+		return nil
+	}
+	var v4, v6 []*Endpoint
+	for _, e := range b.endpoints() {
+		if e.Addr.Addr().Is4() {
+			v4 = append(v4, e)
+		} else {
+			v6 = append(v6, e)
+		}
+	}
+	if len(v4) == 1 && len(v6) == 1 && v6[0].Addr.Addr().IsLoopback() {
+		return nil
+	}
+	var replicas []*Endpoint
+	for _, family := range [][]*Endpoint{v4, v6} {
+		if v4 == nil || v6 == nil || slices.ContainsFunc(family, (*Endpoint).hasWorked) {
+			replicas = append(replicas, family...)
+		}
+	}
+	if len(replicas) < 2 {
+		return nil
+	}
+	return replicas
+}
+
+func (e *Endpoint) hasWorked() bool {
+	f := e.stats.Figures()
+	return f.Connections > 0 || f.Connects[outage.OK] > 0 || f.Probes[1] > 0
+}
+
+// Up reports whether the endpoint is in rotation, drains aside, and has not failed since it last worked.
+func (e *Endpoint) Up() bool { return !e.down.Load() && e.stats.Up() }
+
+// InRotation reports whether the endpoint is not marked down.
+func (e *Endpoint) InRotation() bool { return !e.down.Load() }
+
+// Untested reports whether the endpoint is kept from clients until its first active check has passed.
+func (e *Endpoint) Untested() bool { return e.untested.Load() }
+
+// Figures returns the statistics of the endpoint, with the result of [Endpoint.Up].
+func (e *Endpoint) Figures() outage.Figures {
+	f := e.stats.Figures()
+	f.Up = e.Up()
+	return f
+}
+
+// hasOther reports whether list has an endpoint besides e for which ok is true.
+func (e *Endpoint) hasOther(list []*Endpoint, ok func(*Endpoint) bool) bool {
+	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState != e.endpointState && ok(other) })
+}
+
+// impact returns what a failure of e means for the endpoint and for its backend. Only one of them logs it, and a
+// backend does not fail while another replica works: the next client would end that outage at once.
+func (e *Endpoint) impact(isDial bool) (own, backend outage.Impact) {
+	if e.meter == &e.Backend.pool.unlisted {
+		return outage.Noted, outage.Logged
+	}
+	replicas := e.Backend.Replicas()
+	switch {
+	case replicas == nil && isDial && e.Backend.Probe != nil && e.hasOther(e.Backend.endpoints(), (*Endpoint).InRotation):
+		return outage.Unlogged, outage.Noted
+	case replicas == nil:
+		return outage.Unlogged, outage.Logged
+	}
+	own, backend = outage.Unlogged, outage.Unlogged
+	if e.isIn(replicas) || !isDial {
+		own = outage.Logged
+	}
+	if e.hasOther(replicas, func(other *Endpoint) bool { return other.Up() && !other.Drained() }) {
+		backend = outage.Noted
+	}
+	return own, backend
+}

@@ -1,0 +1,161 @@
+package upstream
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/latency"
+)
+
+// An ErrorKind is a way in which an endpoint fails a client.
+type ErrorKind uint8
+
+// The kinds of errors.
+const (
+	ConnectError ErrorKind = iota // no connection, or a rejected handshake
+	LostError                     // a connection broke, or a response did not come in time
+	StatusError                   // a response with a status of 500 or above
+	NumErrorKinds
+)
+
+// String returns the name of the kind in metrics.
+func (k ErrorKind) String() string { return [...]string{"connect", "lost", "5xx"}[k] }
+
+// A meter holds the statistics of one endpoint. The methods of [Endpoint] count each event there and for the backend.
+type meter struct {
+	stats   *Stats
+	history history
+	latency latency.Histogram
+	errors  [NumErrorKinds]atomic.Uint64
+
+	pinnedRequests atomic.Uint64
+
+	// Guarded by history.mu.
+	samples []trafficSample // the changes within trafficWindow
+	before  Traffic         // the totals when that window began
+}
+
+// Traffic is what an endpoint has done in some period.
+type Traffic struct {
+	Served uint64  // responses of an HTTP backend, connections of any other
+	Waited float64 // seconds that clients have waited for those, in total
+	Errors uint64
+}
+
+type trafficSample struct {
+	at     time.Time
+	totals Traffic
+}
+
+const trafficWindow = time.Minute
+
+// Latency returns how long clients have waited for a response head or, without HTTP, for a connection, as
+// [latency.Histogram.Read] does.
+func (m *meter) Latency() (counts []uint64, sum float64) { return m.latency.Read() }
+
+// Errors returns the number of errors of one kind.
+func (m *meter) Errors(kind ErrorKind) uint64 { return m.errors[kind].Load() }
+
+// LastMinute returns the recent traffic.
+func (m *meter) LastMinute() Traffic {
+	m.history.mu.Lock()
+	defer m.history.mu.Unlock()
+	t := m.totals()
+	return Traffic{t.Served - m.before.Served, t.Waited - m.before.Waited, t.Errors - m.before.Errors}
+}
+
+func (m *meter) totals() Traffic {
+	counts, sum := m.Latency()
+	t := Traffic{Waited: sum}
+	for _, n := range counts {
+		t.Served += n
+	}
+	for kind := range NumErrorKinds {
+		t.Errors += m.Errors(kind)
+	}
+	return t
+}
+
+// sample advances the window of LastMinute.
+func (m *meter) sample(now time.Time) {
+	m.history.mu.Lock()
+	defer m.history.mu.Unlock()
+	for len(m.samples) > 0 && now.Sub(m.samples[0].at) >= trafficWindow {
+		m.before, m.samples = m.samples[0].totals, m.samples[1:]
+	}
+	latest := m.before
+	if n := len(m.samples); n > 0 {
+		latest = m.samples[n-1].totals
+	}
+	if t := m.totals(); t != latest {
+		m.samples = append(m.samples, trafficSample{now, t})
+	}
+}
+
+func (e *Endpoint) connected(elapsed time.Duration) {
+	e.stats.Connected(elapsed)
+	e.Backend.Connected(elapsed)
+	if !e.Backend.HTTP {
+		e.latency.Add(elapsed)
+	}
+}
+
+func (e *Endpoint) opened() {
+	e.stats.Opened()
+	e.Backend.Opened()
+}
+
+func (e *Endpoint) ended() {
+	e.stats.Ended()
+	e.Backend.Ended()
+}
+
+// Answered counts an HTTP response, whose head came after the given time.
+func (e *Endpoint) Answered(status int, elapsed time.Duration) {
+	e.stats.Answered(status, elapsed)
+	e.Backend.Answered(status, elapsed)
+	e.latency.Add(elapsed)
+	if status >= http.StatusInternalServerError {
+		e.errors[StatusError].Add(1)
+	}
+}
+
+// Unanswered counts a request that has got no response.
+func (e *Endpoint) Unanswered(err error) {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
+		e.Failed(err, 1)
+		return
+	}
+	e.Lost(err, 1)
+}
+
+// Refused counts a failed connection attempt. It does not mark the endpoint down, as [Lease.Fail] does.
+func (e *Endpoint) Refused(err error) {
+	e.errors[ConnectError].Add(1)
+	e.stats.CountRefused(err)
+	e.Backend.CountRefused(err)
+	e.recordFailure(err, 0, true)
+}
+
+// Lost counts a connection that has broken, and the clients for which that was the end.
+func (e *Endpoint) Lost(err error, clients int) {
+	if !errors.Is(err, io.EOF) {
+		e.errors[LostError].Add(1)
+	}
+	e.stats.CountLost()
+	e.Backend.CountLost()
+	e.Failed(err, clients)
+}
+
+// Failed records any other failure, and the clients for which it was the end.
+func (e *Endpoint) Failed(err error, clients int) { e.recordFailure(err, clients, false) }
+
+func (e *Endpoint) recordFailure(err error, clients int, isDial bool) {
+	own, backend := e.impact(isDial)
+	e.stats.Record(err, clients, own)
+	e.Backend.Record(err, clients, backend)
+}
