@@ -25,14 +25,15 @@ func (s settings) differences(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return api.List[api.Difference]{Items: differ(l.Items), Missing: l.Missing}, nil
+	shared := differ(l.Items, func(s api.Setting) bool { return !s.PerHost })
+	return api.Differences{List: api.List[api.Difference]{Items: shared, Missing: l.Missing}, Backends: backendDifferences(l.Items)}, nil
 }
 
-func differ(all []api.Configuration) []api.Difference {
+func differ(all []api.Configuration, compares func(api.Setting) bool) []api.Difference {
 	values := make(map[string]map[string]string) // by path and member
 	for _, c := range all {
 		for _, set := range c.Settings {
-			if set.PerHost {
+			if !compares(set) {
 				continue
 			}
 			of := values[set.Path]

@@ -32,6 +32,29 @@ func TestDifferences(t *testing.T) {
 	})
 }
 
+func TestRemoteBackendsThatDifferAreListedSeparately(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 2)
+		for path, values := range map[string][2]string{
+			"service app/connect 2":   {"http://blue:4000/", "http://green:4000/"},
+			"service mixed/connect":   {"tcp://localhost:1", "tcp://10.0.0.9:1"},
+			"service same/connect":    {"http://app:4000/", "http://app:4000/"},
+			"service sidecar/connect": {"http://localhost:4000/", "http://127.0.0.1:4001/"},
+			"service app/accept":      {"http://one/", "http://two/"},
+			"cluster/connect":         {"tcp://two:5942", "tcp://one:5942"},
+		} {
+			for i, m := range g.members {
+				m.settings = append(m.settings, api.Setting{Path: path, Value: values[i], PerHost: true})
+			}
+		}
+		var d api.Differences
+		g.ask("GET config/diff", &d)
+		if len(d.Items) > 0 || len(d.Backends) != 2 || d.Backends[0].Path != "service app/connect 2" || d.Backends[1].Path != "service mixed/connect" {
+			t.Errorf("got %+v, want only the backends of app and mixed", d)
+		}
+	})
+}
+
 // Sent is what all members have sent, the rest is how the asked member sees it.
 func TestBalancerSumsUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -25,6 +25,12 @@ type Difference struct {
 	Values map[string]string `json:"values"` // by member; no entry: not set there
 }
 
+// Differences lists the settings that should be the same on all members and are not.
+type Differences struct {
+	List[Difference]
+	Backends []Difference `json:"backends,omitempty"` // remote backends that differ, which may be intended
+}
+
 // A Certificate is one that clients or other servers are shown.
 type Certificate struct {
 	Member  string    `json:"member"`

@@ -57,11 +57,30 @@ func newConfigDiff(o Options) *cobra.Command {
 		Use:   "diff",
 		Short: "List settings that differ between members",
 		Long: `List settings that differ between members, except per-host settings. The exit status
-is 1 if there are differences.`,
+is 1 if there are differences. Remote backends that differ are listed too, but leave the
+exit status at 0, because that may be intended.`,
 		Args: cobra.NoArgs,
-	}, func(t *talk, _ []string) error {
-		return showFaults(t, "config/diff", "All members that responded have equivalent configurations.", differenceTable)
-	}).Command
+	}, diffConfigs).Command
+}
+
+func diffConfigs(t *talk, _ []string) error {
+	d, err := get[api.Differences](t.gateway, "config/diff", nil)
+	if err != nil {
+		return err
+	}
+	return showFaults(t, d, d.List, func() { printDifferences(t, d) })
+}
+
+func printDifferences(t *talk, d api.Differences) {
+	if len(d.Items) > 0 {
+		t.print(differenceTable(d.Items))
+	} else if len(d.Backends) == 0 {
+		t.println("All members that responded have equivalent configurations.")
+	}
+	if len(d.Backends) > 0 {
+		t.println("These backends differ between members, which may be intended:")
+		t.print(differenceTable(d.Backends))
+	}
 }
 
 func differenceTable(differences []api.Difference) *table {

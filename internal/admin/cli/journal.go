@@ -16,23 +16,26 @@ func newAlarms(o Options) *cobra.Command {
 		Long:  "List active alarms and their remedies. The exit status is 1 if an alarm is active.",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		return showFaults(t, "alarms", "No active alarms.", alarmTable)
+		l, err := get[api.List[api.Alarm]](t.gateway, "alarms", nil)
+		if err != nil {
+			return err
+		}
+		return showFaults(t, l, l, func() {
+			if len(l.Items) == 0 {
+				t.println("No active alarms.")
+			} else {
+				t.print(alarmTable(l.Items))
+			}
+		})
 	}).Command
 }
 
-// showFaults prints the list at path, or the text none if it is empty. The exit status is 1 unless it is empty.
-func showFaults[T any](t *talk, path, none string, tabulate func([]T) *table) error {
-	l, err := get[api.List[T]](t.gateway, path, nil)
-	if err != nil {
-		return err
-	}
-	switch {
-	case t.json:
-		err = t.printJSON(l)
-	case len(l.Items) == 0:
-		t.println(none)
-	default:
-		t.print(tabulate(l.Items))
+// showFaults prints a response as JSON or by printText. The exit status is 1 unless its list l is empty.
+func showFaults[T any](t *talk, response any, l api.List[T], printText func()) (err error) {
+	if t.json {
+		err = t.printJSON(response)
+	} else {
+		printText()
 	}
 	t.missing(l.Missing)
 	if err == nil && len(l.Items) > 0 {

@@ -18,7 +18,7 @@ export function Configuration({ route }) {
         options=${[['', 'Effective'], ['differences', html`Differences${differences.data?.items.length > 0 && html` <b class="badge">${differences.data.items.length}</b>`}`]]} />
       <${Find} label="Setting or value" test="find-setting" value=${search} onFind=${(v) => set({ find: v })} />
     <//>
-    ${view ? html`<${Answer} of=${differences}>${(a) => html`<${Differences} of=${a.items} missing=${a.missing} search=${search} />`}<//>`
+    ${view ? html`<${Answer} of=${differences}>${(a) => html`<${Differences} of=${a.items.concat(a.backends ?? [])} missing=${a.missing} search=${search} />`}<//>`
       : html`<${InEffect} member=${get('member')} search=${search} all=${get('all')} set=${set} />`}`;
 }
 
@@ -55,7 +55,7 @@ function Differences({ of, missing, search }) {
   if (!of.length && missing?.length) return html`<${Card}><${Empty}>No differences found, but not all members could be compared.<//><//>`;
   if (!of.length) return html`<${Card}><${Empty} good>All members have the same configuration, apart from their own addresses and names.<//><//>`;
   if (!shown.length) return html`<${Card}><${Empty}>No difference matches.<//><//>`;
-  return html`<${Card} title=${many(shown.length, 'setting differs', 'settings differ')} note="Members should differ only in per-host settings. Correct the file on the member that deviates, and reload it.">
+  return html`<${Card} title=${many(shown.length, 'setting differs', 'settings differ')} note="Members should differ only in per-host settings, and in backends where you intend it. Correct the file on the member that deviates, and reload it.">
     <${Table} label="Differences" rows=${shown} keyOf=${(d) => d.path} columns=${[
       { name: 'Setting', by: (d) => d.path, kind: 'title', show: (d) => d.path },
       ...live.cluster.members.filter((m) => of.some((d) => m.id in d.values)).map((m) => ({
