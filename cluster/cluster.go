@@ -44,6 +44,7 @@ type Cluster struct {
 	beacon  *multicast.Beacon
 
 	members   atomic.Pointer[[]Member]
+	instances atomic.Pointer[instances]
 	leaving   atomic.Bool
 	sends     chan struct{} // one entry for each that is under way
 	answering sync.Map      // [2]string{to, name} being answered

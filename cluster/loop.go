@@ -92,6 +92,7 @@ func (c *Cluster) dispatch(events []Event) {
 
 func (c *Cluster) publishMembers() []Member {
 	ms := c.reg.members()
+	c.publishInstances()
 	c.members.Store(&ms)
 	return ms
 }

@@ -39,6 +39,7 @@ func twoEvents(t *testing.T, ip string) string {
 
 // A reply is the beginning of a response whose connection has been closed.
 type reply struct {
+	status   int
 	header   http.Header
 	data, id string // of its first event
 }
@@ -58,7 +59,7 @@ func firstEvent(t *testing.T, target, name, value string) (r reply) {
 		t.Fatal(err)
 	}
 	defer res.Body.Close()
-	r.header = res.Header
+	r.status, r.header = res.StatusCode, res.Header
 	for lines := bufio.NewScanner(res.Body); lines.Scan() && lines.Text() != ""; {
 		switch field, text, _ := strings.Cut(lines.Text(), ": "); field {
 		case "data":

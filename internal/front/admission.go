@@ -33,6 +33,7 @@ type admission struct {
 	charged      charges
 	logins       []routeLogin
 	waitedAt     *Route            // the last route whose guard or backend has kept the request waiting
+	ownerRefused bool              // it is a return, and the host of its owner has refused the connection
 	returnFailed bool              // it has been counted as a return, and goes on as an ordinary request
 	asked        time.Time         // is when a backend was first asked for its handshake, in this process or the one before
 	claim        clientlimit.Claim // its place among its client's connections, until a conversation holds that

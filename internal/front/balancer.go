@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -106,6 +107,12 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	req.route, req.purpose, req.cookie = a.Local, forSession, a.SetCookie
 	if a.Local.NoExtended {
 		req.form = formHandshake
+	}
+	if a.Local.Resumption != nil && req.form == formHandshake { // the balancer passes on a return whose owner is gone
+		req.resume = resume.ParseHandshake(req.Head)
+		if then, ok := x.serveReturn(req); ok {
+			return then
+		}
 	}
 	if then, ok := x.admit(req); !ok {
 		return then

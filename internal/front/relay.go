@@ -1,8 +1,10 @@
 package front
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
+	"syscall"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -175,7 +177,7 @@ func (e *relayEnd) Closed(err error) {
 		y.Ends(session.ByClient)
 	}
 	defer y.remove()
-	if e == &y.far && y.retries() {
+	if e == &y.far && (y.retries() || y.isReturn && y.asks() && errors.Is(err, syscall.ECONNREFUSED)) {
 		y.again()
 		return
 	}

@@ -184,7 +184,7 @@ func (y *relay) retries() bool {
 // request as if it had just come, with the members that were tried left out.
 func (y *relay) again() {
 	x := y.back()
-	x.tried, x.admission.charged = y.tried, y.charged
+	x.tried, x.admission.charged, x.admission.ownerRefused = y.tried, y.charged, y.isReturn && y.far.t == nil
 	x.t.Resume()
 	x.Data(y.sent)
 	y.drop()

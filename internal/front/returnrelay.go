@@ -28,12 +28,15 @@ type OwnerState uint8
 const (
 	OwnerGone    OwnerState = iota // it has died, left or restarted, or has never been a member
 	OwnerUnknown                   // this member has only just started, and may not have heard of it yet
-	OwnerOnline                    // or suspected
+	OwnerOnline                    // or silent for only a few seconds
 )
 
 func (w *Worker) findOwner(id resume.ID) OwnerState {
-	if w.options.Owners == nil {
+	switch {
+	case w.options.Owners == nil:
 		return OwnerGone
+	case id.Owner != 0 && id.Owner == w.resumable.Registry().Owner:
+		return OwnerOnline
 	}
 	return w.options.Owners.Find(id.Owner)
 }
@@ -56,6 +59,9 @@ const relayedReturn = "Kz-Return"
 // relayReturn passes an admitted return on to the owner of its session.
 func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 	w, id := x.w, req.resume.ID
+	if x.admission.ownerRefused {
+		return answered, resume.OwnerGone
+	}
 	if len(x.tried) > 0 || id.Owner == w.resumable.Registry().Owner { // the owner has said 410, or it is this member
 		return answered, resume.Unknown
 	}

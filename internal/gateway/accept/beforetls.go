@@ -23,7 +23,7 @@ type beforeTLS struct {
 	c         *engine.Conn
 	client    netip.AddrPort // as a load balancer has told; zero: the peer itself
 	shake     func(*engine.Conn) engine.Handler
-	deferring *atomic.Bool // see [Handover.HoldClients]
+	deferring *atomic.Bool // see [Upgrade.HoldClients]
 	hello     []byte       // received while the handshake is deferred
 }
 

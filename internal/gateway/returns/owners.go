@@ -2,7 +2,6 @@
 package returns
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +15,10 @@ import (
 
 // joinTime is how long a member that has just started may not know all the others.
 const joinTime = 5 * time.Second
+
+// silenceTolerance is how long returns are still relayed to an owner that gossip has declared dead. If it is only frozen,
+// they time out and their clients try again. If its process is gone, its host refuses them, which ends the session at once.
+const silenceTolerance = 10 * time.Second
 
 // Owners implements [front.Owners]. Until Start it knows no member.
 type Owners struct{ membership atomic.Pointer[membership] }
@@ -35,21 +38,13 @@ func (o *Owners) Start(c *cluster.Cluster, vouchers login.Vouchers, isNew bool) 
 	o.membership.Store(m)
 }
 
-func (m *membership) find(instance uint64) (cluster.Member, bool) {
-	all := m.cluster.Members()
-	if i := slices.IndexFunc(all, func(other cluster.Member) bool { return other.Instance == instance }); i >= 0 {
-		return all[i], true
-	}
-	return cluster.Member{}, false
-}
-
 // Find implements [front.Owners].
 func (o *Owners) Find(instance uint64) front.OwnerState {
 	m := o.membership.Load()
 	if m == nil {
 		return front.OwnerGone
 	}
-	if _, ok := m.find(instance); ok {
+	if _, ok := m.cluster.FindInstance(instance, silenceTolerance); ok {
 		return front.OwnerOnline
 	}
 	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 { // whoever has joined has the whole list
@@ -61,7 +56,7 @@ func (o *Owners) Find(instance uint64) front.OwnerState {
 // Reach implements [front.Owners].
 func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Answer) bool {
 	m := o.membership.Load()
-	owner, ok := m.find(instance)
+	owner, ok := m.cluster.FindInstance(instance, silenceTolerance)
 	if !ok {
 		return false
 	}
