@@ -39,7 +39,7 @@ func dumpValue(b *strings.Builder, v reflect.Value, path string) {
 			fmt.Fprintf(b, "%s = -> %s\n", path, r.Name)
 			return
 		}
-		if s, ok := v.Interface().(*Service); ok && strings.HasPrefix(path, "Meetings") {
+		if s, ok := v.Interface().(*Service); ok && (strings.HasPrefix(path, "Meetings") || strings.HasSuffix(path, ".Site")) {
 			fmt.Fprintf(b, "%s = -> %s\n", path, s.Name)
 			return
 		}

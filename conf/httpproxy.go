@@ -22,6 +22,7 @@ type HTTPProxyProperties struct {
 	ConnectTimeout      time.Duration      `conf:"kz:connect.timeout"`
 	ResponseTimeout     time.Duration      `conf:"kz:response.timeout"` // until the response head; 0 none
 	Handover            mode.Handover      `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
+	SharedWebSockets    bool               `conf:"kz:handover.websockets"`
 	Resume              ResumeOptions
 	Headers             HeaderOptions
 	Upstream            Upstream
@@ -54,6 +55,8 @@ var httpProxyType = &serviceType{
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),
+		oneOf("kz:handover.websockets", "separate", "Whether [WebSockets with handover](../zero-downtime.md#handover-with-httpproxy) share `kz:connect.maximum`, `kz:connect.rate`, `use-forwarded` and the rewriting of responses with requests",
+			means("separate", false), means("shared", true)).on(handingOver).since(Defaults14, "shared", always),
 	).with(headerRows...).with(upstreamRows...).with(handoverRows...).with(resumeRows...).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }

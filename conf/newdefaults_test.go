@@ -33,6 +33,7 @@ var defaults14 = map[string]struct{ kind, accept, connect, properties, want stri
 	"redirect of path": {"http.redirect", "http://a/", "", "location=http://b/ kz:keep.path=on", ""},
 	"site":             {"http.proxy", "http://a/", "http://b.test/", "", "kz:connect.host=public use-forwarded=inject " + clientHeaders},
 	"site with grace":  {"http.proxy", "http://a/", "http://b/", "kz:client.grace=30", "kz:connect.host=public use-forwarded=inject " + clientHeaders},
+	"handover site":    {"http.proxy", "http://a/", "https://b/", "kz:handover=resume use-forwarded=exclude", "kz:handover.websockets=shared"},
 	"TLS backend":      {"http.proxy", "http://a/", "https://b/", "", "use-forwarded=inject " + clientHeaders},
 	"hidden client":    {"http.proxy", "http://a/", "http://b/", "use-forwarded=exclude", "kz:connect.host=public"},
 	"fixed prefix":     {"http.proxy", "http://a/", "http://b/", "kz:request.header.set=x_forwarded_prefix:/p", "kz:connect.host=public use-forwarded=inject kz:client.ip.header=X-Real-IP"},

@@ -21,8 +21,8 @@ type Service struct {
 	Balances []URI
 
 	// Of the proxy that takes the WebSockets of an http.proxy.
-	SiteBalances  []URI
-	OnlyResumable bool // it leaves those that do not ask for resumption to the http.proxy
+	Site          *Service // that http.proxy, whose pool of backends it shares; nil for a written service
+	OnlyResumable bool     // it leaves those that do not ask for resumption to the http.proxy
 
 	Weight int // kz:weight
 

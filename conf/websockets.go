@@ -3,6 +3,8 @@ package conf
 import (
 	"slices"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
@@ -24,7 +26,7 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 		return nil
 	}
 	s := *site
-	s.SiteBalances, s.OnlyResumable = site.Balances, !handsOver
+	s.Site, s.OnlyResumable = site, !handsOver
 	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = site.Name+webSocketsSuffix, "proxy", nil, nil, nil
 	for _, a := range site.Accepts {
 		ws := *a
@@ -45,6 +47,11 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 		s.CrossSite = []CrossSite{{Origin: "*", Methods: []string{"GET"}, Pos: n.pos}}
 	}
 	return &s
+}
+
+// SeparatesWebSockets reports whether the WebSockets that are handed over have backend limits and header rules of their own.
+func (p *HTTPProxyProperties) SeparatesWebSockets() bool {
+	return p.Handover != mode.NoHandover && !p.SharedWebSockets
 }
 
 // handoverObstacle says why the WebSockets of an http.proxy cannot be handed over, and what to do; "" if they can.

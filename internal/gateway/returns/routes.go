@@ -1,7 +1,7 @@
 package returns
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
@@ -25,7 +25,7 @@ func aliasesOf(s *conf.Service) (aliases []front.Alias) {
 	for _, a := range s.Accepts {
 		aliases = append(aliases, front.AliasOf(a.URI.String()))
 	}
-	for _, u := range slices.Concat(s.Balances, s.SiteBalances) {
+	for _, u := range cmp.Or(s.Site, s).Balances {
 		aliases = append(aliases, front.AliasOf(u.String()))
 	}
 	return aliases
