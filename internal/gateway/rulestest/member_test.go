@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // A member is a running gateway, as its operator sees it. No other file touches the gateway's Go API.
@@ -33,12 +34,18 @@ type member struct {
 // startMember runs a gateway until the test ends. body is what the root element of its configuration contains.
 func startMember(t testing.TB, body string) *member {
 	t.Helper()
+	return startResolvingMember(t, body, nil)
+}
+
+// startResolvingMember is startMember with a resolver for the names of backends.
+func startResolvingMember(t testing.TB, body string, names *resolver.Resolver) *member {
+	t.Helper()
 	m := &member{t: t, dir: tempDir(t)}
 	m.admin.Transport = &http.Transport{DisableCompression: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", m.socket())
 	}}
 	log, access := m.loggers()
-	g, err := gateway.New(m.load(body), gateway.Options{Logger: log, Access: access, Reloaded: func(r api.Reload) { m.report = r }})
+	g, err := gateway.New(m.load(body), gateway.Options{Logger: log, Access: access, Resolver: names, Reloaded: func(r api.Reload) { m.report = r }})
 	if err == nil {
 		err = g.Start(context.Background())
 	}
