@@ -69,6 +69,7 @@ func (c *Call) Close() error {
 // calls accepts the calls of other members. It is the cluster's [net.Listener].
 type calls struct {
 	*memberTLS
+	secrets  secrets
 	self     net.Addr
 	private  bool
 	incoming chan net.Conn
@@ -80,6 +81,7 @@ type calls struct {
 func newCalls(o *Options) *calls {
 	return &calls{
 		memberTLS: newMemberTLS("ha-call-1", o), self: net.TCPAddrFromAddrPort(o.Advertise), private: len(o.Keys) > 0,
+		secrets:  secrets{memberTLS: newMemberTLS("ha-secret-1", o)},
 		incoming: make(chan net.Conn), places: make(chan struct{}, maxCalls), done: make(chan struct{}),
 	}
 }

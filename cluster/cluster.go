@@ -89,6 +89,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	c.mux = newMux(below, len(o.Keys) > 0, map[byte]func(*stream){
 		linkByte: c.links.accept(linkByte), helloByte: c.links.accept(helloByte), callByte: c.calls.take, RelayByte: c.relays.take,
+		secretByte: c.calls.secrets.take,
 	})
 	c.links.dial = c.mux.dial
 	if err := c.begin(); err != nil {

@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// A secret exchange is one request and its response, for data that only holders of the cluster key may see. It is secured
+// like a call, but with keys of its own, so nothing that the admin API forwards can reach it. Each side ends its message
+// by closing its half of the TLS connection.
+const (
+	secretByte     = 0x53
+	secretTimeout  = 10 * time.Second // for the whole exchange
+	maxSecretBytes = 16 << 20
+)
+
+type secrets struct {
+	*memberTLS
+	handler atomic.Pointer[func([]byte) []byte]
+}
+
+// HandleSecrets has respond answer each [Cluster.AskSecret] of another member, in place of the previous handler. It may
+// be called concurrently. In a cluster without a key it is never called. nil refuses all requests.
+func (c *Cluster) HandleSecrets(respond func(request []byte) []byte) {
+	if len(c.o.Keys) > 0 {
+		c.calls.secrets.handler.Store(&respond)
+	}
+}
+
+func (x *secrets) take(s *stream) {
+	defer s.Close()
+	respond := x.handler.Load()
+	if respond == nil || *respond == nil {
+		return
+	}
+	t := tls.Server(s, x.accepts)
+	_ = t.SetDeadline(time.Now().Add(secretTimeout))
+	if t.Handshake() != nil {
+		return
+	}
+	s.known()
+	if request, err := readSecret(t); err == nil {
+		_ = writeSecret(t, (*respond)(request)) // the caller reports it
+	}
+}
+
+// AskSecret sends request to the member with an id, and returns its response, which a broken connection may have cut
+// short. Both members prove the cluster key first. Releases up to 1.3.0 do not respond.
+func (c *Cluster) AskSecret(ctx context.Context, id string, request []byte) ([]byte, error) {
+	name := strings.TrimPrefix(id, idOf(""))
+	switch {
+	case len(c.o.Keys) == 0:
+		return nil, errors.New("the cluster has no key")
+	case !c.isOnline(name):
+		return nil, errors.New("no such member is online")
+	}
+	s, err := c.mux.dial(name, linkDialTimeout)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	defer context.AfterFunc(ctx, func() { s.Close() })()
+	t := tls.Client(s, c.calls.secrets.dials(name))
+	_ = t.SetDeadline(time.Now().Add(secretTimeout))
+	if _, err := s.Write([]byte{secretByte}); err != nil {
+		return nil, err
+	}
+	if err := writeSecret(t, request); err != nil {
+		return nil, explainCall(err)
+	}
+	return readSecret(t)
+}
+
+func writeSecret(t *tls.Conn, message []byte) error {
+	if _, err := t.Write(message); err != nil {
+		return err
+	}
+	return t.CloseWrite()
+}
+
+func readSecret(t *tls.Conn) ([]byte, error) {
+	message, err := io.ReadAll(io.LimitReader(t, maxSecretBytes+1))
+	if len(message) > maxSecretBytes {
+		return nil, fmt.Errorf("message exceeds %d bytes", maxSecretBytes)
+	}
+	return message, err
+}
