@@ -37,6 +37,7 @@ type Engine struct {
 	limits   limits
 	reserve  reserve
 	ports    ports
+	idle     idleConns
 	starved  atomic.Bool // accept found no descriptor, and none was seen free since
 
 	inherited map[netip.AddrPort][]int // listening sockets that wait for Listen; see Inherit
@@ -69,6 +70,7 @@ func New(o Options) (*Engine, error) {
 		}
 		e.loop = append(e.loop, l)
 	}
+	e.startIdleBudget()
 	e.startLimits()
 	e.reserve.take()
 	e.loops.Add(len(e.loop))

@@ -13,6 +13,7 @@ type limits struct {
 	// By configuration or open files; compared with held.
 	conns   atomic.Int64 // see Options.MaxConns
 	spare   atomic.Int64 // see Options.Spare
+	sockets atomic.Int64 // what the open-file limit allows, whatever is configured
 	byFiles atomic.Bool  // no number is configured, so conns without a socket do not count
 
 	// By memory; see memoryWatcher.
@@ -40,7 +41,9 @@ func (e *Engine) startLimits() {
 // holds more is full until enough conns have ended. It may also be called on a loop.
 func (e *Engine) SetMaxConns(n int) {
 	files, _ := fileLimits()
-	conns := cmp.Or(int64(max(n, 0)), int64(min(files/10*8, math.MaxInt32)))
+	sockets := int64(min(files/10*8, math.MaxInt32))
+	conns := cmp.Or(int64(max(n, 0)), sockets)
+	e.limits.sockets.Store(sockets)
 	e.limits.byFiles.Store(n <= 0)
 	e.limits.conns.Store(conns)
 	e.limits.spare.Store(max(cmp.Or(int64(e.opts.Spare), conns/16, 1), 0))

@@ -15,13 +15,23 @@ func (e *Engine) held() int64 {
 	return e.live.Load()
 }
 
-// vacancies is the number of further conns that may stay, by their number and by memory.
+// vacancies is the number of further conns that may stay. It includes the room of idle conns only if there is no other,
+// since counting those reads memory of every loop.
 func (e *Engine) vacancies(passing int) int64 {
+	n := e.unused() + int64(passing)
+	if n <= 0 {
+		n += int64(e.idle.budget.Len())
+	}
+	return n
+}
+
+// unused is the room that no conn takes, by their number and by memory.
+func (e *Engine) unused() int64 {
 	conns := e.live.Load()
 	if conns >= e.limits.resample.Load() {
 		e.limits.watcher.wake()
 	}
-	return min(e.limits.conns.Load()-e.held()-e.reserved.Load(), e.limits.stay.Load()-conns) + int64(passing)
+	return min(e.limits.conns.Load()-e.held()-e.reserved.Load(), e.limits.stay.Load()-conns)
 }
 
 // Full reports that more conns are held than MaxConns or memory allows, not counting some that are
@@ -57,6 +67,7 @@ func (e *Engine) AtLimit() <-chan struct{} { return e.limits.reached }
 
 // checkLimits follows everything that takes up room or lowers a limit.
 func (e *Engine) checkLimits() {
+	e.idle.budget.Enforce()
 	if e.vacancies(0) > 0 && !e.starved.Load() {
 		return
 	}
@@ -72,10 +83,11 @@ func (e *Engine) exceeded() string {
 	if conns >= e.limits.resample.Load() {
 		e.limits.watcher.wake()
 	}
+	reaches := func(n, limit int64) bool { return n >= limit && n-int64(e.idle.budget.Len()) >= limit }
 	switch {
-	case e.held() >= e.limits.conns.Load()+e.limits.spare.Load():
+	case reaches(e.held(), e.limits.conns.Load()+e.limits.spare.Load()):
 		return "connection limit reached"
-	case conns >= e.limits.accept.Load():
+	case reaches(conns, e.limits.accept.Load()):
 		return "memory limit reached"
 	}
 	return ""

@@ -35,12 +35,12 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c),
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout,
-		KeepAliveConnections: c.ConnectOptions.KeepaliveConnections,
-		Logger:               g.log.With("service", c.Name),
+		KeepAliveConnections: c.ConnectOptions.KeepaliveConnections, Resources: func() httpproxy.Resources { return g.process.engine },
+		Logger: g.log.With("service", c.Name),
 	}
 	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
 	if c.ConnectOptions.KeepaliveByFiles {
-		o.KeepAliveConnections = min(o.KeepAliveConnections, idleConnections(readUsage().filesLimit, proxies(g.cfg)))
+		o.KeepAliveConnections = 0
 	}
 	if !g.cfg.Own {
 		o.Name = "kaazing"
@@ -97,10 +97,6 @@ func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err
 	t.Addrs, t.TLS, t.Probe, t.Reversed = g.dial.Addrs(c, u), over, makeProbe(g, c, u, config), c.Carrier(u).Reversed
 	return t, err
 }
-
-// idleConnections is how many idle connections to its back end an http.proxy can afford, when there are
-// so many of them: together they use a twentieth of the files that this process may open.
-func idleConnections(files, proxies int) int { return max(files/20/proxies, 2) }
 
 // proxies counts the services of type http.proxy.
 func proxies(cfg *conf.Config) (n int) {

@@ -81,9 +81,9 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 	return c.pool.fields
 }
 
-// patienceOf is how long the connection of r may wait for its next request: a server that says for how
-// long it does ends first.
-func (h *Handler) patienceOf(r *http1.Response) time.Duration {
+// idleTimeoutOf returns how long the connection of r may stay idle. If the backend has announced a timeout of its own,
+// the result is safely below that.
+func (h *Handler) idleTimeoutOf(r *http1.Response) (timeout time.Duration, announced bool) {
 	line, _ := r.Header("Keep-Alive")
 	for param := range bytes.SplitSeq(line, []byte{','}) {
 		name, value, _ := bytes.Cut(bytes.TrimSpace(param), []byte{'='})
@@ -91,8 +91,8 @@ func (h *Handler) patienceOf(r *http1.Response) time.Duration {
 			continue
 		}
 		if seconds, err := strconv.Atoi(string(value)); err == nil {
-			return max(min(h.o.KeepAliveTimeout, time.Duration(seconds)*time.Second-time.Second), time.Second/2)
+			return max(min(h.o.KeepAliveTimeout, time.Duration(seconds)*time.Second-time.Second), time.Second/2), true
 		}
 	}
-	return h.o.KeepAliveTimeout
+	return h.o.KeepAliveTimeout, false
 }

@@ -23,14 +23,16 @@ type connection struct {
 	back  *backEnd
 	lease upstream.Lease // counts the connection, and the request under way
 
-	since     time.Time     // it was dialled, or waits for a request
-	patience  time.Duration // how long it may wait
-	trust     any           // see Options.Trust
-	client    netip.Addr    // whom a tunnel has named for it; zero for other back ends
-	connected bool          // it stands
-	reused    bool          // it has carried a request
-	own       bool          // it belongs to one client
-	inherited bool          // the old process has dialed it, perhaps with other settings: it enters no pool
+	since       time.Time     // it was dialled, or waits for a request
+	idleTimeout time.Duration // how long it may wait
+	entry       *poolEntry    // nil until it is first idle
+	trust       any           // see Options.Trust
+	client      netip.Addr    // whom a tunnel has named for it; zero for other back ends
+	announced   bool          // the backend has said that it outlasts idleTimeout
+	connected   bool          // it stands
+	reused      bool          // it has carried a request
+	own         bool          // it belongs to one client
+	inherited   bool          // the old process has dialed it, perhaps with other settings: it enters no pool
 
 	// Of the request under way.
 	v           session.Visit // nil while it waits
@@ -166,7 +168,7 @@ func (c *connection) answer(r *http1.Response, in []byte) {
 	if c.follow(r) {
 		return
 	}
-	c.back.upstream.Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
 	if c.asked.head {
@@ -175,7 +177,7 @@ func (c *connection) answer(r *http1.Response, in []byte) {
 	c.dechunk = c.asked.old && r.Chunked
 	c.keepAlive = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.redirect == nil
 	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // else something may follow
-	c.patience = c.h.patienceOf(r)
+	c.idleTimeout, c.announced = c.h.idleTimeoutOf(r)
 	// After an error or a redirect nobody wants the body, and a client that waits for 100 will not send it.
 	if c.duplex = r.Status < 300 && !c.asked.waits; c.duplex {
 		c.v.Duplex()
@@ -236,7 +238,7 @@ func (c *connection) done() session.Visit {
 	c.v, c.reused = nil, true
 	c.lease.Idle()
 	switch {
-	case !c.keepAlive || !c.requestSent || c.back.upstream.Drained() || c.inherited && !c.own:
+	case !c.keepAlive || !c.requestSent || c.lease.Endpoint().Drained() || c.inherited && !c.own:
 		c.leave()
 	case c.own:
 		c.t.SetTimeout(0)
@@ -315,7 +317,11 @@ func (c *connection) lose(err error) {
 
 // fail counts a failure of the back end and aborts the request.
 func (c *connection) fail(err error) {
-	if !c.isRejectedGRPC(err) {
+	switch e := c.lease.Endpoint(); {
+	case c.isRejectedGRPC(err):
+	case e != nil:
+		e.Unanswered(err)
+	default: // a redirect that has not been resolved
 		c.back.upstream.Unanswered(err)
 	}
 	c.abort(err)
@@ -368,7 +374,7 @@ func (c *connection) Drained() {
 func (c *connection) Timeout() {
 	switch {
 	case c.v == nil:
-		c.leave()
+		c.Evict()
 	case c.asked.waits:
 		c.asked.waits, c.asked.told = false, true
 		c.v.Inform(100, []byte("Continue"), nil)

@@ -87,7 +87,7 @@ func TestServersPatience(t *testing.T) {
 		if _, err := r.ParseLoose([]byte("HTTP/1.1 200 OK\r\nKeep-Alive: " + said + "\r\n\r\n")); err != nil {
 			t.Fatal(err)
 		}
-		if got := h.patienceOf(&r); got != want {
+		if got, _ := h.idleTimeoutOf(&r); got != want {
 			t.Errorf("%q: %v, want %v", said, got, want)
 		}
 	}

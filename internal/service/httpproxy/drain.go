@@ -13,11 +13,7 @@ func (h *Handler) CloseIdle() {
 }
 
 func (p *pool) closeDrained() {
-	for i := len(p.idle) - 1; i >= 0; i-- {
-		if c := p.idle[i]; c.lease.Backend().Drained() {
-			c.leave()
-		}
-	}
+	p.closeIdle((*upstream.Endpoint).Drained)
 }
 
 // Lease implements [upstream.Leaseholder].

@@ -30,6 +30,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -105,9 +106,10 @@ type Options struct {
 	// KeepAliveTimeout is how long an idle back-end connection is kept. The back end must
 	// not end it first: a request that cannot be repeated would fail.
 	KeepAliveTimeout time.Duration
-	// KeepAliveConnections is how many are kept idle. With fewer than there are requests
-	// at once, most of them need a new connection.
+	// KeepAliveConnections limits the idle connections of all loops together; 0 leaves that to Resources.
 	KeepAliveConnections int
+	// Resources is called on the loops, which may start after New.
+	Resources func() Resources
 
 	// ConnectTimeout bounds the connect to each address.
 	ConnectTimeout time.Duration
@@ -122,12 +124,13 @@ type Options struct {
 // A Handler forwards to its back ends. It is immutable but for its pools, each of which belongs to
 // one loop.
 type Handler struct {
-	o         Options
-	via       string
-	pools     []pool
-	backEnds  []backEnd // by target
-	upstreams *upstream.Pool
-	logs      throttle.Throttle
+	o          Options
+	via        string
+	pools      []pool
+	idleBudget *idle.Budget // nil without Options.KeepAliveConnections
+	backEnds   []backEnd    // by target
+	upstreams  *upstream.Pool
+	logs       throttle.Throttle
 }
 
 // New returns the handler of o.
@@ -137,7 +140,7 @@ func New(o Options) *Handler {
 	}
 	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid()}
 	h.addBackends(&o)
-	h.pools = newPools(max(o.Loops, 1), o.KeepAliveConnections)
+	h.pools, h.idleBudget = make([]pool, max(o.Loops, 1)), newServiceBudget(&h.o)
 	return h
 }
 

@@ -2,20 +2,25 @@ package httpproxy
 
 import (
 	"net/netip"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/idle"
 )
 
-// A pool has the connections of one loop that wait for a request, the latest used last.
+// Resources are what the idle connections of all services draw on. The engine implements them.
+type Resources interface {
+	// IdleBudget returns the budget of the process, which its owner enforces.
+	IdleBudget() *idle.Budget
+	// ReserveTimeWait reports whether there are ports enough to close a connection to addr in order.
+	ReserveTimeWait(addr netip.AddrPort) bool
+}
+
+// A pool has the idle connections of one service on one loop.
 type pool struct {
-	idle   []*connection
-	room   int           // places of its own
-	shared *atomic.Int64 // free places that any loop may borrow
+	newest map[idleKey]*connection // the tops of stacks, so that surplus connections time out
 	closed bool
 
 	avoid *upstream.Endpoint // has just lost the request that is being retried
@@ -24,20 +29,31 @@ type pool struct {
 	fields []http1.Field
 }
 
-// newPools returns the pools of all loops, with room for most connections together. Half of the places are divided among
-// the loops and need no synchronization. The rest go to whichever loop needs them, as a share of many loops is tiny.
-func newPools(loops, most int) []pool {
-	pools, own, shared := make([]pool, loops), most/2/loops, new(atomic.Int64)
-	shared.Store(int64(most - own*loops))
-	for i := range pools {
-		pools[i].room, pools[i].shared = own, shared
-	}
-	return pools
+// An idleKey is equal for connections that can carry the same requests.
+type idleKey struct {
+	endpoint *upstream.Endpoint
+	client   netip.Addr // see connection.client
 }
 
-// freshTime is how long a connection may have waited for a request that must not be sent twice: some
-// servers end idle connections after two seconds without a word.
+// A poolEntry is the place of a connection in its stack and its budgets.
+type poolEntry struct {
+	key              idleKey // zero while the connection is in use
+	older, newer     *connection
+	process, service idle.Entry
+}
+
+// freshTime is how long a connection may have been idle for a request that must not be sent twice, unless the backend has
+// announced its timeout: some servers close idle connections after two seconds.
 const freshTime = time.Second
+
+// newServiceBudget returns the budget for o.KeepAliveConnections, or nil if that sets no limit.
+func newServiceBudget(o *Options) *idle.Budget {
+	if o.KeepAliveConnections == 0 {
+		return nil
+	}
+	post := func(loop int, task func()) bool { return o.Workers()[loop].Loop.Post(task) }
+	return idle.NewBudget(max(o.Loops, 1), post, func(int) int { return o.KeepAliveConnections })
+}
 
 // take returns a connection for the request of v, with the result of acquiring its lease. The connection is an idle
 // one, or has yet to be dialed.
@@ -67,70 +83,116 @@ func (s *site) take(v session.Visit) (c *connection, err error) {
 	return c, err
 }
 
-// idle gives a connection to an endpoint that waits for a request; nil when there is none. One through a tunnel is for
-// the address that the inner gateway was told.
+// idle takes an idle connection to an endpoint out of p, or returns nil. once says that the request cannot be retried.
+// A connection through a tunnel serves only the client address that the inner gateway was told.
 func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once bool) *connection {
-	var client netip.Addr
+	key := idleKey{endpoint: at}
 	if h.backEnds[at.Backend.Index].Reversed {
-		client = v.RemoteAddr().Addr()
+		key.client = v.RemoteAddr().Addr()
 	}
-	for i := len(p.idle) - 1; i >= 0; i-- {
-		c := p.idle[i]
+	for c := p.newest[key]; c != nil; c = p.newest[key] {
 		switch {
-		case c.lease.Endpoint() != at || c.client != client:
-		case h.o.Trust != nil && c.trust != h.o.Trust(), client.IsValid() && session.Retired(c.t):
+		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && session.Retired(c.t):
 			c.leave()
-		case once && c.w.Loop.Now().Sub(c.since) > freshTime:
+		case once && !c.isFresh():
 			return nil
 		default:
-			p.removeAt(i)
+			p.unlink(c.entry)
+			c.entry.process.Remove()
+			c.entry.service.Remove()
 			return c
 		}
 	}
 	return nil
 }
 
-// put keeps c for the next request. One that is for a single client takes the place of the oldest, whose client is less
-// likely to ask again.
-func (p *pool) put(c *connection) {
-	fits := !p.closed && p.reserve()
-	if !fits && c.client.IsValid() && len(p.idle) > 0 {
-		p.idle[0].leave()
-		fits = p.reserve()
+// isFresh reports whether the backend is unlikely to close the idle connection just now.
+func (c *connection) isFresh() bool {
+	limit := freshTime
+	if c.announced && !c.throttled { // behind a slow client, the backend's timer has started before ours
+		limit = c.idleTimeout
 	}
-	if !fits {
+	return c.w.Loop.Now().Sub(c.since) <= limit
+}
+
+// put keeps c for the next request.
+func (p *pool) put(c *connection) {
+	if p.closed {
 		c.leave()
 		return
 	}
-	p.idle = append(p.idle, c)
-	c.t.SetTimeout(c.patience)
+	if p.newest == nil {
+		p.newest = make(map[idleKey]*connection)
+	}
+	if c.entry == nil {
+		c.entry = new(poolEntry)
+	}
+	e := c.entry
+	e.key = idleKey{c.lease.Endpoint(), c.client}
+	if e.older = p.newest[e.key]; e.older != nil {
+		e.older.entry.newer = c
+	}
+	p.newest[e.key] = c
+	c.t.SetTimeout(c.idleTimeout)
+	c.h.o.Resources().IdleBudget().Add(c.w.Index, &e.process, c, c.since)
+	if b := c.h.idleBudget; b != nil {
+		b.Add(c.w.Index, &e.service, c, c.since)
+		b.Enforce()
+	}
 }
 
+// remove forgets c, which has ended, if it was idle.
 func (p *pool) remove(c *connection) {
-	if i := slices.Index(p.idle, c); i >= 0 {
-		p.removeAt(i)
+	if e := c.entry; e != nil && e.key.endpoint != nil {
+		p.unlink(e)
+		e.process.Discard()
+		e.service.Discard()
 	}
 }
 
-// reserve takes a place for one more idle connection, and reports whether there was one.
-func (p *pool) reserve() bool {
-	if len(p.idle) < p.room || p.shared.Add(-1) >= 0 {
-		return true
+// unlink takes e out of its stack.
+func (p *pool) unlink(e *poolEntry) {
+	if e.older != nil {
+		e.older.entry.newer = e.newer
 	}
-	p.shared.Add(1)
-	return false
+	switch {
+	case e.newer != nil:
+		e.newer.entry.older = e.older
+	case e.older != nil:
+		p.newest[e.key] = e.older
+	default:
+		delete(p.newest, e.key)
+	}
+	e.key, e.older, e.newer = idleKey{}, nil, nil
 }
 
-func (p *pool) removeAt(i int) {
-	if len(p.idle) > p.room {
-		p.shared.Add(1)
+// closeIdle closes the idle connections to the endpoints that match, some in each turn of the loop.
+func (p *pool) closeIdle(matches func(*upstream.Endpoint) bool) {
+	left := idle.ClosesPerTurn
+	for key, c := range p.newest {
+		for ; c != nil && matches(key.endpoint); c = p.newest[key] {
+			c.Evict()
+			if left--; left == 0 {
+				c.w.Loop.Post(func() { p.closeIdle(matches) })
+				return
+			}
+		}
 	}
-	p.idle = slices.Delete(p.idle, i, i+1)
 }
 
+// empty closes all idle connections, and keeps none from now on.
 func (p *pool) empty() {
 	p.closed = true
-	for len(p.idle) > 0 {
-		p.idle[len(p.idle)-1].leave()
+	p.closeIdle(func(*upstream.Endpoint) bool { return true })
+}
+
+// Evict implements [idle.Conn]. The descriptor is free at the end of the turn.
+func (c *connection) Evict() {
+	c.gone()
+	c.t.SetHandler(session.Ignore{})
+	if c.h.o.Resources().ReserveTimeWait(c.lease.Endpoint().Addr) {
+		c.t.CloseFast()
+	} else {
+		c.t.Abort()
 	}
 }

@@ -42,13 +42,36 @@ func sendAsBackendCloses(t *testing.T, method, body string, idle time.Duration) 
 		}
 	}), Options{KeepAliveTimeout: time.Minute})
 	get(t, addr, "/a/")
-	h.on(func() { h.pools[0].idle[0].since = h.worker.Loop.Now().Add(-idle) })
+	h.setIdleTime(idle)
 	c, r := dial(t, addr)
 	fmt.Fprintf(c, "%s /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: %d\r\n\r\n%s", method, len(body), body)
 	resp, err := http.ReadResponse(r, &http.Request{Method: method})
 	check(t, err)
 	defer resp.Body.Close()
 	return outcome{resp.StatusCode, int(requests.Load()) - 1}
+}
+
+// setIdleTime makes the next connection to each endpoint seem idle for that long.
+func (r *rig) setIdleTime(d time.Duration) {
+	r.on(func() {
+		for _, c := range r.pools[0].newest {
+			c.since = r.worker.Loop.Now().Add(-d)
+		}
+	})
+}
+
+func TestPostReusesAConnectionWithinTheAnnouncedTimeout(t *testing.T) {
+	for keepAlive, want := range map[string]bool{"timeout=60": true, "timeout=20": false, "max=100": false} {
+		h, addr := serve(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Keep-Alive", keepAlive)
+			io.WriteString(w, r.RemoteAddr)
+		}), Options{KeepAliveTimeout: time.Minute})
+		first := bodyOf(t, get(t, addr, "/a/"))
+		h.setIdleTime(19500 * time.Millisecond)
+		if reused := bodyOf(t, send(t, addr, "POST", "/a/", "Content-Length: 0")) == first; reused != want {
+			t.Errorf("Keep-Alive: %s: reused %v, want %v", keepAlive, reused, want)
+		}
+	}
 }
 
 func TestOnlyIdempotentRequestsAreRetriedWhenAnIdleConnectionCloses(t *testing.T) {

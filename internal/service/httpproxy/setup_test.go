@@ -117,7 +117,6 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 		o.Targets = []Target{target(t, back)}
 	}
 	o.ConnectTimeout, o.KeepAliveTimeout = cmp.Or(o.ConnectTimeout, 10*time.Second), cmp.Or(o.KeepAliveTimeout, 4*time.Second)
-	o.KeepAliveConnections = cmp.Or(o.KeepAliveConnections, 200)
 	o.Elsewhere = func(w *session.Worker, to *url.URL, then func([]netip.AddrPort, session.TLS, error)) {
 		at := netip.MustParseAddrPort(strings.Replace(to.Host, "localhost", "127.0.0.1", 1))
 		w.Loop.Post(func() { then([]netip.AddrPort{at}, nil, nil) })
@@ -126,6 +125,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	check(t, err)
 	w := front.NewWorker(sitetest.Loop{Loop: e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
 	o.Workers = func() []*session.Worker { return []*session.Worker{w.Worker} }
+	o.Resources = func() Resources { return e }
 	h := New(o)
 	accept := parse(t, "http://gateway.test:8110/a/")
 	route := &front.Route{
