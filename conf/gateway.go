@@ -7,6 +7,7 @@ import (
 // Gateway is the kz:gateway block: settings of the whole process.
 type Gateway struct {
 	DrainTimeout       time.Duration `conf:"kz:drain.timeout"`
+	DrainFinishes      bool          `conf:"kz:drain.mode"`
 	DrainCloseCode     int           `conf:"kz:drain.close.code"`
 	DrainLinger        time.Duration `conf:"kz:drain.linger"`
 	DrainLingerAlone   time.Duration `conf:"kz:drain.linger,except"`
@@ -34,6 +35,7 @@ type Gateway struct {
 var gatewayBlock = blockOf("kz:gateway",
 	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react").except("0", "without other members").zeroIsDefault(),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
+	oneOf("kz:drain.mode", "gradual", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)).since(Defaults14, "finish", always),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),
 	row("kz:loops", Integer, "0", "Number of event loops").unset("one per CPU").within(0, 256).needs(NewProcess),
 	row("kz:handshake.timeout", Interval, "5 s", "Timeout for the request headers, from their first byte. If set, it also replaces `http.keepalive.timeout` for the first byte of a connection").zeroIsDefault(),

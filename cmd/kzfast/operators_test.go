@@ -118,6 +118,8 @@ func (p *played) become(s api.State) error {
 	return nil
 }
 
+func (p *played) LetsCallsFinish() bool { return false }
+
 func (p *played) Drain(deadline time.Duration, force bool) error {
 	if !force {
 		return errors.New("no other member takes clients; drain it with force")

@@ -352,6 +352,8 @@ func (m *madeUp) become(s api.State) {
 	m.state, m.since = s, time.Now()
 }
 
+func (m *madeUp) LetsCallsFinish() bool { return false }
+
 func (m *madeUp) Drain(time.Duration, bool) error { m.become(api.Draining); return nil }
 func (m *madeUp) Undrain() error                  { m.become(api.Up); return nil }
 func (m *madeUp) Quit()                           { m.become(api.Left) }

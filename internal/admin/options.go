@@ -97,10 +97,12 @@ type Settings interface {
 
 // Steering changes what this member does.
 type Steering interface {
-	// Drain takes the member out of every balancer. Its conversations go on; after
-	// deadline, when it is not 0, those that are left are closed in slices. The last
+	// Drain takes the member out of every balancer. Its conversations go on, and
+	// are closed in batches by the deadline unless that is 0. The last
 	// member that takes clients needs force.
 	Drain(deadline time.Duration, force bool) error
+	// LetsCallsFinish reports whether Drain leaves sessions open until shortly before its deadline.
+	LetsCallsFinish() bool
 	// Undrain brings it back.
 	Undrain() error
 	// Quit stops the process, as SIGTERM does.

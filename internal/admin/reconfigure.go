@@ -70,6 +70,8 @@ func (c *current) Ready() error                              { return c.Load().C
 func (c *current) Examine(ctx context.Context) []api.Finding { return c.Load().Doctor.Examine(ctx) }
 func (c *current) Troubles(now time.Time) []api.Trouble      { return c.Load().Troubles.Troubles(now) }
 
+func (c *current) LetsCallsFinish() bool { return c.Load().Steering.LetsCallsFinish() }
+
 func (c *current) Drain(deadline time.Duration, force bool) error {
 	return c.Load().Steering.Drain(deadline, force)
 }

@@ -221,6 +221,8 @@ func (f *fake) did(what string) bool {
 	return f.steered[what]
 }
 
+func (f *fake) LetsCallsFinish() bool { return false }
+
 func (f *fake) Drain(deadline time.Duration, force bool) error {
 	return f.steer(fmt.Sprint("drain ", deadline, force))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
@@ -23,11 +24,25 @@ func (s steering) drain(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	what, then := "drain", "its current clients move if they can"
+	what := "drain"
 	if deadline > 0 {
-		what, then = fmt.Sprintf("drain within %v", deadline), fmt.Sprintf("its sessions are closed after %v", deadline)
+		what = fmt.Sprintf("drain within %v", deadline)
 	}
+	then := describeDrain(deadline, s.o.Steering.LetsCallsFinish())
 	return s.steer(r, how, what, "the member gets no new clients; "+then, func() error { return s.o.Steering.Drain(deadline, how.Force) })
+}
+
+// describeDrain says what becomes of the clients of a draining member.
+func describeDrain(deadline time.Duration, letsFinish bool) string {
+	switch {
+	case deadline == 0 && letsFinish:
+		return "its current clients move if they can, except resumable sessions"
+	case deadline == 0:
+		return "its current clients move if they can"
+	case letsFinish:
+		return fmt.Sprintf("its clients move or finish, and the rest are closed shortly before the deadline of %v", deadline)
+	}
+	return fmt.Sprintf("its sessions are closed gradually from now on, and its requests have %v to finish", deadline)
 }
 
 func (s steering) undrain(r *http.Request) (any, error) {

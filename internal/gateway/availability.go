@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+
+	"github.com/kzfast/kzfast/internal/gateway/accept"
 )
 
 // A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
@@ -95,8 +97,19 @@ func (s *shared) refuseNew(refuse bool) {
 	}
 }
 
+// setPortsClosed closes the ports of clients for a drain, or reopens them.
+func (s *shared) setPortsClosed(closed bool) {
+	s.availability.Lock()
+	defer s.availability.Unlock()
+	s.drain.portsClosed.Store(closed)
+	g := s.current.Load()
+	g.services.markRoutes()
+	accept.ClientPorts{Listeners: g.listeners}.Apply()
+}
+
 // markRoutes closes the routes that may take no clients, and opens the others. Held lock: availability.
 func (l *services) markRoutes() {
+	accept.ClientPorts{Listeners: l.listeners}.SetClosed(l.drain.portsClosed.Load())
 	for _, s := range l.list {
 		s.unbind(s.withdrawn.Load())
 		for _, r := range s.routes {

@@ -152,13 +152,16 @@ func restoreLog(g *Gateway, s *wholeState) {
 func snapshotAdvert(g *Gateway, s *wholeState) {
 	k := &s.Steering
 	k.State, k.Since, k.Full, k.Off = g.members.Own.Snapshot()
+	k.PreviousProbe, k.LatestProbe = g.members.Own.Probes.Snapshot()
 }
 
 // restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in meanwhile.
 func restoreAdvert(g *Gateway, s *wholeState) {
 	k := &s.Steering
+	g.members.Own.Probes.Restore(k.PreviousProbe, k.LatestProbe)
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })
 	if g.members.Own.Restore(k.State, k.Since, k.Full, off) && k.Drain != nil {
 		g.refuseNew(true)
+		g.setPortsClosed(k.Drain.PortsClosed)
 	}
 }

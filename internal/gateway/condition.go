@@ -57,7 +57,11 @@ func (c *condition) touchLoops() error {
 // Ready implements [admin.Condition]. A member without a tunnel is ready: inner gateways may have to come through the
 // load balancer that asks.
 func (c *condition) Ready() error {
-	switch c.own.Now() {
+	state := c.own.Now()
+	if state != api.Starting {
+		c.own.Probes.Record()
+	}
+	switch state {
 	case api.Up:
 		return nil
 	case api.Full:

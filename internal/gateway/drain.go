@@ -4,9 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/gateway/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/wsproto"
@@ -16,9 +19,10 @@ import (
 // each of its steps applies to the generation that is running then.
 type drain struct {
 	*shared
-	log      *slog.Logger
-	pausing  pausing
-	emptying emptying
+	log         *slog.Logger
+	pausing     pausing
+	portsClosed atomic.Bool // written under availability
+	emptying    emptying
 }
 
 func (d *drain) running() *Gateway { return d.current.Load() }
@@ -29,7 +33,23 @@ func (d *drain) withdraw() {
 	d.running().tunnels.Drain(true)
 }
 
-// closeRoutes refuses new sessions, closes idle HTTP connections, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
+// handshakeTime is how long a client that has connected just before the ports closed has for its handshake.
+const handshakeTime = 500 * time.Millisecond
+
+// closePorts closes the ports of clients if nothing else would send them to another member, as with DNS round robin. A
+// browser tries the next address after a refused connection, but not after a 503. Emulated WebSockets need the ports.
+func (d *drain) closePorts(ctx context.Context) {
+	g := d.running()
+	if ready, _ := g.members.Takers(); ready == 0 || d.portsClosed.Load() || members.UsesBalancer(g.cfg) ||
+		g.tunnels.Inside() || g.members.Own.Probes.AreRegular() || session.HasEmulations(ctx, d.workers()) {
+		return
+	}
+	d.setPortsClosed(true)
+	d.log.Info("client ports closed", "reason", "no load balancer polls /ready, so clients have to try another address")
+	tasks.Pause(ctx, handshakeTime)
+}
+
+// closeRoutes refuses new sessions, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
 // before it knew of the drain is among these.
 func (d *drain) closeRoutes(ctx context.Context) {
 	if d.running().tunnels.Inside() {
@@ -37,6 +57,10 @@ func (d *drain) closeRoutes(ctx context.Context) {
 	}
 	d.refuseNew(true)
 	d.settle(ctx)
+}
+
+// closeIdle closes idle HTTP connections.
+func (d *drain) closeIdle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)
 	defer cancel()
 	_, _ = d.running().listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
@@ -51,14 +75,6 @@ func (d *drain) linger(ctx context.Context) {
 	}
 	tasks.Pause(ctx, wait)
 }
-
-// drainSlice is the pause between two slices of closes.
-const drainSlice = 100 * time.Millisecond
-
-// minSlice is how many clients leave in a slice at least, for each other member that takes
-// them: 500 a second are a tenth of what one lets in on a core, and leave it most of its time
-// where they come by TLS.
-const minSlice = 50
 
 // lastFlush is how long the sessions still open at the end of a drain have to
 // take their close code.
@@ -82,22 +98,47 @@ func (d *drain) settle(ctx context.Context) {
 	}
 }
 
+// takerWait is how long a drain sends nobody away while the other members are up, but none can take clients yet.
+const takerWait = 5 * time.Second
+
 // sendAway has the clients leave at the rate that the others can take, or faster if that would use more than half of the
 // time until the deadline. Clients that can move are asked to, as long as there is a member to move to. HTTP requests are
 // left to finish. It returns when done reports true, or at the deadline.
 func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	slices := max(int(time.Until(deadline)/2/drainSlice), 1)
-	least := (d.running().services.open() + slices - 1) / slices
-	for ctx.Err() == nil && !done(ctx) {
-		others := d.takers()
-		taken := minSlice * others
-		if d.running().members.Alone() {
-			taken = minSlice // there is nobody to be spared
+	schedule := draining.NewSchedule(deadline, d.running().services.open())
+	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.Interval) {
+		switch ready, delayed := d.takers(); {
+		case d.running().members.Alone():
+			d.leaveSlice(schedule.Batch(1), ready > 0) // there is nobody to be spared
+		case ready > 0 || delayed == 0 || time.Since(began) > takerWait:
+			d.leaveSlice(schedule.Batch(ready), ready > 0)
 		}
-		d.leaveSlice(max(least, taken), others > 0)
-		tasks.Pause(ctx, drainSlice)
+	}
+}
+
+// keepAliveGrace is how long a drain that lets calls finish leaves idle HTTP connections open. One that is in use closes
+// after its next response meanwhile, so that no request crosses the close.
+const keepAliveGrace = time.Second
+
+// letFinish leaves the sessions open until only the time remains that is needed to end the rest at the rate of sendAway.
+// Clients that lose nothing by a move are asked at once. It returns when no session is left, or at the deadline.
+func (d *drain) letFinish(ctx context.Context, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	schedule := draining.NewSchedule(deadline, d.running().services.open())
+	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.Interval) {
+		ready, _ := d.takers()
+		switch open, batch := d.running().services.open(), schedule.Batch(max(ready, 1)); {
+		case schedule.MustClose(open, batch):
+			d.leaveSlice(batch, ready > 0)
+		case ready == 0:
+		case schedule.MustMove(open, batch):
+			session.MoveSome(d.workers(), batch)
+		default:
+			session.MoveUnlessResumable(d.workers(), batch)
+		}
 	}
 }
 
@@ -120,7 +161,7 @@ const firstRequestWait = time.Second
 func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	for began := time.Now(); ; tasks.Pause(ctx, drainSlice) {
+	for began := time.Now(); ; tasks.Pause(ctx, draining.Interval) {
 		d.leaveSlice(math.MaxInt/2, false) // a request may have become a WebSocket
 		open := d.running().services.open()
 		left, err := d.running().listeners.CloseIdle(ctx)
@@ -132,10 +173,11 @@ func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 
 // moveAway asks the clients that can move to do so, at the rate that the others can take, and
 // closes nobody. Who is in the middle of a message is asked later. It ends when no session is left.
-func (d *drain) moveAway(ctx context.Context) {
+func (d *drain) moveAway(ctx context.Context, move func([]*session.Worker, int)) {
 	for d.running().services.open() > 0 && ctx.Err() == nil {
-		session.MoveSome(d.workers(), minSlice*d.takers())
-		tasks.Pause(ctx, drainSlice)
+		ready, _ := d.takers()
+		move(d.workers(), draining.Batch*ready)
+		tasks.Pause(ctx, draining.Interval)
 	}
 }
 
@@ -149,30 +191,27 @@ func (d *drain) leaveSlice(n int, move bool) {
 	}
 }
 
-// takers is the number of other members that take clients. Other inner gateways need be no members, and count as one.
-func (d *drain) takers() int {
-	others := make(map[string]bool)
-	for _, m := range d.running().members.Table.Snapshot() {
-		for _, t := range m.Targets {
-			if t.Member != d.running().members.ID && !t.LinkDown {
-				others[t.Member] = true
-			}
-		}
+// takers is [members.State.Takers]. Other inner gateways need be no members, and count as one.
+func (d *drain) takers() (ready, delayed int) {
+	g := d.running()
+	ready, delayed = g.members.Takers()
+	if ready == 0 && g.tunnels.Relieved() {
+		ready = 1
 	}
-	if len(others) == 0 && d.running().tunnels.Relieved() {
-		return 1
-	}
-	return len(others)
+	return ready, delayed
 }
 
-// closeRest closes whatever is open at the deadline, and then waits for lastFlush at most.
-func (d *drain) closeRest(ctx context.Context) {
+// closeRest closes whatever is open at the deadline, except requests younger than minAge, and then waits for lastFlush
+// at most.
+func (d *drain) closeRest(ctx context.Context, minAge time.Duration) {
 	if ctx.Err() != nil || d.running().services.open() == 0 {
 		return
 	}
 	code := wsproto.Code(d.running().cfg.Gateway.DrainCloseCode)
-	_ = session.WalkAll(ctx, d.workers(), func(_ *session.Worker, c session.Conversation) bool { // fails only with ctx
-		session.CloseNow(c, code)
+	_ = session.WalkAll(ctx, d.workers(), func(w *session.Worker, c session.Conversation) bool { // fails only with ctx
+		if !w.IsRecentRequest(c, minAge) {
+			session.CloseNow(c, code)
+		}
 		return true
 	})
 	ctx, cancel := context.WithTimeout(ctx, lastFlush)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -52,7 +53,7 @@ func TestDrainAtOnce(t *testing.T) {
 			at := freeport.At(t, ip)
 			g, log := started(t, c.settings+echoAt("echo", "ws://"+at+"/echo", ""))
 			var sockets []*client.Conn
-			for range minSlice + 5 {
+			for range draining.Batch + 5 {
 				sockets = append(sockets, mustEcho(t, ip, "ws://"+at+"/echo"))
 			}
 			codes := closeCodes(t, sockets)

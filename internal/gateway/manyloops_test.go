@@ -9,11 +9,12 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
+	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 func TestDrainReachesEachOfManyLoops(t *testing.T) { // not parallel: it needs the CPUs
-	const ip, clients = "127.0.0.1", 2 * minSlice
+	const ip, clients = "127.0.0.1", 2 * draining.Batch
 	for _, loops := range []int{64, 128} {
 		at := freeport.At(t, ip)
 		settings := fmt.Sprintf("<kz:gateway><kz:loops>%d</kz:loops><kz:drain.timeout>20s</kz:drain.timeout></kz:gateway>", loops)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A pausing is a drain that an operator asked for and can take back.
@@ -14,7 +16,7 @@ type pausing struct {
 	mu     sync.Mutex
 	cancel context.CancelFunc // nil while the member takes clients
 	ended  chan struct{}      // closed when nothing of the drain runs any more
-	until  time.Time          // when it ends the sessions that are left; zero: never
+	order  keptDrain
 
 	commands   sync.Mutex // held for the whole of an operator's drain or undrain; guards isStopping
 	isStopping bool
@@ -42,30 +44,52 @@ func (d *drain) Drain(deadline time.Duration, force bool) error {
 	if p.cancel != nil {
 		return errors.New("the member is already draining")
 	}
-	if !force && d.takers() == 0 {
+	if ready, _ := d.takers(); ready == 0 && !force {
 		return errors.New("no other member accepts clients, so they would be rejected; use --force to drain anyway")
 	}
 	d.log.Info("drain begun", "sessions", d.running().services.open(), "deadline", deadline.String())
-	d.beginPause(deadline)
+	order := keptDrain{Began: time.Now(), Finishes: d.LetsCallsFinish(), MayClosePorts: !force}
+	if deadline > 0 {
+		order.Until = order.Began.Add(deadline)
+	}
+	d.beginPause(order)
 	return nil
 }
 
-// drainUntil refuses new sessions once others have heard of the drain, and ends the open
-// ones by the deadline. If that is 0, only clients that can move are asked to leave.
-func (d *drain) drainUntil(ctx context.Context, deadline time.Duration) {
-	began := time.Now()
-	d.linger(ctx)
+// LetsCallsFinish implements [admin.Steering].
+func (d *drain) LetsCallsFinish() bool { return d.running().cfg.Gateway.DrainFinishes }
+
+// carryOut refuses new sessions once others have heard of the drain, and ends the open
+// ones by the deadline. Without one, only clients that can move are asked to leave.
+func (d *drain) carryOut(ctx context.Context, order keptDrain) {
+	if d.linger(ctx); order.MayClosePorts && ctx.Err() == nil {
+		d.closePorts(ctx)
+	}
 	if ctx.Err() != nil {
 		return
 	}
 	d.closeRoutes(ctx)
-	if deadline == 0 {
-		d.moveAway(ctx)
-		return
+	move := session.MoveSome
+	if order.Finishes {
+		move = session.MoveUnlessResumable
+		if order.Until.IsZero() || time.Until(order.Until) > 4*keepAliveGrace { // a short drain needs its time for moves
+			tasks.Pause(ctx, keepAliveGrace)
+		}
 	}
-	end := began.Add(deadline)
-	if d.sendAway(ctx, end, d.isEmpty); !time.Now().Before(end) {
-		d.closeRest(ctx)
+	d.closeIdle(ctx)
+	var minAge time.Duration
+	switch {
+	case order.Until.IsZero():
+		d.moveAway(ctx, move)
+		return
+	case order.Finishes:
+		d.letFinish(ctx, order.Until)
+		minAge = time.Since(order.Began) // a request that has come during the drain has not had its time
+	default:
+		d.sendAway(ctx, order.Until, d.isEmpty)
+	}
+	if !time.Now().Before(order.Until) {
+		d.closeRest(ctx, minAge)
 	}
 	if ctx.Err() == nil {
 		d.log.Info("drained", "sessions", d.running().services.open())
@@ -84,6 +108,7 @@ func (d *drain) Undrain() error {
 		return errors.New("the member is not draining")
 	}
 	d.refuseNew(false)
+	d.setPortsClosed(false)
 	d.running().members.Own.Publish(balance.Up)
 	d.running().tunnels.Drain(false)
 	d.log.Info("drain taken back", "sessions", d.running().services.open())
@@ -105,36 +130,36 @@ func (d *drain) endPause() bool {
 }
 
 // beginPause has a drain run until it is done or cancelled. pausing.mu is held.
-func (d *drain) beginPause(deadline time.Duration) {
+func (d *drain) beginPause(order keptDrain) {
 	p := &d.pausing
 	ctx, cancel := context.WithCancel(d.lifetime.Ctx)
-	p.cancel, p.ended, p.until = cancel, make(chan struct{}), time.Time{}
-	if deadline > 0 {
-		p.until = time.Now().Add(deadline)
-	}
+	p.cancel, p.ended, p.order = cancel, make(chan struct{}), order
 	d.withdraw()
 	d.lifetime.Go(func() {
 		defer close(p.ended)
-		_ = d.panics.Run("drain", func() error { d.drainUntil(ctx, deadline); return nil })
+		_ = d.panics.Run("drain", func() error { d.carryOut(ctx, order); return nil })
 	})
 }
 
-// A keptDrain ends the conversations that are left at a time, or lets them be if that is zero.
-type keptDrain struct{ Until time.Time }
+// A keptDrain is a drain as the operator has ordered it. Neither a reload nor an upgrade changes it. Release 1.3.0 knows
+// only Until.
+type keptDrain struct {
+	Began         time.Time
+	Until         time.Time // when the conversations that are left end; zero: never
+	Finishes      bool      // kz:drain.mode
+	MayClosePorts bool
+	PortsClosed   bool // in a snapshot
+}
 
 // restore goes on with the drain of an operator after an upgrade.
 func (d *drain) restore(k *keptDrain) {
 	if k == nil {
 		return
 	}
-	left := time.Duration(0)
-	if !k.Until.IsZero() {
-		left = max(time.Until(k.Until), 1)
-	}
 	p := &d.pausing
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	d.beginPause(left)
+	d.beginPause(*k)
 }
 
 // isPaused reports whether an operator drains the member.
@@ -147,5 +172,7 @@ func (d *drain) snapshot() *keptDrain {
 	if d.pausing.cancel == nil {
 		return nil
 	}
-	return &keptDrain{d.pausing.until}
+	k := d.pausing.order
+	k.PortsClosed = d.portsClosed.Load()
+	return &k
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -187,7 +188,7 @@ func TestDrainThroughHTTPProxy(t *testing.T) {
 	if r := get(t, at, "/socket", at, upgrade...); r.StatusCode != 503 {
 		t.Errorf("a new WebSocket gets %s", r.Status)
 	}
-	time.Sleep(3 * drainSlice) // for the close to fall into the middle of the frame
+	time.Sleep(3 * draining.Interval) // for the close to fall into the middle of the frame
 	close(goOn)
 	if got := read(t, socket); got != string(message) {
 		t.Errorf("the message under way has %d bytes", len(got))

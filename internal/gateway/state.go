@@ -132,6 +132,8 @@ type keptSteering struct {
 	Halted []string    // services
 	Drain  *keptDrain  // nil: an operator wants none
 
+	PreviousProbe, LatestProbe int64 // of readiness, in Unix nanoseconds
+
 	BackEnds []keptBackEnd // that are drained
 	Down     []downEndpoints
 }

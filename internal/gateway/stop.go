@@ -11,7 +11,8 @@ import (
 // Drain is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions, closes idle
 // connections, and has its clients leave in slices, so that they do not all reach the other members at once. It listens
 // until only HTTP requests are left, because an emulated client may need a connection to hear that it is over, and its own
-// balancers send clients on meanwhile. Then it closes its listeners and lets the requests finish.
+// balancers send clients on meanwhile. Then it closes its listeners and lets the requests finish. Where only a
+// refused connection sends clients elsewhere, it closes their ports first: see [drain.closePorts].
 //
 // At the drain timeout the remaining sessions get the close code at once and the remaining requests are aborted; with a
 // timeout of zero that is all Drain does. It returns when nothing is left, lastFlush after the timeout, or with ctx. Stop
@@ -25,8 +26,10 @@ func (g *Gateway) Drain(ctx context.Context) {
 	timeout := g.cfg.Gateway.DrainTimeout
 	if timeout > 0 {
 		d.linger(ctx)
+		d.closePorts(ctx)
 	}
 	d.closeRoutes(ctx)
+	d.closeIdle(ctx)
 	g.bulletin.StopsServices()
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)
@@ -35,7 +38,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 		d.finishRequests(ctx, deadline)
 	}
 	late := g.Sessions()
-	d.closeRest(ctx)
+	d.closeRest(ctx, 0)
 	g.listeners.Close()
 	g.log.Info("drained", "sessions", sessions, "closed", max(0, sessions-late), "late", late, "left", g.Sessions())
 }

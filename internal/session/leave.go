@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync/atomic"
+	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -53,7 +54,7 @@ func CloseSome(workers []*Worker, n int, code wsproto.Code) {
 // goroutine; it does not wait.
 func SendAway(workers []*Worker, n int, code wsproto.Code) {
 	share(workers, n, func(w *Worker, q *quota) {
-		w.moveSome(q, func() {
+		w.moveSome(q, true, func() {
 			if w.Count() > len(w.movers) {
 				w.closeSome(q, code, true)
 			}
@@ -72,14 +73,28 @@ func (w *Worker) closeSome(q *quota, code wsproto.Code, spareMovers bool) {
 
 // HasOnlyRequests reports whether all conversations of the workers are HTTP requests. It must not be called on a loop.
 func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
+	return holdsForAll(ctx, workers, endsItself)
+}
+
+// HasEmulations reports whether the workers may have an emulated WebSocket. It must not be called on a loop.
+func HasEmulations(ctx context.Context, workers []*Worker) bool {
+	return !holdsForAll(ctx, workers, func(c Conversation) bool { return c.entry().Tally.Carrier != Emulations })
+}
+
+func holdsForAll(ctx context.Context, workers []*Worker, holds func(Conversation) bool) bool {
 	var other atomic.Bool
 	err := WalkAll(ctx, workers, func(_ *Worker, c Conversation) bool {
-		if !endsItself(c) {
+		if !holds(c) {
 			other.Store(true)
 		}
 		return !other.Load()
 	})
 	return err == nil && !other.Load()
+}
+
+// IsRecentRequest reports whether c is an HTTP request that has certainly begun less than age ago.
+func (w *Worker) IsRecentRequest(c Conversation, age time.Duration) bool {
+	return endsItself(c) && w.age(c.entry())+Tick < age
 }
 
 // closeForDrain closes c, and reports false if that is under way already.
@@ -137,7 +152,8 @@ func CloseNow(c Conversation, code wsproto.Code) {
 
 // Release sends clients back to the balancer, so that they find a member with less to do: up to limit of them, and no
 // more than make up surplus with those that were asked to move before and are still connected. Only clients that a
-// balancer let in and that go back there by themselves are sent. Safe for any goroutine; it does not wait.
+// balancer let in and that go back there by themselves are sent, and no resumable session.
+// Safe for any goroutine; it does not wait.
 func Release(workers []*Worker, surplus, limit int) {
 	if surplus <= 0 {
 		return
@@ -156,7 +172,7 @@ func Release(workers []*Worker, surplus, limit int) {
 // release begins at a random conversation, so that it is not always the latest arrivals that go.
 func (w *Worker) release(q *quota) {
 	visit := func(c Conversation) bool {
-		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen {
+		if e := c.entry(); e.Arrival == Returns && e.State == StateOpen && !isResumable(c) {
 			q.spend(func() bool { return w.sendBack(c) })
 		}
 		return !q.isSpent()

@@ -30,13 +30,24 @@ const asked = ""
 
 // MoveSome asks up to n clients of the workers to move. Safe for any goroutine; it does not wait.
 func MoveSome(workers []*Worker, n int) {
-	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, nil) })
+	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, true, nil) })
+}
+
+// MoveUnlessResumable is [MoveSome] without the resumable sessions, which a move would end.
+func MoveUnlessResumable(workers []*Worker, n int) {
+	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, false, nil) })
+}
+
+// isResumable reports whether c is a session that outlives its client's connection.
+func isResumable(c Conversation) bool {
+	r, ok := c.(interface{ IsResumable() bool })
+	return ok && r.IsResumable()
 }
 
 // moveSome asks clients to move until q is spent or all have been asked, and then calls done, which may be nil.
-func (w *Worker) moveSome(q *quota, done func()) {
+func (w *Worker) moveSome(q *quota, resumableToo bool, done func()) {
 	w.Walk(func(c Conversation) bool {
-		if e := c.entry(); w.movers[e] != asked {
+		if e := c.entry(); w.movers[e] != asked && (resumableToo || !isResumable(c)) {
 			q.spend(func() bool { return w.ask(e) })
 		}
 		return !q.isSpent() && w.leaving < len(w.movers)

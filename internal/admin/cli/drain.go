@@ -19,9 +19,12 @@ func newDrain(o Options) *cobra.Command {
 		Short: "Stop sending new clients to a member or a backend",
 		Long: `Remove a member from every balancer, for example before maintenance. Clients that
 support moves (docs/clients.md) switch to other members without a gap. Other sessions stay
-until they disconnect, or are closed gradually until --deadline, when HTTP requests that
-are still open are aborted. The process keeps running, and 'kzfast undrain' puts the
-member back into service.
+until they disconnect. With --deadline they are closed gradually: from the start, or with
+kz:drain.mode finish as late as possible. HTTP requests have until the deadline. The
+process keeps running, and 'kzfast undrain' puts the member back into service.
+
+In a cluster without a balancer, if nothing polls /ready, the member also closes its
+ports, so that clients try the next DNS address. With --force they stay open.
 
 With --backend, drain a backend server before you restart it. All members, or only the one
 named by --member, send new clients to their other backends. A backend on localhost is
@@ -54,7 +57,7 @@ backend has not acknowledged their messages: to keep such clients connected, omi
 		if err := t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/drain", nil, how); err != nil || !wait {
 			return err
 		}
-		return t.waitEmpty(m)
+		return t.waitEmpty(m, deadline)
 	})
 	f := c.Flags()
 	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions gradually within this `duration`; 0 leaves them open")
@@ -65,9 +68,13 @@ backend has not acknowledged their messages: to keep such clients connected, omi
 	return c.Command
 }
 
-// waitEmpty returns when a member has no sessions any more.
-func (t *talk) waitEmpty(m api.Member) error {
-	last := -1
+// closingTime is how long after the deadline of a drain its last sessions may take to close.
+const closingTime = 6 * time.Second
+
+// waitEmpty returns when a member has no sessions any more, or soon after the deadline, unless that is 0. A member
+// that still gets requests may never be empty.
+func (t *talk) waitEmpty(m api.Member, deadline time.Duration) error {
+	last, began := -1, time.Now()
 	for tick := time.NewTicker(pollPause); ; {
 		now, err := t.memberNow(m.ID)
 		if err != nil {
@@ -80,6 +87,9 @@ func (t *talk) waitEmpty(m api.Member) error {
 			return fail(No, "%s accepts clients again", clean(m.Name))
 		case now.Sessions == 0:
 			t.note("%s has no sessions left", clean(m.Name))
+			return nil
+		case deadline > 0 && time.Since(began) > deadline+closingTime:
+			t.note("the deadline has passed; %s still has %s, such as requests that came during the drain", clean(m.Name), count(now.Sessions, "session"))
 			return nil
 		case now.Sessions != last:
 			last = now.Sessions

@@ -19,8 +19,8 @@ func (ls *Listeners) Listen(pipes bool) error {
 		if pipes != (engine.PipeName(k.addr) != "") {
 			continue
 		}
-		if k.raw != nil && k.raw.Unbound.Load() {
-			k.shut = true // its service is withdrawn
+		if k.isWithdrawn(ls) {
+			k.shut = true
 			continue
 		}
 		err := ls.open(k)
@@ -38,7 +38,7 @@ func (ls *Listeners) Listen(pipes bool) error {
 // Reserve opens the addresses that the old process did not have, while it can still go on.
 func (ls *Listeners) Reserve() error {
 	for _, k := range ls.sockets {
-		if k.udp {
+		if k.udp || k.isDrained(ls) {
 			continue
 		}
 		if err := ls.Engine.Reserve(k.addr, k.options()); err != nil && !k.optional(err) {

@@ -48,6 +48,7 @@ type Listeners struct {
 	verifiesClients bool                   // a socket asks for client certificates
 	binding         sync.Mutex             // guards what sockets listen with, and closed; loops never take it
 	closed          bool                   // nothing listens any more
+	drained         atomic.Bool            // see ClientPorts
 	holding         atomic.Bool            // see Handover.AvoidHTTP2
 }
 

@@ -36,12 +36,13 @@ type socket struct {
 	shaker    *engine.Handshaker // nil: plain, or TLS ends in front of us
 	meets     bool               // it has a meeting place
 	asks      bool               // a meeting place on it takes certificates, whatever its other accepts do
+	hasAdmin  bool               // it serves the Command Center
 	udp       bool
 	listener  *engine.Listener
 	datagrams *datagrams.Socket // instead, for udp
 	inherited *datagrams.Socket // what datagrams will be, if a reload has left it open
 	counts    *socketCounts
-	shut      bool // closed while its service is withdrawn; guarded by listeners.binding
+	shut      bool // closed while it is withdrawn; guarded by listeners.binding
 }
 
 // kind is the transport that clients speak to k.
@@ -215,6 +216,9 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	if option, x, y := sock.owner.AcceptOptions.TLS.Differs(s.AcceptOptions.TLS); a.TLS && option != "" {
 		return fmt.Errorf("%s: [T-7] error: service %q: %s and %s of service %q share %s but differ in %s: %q / %q; make them equal or use different ports",
 			a.Pos, s.Name, a.URI, sock.accept.URI, sock.owner.Name, addr, option, y, x)
+	}
+	if r, err := ls.RouteFor(s, a); err == nil && r.Admin {
+		sock.hasAdmin = true
 	}
 	return ls.bindTo(p, x)
 }

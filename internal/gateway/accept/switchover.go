@@ -78,7 +78,7 @@ func (s *Switchover) Bind() error {
 		}
 	}
 	for _, k := range to.sockets {
-		if k.shut = k.raw != nil && k.raw.Unbound.Load(); k.shut || s.kept[k] != nil {
+		if k.shut = k.isWithdrawn(to); k.shut || s.kept[k] != nil {
 			continue
 		}
 		switch err := k.bind(to, replaced); {

@@ -42,13 +42,17 @@ func (ls *Listeners) ListenAgain(routes []*front.Route) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
-		if !k.shut || !slices.Contains(routes, k.raw) {
-			continue
+		if k.shut && slices.Contains(routes, k.raw) {
+			k.reopenOrRetry(ls)
 		}
-		if err := ls.reopen(k); err != nil {
-			ls.Log.Error("listener not bound", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err, "again", listenDelay.String())
-			ls.Tasks.Go(func() { ls.keepReopening(k) })
-		}
+	}
+}
+
+// reopenOrRetry opens k, or keeps trying in the background. binding is held.
+func (k *socket) reopenOrRetry(ls *Listeners) {
+	if err := ls.reopen(k); err != nil && (k.raw != nil || !k.optional(err)) {
+		ls.Log.Error("listener not bound", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err, "again", listenDelay.String())
+		ls.Tasks.Go(func() { ls.keepReopening(k) })
 	}
 }
 
@@ -58,7 +62,7 @@ func (ls *Listeners) keepReopening(k *socket) {
 	for wanted := true; wanted; {
 		tasks.Pause(ls.Tasks.Ctx, listenDelay)
 		ls.binding.Lock()
-		wanted = ls.reopen(k) != nil && !k.raw.Unbound.Load()
+		wanted = ls.reopen(k) != nil
 		ls.binding.Unlock()
 	}
 }
@@ -66,7 +70,7 @@ func (ls *Listeners) keepReopening(k *socket) {
 // reopen opens k unless it is open, or to be closed. binding is held.
 func (ls *Listeners) reopen(k *socket) error {
 	switch {
-	case ls.closed || k.raw.Unbound.Load() || k.listener != nil:
+	case ls.closed || k.isWithdrawn(ls) || k.listener != nil:
 		return nil
 	case k.datagrams != nil && k.datagrams.Stay():
 		return nil
