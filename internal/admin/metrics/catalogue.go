@@ -32,6 +32,7 @@ var (
 	TLSHandshakes            = counter("tls_handshakes_total", "TLS handshakes. result: ok, error. version is none if negotiation failed.", "listener", "result", "version")
 	TLSHandshakeDuration     = histogram(Delays, "tls_handshake_duration_seconds", "Duration of successful TLS handshakes, from the client's first byte.", "listener")
 	TLSResumed               = counter("tls_resumed_total", "TLS handshakes that resumed an earlier session.", "listener")
+	CertificateMissing       = gauge("tls_certificate_missing", "1 while this member has no certificate for a host that gets one by ACME, otherwise 0.", "host")
 	CertificateExpiry        = gauge("tls_certificate_expiry_timestamp_seconds", "Earliest expiry in a certificate's chain, as a Unix timestamp. store: keystore, truststore. alias is the certificate's first name.", "store", "alias")
 )
 
