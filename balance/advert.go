@@ -39,6 +39,8 @@ type Advert struct {
 	Management []string
 	// Meetings are where inner gateways connect to the member.
 	Meetings []Meeting
+	// Backends are those to which the member connects for other members, in a form that is opaque here.
+	Backends []byte
 	// Entries holds one element per balance URI and service.
 	Entries []Entry
 }

@@ -20,6 +20,7 @@ const (
 	tagChallenges = 8
 	tagManagement = 9
 	tagMeeting    = 10
+	tagBackends   = 11
 )
 
 const (
@@ -60,7 +61,7 @@ func (a *Advert) Append(dst []byte) []byte {
 		scratch = formats.AppendText(formats.AppendText(scratch[:0], tagPlace, m.Place), tagOwn, m.Own)
 		dst = formats.AppendText(dst, tagMeeting, string(scratch))
 	}
-	return dst
+	return formats.AppendText(dst, tagBackends, a.Backends)
 }
 
 func (e *Entry) append(dst []byte) []byte {
@@ -119,6 +120,8 @@ func (a *Advert) field(tag uint64, v []byte) (err error) {
 		a.Entries = append(a.Entries, e)
 	case tagChallenges:
 		a.Challenges = bytes.Clone(v)
+	case tagBackends:
+		a.Backends = bytes.Clone(v)
 	case tagManagement:
 		if len(a.Management) == MaxTargets {
 			return fmt.Errorf("more than %d addresses for management", MaxTargets)

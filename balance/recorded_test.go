@@ -12,6 +12,7 @@ func TestRecorded(t *testing.T) {
 		a := Advert{
 			State: Draining, Name: "member-1", Conns: 15_000, Challenges: []byte("challenges"), Management: []string{"ws://10.0.0.1:8000/snmp"},
 			Meetings: []Meeting{{Place: "wss://edge.example.com:443/tunnel", Own: "wss://10.0.0.1:443/tunnel"}},
+			Backends: []byte("backends"),
 			Entries: []Entry{{
 				Balance: echo, Service: "own echo", Type: "echo", Targets: []string{"ws://10.0.0.1:8001/echo"},
 				Disabled: []string{"ws://10.0.0.1:8002/echo"}, Plain: true, Weight: 7,

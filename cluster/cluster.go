@@ -43,6 +43,8 @@ type Cluster struct {
 	ml      *memberlist.Memberlist
 	beacon  *multicast.Beacon
 
+	backendRelays relays
+
 	members   atomic.Pointer[[]Member]
 	instances atomic.Pointer[instances]
 	leaving   atomic.Bool
@@ -89,7 +91,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	c.mux = newMux(below, len(o.Keys) > 0, map[byte]func(*stream){
 		linkByte: c.links.accept(linkByte), helloByte: c.links.accept(helloByte), callByte: c.calls.take, RelayByte: c.relays.take,
-		secretByte: c.calls.secrets.take,
+		secretByte: c.calls.secrets.take, BackendRelayByte: c.backendRelays.take,
 	})
 	c.links.dial = c.mux.dial
 	if err := c.begin(); err != nil {
@@ -130,6 +132,7 @@ func newCluster(o Options, seeds []seed) *Cluster {
 		paused: c.reg.excuse,
 	}
 	c.calls, c.relays.memberTLS = newCalls(&o), newMemberTLS("ha-relay-1", &o)
+	c.backendRelays.memberTLS = newMemberTLS("ha-backend-relay-1", &o)
 	if o.OnlySeeds {
 		c.allowed = newAllowlist(seeds, c.o.own, o.Before)
 	}

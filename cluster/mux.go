@@ -17,6 +17,7 @@ const (
 
 	maxStreams     = 512     // accepted and not yet closed or authenticated
 	maxStreamsFrom = 64      // of them from one address
+	maxBurst       = 4096    // further ones from the addresses of members, which must turn out to be relays
 	maxStreamBytes = 8 << 20 // one memberlist stream may send, bytes
 	maxLarge       = 3       // streams above smallBytes read at the same time, one per address
 	peekTimeout    = 2 * time.Second
@@ -44,6 +45,8 @@ type mux struct {
 	open      map[*stream]struct{}
 	strangers map[string]int     // unauthenticated streams per address
 	total     int                // their sum
+	linked    map[string]int     // keyed member links per address
+	burst     int                // streams that count against maxBurst
 	large     map[string]*stream // large streams being read, by address
 	ended     chan struct{}      // closed and replaced when one of them ends
 
@@ -56,7 +59,7 @@ func newMux(below memberlist.Transport, encrypted bool, takes map[byte]func(*str
 	m := &mux{
 		Transport: below, takes: takes, encrypted: encrypted,
 		streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), done: make(chan struct{}),
-		open: make(map[*stream]struct{}), strangers: make(map[string]int),
+		open: make(map[*stream]struct{}), strangers: make(map[string]int), linked: make(map[string]int),
 		large: make(map[string]*stream), ended: make(chan struct{}),
 	}
 	m.wg.Go(m.run)
@@ -98,20 +101,27 @@ func (m *mux) run() {
 	}
 }
 
-// admit registers an incoming stream, or closes it when there are too many.
+// admit registers an incoming stream, or closes it when there are too many. An event loop dials hundreds of
+// relays before it writes the first byte of any, so members may exceed the limits for those.
 func (m *mux) admit(c net.Conn) *stream {
 	from := host(c.RemoteAddr())
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed || m.total >= maxStreams || m.strangers[from] >= maxStreamsFrom {
+	excess := m.total >= maxStreams || m.strangers[from] >= maxStreamsFrom
+	if m.closed || excess && (m.linked[from] == 0 || m.burst >= maxBurst) {
 		c.Close()
 		return nil
 	}
 	m.tcpIn.add(1, 0)
-	s := &stream{Conn: c, mux: m, stranger: from}
+	s := &stream{Conn: c, mux: m, excess: excess}
 	s.opening.Store(true)
-	m.strangers[from]++
-	m.total++
+	if excess {
+		m.burst++
+	} else {
+		s.stranger = from
+		m.strangers[from]++
+		m.total++
+	}
 	m.open[s] = struct{}{}
 	return s
 }
@@ -131,7 +141,7 @@ func host(a net.Addr) string {
 func (m *mux) assign(s *stream) {
 	var first [1]byte
 	s.SetReadDeadline(time.Now().Add(peekTimeout))
-	if _, err := io.ReadFull(s.Conn, first[:]); err != nil {
+	if _, err := io.ReadFull(s.Conn, first[:]); err != nil || s.excess && first[0] != RelayByte && first[0] != BackendRelayByte {
 		s.Close()
 		return
 	}

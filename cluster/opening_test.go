@@ -107,7 +107,9 @@ type fromAddr struct {
 	addr string
 }
 
-func (c fromAddr) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.addr)) }
+func (c fromAddr) RemoteAddr() net.Addr {
+	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.addr))
+}
 
 // Large streams are read one per address and few at a time; small ones pass.
 func TestLargeStreamsTakeTurns(t *testing.T) {

@@ -43,3 +43,20 @@ func (c *Cluster) RelaySource() netip.Addr {
 	}
 	return c.sockets.source.(*net.TCPAddr).AddrPort().Addr().Unmap()
 }
+
+// BackendRelayByte is the first byte of a relay on which a member asks for a connection to a backend. TLS 1.3 follows.
+const BackendRelayByte = 0x42
+
+// HandleBackendRelays is [Cluster.HandleRelays] for backend relays. newHandler gets their TLS. Without a cluster key
+// anybody could complete that handshake, so all backend relays are refused.
+func (c *Cluster) HandleBackendRelays(newHandler func(*tls.Config) func(net.Conn)) {
+	if len(c.o.Keys) > 0 {
+		handle := newHandler(c.backendRelays.accepts)
+		c.backendRelays.handler.Store(&handle)
+	}
+}
+
+// BackendRelayTLS returns the TLS for one backend relay to the member at addr.
+func (c *Cluster) BackendRelayTLS(addr netip.AddrPort) *tls.Config {
+	return c.backendRelays.dials(nameOf(addr))
+}

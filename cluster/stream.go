@@ -12,6 +12,8 @@ type stream struct {
 	net.Conn
 	mux      *mux
 	stranger string // address it counts against, "" = none
+	member   string // address for which it counts in mux.linked, "" = none
+	excess   bool   // it counts against maxBurst
 
 	gossip bool // memberlist reads it; written with the lock of mux
 
@@ -134,6 +136,10 @@ func (s *stream) trust() {
 	defer s.mux.mu.Unlock()
 	if _, open := s.mux.open[s]; open {
 		s.release()
+		if s.mux.encrypted && s.member == "" {
+			s.member = host(s.RemoteAddr())
+			s.mux.linked[s.member]++
+		}
 		s.Conn = closedFirst(s.Conn)
 	}
 }
@@ -149,6 +155,13 @@ func (s *stream) known() {
 func (s *stream) Close() error {
 	m := s.mux
 	m.mu.Lock()
+	if _, open := m.open[s]; open && s.excess {
+		m.burst--
+	} else if open && s.member != "" {
+		if m.linked[s.member]--; m.linked[s.member] == 0 {
+			delete(m.linked, s.member)
+		}
+	}
 	delete(m.open, s)
 	s.release()
 	if from := host(s.RemoteAddr()); m.large[from] == s {
