@@ -14,11 +14,19 @@ var (
 	ErrSlowConsumer = errors.New("engine: slow consumer: queued bytes above the limit")
 	ErrMaxPending   = errors.New("engine: queued bytes of all conns above MaxPending")
 	ErrSendTimeout  = errors.New("engine: send timeout: the peer has stopped reading")
-	ErrDialTimeout  = fmt.Errorf("engine: dial timed out: %w", os.ErrDeadlineExceeded)
+	ErrDialTimeout  = fmt.Errorf("engine: dial timed out: %w", dialTimeout{os.ErrDeadlineExceeded})
 	ErrStopped      = errors.New("engine: stopped")
 	ErrClosed       = errors.New("engine: conn is closed")
 	ErrFileLimit    = errors.New("engine: fd above the hard RLIMIT_NOFILE at start")
 )
+
+// A dialTimeout lets packages that cannot import this one tell a connect timeout from a late response.
+type dialTimeout struct{ error }
+
+func (d dialTimeout) Unwrap() error { return d.error }
+
+// NotConnected marks the error of a connection that was never established.
+func (dialTimeout) NotConnected() {}
 
 // A PanicError is what [Handler.Closed] gets when a handler of that conn panicked.
 type PanicError struct {
