@@ -14,12 +14,17 @@ import (
 type newFlags struct {
 	behind, files, fronts, certificates, pages, hosts, proxies []string
 	handover, grace                                            string
-	firewall, sticky, noRedirect, force                        bool
+	probeListen, accessLog, accessLogFormat, healthCheck       string
+	acme                                                       draft.ACME
+	firewall, sticky, noRedirect, compression, force           bool
 	named                                                      bool // FILE is given
 }
 
 // planFlags are the names of the flags that describe a gateway.
-var planFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect"}
+var planFlags = []string{
+	"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect",
+	"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file",
+}
 
 // add registers the planFlags.
 func (f *newFlags) add(cmd *cobra.Command) {
@@ -36,11 +41,42 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.BoolVar(&f.sticky, "sticky", false, "keep each client IP address on one backend, as Socket.IO needs")
 	p.StringArrayVar(&f.proxies, "trusted-proxies", nil, "`networks` of the proxies in front that may name the client's IP address, such as 10.0.0.0/8")
 	p.BoolVar(&f.noRedirect, "no-redirect", false, "do not redirect port 80 to a front with TLS on port 443")
+	p.StringVar(&f.probeListen, "probe-listen", "", "serve /health, /ready and /metrics without authentication at this `address`, such as :9001")
+	p.StringVar(&f.accessLog, "access-log", "", "write an access log to this `file`, or to stdout")
+	p.StringVar(&f.accessLogFormat, "access-log-format", "", "`format` of the access log: text or json")
+	p.StringVar(&f.healthCheck, "health-check", "", "send clients to the backends that respond with 2xx at this `path`, such as /health")
+	p.BoolVar(&f.compression, "compression", false, "compress the responses of HTTP backends with zstd or gzip")
+	p.StringVar(&f.acme.Directory, "acme-directory", "", "`URL` of the ACME directory for automatic certificates (default: Let's Encrypt)")
+	p.StringVar(&f.acme.Email, "acme-email", "", "contact `address` for the certificate authority")
+	p.StringVar(&f.acme.CAFile, "acme-ca-file", "", "PEM `file` of the CAs to trust for a private ACME server")
+}
+
+// A flagValue is the text of a flag, with the method of the plan that takes it.
+type flagValue struct {
+	flag, text string
+	set        func(string) error
+}
+
+// setAll stops at the first value that is refused, and names its flag.
+func setAll(values []flagValue) error {
+	for _, v := range values {
+		if err := v.set(v.text); err != nil {
+			return fmt.Errorf("--%s: %w", v.flag, err)
+		}
+	}
+	return nil
 }
 
 // complete takes the answers in the order in which they would be asked for.
 func (f *newFlags) complete(p *draft.Plan) error {
 	if err := f.completeRoutes(p); err != nil {
+		return err
+	}
+	if err := setAll([]flagValue{
+		{"acme-directory", f.acme.Directory, p.SetACMEDirectory},
+		{"acme-email", f.acme.Email, p.SetACMEEmail},
+		{"acme-ca-file", f.acme.CAFile, p.SetACMECAFile},
+	}); err != nil {
 		return err
 	}
 	front := cmp.Or(strings.Join(f.fronts, ", "), p.Usual())
@@ -52,21 +88,23 @@ func (f *newFlags) complete(p *draft.Plan) error {
 	if err := p.SetCertificates(f.certificates); err != nil {
 		return fmt.Errorf("--certificate: %w", err)
 	}
-	for _, a := range []struct {
-		flag, answer string
-		take         func(string) error
-	}{
+	if err := p.CheckACME(); err != nil {
+		return fmt.Errorf("the --acme flags have no effect: %w", err)
+	}
+	if err := p.SetCompression(f.compression); err != nil {
+		return fmt.Errorf("--compression: %w", err)
+	}
+	return setAll([]flagValue{
 		{"pages", strings.Join(f.pages, ","), p.Pages},
 		{"hosts", strings.Join(f.hosts, ","), p.Hosts},
 		{"handover", f.handover, p.Handover},
 		{"grace", f.grace, p.Grace},
 		{"trusted-proxies", strings.Join(f.proxies, ","), p.TrustProxies},
-	} {
-		if err := a.take(a.answer); err != nil {
-			return fmt.Errorf("--%s: %w", a.flag, err)
-		}
-	}
-	return nil
+		{"health-check", f.healthCheck, p.SetHealthCheck},
+		{"probe-listen", f.probeListen, p.SetProbeListen},
+		{"access-log", f.accessLog, p.SetAccessLog},
+		{"access-log-format", f.accessLogFormat, p.SetAccessLogFormat},
+	})
 }
 
 // completeRoutes takes the backends and the files. Without either, the gateway echoes.

@@ -42,6 +42,10 @@ These three make a member of a cluster, with a key from 'kzfast keys':
 
   KZFAST_FRONT=:8080  KZFAST_HOSTS=members.example.com  KZFAST_CLUSTER_KEY=KEY
 
+And these let an orchestrator probe it, scrape its metrics and collect its access log:
+
+  KZFAST_PROBE_LISTEN=:9001  KZFAST_ACCESS_LOG=stdout
+
 Management commands, reloads and upgrades work without a file too. Flags, the environment and
 standard input are read once: to change them, restart the gateway.`
 
@@ -75,6 +79,9 @@ func newRun() *cobra.Command {
 				notes := cmd.ErrOrStderr()
 				if f.rehearsal > 0 { // whose first line there is taken for the reason of a failure
 					notes = io.Discard
+				}
+				if f.log == "json" { // both may share standard output
+					plan.accessLogFormat = cmp.Or(plan.accessLogFormat, f.log)
 				}
 				f.config, err = plan.configure(&o, notes)
 				if err != nil {

@@ -34,12 +34,15 @@ func (p *Plan) certifiedHost() string { return append(p.secureHosts(), p.front.H
 // ForDevelopment reports whether no authority gives a certificate for the gateway's address, and
 // none is named: then one is made that clients have to be told to trust.
 func (p *Plan) ForDevelopment() bool {
-	return p.Secure() && !p.certificate.isNamed() && private(p.certifiedHost())
+	return p.Secure() && !p.certificate.isNamed() && p.private(p.certifiedHost())
 }
 
 // private reports whether no authority gives a certificate for a host: it is an address, or a name that is known
 // in a company or at home only.
-func private(host string) bool {
+func (p *Plan) private(host string) bool {
+	if chosen := (acme.Options{Directory: p.acme.Directory}); chosen.Directory != "" { // it may be a company's own
+		return chosen.Refuses(host) != ""
+	}
 	suffix, public := publicsuffix.PublicSuffix(host)
 	return authority.Refuses(host) != "" || !public && !strings.Contains(suffix, ".")
 }
@@ -87,7 +90,7 @@ func (p *Plan) checkAutomatic() error {
 	for _, f := range p.fronts {
 		switch {
 		case !f.Secure:
-		case private(f.Host) != private(p.certifiedHost()):
+		case p.private(f.Host) != p.private(p.certifiedHost()):
 			return frontError("a CA issues a certificate for only one of %s and %s; name certificate files for both, or use public names", p.certifiedHost(), f.Host)
 		case f.Port != "443" && !p.ForDevelopment():
 			return frontError("a certificate for %s can only be obtained automatically on port 443, where the CA validates the name; "+

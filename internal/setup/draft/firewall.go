@@ -40,7 +40,11 @@ func (p *Plan) BehindFirewall(answer string) error {
 }
 
 // InnerText returns the configuration of the gateway behind the firewall.
-func (p *Plan) InnerText() (string, error) { return p.fill(InnerFile) }
+func (p *Plan) InnerText() (string, error) {
+	inner := *p
+	inner.monitoring = monitoring{} // the port and the file are the outer gateway's
+	return inner.fill(InnerFile)
+}
 
 // Meeting returns the tunnel endpoint that the inner gateway connects to.
 func (p *Plan) Meeting() string {

@@ -81,10 +81,21 @@
       <file>{{x $.CertificateFile}}</file>
     </keystore>
 {{- else}}
-    <!-- Certificates come from Let's Encrypt, whose terms you agree to with this line: tls.md -->
-{{- if $.Storage}}
+    <!-- Certificates come from {{if $.ACME.Directory}}this CA{{else}}Let's Encrypt{{end}}, whose terms you agree to with this line: tls.md -->
+{{- if or $.Storage $.ACME.IsSet}}
     <kz:acme>
-      <kz:storage>{{x $.Storage}}</kz:storage>
+{{- with $.ACME.Directory}}
+      <kz:directory>{{literal .}}</kz:directory>
+{{- end}}
+{{- with $.ACME.Email}}
+      <kz:email>{{literal .}}</kz:email>
+{{- end}}
+{{- with $.ACME.CAFile}}
+      <kz:ca-file>{{literal .}}</kz:ca-file>
+{{- end}}
+{{- with $.Storage}}
+      <kz:storage>{{x .}}</kz:storage>
+{{- end}}
     </kz:acme>
 {{- else}}
     <kz:acme/>
@@ -97,10 +108,23 @@
 
 </gateway-config>
 {{- define "process"}}
-{{- if not .Versioned}}
+{{- if or (not .Versioned) .ProbeListen .AccessLog}}
 
   <kz:gateway>
+{{- if not .Versioned}}
     <kz:log.timestamps>enabled</kz:log.timestamps>
+{{- end}}
+{{- with .ProbeListen}}
+    <!-- Serves /health, /ready and /metrics without authentication, so keep this port private: monitoring.md -->
+    <kz:probe.listen>{{x .}}</kz:probe.listen>
+    <kz:probe.metrics>enabled</kz:probe.metrics>
+{{- end}}
+{{- with .AccessLog}}
+    <kz:access.log>{{literal .}}</kz:access.log>
+{{- with $.AccessLogFormat}}
+    <kz:access.log.format>{{.}}</kz:access.log.format>
+{{- end}}
+{{- end}}
   </kz:gateway>
 {{- end}}
 {{- end}}
@@ -114,6 +138,10 @@
 {{- if and .Back.NeedsBackendPaths (or .Versioned (not .Portable))}}
       <!-- Adds that prefix to the backend's redirects, also behind another proxy: reference/redirects.md -->
       <kz:location.paths>back-end</kz:location.paths>
+{{- end}}
+{{- with .HealthCheck}}
+      <!-- A backend gets clients while it responds at this path with 2xx: load-balancing.md -->
+      <kz:connect.probe>{{literal .}}</kz:connect.probe>
 {{- end}}
 {{- if and .KeepForwarded (not .TrustedProxies) (not .Versioned)}}
       <kz:forwarded.keep>private</kz:forwarded.keep>

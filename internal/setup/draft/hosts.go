@@ -111,7 +111,7 @@ func (p *Plan) checkMembers(hosts []string) error {
 			return frontError("%s:%s is the backend's address, so the gateway would connect to itself; let clients connect to another port", h, p.front.Port)
 		case p.certificate.isNamed() && p.certificate.fault(h) != nil:
 			return frontError("clients are redirected to each host over wss: %w; use a certificate for all hosts, or names that it covers", p.certificate.fault(h))
-		case p.front.Secure && !p.certificate.isNamed() && !p.ForDevelopment() && private(h):
+		case p.front.Secure && !p.certificate.isNamed() && !p.ForDevelopment() && p.private(h):
 			return fmt.Errorf("clients are redirected to each host over wss, and no CA issues a certificate for %s; use public names, such as gw1.example.com gw2.example.com", h)
 		}
 	}

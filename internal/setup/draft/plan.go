@@ -43,6 +43,10 @@ type Plan struct {
 	discovery   string   // a DNS name of all members, instead of Members
 	proxies     []string // trusted networks
 	certificate certificate
+	acme        ACME
+	monitoring  monitoring
+	healthCheck string // value of kz:connect.probe; "" none
+	compression bool
 }
 
 // KeyFile is the cluster key's name, beside the configuration of several hosts.

@@ -67,6 +67,9 @@
 {{- if not .Firewall}}
 {{- template "servers" .}}
 {{- end}}
+{{- if .Compresses}}
+      <kz:compression>on</kz:compression>
+{{- end}}
 {{- with .ClientGrace}}
       <!-- A client that loses its connection can continue its event stream or WebSocket for this long: resumable-streams.md -->
       <kz:client.grace>{{x .}}</kz:client.grace>
