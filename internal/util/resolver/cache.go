@@ -2,9 +2,7 @@ package resolver
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -18,10 +16,11 @@ type Name struct {
 	r    *Resolver
 	host string
 
-	addrs   []netip.Addr // the last good answer
-	err     error        // of the latest lookup
-	settled bool         // a lookup has ended, or an earlier process has left an answer
-	asked   time.Time    // when the latest lookup began
+	answer            // the last good one
+	omitted []Omitted // the newest first; replaced, never changed
+	err     error     // of the latest lookup
+	settled bool      // a lookup has ended, or an earlier process has left an answer
+	asked   time.Time // when the latest lookup began
 	expires time.Time
 	pending *lookup
 	turn    int // see [Resolver.Next]
@@ -29,7 +28,15 @@ type Name struct {
 	holders int  // see [Resolver.Hold]
 	used    bool // by a caller that does not hold it
 
-	retry *retry // while one of its addresses is unreachable
+	retry  *retry  // while one of its addresses is unreachable
+	denial *denial // while DNS says that it does not exist
+}
+
+// An answer is the result of a lookup that has succeeded.
+type answer struct {
+	addrs   []netip.Addr
+	others  []netip.Addr // that repetitions of the lookup have found
+	sources []question   // see [trace.verdict]
 }
 
 // Hold keeps the name of a backend in the cache until [Name.Release], however full that is. It waits as
@@ -107,6 +114,7 @@ func (r *Resolver) evict() bool {
 
 func (n *Name) forget() {
 	n.stopRetrying()
+	n.endDenial()
 	delete(n.r.names, n.host)
 }
 
@@ -125,12 +133,15 @@ func (n *Name) start() {
 	n.asked = time.Now()
 	n.pending = &lookup{began: n.asked, cancel: cancel, done: make(chan struct{})}
 	n.r.lookups = append(n.r.lookups, n.pending)
-	known := n.addrs
+	known := n.answer
 	go func() {
 		defer cancel()
-		found, err := n.r.Query(ctx, n.host)
+		found, err := n.r.ask(ctx, "ip", n.host, known.sources)
 		if err == nil {
-			found = n.r.complete(ctx, n.host, found, known)
+			found.addrs = n.r.complete(ctx, n.host, found.addrs, known)
+			if found.needsSamples(known) {
+				found.others = n.r.sample(ctx, n.host, found)
+			}
 		}
 		n.finish(found, err)
 	}()
@@ -138,27 +149,31 @@ func (n *Name) start() {
 
 // complete adds to found the known addresses of a family whose query has failed. Go's resolver asks for both families at
 // once, and reports no error if one of them gets an answer.
-func (r *Resolver) complete(ctx context.Context, host string, found, known []netip.Addr) []netip.Addr {
+func (r *Resolver) complete(ctx context.Context, host string, found []netip.Addr, known answer) []netip.Addr {
 	for network, isOfFamily := range map[string]func(netip.Addr) bool{"ip4": netip.Addr.Is4, "ip6": netip.Addr.Is6} {
-		if slices.ContainsFunc(found, isOfFamily) || !slices.ContainsFunc(known, isOfFamily) {
+		if slices.ContainsFunc(found, isOfFamily) || !slices.ContainsFunc(known.addrs, isOfFamily) {
 			continue
 		}
-		more, err := r.system()(ctx, network, host)
-		if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.Temporary() {
-			more = slices.DeleteFunc(slices.Clone(known), func(a netip.Addr) bool { return !isOfFamily(a) })
+		more, err := r.ask(ctx, network, host, known.sources)
+		if err != nil && !isNotFound(err) {
+			more.addrs = slices.DeleteFunc(slices.Clone(known.addrs), func(a netip.Addr) bool { return !isOfFamily(a) })
 		}
-		return InOrder(append(found, more...))
+		return InOrder(append(found, more.addrs...))
 	}
 	return found
 }
 
-func (n *Name) finish(addrs []netip.Addr, err error) {
+func (n *Name) finish(found answer, err error) {
 	r := n.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n.err, n.settled, n.expires = err, true, time.Now().Add(minInterval)
 	if err == nil {
-		n.addrs, n.expires = addrs, time.Now().Add(ttl)
+		n.omitted = n.omittedBy(found)
+		n.answer, n.expires = found, time.Now().Add(ttl)
+		n.endDenial()
+	} else if isNotFound(err) {
+		n.onDenied()
 	}
 	r.lookups = slices.DeleteFunc(r.lookups, func(l *lookup) bool { return l == n.pending })
 	close(n.pending.done)
@@ -167,8 +182,9 @@ func (n *Name) finish(addrs []netip.Addr, err error) {
 
 // A KeptName is a host name with its last good answer, in a snapshot.
 type KeptName struct {
-	Host  string
-	Addrs []netip.Addr
+	Host    string
+	Addrs   []netip.Addr
+	Omitted []Omitted `json:",omitempty"`
 }
 
 // Snapshot returns the names, also those without addresses: the next process must not wait for them again.
@@ -176,7 +192,7 @@ func (r *Resolver) Snapshot() (list []KeptName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, host := range slices.Sorted(maps.Keys(r.names)) {
-		list = append(list, KeptName{host, r.names[host].addrs})
+		list = append(list, KeptName{host, r.names[host].addrs, r.names[host].omitted})
 	}
 	return list
 }
@@ -187,7 +203,7 @@ func (r *Resolver) Restore(list []KeptName) {
 	defer r.mu.Unlock()
 	for _, k := range list {
 		if n := r.find(k.Host); n != nil && len(n.addrs) == 0 {
-			n.addrs, n.settled = k.Addrs, true
+			n.addrs, n.omitted, n.settled = k.Addrs, k.Omitted, true
 		}
 	}
 }

@@ -4,12 +4,13 @@
 //   - A name has at most one lookup in flight, which all callers share. The lookup has no deadline of ours, so that it
 //     reaches the second name server of resolv.conf when the first is silent, even after every caller has given up.
 //   - A failed lookup keeps the last good answer, and nobody waits long for a name that has one.
+//   - A name that DNS says does not exist loses its addresses after 10 s.
+//   - An answer may be partial, so the addresses that it omits are remembered; see [Resolver.Omitted].
 //   - When an address cannot be reached, its names are looked up once a second; see [Resolver.Unreachable].
 package resolver
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -84,10 +85,10 @@ func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error
 }
 
 // Refresh is Lookup for a caller that decides something lasting, such as where to listen or who may join a cluster. It
-// always asks the name servers, and believes them if they say that the name no longer exists.
+// always asks the name servers, and believes them at once if they say that the name no longer exists.
 func (r *Resolver) Refresh(ctx context.Context, host string) ([]netip.Addr, error) {
 	addrs, err := r.lookup(ctx, host, true)
-	if dns, ok := errors.AsType[*net.DNSError](err); len(addrs) == 0 || ok && dns.IsNotFound {
+	if len(addrs) == 0 || isNotFound(err) {
 		return nil, err
 	}
 	return addrs, nil
@@ -166,18 +167,25 @@ func (l *lookup) wait(ctx context.Context) error {
 
 // Query asks the name servers, bypassing the cache, for a diagnosis of DNS itself.
 func (r *Resolver) Query(ctx context.Context, host string) ([]netip.Addr, error) {
-	found, err := r.system()(ctx, "ip", host)
-	if err == nil && len(found) == 0 {
-		err = &net.DNSError{Name: host, Err: "no such host", IsNotFound: true}
-	}
-	return InOrder(found), err
+	found, err := r.ask(ctx, "ip", host, nil)
+	return found.addrs, err
 }
 
-func (r *Resolver) system() func(ctx context.Context, network, host string) ([]netip.Addr, error) {
-	if r.System != nil {
-		return r.System
+// ask looks host up once. Its error is "no such host" only if the name is gone; see [trace.verdict].
+func (r *Resolver) ask(ctx context.Context, network, host string, sources []question) (answer, error) {
+	var t trace
+	system := r.System
+	if system == nil {
+		system = t.resolver().LookupNetIP
 	}
-	return net.DefaultResolver.LookupNetIP
+	found, err := system(ctx, network, host)
+	if err == nil && len(found) == 0 {
+		err = notFound(host)
+	}
+	if err := t.verdict(host, err, sources); err != nil {
+		return answer{}, err
+	}
+	return answer{addrs: InOrder(found), sources: t.sources(sources)}, nil
 }
 
 // InOrder puts IPv4 addresses first and leaves out repetitions.
@@ -197,6 +205,7 @@ func (r *Resolver) Stop() {
 	r.mu.Lock()
 	for _, n := range r.names {
 		n.stopRetrying()
+		n.endDenial()
 	}
 	lookups := slices.Clone(r.lookups)
 	r.mu.Unlock()

@@ -201,7 +201,7 @@ func TestFullCacheReplacesExpiredNames(t *testing.T) {
 func TestNextProcessKnowsTheNames(t *testing.T) {
 	t.Setenv(variable, "")
 	var old, next Resolver
-	old.Restore([]KeptName{{"a", []netip.Addr{oldAddr}}})
+	old.Restore([]KeptName{{Host: "a", Addrs: []netip.Addr{oldAddr}}})
 	if err := old.Export(); err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestFailedQueryOfOneFamilyKeepsItsAddresses(t *testing.T) {
 			}
 			return []netip.Addr{v6}, nil
 		}}
-		r.Restore([]KeptName{{"backend", []netip.Addr{oldAddr, v6}}})
+		r.Restore([]KeptName{{Host: "backend", Addrs: []netip.Addr{oldAddr, v6}}})
 		synctest.Test(t, func(t *testing.T) {
 			if got, err := r.Refresh(t.Context(), "backend"); !slices.Equal(got, c.want) {
 				t.Errorf("%s: got %v, %v; want %v", name, got, err, c.want)
