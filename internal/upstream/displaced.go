@@ -30,7 +30,7 @@ func (p *Pool) HomeOf(client any) *Backend {
 		return nil
 	}
 	var home candidate
-	for _, e := range p.Endpoints() {
+	for _, e := range p.current().candidates {
 		isOwn := e.endpointState == l.endpoint.endpointState
 		if !isOwn && (e.down.Load() || e.untested.Load() || e.Drained()) {
 			continue

@@ -33,6 +33,7 @@
 //	activecheck.go the result of an active check, which both routing and operators see
 //	displaced.go   which clients are no longer where their key belongs
 //	relookup.go    how a client follows a backend to a new address
+//	omitted.go     sticky sessions on addresses that a DNS answer omits
 //	lastresort.go  what follows when a client reaches an endpoint that is down
 //	condition.go   the summary of a backend's recent past that alarms report; it does not affect routing
 //	replicas.go    which addresses are servers of their own, and who reports a failure

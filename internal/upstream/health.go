@@ -214,12 +214,13 @@ func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 
 // startProbes starts the probes that are due, and returns the time until the next. After 0, the goroutine must end.
 func (h *healthChecker) startProbes() (sleep time.Duration) {
-	endpoints := h.pool().Endpoints()
+	r := h.pool().current()
+	endpoints := r.candidates
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, e := range endpoints {
+	for i, e := range endpoints {
 		s := &e.probe
-		if !h.needsProbe(e, len(endpoints) == 1) {
+		if isOmitted := !r.isListed(i) && e.Backend.canVerify(); !isOmitted && !h.needsProbe(e, len(endpoints) == 1) {
 			continue
 		}
 		left := time.Until(s.next)

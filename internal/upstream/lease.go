@@ -190,7 +190,7 @@ func (l *Lease) Fail(err error) {
 	r := l.retryState()
 	switch exhausted := outage.Exhausted(err); {
 	case exhausted && l.IsSticky():
-		r.skipped = slices.Clone(l.pool.Endpoints())
+		r.skipped = slices.Clone(l.pool.current().candidates)
 	case exhausted:
 		r.skipped = append(r.skipped, l.endpoint)
 	default:

@@ -50,10 +50,11 @@ func (c *candidate) isBetter(than *candidate) bool {
 func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	var someFull, mayBeFreed bool
 	fullTier := backup // the best among the healthy endpoints that are full
-	for _, e := range p.Endpoints() {
+	r := p.current()
+	for i, e := range r.candidates {
 		isDown := e.down.Load()
 		switch {
-		case e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
+		case !r.offers(i, l, policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
 		case isDown && l.healthyOnly:
 			mayBeFreed = true
 		case !l.healthyOnly && l.retry.hasFailed(e), isDown && p.refuses(e):

@@ -31,6 +31,7 @@ type Options struct {
 	OnAvailability func(up bool)
 
 	Resolver *resolver.Resolver // is told of endpoints that fail; may be nil
+	Hosts    []string           // by backend: the name that Resolver has for it; see omitted.go
 	State    *State             // of the service; nil is a new one
 	Accepts  []string           // URIs of the service; waiting clients follow a reload to a pool that has all of them
 	Owner    any                // the service that dials the backends; see Lease.Owner
@@ -53,9 +54,16 @@ type Pool struct {
 // A resolution lists the endpoints of a pool at one time. It is immutable.
 type resolution struct {
 	endpoints []*Endpoint // in the order of the backends
-	retired   []*Endpoint // have left the DNS but still have leases, which count if the address returns
-	complete  bool        // every backend has an address
-	at        time.Time
+	retired   []*Endpoint // have left the DNS but still have leases or sticky sessions
+
+	// Of the addresses that the resolver remembers; see omitted.go.
+	omitted    []*Endpoint // by answers that seem partial
+	removed    []*Endpoint // from a complete answer
+	failed     []*Endpoint // are not used until DNS lists them again
+	candidates []*Endpoint // endpoints, omitted and removed, in this order
+
+	complete bool // every backend has an address
+	at       time.Time
 }
 
 // resolveInterval is how long a resolution is used.
@@ -119,44 +127,49 @@ func (p *Pool) backendAt(uri string) *Backend {
 func (p *Pool) Backends() []*Backend { return p.backends }
 
 // Endpoints returns the current endpoints. The caller must not change the slice.
-func (p *Pool) Endpoints() []*Endpoint {
+func (p *Pool) Endpoints() []*Endpoint { return p.current().endpoints }
+
+// current returns the resolution, which it renews when that is due.
+func (p *Pool) current() *resolution {
 	r := p.resolved.Load()
 	if len(r.endpoints) == 0 {
 		p.resolving.Lock() // a stale empty list would fail the request
 	} else if r.complete && time.Since(r.at) < resolveInterval || !p.resolving.TryLock() {
-		return r.endpoints
+		return r
 	}
 	defer p.resolving.Unlock()
 	old := p.resolved.Load()
 	r = p.resolve(old)
 	p.resolved.Store(r)
-	if p.o.ActiveChecks && !slices.Equal(r.endpoints, old.endpoints) {
+	if p.o.ActiveChecks && !slices.Equal(r.endpoints, old.endpoints) || r.changesOmitted(old) {
 		p.health.wake() // a new endpoint waits for its first probe
 	}
-	return r.endpoints
+	return r
 }
 
 // resolve lists the current addresses of all backends. Endpoints that old has keep their state; old may be the
 // resolution of an earlier pool.
 func (p *Pool) resolve(old *resolution) *resolution {
 	r := &resolution{complete: true, at: time.Now()}
-	known := slices.Concat(old.endpoints, old.retired)
+	known := slices.Concat(old.endpoints, old.retired, old.failed)
 	for _, b := range p.backends {
-		addrs := b.Addrs()
+		addrs, omitted := p.addresses(b)
 		r.complete = r.complete && len(addrs) > 0
 		for _, addr := range addrs {
 			if find(r.endpoints, b, addr) == nil {
 				r.endpoints = append(r.endpoints, b.endpointAt(addr, known))
 			}
 		}
+		r.addOmitted(b, addrs, omitted, known)
 		for _, e := range known {
-			if e.Backend.BackendState == b.BackendState && (e.Leases() > 0 || r.at.Sub(e.adopted) < resolveInterval) && !slices.Contains(addrs, e.Addr) {
+			if e.Backend.BackendState == b.BackendState && (e.Leases() > 0 || r.at.Sub(e.adopted) < resolveInterval) && !slices.Contains(addrs, e.Addr) && !e.isIn(r.retired) {
 				r.retired = append(r.retired, b.endpointAt(e.Addr, known))
 			}
 		}
 	}
+	r.candidates = slices.Concat(r.endpoints, r.omitted, r.removed)
 	if len(known) > 0 {
-		p.noteArrivals(r.endpoints, old.endpoints)
+		p.noteArrivals(r.candidates, old.candidates)
 	}
 	return r
 }

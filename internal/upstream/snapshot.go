@@ -30,7 +30,7 @@ type EndpointSnapshot struct {
 // Snapshot saves the health of the endpoints, and what Options.OnAvailability was last told.
 func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 	s = new(Snapshot)
-	for _, e := range p.Endpoints() {
+	for _, e := range p.current().candidates {
 		if len(e.Backend.Addrs()) > 1 {
 			s.Stats = append(s.Stats, EndpointStats{EndpointSnapshot{e.Backend.URI, e.Addr}, outage.Snapshot([]*Stats{e.stats})})
 		}
@@ -49,7 +49,7 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 // Restore marks the endpoints down that were down in the previous process, and those untested that it did not know. It
 // must be called before Start.
 func (p *Pool) Restore(s *Snapshot) {
-	for _, e := range p.Endpoints() {
+	for _, e := range p.current().candidates {
 		name := EndpointSnapshot{e.Backend.URI, e.Addr}
 		if i := slices.IndexFunc(s.Stats, func(k EndpointStats) bool { return k.Endpoint == name }); i >= 0 {
 			outage.Restore([]*Stats{e.stats}, s.Stats[i].Stats)

@@ -1,0 +1,64 @@
+package upstream
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/util/resolver"
+)
+
+// A DNS answer may list only some addresses of a name, so an address that it omits can still have sticky sessions. Such
+// an endpoint is retired, but remains a candidate for them until it fails or the resolver forgets it. It is probed
+// meanwhile, so that a server that has stopped is dropped before another one gets its address.
+//
+// A pin proves that a session exists. A hashed key may be a new client's, so it counts only while the answers seem partial.
+
+// addresses returns what the latest DNS answer for b lists, and what it omits. Entries may repeat, and the first counts.
+func (p *Pool) addresses(b *Backend) ([]netip.AddrPort, []resolver.Omitted) {
+	if p.o.Resolver == nil || b.Index >= len(p.o.Hosts) {
+		return b.Addrs(), nil
+	}
+	host := p.o.Hosts[b.Index]
+	before := p.o.Resolver.Omitted(host) // a lookup may end between the calls, and no address must be missed
+	listed := b.Addrs()
+	return listed, slices.Concat(p.o.Resolver.Omitted(host), before)
+}
+
+// addOmitted adds the endpoints of b that its DNS answer omits. listed is that answer.
+func (r *resolution) addOmitted(b *Backend, listed []netip.AddrPort, omitted []resolver.Omitted, known []*Endpoint) {
+	if len(listed) == 0 {
+		return
+	}
+	hasPins := b.pool.o.Policy == Hash && !b.pool.HasHomes()
+	for _, o := range omitted {
+		addr := netip.AddrPortFrom(o.Addr, listed[0].Port())
+		if o.Removed && !hasPins || slices.Contains(listed, addr) || find(r.retired, b, addr) != nil || find(r.failed, b, addr) != nil {
+			continue
+		}
+		switch e := b.endpointAt(addr, known); {
+		case e.down.Load():
+			r.failed = append(r.failed, e)
+		case o.Removed:
+			r.retired, r.removed = append(r.retired, e), append(r.removed, e)
+		default:
+			r.retired, r.omitted = append(r.retired, e), append(r.omitted, e)
+		}
+	}
+}
+
+// isListed reports whether the latest DNS answer has the candidate with index i.
+func (r *resolution) isListed(i int) bool { return i < len(r.endpoints) }
+
+// offers reports whether DNS lets l use the candidate with index i.
+func (r *resolution) offers(i int, l *Lease, policy Policy) bool {
+	if r.isListed(i) {
+		return true
+	}
+	e := r.candidates[i]
+	return policy == Hash && !e.down.Load() && (l.pin == e.id || i < len(r.endpoints)+len(r.omitted))
+}
+
+// changesOmitted reports whether an endpoint has been omitted, dropped or listed again since old.
+func (r *resolution) changesOmitted(old *resolution) bool {
+	return !slices.Equal(r.omitted, old.omitted) || !slices.Equal(r.removed, old.removed) || !slices.Equal(r.failed, old.failed)
+}
