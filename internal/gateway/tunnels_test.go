@@ -40,7 +40,7 @@ func newTrio(t *testing.T, subnet int, more string, edit func(services string) s
 		c.gs[i] = startWith(t, new(testkit.Log), clusterOf(ip, gossip, "", hostPort(c.ips[0], gossip))+services)
 	}
 	for i, g := range c.gs {
-		eventually(t, fmt.Sprintf("member %d knows all", i), func() bool { return g.drain.takers() == 2 })
+		eventually(t, fmt.Sprintf("member %d knows all", i), func() bool { ready, _ := g.drain.takers(); return ready == 2 })
 	}
 	return c
 }
