@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/textfile"
@@ -20,9 +21,9 @@ const (
 	settle = 250 * time.Millisecond
 )
 
-// A follower reads the files of a store again when they change. After Open it
-// belongs to the goroutine of run.
+// A follower reads the files of a store again when they change.
 type follower struct {
+	mu      sync.Mutex // held for each load after Open
 	s       *Store
 	watcher *watch.Watcher
 	files   []*file
@@ -61,11 +62,17 @@ func (f *follower) run() {
 	defer f.watcher.Close()
 	f.watcher.Run(f.s.done, settle, func() bool {
 		f.watch()
-		if err := f.load(time.Now()); err != nil {
-			f.s.log.Error("changed certificates refused, the old ones stay in use", "err", err)
-		}
+		f.refresh()
 		return false
 	})
+}
+
+func (f *follower) refresh() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.load(time.Now()); err != nil {
+		f.s.log.Error("changed certificates refused, the old ones stay in use", "err", err)
+	}
 }
 
 // load reads the files, and takes what they hold if that is new: of each file what it held before if it is damaged now.
@@ -168,12 +175,18 @@ func (o Options) read(seen io.Writer) (contents, error) {
 		return contents{}, fmt.Errorf("%s: %w", o.place(file), err)
 	}
 	var data [3][]byte
+	if o.Override != nil {
+		data[0], data[1] = o.Override()
+	}
 	for i, file := range []string{o.File, o.Key, o.PasswordFile} {
 		if file == "" {
 			continue
 		}
 		var err error
-		if data[i], err = readFile(file); o.Later && errors.Is(err, fs.ErrNotExist) {
+		if data[i] == nil {
+			data[i], err = readFile(file)
+		}
+		if o.Later && errors.Is(err, fs.ErrNotExist) {
 			return contents{}, nil
 		} else if err != nil {
 			return fail(file, err)

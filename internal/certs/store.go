@@ -29,6 +29,9 @@ type Options struct {
 	Later        bool   // the files may be missing, and come later
 	At           string // place in the configuration, such as "gateway.xml:41", put before errors
 
+	// Override may return contents that take the place of File and Key; see [Store.Refresh]. It may be nil.
+	Override func() (file, key []byte)
+
 	// Hosts are those that clients ask for: when a changed file leaves one of them
 	// without a valid certificate, the one before stays in use.
 	Hosts []string
@@ -50,8 +53,9 @@ type Store struct {
 
 	refused atomic.Pointer[[]string] // what is wrong with files now
 
-	done  chan struct{}
-	ended chan struct{}
+	follower *follower
+	done     chan struct{}
+	ended    chan struct{}
 }
 
 // A snapshot is what is served and trusted at one moment.
@@ -78,9 +82,13 @@ func Open(o Options) (*Store, error) {
 		f.watcher.Close()
 		return nil, err
 	}
+	s.follower = f
 	go f.run()
 	return s, nil
 }
+
+// Refresh reads the files and overrides now, and returns when what they hold is served.
+func (s *Store) Refresh() { s.follower.refresh() }
 
 // Close ends following the files. What was read stays usable.
 func (s *Store) Close() {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -21,6 +22,7 @@ type condition struct {
 	panics   *panics.Catcher
 	sessions []*session.Worker
 	own      *members.Advert
+	stores   *trust.Stores
 	pulse    singleflight.Group // see Alive
 }
 
@@ -63,7 +65,7 @@ func (c *condition) Ready() error {
 	}
 	switch state {
 	case api.Up:
-		return nil
+		return c.stores.Ready()
 	case api.Full:
 		return errors.New("the member is at capacity")
 	case api.Starting:

@@ -190,7 +190,7 @@ func (g builder) build(previous *Gateway) (err error) {
 	if g.listeners.Bridge, err = g.buildBridge(); err != nil {
 		return err
 	}
-	if err = g.buildACME(); err != nil {
+	if err = g.buildACME(previous); err != nil {
 		return err
 	}
 	if err = g.listeners.Plan(); err != nil {
@@ -296,7 +296,7 @@ func (g *Gateway) verifyTunnels(member string) {
 }
 
 // buildACME makes what obtains certificates, and the folders that it will put them in.
-func (g builder) buildACME() error {
+func (g builder) buildACME(previous *Gateway) error {
 	o, found := check.Obtaining(g.cfg)
 	if err := check.Failure(found); err != nil || o == nil {
 		return err
@@ -305,7 +305,20 @@ func (g builder) buildACME() error {
 		return fmt.Errorf("%s: <kz:storage>: %w; make the directory writable by the gateway", g.cfg.ACME.Pos, err)
 	}
 	o.Log, o.Changed = g.log, g.members.Own.Republish
+	o.Received = g.stores.RefreshKeys
+	o.Starting = previous == nil && g.before == nil || previous != nil && previous.stores.Ready() != nil
+	if c := g.cfg.Cluster; c != nil && len(c.Keys) > 0 {
+		o.Ask = func(ctx context.Context, member string, request []byte) ([]byte, error) {
+			return g.members.Joined.AskSecret(ctx, member, request)
+		}
+	} else if c != nil && len(o.Hosts) > 0 {
+		g.log.Warn(trust.NotShared)
+	}
 	g.acme = acme.New(*o)
+	if previous != nil && previous.acme != nil {
+		g.acme.Inherit(previous.acme)
+	}
+	g.stores.ACME = g.acme
 	g.listeners.Obtained, g.listeners.ACME, g.members.ACME, g.services.acme = o, g.acme, g.acme, g.acme
 	return nil
 }

@@ -53,7 +53,7 @@ func (m *Manager) State() []byte {
 
 // Unheard is the State of a member that has not told one yet. It answers nothing, and is
 // waited for.
-var Unheard = []byte("{}")
+var Unheard = []byte(`{"unheard":true}`)
 
 // Hear takes over the State of another member, as it is now. Whoever may call it can
 // obtain certificates for our hosts: states of strangers must not get here.

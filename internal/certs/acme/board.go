@@ -31,6 +31,9 @@ func (c challenge) before(d challenge) int {
 type state struct {
 	Open    []challenge `json:"open,omitempty"`    // its own
 	Answers []string    `json:"answers,omitempty"` // the keys that it would answer with, one for each host
+
+	Revision string `json:"revision,omitempty"` // changes with its certificates; empty if it shares none
+	Unheard  bool   `json:"unheard,omitempty"`  // see [Unheard]
 }
 
 // Bounds of another member's state.
@@ -51,6 +54,8 @@ type board struct {
 	others map[string]state // by member
 	told   []byte           // our state
 	moved  chan struct{}    // closed and replaced with each change
+
+	revision string // of our replica; guarded by mu
 
 	now atomic.Pointer[answers] // nil: nothing is open
 }
@@ -151,7 +156,7 @@ func (b *board) all() []challenge {
 // update makes the answers anew and reports whether there is something to tell. b.mu
 // is held.
 func (b *board) update() (news bool) {
-	s := state{Open: b.own}
+	s := state{Open: b.own, Revision: b.revision}
 	var now *answers
 	if open := b.all(); len(open) > 0 {
 		slices.SortFunc(open, challenge.before)

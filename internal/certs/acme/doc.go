@@ -8,6 +8,10 @@
 // tell each other their open challenges, and the authority is not called before all
 // of them would give the right answer. The package listens nowhere.
 //
+// In a cluster with a key, every member holds all certificates (replica.go). It fetches
+// new ones from the others (pull.go, exchange.go), and orders one only after it has won
+// the election for that host (election.go).
+//
 //	m := acme.New(acme.Options{Directory: url, Folder: "acme", Hosts: hosts})
 //	m.Start()
 //	defer m.Close()

@@ -37,6 +37,14 @@ type Options struct {
 	// a gateway without a cluster.
 	Changed func()
 
+	// Ask returns the result of another member's [Manager.Respond], over a link on which both have proved the cluster key.
+	// If it is nil, no certificates are shared.
+	Ask func(ctx context.Context, member string, request []byte) ([]byte, error)
+	// Received is called when [Manager.Unsaved] has a new certificate; may be nil.
+	Received func()
+	// Starting says that the member has not been ready yet: see [Manager.IsFetching].
+	Starting bool
+
 	Log *slog.Logger // nil: nothing is logged
 }
 
@@ -52,6 +60,10 @@ type Manager struct {
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+
+	replica  *replica
+	storage  *storage
+	failures sync.Map // by host: why the latest attempt has failed
 }
 
 // New makes a Manager, which does nothing before Start.
@@ -60,26 +72,50 @@ func New(o Options) *Manager {
 	if m.log == nil {
 		m.log = slog.New(slog.DiscardHandler)
 	}
+	m.replica = newReplica(&m.o, m.log, m.board)
+	m.storage = &storage{&certmagic.FileStorage{Path: o.Folder}, o.issuer(), m.replica}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }
 
 // Start begins to obtain what is missing. It does not wait for it.
 func (m *Manager) Start() {
+	m.configure()
+	m.wg.Go(m.run)
+}
+
+// configure sets up certmagic.
+func (m *Manager) configure() {
 	log := zapLogger(m.log)
 	m.cache = certmagic.NewCache(certmagic.CacheOptions{
 		GetConfigForCert:   func(certmagic.Certificate) (*certmagic.Config, error) { return m.magic, nil },
 		RenewCheckInterval: lookEvery, Logger: log,
 	})
-	storage := &certmagic.FileStorage{Path: m.o.Folder}
-	m.issuer = newIssuer(&m.o, storage, m.board)
+	m.issuer = newIssuer(&m.o, m.storage, m.board)
 	m.magic = certmagic.New(m.cache, certmagic.Config{
-		Storage: storage, Issuers: []certmagic.Issuer{m.issuer},
+		Storage: m.storage, Issuers: []certmagic.Issuer{m.issuer},
 		OCSP: certmagic.OCSPConfig{DisableStapling: true}, OnEvent: m.event, Logger: log,
 	})
+}
+
+// run reads the folder, starts the goroutine of each host, and follows the other members.
+func (m *Manager) run() {
 	for _, host := range m.o.Hosts {
+		m.load(host)
 		m.wg.Go(func() { m.keep(host) })
 	}
+	m.replica.setLoaded()
+	m.replica.follow(m.ctx)
+}
+
+// Hosts returns the hosts of its options. The caller must not change them.
+func (m *Manager) Hosts() []string { return m.o.Hosts }
+
+// Failure says why the latest attempt to obtain a certificate for host has failed, or returns "".
+func (m *Manager) Failure(host string) string {
+	v, _ := m.failures.Load(host)
+	text, _ := v.(string)
+	return text
 }
 
 // Close ends what Start began, and gives back the locks in the folder. It waits for the
@@ -158,7 +194,8 @@ func retry(failed int, err error) time.Duration {
 
 // keep is the goroutine of one host.
 func (m *Manager) keep(host string) {
-	if file, _ := m.o.Files(host); missing(file) {
+	<-m.replica.fetched
+	if file, _ := m.o.Files(host); missing(file) && !m.replica.get(host).unsaved {
 		m.log.Warn("no certificate yet, TLS clients are refused until it is there", "host", host, "authority", m.o.Directory)
 	}
 	wait := settle
@@ -167,19 +204,51 @@ func (m *Manager) keep(host string) {
 		case <-m.ctx.Done():
 			return
 		case <-time.After(wait):
+		case <-m.replica.received[host]:
+			if !m.replica.get(host).unsaved {
+				continue
+			}
 		}
-		end, err := m.look(host)
+		end, err := m.maintain(host)
 		wait = min(lookEvery, max(time.Until(end)/3, time.Second))
 		if m.ctx.Err() != nil {
 			return
 		}
 		if err == nil {
 			failed = 0
+			m.failures.Delete(host)
 		} else {
 			wait = retry(failed, err)
 			failed++
+			m.failures.Store(host, reason(err))
 			m.report(host, end, wait, err)
 		}
+	}
+}
+
+// maintain saves the certificate of host that another member has supplied, or else orders one if that is due. It returns
+// what [Manager.look] does.
+func (m *Manager) maintain(host string) (end time.Time, err error) {
+	if !m.replica.get(host).unsaved {
+		end, err = m.look(host)
+		m.load(host)
+		m.replica.setClaim(host, false) // only now, so that the others find either the claim or the certificate
+	}
+	e := m.replica.get(host)
+	if !e.unsaved {
+		return end, err
+	}
+	if err := m.storage.write(m.ctx, host, e.bundle); err != nil && m.ctx.Err() == nil {
+		m.log.Warn("certificate not saved; this member serves it from memory and cannot renew it", "host", host, "err", err, "remedy", "make <kz:storage> writable")
+	}
+	m.load(host)
+	return e.leaf.NotAfter, nil
+}
+
+// load offers the stored certificate of host to the other members.
+func (m *Manager) load(host string) {
+	if m.o.Ask != nil {
+		m.replica.setStored(host, m.storage.read(m.ctx, host))
 	}
 }
 

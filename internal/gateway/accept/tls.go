@@ -21,7 +21,12 @@ func (ls *Listeners) planTLS() (err error) {
 	if len(accepts) == 0 && !ls.Config.Gateway.Operators.TLS {
 		return nil
 	}
-	if err = ls.Stores.OpenKeys(true, check.ObtainedFiles(ls.Obtained)...); err != nil {
+	obtained := check.ObtainedFiles(ls.Obtained)
+	for i := range obtained {
+		manager, host := ls.ACME, ls.Obtained.Hosts[i]
+		obtained[i].Override = func() (chain, key []byte) { return manager.Unsaved(host) }
+	}
+	if err = ls.Stores.OpenKeys(true, obtained...); err != nil {
 		return err
 	}
 	if ls.Obtained == nil {

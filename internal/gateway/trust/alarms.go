@@ -19,8 +19,9 @@ func (st *Stores) stores() (list []*certs.Store) {
 	return list
 }
 
-// Troubles returns an alarm for each file that changed and can no longer be used.
-func (st *Stores) Troubles(time.Time) (list []api.Trouble) {
+// Troubles returns an alarm for each missing certificate, and each file that changed and can no longer be used.
+func (st *Stores) Troubles(time.Time) []api.Trouble {
+	list := st.missing()
 	for _, s := range st.stores() {
 		for _, reason := range s.Refused() {
 			list = append(list, api.Trouble{Alarm: api.Alarm{
@@ -32,8 +33,9 @@ func (st *Stores) Troubles(time.Time) (list []api.Trouble) {
 	return list
 }
 
-// Check reports the unusable parts of certificate files.
-func (st *Stores) Check(context.Context) (list []api.Finding) {
+// Check reports missing certificates, and the unusable parts of certificate files.
+func (st *Stores) Check(context.Context) []api.Finding {
+	list := st.checkObtained()
 	for _, s := range st.stores() {
 		for _, reason := range s.Unused() {
 			list = append(list, report.Finding(api.Warning, "replace that part, or remove it", "not used: %s", reason))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/setup/check"
 )
@@ -21,6 +22,7 @@ type Stores struct {
 	log *slog.Logger
 
 	Keys         *certs.Store                // for TLS accepts and for TLS back ends; nil without
+	ACME         *acme.Manager               // obtains some of Keys; nil without
 	Authorities  atomic.Pointer[certs.Store] // for certificates of clients and servers; nil: the system's
 	TrustChanged func()                      // is called when the truststore's file has changed; set before OpenTrust
 	forMembers   atomic.Pointer[memberTrust] // what MemberRoots gave last

@@ -72,6 +72,7 @@ func storeName(st *conf.Store) string {
 // Measure is a [metrics.Source]. It tells of certificates that clients and back
 // ends are shown, and of the authorities that are trusted.
 func (st *Stores) Measure(e metrics.Emitter) {
+	st.measureObtained(e)
 	told, now := make(map[[2]string]bool), time.Now()
 	tell := func(store, alias string, until time.Time) {
 		if k := [2]string{store, alias}; !told[k] {

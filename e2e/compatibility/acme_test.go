@@ -1,0 +1,44 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// Release 1.3.0 orders for itself and answers the others' challenges. Once it is upgraded, what it has stored is shared, and
+// after a rollback it serves what was received.
+func TestReleasesShareACMECertificates(t *testing.T) {
+	t.Parallel()
+	const host = "gw.example.com"
+	release, tree := harness.Latest.Program(t), harness.Kzfast(t)
+	c := harness.NewACMECluster(t, 0, host)
+	old, others := c.Members[0], c.Members[1:]
+	old.Install(release)
+	others[0].Install(tree)
+	c.Serve(host)
+	stored := c.AwaitSame(host, old)
+	c.AwaitSame(host, others...)
+	c.WantOrders(2)
+	if strings.Contains(old.Text(0), "challenges refused") {
+		t.Errorf("the release rejects our adverts:\n%s", old.Tail(20))
+	}
+
+	c.CA.Kill()
+	for _, m := range others {
+		m.Terminate()
+	}
+	old.Upgrade(release, tree)
+	for _, m := range others {
+		c.Replace(m)
+	}
+	others[0].Upgrade(tree, release)
+	for _, m := range c.Members {
+		if got := c.Serial(m, host); got != stored {
+			t.Errorf("%s serves certificate %q, want %s", m.Name, got, stored)
+		}
+	}
+}

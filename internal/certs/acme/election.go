@@ -1,0 +1,69 @@
+package acme
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+var errReceived = errors.New("another member has supplied the certificate")
+
+// elect waits until this member may order a certificate for host, or fails with errReceived. The caller withdraws the claim
+// in either case.
+//
+// A member wins if it has set its claim and then finds no other. So of two members that reach each other, at most one wins.
+// If claims meet, the higher rank withdraws. A claim ends with its member, and there is no quorum: each side of a
+// partition has a winner.
+func (r *replica) elect(ctx context.Context, host string) error {
+	if r.o.Ask == nil {
+		return nil
+	}
+	allResponded := time.Now()
+	r.setClaim(host, true)
+	for claimed := true; ; {
+		replies := r.poll(ctx, host)
+		if r.get(host).unsaved {
+			return errReceived
+		}
+		silent := slices.IndexFunc(replies, func(a reply) bool { return a.err != nil })
+		if silent < 0 {
+			allResponded = time.Now()
+		}
+		if claimed && !slices.ContainsFunc(replies, func(a reply) bool { return a.claim != "" }) {
+			if silent < 0 {
+				return nil
+			}
+			if time.Since(allResponded) >= patience {
+				r.log.Warn("ordering a certificate although a member has not responded", "host", host, "member", replies[silent].member, "err", replies[silent].err)
+				return nil
+			}
+		}
+		claimed = !slices.ContainsFunc(replies, func(a reply) bool { return a.claim != "" && a.claim < r.rank })
+		r.setClaim(host, claimed)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(askAgain):
+		}
+	}
+}
+
+// poll asks all members about host.
+func (r *replica) poll(ctx context.Context, host string) []reply {
+	r.polls <- struct{}{}
+	defer func() { <-r.polls }()
+	members, _, _ := r.board.sharers()
+	return r.fetchAll(ctx, members, host)
+}
+
+// setClaim sets or withdraws the claim to host. A claim lapses, so that a member whose disk hangs does not block the others.
+func (r *replica) setClaim(host string, claimed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if claimed {
+		r.claims[host] = time.Now().Add(lookLimit)
+	} else {
+		delete(r.claims, host)
+	}
+}

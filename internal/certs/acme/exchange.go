@@ -1,0 +1,137 @@
+package acme
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"time"
+)
+
+// A request asks a member for the certificates that it has in a newer version. Other releases read requests and
+// responses, so fields may only be added.
+type request struct {
+	Directory string           `json:"directory"`
+	Host      string           `json:"host,omitempty"` // empty for all
+	Versions  map[string]int64 `json:"versions,omitempty"`
+}
+
+// A response holds private keys. It must never be logged.
+type response struct {
+	Directory string            `json:"directory"`
+	Bundles   map[string]bundle `json:"bundles,omitempty"`
+	More      bool              `json:"more,omitempty"`    // maxBundles was reached
+	Claim     string            `json:"claim,omitempty"`   // the member's rank, if it claims the requested host
+	Loading   bool              `json:"loading,omitempty"` // it has not read its folder yet
+}
+
+// maxBundles keeps a response to about a megabyte.
+const maxBundles = 128
+
+// Respond answers another member's [Options].Ask. The response holds private keys, so that member must have proved the
+// cluster key.
+func (m *Manager) Respond(message []byte) []byte {
+	var q request
+	if m.o.Ask == nil || json.Unmarshal(message, &q) != nil {
+		return nil
+	}
+	text, _ := json.Marshal(m.replica.respond(q)) // of strings and bytes
+	return text
+}
+
+func (r *replica) respond(q request) response {
+	a := response{Directory: r.o.Directory, Bundles: make(map[string]bundle)}
+	if q.Directory != a.Directory {
+		return a
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a.Loading = !r.loaded
+	if time.Now().Before(r.claims[q.Host]) {
+		a.Claim = r.rank
+	}
+	for host, e := range r.entries {
+		if q.Host != "" && q.Host != host || !e.isValid() || e.version() <= q.Versions[host] {
+			continue
+		}
+		if a.More = len(a.Bundles) == maxBundles; a.More {
+			break
+		}
+		a.Bundles[host] = *e.bundle
+	}
+	return a
+}
+
+// fetch adopts what member has for host, or for all hosts if that is empty. It returns the member's claim to host.
+func (r *replica) fetch(ctx context.Context, member, host string) (claim string, err error) {
+	for {
+		q := request{Directory: r.o.Directory, Host: host, Versions: r.versions(host)}
+		text, _ := json.Marshal(q) // of strings and numbers
+		if text, err = r.o.Ask(ctx, member, text); err != nil {
+			return "", err
+		}
+		var a response
+		switch {
+		case json.Unmarshal(text, &a) != nil:
+			return "", errors.New("its response is incomplete or malformed")
+		case a.Loading:
+			return "", errors.New("it is still reading its certificate directory")
+		case a.Directory != r.o.Directory:
+			if r.logged.First(member, time.Now()) {
+				r.log.Warn("certificates are not shared with a member that uses another CA", "member", member, "remedy", "give both the same <kz:directory>")
+			}
+			return "", nil
+		}
+		r.receive(member, a.Bundles)
+		if !a.More || maps.Equal(q.Versions, r.versions(host)) {
+			return a.Claim, nil
+		}
+	}
+}
+
+// receive verifies and adopts the certificates of a response.
+func (r *replica) receive(member string, bundles map[string]bundle) {
+	changed := false
+	for host, b := range bundles {
+		if err := b.verify(host); err != nil {
+			if r.logged.First(member+host, time.Now()) {
+				r.log.Warn("certificate of another member rejected", "host", host, "member", member, "reason", err, "remedy", "check the clocks of both members")
+			}
+		} else if r.adopt(host, &b) {
+			changed = true
+			r.log.Info("certificate received", "host", host, "member", member, "until", b.leaf.NotAfter)
+		}
+	}
+	if !changed {
+		return
+	}
+	if r.o.Received != nil {
+		r.o.Received()
+	}
+	r.announce()
+}
+
+// A reply is the result of a fetch from one member.
+type reply struct {
+	member, claim string
+	err           error
+}
+
+// fetchAll fetches from the members of [board.sharers] concurrently.
+func (r *replica) fetchAll(ctx context.Context, members map[string]string, host string) (replies []reply) {
+	done := make(chan reply, len(members))
+	for member, revision := range members {
+		if revision == "" {
+			done <- reply{member: member, err: errors.New("it has sent no advert yet")}
+			continue
+		}
+		go func() {
+			claim, err := r.fetch(ctx, member, host)
+			done <- reply{member, claim, err}
+		}()
+	}
+	for range members {
+		replies = append(replies, <-done)
+	}
+	return replies
+}

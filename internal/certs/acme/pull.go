@@ -1,0 +1,84 @@
+package acme
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// askAgain is the delay before a member is asked again that has not responded, or is ordering.
+	askAgain = time.Second
+	// discovery is how long a member that starts alone expects to find others.
+	discovery = 3 * time.Second
+)
+
+// IsFetching reports whether a starting member may still get certificates from the others. It turns false for good
+// before this member's first order, so readiness can depend on it without keeping the CA's challenge away.
+func (m *Manager) IsFetching() bool {
+	select {
+	case <-m.replica.fetched:
+		return false
+	default:
+		return m.o.Ask != nil && m.o.Starting
+	}
+}
+
+// follow pulls from each member whose revision changes, until ctx ends.
+func (r *replica) follow(ctx context.Context) {
+	began, finish := time.Now(), sync.OnceFunc(func() { close(r.fetched) })
+	defer finish()
+	for r.o.Ask != nil {
+		members, alone, moved := r.board.sharers()
+		complete := r.pull(ctx, members) && (!alone || !r.o.Starting || time.Since(began) >= discovery)
+		if complete || time.Since(began) >= patience {
+			finish()
+		}
+		var again <-chan time.Time
+		if !complete {
+			again = time.After(askAgain)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-moved:
+		case <-again:
+		}
+	}
+}
+
+// pull fetches from the members that have a new revision, and reports whether all of them have responded.
+func (r *replica) pull(ctx context.Context, members map[string]string) (complete bool) {
+	r.mu.Lock()
+	maps.DeleteFunc(r.pulled, func(member, revision string) bool { return members[member] != revision })
+	maps.DeleteFunc(members, func(member, _ string) bool { return r.pulled[member] != "" })
+	r.mu.Unlock()
+
+	complete = true
+	for _, a := range r.fetchAll(ctx, members, "") {
+		if a.err != nil {
+			complete = false
+			r.log.Debug("certificates not fetched", "member", a.member, "err", a.err)
+			continue
+		}
+		r.mu.Lock()
+		r.pulled[a.member] = members[a.member]
+		r.mu.Unlock()
+	}
+	return complete
+}
+
+// sharers returns the revision of each member that shares certificates, and "" for each that has yet to say whether it
+// does. alone reports that no other member uses ACME. moved is closed at the next change.
+func (b *board) sharers() (members map[string]string, alone bool, moved <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	members = make(map[string]string)
+	for member, s := range b.others {
+		if s.Revision != "" || s.Unheard {
+			members[member] = s.Revision
+		}
+	}
+	return members, len(b.others) == 0, b.moved
+}

@@ -1,0 +1,139 @@
+package acme
+
+import (
+	"crypto/rand"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/throttle"
+)
+
+// A replica is this member's copy of the cluster's certificates. It includes hosts that only other members serve, so that
+// their replacements need no new order. It never touches the disk.
+type replica struct {
+	o        *Options
+	log      *slog.Logger
+	logged   throttle.Throttle
+	board    *board
+	rank     string                   // the lowest wins an election
+	received map[string]chan struct{} // for each of our hosts: a certificate has arrived
+	polls    chan struct{}            // one entry for each election that is asking the others
+	fetched  chan struct{}            // closed when the members that were there at the start have been asked
+
+	mu      sync.Mutex
+	loaded  bool // the folder has been read
+	entries map[string]entry
+	claims  map[string]time.Time // hosts that this member wants to order, and when each claim lapses
+	pulled  map[string]string    // by member: the revision of which we have everything
+}
+
+// An entry is the newest known certificate of a host.
+type entry struct {
+	*bundle
+	unsaved bool // it came from another member, and is not in the folder
+}
+
+func newReplica(o *Options, log *slog.Logger, b *board) *replica {
+	r := &replica{
+		o: o, log: log, board: b, rank: rand.Text(), received: make(map[string]chan struct{}),
+		polls: make(chan struct{}, maxIssuing), fetched: make(chan struct{}),
+		entries: make(map[string]entry), claims: make(map[string]time.Time), pulled: make(map[string]string),
+	}
+	for _, host := range o.Hosts {
+		r.received[host] = make(chan struct{}, 1)
+	}
+	if o.Ask != nil { // the first advert must say that this member shares
+		b.revision = rand.Text()
+		b.update()
+	}
+	return r
+}
+
+// Inherit copies the certificates that the Manager of the previous configuration holds in memory. Call it before Start.
+func (m *Manager) Inherit(previous *Manager) {
+	if m.o.Directory == previous.o.Directory {
+		previous.replica.mu.Lock()
+		defer previous.replica.mu.Unlock()
+		m.replica.entries = maps.Clone(previous.replica.entries)
+	}
+}
+
+// Unsaved returns, in PEM, a certificate of host that is newer than its [Options.Files], or nil.
+func (m *Manager) Unsaved(host string) (chain, key []byte) {
+	if e := m.replica.get(host); e.unsaved {
+		return e.Chain, e.Key
+	}
+	return nil, nil
+}
+
+// announce has the other members pull from this one.
+func (r *replica) announce() {
+	if r.o.Ask != nil {
+		r.board.change(func() { r.board.revision = rand.Text() })
+	}
+}
+
+func (r *replica) get(host string) entry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.entries[host]
+}
+
+// setStored records what the folder has for host, which may be nil.
+func (r *replica) setStored(host string, b *bundle) {
+	r.mu.Lock()
+	old := r.entries[host]
+	if b.version() < old.version() {
+		if old.unsaved {
+			r.mu.Unlock()
+			return
+		}
+		clear(r.pulled) // the files are lost
+	}
+	r.entries[host] = entry{bundle: b}
+	changed := r.loaded && b.version() != old.version()
+	r.mu.Unlock()
+	if changed {
+		r.announce()
+	}
+}
+
+// setLoaded lets the replica respond, now that it knows what the folder has.
+func (r *replica) setLoaded() {
+	r.mu.Lock()
+	r.loaded = true
+	r.mu.Unlock()
+	r.announce()
+}
+
+// adopt takes a verified certificate of another member, and reports whether it is newer than ours.
+func (r *replica) adopt(host string, b *bundle) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if b.version() <= r.entries[host].version() {
+		return false
+	}
+	r.entries[host] = entry{b, true}
+	select {
+	case r.received[host] <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// versions returns the version of the certificate of host, or of all if host is empty. It forgets expired ones.
+func (r *replica) versions(host string) map[string]int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := make(map[string]int64)
+	for name, e := range r.entries {
+		if !e.isValid() {
+			delete(r.entries, name)
+		} else if host == "" || host == name {
+			all[name] = e.version()
+		}
+	}
+	return all
+}
