@@ -44,6 +44,7 @@ var defaults14 = map[string]struct{ kind, accept, connect, properties, want stri
 	"mixed backends":   {"proxy", "ws://a/", "ws://b/", "connect=tcp://b:1", largeMessages},
 	"own handshake":    {"proxy", "ws://a/", "ws://b/", "kz:connect.request=own", largeMessages},
 	"TCP backend":      {"proxy", "ws://a/", "tcp://b:1", "", largeMessages},
+	"in a cluster":     {"proxy", "tcp://a:1", "tcp://b:1", "", "kz:connect.relay=on"},
 	"TCP client":       {"proxy", "tcp://a:1", "ws://b/", "", ""},
 }
 
@@ -71,7 +72,11 @@ func TestNewDefaultsEqualWrittenOptions(t *testing.T) {
 					properties = append(properties, o)
 				}
 			}
-			return parseWith(t, v, serviceOf(tt.kind, tt.accept, tt.connect, blockWith("properties", properties...)+blockWith("accept-options", accept...)))
+			body := serviceOf(tt.kind, tt.accept, tt.connect, blockWith("properties", properties...)+blockWith("accept-options", accept...))
+			if name == "in a cluster" {
+				body += relayCluster
+			}
+			return parseWith(t, v, body)
 		}
 		model := func(v DefaultsVersion, options []string) string {
 			return positions.ReplaceAllString(dump(load(v, options).Services), "")

@@ -22,6 +22,7 @@ type Upstream struct {
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
+	Relay           bool `conf:"kz:connect.relay"`
 }
 
 var upstreamRows = []Entry{
@@ -34,6 +35,8 @@ var upstreamRows = []Entry{
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
 	oneOf("kz:connect.rehome", "off", "Close clients with 1012 when their `hash` key leads to another healthy backend, which reunites a [split room](../load-balancing.md#same-room-same-backend)", means("on", true), means("off", false)),
+	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members",
+		means("on", true), means("off", false)).since(Defaults14, "on", relayableInCluster),
 }
 
 const maxWeight = 65535
@@ -80,6 +83,7 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 		}
 	}
 	l.checkProbe(n, s, p, u.Probe)
+	l.checkRelay(n, s, p, u)
 	if u.RefuseUnhealthy && u.Probe == "" && !n.one("properties").spoilt("kz:connect.probe") {
 		l.errorf(p.pos("kz:connect.unhealthy"), "KZ-16", "%s: <kz:connect.unhealthy> refuse needs a health check; add <kz:connect.probe>/health</kz:connect.probe>, or remove <kz:connect.unhealthy>", l.service(n))
 	}

@@ -1,0 +1,26 @@
+package conf
+
+import "slices"
+
+// CanRelay reports whether another member could connect to a backend of s for this one: it takes a TCP connection.
+func (s *Service) CanRelay(connect URI) bool { return s.Carrier(connect).URI.Scheme == "tcp" }
+
+// RelaysBackends reports whether the service has kz:connect.relay. The WebSockets of an http.proxy follow that service.
+func (s *Service) RelaysBackends() bool {
+	return s.Site == nil && (s.Proxy != nil && s.Proxy.Upstream.Relay || s.HTTPProxy != nil && s.HTTPProxy.Upstream.Relay)
+}
+
+var relayableInCluster = condition{"in a cluster, unless all backends use UDP, a tunnel or a pipe", func(n *node, s *Service) bool {
+	return n.parent.one("cluster") != nil && slices.ContainsFunc(s.Connects, s.CanRelay)
+}}
+
+// checkRelay warns of a written kz:connect.relay that has no effect.
+func (l *loader) checkRelay(n *node, s *Service, p settings, u *Upstream) {
+	switch at := p.pos("kz:connect.relay"); {
+	case !u.Relay || !p.has("kz:connect.relay"):
+	case l.cfg.Cluster == nil || len(l.cfg.Cluster.Keys) == 0:
+		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect without a cluster key; add a <cluster> with a <kz:key-file>", l.service(n))
+	case !slices.ContainsFunc(s.Connects, s.CanRelay):
+		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect on backends that use UDP, a tunnel or a pipe; remove it", l.service(n))
+	}
+}
