@@ -178,7 +178,7 @@ func TestDrainingMemberOpensNoTunnels(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 2 {
-		eventually(t, "the others know of the drain", func() bool { return c.gs[1+i].drain.takers() == 1 })
+		eventually(t, "the others know of the drain", func() bool { ready, _ := c.gs[1+i].drain.takers(); return ready == 1 })
 	}
 	eventually(t, "nobody gets in", func() bool {
 		in := c.come(1, "", 0)
