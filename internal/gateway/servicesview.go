@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/service/proxy"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
@@ -97,10 +98,21 @@ func (s *service) failovers() *proxy.FailoverStats {
 	return p.Failovers()
 }
 
+// waiting returns the number of clients in the wait queue that count against the limits of s.
+func (s *service) waiting(pool *upstream.Pool) int {
+	switch site := s.conf.HTTPProxy; {
+	case s.conf.Site != nil:
+		return pool.WaitingFramed()
+	case site != nil && site.SeparatesWebSockets():
+		return max(pool.Waiting()-pool.WaitingFramed(), 0)
+	}
+	return pool.Waiting()
+}
+
 func (s *service) measureFailovers(e metrics.Emitter) {
 	m, site := s.failovers(), s.conf.HTTPProxy
 	if pool := s.pool(); pool != nil && (m != nil || site != nil && (site.Upstream.Maximum > 0 || site.Upstream.Rate > 0)) {
-		e.Value(metrics.UpstreamWaiting, float64(pool.Waiting()), s.conf.Name)
+		e.Value(metrics.UpstreamWaiting, float64(s.waiting(pool)), s.conf.Name)
 	}
 	if m == nil {
 		return

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -168,12 +169,29 @@ func makeProxy(g *Gateway, s *service) error {
 	if c.Type == "amqp.proxy" && c.AcceptOptions.Protocols == nil {
 		s.protocols = []string{amqpProtocol, ""}
 	}
+	if c.Site != nil {
+		shareSite(&o, g.services.byConf[c.Site])
+	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
 	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanAsk() {
 		s.asks = p
 	}
 	return nil
+}
+
+// shareSite has a proxy serve the WebSockets of an http.proxy, from its pool. Without a handover they have its timeouts too.
+func shareSite(o *proxy.Options, site *service) {
+	p := site.conf.HTTPProxy
+	o.Site, o.Separate = site.run.(proxy.Site), p.SeparatesWebSockets()
+	if o.Handover != mode.NoHandover {
+		return
+	}
+	const forever = 100 * 365 * 24 * time.Hour
+	o.Wait = cmp.Or(p.ResponseTimeout, forever)
+	for _, t := range o.Targets {
+		t.WebSocket.ConnectTimeout, t.WebSocket.ResponseTimeout = p.ConnectTimeout, p.ResponseTimeout
+	}
 }
 
 // amqpProtocol is what AMQP clients in a browser ask for (protocol.md

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"net/netip"
@@ -34,6 +35,8 @@ type Dialing struct {
 	Inactivity time.Duration
 	TLS        TLS  // nil for ws
 	Emulated   bool // by HTTP requests; see [Emulated]
+	// A ConnectTimeout replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
+	ConnectTimeout, ResponseTimeout time.Duration
 	// Redirected finds where to go on when the back end names another location instead of shaking
 	// hands. It calls then on the loop of w, with nil for nowhere. nil: no redirect is followed.
 	Redirected func(w *Worker, location string, then func(addr netip.AddrPort, d *Dialing))
@@ -47,6 +50,7 @@ type dialed struct {
 	mask  [4]byte            // of the data frame that is being sent in chunks
 	// deflates says that messages may be compressed, without context takeover.
 	deflates bool
+	reached  bool // see WasReached
 }
 
 // dialedLimits leave the size of a message to the other side of a proxy.
@@ -88,8 +92,9 @@ func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
 	if shake.Target == "" {
 		shake.Host, shake.Target = d.Host, d.Target
 	}
-	shake.Key = w.key()
-	w.Loop.Dial(addr, DialTimeout, d.TLS.Open(func(t Transport) Handler {
+	shake.Key, s.extra.dialed.reached = w.key(), false
+	connectTimeout := cmp.Or(d.ConnectTimeout, DialTimeout)
+	w.Loop.Dial(addr, connectTimeout, d.TLS.Open(func(t Transport) Handler {
 		s.t = t
 		head, err := shake.Append(nil)
 		if err != nil {
@@ -97,7 +102,7 @@ func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
 			return s
 		}
 		t.Write(head)
-		t.SetTimeout(DialTimeout + w.AnswerTimeout)
+		t.SetTimeout(connectTimeout + w.AnswerTimeout)
 		return handshake{s}
 	}))
 }
@@ -130,6 +135,17 @@ func (s *WebSocket) Cause() error { return s.extra.dialed.cause }
 
 // A handshake handles a dialled connection until the back end has answered.
 type handshake struct{ *WebSocket }
+
+// Connected is called by the transport.
+func (h handshake) Connected() {
+	d := h.extra.dialed
+	if d.reached = true; d.ConnectTimeout > 0 {
+		h.t.SetTimeout(d.ResponseTimeout)
+	}
+}
+
+// WasReached reports whether the backend has accepted the connection, whatever became of the handshake.
+func (s *WebSocket) WasReached() bool { return s.extra.dialed.reached }
 
 // Data implements [Handler]: it collects and checks the response head.
 func (h handshake) Data(p []byte) {

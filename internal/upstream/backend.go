@@ -41,15 +41,17 @@ type Backend struct {
 	*BackendState     // [New] looks it up by URI, unless it is set
 	Index         int // in the pool; set by [New]
 
-	pool   *Pool // nil for a source of a broadcast service that connects to the gateway
-	weight float64
+	pool    *Pool // nil for a source of a broadcast service that connects to the gateway
+	weight  float64
+	viewURI string // see View.URIs; "" without a view
 }
 
 // A BackendState is the part of a backend that outlasts reloads. It identifies the backend across configurations.
 type BackendState struct {
 	*Stats
-	drains  atomic.Pointer[Drains]
-	history history
+	drains    atomic.Pointer[Drains]
+	history   history
+	viewStats atomic.Pointer[Stats]
 }
 
 // NewBackendState returns the state of a backend that has not been used yet. Its outages go to log.

@@ -28,6 +28,8 @@
 //
 //	policy.go      which endpoint a client gets
 //	sticky.go      how a client is recognized, for sticky sessions
+//	limits.go      when an endpoint is full
+//	view.go        how the WebSockets of an http.proxy share its pool
 //	queue.go       clients that wait for a free endpoint
 //	health.go      which endpoints are probed, and when
 //	activecheck.go the result of an active check, which both routing and operators see

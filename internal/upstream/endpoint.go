@@ -21,11 +21,13 @@ type endpointState struct {
 	*meter
 	adopted time.Time // when Pool.Lookup made it for a client at an address that has left the DNS
 
-	leases    atomic.Int64
+	leases    atomic.Int64  // holds slots
 	down      atomic.Bool   // it has failed, and has not worked since
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
 	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
 	nextLease atomic.Int64  // when the rate limit allows the next lease, in Unix nanoseconds
+
+	nextViewLease atomic.Int64 // the same for a View with limits of its own
 
 	untested atomic.Bool                  // it has joined a pool with active checks, and none has ended yet
 	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
@@ -56,7 +58,7 @@ func endpointID(addr netip.AddrPort) uint64 {
 }
 
 // Leases returns the number of clients that use the endpoint or are connecting to it.
-func (e *Endpoint) Leases() int { return int(e.leases.Load()) }
+func (e *Endpoint) Leases() int { return slots(e.leases.Load()).all() }
 
 // isIn reports whether list has e, or the same endpoint of another pool.
 func (e *Endpoint) isIn(list []*Endpoint) bool {
@@ -77,31 +79,6 @@ func (e *Endpoint) slowStartFactor() float64 {
 		return 1
 	}
 	return max(part, minSlowStart)
-}
-
-// isFull reports whether the endpoint is at its connection limit or its rate limit.
-func (e *Endpoint) isFull(o *Options) bool {
-	return o.Maximum > 0 && e.Leases() >= o.Maximum || o.Rate > 0 && e.nextLease.Load() > time.Now().Add(rateBurst).UnixNano()
-}
-
-// reserve counts a lease against the limits. It fails if another goroutine has taken the last slot.
-func (e *Endpoint) reserve(o *Options) bool {
-	for {
-		n := e.leases.Load()
-		if o.Maximum > 0 && n >= int64(o.Maximum) {
-			return false
-		}
-		if e.leases.CompareAndSwap(n, n+1) {
-			break
-		}
-	}
-	for o.Rate > 0 {
-		next := e.nextLease.Load()
-		if e.nextLease.CompareAndSwap(next, max(next, time.Now().UnixNano())+int64(time.Second)/int64(o.Rate)) {
-			break
-		}
-	}
-	return true
 }
 
 // advanceTurn moves the endpoint back in the rotation, as in start-time fair queuing. One that has missed turns, because

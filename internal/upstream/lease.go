@@ -23,8 +23,8 @@ type Lease struct {
 	endpoint *Endpoint   // the latest that was acquired
 	retry    *retryState // nil until an attempt fails or the client waits
 
-	key, pin                uint64 // see Request, which is flattened to save space
-	newSession, healthyOnly bool
+	key, pin                        uint64 // see Request, which is flattened to save space
+	newSession, healthyOnly, framed bool
 
 	hasSlot    bool
 	hasConn    bool
@@ -54,12 +54,12 @@ func (l *Lease) retryState() *retryState {
 
 // NewLease returns a lease that holds nothing yet.
 func (p *Pool) NewLease(r Request) Lease {
-	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly}
+	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
 
 // Request returns what the lease was made for.
 func (l *Lease) Request() Request {
-	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly}
+	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly, Framed: l.framed}
 }
 
 // AllowDown takes back Request.HealthyOnly, from the next attempt or wait on.
@@ -109,7 +109,7 @@ func (l *Lease) takeSlot() error {
 		case c.endpoint == nil:
 			l.retryState().err = l.noEndpoint()
 			return l.retry.err
-		case !c.endpoint.reserve(&p.o):
+		case !c.endpoint.reserve(l):
 			continue
 		case policy == RoundRobin || policy == LeastConnections:
 			c.endpoint.advanceTurn(&p.round, c.weight)
@@ -152,13 +152,14 @@ func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 // AcquireAt is Acquire for a client that is bound to e. It ignores health and limits.
 func (l *Lease) AcquireAt(e *Endpoint) {
 	l.Release()
-	e.leases.Add(1)
+	e.leases.Add(l.slot())
 	l.endpoint, l.hasSlot, l.lastResort = e, true, false
 }
 
 // Connected records that the endpoint was reached, and how long that took.
 func (l *Lease) Connected(elapsed time.Duration) {
 	l.endpoint.connected(elapsed)
+	l.countInView(func(s *Stats) { s.Connected(elapsed) })
 	if l.lastResort {
 		l.pool.onLastResort(l.endpoint)
 	}
@@ -169,6 +170,7 @@ func (l *Lease) Connected(elapsed time.Duration) {
 func (l *Lease) Restore(uri string, addr netip.AddrPort) {
 	l.AcquireAt(l.pool.Lookup(uri, addr))
 	l.endpoint.opened()
+	l.countInView((*Stats).Opened)
 	l.holdConn()
 }
 
@@ -187,6 +189,7 @@ func (l *Lease) holdConn() {
 // machine has run out of ports or files, the endpoint stays up, and a sticky client does not move to another.
 func (l *Lease) Fail(err error) {
 	l.endpoint.Refused(err)
+	l.countInView(func(s *Stats) { s.Refused(err) })
 	r := l.retryState()
 	switch exhausted := outage.Exhausted(err); {
 	case exhausted && l.IsSticky():
@@ -221,7 +224,7 @@ func (l *Lease) Idle() {
 		return
 	}
 	l.hasSlot = false
-	l.endpoint.leases.Add(-1)
+	l.endpoint.leases.Add(-l.slot())
 	l.endAttempt(abandoned)
 	l.pool.queue.dispatch()
 }
@@ -236,6 +239,7 @@ func (l *Lease) Release() {
 	if l.hasConn {
 		l.hasConn = false
 		l.endpoint.ended()
+		l.countInView((*Stats).Ended)
 	}
 	l.Idle()
 }

@@ -58,7 +58,7 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 		case isDown && l.healthyOnly:
 			mayBeFreed = true
 		case !l.healthyOnly && l.retry.hasFailed(e), isDown && p.refuses(e):
-		case policy != Hash && e.isFull(&p.o):
+		case policy != Hash && e.isFull(l):
 			someFull = someFull || !isDown
 			if !isDown && e.Backend.weight > 0 {
 				fullTier = primary
@@ -74,7 +74,7 @@ func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	switch {
 	case best.endpoint == nil:
 		return best, someFull || mayBeFreed
-	case policy == Hash && best.endpoint.isFull(&p.o): // a sticky client waits for its own endpoint
+	case policy == Hash && best.endpoint.isFull(l): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || l.waitsForLastResort()
 	case someFull && best.tier > fullTier:
 		return candidate{}, true

@@ -42,6 +42,7 @@ type Options struct {
 type Pool struct {
 	*State
 	o         Options
+	view      View // zero without one
 	log       *slog.Logger
 	backends  []*Backend
 	monitored atomic.Bool // see Monitor
@@ -115,9 +116,9 @@ func (p *Pool) has(state *BackendState) bool {
 	return slices.ContainsFunc(p.backends, func(b *Backend) bool { return b.BackendState == state })
 }
 
-// backendAt returns the backend with that URI, or nil.
+// backendAt returns the backend that the pool or its view knows by that URI, or nil.
 func (p *Pool) backendAt(uri string) *Backend {
-	if i := slices.IndexFunc(p.backends, func(b *Backend) bool { return b.URI == uri }); i >= 0 {
+	if i := slices.IndexFunc(p.backends, func(b *Backend) bool { return b.URI == uri || p.hasView() && b.viewURI == uri }); i >= 0 {
 		return p.backends[i]
 	}
 	return nil

@@ -25,6 +25,7 @@ import (
 type waitQueue struct {
 	state  *State
 	length atomic.Int64
+	framed atomic.Int64 // of these, with Request.Framed
 
 	mu         sync.Mutex // guards what follows
 	waiters    list.List  // of *waiter
@@ -138,7 +139,14 @@ func (q *waitQueue) insert(w *waiter) {
 	} else {
 		w.element = q.waiters.InsertAfter(w, prev)
 	}
-	q.length.Add(1)
+	q.count(w, 1)
+}
+
+func (q *waitQueue) count(w *waiter, delta int64) {
+	q.length.Add(delta)
+	if w.lease.framed {
+		q.framed.Add(delta)
+	}
 }
 
 func (q *waitQueue) enqueue(w *waiter) {
@@ -147,8 +155,9 @@ func (q *waitQueue) enqueue(w *waiter) {
 	if q.waiters.Len() == 1 {
 		defer q.state.health.wake() // probes are more frequent while clients wait
 	}
-	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients can overtake others.
-	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash {
+	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients, and those of
+	// another kind, can overtake others.
+	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash || q.isMixed() {
 		q.serveAndUnlock(w.element)
 		return
 	}
@@ -172,7 +181,7 @@ func (q *waitQueue) cancel(w *waiter) bool {
 func (q *waitQueue) remove(w *waiter) {
 	q.waiters.Remove(w.element)
 	w.element = nil
-	q.length.Add(-1)
+	q.count(w, -1)
 }
 
 // isOverloaded reports whether the queue is long and clients are giving up. Held lock: mu.
@@ -219,7 +228,7 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 		w.lease.followReload()
 		w.err = w.lease.takeSlot()
 		if errors.Is(w.err, ErrBusy) {
-			if q.mayServeOthers(w) {
+			if q.mayServeOthers(w) || q.mayServeOtherKind(w) {
 				continue
 			}
 			break
@@ -256,7 +265,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
-		return (lastResort || !e.down.Load()) && (keepsSessions || !e.Drained()) && !e.isFull(&p.o)
+		return (lastResort || !e.down.Load()) && (keepsSessions || !e.Drained()) && !e.isFull(&blocked.lease)
 	})
 }
 

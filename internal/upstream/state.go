@@ -82,15 +82,12 @@ func (p *Pool) replaces(old *Pool) bool {
 	return len(old.o.Accepts) > 0 && !slices.ContainsFunc(old.o.Accepts, isLost)
 }
 
-// followReload moves a lease that holds nothing to the active pool, if that replaces its own.
+// followReload moves a lease that holds nothing to the active pool, if that replaces its own and can serve it.
 func (l *Lease) followReload() {
-	if active := l.pool.active.Load(); active != l.pool && active.replaces(l.pool) {
+	if active := l.pool.active.Load(); active != l.pool && active.replaces(l.pool) && (!l.isInView() || active.hasView()) {
 		l.pool = active
 	}
 }
-
-// Owner returns Options.Owner of the lease's pool. After a wait or a failed attempt, that may be the owner of a later pool.
-func (l *Lease) Owner() any { return l.pool.o.Owner }
 
 // Migrate moves the lease to p, with its slot and its connection. It keeps its place in the wait queue if p has the same
 // queue. Otherwise it leaves the queue, which [Lease.IsWaiting] shows, and keeps its deadline for the next wait.
@@ -104,13 +101,17 @@ func (l *Lease) Migrate(p *Pool) {
 	if l.endpoint == nil {
 		return
 	}
-	l.endpoint = p.Lookup(from.Backend().URI, from.endpoint.Addr)
+	l.endpoint = p.Lookup(from.URI(), from.endpoint.Addr)
 	if l.hasConn && l.endpoint.endpointState != from.endpoint.endpointState {
 		l.endpoint.opened()
 		from.endpoint.ended()
 	}
+	if l.hasConn {
+		l.countInView((*Stats).Opened)
+		from.countInView((*Stats).Ended)
+	}
 	if l.hasSlot && l.endpoint.endpointState != from.endpoint.endpointState {
-		l.endpoint.leases.Add(1)
+		l.endpoint.leases.Add(l.slot())
 		from.Idle()
 	}
 }

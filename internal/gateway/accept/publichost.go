@@ -2,6 +2,7 @@ package accept
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ import (
 // HostsOf returns the hosts that a service accepts: those of its accept and balance URIs, with the other names by which
 // requests are routed to them.
 func HostsOf(s *conf.Service) (hosts headers.Hosts) {
-	uris := slices.Clone(s.Balances)
+	uris := slices.Clone(cmp.Or(s.Site, s).Balances)
 	for _, a := range s.Accepts {
 		uris = append(uris, a.URI)
 	}

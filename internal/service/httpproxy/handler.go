@@ -129,6 +129,7 @@ type Handler struct {
 	pools      []pool
 	idleBudget *idle.Budget // nil without Options.KeepAliveConnections
 	backEnds   []backEnd    // by target
+	sites      []*site      // by accept
 	upstreams  *upstream.Pool
 	logs       throttle.Throttle
 }

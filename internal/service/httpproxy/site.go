@@ -19,13 +19,16 @@ type site struct {
 }
 
 // At returns the site of an accept URI, http or https. neighbors are the escaped paths of the
-// gateway's other accepts with the same host and port, to which a backend may redirect.
+// gateway's other accepts with the same host and port, to which a backend may redirect. It must be called before h
+// serves a client.
 func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
 	a := newAccept(u, neighbors...)
 	for i := range h.backEnds {
 		a.isMapped = a.isMapped || h.backEnds[i].base != a.path
 	}
-	return &site{h, a}
+	s := &site{h, a}
+	h.sites = append(h.sites, s)
+	return s
 }
 
 // Visit implements [session.Site].

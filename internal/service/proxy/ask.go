@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -21,6 +22,8 @@ type question struct {
 	then           func(*session.Answer) // waits for the answer; nil when the client has one already
 	since          time.Duration         // by clock, when that wait began
 	answer         *session.Answer       // that has come
+
+	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // see Site.ResponseRewriter; nil without
 
 	forwards bool // the client's request, and the answer is the client's
 }
@@ -40,6 +43,9 @@ func (s *Service) Ask(w *session.Worker, r *session.Request, then func(*session.
 	q := &question{clientRequest: s.clientRequestOf(r.Client.RemoteAddr(), r), protocols: r.Protocols, client: r.Client.RemoteAddr(), then: then, forwards: s.o.Forwarding.Client}
 	if q.since = clock(); !r.Asked.IsZero() {
 		q.since -= max(time.Since(r.Asked), 0)
+	}
+	if s.followsSite() {
+		q.rewrite = s.o.Site.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, question: q}
 	if !q.forwards {
@@ -148,12 +154,16 @@ func contentOf(r *http1.Response, p []byte) (content []byte, whole bool) {
 // forClient copies those header lines of an answer that are for the client. Date and Server are ours.
 func (p *pair) forClient(r *http1.Response) (fields []http1.Field) {
 	listed := http1.ConnectionOptions(r.Headers())
-	for _, f := range r.Headers() {
+	received, sticky := r.Headers(), p.s.o.Upstream.Sticky
+	if rewrite := p.question.rewrite; rewrite != nil {
+		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // the site has pinned the session
+	}
+	for _, f := range received {
 		switch {
 		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader):
 		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
 		default:
-			value := p.s.o.Upstream.Sticky.ForClient(f, p.lease.Endpoint().Addr)
+			value := sticky.ForClient(f, p.lease.Endpoint().Addr)
 			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(value)})
 		}
 	}

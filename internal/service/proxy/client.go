@@ -36,6 +36,11 @@ type clientRequest struct {
 func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
+		if s.followsSite() {
+			q.fields = s.siteFields(r)
+		} else {
+			q.fields = s.o.Forwarding.fieldsOf(r)
+		}
 		for i, f := range q.fields {
 			q.fields[i].Value = s.o.Upstream.Sticky.ForBackend(f)
 		}
@@ -59,14 +64,19 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 	return q
 }
 
-// requestOf copies what is for the back end of the request r of a client.
+// requestOf copies the host, path and query of the request r of a client.
 func (f *Forwarding) requestOf(r *session.Request) *clientRequest {
 	q := &clientRequest{below: string(r.Below), query: withoutOurs(r.Query)}
 	if f.PublicHost {
 		q.host = string(r.Host)
 	}
+	return q
+}
+
+// fieldsOf copies the fields of r that are for the backend, and adds the forwarding headers.
+func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 	add := func(name string, value []byte) {
-		q.fields = append(q.fields, http1.Field{Name: []byte(name), Value: value})
+		fields = append(fields, http1.Field{Name: []byte(name), Value: value})
 	}
 	listed := http1.ConnectionOptions(r.Fields)
 	hasOrigin := false
@@ -89,10 +99,9 @@ func (f *Forwarding) requestOf(r *session.Request) *clientRequest {
 	if !hasOrigin && len(r.Origin) > 0 { // of a page that cannot say so in a header
 		add("Origin", bytes.Clone(r.Origin))
 	}
-	q.fields = headers.InHandshake.AppendFields(q.fields, &headers.Client{
+	return headers.InHandshake.AppendFields(fields, &headers.Client{
 		Addr: r.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields,
 	})
-	return q
 }
 
 // endsHere reports whether a header line says nothing to the back end: it belongs to the handshake, to a body or to

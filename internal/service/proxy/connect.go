@@ -25,12 +25,13 @@ const (
 
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
-// requestOf describes a client to the pool. A proxy sets no cookies, so a client without a session is known by its address.
+// requestOf describes a client to the pool. Only a site sets cookies, so elsewhere a client without a session is known by its address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	if s.o.Upstream.Policy == upstream.Hash {
 		r = s.o.Upstream.Sticky.RequestOf(client, req)
-		r.NewSession = false
+		r.NewSession = r.NewSession && s.followsSite()
 	}
+	r.Framed = true
 	return r
 }
 

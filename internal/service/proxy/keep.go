@@ -87,7 +87,7 @@ func (p *pair) keepOn(pass session.Passage) (k KeptPair, ok bool) {
 		}
 		return k, true
 	}
-	k.BackEnd = p.lease.Backend().URI
+	k.BackEnd = p.lease.URI()
 	far, ok := p.far.(session.Keeper)
 	if ok {
 		k.Far, ok = far.Keep(pass)
@@ -143,7 +143,7 @@ func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
 			p.listForSweep()
 		}
 	}
-	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.failover != nil})
+	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.failover != nil, Framed: true})
 	if k.Early != nil {
 		p.early = buffers.Clone(k.Early)
 	}

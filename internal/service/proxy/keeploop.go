@@ -53,8 +53,12 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 		}
 	}
 	if w.Index == 0 {
-		k.BackEnds = outage.Snapshot(upstream.StatsOf(s.upstreams.Backends()))
-		k.Places, k.Gone = s.upstreams.Snapshot()
+		k.BackEnds = outage.Snapshot(s.stats())
+		if s.ownsPool() {
+			k.Places, k.Gone = s.upstreams.Snapshot()
+		} else {
+			k.Places = s.upstreams.ViewSnapshot()
+		}
 		k.Moves = s.failovers.snapshot()
 	}
 	return k
@@ -72,14 +76,18 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 	for i := range k.Prepared {
 		s.spare(w, &k.Prepared[i], pass)
 	}
-	outage.Restore(upstream.StatsOf(s.upstreams.Backends()), k.BackEnds)
-	if k.Places != nil {
+	outage.Restore(s.stats(), k.BackEnds)
+	switch {
+	case k.Places == nil:
+	case s.ownsPool():
 		s.upstreams.Restore(k.Places)
+	default:
+		s.upstreams.RestoreView(k.Places)
 	}
 	if k.Moves != nil {
 		s.failovers.restore(k.Moves)
 	}
-	if k.BackEnds != nil {
+	if k.BackEnds != nil && s.ownsPool() {
 		known := func(t Target) bool {
 			return slices.ContainsFunc(k.BackEnds, func(b outage.KeptBackEnd) bool { return b.URI == t.URI })
 		}
@@ -121,7 +129,7 @@ func (s *Service) forget(p *pair) { delete(s.pools[p.w.Index].leaving, p) }
 
 // spare restores a prepared connection.
 func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
-	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{})}
+	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
 	far := session.ContinueDialed(w, k.Far, nil, r, pass)
 	if far == nil {
 		return

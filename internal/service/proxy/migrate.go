@@ -29,7 +29,7 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	}
 	switch {
 	case p.far != nil:
-		session.Rehome(p.far, p, p.dialingTo(p.lease.Backend().URI))
+		session.Rehome(p.far, p, p.dialingTo(p.lease.URI()))
 		session.Follow(p.far, ch)
 		p.far.SetHighWater(s.o.MaxPending)
 	case p.state == stateQueued && !p.lease.IsWaiting():

@@ -233,6 +233,8 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 		p.lost(cause, true)
 	case p.asks() && p.question.answer != nil:
 		p.refused()
+	case p.isFailedHandshake(ch):
+		p.onFailedHandshake(causeOf(ch))
 	default:
 		p.onDialError(causeOf(ch))
 	}

@@ -66,7 +66,7 @@ func (s *Service) refill(w *session.Worker) {
 		return
 	}
 	for len(q.ready)+q.dialing < want {
-		r := &spare{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{})}
+		r := &spare{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
 		if !r.dial() {
 			return
 		}

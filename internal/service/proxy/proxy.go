@@ -68,6 +68,9 @@ type Options struct {
 	Logger   *slog.Logger  // nil discards
 	// Upstream says how a client's back end is chosen.
 	Upstream upstream.Options
+	// Site, if set, has the pool, whose backends are the Targets. Its limits and header rules apply too, unless Separate is set.
+	Site     Site
+	Separate bool
 }
 
 // A Service is a proxy service in one configuration. It is immutable but for its [State].
@@ -86,12 +89,7 @@ func New(o Options) *Service {
 	if s.State == nil {
 		s.State = NewState(1)
 	}
-	var backends []*upstream.Backend
-	for _, t := range o.Targets {
-		backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: t.Datagrams != nil})
-	}
-	o.Upstream.State, o.Upstream.Owner = s.upstream, s
-	s.upstreams = upstream.New(backends, o.Upstream, o.Logger)
+	s.upstreams = s.openPool()
 	if s.active.CompareAndSwap(nil, s) {
 		s.failovers.setLogger(o.Logger)
 	}
@@ -105,13 +103,17 @@ func (s *Service) Start() {
 			w.Loop.Post(func() { s.refill(w) })
 		}
 	}
-	s.upstreams.Start()
+	if s.ownsPool() {
+		s.upstreams.Start()
+	}
 }
 
 // Stop ends the health checks and closes the prepared connections, unless another service is active in its place. Pairs
 // live on.
 func (s *Service) Stop() {
-	s.upstreams.Stop()
+	if s.ownsPool() {
+		s.upstreams.Stop()
+	}
 	if s.active.Load() != s {
 		return
 	}

@@ -128,7 +128,7 @@ func (c leasedConn) Close() error {
 
 // reconnect opens another connection to an endpoint that has redirected a request to itself.
 func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
-	lease := s.upstreams.NewLease(upstream.Request{})
+	lease := s.upstreams.NewLease(upstream.Request{Framed: true})
 	lease.AcquireAt(e)
 	c, err := s.connect(ctx, &lease)
 	if err != nil {

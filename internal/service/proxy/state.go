@@ -26,7 +26,9 @@ func NewState(loops int) *State {
 func (s *Service) Activate() {
 	s.active.Store(s)
 	s.failovers.setLogger(s.o.Logger)
-	s.upstreams.Activate()
+	if s.ownsPool() {
+		s.upstreams.Activate()
+	}
 	for loop := range s.pools {
 		for _, r := range s.takeSpares(loop) {
 			s.addSpare(r)

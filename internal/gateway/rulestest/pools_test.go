@@ -1,0 +1,204 @@
+package rulestest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestEveryBackendRuleOnEveryPool checks that the requests and the WebSockets of an http.proxy share one pool, whichever
+// code serves the WebSockets, and however the backends are written.
+func TestEveryBackendRuleOnEveryPool(t *testing.T) {
+	t.Parallel()
+	for name, check := range map[string]func(*poolCell){
+		"drain": drainsBackend, "drain-by-view": drainsByView, "maximum": sharesMaximum, "rate": sharesRate,
+		"health": sharesHealth, "dropped-handshake": survivesDroppedHandshake, "stickiness": sharesPins,
+		"forwarding": sharesForwarding, "reload": keepsPoolInReloads, "reload-while-waiting": movesWaitersInReload,
+	} {
+		for _, mode := range socketModes {
+			for _, layout := range []string{"listed", "named"} {
+				t.Run(name+"/"+mode.name+"/"+layout, func(t *testing.T) {
+					t.Parallel()
+					check(newPoolCell(t, mode, layout == "named"))
+				})
+			}
+		}
+	}
+}
+
+var roundRobin = element("kz:connect.policy", "round-robin")
+
+func drainsBackend(c *poolCell) {
+	c.start()
+	open := c.socket("/")
+	drained := open.replica()
+	c.steer("drain", "http://"+drained, "0s")
+	c.wantAllAt(c.other(drained))
+	c.awaitConnections("http://"+drained, 1)
+	c.steer("drain", "http://"+drained, "1ms")
+	open.awaitClose()
+	c.awaitConnections("http://"+drained, 0)
+	c.steer("undrain", "http://"+drained, "")
+	c.wantAllAt(drained)
+}
+
+func drainsByView(c *poolCell) {
+	c.start()
+	drained := c.socket("/").replica()
+	c.request("/hold").replica()
+	if c.mode.properties == "" {
+		if text := c.call("GET", "/api/v1/services", "") + c.call("GET", "/metrics", ""); strings.Contains(text, "app-websockets") {
+			c.t.Error("a plain http.proxy has a view")
+		}
+		return
+	}
+	inView, inSite := c.metric("gateway_upstream_connections{", `"app-websockets"`, "ws://"), c.metric("gateway_upstream_connections{", `"app"`)
+	if want := map[bool]float64{true: 1, false: 2}[c.mode.isSeparate]; inView != 1 || inSite != want {
+		c.t.Errorf("the view has %v connections and the service %v, want 1 and %v", inView, inSite, want)
+	}
+	c.steer("drain", "ws://"+drained, "0s")
+	c.wantAllAt(c.other(drained))
+	c.steer("undrain", "http://"+drained, "")
+	c.wantAllAt(drained)
+}
+
+func sharesMaximum(c *poolCell) {
+	c.start(element("kz:connect.maximum", "1"))
+	request := c.request("/hold")
+	first := request.replica()
+	if c.mode.isSeparate {
+		c.wantAt(c.socket("/"), first)
+	}
+	socket := c.socket("/")
+	c.wantAt(socket, c.other(first))
+	waiter := c.socket("/")
+	c.awaitWaiting(1)
+	if !c.mode.isSeparate {
+		request.leave()
+		c.wantAt(waiter, first)
+		return
+	}
+	c.wantAt(c.request("/hold"), c.other(first))
+	behind := c.request("/hold")
+	c.awaitWaiting(2)
+	request.leave()
+	c.wantAt(behind, first)
+	socket.leave()
+	c.wantAt(waiter, c.other(first))
+}
+
+func sharesRate(c *poolCell) {
+	c.start(element("kz:connect.rate", "1"))
+	began := time.Now()
+	first, second := c.request("/").replica(), c.socket("/").replica()
+	if c.mode.isSeparate && second != first {
+		c.t.Error("a request has used up the rate of the WebSockets")
+	}
+	if took := time.Since(began); !c.mode.isSeparate && second == first && took < 900*time.Millisecond {
+		c.t.Errorf("a backend got two clients in %v", took)
+	}
+}
+
+// sharesHealth has a request find a backend dead. That then accepts WebSockets again, but fails its probes.
+func sharesHealth(c *poolCell) {
+	c.start()
+	dead := c.request("/", "Connection: close").replica()
+	c.replicas[dead].Close()
+	c.wantAt(c.request("/"), c.other(dead))
+	c.serve(dead, true)
+	c.wantAllAt(c.other(dead))
+}
+
+func survivesDroppedHandshake(c *poolCell) {
+	c.start(element("kz:connect.policy", "hash"), element("kz:connect.hash", "header:Room"))
+	home := c.request("/", "Room: 1").replica()
+	if dropped := c.socket("/drop/"+home, "Room: 1"); strings.Contains(c.mode.name, "handover") {
+		c.wantAt(dropped, c.other(home)) // a backend that restarts does the same
+	} else if status := dropped.response().StatusCode; status != http.StatusBadGateway {
+		c.t.Errorf("status %d, want 502", status)
+	}
+	c.wantAllAt(home, "Room: 1")
+}
+
+func sharesPins(c *poolCell) {
+	c.start(element("kz:connect.policy", "hash"), element("kz:connect.hash", "cookie:sid"))
+	logins := []func(string, ...string) *poolClient{c.request, c.request, c.socket, c.socket}
+	if c.mode.isSeparate { // the cookies of a handshake pass unchanged
+		logins = logins[:2]
+	}
+	for _, login := range logins {
+		first, cookies := login("/login"), "Cookie: "
+		for _, cookie := range first.response().Cookies() {
+			cookies += cookie.Name + "=" + cookie.Value + "; "
+		}
+		if !strings.Contains(cookies, "sid-at=") {
+			c.t.Errorf("no pin in %q", cookies)
+		}
+		c.wantAllAt(first.replica(), cookies)
+		c.steer("drain", "http://"+first.replica(), "0s")
+		c.wantAllAt(c.other(first.replica()), cookies)
+		c.steer("undrain", "http://"+first.replica(), "")
+	}
+}
+
+func sharesForwarding(c *poolCell) {
+	c.start()
+	sent := []string{"X-Forwarded-For: 192.0.2.1", "Forwarded: for=192.0.2.1", "X_Forwarded_For: 192.0.2.2", "X-Original-Uri: /a", "api_key: 1"}
+	for _, use := range []string{"inject", "ignore", "exclude"} {
+		c.reload(c.service(element("use-forwarded", use), element("rewrite-cookie-path", "enabled")))
+		page, socket := c.request("/login", sent...).response().Header, c.socket("/login", sent...).response().Header
+		if c.mode.isSeparate {
+			page.Set("Seen", fmt.Sprintf("map[X-Forwarded-For:[192.0.2.1, %s] X-Forwarded-Host:[%s] X-Forwarded-Proto:[http]]", loopback, c.front))
+			page.Set("Set-Cookie", "sid=1; Path=/")
+		}
+		for _, name := range []string{"Seen", "Set-Cookie"} {
+			if got, want := socket.Get(name), page.Get(name); got != want {
+				c.t.Errorf("%s: %s of a WebSocket is %s, want %s", use, name, got, want)
+			}
+		}
+	}
+}
+
+// keepsPoolInReloads switches the mode on and off during a drain.
+func keepsPoolInReloads(c *poolCell) {
+	mode := c.mode
+	c.mode = socketModes[0]
+	c.start(roundRobin)
+	drained := c.socket("/").replica()
+	c.steer("drain", "http://"+drained, "0s")
+	for _, c.mode = range []socketMode{mode, mode, socketModes[0], mode} {
+		open := c.socket("/")
+		c.wantAt(open, c.other(drained))
+		c.reload(c.service(roundRobin))
+		c.wantAllAt(c.other(drained))
+		open.leave()
+		c.awaitConnections("http://"+drained, 1)
+	}
+	c.steer("drain", "http://"+c.other(drained), "0s")
+	c.awaitConnections("http://"+c.other(drained), 0)
+	if n := c.metric("gateway_upstream_connections{", "ws://"); n != 0 {
+		c.t.Errorf("the view still counts %v connections", n)
+	}
+}
+
+func movesWaitersInReload(c *poolCell) {
+	maximum := func(n string) string { return element("kz:connect.maximum", n) }
+	c.start(maximum("1"))
+	c.socket("/").replica()
+	c.socket("/").replica()
+	waiters := []*poolClient{c.socket("/"), c.socket("/")}
+	c.awaitWaiting(2)
+	c.reload(c.service(maximum("2")))
+	c.wantAt(waiters[0], c.other(waiters[1].replica()))
+
+	last := c.socket("/")
+	c.awaitWaiting(1)
+	c.mode = socketModes[0]
+	c.reload(c.service(maximum("3")))
+	if status := last.response().StatusCode; status != http.StatusSwitchingProtocols && status != http.StatusServiceUnavailable {
+		c.t.Errorf("status %d for a client that waited while its option was removed", status)
+	}
+	c.socket("/").replica()
+}

@@ -1,0 +1,69 @@
+package httpproxy
+
+import (
+	"bytes"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// With kz:client.grace or kz:handover, package proxy serves WebSockets on behalf of a Handler. This file applies the
+// handler's header rules to their handshakes.
+
+// RequestFields returns the fields of a handshake after use-forwarded, and with Via. They borrow from r.
+func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
+	s := h.siteOf(r)
+	received, relayed, listed := s.receivedFields(r.Head, r.Host), s.relayed(r.Head), http1.ConnectionOptions(r.Fields)
+	for _, f := range received {
+		isFromMember := headers.Alike(f.Name, h.o.Relayed) || relayed && http1.EqualFold(f.Name, headers.ForwardedFor)
+		if s.forwards(f.Name) && !isFromMember && !headers.RequestHop.Ends(f.Name, listed) {
+			fields = append(fields, f)
+		}
+	}
+	if h.o.Forwarded == mode.Inject {
+		fields = headers.Injected.AppendFields(fields, &headers.Client{
+			Addr: r.Client.RemoteAddr().Addr(), Local: session.LocalAddr(r.Client).Addr(), Host: r.Host, Secure: r.Secure, Relayed: relayed, Received: received,
+		})
+	}
+	if !h.o.NoVia {
+		fields = append(fields, http1.Field{Name: []byte("Via"), Value: []byte("1.1 " + h.via)})
+	}
+	return fields
+}
+
+// ResponseRewriter returns a function that rewrites Location and cookies in the response to the handshake r, and pins a
+// session to the leased endpoint. It runs on the loop of w, and its result is valid until that handles another response.
+func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field {
+	s := h.siteOf(r)
+	c := &connection{h: h, pool: &h.pools[w.Index], w: w, site: s, host: bytes.Clone(r.Head.Authority)}
+	c.asked.hints = s.hintsOf(r, r.Head)
+	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
+		c.public = bytes.Clone(r.Host)
+	}
+	return func(lease *upstream.Lease, res *http1.Response) []http1.Field {
+		back, err := h.backEndOf(lease.Backend().URI)
+		if err != nil {
+			return res.Headers()
+		}
+		c.back, c.lease = back, *lease // the copy is only read
+		return s.fieldsOf(c, res)
+	}
+}
+
+// siteOf returns the site with the accept path of r, and if possible with its host and port.
+func (h *Handler) siteOf(r *session.Request) *site {
+	best, asked := h.sites[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
+	for _, s := range h.sites {
+		switch a := &s.accept; {
+		case a.root != r.Accept:
+		case a.authority == asked:
+			return s
+		case best.accept.root != r.Accept || a.scheme == session.Proto(r.Secure):
+			best = s
+		}
+	}
+	return best
+}

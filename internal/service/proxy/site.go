@@ -1,0 +1,112 @@
+package proxy
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A Site is an http.proxy whose WebSockets a [Service] serves. It starts, stops and activates the pool that both use.
+type Site interface {
+	Pool() *upstream.Pool
+	// RequestFields returns the fields of a handshake that the site would forward, and those that it would add.
+	RequestFields(r *session.Request) []http1.Field
+	// ResponseRewriter returns the function that does the same for the response to r.
+	ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field
+}
+
+// openPool returns a new pool of the targets, or the site's with a view for s.
+func (s *Service) openPool() *upstream.Pool {
+	if s.ownsPool() {
+		var backends []*upstream.Backend
+		for _, t := range s.o.Targets {
+			backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: t.Datagrams != nil})
+		}
+		o := s.o.Upstream
+		o.State, o.Owner = s.upstream, s
+		return upstream.New(backends, o, s.o.Logger)
+	}
+	view := upstream.View{Owner: s, SeparateLimits: s.o.Separate}
+	for _, t := range s.o.Targets {
+		view.URIs = append(view.URIs, t.URI)
+	}
+	s.o.Site.Pool().SetView(view)
+	return s.o.Site.Pool()
+}
+
+func (s *Service) ownsPool() bool { return s.o.Site == nil }
+
+// followsSite reports whether the header rules of a site apply to handshakes.
+func (s *Service) followsSite() bool { return s.o.Site != nil && !s.o.Separate }
+
+// stats returns the statistics of the service's own connections, by target.
+func (s *Service) stats() (list []*upstream.Stats) {
+	if s.ownsPool() {
+		return upstream.StatsOf(s.upstreams.Backends())
+	}
+	for _, b := range s.upstreams.Backends() {
+		list = append(list, b.ViewStats())
+	}
+	return list
+}
+
+// siteFields copies the fields that the site would send for r, without those that each handshake gets anew.
+func (s *Service) siteFields(r *session.Request) []http1.Field {
+	fields := []http1.Field{} // nil would stand for a request of our own
+	for _, f := range s.o.Site.RequestFields(r) {
+		if hidden := s.o.Forwarding.Hidden; hidden != nil && http1.EqualFold(f.Name, "Cookie") {
+			if f.Value = http1.WithoutCookies(f.Value, hidden); len(f.Value) == 0 {
+				continue
+			}
+		}
+		switch {
+		case http1.HasPrefix(f.Name, "Sec-WebSocket-"), http1.HasPrefix(f.Name, "Kz-"), headers.Alike(f.Name, resumeHeader):
+		case http1.IsOneOf(f.Name, "Host", "Expect"), headers.HandshakeHop.Ends(f.Name, nil):
+		default:
+			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)})
+		}
+	}
+	return fields
+}
+
+// isFailedHandshake reports whether a site's backend has accepted the connection ch of a new client, and then dropped it
+// or responded with a gateway error. A client can provoke both, so neither may take the endpoint from the site's requests.
+func (p *pair) isFailedHandshake(ch session.Channel) bool {
+	if ws, ok := ch.(*session.WebSocket); !ok || p.s.ownsPool() || !p.asks() || !ws.WasReached() {
+		return false
+	}
+	rejected, ok := errors.AsType[*wsproto.DisagreedError](causeOf(ch))
+	return !ok || p.isServerFault(rejected.Status)
+}
+
+// handshakeRetry is the pause before a client with a handover tries the endpoints again that have failed its handshake.
+const handshakeRetry = time.Second
+
+// onFailedHandshake tries another endpoint, as the site would. With a handover the backends may be restarting, so the
+// client keeps trying until its wait is over.
+func (p *pair) onFailedHandshake(err error) {
+	p.lease.Skip(err)
+	if p.failover == nil {
+		if !p.lease.IsSticky() && !errors.Is(err, os.ErrDeadlineExceeded) {
+			err = p.lease.Acquire()
+		}
+		p.onAcquired(err)
+		return
+	}
+	switch left := p.failover.waitingSince + p.s.o.Wait - clock(); {
+	case left <= 0:
+		p.onAcquired(err)
+	case p.lease.Acquire() == nil:
+		p.onAcquired(nil)
+	default:
+		p.state, p.lease = stateQueued, p.s.upstreams.NewLease(p.lease.Request())
+		p.w.Loop.After(min(left, handshakeRetry), p.redial)
+	}
+}

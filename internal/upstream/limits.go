@@ -1,0 +1,71 @@
+package upstream
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// A slots counts the leases on an endpoint: all in its low half, and those with Request.Framed again in its high half.
+// One compare-and-swap then enforces either a shared or a separate maximum.
+type slots int64
+
+const framedShift = 32
+
+func (s slots) all() int    { return int(int32(s)) }
+func (s slots) framed() int { return int(s >> framedShift) }
+
+// slot returns what the lease adds to the slots of its endpoint.
+func (l *Lease) slot() int64 {
+	if l.framed {
+		return 1<<framedShift + 1
+	}
+	return 1
+}
+
+// isAtMaximum reports whether the leases that share a limit with l have used it up.
+func (l *Lease) isAtMaximum(s slots) bool {
+	switch p := l.pool; {
+	case p.o.Maximum == 0:
+		return false
+	case !p.view.SeparateLimits:
+		return s.all() >= p.o.Maximum
+	case l.framed:
+		return s.framed() >= p.o.Maximum
+	default:
+		return s.all()-s.framed() >= p.o.Maximum
+	}
+}
+
+// rateClock holds the time at which the rate limit allows the next lease of the kind of l, in Unix nanoseconds.
+func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
+	if l.framed && l.pool.view.SeparateLimits {
+		return &e.nextViewLease
+	}
+	return &e.nextLease
+}
+
+// isFull reports whether the endpoint is at its connection limit or its rate limit for l.
+func (e *Endpoint) isFull(l *Lease) bool {
+	o := &l.pool.o
+	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > time.Now().Add(rateBurst).UnixNano()
+}
+
+// reserve counts l against the limits. It fails if another goroutine has taken the last slot.
+func (e *Endpoint) reserve(l *Lease) bool {
+	for {
+		n := e.leases.Load()
+		if l.isAtMaximum(slots(n)) {
+			return false
+		}
+		if e.leases.CompareAndSwap(n, n+l.slot()) {
+			break
+		}
+	}
+	for rate, clock := l.pool.o.Rate, e.rateClock(l); rate > 0; {
+		next := clock.Load()
+		if clock.CompareAndSwap(next, max(next, time.Now().UnixNano())+int64(time.Second)/int64(rate)) {
+			break
+		}
+	}
+	return true
+}
