@@ -39,9 +39,6 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		Logger: g.log.With("service", c.Name),
 	}
 	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
-	if c.ConnectOptions.KeepaliveByFiles {
-		o.KeepAliveConnections = 0
-	}
 	if !g.cfg.Own {
 		o.Name = "kaazing"
 	}
