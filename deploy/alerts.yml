@@ -72,6 +72,15 @@ groups:
           description: Once it has expired, clients refuse to connect.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificateexpires
 
+      - alert: GatewayCertificateMissing
+        expr: gateway_tls_certificate_missing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no certificate for {{ $labels.host }}"
+          description: Neither the CA nor another member has supplied one. TLS clients of that host cannot connect.
+          runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificatemissing
+
       - alert: GatewayFilesScarce
         expr: (process_open_fds / process_max_fds and on (job, instance) gateway_build_info) > 0.8
         for: 1m

@@ -128,6 +128,20 @@ tests:
               summary: 'The certificate for h expires in 10d 0h 0m 0s'
               description: 'Once it has expired, clients refuse to connect.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificateexpires
+  - name: GatewayCertificateMissing
+    interval: 30s
+    input_series:
+      - {series: 'gateway_tls_certificate_missing{job="kzfast", instance="a", host="h"}', values: '1x20'}
+      - {series: 'gateway_tls_certificate_missing{job="kzfast", instance="b", host="h"}', values: '0 0 0 1 1 0x20'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: GatewayCertificateMissing
+        exp_alerts:
+          - exp_labels: {job: kzfast, instance: a, host: h, severity: critical}
+            exp_annotations:
+              summary: 'a has no certificate for h'
+              description: 'Neither the CA nor another member has supplied one. TLS clients of that host cannot connect.'
+              runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificatemissing
   - name: GatewayFilesScarce
     interval: 30s
     input_series:
