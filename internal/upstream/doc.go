@@ -37,6 +37,7 @@
 //	relookup.go    how a client follows a backend to a new address
 //	omitted.go     sticky sessions on addresses that a DNS answer omits
 //	lastresort.go  what follows when a client reaches an endpoint that is down
+//	relay.go       how clients reach a backend through another member; relaytable.go: for how long
 //	condition.go   the summary of a backend's recent past that alarms report; it does not affect routing
 //	replicas.go    which addresses are servers of their own, and who reports a failure
 //	traffic.go     the latency and errors of each endpoint

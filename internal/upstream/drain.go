@@ -60,8 +60,11 @@ func (d Drains) cover(addr netip.AddrPort) bool {
 // Drained reports whether an operator has taken the whole backend out of rotation.
 func (b *BackendState) Drained() bool { return b.currentDrains().cover(netip.AddrPort{}) }
 
-// Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation.
-func (e *Endpoint) Drained() bool { return e.Backend.currentDrains().cover(e.Addr) }
+// Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation, or whether it
+// is a relayed endpoint that is no longer needed.
+func (e *Endpoint) Drained() bool {
+	return e.Backend.currentDrains().cover(e.Addr) || e.IsRelayed() && e.relay.retired.Load()
+}
 
 // KeepsSessions reports whether e is drained but still gets the sessions that are pinned to it, and until when. The
 // time is zero without a deadline.

@@ -19,10 +19,12 @@ type Endpoint struct {
 type endpointState struct {
 	id uint64 // a hash of the address, the same on every member
 	*meter
-	adopted time.Time // when Pool.Lookup made it for a client at an address that has left the DNS
+	relay   *relayState // nil for the direct path
+	adopted time.Time   // when Pool.Lookup made it for a client at an address that has left the DNS
 
 	leases    atomic.Int64  // holds slots
 	down      atomic.Bool   // it has failed, and has not worked since
+	responds  atomic.Bool   // it is down for what it has said, and no probe has failed since
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
 	slowStart atomic.Int64  // when its slow start began, in Unix nanoseconds; 0 outside of one
 	nextLease atomic.Int64  // when the rate limit allows the next lease, in Unix nanoseconds

@@ -16,7 +16,7 @@ const (
 	healthyInterval   = 5 * time.Second        // between two probes of an endpoint that is up, at least
 	minBackoff        = time.Second            // between two probes of one that is down; it doubles
 	defaultMaxBackoff = 15 * time.Second       // up to this,
-	monitoredBackoff  = 2 * time.Second        // or this in a pool that is monitored or refuses clients,
+	monitoredBackoff  = 2 * time.Second        // or this in a pool that is monitored, cut off or refuses clients,
 	waitersBackoff    = 250 * time.Millisecond // or this while clients wait
 )
 
@@ -84,6 +84,10 @@ func (h *healthChecker) stop() {
 
 // markDown takes e out of rotation. Its first probe comes after delay.
 func (h *healthChecker) markDown(e *Endpoint, delay time.Duration) {
+	if e.IsRelayed() {
+		h.state.relays.penalize(e, refusalPenalty)
+		return
+	}
 	if e.Backend.Probe == nil || e.down.Swap(true) {
 		return
 	}
@@ -108,6 +112,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	h.mu.Unlock()
 	e.beginSlowStart()
 	e.down.Store(false)
+	e.responds.Store(false)
 	h.state.noteRoutingChange()
 	h.changed()
 }
@@ -199,15 +204,16 @@ func (h *healthChecker) probesWhenIdle() bool {
 	return h.pool().o.OnAvailability != nil || h.pool().monitored.Load()
 }
 
-// needsProbe reports whether e is on the schedule. The only endpoint of a pool is tested by its clients, unless they wait.
+// needsProbe reports whether e is on the schedule. The only endpoint of a pool is tested by its clients, unless they
+// wait or may be relayed.
 func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	switch {
 	case e.Backend.Probe == nil:
 		return false
-	case h.pool().o.ActiveChecks || e.probe.requested != noRequest:
+	case h.pool().o.ActiveChecks || e.probe.requested != noRequest || h.pool().isRelayEngaged():
 		return true
 	case e.down.Load():
-		return !isOnly || h.probesWhenIdle() || h.pool().Waiting() > 0
+		return !isOnly || h.pool().peers != nil || h.probesWhenIdle() || h.pool().Waiting() > 0
 	}
 	return h.pool().monitored.Load() && e.probe.last.IsZero() || h.probesWhenIdle() && h.isUntested(e)
 }
@@ -283,11 +289,14 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	case err != nil:
 		s.next = s.last.Add(backoff.Exponential(minBackoff, h.maxBackoff(), s.failures))
 		s.failures++
+	case isCurrent && h.pool().isRelayEngaged(): // the hold-down needs evidence
+		s.failures, s.next = 0, s.last.Add(minBackoff)
 	case isCurrent:
 		s.failures, s.next = 0, s.last.Add(healthyInterval)
 	}
 	if !reachable && !inconclusive {
 		s.confirmed = true
+		e.responds.Store(false)
 		e.down.Store(true)
 	}
 	h.mu.Unlock()
@@ -303,7 +312,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 }
 
 func (h *healthChecker) maxBackoff() time.Duration {
-	if h.pool().monitored.Load() || h.pool().o.RefuseUnhealthy {
+	if h.pool().monitored.Load() || h.pool().o.RefuseUnhealthy || h.pool().isRelayEngaged() {
 		return min(h.pool().o.MaxBackoff, monitoredBackoff)
 	}
 	return h.pool().o.MaxBackoff

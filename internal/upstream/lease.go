@@ -40,6 +40,9 @@ type retryState struct {
 	err      error       // of the latest attempt
 	deadline time.Time   // of the first wait, which later ones do not extend
 	waiter   *waiter     // while the lease is in the wait queue
+
+	received      []*Endpoint // may have got the request; see wouldRepeat
+	relayFailures int
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && e.isIn(r.failed) }
@@ -100,7 +103,7 @@ func (l *Lease) takeSlot() error {
 	}
 	for {
 		awaitedLookup := p.awaitsLookup.Load()
-		c, shouldWait := p.pick(l, policy)
+		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
 		case shouldWait, c.endpoint == nil && l.waitsForLookup():
 			return ErrBusy
@@ -160,7 +163,7 @@ func (l *Lease) AcquireAt(e *Endpoint) {
 func (l *Lease) Connected(elapsed time.Duration) {
 	l.endpoint.connected(elapsed)
 	l.countInView(func(s *Stats) { s.Connected(elapsed) })
-	if l.lastResort {
+	if l.lastResort && !l.endpoint.IsRelayed() {
 		l.pool.onLastResort(l.endpoint)
 	}
 	l.holdConn()
@@ -188,6 +191,10 @@ func (l *Lease) holdConn() {
 // Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
 // machine has run out of ports or files, the endpoint stays up, and a sticky client does not move to another.
 func (l *Lease) Fail(err error) {
+	if errors.Is(err, ErrRelay) {
+		l.failRelay(err)
+		return
+	}
 	l.endpoint.Refused(err)
 	l.countInView(func(s *Stats) { s.Refused(err) })
 	r := l.retryState()
@@ -198,6 +205,7 @@ func (l *Lease) Fail(err error) {
 		r.skipped = append(r.skipped, l.endpoint)
 	default:
 		r.failed = append(r.failed, l.endpoint)
+		l.endpoint.responds.Store(l.endpoint.isIn(r.received))
 		l.pool.lookUpAgain(l.endpoint)
 		l.pool.health.markDown(l.endpoint, 0)
 	}
@@ -211,12 +219,16 @@ func (l *Lease) Skip(err error) {
 	r := l.retryState()
 	r.skipped, r.err = append(r.skipped, l.endpoint), err
 	l.rejected = true
+	l.noteReceived()
 	l.Release()
 }
 
 // MarkStopping marks the endpoint down because it has announced its shutdown. It may still accept connections, so it is
 // not probed at once.
-func (l *Lease) MarkStopping() { l.pool.health.markDown(l.endpoint, minBackoff) }
+func (l *Lease) MarkStopping() {
+	l.endpoint.responds.Store(true)
+	l.pool.health.markDown(l.endpoint, minBackoff)
+}
 
 // Idle releases the slot but keeps the connection, as for HTTP keep-alive. Another lease may [Lease.Reuse] it.
 func (l *Lease) Idle() {

@@ -45,19 +45,18 @@ func (c *candidate) isBetter(than *candidate) bool {
 	return c.tieBreak < than.tieBreak
 }
 
-// pick returns the best endpoint that l may try, if there is one. Otherwise shouldWait reports whether one may become
+// pick returns the best endpoint of r that l may try, if there is one. Otherwise shouldWait reports whether one may become
 // available. A client waits for a healthy endpoint that is full rather than use one of a lower tier.
-func (p *Pool) pick(l *Lease, policy Policy) (best candidate, shouldWait bool) {
+func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	var someFull, mayBeFreed bool
 	fullTier := backup // the best among the healthy endpoints that are full
-	r := p.current()
 	for i, e := range r.candidates {
 		isDown := e.down.Load()
 		switch {
 		case !r.offers(i, l, policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
 		case isDown && l.healthyOnly:
 			mayBeFreed = true
-		case !l.healthyOnly && l.retry.hasFailed(e), isDown && p.refuses(e):
+		case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
 		case policy != Hash && e.isFull(l):
 			someFull = someFull || !isDown
 			if !isDown && e.Backend.weight > 0 {

@@ -45,6 +45,7 @@ type Pool struct {
 	view      View // zero without one
 	log       *slog.Logger
 	backends  []*Backend
+	peers     Peers       // nil without relays
 	monitored atomic.Bool // see Monitor
 
 	resolved     atomic.Pointer[resolution]

@@ -118,7 +118,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 		r.deadline = deadline
 	}
 	w := &waiter{lease: *l, since: time.Now()}
-	w.lease.retry = &retryState{skipped: slices.Clone(r.skipped), err: r.err, deadline: r.deadline}
+	w.lease.retry = &retryState{skipped: slices.Clone(r.skipped), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
 	return w
 }
 
@@ -256,7 +256,7 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 // mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
-	if !p.IsActive() { // the others may wait for other backends
+	if !p.IsActive() || p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
 		return true
 	}
 	if p.o.Policy != Hash && len(blocked.lease.retry.skipped) == 0 {

@@ -16,6 +16,7 @@ type State struct {
 
 	queue       waitQueue
 	health      healthChecker
+	relays      relayTable
 	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
 	retestUntil atomic.Int64  // in Unix nanoseconds; see onLastResort
 
@@ -102,7 +103,10 @@ func (l *Lease) Migrate(p *Pool) {
 		return
 	}
 	l.endpoint = p.Lookup(from.URI(), from.endpoint.Addr)
-	if l.hasConn && l.endpoint.endpointState != from.endpoint.endpointState {
+	if from.endpoint.IsRelayed() {
+		l.endpoint = &Endpoint{Backend: l.Backend(), Addr: from.endpoint.Addr, endpointState: from.endpoint.endpointState}
+	}
+	if l.hasConn && (l.endpoint.endpointState != from.endpoint.endpointState || l.Backend().BackendState != from.Backend().BackendState) {
 		l.endpoint.opened()
 		from.endpoint.ended()
 	}

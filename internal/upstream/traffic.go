@@ -97,6 +97,11 @@ func (m *meter) sample(now time.Time) {
 }
 
 func (e *Endpoint) connected(elapsed time.Duration) {
+	if e.IsRelayed() { // the statistics describe the direct path, whose outage goes on
+		e.opened()
+		e.Backend.pool.onRelayed()
+		return
+	}
 	e.stats.Connected(elapsed)
 	e.Backend.Connected(elapsed)
 	if !e.Backend.HTTP {
@@ -116,6 +121,9 @@ func (e *Endpoint) ended() {
 
 // Answered counts an HTTP response, whose head came after the given time.
 func (e *Endpoint) Answered(status int, elapsed time.Duration) {
+	if e.IsRelayed() {
+		return
+	}
 	e.stats.Answered(status, elapsed)
 	e.Backend.Answered(status, elapsed)
 	e.latency.Add(elapsed)
@@ -143,6 +151,9 @@ func (e *Endpoint) Refused(err error) {
 
 // Lost counts a connection that has broken, and the clients for which that was the end.
 func (e *Endpoint) Lost(err error, clients int) {
+	if e.IsRelayed() {
+		return
+	}
 	if !errors.Is(err, io.EOF) {
 		e.errors[LostError].Add(1)
 	}

@@ -1,0 +1,153 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// A pool that can reach none of its endpoints is cut off, and leases relayed endpoints instead: addresses to which
+// another member connects for it. These have the ID of their address, so sticky sessions and policies work as before,
+// but a state of their own, so that idle connections and health are never confused with those of the direct path.
+
+// Peers are the other members that can connect to the backends of a pool. The methods must not block.
+type Peers interface {
+	// Offer reports whether Routes would return any, for any backend.
+	Offer() bool
+	// Routes lists the routes to b. Those to one address are adjacent, with the preferred one first.
+	Routes(b *Backend) []Route
+}
+
+// A Route leads to one address of a backend through another member.
+type Route struct {
+	Member string
+	Addr   netip.AddrPort
+	Dialer RelayDialer
+}
+
+// A RelayDialer connects by a [Route]. The other member sends prefix to the backend, and then adds the backend's TLS.
+type RelayDialer interface {
+	// Layers returns the address and the layers with which an event loop dials.
+	Layers(prefix []byte) (netip.AddrPort, session.TLS)
+	// Connect is for a goroutine that may block.
+	Connect(ctx context.Context, prefix []byte) (net.Conn, error)
+}
+
+// ErrRelay is in the error of a relayed connection that has failed before anything was sent to the backend.
+var ErrRelay = errors.New("relay through another member")
+
+// relayAttempts is how many relays may fail for one client. A timeout counts twice.
+const relayAttempts = 3
+
+// SetPeers enables relays for a pool that no client uses yet.
+func (p *Pool) SetPeers(peers Peers) { p.peers = peers }
+
+// HasRelay reports whether another member offers to connect to a backend of the pool.
+func (p *Pool) HasRelay() bool { return p.peers != nil && p.peers.Offer() }
+
+// Reachable lists the endpoints to which this member can connect for others. A drained one stays for its pinned
+// sessions, unless it is on this host, where the other members do not know of the drain.
+func (p *Pool) Reachable() []*Endpoint {
+	return slices.DeleteFunc(slices.Clone(p.Endpoints()), func(e *Endpoint) bool {
+		_, keepsSessions := e.KeepsSessions()
+		return e.isUnreachable() || e.untested.Load() || e.Drained() && (!keepsSessions || e.Addr.Addr().IsLoopback())
+	})
+}
+
+// IsRelayed reports whether connections to e go through another member.
+func (e *Endpoint) IsRelayed() bool { return e.relay != nil }
+
+// Relay returns what connects to e, which must be relayed.
+func (e *Endpoint) Relay() RelayDialer { return e.relay.Dialer }
+
+// isUnreachable leaves out a server that has rejected a client or announced its shutdown, until a probe fails too.
+func (e *Endpoint) isUnreachable() bool { return e.down.Load() && !e.responds.Load() }
+
+// isCutOff reports whether the pool can reach none of the endpoints in rotation. Its names may have no address.
+func (p *Pool) isCutOff() bool {
+	endpoints := p.Endpoints()
+	cutOff := len(endpoints) == 0
+	for _, e := range endpoints {
+		switch {
+		case e.Drained():
+		case e.isUnreachable():
+			cutOff = true
+		default:
+			return false
+		}
+	}
+	return cutOff
+}
+
+// pickOrRelay is pick, except that a pool which is cut off prefers relayed endpoints to its own.
+func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait bool) {
+	best, shouldWait = p.pick(p.current(), l, policy)
+	switch {
+	case p.peers == nil, !p.relays.engaged.Load() && (best.endpoint != nil && !best.endpoint.down.Load() || !p.isCutOff()):
+	case l.retry != nil && l.retry.relayFailures >= relayAttempts && !l.healthyOnly:
+	default:
+		if relayed, wait := p.pick(p.relayedEndpoints(), l, policy); relayed.endpoint != nil || wait {
+			return relayed, wait
+		}
+	}
+	return best, shouldWait
+}
+
+// failRelay is Fail for an [ErrRelay]. It leaves the lease's error alone: a client that no relay serves gets the same
+// response as without relays.
+func (l *Lease) failRelay(err error) {
+	cost, penalty := 1, refusalPenalty
+	if outage.ResultOf(err) == outage.Timeout {
+		cost, penalty = 2, timeoutPenalty
+	}
+	l.retryState().relayFailures += cost
+	l.pool.relays.failures.Add(1)
+	l.pool.relays.penalize(l.endpoint, penalty)
+	l.pool.log.Debug("relay failed", "member", l.endpoint.relay.Member, "addr", l.endpoint.Addr, "err", err)
+	l.endAttempt(failed)
+	l.Release()
+}
+
+// FailHandshake is [Lease.Fail] for an attempt that includes sending a request. If the server may have received that,
+// it does not get it again by another path.
+func (l *Lease) FailHandshake(err error) {
+	if !isConnectError(err) {
+		l.noteReceived()
+	}
+	l.Fail(err)
+}
+
+func (l *Lease) noteReceived() {
+	if r := l.retryState(); l.pool.peers != nil && !l.endpoint.isIn(r.received) {
+		r.received = append(r.received, l.endpoint)
+	}
+}
+
+// wouldRepeat reports whether e is another path to a server that may have received the client's request.
+func (r *retryState) wouldRepeat(e *Endpoint) bool {
+	return r != nil && slices.ContainsFunc(r.received, func(other *Endpoint) bool {
+		return other.id == e.id && other.endpointState != e.endpointState && other.Backend.BackendState == e.Backend.BackendState
+	})
+}
+
+// isConnectError reports whether err proves that no connection to the server was established.
+func isConnectError(err error) bool {
+	var timeout interface{ NotConnected() }
+	causes := []error{ErrRelay, syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EACCES, syscall.EPERM}
+	return errors.As(err, &timeout) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
+// onRelayed counts a relayed connection. The first proves that the backend runs, so the direct path is retested at once.
+func (p *Pool) onRelayed() {
+	p.relays.connections.Add(1)
+	if now := time.Now(); p.relays.engaged.Load() && p.relays.since.CompareAndSwap(nil, &now) {
+		p.health.retest(now)
+	}
+}

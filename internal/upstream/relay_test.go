@@ -1,0 +1,200 @@
+package upstream
+
+import (
+	"errors"
+	"io"
+	"net/netip"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// fakePeers offer all backends of a rig through each of the members, in that order.
+type fakePeers struct {
+	members []string
+	asked   int
+}
+
+func (f *fakePeers) Offer() bool { return len(f.members) > 0 }
+
+func (f *fakePeers) Routes(b *Backend) (routes []Route) {
+	f.asked++
+	for _, m := range f.members {
+		routes = append(routes, Route{Member: m, Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(b.Index + 1)}), 80)})
+	}
+	return routes
+}
+
+type relayRig struct {
+	*rig
+	peers  fakePeers
+	broken []string // members whose relays fail
+}
+
+func withRelays(t *testing.T, backends int, o Options, test func(*testing.T, *relayRig)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &relayRig{rig: newRig(t, backends, o), peers: fakePeers{members: []string{"a", "b"}}}
+		r.SetPeers(&r.peers)
+		r.Start()
+		test(t, r)
+	})
+}
+
+func (r *relayRig) setCutOff(off bool) {
+	for i := range r.off {
+		r.off[i].Store(off)
+	}
+}
+
+// serve returns the endpoint of a client, and "direct", the member that relays it, or its error.
+func (r *relayRig) serve(request Request) (*Endpoint, string) {
+	l := r.NewLease(request)
+	defer l.Release()
+	for {
+		err := l.Acquire()
+		switch e := l.Endpoint(); {
+		case err != nil:
+			return nil, err.Error()
+		case e.IsRelayed() && slices.Contains(r.broken, e.relay.Member):
+			l.Fail(ErrRelay)
+		case e.IsRelayed():
+			l.Connected(0)
+			return e, e.relay.Member
+		case r.off[e.Backend.Index].Load():
+			l.FailHandshake(errOff)
+		default:
+			l.Connected(0)
+			return e, "direct"
+		}
+	}
+}
+
+func (r *relayRig) wantPath(t *testing.T, want string) *Endpoint {
+	t.Helper()
+	e, got := r.serve(Request{})
+	if got != want {
+		t.Fatalf("got %s, want %s", got, want)
+	}
+	return e
+}
+
+func TestPoolWithABackendRelaysNothing(t *testing.T) {
+	withRelays(t, 2, Options{}, func(t *testing.T, r *relayRig) {
+		r.off[0].Store(true)
+		r.wantPath(t, "direct")
+		synctest.Wait()
+		allocs := testkit.AllocsPerRun(100, func() { r.serve(Request{}) })
+		if r.RelayStatus(); allocs > 0 || r.peers.asked > 0 {
+			t.Errorf("%v allocations, and %d lookups of routes", allocs, r.peers.asked)
+		}
+	})
+}
+
+func TestRelayKeepsStickyClientsOnTheirBackend(t *testing.T) {
+	withRelays(t, 4, Options{Policy: Hash}, func(t *testing.T, r *relayRig) {
+		var homes []*Endpoint
+		for key := range uint64(50) {
+			e, _ := r.serve(Request{Key: key})
+			homes = append(homes, e)
+		}
+		r.setCutOff(true)
+		for key, home := range homes {
+			for _, request := range []Request{{Key: uint64(key)}, {Pin: home.id}} {
+				if e, path := r.serve(request); path != "a" || e.Addr != home.Addr {
+					t.Fatalf("%+v has left %v: %s", request, home.Addr, path)
+				}
+			}
+		}
+	})
+}
+
+func TestRelayFallsBackToTheNextPeerAndThenToTheUsualError(t *testing.T) {
+	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+		r.setCutOff(true)
+		r.broken = []string{"a"}
+		r.wantPath(t, "b")
+		r.broken = []string{"a", "b"}
+		r.wantPath(t, errOff.Error())
+		if got := r.RelayStatus().Failures; got != 1+relayAttempts {
+			t.Errorf("%d failed relays", got)
+		}
+		r.broken = nil
+		time.Sleep(refusalPenalty)
+		r.wantPath(t, "a")
+		r.peers.members = nil
+		time.Sleep(routeInterval)
+		r.wantPath(t, errOff.Error())
+		r.setCutOff(false)
+		r.wantPath(t, "direct")
+	})
+}
+
+func TestRelayOutlastsAFlappingPath(t *testing.T) {
+	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+		r.setCutOff(true)
+		relayed := r.wantPath(t, "a")
+		time.Sleep(maxHoldDown)
+		for second := range 60 {
+			r.setCutOff(second%10 >= 7)
+			time.Sleep(time.Second)
+			r.wantPath(t, "a")
+		}
+		r.setCutOff(false)
+		for range (maxHoldDown + 2*monitoredBackoff) / time.Second {
+			time.Sleep(time.Second)
+			r.RelayStatus()
+		}
+		if s := r.RelayStatus(); !s.Since.IsZero() || !relayed.Drained() {
+			t.Errorf("the relay has not ended without clients: %+v", s)
+		}
+		r.wantPath(t, "direct")
+	})
+}
+
+func TestRelayHonorsDrainsAndLimits(t *testing.T) {
+	withRelays(t, 2, Options{Maximum: 1}, func(t *testing.T, r *relayRig) {
+		r.Backends()[0].SetDrained(true)
+		if got := r.Reachable(); len(got) != 1 || got[0].Backend.Index != 1 {
+			t.Errorf("a drained backend is offered: %v", got)
+		}
+		r.setCutOff(true)
+		e := r.wantPath(t, "a")
+		if e.Backend.Index != 1 || len(r.Reachable()) > 0 {
+			t.Errorf("backend %d is used, and %v are offered", e.Backend.Index, r.Reachable())
+		}
+		occupant := r.NewLease(Request{})
+		occupant.AcquireAt(e)
+		r.wantPath(t, ErrBusy.Error())
+		r.Backends()[1].SetDrained(true)
+		r.wantPath(t, ErrDrained.Error())
+	})
+}
+
+func TestRelayServesANameThatDoesNotResolve(t *testing.T) {
+	p := New([]*Backend{{URI: "name", Addrs: func() []netip.AddrPort { return nil }}}, Options{}, discard)
+	defer p.Stop()
+	p.SetPeers(&fakePeers{members: []string{"a"}})
+	if l := p.NewLease(Request{}); l.Acquire() != nil || !l.Endpoint().IsRelayed() {
+		t.Errorf("got %v", l.Err())
+	}
+}
+
+func TestRelayDoesNotRepeatAHandshake(t *testing.T) {
+	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+		for _, path := range []string{"direct", "relayed"} {
+			l := r.NewLease(Request{})
+			if err := l.Acquire(); err != nil || l.Endpoint().IsRelayed() != (path == "relayed") {
+				t.Fatalf("%s: %v", path, err)
+			}
+			r.setCutOff(true)
+			l.FailHandshake(io.ErrUnexpectedEOF)
+			synctest.Wait() // the probe fails too
+			if err := l.Acquire(); !errors.Is(err, io.ErrUnexpectedEOF) {
+				t.Errorf("after a %s handshake: got %v", path, err)
+			}
+		}
+	})
+}

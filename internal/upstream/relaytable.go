@@ -1,0 +1,158 @@
+package upstream
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// routeInterval is how long a list of relayed endpoints is used.
+	routeInterval = 100 * time.Millisecond
+	// How long other routes are preferred to one that has failed.
+	refusalPenalty = time.Second
+	timeoutPenalty = 10 * time.Second
+	// maxHoldDown bounds the hold-down: the direct path has to work for as long as it has been bypassed before it gets
+	// clients again, so one that flaps gets none.
+	maxHoldDown = 10 * time.Second
+)
+
+// A relayTable holds the relayed endpoints of a service. It is empty unless the pool is cut off or in its hold-down.
+type relayTable struct {
+	engaged atomic.Bool               // the pool is cut off, or in its hold-down
+	since   atomic.Pointer[time.Time] // of the first relayed connection meanwhile
+	list    atomic.Pointer[relayList] // nil if it is outdated
+
+	connections, failures, retirements atomic.Uint64
+
+	mu        sync.Mutex // held to replace list; guards what follows
+	endpoints map[routeKey]*Endpoint
+	recovered time.Time // when the hold-down began
+}
+
+type routeKey struct {
+	backend *BackendState
+	addr    netip.AddrPort
+	member  string
+}
+
+// A relayList has the best relayed endpoint for each address. It is immutable.
+type relayList struct {
+	pool *Pool
+	resolution
+}
+
+// A relayState is what only a relayed endpoint has.
+type relayState struct {
+	Route
+	retired    atomic.Bool // it has left the table, so its connections are not reused
+	penaltyEnd time.Time   // guarded by relayTable.mu
+}
+
+// A RelayStatus describes the relays of a service.
+type RelayStatus struct {
+	Since   time.Time // zero unless clients are being served through other members
+	Members []string  // to which new connections go
+
+	Connections, Failures uint64 // in total
+	Retirements           uint64 // when it rises, there may be idle connections to endpoints that are [Endpoint.Drained]
+}
+
+// RelayStatus updates and describes the relays. Calling it about once a second ends them even if no client comes.
+func (p *Pool) RelayStatus() (s RelayStatus) {
+	t := &p.relays
+	if p.peers != nil && (t.engaged.Load() || p.isCutOff()) {
+		for _, e := range p.relayedEndpoints().endpoints {
+			s.Members = append(s.Members, e.relay.Member)
+		}
+		slices.Sort(s.Members)
+		s.Members = slices.Compact(s.Members)
+	}
+	if since := t.since.Load(); since != nil && len(s.Members) > 0 {
+		s.Since = *since
+	}
+	s.Connections, s.Failures, s.Retirements = t.connections.Load(), t.failures.Load(), t.retirements.Load()
+	return s
+}
+
+func (p *Pool) isRelayEngaged() bool { return p.peers != nil && p.relays.engaged.Load() }
+
+func (p *Pool) relayedEndpoints() *resolution {
+	t := &p.relays
+	if l := t.list.Load(); l != nil && l.pool == p && t.engaged.Load() && time.Since(l.at) < routeInterval {
+		return &l.resolution
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !p.IsActive() {
+		return new(resolution)
+	}
+	l, previous := &relayList{pool: p, resolution: resolution{at: time.Now()}}, t.endpoints
+	t.endpoints = make(map[routeKey]*Endpoint)
+	if t.engage(p.isCutOff(), l.at) {
+		for _, b := range p.backends {
+			l.endpoints = append(l.endpoints, t.addRoutes(b, previous, l.at)...)
+		}
+	}
+	for key, e := range previous {
+		if t.endpoints[key] == nil {
+			e.relay.retired.Store(true)
+			t.retirements.Add(1)
+		}
+	}
+	if len(l.endpoints) == 0 {
+		t.since.Store(nil)
+	}
+	l.candidates = l.endpoints
+	t.list.Store(l)
+	return &l.resolution
+}
+
+// engage updates and returns t.engaged. Held lock: mu.
+func (t *relayTable) engage(cutOff bool, now time.Time) bool {
+	engaged := cutOff
+	if since := t.since.Load(); cutOff || since == nil {
+		t.recovered = time.Time{}
+	} else {
+		if t.recovered.IsZero() {
+			t.recovered = now
+		}
+		engaged = now.Sub(t.recovered) < min(t.recovered.Sub(*since), maxHoldDown)
+	}
+	t.engaged.Store(engaged)
+	return engaged
+}
+
+// addRoutes adds the relayed endpoints of b, and returns the best for each address: the first without a penalty, or the
+// one whose penalty ends first. Held lock: mu.
+func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now time.Time) (best []*Endpoint) {
+	for _, r := range b.pool.peers.Routes(b) {
+		key := routeKey{b.BackendState, r.Addr, r.Member}
+		e := previous[key]
+		if e == nil {
+			e = newEndpoint(b, r.Addr, &b.pool.unlisted)
+			e.relay = &relayState{Route: r}
+		} else if e.Backend != b {
+			e = &Endpoint{Backend: b, Addr: r.Addr, endpointState: e.endpointState}
+		}
+		t.endpoints[key] = e
+		e.down.Store(now.Before(e.relay.penaltyEnd))
+		switch last := len(best) - 1; {
+		case last < 0 || best[last].Addr != r.Addr:
+			best = append(best, e)
+		case best[last].down.Load() && e.relay.penaltyEnd.Before(best[last].relay.penaltyEnd):
+			best[last] = e
+		}
+	}
+	return best
+}
+
+// penalize marks a relayed endpoint down for a while. It has no probe: the other member checks the backend.
+func (t *relayTable) penalize(e *Endpoint, penalty time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e.relay.penaltyEnd = time.Now().Add(penalty)
+	t.list.Store(nil)
+}
