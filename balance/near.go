@@ -1,6 +1,9 @@
 package balance
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // PickNear is Pick for a client whose traffic passes through this member
 // whatever the target. One that is served elsewhere costs a tunnel: this member
@@ -59,6 +62,30 @@ func (d *Directory) Surplus() int {
 		}
 	}
 	return most
+}
+
+// hasDraining reports whether a member of p is draining.
+func (p *pool) hasDraining() bool {
+	return slices.ContainsFunc(p.all, func(r ranked) bool { return r.standing == MemberDraining })
+}
+
+// DefersMove reports whether a client that still has its old connection should try again, in the hope of reaching another
+// member: rebalancing is on, this member has more than its share, and the policy would keep the client here all the same.
+// While a member drains, moves cannot wait.
+func (d *Directory) DefersMove(q *Query) bool {
+	t := d.table.Load()
+	g := t.group(q)
+	if q.Policy != Local || !d.even.Load() || g == nil || g.standing != Active || t.pools[q.Balancer].hasDraining() {
+		return false
+	}
+	own, sum, least := 0, 0, math.MaxInt32
+	for _, t := range g.targets {
+		conns := int(t.load.conns.Load())
+		if sum, least = sum+conns, min(least, conns); t.Local {
+			own = conns
+		}
+	}
+	return own*len(g.targets) > sum && own > least+max(1, least/8)
 }
 
 func (g *group) surplus() int {

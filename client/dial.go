@@ -44,6 +44,7 @@ type dialer struct {
 	returned bool         // from a member that did not take us, since the last connection
 	stays    bool         // at the original URI: we ask for no redirect
 	mover    string       // by which a Client may be asked to move; "" for a single Conn
+	canDefer bool         // the attempt is for a move that can wait
 	late     int          // attempts since then that ended without an answer in time
 	cursor   cursor       // of a Client in a feed
 	sessions sessionCache

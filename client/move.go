@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -19,6 +21,9 @@ const (
 	feedWithin = 10 * time.Second // the new one has so long to say whether it resumes a feed
 	moveCheck  = 50 * time.Millisecond
 )
+
+// maxDeferrals is how many attempts of a move a member may turn down because it has more than its share of clients.
+const maxDeferrals = 10
 
 // A line is what a [Client] is connected by. While it moves, that is several connections: first
 // conn and its successor, then conn and its predecessors.
@@ -186,8 +191,10 @@ func (l *line) search(ctx context.Context) {
 	go func() {
 		defer close(found)
 		wait := retrier{Retry: l.c.d.o.Retry, rand: l.c.d.o.Rand}
-		for ctx.Err() == nil {
+		for deferrals := maxDeferrals; ctx.Err() == nil; deferrals-- {
+			l.c.d.canDefer = deferrals > 0
 			conn, err := l.c.d.dial(ctx)
+			l.c.d.canDefer = false
 			if err == nil {
 				found <- conn
 				return
@@ -195,9 +202,18 @@ func (l *line) search(ctx context.Context) {
 			if l.c.d.final(err) {
 				return
 			}
+			if deferrals > 0 && isUnavailable(err) {
+				wait.n = 0 // no backoff, because a drain may follow
+			}
 			sleep(ctx, wait.next(err))
 		}
 	}()
+}
+
+// isUnavailable reports whether err is how a balancer defers a move.
+func isUnavailable(err error) bool {
+	var status *StatusError
+	return errors.Is(err, ErrNoMember) || errors.As(err, &status) && status.Code == http.StatusServiceUnavailable
 }
 
 // change puts next into use. To the application that is the end of a connection and the

@@ -22,7 +22,7 @@ const maxAnswer = 64 << 10
 // followHeader tells a balancer that its redirects are followed, and that the
 // client comes back to the balancer when the member is lost. "optional" lets the
 // balancer serve the client itself, which saves a handshake. "followed" tells the
-// member that the client came by a redirect.
+// member that the client came by a redirect. "moving" lets a crowded member defer a move.
 const followHeader = "Kz-Redirect"
 
 // memberHeader names the member when a balancer serves the client itself instead of redirecting it.
@@ -103,6 +103,8 @@ func (d *dialer) handshake(u *url.URL) (*wsproto.Handshake, error) {
 		says := "follow, optional"
 		if u.Host != d.origin.Host || u.Path != d.origin.Path {
 			says += ", followed"
+		} else if d.canDefer {
+			says += ", moving"
 		}
 		h.Headers = append(h.Headers, http1.Field{Name: []byte(followHeader), Value: []byte(says)})
 	}

@@ -65,6 +65,9 @@ const LAST_WORDS = 1000; // the old one is heard for at least so long after the 
 const FEED_WITHIN = 10000; // the new one has so long to say whether it resumes a feed
 const MOVE_CHECK = 50;
 
+// How many attempts of a move a member may turn down because it has more than its share of clients.
+const MAX_DEFERRALS = 10;
+
 const CLOSING = 3000; // ms; how long a server may take for its last answers after close()
 const CLOSE_EVENT = 50; // ms; a close event that has not followed an error by then will not come
 
@@ -138,6 +141,7 @@ export class ReconnectingWebSocket extends EventTarget {
   #marks; // of this connection
   #retired = new Map(); // sockets that we have moved from and still read, with the timers that close them
   #moveTimer = null;
+  #deferrals = 0; // that are left, if this client is the #next of another
   #farewell = null; // tells of the end after close(), at the latest when called
   #cookies = new Cookies();
 
@@ -421,6 +425,7 @@ export class ReconnectingWebSocket extends EventTarget {
     if (this.#o.resume) wishes.push(`.kresume=${this.#word}`);
     if (this.#o.moves) wishes.push(`.kmove=${this.#word}`);
     if (this.#o.moves && redirected) wishes.push('.kback=Y'); // we return to the original URI
+    else if (this.#deferrals > 0) wishes.push('.kback=M');
     url.href += wishes.length > 0 ? (url.query ? '&' : '?') + wishes.join('&') : '';
     return url;
   }
@@ -437,6 +442,7 @@ export class ReconnectingWebSocket extends EventTarget {
       if (this.#place.said) this.#rest(began);
     };
     next.#place = this.#place;
+    next.#deferrals = MAX_DEFERRALS;
     next.onclose = (e) => { if (!e.willReconnect && this.#next === next) this.#next = null; };
     next.#origin = this.#origin;
     next.#word = this.#word;
@@ -613,6 +619,7 @@ export class ReconnectingWebSocket extends EventTarget {
     if (!this.#again({ code, reason, willReconnect: !final, moved: false })) return this.#finish(code, reason);
     this.#next?.close();
     this.#drop();
+    if (this.#deferrals-- > 0 && code === 1013) this.#retries = 0; // no backoff, because a drain may follow
     const first = this.#retries === 0 && code === 1006;
     const bound = first ? this.#o.lossDelay : Math.min(this.#o.maxDelay, this.#o.baseDelay * 2 ** this.#retries);
     const delay = this.#minWait + this.#clock.random() * bound;

@@ -218,6 +218,12 @@ const redirectHeader = "Kz-Redirect"
 // Follows reports whether the client of r may be redirected.
 func Follows(r *http1.Request) bool { return r.HasToken(redirectHeader, "follow") }
 
+// CanDeferMove reports whether the client of r is moving, and would try again while it keeps its old connection.
+func CanDeferMove(r *http1.Request) bool {
+	back, _ := r.QueryParam(".kback") // a page in a browser sends no header
+	return string(back) == "M" || r.HasToken(redirectHeader, "moving")
+}
+
 // IsRedirectOptional reports whether a client that follows also accepts a 101 in place of its redirect. It has to say so,
 // because scripts send "follow" only to read the Location. Those written for release 1.2.0 add "always".
 func IsRedirectOptional(r *http1.Request) bool {

@@ -67,6 +67,7 @@ const REST_WITHIN = 1e3;
 const LAST_WORDS = 1e3;
 const FEED_WITHIN = 1e4;
 const MOVE_CHECK = 50;
+const MAX_DEFERRALS = 10;
 const CLOSING = 3e3;
 const CLOSE_EVENT = 50;
 const MESSAGE_COST = 16;
@@ -160,6 +161,8 @@ class ReconnectingWebSocket extends EventTarget {
   #retired = /* @__PURE__ */ new Map();
   // sockets that we have moved from and still read, with the timers that close them
   #moveTimer = null;
+  #deferrals = 0;
+  // that are left, if this client is the #next of another
   #farewell = null;
   // tells of the end after close(), at the latest when called
   #cookies = new Cookies();
@@ -433,6 +436,7 @@ class ReconnectingWebSocket extends EventTarget {
     if (this.#o.resume) wishes.push(`.kresume=${this.#word}`);
     if (this.#o.moves) wishes.push(`.kmove=${this.#word}`);
     if (this.#o.moves && redirected) wishes.push(".kback=Y");
+    else if (this.#deferrals > 0) wishes.push(".kback=M");
     url.href += wishes.length > 0 ? (url.query ? "&" : "?") + wishes.join("&") : "";
     return url;
   }
@@ -451,6 +455,7 @@ class ReconnectingWebSocket extends EventTarget {
       if (this.#place.said) this.#rest(began);
     };
     next.#place = this.#place;
+    next.#deferrals = MAX_DEFERRALS;
     next.onclose = (e) => {
       if (!e.willReconnect && this.#next === next) this.#next = null;
     };
@@ -615,6 +620,7 @@ class ReconnectingWebSocket extends EventTarget {
     if (!this.#again({ code, reason, willReconnect: !final, moved: false })) return this.#finish(code, reason);
     this.#next?.close();
     this.#drop();
+    if (this.#deferrals-- > 0 && code === 1013) this.#retries = 0;
     const first = this.#retries === 0 && code === 1006;
     const bound = first ? this.#o.lossDelay : Math.min(this.#o.maxDelay, this.#o.baseDelay * 2 ** this.#retries);
     const delay = this.#minWait + this.#clock.random() * bound;

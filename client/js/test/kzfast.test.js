@@ -507,6 +507,23 @@ async function members(t) {
   return m;
 }
 
+test('a move is deferred ten times at most, and the client keeps its connection', async (t) => {
+  const s = await startServer(t);
+  let deferred = 0;
+  s.handlers['/b'] = (ws, req) => {
+    if (req.url.includes('.kback=M')) {
+      deferred++;
+      return ws.send(R(''));
+    }
+    ws.send(N);
+    if (s.requests.length === 1) ws.send('\uf0ffM' + /[.]kmove=(\w+)/.exec(req.url)[1]);
+  };
+  const client = new ReconnectingWebSocket(s.base + '/b', { WebSocket, baseDelay: 20 });
+  t.after(() => client.close());
+  const end = await new Promise((done) => { client.onclose = done; });
+  assert.deepEqual([end.moved, deferred], [true, 10]);
+});
+
 test('moves without a gap: every message is answered once, in order', async (t) => {
   const m = await members(t);
   const story = [];

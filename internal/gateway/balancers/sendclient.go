@@ -27,6 +27,10 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 		b.refuse(sq, front.NoRoom, http.StatusServiceUnavailable)
 		return
 	}
+	if !sq.Admitted && b.policy == balance.Local && front.CanDeferMove(sq.Request) && b.all.Table.DefersMove(&q) { // no refusal to report
+		a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], front.ActionNone, http.StatusServiceUnavailable
+		return
+	}
 	avoids := b.newcomers(sq)
 	q.Avoid = append(slices.Clip(q.Avoid), avoids...)
 	t := b.choose(&q, sq, a, stays)
