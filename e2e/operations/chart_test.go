@@ -157,6 +157,30 @@ func TestWithHelmChartScalesDownAsFastAsPodsDrain(t *testing.T) {
 	}
 }
 
+func TestWithHelmChartLetsCallsFinish(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{
+		"gateway=null": "finish", "image.tag=1.10.0": "finish", `gateway.drain\.mode=gradual`: "gradual", "image.tag=1.3.0": "",
+	} {
+		config, got := rendered[core.ConfigMap](t, "configmap.yaml", "--set", set).Data["member.xml"], ""
+		for _, match := range regexp.MustCompile(`<kz:drain.mode>(\w+)`).FindAllStringSubmatch(config, -1) {
+			got += match[1]
+		}
+		if got != want {
+			t.Errorf("--set %s: kz:drain.mode is %q, want %q", set, got, want)
+		}
+	}
+}
+
+func TestWithHelmChartSelectsDefaults(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string][]core.EnvVar{"replicas=3": nil, "defaults=1.4": {{Name: "KZFAST_DEFAULTS", Value: "1.4"}}} {
+		if got := rendered[apps.StatefulSet](t, "statefulset.yaml", "--set", set).Spec.Template.Spec.Containers[0].Env[1:]; !slices.Equal(got, want) {
+			t.Errorf("--set %s: the environment has %v, want %v", set, got, want)
+		}
+	}
+}
+
 // These values need a Gateway or a metrics adapter, which the cluster of TestWithKubernetes lacks.
 func TestWithHelmChartTakesTheValuesOfTheManual(t *testing.T) {
 	t.Parallel()

@@ -24,6 +24,9 @@ files: {}
 # A complete configuration that replaces the generated one: --set-file config=member.xml. See docs/kubernetes.md.
 config: ""
 
+# The version of the defaults, in quotes: "1.4" is recommended. Empty keeps those of 1.3. A change replaces the pods.
+defaults: ""
+
 # Accept options for all services, such as ws.inactivity.timeout or kz:trusted.proxies.
 acceptOptions:
   ws.inactivity.timeout: 60s
@@ -31,6 +34,7 @@ acceptOptions:
 # The kz:gateway settings of docs/reference/configuration.md, without the prefix kz:.
 gateway:
   drain.linger: 5s # time for load balancers to notice a terminating pod
+  # drain.mode: gradual # closes WebSockets from the start of a drain; the chart sets finish
   rebalance.rate: 50 # clients per second that move to new pods
 
 tls:
@@ -61,7 +65,7 @@ httpRoute:
   timeouts: {} # {request: 0s} if the Gateway ends event streams or long polls
   annotations: {}
 
-# Seconds that a terminating pod has to move its clients to other pods.
+# Seconds that a terminating pod has to move its clients and let their calls finish. An endless WebSocket makes it take them all.
 drainSeconds: 120
 
 # The cluster key. Without a secret name, it is generated once and kept across upgrades. Tools that only render the chart, such as Argo CD, need your own secret with "cluster.key".
