@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// CheckPublicNames compares where the names of the balancers lead with the members. A name that leads to
+// CheckPublicNames compares where the public names lead with the members. A name that leads to
 // none of them is that of a load balancer in front, or of an address that members take turns to have.
 func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 	if m.Joined == nil {
@@ -24,9 +24,9 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 	}
 	others := m.addressesOfOthers(ctx)
 	seen := make(map[string]bool)
-	for _, a := range balancerAccepts(m.Config.Services) {
+	for _, a := range publicAccepts(m.Config) {
 		host, bind := a.URI.Host, a.Bind
-		if _, literal := a.URI.Addr(); literal || host == "localhost" || a.URI.Iface != "" || bind.Pipe != "" || seen[host+bind.Socket()] {
+		if _, literal := a.URI.Addr(); literal || host == "localhost" || host == "" || strings.Contains(host, "*") || a.URI.Iface != "" || bind.Pipe != "" || seen[host+bind.Socket()] {
 			continue
 		}
 		seen[host+bind.Socket()] = true
@@ -51,10 +51,11 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 	return list
 }
 
-// balancerAccepts are where clients come who are sent to a member.
-func balancerAccepts(services []*conf.Service) (list []*conf.Accept) {
-	for _, s := range services {
-		if s.Type == "balancer" && s.Tolerated == "" {
+// publicAccepts are where clients come first: those of the balancers, or without one those of all services.
+func publicAccepts(c *conf.Config) (list []*conf.Accept) {
+	all := !UsesBalancer(c)
+	for _, s := range c.Services {
+		if (all || s.Type == "balancer") && s.Tolerated == "" {
 			list = append(list, s.Accepts...)
 		}
 	}
