@@ -65,6 +65,8 @@ type record struct {
 	state    state
 	advert   []byte // aliases raw
 	raw      []byte
+
+	attachment []byte // see [Cluster.Attach]
 }
 
 var errRecord = errors.New("malformed record")
@@ -96,7 +98,7 @@ func parseRecord(b []byte) (*record, error) {
 	if _, ok := parseName(name); !ok || h.Stamp.Epoch > maxEpoch {
 		return nil, fmt.Errorf("%w: member %q, epoch %d", errRecord, name, h.Stamp.Epoch)
 	}
-	return &record{name: name, instance: h.Instance, stamp: h.Stamp, state: h.State, advert: rest[:size:size], raw: b}, nil
+	return &record{name: name, instance: h.Instance, stamp: h.Stamp, state: h.State, advert: rest[:size:size], raw: b, attachment: attachmentIn(rest[size:])}, nil
 }
 
 // replaces decides between two records of one name. Two with one stamp come from

@@ -60,6 +60,8 @@ type registry struct {
 	slots   map[string]*slot
 	bytes   int
 
+	attachment []byte // of our own record
+
 	deafUntil time.Time // we do not read what others send, so their silence means nothing
 
 	updates     tally
@@ -76,7 +78,7 @@ func (r *registry) name() string { return r.own.name }
 
 // set makes a new own record.
 func (r *registry) set(at stamp, st state, advert []byte) {
-	r.own = newRecord(nameOf(r.self.Addr), r.self.Instance, at, st, advert)
+	r.own = newRecord(nameOf(r.self.Addr), r.self.Instance, at, st, advert).withAttachment(r.attachment)
 	r.self.Epoch, r.self.Started = at.Epoch, time.UnixMilli(int64(at.Epoch))
 	r.ownMeta.stamp = at
 }

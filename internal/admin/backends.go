@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
@@ -29,7 +31,7 @@ func (s steering) drainBackEnd(r *http.Request) (any, error) {
 		return nil, err
 	}
 	req.BackEnd = s.o.Steering.BackEnd(req.BackEnd)
-	self, others, err := s.usersOf(r, req.BackEnd, req.Service)
+	users, err := s.usersOf(r, req.BackEnd, req.Service, false)
 	if err != nil {
 		return nil, err
 	}
@@ -37,9 +39,14 @@ func (s steering) drainBackEnd(r *http.Request) (any, error) {
 	if deadline > 0 {
 		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
 	}
-	return s.changeOn(r, self, others, req, what, func() (api.Done, error) {
+	replies := s.changeEach(r, users.self, users.others, req, what, func() (api.Done, error) {
 		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, BackEnd: req.BackEnd}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
 	})
+	// Only the member that the operator has asked knows that none has refused.
+	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
+		s.o.Drains.ShareDrain(req.BackEnd, req.Service, deadline)
+	}
+	return sum(append(replies, users.outdated...))
 }
 
 // undrainBackEnd reverses drainBackEnd, on the same members.
@@ -52,11 +59,11 @@ func (s steering) undrainBackEnd(r *http.Request) (any, error) {
 		return nil, err
 	}
 	req.BackEnd = s.o.Steering.BackEnd(req.BackEnd)
-	self, others, err := s.usersOf(r, req.BackEnd, req.Service)
+	users, err := s.usersOf(r, req.BackEnd, req.Service, true)
 	if err != nil {
 		return nil, err
 	}
-	return s.changeOn(r, self, others, req, "undrain back end "+req.BackEnd, func() (api.Done, error) {
+	replies := s.changeEach(r, users.self, users.others, req, "undrain back end "+req.BackEnd, func() (api.Done, error) {
 		down, err := s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
 		done := api.Done{Text: req.BackEnd + " gets clients again", BackEnd: req.BackEnd, Down: down != ""}
 		if done.Down {
@@ -64,39 +71,87 @@ func (s steering) undrainBackEnd(r *http.Request) (any, error) {
 		}
 		return done, err
 	})
+	// Every member shares it, because the operator may have asked one of a release that does not.
+	if s.isShared(r, req.BackEnd) && slices.ContainsFunc(replies, succeeded) {
+		s.o.Drains.ShareUndrain(req.BackEnd, req.Service)
+	}
+	return sum(replies)
 }
 
-// usersOf returns the members on which any service, or the given one, uses a back end.
-func (s steering) usersOf(r *http.Request, uri, service string) (self bool, others []api.Member, err error) {
-	self, others, err = s.scope(r, "all")
+// isShared reports whether a request is meant for the whole cluster, future members included.
+func (s steering) isShared(r *http.Request, uri string) bool {
+	member := r.URL.Query().Get("member")
+	return s.o.Drains != nil && (member == "all" || member == "" && !isHostLocal(uri))
+}
+
+func succeeded(a reply[api.Done]) bool { return a.err == nil }
+
+// isAgreed reports whether a member has made a change, and none has refused it.
+func isAgreed(replies []reply[api.Done]) bool {
+	return slices.ContainsFunc(replies, succeeded) && !slices.ContainsFunc(replies, func(a reply[api.Done]) bool {
+		p, ok := errors.AsType[*api.Problem](a.err)
+		return ok && p.Status == http.StatusConflict
+	})
+}
+
+// backEndUsers are the members that use a backend.
+type backEndUsers struct {
+	self     bool
+	others   []api.Member
+	outdated []reply[api.Done] // for those that have the name of an address, but list no addresses
+}
+
+var errNoAddresses = errors.New("its release cannot drain a single address: upgrade it first")
+
+// usersOf returns the members on which any service, or the given one, uses a backend or an address. With orGone, this
+// member also counts for a drained address that has left the DNS.
+func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (users backEndUsers, err error) {
+	self, others, err := s.scope(r, "all")
 	if err != nil {
-		return false, nil, err
+		return users, err
 	}
 	if r.URL.Query().Get("member") == "" && isHostLocal(uri) {
 		others = s.onThisHost(r.Context(), others)
 	}
 	var known []string
-	found := false
+	found := make(map[[2]string]bool) // by service and backend
 	uses := func(list []api.Service) (one bool) {
 		for _, v := range list {
 			for _, b := range v.BackEnds {
-				one = one || b.URI == uri && (service == "" || service == v.Name)
-				known = append(known, b.URI+" of "+v.Name)
+				if _, ok := b.Find(uri); ok && (service == "" || service == v.Name) {
+					one, found[[2]string{v.Name, b.URI}] = true, true
+				}
+				for _, a := range b.Rows() {
+					known = append(known, a.URI+" of "+v.Name)
+				}
 			}
 		}
-		found = found || one
 		return one
 	}
-	self = self && uses(s.o.Services.Services())
-	var users []api.Member
-	for i, a := range ask[api.List[api.Service]](r.Context(), s.others, others, question{method: http.MethodGet, path: pathOf("services")}) {
+	users.self = self && (uses(s.o.Services.Services()) || orGone && s.o.Drains != nil && s.o.Drains.WasDrained(uri))
+	replies := ask[api.List[api.Service]](r.Context(), s.others, others, question{method: http.MethodGet, path: pathOf("services")})
+	for i, a := range replies {
 		if uses(a.value.Items) || a.err != nil { // an unreachable member is included, so that it is reported as missing
-			users = append(users, others[i])
+			users.others = append(users.others, others[i])
 		}
 	}
-	if found {
-		return self, users, nil
+	if len(found) == 0 && !users.self {
+		return users, unknownBackEnd(uri, service, known)
 	}
+	hidesAddresses := func(v api.Service) bool {
+		return slices.ContainsFunc(v.BackEnds, func(b api.Target) bool {
+			return found[[2]string{v.Name, b.URI}] && b.URI != uri && len(b.Addresses) == 0 && b.State != "down"
+		})
+	}
+	for _, a := range replies {
+		if slices.ContainsFunc(a.value.Items, hidesAddresses) {
+			users.outdated = append(users.outdated, reply[api.Done]{member: a.member, err: errNoAddresses})
+		}
+	}
+	return users, nil
+}
+
+func unknownBackEnd(uri, service string, known []string) error {
 	p := &api.Problem{Status: http.StatusNotFound, Title: "no service has the backend " + uri, Detail: "no service has a backend"}
 	if service != "" {
 		p.Title = "service " + service + " has no backend " + uri
@@ -105,7 +160,7 @@ func (s steering) usersOf(r *http.Request, uri, service string) (self bool, othe
 		slices.Sort(known)
 		p.Detail = "there are " + strings.Join(slices.Compact(known), ", ")
 	}
-	return false, nil, p
+	return p
 }
 
 // isHostLocal reports whether a URI refers to a different back end on each host.

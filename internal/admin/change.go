@@ -32,13 +32,16 @@ func conflict(err error) error {
 // changeOn has a change done by the members that it concerns. It fails when none of them
 // has done it.
 func (s *others) changeOn(r *http.Request, self bool, others []api.Member, body any, what string, do func() (api.Done, error)) (any, error) {
-	var replies []reply[api.Done]
+	return sum(s.changeEach(r, self, others, body, what, do))
+}
+
+// changeEach is changeOn with the reply of each member.
+func (s *others) changeEach(r *http.Request, self bool, others []api.Member, body any, what string, do func() (api.Done, error)) (replies []reply[api.Done]) {
 	if self {
 		done, err := s.change(r, what, do)
 		replies = append(replies, reply[api.Done]{s.o.Members.Self().ID, done, err})
 	}
-	replies = append(replies, ask[api.Done](r.Context(), s, others, asked(r, body))...)
-	return sum(replies)
+	return append(replies, ask[api.Done](r.Context(), s, others, asked(r, body))...)
 }
 
 // sum joins what members have done.

@@ -27,6 +27,7 @@ type Options struct {
 	Tunnels  Tunnels
 	Settings Settings
 	Steering Steering
+	Drains   Drains // nil: backend drains are not shared
 	Reloads  Reloads
 	Levels   Levels
 	Log      Log
@@ -93,6 +94,15 @@ func AllClients(uint32) bool { return true }
 type Settings interface {
 	Configuration() api.Configuration
 	Certificates() []api.Certificate
+}
+
+// Drains keeps the backend drains of the cluster.
+type Drains interface {
+	// ShareDrain and ShareUndrain pass a change on to the members that are cut off or start later.
+	ShareDrain(uri, service string, deadline time.Duration)
+	ShareUndrain(uri, service string)
+	// WasDrained reports whether uri is an address that was drained lately, and that no service has any more.
+	WasDrained(uri string) bool
 }
 
 // Steering changes what this member does.

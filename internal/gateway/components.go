@@ -97,8 +97,8 @@ func components() []component {
 		Restore:  func(g *Gateway, s *wholeState) { g.services.restoreHealth(s.Steering.Down) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.BackEnds = g.drain.snapshotBackEnds() },
-		Restore:  func(g *Gateway, s *wholeState) { g.drain.restoreBackEnds(s.Steering.BackEnds) },
+		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Orders, s.Steering.BackEnds = g.backendDrains.Snapshot() },
+		Restore:  func(g *Gateway, s *wholeState) { g.backendDrains.Restore(s.Steering.Orders, s.Steering.BackEnds) },
 	}, {
 		stage: beforeClients, Snapshot: snapshotAdvert, Restore: restoreAdvert,
 	}, {
@@ -108,10 +108,7 @@ func components() []component {
 	}, {
 		stage:    afterClients,
 		Snapshot: func(g *Gateway, s *wholeState) { s.Steering.Drain = g.drain.snapshot() },
-		Restore: func(g *Gateway, s *wholeState) {
-			g.drain.restore(s.Steering.Drain)
-			g.drain.restoreEvictions(s.Steering.BackEnds)
-		},
+		Restore:  func(g *Gateway, s *wholeState) { g.drain.restore(s.Steering.Drain) },
 	}}
 }
 

@@ -22,7 +22,6 @@ type drain struct {
 	log         *slog.Logger
 	pausing     pausing
 	portsClosed atomic.Bool // written under availability
-	emptying    emptying
 }
 
 func (d *drain) running() *Gateway { return d.current.Load() }

@@ -101,7 +101,7 @@ func TestClientsStayAtABackEndTakenBack(t *testing.T) {
 	if _, err := g.steering().UndrainBackEnd(one, ""); err != nil {
 		t.Fatal(err)
 	}
-	if left := g.drain.snapshotBackEnds(); len(left) > 0 || g.backEndsOf()[0].Sessions != 1 {
+	if _, left := g.backendDrains.Snapshot(); len(left) > 0 || g.backEndsOf()[0].Sessions != 1 {
 		t.Errorf("still drained: %+v; there are %+v", left, g.backEndsOf())
 	}
 }

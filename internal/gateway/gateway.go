@@ -129,6 +129,7 @@ func (g *Gateway) activate() {
 			r.Activate()
 		}
 	}
+	g.backendDrains.Configure(g.services.drainable(), g.services.newName)
 	g.members.Activate(g.services.offers)
 	g.balancers.Activate()
 }
@@ -239,7 +240,7 @@ func (g builder) buildSubjects() (err error) {
 		past = g.before.Member
 	}
 	if g.members, err = members.New(members.Options{
-		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyTunnels, Heard: g.logins.Clients.HandleEvent, Remedy: g.remedy,
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyTunnels, Heard: g.handleEvent, Remedy: g.remedy,
 		Moved: g.moved, Past: past, Lifetime: g.lifetime, Scope: g.scope,
 	}, g.given.Version); err != nil {
 		return err
@@ -278,6 +279,11 @@ func (g builder) buildSubjects() (err error) {
 		Newcomers: g.members.Newcomers, Scope: g.scope,
 	})
 	return err
+}
+
+func (g builder) handleEvent(e cluster.Event) {
+	g.logins.Clients.HandleEvent(e)
+	g.backendDrains.HandleEvent(e)
 }
 
 // full reports that there is no room for a client that needs a tunnel to another member.

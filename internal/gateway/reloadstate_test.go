@@ -152,7 +152,7 @@ func TestStateOfRemovedServicesAndBackendsIsFreed(t *testing.T) {
 				t.Fatal(err)
 			}
 			response.Body.Close()
-			for b := range g.services.eachBackEnd {
+			for _, b := range g.services.drainable() {
 				states = append(states, weak.Make(b.BackendState))
 			}
 			n++

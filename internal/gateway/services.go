@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
@@ -54,6 +55,28 @@ func (l *services) formerly(name string) *service {
 		return s
 	}
 	return l.byName[name] // a snapshot describes only the services that have routes
+}
+
+// newName returns the name of the service that formerly finds, or "".
+func (l *services) newName(name string) string {
+	if s := l.formerly(name); s != nil {
+		return s.conf.Name
+	}
+	return ""
+}
+
+// drainable returns the backends that an operator can take out of rotation: those of proxy and http.proxy.
+func (l *services) drainable() (list []backenddrain.Backend) {
+	for _, s := range l.list {
+		run, ok := s.run.(interface{ CloseIdle() })
+		if !ok {
+			continue
+		}
+		for _, b := range s.backEnds.List {
+			list = append(list, backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, ListedAs: b.ListedAs(), AddressURI: b.AddressURI, CloseIdle: run.CloseIdle})
+		}
+	}
+	return list
 }
 
 // closeOf ends the conversations that a service has now.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/returns"
@@ -27,15 +28,16 @@ type shared struct {
 
 	// registry has the counters and the health of all that is configured: services, backends, accept URIs, sockets, realms
 	// and the cluster. Each generation looks up its part while it is built.
-	registry     registry.Registry
-	names        *resolver.Resolver
-	resumable    resume.Registry
-	owners       *returns.Owners
-	clientLimits *clientlimit.Tables
-	drain        *drain
-	management   *management
-	report       *report.Reporter
-	secret       []byte // for session tickets
+	registry      registry.Registry
+	names         *resolver.Resolver
+	resumable     resume.Registry
+	owners        *returns.Owners
+	clientLimits  *clientlimit.Tables
+	drain         *drain
+	backendDrains *backenddrain.Drains
+	management    *management
+	report        *report.Reporter
+	secret        []byte // for session tickets
 
 	lifetime *tasks.Group   // ends with Stop
 	panics   panics.Catcher // of whatever answers operators, probes and other members
@@ -49,6 +51,7 @@ func newShared(o *Options) *shared {
 	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
 	s.drain = &drain{shared: s, log: o.Logger}
+	s.backendDrains = backenddrain.New(backenddrain.Options{Log: o.Logger, Tasks: s.lifetime, Panics: &s.panics, Workers: s.drain.workers})
 	return s
 }
 

@@ -82,6 +82,7 @@ var notRestored = map[string]string{
 
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
 	"upstream.Snapshot.Stats":      "needs a name with several addresses, see TestUpgradeKeepsTheHealthOfReplicas in package upstream",
+	"gateway.keptSteering.Orders":  "is JSON, see TestUpgradeKeepsOrders in package backenddrain",
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
@@ -311,7 +312,7 @@ func (g *generator) subjects() (*state, *background) {
 		steering.State = balance.Draining
 	}
 	steering.Down[0].Service = "http"
-	steering.Down[0].Pool.Tested = nil
+	steering.Down[0].Pool.Tested, steering.Down[0].Pool.Stats, steering.Orders = nil, nil, nil
 	steering.Down[0].Pool.Places[0].URI, steering.Down[0].Pool.Places[0].Addr = g.backEndAt("http"), g.backEnd
 	s.Members.Lives[0].State = balance.Up
 

@@ -42,6 +42,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	}
 	g.startServices()
 	g.disown()
+	g.backendDrains.Start()
 	g.bulletin.Bound("bound")
 	g.bulletin.Started(g.process.loaded, nil)
 	g.members.Listing.Print()
@@ -178,6 +179,9 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 	}
 	if err := g.members.Join(ctx, restore); err != nil {
 		return err
+	}
+	if c := g.cfg.Cluster; c != nil && len(c.Keys) > 0 {
+		g.backendDrains.Join(g.members.Joined)
 	}
 	for _, s := range g.services.list {
 		if s.conf.Type == "balancer" {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 	"github.com/kzfast/kzfast/internal/resume"
 
 	"github.com/kzfast/kzfast/balance"
@@ -134,7 +135,8 @@ type keptSteering struct {
 
 	PreviousProbe, LatestProbe int64 // of readiness, in Unix nanoseconds
 
-	BackEnds []keptBackEnd // that are drained
+	BackEnds []backenddrain.Drained
+	Orders   []byte // the drains of backends and addresses; they replace BackEnds
 	Down     []downEndpoints
 }
 

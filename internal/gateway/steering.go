@@ -5,14 +5,20 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+
+	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 )
 
 // steering is what operators can do to this member. It implements [admin.Steering].
 type steering struct {
 	*drain
+	*backenddrain.Drains
 }
 
-func (g *Gateway) steering() *steering { return &steering{g.drain} }
+func (g *Gateway) steering() *steering { return &steering{g.drain, g.backendDrains} }
+
+// BackEnd implements [admin.Steering].
+func (*steering) BackEnd(typed string) string { return backenddrain.Normalize(typed) }
 
 // Quit implements [admin.Steering].
 func (*steering) Quit() { _ = syscall.Kill(os.Getpid(), syscall.SIGTERM) }

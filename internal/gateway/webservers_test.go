@@ -78,7 +78,7 @@ func TestWebServerTakenOut(t *testing.T) {
 	}
 	eventually(t, "no connection waits at the one that is drained", func() bool { return g.backEndsOf()[0].Sessions == 0 })
 	next, at := behind(t, ip, one, two, "")
-	next.drain.restoreBackEnds(g.drain.snapshotBackEnds())
+	next.backendDrains.Restore(g.backendDrains.Snapshot())
 	if got := answering(t, at); got != "2222" || next.backEndsOf()[0].State != "drained" {
 		t.Errorf("after a reload: answered by %s, %+v", got, next.backEndsOf())
 	}

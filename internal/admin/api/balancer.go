@@ -30,6 +30,11 @@ type Target struct {
 	Sessions int    `json:"sessions"`         // of its member, as last told
 	Sent     uint64 `json:"sent"`             // clients that the answering member sent there
 	Reason   string `json:"reason,omitempty"` // of any other state than active
+
+	// Of a backend.
+	LastMinute BackEndTraffic  `json:"lastMinute,omitzero"`
+	Pinned     *PinnedSessions `json:"pinned,omitempty"`
+	Addresses  []Address       `json:"addresses,omitempty"` // if its host is a name
 }
 
 // A Question is about a client that is not there yet.

@@ -23,7 +23,9 @@ func backEndURIs(g *gateway) (uris []string) {
 	l, _ := get[api.List[api.Service]](g, "services", nil)
 	for _, s := range l.Items {
 		for _, b := range s.BackEnds {
-			uris = append(uris, b.URI+"\t"+s.Name)
+			for _, a := range b.Rows() {
+				uris = append(uris, a.URI+"\t"+s.Name)
+			}
 		}
 	}
 	return uris
@@ -81,42 +83,4 @@ func (t *talk) changeBackEnd(b *backEnd, action string, req backEndChange) (uri 
 		err = errNo
 	}
 	return done.BackEnd, err
-}
-
-// waitDrained waits until a drained back end has no clients left.
-func (t *talk) waitDrained(b *backEnd, uri string) error {
-	q := url.Values{}
-	if err := t.of(b.member, q); b.member != "all" && err != nil {
-		return err
-	}
-	last := -1
-	for tick := time.NewTicker(pollPause); ; {
-		l, err := get[api.List[api.Service]](t.gateway, "services", q)
-		if err != nil {
-			return err
-		}
-		drained, clients := false, 0
-		for _, s := range l.Items {
-			for _, e := range s.BackEnds {
-				if e.URI == uri && e.State == "drained" && (b.service == "" || b.service == s.Name) {
-					drained, clients = true, clients+e.Sessions
-				}
-			}
-		}
-		switch {
-		case !drained && len(l.Missing) == 0:
-			return fail(No, "%s accepts clients again", clean(uri))
-		case drained && clients == 0 && len(l.Missing) == 0:
-			t.note("%s has no connections left", clean(uri))
-			return nil
-		case clients != last:
-			last = clients
-			t.note("%s left", count(last, "connection"))
-		}
-		select {
-		case <-tick.C:
-		case <-t.ctx.Done():
-			return t.ctx.Err()
-		}
-	}
 }

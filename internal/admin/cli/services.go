@@ -13,6 +13,7 @@ import (
 )
 
 func newServices(o Options) *cobra.Command {
+	var backEnds bool
 	c := command(o, &cobra.Command{
 		Use:   "services [NAME...]",
 		Short: "List services with their state and traffic",
@@ -20,9 +21,15 @@ func newServices(o Options) *cobra.Command {
 while it accepts clients, impaired while a backend is unhealthy, and failing when all
 backends are. ERRORS counts sessions that ended abnormally, such as without a close frame.
 
+With --backends, list each backend, and below a name each of its addresses. SERVED, the mean
+LATENCY and ERRORS cover the last minute.
+
 If no gateway is running, print the configuration options, like 'kzfast types'.`,
 	}, func(t *talk, names []string) error {
 		return show(t, "services", nil, func(l api.List[api.Service]) error {
+			if backEnds {
+				return t.printBackEnds(l, names)
+			}
 			out := &table{titles: []string{"SERVICE", "TYPE", "STATE", ">SESSIONS", ">OPENED", ">IN", ">OUT", ">REFUSED", ">ERRORS", "MEMBER", "ACCEPTS"}}
 			for _, s := range l.Items {
 				if !chosen(s.Name, names) {
@@ -43,11 +50,12 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 				}
 			}
 			for _, s := range l.Items {
-				for _, b := range s.BackEnds {
-					if chosen(s.Name, names) && b.State == "drained" {
-						t.println(clean(fmt.Sprintf("%s on %s: backend %s is drained, %s left", s.Name, t.called(s.Member), b.URI, count(b.Sessions, "connection"))))
-					}
+				if chosen(s.Name, names) {
+					t.printDrained(&s)
 				}
+			}
+			if slices.ContainsFunc(l.Items, func(s api.Service) bool { return chosen(s.Name, names) && balances(&s) }) {
+				t.note("'kzfast services --backends' shows the latency and errors of each backend")
 			}
 			t.missing(l.Missing)
 			if len(names) > 0 && len(out.rows) == 0 {
@@ -56,6 +64,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 			return nil
 		})
 	})
+	c.Flags().BoolVar(&backEnds, "backends", false, "list each backend and address with its state, latency and errors")
 	c.offer(serviceNames)
 	c.AddCommand(serviceCommands(o)...)
 	ask := c.RunE
@@ -68,6 +77,11 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 		return err
 	}
 	return c.Command
+}
+
+// balances reports whether s has several backends or addresses.
+func balances(s *api.Service) bool {
+	return len(s.BackEnds) > 1 || len(s.BackEnds) == 1 && len(s.BackEnds[0].Addresses) > 1
 }
 
 // chosen reports whether name is among names, or whatever it is when there are none.

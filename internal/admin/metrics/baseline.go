@@ -20,7 +20,7 @@ func Read(sources ...Source) (list []KeptSeries) {
 	s := gather(sources)
 	for _, m := range All {
 		for _, v := range s.series[m] {
-			if m.Type != Gauge {
+			if m.Type != Gauge && !m.transient {
 				list = append(list, KeptSeries{m.Name, slices.Clone(v.labels), v.value, v.counts, v.sum})
 			}
 		}

@@ -7,6 +7,8 @@ type Metric struct {
 	Labels  []string
 	Help    string
 	Buckets []float64 // upper bounds, of histograms only
+
+	transient bool
 }
 
 // A Type is what Prometheus calls the type of a metric.
@@ -38,6 +40,12 @@ func gauge(name, help string, labels ...string) *Metric {
 
 func histogram(buckets []float64, name, help string, labels ...string) *Metric {
 	return define(Histogram, buckets, name, help, labels)
+}
+
+// transient marks a metric whose series end with their subjects, so no [Baseline] may continue them.
+func transient(m *Metric) *Metric {
+	m.transient = true
+	return m
 }
 
 // A Source reads the figures of one subject and emits each. It is called for every

@@ -35,11 +35,13 @@ var failing = []struct {
 // Troubles has an alarm for each service and condition.
 func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 	for _, s := range w.all {
-		of := make(map[outage.Condition][]*BackEnd)
+		of := make(map[outage.Condition][]server)
 		for _, b := range s.List {
 			b.Look(now)
-			if c := b.Health().Condition; c != "" && !b.Drained() {
-				of[c] = append(of[c], b)
+		}
+		for _, v := range s.servers() {
+			if c := v.health.Condition; c != "" && !v.drained {
+				of[c] = append(of[c], v)
 			}
 		}
 		for _, f := range failing {
@@ -60,23 +62,23 @@ func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 }
 
 // trouble describes back ends of one service that have the same condition.
-func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
-	first := ill[0].Health()
+func (s *Service) trouble(ill []server, verb string) (t api.Trouble) {
+	first, servers := ill[0].health, s.servers()
 	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.Since
 	var which []string
 	for i, b := range ill {
-		h := b.Health()
+		h := b.health
 		if h.Since.Before(t.Since) {
 			t.Since = h.Since
 		}
 		if i < mostNamed {
-			which = append(which, fmt.Sprintf("%s (%s)", b.uri, cmp.Or(h.Reason, "reason unknown")))
+			which = append(which, fmt.Sprintf("%s (%s)", b.name, cmp.Or(h.Reason, "reason unknown")))
 		}
 	}
 	if len(ill) > mostNamed {
 		which = append(which, fmt.Sprintf("and %d more", len(ill)-mostNamed))
 	}
-	switch all := len(s.List); {
+	switch all := len(servers); {
 	case all == 1:
 		t.Text = fmt.Sprintf("the backend of service %s %s: %s", s.Config.Name, verb, which[0])
 	case len(ill) == 1:
@@ -84,7 +86,7 @@ func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
 	default:
 		t.Text = fmt.Sprintf("%d of %d backends of service %s: each %s: %s", len(ill), all, s.Config.Name, verb, strings.Join(which, ", "))
 	}
-	if first.Condition == outage.Down && !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.Drained() && !b.lacksTunnel() && b.Health().Condition != outage.Down }) {
+	if first.Condition == outage.Down && !slices.ContainsFunc(servers, server.takesClients) {
 		var means string
 		t.Severity, means = s.withoutBackEnd()
 		t.Text += "; " + means
@@ -97,8 +99,8 @@ func (s *Service) trouble(ill []*BackEnd, verb string) (t api.Trouble) {
 
 // besideOthers says what it means that some backends are down. Without an active check, one that accepts connections stays
 // in rotation.
-func besideOthers(down []*BackEnd) string {
-	if slices.ContainsFunc(down, (*BackEnd).InRotation) {
+func besideOthers(down []server) string {
+	if slices.ContainsFunc(down, func(v server) bool { return v.inRotation }) {
 		return "new clients are still sent there"
 	}
 	return "new clients go to the other backends"
@@ -130,9 +132,9 @@ func (s *Service) lastResort() (best upstream.Fate) {
 	if p := s.Config.Proxy; s.upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
 		return upstream.Rejected
 	}
-	for _, b := range s.List {
-		if !b.Drained() {
-			best = max(best, b.Health().Clients)
+	for _, v := range s.servers() {
+		if !v.drained {
+			best = max(best, v.health.Clients)
 		}
 	}
 	return best

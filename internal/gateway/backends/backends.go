@@ -55,7 +55,8 @@ type BackEnd struct {
 	all      *BackEnds
 	service  *Service
 	uri      conf.URI
-	reversed bool // an inner gateway serves it
+	carrier  conf.URI // what is dialed
+	reversed bool     // an inner gateway serves it
 }
 
 // Watch adds the back ends of a service.
@@ -68,9 +69,11 @@ func (w *BackEnds) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backe
 		if at := slices.IndexFunc(connects, func(u conf.URI) bool { return u.String() == b.URI }); at >= 0 {
 			uri = connects[at]
 		}
-		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, reversed: s.Config.Carrier(uri).Reversed})
+		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, carrier: s.Config.Carrier(uri).URI, reversed: s.Config.Carrier(uri).Reversed})
 	}
-	w.all = append(w.all, s)
+	if !s.isView() {
+		w.all = append(w.all, s)
+	}
 }
 
 // lacksTunnel reports whether b is reversed, and no inner gateway takes its clients.

@@ -29,21 +29,35 @@ func (w *BackEnds) Check(ctx context.Context) []api.Finding {
 			tries.Go(func() {
 				places <- struct{}{}
 				defer func() { <-places }()
-				_, err := b.Check(ctx, checkTimeout)
-				if err == nil {
-					return
-				}
+				findings := b.check(ctx)
 				mu.Lock()
 				defer mu.Unlock()
-				which, reason := "the", outage.Reason(err)
-				if len(s.List) > 1 {
-					which = "a"
-				}
-				list = append(list, report.Finding(api.Critical, b.remedy(upstream.Health{Reason: reason}), "%s backend of service %s is down: %s (%s)", which, s.Config.Name, b.uri, reason))
+				list = append(list, findings...)
 			})
 		}
 	}
 	tries.Wait()
+	return list
+}
+
+// check has a finding for b if it is down, or else for each replica that is down and has no alarm yet.
+func (b *BackEnd) check(ctx context.Context) (list []api.Finding) {
+	add := func(severity api.Severity, article, name string, err error) {
+		reason := outage.Reason(err)
+		list = append(list, report.Finding(severity, b.remedy(upstream.Health{Reason: reason}), "%s backend of service %s is down: %s (%s)", article, b.service.Config.Name, name, reason))
+	}
+	switch failures, err := b.Check(ctx, checkTimeout); {
+	case err != nil && len(b.service.List) > 1:
+		add(api.Critical, "a", b.ListedAs(), err)
+	case err != nil:
+		add(api.Critical, "the", b.ListedAs(), err)
+	default:
+		for _, e := range b.Replicas() {
+			if err := failures[e.Addr]; err != nil && e.Health().Condition == "" {
+				add(api.Warning, "a", b.replica(e).name, err)
+			}
+		}
+	}
 	return list
 }
 

@@ -2,6 +2,7 @@ package backends
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 
@@ -13,32 +14,21 @@ import (
 
 // Show fills in what an operator sees of the back ends of s.
 func (s *Service) Show(to *api.Service) {
-	none := len(s.List) > 0 // takes clients
-	for _, b := range s.List {
-		f, h, lacks := b.Figures(), b.Health(), b.lacksTunnel()
-		t := api.Target{URI: f.URI, State: "active", Sessions: int(f.Connections), Sent: f.Connects[outage.OK]}
-		switch {
-		case b.Drained():
-			t.State, t.Reason = "drained", "drained by an operator"
-		case lacks:
-			t.State, t.Reason = "down", "it has no tunnel"
+	servers := s.servers()
+	for _, v := range servers {
+		switch state, reason := v.state(); {
+		case v.drained:
+		case v.lacksTunnel():
 			to.Health = api.Impaired
-			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s has no tunnel to an inner gateway; see 'kzfast tunnels'", f.URI))
-		case h.Condition != "":
-			if h.Clients == upstream.Served && !s.upstream().RefuseUnhealthy {
-				h.Reason += ", but it still serves clients"
-			}
-			t.State, t.Reason = string(h.Condition), h.Reason
+			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s has no tunnel to an inner gateway; see 'kzfast tunnels'", v.name))
+		case v.health.Condition != "":
 			to.Health = api.Impaired
-			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s is %s: %s; %s", f.URI, h.Condition, h.Reason, b.remedy(h)))
-		case !f.Up:
-			t.State, t.Reason = "down", f.Error
-		case b.Untested():
-			t.State, t.Reason = "untested", "its first health check has not ended"
+			to.Troubles = append(to.Troubles, fmt.Sprintf("backend %s is %s: %s; %s", v.name, state, reason, v.remedy(v.health)))
 		}
-		none = none && (t.State == "drained" || lacks || h.Condition == outage.Down)
-		to.BackEnds = append(to.BackEnds, t)
-		if f.ErrorAt.After(to.LastErrorAt) {
+	}
+	for _, b := range s.List {
+		to.BackEnds = append(to.BackEnds, b.target())
+		if f := b.figures(); f.ErrorAt.After(to.LastErrorAt) {
 			to.LastError, to.LastErrorAt = f.URI+": "+f.Error, f.ErrorAt
 		}
 	}
@@ -46,7 +36,7 @@ func (s *Service) Show(to *api.Service) {
 		to.Health = api.Impaired
 		to.Troubles = append(to.Troubles, t.Text)
 	}
-	if none && s.lastResort() == upstream.Rejected {
+	if len(servers) > 0 && !slices.ContainsFunc(servers, server.takesClients) && s.lastResort() == upstream.Rejected {
 		to.Health = api.Failing
 		if len(to.Troubles) == 0 {
 			to.Troubles = []string{"all backends are drained, so clients are rejected; restore one with kzfast undrain --backend"}
@@ -57,15 +47,18 @@ func (s *Service) Show(to *api.Service) {
 // Measure is for a [metrics.Source].
 func (s *Service) Measure(e metrics.Emitter) {
 	for _, b := range s.List {
-		measureBackEnd(e, s.Config.Name, b.Backend)
+		measureBackEnd(e, s.Config.Name, b)
+	}
+	if !s.isView() {
+		s.measureAddresses(e)
 	}
 	if s.hasRooms() {
 		e.Value(metrics.UpstreamDisplaced, float64(s.displaced.Load()), s.Config.Name)
 	}
 }
 
-func measureBackEnd(e metrics.Emitter, service string, b *upstream.Backend) {
-	f := b.Figures()
+func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
+	f := b.figures()
 	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
 	e.Value(metrics.UpstreamConnections, float64(f.Connections), service, f.URI)
 	for result, n := range f.Connects {

@@ -4,13 +4,14 @@ import { html } from '../html.js';
 import { Card, Member, State, Table } from '../parts.js';
 import { change, path } from '../api.js';
 import { act, confirm } from '../dialog.js';
-import { count, list, many } from '../format.js';
+import { NONE, count, delay, list, many } from '../format.js';
 import { mayChange, memberOf, nameOf } from '../live.js';
 import { Deadlines, Force } from '../steering.js';
 
 /**
- * @typedef {{ uri: string, state: string, reason?: string, sessions: number }} Target
- * @typedef {Target & { by: string }} BackEnd of the member by
+ * @typedef {{ served: number, latency: number, errors: number }} Traffic
+ * @typedef {{ uri: string, state: string, reason?: string, sessions: number, lastMinute?: Traffic, pinned?: object, addresses?: Target[] }} Target
+ * @typedef {Target & { by: string, parent?: string }} BackEnd of the member by; an address has the URI of its name as parent
  * @typedef {{ member: string, type: string, backEnds?: Target[] }} Service
  * @typedef {{ deadline: string, force: boolean, all: boolean }} Options
  * @typedef {(b: BackEnd, what: string, member: string, body?: object) => Promise<object>} Steer
@@ -22,7 +23,7 @@ const ofOneHost = (uri) => /^pipe:|:\/\/(localhost|127\.[\d.]+|\[::1\])(:|\/|$)/
 /** @param {BackEnd} b @param {BackEnd[]} all @param {string} service @param {Steer} steer */
 function drain(b, all, service, steer) {
   const users = ofOneHost(b.uri) ? [b] : all.filter((x) => x.uri === b.uri);
-  const others = all.filter((x) => x.by === b.by && x.uri !== b.uri && !['down', 'drained'].includes(x.state)).map((x) => x.uri);
+  const others = all.filter((x) => x.by === b.by && x.uri !== b.uri && x.parent !== b.uri && !x.addresses && !['down', 'drained', 'unused', 'retired'].includes(x.state)).map((x) => x.uri);
   /** @param {{ options: Options, set: (o: Partial<Options>) => void }} question */
   const Body = ({ options, set }) => html`
     <p data-test="consequence">New clients of ${service} get ${others.length ? html`<b>${list(others)}</b> instead of <code>${b.uri}</code>.` : 'no backend: they are refused.'}</p>
@@ -34,16 +35,19 @@ function drain(b, all, service, steer) {
     title: 'Drain this backend?',
     button: 'Drain',
     danger: !others.length,
-    options: { deadline: '', force: false, all: users.length > 1 },
+    options: { deadline: '', force: false, all: !ofOneHost(b.uri) },
     ready: (/** @type {Options} */ o) => o.force || others.length > 0,
     body: Body,
     run: (/** @type {Options} */ o) => steer(b, 'drain', o.all ? 'all' : b.by, { deadline: o.deadline, force: o.force }),
   });
 }
 
+/** A backend, followed by its addresses. @param {Target} b @param {string} by @returns {BackEnd[]} */
+const rowsOf = (b, by) => [{ ...b, by }, ...(b.addresses ?? []).map((a) => ({ ...a, by, parent: b.uri }))];
+
 /** The back ends of a service, as each member in of has them. @param {{ name: string, of: Service[], reload: () => void }} service */
 export function BackEnds({ name, of, reload }) {
-  const all = of.flatMap((s) => (s.backEnds ?? []).map((b) => ({ ...b, by: s.member })));
+  const all = of.flatMap((s) => (s.backEnds ?? []).flatMap((b) => rowsOf(b, s.member)));
   if (!all.length) return null;
   /** @type {Steer} */
   const steer = async (b, what, member, body) => {
@@ -53,15 +57,17 @@ export function BackEnds({ name, of, reload }) {
   };
   /** @type {{ name: string, show: (b: BackEnd) => any, by?: (b: BackEnd) => any, [more: string]: any }[]} */
   const columns = [
-    { name: 'Address', by: (b) => b.uri, kind: 'title', show: (b) => html`<code>${b.uri}</code>` },
+    { name: 'Address', by: (b) => b.uri, kind: 'title', show: (b) => html`<code>${b.uri}</code>${b.parent && html` <small>of ${b.parent}</small>`}` },
     { name: 'From', by: (b) => b.by, show: (b) => html`<${Member} id=${b.by} />` },
-    { name: 'State', by: (b) => b.state, show: (b) => html`<${State} of=${b.state} />${b.reason && html` <small>${b.reason}</small>`}` },
+    { name: 'State', by: (b) => b.state, show: (b) => html`<${State} of=${b.state} />${b.reason && html` <small>${b.reason}${b.pinned && '; its sticky sessions go on'}</small>`}` },
     { name: 'Sessions', num: true, by: (b) => b.sessions, show: (b) => count(b.sessions) },
+    { name: 'Latency', num: true, by: (b) => b.lastMinute?.latency ?? 0, show: (b) => (b.lastMinute?.served ? delay(b.lastMinute.latency) : NONE) },
+    { name: 'Errors/min', num: true, by: (b) => b.lastMinute?.errors ?? 0, show: (b) => count(b.lastMinute?.errors ?? 0) },
   ];
   if (mayChange() && of[0].type !== 'broadcast') {
     columns.push({ name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (b) => (b.state === 'drained'
       ? html`<button type="button" class="quiet" data-test="undrain" onClick=${() => act(() => steer(b, 'undrain', ofOneHost(b.uri) ? b.by : 'all'))}>Undrain</button>`
       : html`<button type="button" class="quiet" data-test="drain" onClick=${() => drain(b, all, name, steer)}>Drain</button>`) });
   }
-  return html`<${Card} title="Backends"><${Table} label="Backends" test="back-ends" rows=${all} keyOf=${(/** @type {BackEnd} */ b) => `${b.by} ${b.uri}`} columns=${columns} /><//>`;
+  return html`<${Card} title="Backends"><${Table} label="Backends" test="back-ends" rows=${all} keyOf=${(/** @type {BackEnd} */ b) => [b.by, b.uri, b.parent].join(' ').trim()} columns=${columns} /><//>`;
 }

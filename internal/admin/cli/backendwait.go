@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// quietTime is how long sticky sessions must have sent nothing before a wait without a deadline ends. No gateway knows
+// whether such a session is over.
+const quietTime = time.Minute
+
+// A drainWait follows a drained backend until nothing uses it.
+type drainWait struct {
+	uri, service string
+	configured   bool   // it is a whole backend; an address is listed for as long as it has clients
+	requests     uint64 // of pinned sessions
+	lastUsed     time.Time
+}
+
+// update returns the progress that l shows, and whether the wait is over.
+func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string, done bool, err error) {
+	var (
+		listed, drained bool
+		connections     int
+		requests        uint64
+		pinned          *api.PinnedSessions
+	)
+	for _, s := range l.Items {
+		for _, b := range s.BackEnds {
+			a, ok := b.Find(w.uri)
+			if !ok || w.service != "" && w.service != s.Name {
+				continue
+			}
+			listed, w.configured = true, w.configured || b.URI == w.uri
+			if a.State == "drained" {
+				drained, connections = true, connections+a.Sessions
+			}
+			if a.Pinned != nil {
+				pinned, requests = a.Pinned, requests+a.Pinned.Requests
+			}
+		}
+	}
+	if w.lastUsed.IsZero() || requests != w.requests || connections > 0 {
+		w.lastUsed, w.requests = now, requests
+	}
+	switch uri := clean(w.uri); {
+	case len(l.Missing) > 0, connections > 0:
+	case !listed && w.configured:
+		return "", true, fail(No, "%s is not configured any more, and may still have clients", uri)
+	case listed && !drained:
+		return "", true, fail(No, "%s accepts clients again", uri)
+	case pinned == nil:
+		return uri + " has no connections left", true, nil
+	case !pinned.Until.IsZero():
+	case now.Sub(w.lastUsed) >= quietTime:
+		return fmt.Sprintf("%s has been idle for %v; a sticky session that returns is still sent there", uri, quietTime), true, nil
+	default:
+		return fmt.Sprintf("%s; waiting until they have been idle for %v (--deadline ends them)", remaining(0, pinned), quietTime), false, nil
+	}
+	return remaining(connections, pinned), false, nil
+}
+
+// waitDrained waits until a drained backend has neither clients nor sticky sessions left.
+func (t *talk) waitDrained(b *backEnd, uri string) error {
+	q := url.Values{}
+	if err := t.of(b.member, q); b.member != "all" && err != nil {
+		return err
+	}
+	w, last := drainWait{uri: uri, service: b.service}, ""
+	for tick := time.NewTicker(pollPause); ; {
+		l, err := get[api.List[api.Service]](t.gateway, "services", q)
+		if err != nil {
+			return err
+		}
+		text, done, err := w.update(l, time.Now())
+		if err != nil {
+			return err
+		}
+		if text != last {
+			last = text
+			t.note("%s", text)
+		}
+		if done {
+			return nil
+		}
+		select {
+		case <-tick.C:
+		case <-t.ctx.Done():
+			return t.ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package backenddrain
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A target identifies a backend across reloads, or one of its addresses.
+type target struct {
+	state *upstream.BackendState
+	addr  netip.AddrPort // zero for the whole backend
+}
+
+// A match is a backend of this configuration that a subject names, as a whole or at one address.
+type match struct {
+	*Backend
+	addr netip.AddrPort
+}
+
+func (m match) target() target { return target{m.BackendState, m.addr} }
+
+func (m match) uri() string {
+	if m.addr.IsValid() {
+		return m.AddressURI(m.addr)
+	}
+	return m.ListedAs
+}
+
+func (m match) endpoints() []*upstream.Endpoint {
+	current, retired := m.Addresses()
+	return slices.DeleteFunc(append(current, retired...), func(e *upstream.Endpoint) bool { return m.addr.IsValid() && e.Addr != m.addr })
+}
+
+// exists reports false for an address that the name does not have at present.
+func (m match) exists() bool { return !m.addr.IsValid() || len(m.endpoints()) > 0 }
+
+func (m match) connections() (n int) {
+	if !m.addr.IsValid() {
+		return int(m.Figures().Connections)
+	}
+	for _, e := range m.endpoints() {
+		n += int(e.Figures().Connections)
+	}
+	return n
+}
+
+// matches returns what s names. An address matches every name that might resolve to it, so that it gets no client when
+// it first appears in this member's DNS answers. Held lock: mu.
+func (d *Drains) matches(s subject) (list []match) {
+	addr, _ := netip.ParseAddrPort(s.host())
+	for i := range d.backends {
+		switch b := &d.backends[i]; {
+		case s.Service != "" && s.Service != b.Service:
+		case s.URI == b.ListedAs:
+			list = append(list, match{Backend: b})
+		case addr.IsValid() && api.NamesAddress(s.URI, b.AddressURI(addr)):
+			list = append(list, match{b, addr})
+		}
+	}
+	return list
+}
+
+// A decision is the drain that applies to a target.
+type decision struct {
+	match match
+	order order
+}
+
+// decide replays the orders of the sets. The undrain of a name also ends the drains of its addresses. Held lock: mu.
+func (d *Drains) decide(sets ...orders) map[target]decision {
+	drained := make(map[target]decision)
+	for _, o := range sorted(sets...) {
+		if !o.isDrain() && len(drained) == 0 {
+			continue
+		}
+		for _, m := range d.matches(o.subject) {
+			if o.isDrain() {
+				drained[m.target()] = decision{m, o}
+				continue
+			}
+			for t := range drained {
+				if t.state == m.BackendState && (!m.addr.IsValid() || t.addr == m.addr) {
+					delete(drained, t)
+				}
+			}
+		}
+	}
+	return drained
+}
+
+// An activeDrain is a decision that is in effect for a target that exists.
+type activeDrain struct {
+	decision
+	cancel context.CancelFunc // of its eviction; nil until that starts
+}
+
+func (a *activeDrain) stopEviction() {
+	if a.cancel != nil {
+		a.cancel()
+		a.cancel = nil
+	}
+}
+
+// maxPinMargin is how long before the deadline pinned sessions move at most, so that their last requests can finish.
+const maxPinMargin = 2 * time.Second
+
+func (o order) pinsEnd() time.Time {
+	if o.Until == 0 {
+		return time.Time{}
+	}
+	return o.deadline().Add(-min(max(time.Duration(o.Until-o.Version)/10, 0), maxPinMargin))
+}
+
+// apply has the pools follow the orders. Held lock: mu.
+func (d *Drains) apply() {
+	decisions := d.decide(d.local, d.shared)
+	drains := make(map[*upstream.BackendState]upstream.Drains)
+	for t, c := range decisions {
+		if drains[t.state] == nil {
+			drains[t.state] = upstream.Drains{}
+		}
+		drains[t.state][t.addr] = upstream.Drain{PinsEnd: c.order.pinsEnd()}
+	}
+	changed := make(map[*upstream.BackendState]bool)
+	for _, b := range d.backends {
+		if b.SetDrains(drains[b.BackendState]) || changed[b.BackendState] {
+			changed[b.BackendState] = true
+			b.CloseIdle()
+		}
+	}
+	for t, a := range d.active {
+		if _, ok := decisions[t]; ok {
+			continue
+		}
+		a.stopEviction()
+		delete(d.active, t)
+		if changed[t.state] && a.match.exists() {
+			d.o.Log.Info("back end takes clients again", "service", a.match.Service, "backend", a.match.uri())
+		}
+	}
+	for t, c := range decisions {
+		if d.active[t] != nil || c.match.exists() {
+			d.activate(t, c)
+		}
+	}
+}
+
+// activate logs a new drain, and starts its eviction. Held lock: mu.
+func (d *Drains) activate(t target, c decision) {
+	a := d.active[t]
+	if a == nil || time.Duration(a.order.Until-c.order.Until).Abs() > time.Second { // sharing moves a deadline slightly
+		left := max(time.Until(c.order.deadline()), 0).Round(time.Second / 10)
+		d.o.Log.Info("back end drained", "service", c.match.Service, "backend", c.match.uri(), "connections", c.match.connections(), "deadline", left.String())
+	}
+	if a == nil {
+		a = new(activeDrain)
+		d.active[t] = a
+	}
+	if a.order.Until != c.order.Until {
+		a.stopEviction()
+	}
+	a.decision = c
+	if d.started && a.cancel == nil && c.order.Until != 0 {
+		ctx, cancel := context.WithCancel(d.o.Tasks.Ctx)
+		a.cancel = cancel
+		d.o.Tasks.Go(func() {
+			_ = d.o.Panics.Run("drain", func() error { d.evict(ctx, a, c.order.deadline()); return nil })
+		})
+	}
+}

@@ -1,0 +1,157 @@
+package backenddrain
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/secrets"
+)
+
+// Normalize returns the URI under which services list the backend that an operator has typed.
+func Normalize(typed string) string {
+	if u, err := conf.ParseURI(typed); err == nil {
+		typed = u.String()
+	}
+	return secrets.Hide(typed)
+}
+
+// existing returns the matches of s that exist, or an error if there are none. Held lock: mu.
+func (d *Drains) existing(s subject) ([]match, error) {
+	list := slices.DeleteFunc(d.matches(s), func(m match) bool { return !m.exists() })
+	if len(list) == 0 {
+		return nil, fmt.Errorf("no service on this member balances clients to %s", s.URI)
+	}
+	return list, nil
+}
+
+// DrainBackEnd drains a backend or an address on this member, for one service or, without a name, for all.
+func (d *Drains) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	o := d.newOrder(subject{uri, service}, deadline)
+	list, err := d.existing(o.subject)
+	if err != nil {
+		return err
+	}
+	for _, m := range list {
+		if !force && !d.hasAlternative(m.Service, list) {
+			return fmt.Errorf("service %s has no other working backend, so its clients would be rejected; use --force to drain anyway", m.Service)
+		}
+	}
+	others := slices.DeleteFunc(sorted(d.local, d.shared), func(p order) bool { return !p.isDrain() || p.subject == o.subject })
+	if len(others) >= maxDrains {
+		return fmt.Errorf("%d backends are drained already, which is the limit; undrain some, such as %s", len(others), others[0].URI)
+	}
+	d.local.merge(o)
+	d.reconcile()
+	return nil
+}
+
+// hasAlternative reports whether a server of the service is up and takes clients, besides those that are leaving.
+func (d *Drains) hasAlternative(service string, leaving []match) bool {
+	isOut := func(e *upstream.Endpoint) bool {
+		return e.Drained() || slices.ContainsFunc(leaving, func(m match) bool {
+			return m.BackendState == e.Backend.BackendState && (!m.addr.IsValid() || m.addr == e.Addr)
+		})
+	}
+	return slices.ContainsFunc(d.backends, func(b Backend) bool {
+		if b.Service != service {
+			return false
+		}
+		if replicas := b.Replicas(); replicas != nil {
+			return slices.ContainsFunc(replicas, func(e *upstream.Endpoint) bool { return e.Up() && !isOut(e) })
+		}
+		current, _ := b.Addresses()
+		return b.Up() && len(current) > 0 && !slices.ContainsFunc(current, isOut)
+	})
+}
+
+// recheckTime is how long an undrain waits for its probes. Members wait 2 s for each other's responses.
+const recheckTime = time.Second
+
+// UndrainBackEnd ends a drain on this member, and probes the backend. down is why it does not work, or "".
+func (d *Drains) UndrainBackEnd(uri, service string) (down string, err error) {
+	list, err := d.undrain(subject{uri, service})
+	if err != nil {
+		return "", err
+	}
+	if len(list) == 0 {
+		return "no service has this address any more", nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), recheckTime)
+	defer cancel()
+	reasons := make([]string, len(list))
+	var probes sync.WaitGroup
+	for i, m := range list {
+		recheck := m.Recheck
+		if endpoints := m.endpoints(); m.addr.IsValid() && len(endpoints) > 0 {
+			recheck = endpoints[0].Recheck
+		}
+		probes.Go(func() {
+			if err := recheck(ctx); err != nil {
+				reasons[i] = outage.Reason(err)
+			}
+		})
+	}
+	probes.Wait()
+	return cmp.Or(reasons...), nil
+}
+
+func (d *Drains) undrain(s subject) ([]match, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	o := d.newOrder(s, 0).ended()
+	list, err := d.existing(s)
+	if err != nil && !d.remembers(s.URI) {
+		return nil, err
+	}
+	for _, m := range list {
+		if m.addr.IsValid() && m.Drained() {
+			return nil, fmt.Errorf("all of %s is drained; undrain that instead", m.ListedAs)
+		}
+	}
+	d.local.merge(o)
+	d.reconcile()
+	return list, nil
+}
+
+// WasDrained reports whether uri is an address that was drained lately, and that no service has any more.
+func (d *Drains) WasDrained(uri string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.remembers(uri)
+}
+
+func (d *Drains) remembers(uri string) bool {
+	list := d.matches(subject{URI: uri})
+	return len(list) > 0 && !slices.ContainsFunc(list, match.exists) &&
+		slices.ContainsFunc(sorted(d.local, d.shared), func(o order) bool { return o.URI == uri })
+}
+
+// ShareDrain makes a drain the cluster's, so that it reaches members that are cut off or start later.
+func (d *Drains) ShareDrain(uri, service string, deadline time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.share(d.newOrder(subject{uri, service}, deadline))
+}
+
+// ShareUndrain does the same for an undrain.
+func (d *Drains) ShareUndrain(uri, service string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.share(d.newOrder(subject{uri, service}, 0).ended())
+}
+
+func (d *Drains) share(o order) {
+	if d.exchange.cluster != nil {
+		d.shared.merge(o)
+		d.reconcile()
+	}
+}

@@ -1,0 +1,133 @@
+// Package backenddrain takes backends and single addresses out of rotation, on one member or in the whole cluster.
+//
+// Each drain or undrain of an operator is an order. The latest order that matches a backend decides its state:
+//
+//	orders.go    the bounded sets of orders, and how two of them merge
+//	commands.go  what operators do
+//	apply.go     from orders to the state of the pools
+//	evict.go     closing clients by a deadline
+//	lapse.go     ending the drain of a server that is gone
+//	share.go     the exchange with other members
+//	snapshot.go  what a new process inherits
+package backenddrain
+
+import (
+	"log/slog"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/panics"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+// A Backend is a backend as one service lists it. Two services may list the same [upstream.Backend].
+type Backend struct {
+	*upstream.Backend
+	Service    string
+	ListedAs   string                      // its URI, without secrets
+	AddressURI func(netip.AddrPort) string // returns "" for an address that its name cannot have
+	CloseIdle  func()                      // closes the service's unused connections to drained endpoints
+}
+
+// Options connect [Drains] to the process.
+type Options struct {
+	Log     *slog.Logger
+	Tasks   *tasks.Group
+	Panics  *panics.Catcher
+	Workers func() []*session.Worker
+}
+
+// Drains holds the backend drains of a process. Its methods are safe for any goroutine but an event loop.
+type Drains struct {
+	o    Options
+	wake chan struct{}
+
+	mu       sync.Mutex // guards what follows; never held while waiting for a loop or the network
+	backends []Backend
+	newName  func(service string) string
+	local    orders // for this member alone
+	shared   orders // for the cluster
+	usage    map[order]*usage
+	active   map[target]*activeDrain
+	started  bool
+	exchange exchange
+}
+
+// New returns a set without drains.
+func New(o Options) *Drains {
+	return &Drains{o: o, wake: make(chan struct{}, 1), local: orders{}, shared: orders{}, active: make(map[target]*activeDrain)}
+}
+
+// Configure applies the drains to the backends of a new configuration. newName returns the present name of a service of
+// the previous configuration, or "" if it is gone.
+func (d *Drains) Configure(backends []Backend, newName func(service string) string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.backends, d.newName = backends, newName
+	d.followRenames()
+	d.reconcile()
+}
+
+// followRenames keeps a shared order under the old name too, for the members that have not been reloaded yet.
+func (d *Drains) followRenames() {
+	d.local = d.local.renamed(d.newName)
+	for _, o := range d.shared.renamed(d.newName) {
+		d.shared.merge(o)
+	}
+}
+
+// Start begins to close clients by their deadlines, and to follow the DNS and the other members. The clients of a previous
+// process must have been restored.
+func (d *Drains) Start() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.started = true
+	d.reconcile()
+	d.o.Tasks.Go(d.watch)
+}
+
+// HandleEvent has the drains of a member that joins late, or after a partition, applied without delay.
+func (d *Drains) HandleEvent(e cluster.Event) {
+	if e.Kind == cluster.Changed {
+		select {
+		case d.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+const watchInterval = time.Second
+
+func (d *Drains) watch() {
+	for {
+		select {
+		case <-d.o.Tasks.Ctx.Done():
+			return
+		case <-d.wake:
+		case <-coalesce.After(watchInterval):
+		}
+		_ = d.o.Panics.Run("backend drains", func() error {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.reconcile()
+			return nil
+		})
+	}
+}
+
+// reconcile brings the orders, the pools and what other members see up to date. Held lock: mu.
+func (d *Drains) reconcile() {
+	d.receive()
+	if len(d.local)+len(d.shared)+len(d.active) == 0 {
+		return
+	}
+	d.lapse()
+	d.prune()
+	d.apply()
+	d.publish()
+}

@@ -1,0 +1,60 @@
+package backenddrain
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// evictInterval is the time between two batches of an eviction.
+const evictInterval = time.Second / 2
+
+// evict has the clients of a drain reconnect, spread over the available time: nobody knows how many the other backends
+// can take at once. Pinned sessions go last. If a reload removes the backend, ctx ends and its clients stay.
+func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
+	current := func() match { // a reload replaces it
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return a.match
+	}
+	t := current().target()
+	mustLeave := func(c session.Conversation) bool { return t.state.MustLeave(session.Served(c), t.addr) }
+	all, began, sent := 0, time.Now(), 0
+	enough := until.Sub(began) * 9 / 10 // those that move need a while
+	for ctx.Err() == nil && current().isInUse() && time.Now().Before(until) {
+		all = max(all, current().connections())
+		part := float64(time.Since(began)+evictInterval) / float64(enough)
+		due := int(math.Ceil(float64(all) * min(part, 1)))
+		n, err := session.SendBack(ctx, d.o.Workers(), due-sent, mustLeave)
+		if err != nil {
+			return
+		}
+		sent += n
+		tasks.Pause(ctx, min(evictInterval, time.Until(until)))
+	}
+	m := current()
+	left := m.connections()
+	if ctx.Err() != nil {
+		return
+	}
+	if m.isInUse() {
+		session.CloseThose(d.o.Workers(), wsproto.CodeServiceRestart, func(_ *session.Worker, c session.Conversation) bool { return mustLeave(c) })
+	}
+	if all+left > 0 {
+		d.o.Log.Info("back end left by its clients", "service", m.Service, "backend", m.uri(), "closed", left)
+	}
+}
+
+// isInUse reports whether clients are connected or connecting, or pinned sessions may still come.
+func (m match) isInUse() bool {
+	return m.connections() > 0 || slices.ContainsFunc(m.endpoints(), func(e *upstream.Endpoint) bool {
+		_, keepsSessions := e.KeepsSessions()
+		return keepsSessions || e.Leases() > 0
+	})
+}

@@ -1,0 +1,134 @@
+package backenddrain
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"time"
+)
+
+const (
+	// maxDrains is how many drains operators can have at a time.
+	maxDrains = 256
+	// maxOrders bounds a set of orders, undrains included.
+	maxOrders = 2 * maxDrains
+	// undrainMemory is how long an undrain is kept for members that have missed it.
+	undrainMemory = 24 * time.Hour
+)
+
+// A subject is what an operator has named.
+type subject struct {
+	URI     string `json:"uri"`               // of a backend or of one address
+	Service string `json:"service,omitempty"` // "" for all
+}
+
+func (s subject) host() string {
+	if u, err := url.Parse(s.URI); err == nil {
+		return u.Host
+	}
+	return s.URI
+}
+
+// An order is a drain or an undrain. Times are in Unix nanoseconds. Other releases read its JSON, so only add fields.
+type order struct {
+	subject
+	// Version is when the order was given, or later: it is above that of every order that its member knew then.
+	Version int64 `json:"version"`
+	Until   int64 `json:"until,omitempty"` // the deadline, if there is one
+	Ended   int64 `json:"ended,omitempty"` // 0 for a drain
+}
+
+func (o order) isDrain() bool { return o.Version != 0 && o.Ended == 0 }
+
+func (o order) deadline() time.Time {
+	if o.Until == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, o.Until)
+}
+
+// compare is a total order, so that all members pick the same winner. Within one version, the undrain wins.
+func (o order) compare(p order) int {
+	return cmp.Or(cmp.Compare(o.Version, p.Version), cmp.Compare(o.Ended, p.Ended), cmp.Compare(o.Until, p.Until),
+		cmp.Compare(o.URI, p.URI), cmp.Compare(o.Service, p.Service))
+}
+
+// orders holds the latest order for each subject.
+type orders map[subject]order
+
+func (s orders) merge(o order) {
+	if o.compare(s[o.subject]) > 0 {
+		s[o.subject] = o
+	}
+}
+
+// sorted returns the orders of the sets, the oldest first.
+func sorted(sets ...orders) []order {
+	var list []order
+	for _, s := range sets {
+		list = slices.AppendSeq(list, maps.Values(s))
+	}
+	slices.SortFunc(list, order.compare)
+	return list
+}
+
+// renamed returns the orders under the new names of their services, without those whose service is gone.
+func (s orders) renamed(newName func(string) string) orders {
+	next := orders{}
+	for _, o := range s {
+		if o.Service != "" {
+			if o.Service = newName(o.Service); o.Service == "" {
+				continue
+			}
+		}
+		next.merge(o)
+	}
+	return next
+}
+
+// newOrder returns a drain that overrides all known orders, whatever the clocks of other members say. Held lock: mu.
+func (d *Drains) newOrder(s subject, deadline time.Duration) order {
+	d.receive()
+	now := time.Now()
+	o := order{subject: s, Version: now.UnixNano()}
+	if all := sorted(d.local, d.shared); len(all) > 0 {
+		o.Version = max(o.Version, all[len(all)-1].Version+1)
+	}
+	if deadline > 0 {
+		const century = 100 * 365 * 24 * time.Hour // much more would overflow
+		o.Until = now.Add(min(deadline, century)).UnixNano()
+	}
+	return o
+}
+
+// ended returns the undrain that overrides o, and no later order.
+func (o order) ended() order {
+	o.Until, o.Ended = 0, time.Now().UnixNano()
+	return o
+}
+
+// prune forgets undrains that are old or too many, unless they are exceptions to a drain that goes on. Only sets that
+// were filled on several sides of a partition can lose drains. Held lock: mu.
+func (d *Drains) prune() {
+	drainedHosts := make(map[string]bool)
+	for _, o := range sorted(d.local, d.shared) {
+		if o.isDrain() {
+			drainedHosts[o.host()] = true
+		}
+	}
+	for _, set := range []orders{d.local, d.shared} {
+		list := sorted(set)
+		slices.SortStableFunc(list, func(a, b order) int { return cmp.Compare(a.Ended, b.Ended) })
+		for _, o := range list {
+			isDue := len(set) > maxOrders || time.Since(time.Unix(0, o.Ended)) > undrainMemory
+			if !o.isDrain() && isDue && !drainedHosts[o.host()] {
+				delete(set, o.subject)
+			}
+		}
+		for _, o := range sorted(set)[:max(len(set)-maxOrders, 0)] {
+			d.o.Log.Warn("too many backend drains: the oldest is forgotten", "backend", o.URI, "limit", maxOrders)
+			delete(set, o.subject)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package backenddrain
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"github.com/kzfast/kzfast/cluster"
+)
+
+// An exchange is the state of sharing. Every member attaches all shared orders that it knows to its record, and merges
+// those of the others. So the orders last as long as any member does.
+type exchange struct {
+	cluster  *cluster.Cluster // nil if orders are not shared
+	sent     []byte
+	received [][]byte
+	needed   map[order]bool // by other members
+}
+
+// A sharedOrder is one element of an attachment.
+type sharedOrder struct {
+	order
+	Needed bool `json:"needed,omitempty"` // by the sender; see lapse.go
+}
+
+// Join applies the drains of the members that c has met before it returns, and shares drains from then on. The cluster
+// must have a key, or anybody could drain backends.
+func (d *Drains) Join(c *cluster.Cluster) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.exchange.cluster = c
+	d.reconcile()
+}
+
+// receive merges the orders of the other members. Held lock: mu.
+func (d *Drains) receive() {
+	x := &d.exchange
+	if x.cluster == nil {
+		return
+	}
+	attachments := x.cluster.Attachments()
+	if slices.EqualFunc(attachments, x.received, bytes.Equal) {
+		return
+	}
+	x.received, x.needed = attachments, make(map[order]bool)
+	for _, a := range attachments {
+		var list []sharedOrder
+		if err := json.Unmarshal(a, &list); err != nil {
+			d.o.Log.Warn("backend drains of another member not understood", "err", err)
+			continue
+		}
+		for _, o := range list {
+			d.shared.merge(o.order)
+			x.needed[o.order] = x.needed[o.order] || o.Needed
+		}
+	}
+}
+
+// publish tells the other members of changes. Held lock: mu.
+func (d *Drains) publish() {
+	x := &d.exchange
+	if x.cluster == nil {
+		return
+	}
+	var list []sharedOrder
+	for _, o := range sorted(d.shared) {
+		list = append(list, sharedOrder{o, d.usage[o] != nil && d.usage[o].needed})
+	}
+	var attachment []byte
+	if len(list) > 0 {
+		attachment, _ = json.Marshal(list) // strings and numbers cannot fail
+	}
+	if bytes.Equal(attachment, x.sent) {
+		return
+	}
+	x.sent = attachment
+	if err := x.cluster.Attach(attachment); err != nil {
+		d.o.Log.Error("backend drains are not shared with new members", "err", err)
+	}
+}

@@ -1,0 +1,58 @@
+package backenddrain
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// A Drained is a drained backend as releases up to 1.3.0 save it. Until is the deadline of its eviction, or zero.
+type Drained struct {
+	Service, URI string
+	Until        time.Time
+}
+
+type savedOrders struct {
+	Local  []order `json:"local"`
+	Shared []order `json:"shared"`
+}
+
+// Snapshot returns the orders, and their effect on whole backends for a release that knows no orders.
+func (d *Drains) Snapshot() (encoded []byte, drained []Drained) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, b := range d.backends {
+		if a := d.active[target{state: b.BackendState}]; a != nil {
+			drained = append(drained, Drained{b.Service, b.ListedAs, a.order.deadline()})
+		}
+	}
+	encoded, _ = json.Marshal(savedOrders{sorted(d.local), sorted(d.shared)}) // strings and numbers cannot fail
+	return encoded, drained
+}
+
+// Restore applies a snapshot, after Configure. The drains of a release without orders stay local, as they were.
+func (d *Drains) Restore(encoded []byte, drained []Drained) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var saved savedOrders
+	if json.Unmarshal(encoded, &saved) != nil {
+		for _, k := range drained {
+			o := d.newOrder(subject{k.URI, k.Service}, 0)
+			if !k.Until.IsZero() {
+				o.Until = k.Until.UnixNano()
+			}
+			d.local.merge(o)
+		}
+	}
+	d.usage = make(map[order]*usage)
+	for _, o := range saved.Local {
+		d.local.merge(o)
+	}
+	for _, o := range saved.Shared {
+		d.shared.merge(o)
+	}
+	d.followRenames()
+	for _, o := range d.local { // it lapses if the new configuration lacks its backend
+		d.usage[o] = &usage{needed: true, witness: true, lastPresent: time.Now()}
+	}
+	d.reconcile()
+}

@@ -1,0 +1,109 @@
+package backends
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/secrets"
+)
+
+// isView reports whether s only shows the backends of another service: the http.proxy whose WebSockets it carries.
+func (s *Service) isView() bool { return s.Config.Site != nil }
+
+// figures returns the statistics of b as its service shows them.
+func (b *BackEnd) figures() outage.Figures {
+	f := b.Figures()
+	if b.service.isView() {
+		f.URI = secrets.Hide(b.uri.String())
+	}
+	return f
+}
+
+// ListedAs returns the URI by which operators know b.
+func (b *BackEnd) ListedAs() string { return b.figures().URI }
+
+// isDirect reports whether the endpoints of b are network addresses, rather than stand-ins for a pipe or a tunnel.
+func (b *BackEnd) isDirect() bool { return !b.reversed && b.carrier.Scheme != "pipe" }
+
+// AddressURI returns the URI by which operators know one address of b, or "" unless b is a name that can have it.
+func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
+	if int(addr.Port()) != b.carrier.Port || !b.isDirect() {
+		return ""
+	}
+	if _, err := netip.ParseAddr(b.carrier.Host); err == nil {
+		return ""
+	}
+	u := b.uri
+	if b.service.Config.HTTPProxy != nil {
+		u = u.HTTP()
+	}
+	u.Host, u.Iface, u.Port = addr.Addr().String(), "", int(addr.Port())
+	return secrets.Hide(u.String())
+}
+
+// A server is the state of what operators judge as one: a replica, or a backend without replicas.
+type server struct {
+	*BackEnd
+	name    string
+	health  upstream.Health
+	counted outage.Figures
+
+	drained, untested, inRotation bool
+}
+
+// whole describes b as one server.
+func (b *BackEnd) whole() server {
+	current, _ := b.Addresses()
+	takesClients := len(current) == 0 || slices.ContainsFunc(current, func(e *upstream.Endpoint) bool { return !e.Drained() })
+	return server{
+		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.figures(),
+		drained: b.Drained() || !takesClients, untested: b.Untested(), inRotation: b.InRotation(),
+	}
+}
+
+// replica describes one address of b.
+func (b *BackEnd) replica(e *upstream.Endpoint) server {
+	return server{
+		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Figures(),
+		drained: e.Drained(), untested: e.Untested(), inRotation: e.InRotation(),
+	}
+}
+
+func (s *Service) servers() (list []server) {
+	for _, b := range s.List {
+		replicas := b.Replicas()
+		if replicas == nil {
+			list = append(list, b.whole())
+		}
+		for _, e := range replicas {
+			list = append(list, b.replica(e))
+		}
+	}
+	return list
+}
+
+// takesClients reports whether the server is neither drained nor confirmed to be down.
+func (v server) takesClients() bool {
+	return !v.drained && !v.lacksTunnel() && v.health.Condition != outage.Down
+}
+
+// state returns the state of the server for the API.
+func (v server) state() (state, reason string) {
+	switch h := v.health; {
+	case v.drained:
+		return "drained", "drained by an operator"
+	case v.lacksTunnel():
+		return "down", "it has no tunnel"
+	case h.Condition != "" && h.Clients == upstream.Served && !v.service.upstream().RefuseUnhealthy:
+		return string(h.Condition), h.Reason + ", but it still serves clients"
+	case h.Condition != "":
+		return string(h.Condition), h.Reason
+	case !v.counted.Up:
+		return "down", v.counted.Error
+	case v.untested:
+		return "untested", "its first health check has not ended"
+	}
+	return "active", ""
+}
