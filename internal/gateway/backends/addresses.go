@@ -54,9 +54,6 @@ func (b *BackEnd) target() api.Target {
 				t.Pinned.Requests += row.Pinned.Requests
 			}
 		}
-		if b.service.isView() {
-			continue
-		}
 		sum = upstream.Traffic{Served: sum.Served + recent.Served, Waited: sum.Waited + recent.Waited, Errors: sum.Errors + recent.Errors}
 		if row.URI != "" {
 			t.Addresses = append(t.Addresses, row)

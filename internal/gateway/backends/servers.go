@@ -14,11 +14,10 @@ func (s *Service) isView() bool { return s.Config.Site != nil }
 
 // figures returns the statistics of b as its service shows them.
 func (b *BackEnd) figures() outage.Figures {
-	f := b.Figures()
 	if b.service.isView() {
-		f.URI = secrets.Hide(b.uri.String())
+		return b.ViewFigures()
 	}
-	return f
+	return b.Figures()
 }
 
 // ListedAs returns the URI by which operators know b.

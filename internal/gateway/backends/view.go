@@ -59,6 +59,9 @@ func (s *Service) Measure(e metrics.Emitter) {
 
 func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
 	f := b.figures()
+	if p := b.service.Config.HTTPProxy; p != nil && p.SeparatesWebSockets() { // those have a series of their own
+		f.Connections = max(f.Connections-b.ViewFigures().Connections, 0)
+	}
 	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
 	e.Value(metrics.UpstreamConnections, float64(f.Connections), service, f.URI)
 	for result, n := range f.Connects {

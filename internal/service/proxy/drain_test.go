@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -66,5 +67,5 @@ func TestWhoIsToBlameWithoutABackEnd(t *testing.T) {
 
 // backendOf returns the index of the backend that serves c, or -1.
 func (r *rig) backendOf(c *client) int {
-	return slices.IndexFunc(r.s.Pool().Backends(), func(b *upstream.Backend) bool { return b.Serves(c.recv) })
+	return slices.IndexFunc(r.s.Pool().Backends(), func(b *upstream.Backend) bool { return b.MustLeave(c.recv, netip.AddrPort{}) })
 }
