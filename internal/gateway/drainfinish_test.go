@@ -1,0 +1,237 @@
+package gateway
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A mover is a client that can move. It reaches whatever address its route names at the time.
+type mover struct{ opens, moves, losses atomic.Int32 }
+
+func startMover(t *testing.T, uri string, resumable bool, route func() string) *mover {
+	t.Helper()
+	m := new(mover)
+	c := testkit.Must(client.New(uri, client.Options{
+		NoResume: !resumable, Ping: -1, AnswerTimeout: patience, HandshakeTimeout: patience, Retry: client.Retry{Cap: 50 * time.Millisecond},
+		LookupNetIP: func(context.Context, string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr("127.0.0.1")}, nil
+		},
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, route())
+		},
+	}, client.Handlers{State: func(s client.State) {
+		switch {
+		case s.Phase == client.Open && s.Moved:
+			m.moves.Add(1)
+		case s.Phase == client.Open:
+			m.opens.Add(1)
+		case s.Phase == client.Closed && !s.Moved:
+			m.losses.Add(1)
+		}
+	}}))
+	var running sync.WaitGroup
+	running.Go(func() { _ = c.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	eventually(t, "the client connects", func() bool { return m.opens.Load() > 0 })
+	return m
+}
+
+// inTurn returns a route to each address in turn, and from then on to the last.
+func inTurn(addrs ...string) func() string {
+	var n atomic.Int32
+	return func() string { return addrs[min(int(n.Add(1)), len(addrs))-1] }
+}
+
+func graceProxy(t *testing.T) string {
+	back := "ws://" + localAddr(t) + "/"
+	start(t, echoAt("echo", back, ""))
+	return "<connect>" + back + "</connect><properties><kz:client.grace>30</kz:client.grace></properties>"
+}
+
+// A plainPair is two members without a balancer. The first one is to be drained.
+type plainPair struct {
+	*reloading
+	addrs   [2]string
+	config  string
+	uri     string // of WebSockets
+	release chan struct{}
+}
+
+func newPlainPair(t *testing.T, mode string) *plainPair {
+	p := &plainPair{addrs: [2]string{localAddr(t), localAddr(t)}, release: make(chan struct{})}
+	p.uri = "ws://" + p.addrs[0] + "/ws"
+	site, sockets, seed := namedSite(t, "site", p.release), graceProxy(t), freeport.New(t)
+	config := func(addr string, gossip int) string {
+		bind := "<accept-options><tcp.bind>" + addr + "</tcp.bind></accept-options>"
+		return "<kz:gateway><kz:drain.linger>1ms</kz:drain.linger><kz:drain.mode>" + mode + "</kz:drain.mode></kz:gateway>" +
+			clusterOf("127.0.0.1", gossip, "<kz:profile>wan</kz:profile>", hostPort("127.0.0.1", seed)) +
+			serviceXML("site", "http.proxy", "http://"+p.addrs[0]+"/", site+bind) + serviceXML("ws", "proxy", p.uri, sockets+bind)
+	}
+	p.config = config(p.addrs[0], seed)
+	p.reloading = startReloading(t, p.config)
+	start(t, config(p.addrs[1], freeport.New(t)))
+	eventually(t, "the other member takes clients", func() bool { ready, _ := p.drain.takers(); return ready == 1 })
+	return p
+}
+
+func (p *plainPair) pollReadiness() {
+	for range 2 {
+		_ = p.views().Condition.Ready()
+	}
+}
+
+func (p *plainPair) beginDrain(deadline time.Duration, force bool) {
+	p.t.Helper()
+	if err := p.drain.Drain(deadline, force); err != nil {
+		p.t.Fatal(err)
+	}
+	eventually(p.t, "the drain takes effect", p.services.routes()[0].Draining.Load)
+}
+
+func (p *plainPair) isListening() bool {
+	c, err := net.Dial("tcp", p.addrs[0])
+	if err == nil {
+		_ = c.Close()
+	}
+	return err == nil
+}
+
+func (p *plainPair) openStream() io.Reader {
+	p.t.Helper()
+	res, err := (&http.Client{Transport: new(http.Transport)}).Get("http://" + p.addrs[0] + "/slow")
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() { _ = res.Body.Close() })
+	return res.Body
+}
+
+func declineResumption(o *client.Options) { o.NoResume = true }
+
+func TestDrainLetsCallsFinish(t *testing.T) {
+	t.Parallel()
+	const deadline = 7 * time.Second
+	p := newPlainPair(t, "finish")
+	p.pollReadiness()
+	early, call := p.openStream(), mustEcho(t, "127.0.0.1", p.uri, declineResumption)
+	stateless, resumable := startMover(t, p.uri, false, inTurn(p.addrs[:]...)), startMover(t, p.uri, true, inTurn(p.addrs[:]...))
+	end := time.Now().Add(deadline)
+	p.beginDrain(deadline, false)
+	p.reload(strings.Replace(p.config, "finish", "gradual", 1)) // which is for the next drain
+
+	eventually(t, "a client without a session moves", func() bool { return stateless.moves.Load() == 1 })
+	late := p.openStream()
+	eventually(t, "the resumable session moves", func() bool { return resumable.moves.Load() == 1 })
+	if left := time.Until(end); left > deadline/2 {
+		t.Errorf("the resumable session has ended %v before the deadline", left)
+	}
+	if code, left := closed(t, call), time.Until(end); code != wsproto.CodeGoingAway || left > time.Second/2 {
+		t.Errorf("an endless WebSocket got %d, %v before the deadline", code, left)
+	}
+	if _, err := io.ReadAll(early); err == nil || time.Now().Before(end) {
+		t.Errorf("an endless stream ended with %v, %v before the deadline", err, time.Until(end))
+	}
+	close(p.release)
+	if got, err := io.ReadAll(late); string(got) != "site ends" || err != nil {
+		t.Errorf("a request that came during the drain got %q, %v", got, err)
+	}
+	if n := stateless.losses.Load() + resumable.losses.Load(); n > 0 {
+		t.Errorf("clients that can move were disconnected %d times", n)
+	}
+}
+
+func TestGradualDrainAndShutdownBeginAtOnce(t *testing.T) {
+	t.Parallel()
+	for mode, leave := range map[string]func(*plainPair){
+		"gradual": func(p *plainPair) { p.beginDrain(time.Hour, false) },
+		"finish":  func(p *plainPair) { p.Drain(p.t.Context()) },
+	} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			p := newPlainPair(t, mode)
+			call, m, began := mustEcho(t, "127.0.0.1", p.uri, declineResumption), startMover(t, p.uri, true, inTurn(p.addrs[:]...)), time.Now()
+			leave(p)
+			if code := closed(t, call); code != wsproto.CodeGoingAway || time.Since(began) > p.cfg.Gateway.DrainTimeout/2 {
+				t.Errorf("got %d after %v", code, time.Since(began))
+			}
+			eventually(t, "the client moves", func() bool { return m.moves.Load() == 1 })
+		})
+	}
+}
+
+func TestDrainClosesPortsUnlessReadinessIsPolled(t *testing.T) {
+	t.Parallel()
+	p := newPlainPair(t, "finish")
+	call := mustEcho(t, "127.0.0.1", p.uri, declineResumption)
+	check := func(what string, force, wantOpen bool) {
+		t.Helper()
+		p.beginDrain(0, force)
+		before := p.isListening()
+		if p.reload(p.config); before != wantOpen || p.isListening() != wantOpen {
+			t.Errorf("%s: the port is open: %v, and after a reload: %v", what, before, p.isListening())
+		}
+		echoes(t, call, what)
+		if err := p.drain.Undrain(); err != nil {
+			t.Fatal(err)
+		}
+		mustEcho(t, "127.0.0.1", p.uri)
+	}
+	check("nobody polls", false, false)
+	check("forced", true, true)
+	p.pollReadiness()
+	check("polled", false, true)
+}
+
+// The balancer is the Helm chart's: a load balancer in front chooses the member, here twice the crowded one.
+func TestRebalancingSparesSessionsAndMovesNobodyInVain(t *testing.T) {
+	t.Parallel()
+	addrs, seed, sockets := []string{localAddr(t), localAddr(t)}, freeport.New(t), graceProxy(t)
+	const uri = "ws://balancer.example.com/ws"
+	member := func(addr string, gossip int) *Gateway {
+		return start(t, "<kz:gateway><kz:rebalance.rate>50</kz:rebalance.rate><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>"+
+			clusterOf("127.0.0.1", gossip, "<kz:profile>wan</kz:profile>", hostPort("127.0.0.1", seed))+
+			serviceXML("balancer", "balancer", uri, "<accept-options><tcp.bind>"+addr+"</tcp.bind></accept-options><properties><kz:balancer.mode>relay</kz:balancer.mode>"+
+				"<kz:balancer.policy>local</kz:balancer.policy><kz:balancer.affinity>none</kz:balancer.affinity></properties>")+
+			serviceXML("ws", "proxy", "ws://"+addr+"/ws", sockets+"<balance>"+uri+"</balance>"))
+	}
+	crowded := member(addrs[0], seed)
+	const stateless, resumable = 3, 9
+	var clients []*mover
+	for i := range stateless + resumable {
+		clients = append(clients, startMover(t, uri, i >= stateless, inTurn(addrs[0], addrs[0], addrs[0], addrs[1])))
+	}
+	added := member(addrs[1], freeport.New(t))
+	eventually(t, "clients move", func() bool { return added.Sessions() >= stateless && crowded.Sessions() <= resumable })
+	for i, c := range clients {
+		if moves := c.moves.Load(); moves > 1 || (moves == 1) != (i < stateless) || c.losses.Load() > 0 {
+			t.Errorf("client %d: %d moves and %d disconnects; want one move for each of the first %d", i, moves, c.losses.Load(), stateless)
+		}
+	}
+}
+
+func TestPublicNamesWithoutABalancer(t *testing.T) {
+	t.Parallel()
+	g := start(t, clusterOf("127.0.0.1", freeport.New(t), "")+
+		serviceXML("echo", "echo", "ws://gw.example.com/", "<accept-options><tcp.bind>"+localAddr(t)+"</tcp.bind></accept-options>"))
+	start(t, clusterOf("127.0.0.1", freeport.New(t), "", strings.TrimPrefix(g.members.ID, "tcp://")))
+	eventually(t, "the cluster forms", func() bool { return len(g.members.Others()) == 1 })
+	g.dial.Names.System = func(context.Context, string, string) ([]netip.Addr, error) {
+		return []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("192.0.2.1")}, nil
+	}
+	if found := g.members.CheckPublicNames(t.Context()); len(found) != 1 || !strings.Contains(found[0].Text, "also resolves to 192.0.2.1") {
+		t.Errorf("got %+v, want the address without a member", found)
+	}
+}
