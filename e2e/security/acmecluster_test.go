@@ -109,6 +109,5 @@ func TestMissingCertificateIsReported(t *testing.T) {
 	m := c.Members[0]
 	m.WantReady("", http.StatusOK) // or a load balancer would keep the challenge away
 	m.WantSum(1, 1, "gateway_tls_certificate_missing", host)
-	m.WantSaid("doctor", "critical", "there is no certificate for "+host)
 	m.WantAlarm(t, "certificate_missing", host, "connection refused")
 }

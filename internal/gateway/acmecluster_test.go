@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
@@ -38,6 +39,9 @@ func TestNotReadyWhileAMemberMayHaveTheCertificate(t *testing.T) {
 	}
 	g.acme.Hear("other", []byte("{}"))
 	eventually(t, "readiness for the CA's challenge", func() bool { return ready() == nil })
+	if found := g.stores.Check(t.Context()); len(found) != 1 || found[0].Severity != api.Critical || !strings.Contains(found[0].Text, "none for gw.example.com") {
+		t.Errorf("doctor's check of certificates finds %+v", found)
+	}
 }
 
 func TestClusterWithoutAKeySaysThatItSharesNoCertificates(t *testing.T) {

@@ -64,7 +64,7 @@ func (st *Stores) missing() (list []api.Trouble) {
 
 func (st *Stores) checkObtained() (list []api.Finding) {
 	for _, t := range st.missing() {
-		list = append(list, report.Finding(t.Severity, t.Remedy, "%s", t.Text))
+		list = append(list, report.Finding(t.Severity, `see "certificate missing"`, "there is none for %s", t.About))
 	}
 	if c := st.cfg.Cluster; c != nil && len(c.Keys) == 0 && len(st.obtainedHosts()) > 0 {
 		list = append(list, api.Finding{Text: NotShared}) // no fault: they may share a disk
