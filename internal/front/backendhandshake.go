@@ -44,6 +44,7 @@ func (x *exchange) backendResponse(req *request) (a *session.Answer, then outcom
 		return nil, waits
 	}
 	x.handshake = nil
+	x.logBackend(h.response.Backend)
 	if a = h.response; a.Status == 101 {
 		a.Fields = route.Response.Filter(a.Fields)
 		return a, answered

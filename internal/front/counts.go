@@ -17,7 +17,8 @@ func (x *exchange) asked(r *http1.Request) {
 	x.since = time.Now()
 	if x.w.options.Served != nil {
 		agent, _ := r.Header("User-Agent")
-		x.beginRecord(r.Method, r.Path, agent)
+		host, _ := r.Header("Host")
+		x.beginRecord(r.Method, r.Path, agent, host, session.Referrer(r.Headers()))
 	}
 }
 

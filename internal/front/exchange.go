@@ -151,6 +151,7 @@ func (x *exchange) serveRequests(p []byte) {
 			x.port.Faults.count(err)
 			x.refused(BadRequest, nil, nil, err)
 			x.refuse(err)
+			x.logMalformed(p)
 			x.answer()
 			return
 		case n == 0 && x.state != stateNew && string(p) == "\r\n": // belongs to the content before, for old clients

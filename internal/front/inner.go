@@ -92,7 +92,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	if member {
 		i.target = bytes.Clone(a.Location)
 	}
-	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target}, Extensions: granted})
+	i.ws = w.Accept(x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Fields: req.Fields}, Extensions: granted})
 	i.ws.Hold(&x.admission.claim)
 	i.ws.SetHandler(innerConn{i})
 	i.arm()

@@ -24,6 +24,7 @@ type KeptRequest struct {
 	Took                      time.Duration // so far
 	Recorded                  bool          // for the access log, with what follows
 	Method, Path, Agent, User string
+	Access                    session.Access
 }
 
 // describe describes the request that x has, whose answer d delivers.
@@ -37,6 +38,7 @@ func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok b
 	}
 	if r := x.record; r != nil {
 		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, string(r.Method), string(r.Path), string(r.Agent), r.User
+		k.Access = r.access()
 	}
 	k.Stream, ok = p.Keep(x.t)
 	return k, ok
@@ -60,8 +62,8 @@ func (k *KeptRequest) exchange(w *Worker, t session.Transport, port *Port) *exch
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.since = t, w, port, time.Now().Add(-k.Took)
 	if k.Recorded {
-		x.beginRecord([]byte(k.Method), []byte(k.Path), []byte(k.Agent))
-		x.record.User = k.User
+		x.beginRecord([]byte(k.Method), []byte(k.Path), []byte(k.Agent), []byte(k.Access.Host), []byte(k.Access.Referrer))
+		x.record.User, x.record.Backend = k.User, k.Access.Backend
 	}
 	if len(k.Held) > 0 {
 		x.keepBytes(k.Held)

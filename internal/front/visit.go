@@ -276,6 +276,7 @@ func (v *visit) Again() bool {
 	v.recycle(session.ByServer)
 	x.visit = nil
 	x.retries++
+	x.logBackend(session.BackendUse{Errors: 1, Error: "lost"})
 	x.serveHeld()
 	return true
 }

@@ -73,9 +73,13 @@ func makeRedirect(_ *Gateway, s *service) error {
 
 // upstreamOptions say how a service chooses among its back ends.
 func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver) upstream.Options {
+	var hosts []string
+	for _, connect := range c.Connects {
+		hosts = append(hosts, c.Carrier(connect).URI.Host)
+	}
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
-		RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names,
+		RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names, Hosts: hosts,
 	}
 }
 

@@ -113,6 +113,17 @@ type Client struct {
 	Accept string         // the path of the accept URI that it has come to
 }
 
+// LogBackend adds u to the access log's line for the request to which ctx belongs.
+func LogBackend(ctx context.Context, u session.BackendUse) {
+	if c, ok := ctx.Value(callKey{}).(*call); ok {
+		c.loop.Post(func() {
+			if v := c.visit; v != nil {
+				v.Worker().LogBackend(v, u)
+			}
+		})
+	}
+}
+
 // ClientOf returns the client of the request to which ctx belongs, and false if it belongs to none.
 func ClientOf(ctx context.Context) (Client, bool) {
 	c, ok := ctx.Value(callKey{}).(*call)

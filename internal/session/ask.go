@@ -27,8 +27,9 @@ type Answer struct {
 	Reason   string        // of the status
 	Fields   []http1.Field // header lines for the client
 	Body     []byte
-	Protocol string // that the back end has chosen
-	Begun    any    // for [Request].Begun
+	Protocol string     // that the back end has chosen
+	Begun    any        // for [Request].Begun
+	Backend  BackendUse // for the access log
 }
 
 // A Hearer is a [Connecter] that wants to know how a back end has answered the handshake. What it is

@@ -209,6 +209,7 @@ func (w *Worker) Over(c Conversation, code wsproto.Code) {
 		return
 	}
 	if a := w.RecordEnd(c, code); w.Ended != nil {
+		a.Access = w.accesses[e]
 		w.Ended(a, e.end, code)
 	}
 }
@@ -293,6 +294,7 @@ type About struct {
 	Closing  bool
 	Ending   Ending        // zero while it is open
 	Absent   time.Duration // for how long a resumable session has been without its client; 0 if it has one
+	Access   Access        // only for [Worker].Ended
 }
 
 // About describes c, without its client. It reports false when c is over.

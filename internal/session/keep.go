@@ -20,8 +20,9 @@ type Kept struct {
 	User    string
 	Origin  string // of the page that the client runs in; "" for none, or [OtherOrigin]
 	Target  Target
-	Paused  bool // nothing is read from the client, because somebody cannot follow
-	What    any  // what it is itself: a pointer to a type that columns.Register knows
+	Access  *Access // nil without an access log
+	Paused  bool    // nothing is read from the client, because somebody cannot follow
+	What    any     // what it is itself: a pointer to a type that columns.Register knows
 }
 
 // A Passage takes the streams of one loop into the new process.
@@ -62,7 +63,7 @@ func (w *Worker) Keep(c Conversation, p Passage) (k *Kept, ok bool) {
 		return nil, true
 	}
 	k = &Kept{Carrier: e.Tally.Carrier, ID: e.id, Age: w.age(e), In: e.In, Out: e.Out, State: e.State, Arrival: e.Arrival, User: w.users[e], Origin: w.origins.name(e.index)}
-	k.Target = w.targets[e]
+	k.Target, k.Access = w.targets[e], w.accessOf(c)
 	_, k.Paused = w.paused[e]
 	k.What, ok = keep(c, p)
 	return k, ok
@@ -98,6 +99,9 @@ func (w *Worker) Continue(c Conversation, k *Kept, r *Route) {
 	w.SetTarget(c, k.Target)
 	if k.User != "" {
 		w.users[e] = k.User
+	}
+	if k.Access != nil {
+		w.setAccess(e, *k.Access)
 	}
 	if k.Paused {
 		e.Pauses()

@@ -72,6 +72,7 @@ func (w *Worker) Replace(c, successor Conversation) {
 	from.index = -1
 	moveKey(w.users, from, to)
 	moveKey(w.targets, from, to)
+	moveKey(w.accesses, from, to)
 	moveKey(w.clients, from, to)
 	moveKey(w.limits.claims, from, to)
 }

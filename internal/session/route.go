@@ -83,6 +83,7 @@ func (w *Worker) Identify(c Conversation, req *Request) {
 	w.ComesFrom(c, req.Origin)
 	w.SetTarget(c, req.Target)
 	w.SetUser(c, req.Principal)
+	w.logRequest(c, req)
 }
 
 // SetUser notes who has logged in to c, which is listed.

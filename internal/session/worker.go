@@ -47,9 +47,10 @@ type Worker struct {
 	// leaving is how many of the movers have been asked.
 	leaving int
 	// clients are the addresses for Ended and RecordEnd, which the kernel forgets with a closed connection.
-	clients map[*Entry]netip.AddrPort
-	limits  clientLimits
-	endings endings
+	clients  map[*Entry]netip.AddrPort
+	accesses map[*Entry]Access // for Ended
+	limits   clientLimits
+	endings  endings
 
 	CloseTimeout time.Duration // for the peer's Close frame
 
@@ -117,6 +118,9 @@ func (w *Worker) Remove(c Conversation) {
 	}
 	if len(w.targets) > 0 {
 		delete(w.targets, e)
+	}
+	if len(w.accesses) > 0 {
+		delete(w.accesses, e)
 	}
 	if len(w.clients) > 0 {
 		delete(w.clients, e)

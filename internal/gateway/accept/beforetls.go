@@ -1,12 +1,15 @@
 package accept
 
 import (
+	"cmp"
+	"net/http"
 	"net/netip"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
 )
 
 const (
@@ -22,6 +25,7 @@ const (
 type beforeTLS struct {
 	c         *engine.Conn
 	client    netip.AddrPort // as a load balancer has told; zero: the peer itself
+	worker    *front.Worker  // of c
 	shake     func(*engine.Conn) engine.Handler
 	deferring *atomic.Bool // see [Upgrade.HoldClients]
 	hello     []byte       // received while the handshake is deferred
@@ -36,6 +40,7 @@ func (b *beforeTLS) Data(p []byte) {
 			b.begin(b.hello)
 		}
 	case 'A' <= p[0] && p[0] <= 'Z':
+		b.worker.LogMalformed(p, cmp.Or(b.client, b.c.RemoteAddr()), http.StatusBadRequest, len(plainText))
 		b.c.Write([]byte(plainRefusal))
 		b.c.Close()
 	case b.deferring.Load():

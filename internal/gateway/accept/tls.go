@@ -162,6 +162,6 @@ func (ls *Listeners) overTLS(k *socket, client netip.AddrPort, open func(accepte
 	})
 	return func(c *engine.Conn) engine.Handler {
 		c.SetTimeout(handshakeTimeout)
-		return &beforeTLS{c: c, client: client, shake: shake, deferring: &ls.deferring}
+		return &beforeTLS{c: c, client: client, worker: ls.Workers[c.Loop().Index()], shake: shake, deferring: &ls.deferring}
 	}
 }

@@ -47,6 +47,8 @@ func (l AccessLog) Request(s *front.Served) {
 	r.String("service", service)
 	r.Bytes("agent", excerpt(s.Agent))
 	addEnding(r, &s.Ending, session.Requests)
+	addNames(r, s.Host, s.Referrer)
+	addBackend(r, &s.Backend)
 	r.End()
 }
 
@@ -68,6 +70,8 @@ func (l AccessLog) session(a session.About, why session.End, code wsproto.Code) 
 	r.Int("code", int(code))
 	r.String("reason", Ends[why])
 	addEnding(r, &a.Ending, a.Carrier)
+	addNames(r, []byte(a.Access.Host), []byte(a.Access.Referrer))
+	addBackend(r, &a.Access.Backend)
 	r.End()
 }
 
@@ -75,6 +79,27 @@ func addEnding(r logs.Record, e *session.Ending, by session.Carrier) {
 	if e.By != 0 {
 		r.String("closedBy", ClosedBy(e, by))
 		r.String("cause", Cause(e))
+	}
+}
+
+func addNames(r logs.Record, host, referrer []byte) {
+	if len(host) > 0 {
+		r.Bytes("host", excerpt(host))
+	}
+	if len(referrer) > 0 {
+		r.Bytes("referrer", referrer)
+	}
+}
+
+func addBackend(r logs.Record, u *session.BackendUse) {
+	if u.Addr.IsValid() {
+		var space [addressBytes]byte
+		r.Bytes("backend", appendAddress(space[:0], u.Addr))
+		r.Seconds("backendSeconds", u.Time)
+	}
+	if u.Errors > 0 {
+		r.Int("backendErrors", u.Errors)
+		r.String("backendError", u.Error)
 	}
 }
 

@@ -61,6 +61,7 @@ func (c *cell) wantListed(cl *client, by string, causes ...string) {
 	if len(l.Items) != 1 || got.ClosedBy != by || !slices.Contains(causes, got.Cause) || got.Type != c.service.kind || got.Client.String() != cl.conn.LocalAddr().String() {
 		c.t.Fatalf("got %+v, want %v closed by %s: %q", l.Items, cl, by, causes)
 	}
-	fields := fmt.Sprintf(`"closedBy":%q,"cause":%q}`, by, got.Cause)
+	fields := fmt.Sprintf(`"closedBy":%q,"cause":%q`, by, got.Cause)
 	await(c.t, "the access log has "+fields, func() bool { return strings.Contains(m.accessLog.String(), fields) })
+	c.wantAccessFields(fields)
 }

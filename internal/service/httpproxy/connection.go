@@ -168,6 +168,7 @@ func (c *connection) answer(r *http1.Response, in []byte) {
 	if c.follow(r) {
 		return
 	}
+	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
@@ -342,6 +343,7 @@ func cutBy(err error) error {
 
 // abort ends the connection, and responds with an error or cuts the response under way.
 func (c *connection) abort(err error) {
+	c.logFailure(err)
 	v, isGRPC := c.v, c.isRejectedGRPC(err)
 	if c.stalled {
 		visitor{c}.Left() // an orderly close would wait for the back end to read

@@ -48,6 +48,7 @@ func (c *connection) onAcquired(err error) {
 		c.abort(err)
 	default:
 		c.asked.at = c.w.Loop.Now()
+		c.logAttempt(nil)
 		c.reuseOrDial()
 	}
 }
@@ -104,6 +105,7 @@ func (c *connection) Connected() {
 func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
 	c.t = nil
+	c.logAttempt(err)
 	c.lease.Fail(err)
 	switch {
 	case c.redirect == nil:

@@ -41,11 +41,13 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 	c, err := s.take(v)
 	if err != nil && !errors.Is(err, upstream.ErrBusy) {
 		c.lease.CountUnserved(err)
+		w.LogBackend(v, upstream.Unserved(err))
 		h.fail(v.Reply(), err)
 		return nil
 	}
 	c.begin(s, v, r)
 	w.Out = s.appendRequest(w.Out[:0], c, r)
+	c.logAttempt(nil)
 	if h.o.Redirects > 0 && !r.HasBody() {
 		c.kept = append(c.kept[:0], w.Out...)
 	}

@@ -61,6 +61,7 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 		c.fail(fmt.Errorf("%w: Sec-WebSocket-Accept %.64q", errSwitched, accept))
 		return
 	}
+	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
 	server := c.t
 	server.SetTimeout(0)

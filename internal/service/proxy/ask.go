@@ -22,6 +22,7 @@ type question struct {
 	then           func(*session.Answer) // waits for the answer; nil when the client has one already
 	since          time.Duration         // by clock, when that wait began
 	answer         *session.Answer       // that has come
+	backend        session.BackendUse    // for the access log
 
 	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // see Site.ResponseRewriter; nil without
 
@@ -174,6 +175,7 @@ func (p *pair) forClient(r *http1.Response) (fields []http1.Field) {
 func (p *pair) answered() (begins bool) {
 	then := p.question.then
 	p.question.then = nil
+	p.question.answer.Backend = p.question.backend
 	then(p.question.answer)
 	begins = p.question == nil
 	p.question = nil
@@ -193,6 +195,7 @@ func (p *pair) answerLater(a *session.Answer) {
 // refused notes an answer that begins no conversation. The back end works.
 func (p *pair) refused() {
 	p.state = stateIdle
+	p.logAttempt(nil)
 	p.lease.Connected(clock() - p.began)
 	p.lease.Release()
 	p.answered()
@@ -205,6 +208,7 @@ func (p *pair) unreached(err error) {
 		return
 	}
 	p.countUnserved(err)
+	p.logBackend(upstream.Unserved(err))
 	a := &session.Answer{Status: outage.Status(err)}
 	if a.Status == http.StatusServiceUnavailable {
 		a.Fields = []http1.Field{{Name: []byte("Retry-After"), Value: []byte("1")}}
@@ -214,6 +218,7 @@ func (p *pair) unreached(err error) {
 
 // begin gives p its client, whose back end has agreed, has yet to answer, or is gone.
 func (p *pair) begin(ch session.Channel, o *session.Request) {
+	p.w.LogBackend(ch, p.question.backend)
 	p.near, p.vendor, p.protocol, p.question = ch, o.Vendor, o.Protocol, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {

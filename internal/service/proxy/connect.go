@@ -95,6 +95,7 @@ func (p *pair) enqueue() {
 func (p *pair) connect() {
 	w, addr, t := p.w, p.lease.Endpoint().Addr, &p.s.o.Targets[p.lease.Backend().Index]
 	p.state, p.began = stateDialing, clock()
+	p.logBackend(p.lease.Attempt(0, nil))
 	switch {
 	case t.Datagrams != nil:
 		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) {
@@ -172,6 +173,7 @@ func (p *pair) onDialError(err error) {
 		p.lease.Endpoint().Refused(err)
 		p.lease.Skip(err)
 	}
+	p.logAttempt(err)
 	if p.failover != nil && p.failover.unauthorized {
 		p.state = stateIdle
 		session.BackendEnded(p.near, nil)

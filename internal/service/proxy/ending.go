@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -54,6 +55,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 		session.BackendEnded(p.near, cause)
 	} else {
 		session.BackendEnded(p.near, &session.UnreachedError{Err: cause})
+		p.logBackend(upstream.Unserved(cause))
 	}
 	if p.near != nil && !p.closing && p.s.isFailure(cause) {
 		switch {

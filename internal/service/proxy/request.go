@@ -44,6 +44,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	lease, c, err := s.reach(r, user)
 	httpadapter.BeginForwarding(ctx)
 	if err != nil {
+		httpadapter.LogBackend(ctx, upstream.Unserved(err))
 		http.Error(w, http.StatusText(http.StatusBadGateway), http.StatusBadGateway)
 		return
 	}
@@ -104,6 +105,7 @@ func (s *Service) connect(ctx context.Context, lease *upstream.Lease) (net.Conn,
 	defer cancel()
 	began := time.Now()
 	c, err := s.o.Targets[lease.Backend().Index].Dial(own, lease.Endpoint().Addr)
+	httpadapter.LogBackend(ctx, lease.Attempt(time.Since(began), err))
 	switch {
 	case err == nil:
 		lease.Connected(time.Since(began))

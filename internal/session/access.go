@@ -1,0 +1,104 @@
+package session
+
+import (
+	"bytes"
+	"net/netip"
+	"time"
+	"unique"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// Access is what only the access log needs to know about a conversation. It is part of snapshots.
+type Access struct {
+	Host, Referrer string
+	Backend        BackendUse
+}
+
+// A BackendUse sums up the attempts to reach a backend for one request or session.
+type BackendUse struct {
+	Addr   netip.AddrPort // of the latest attempt; zero if there was none
+	Time   time.Duration  // that it took to connect, to respond or to fail; 0 if unknown
+	Errors int
+	Error  string // one word for the latest
+}
+
+// Add merges a later event into u. One without an address leaves the address and the time as they are.
+func (u *BackendUse) Add(later BackendUse) {
+	if later.Addr.IsValid() {
+		u.Addr, u.Time = later.Addr, later.Time
+	}
+	if later.Error != "" {
+		u.Errors, u.Error = max(u.Errors+later.Errors, 1), later.Error
+	}
+}
+
+// A loggedRequest is a conversation that writes its own line of the access log.
+type loggedRequest interface {
+	LogBackend(BackendUse)
+	Access() *Access
+}
+
+// LogBackend adds u to the access log's line for client, which is a [Channel], a [Visit] or nil.
+func (w *Worker) LogBackend(client any, u BackendUse) {
+	if w.Ended == nil {
+		return
+	}
+	switch c := client.(type) {
+	case loggedRequest:
+		c.LogBackend(u)
+	case Conversation:
+		a := w.accesses[c.entry()]
+		a.Backend.Add(u)
+		w.setAccess(c.entry(), a)
+	}
+}
+
+// logRequest notes the host and the referrer of the request that has opened c. Sessions share equal strings.
+func (w *Worker) logRequest(c Conversation, req *Request) {
+	if _, isInner := w.accesses[c.entry()]; w.Ended == nil || isInner { // an inner handshake has no header of its own
+		return
+	}
+	host, _ := http1.Find(req.Fields, "Host")
+	host = host[:min(len(host), maxLogged)]
+	w.setAccess(c.entry(), Access{Host: unique.Make(string(host)).Value(), Referrer: unique.Make(string(Referrer(req.Fields))).Value()})
+}
+
+func (w *Worker) setAccess(e *Entry, a Access) {
+	if !e.IsListed() {
+		return
+	}
+	if w.accesses == nil {
+		w.accesses = make(map[*Entry]Access)
+	}
+	w.accesses[e] = a
+}
+
+// accessOf returns nil if nothing is noted for c.
+func (w *Worker) accessOf(c Conversation) *Access {
+	if r, ok := c.(loggedRequest); ok && !IsRequest(c) { // an upgraded connection
+		return r.Access()
+	}
+	if a, ok := w.accesses[c.entry()]; ok {
+		return new(a)
+	}
+	return nil
+}
+
+// maxLogged bounds a host or a referrer in the access log, in bytes.
+const maxLogged = 256
+
+// Referrer returns the Referer among fields without the parts that may hold secrets: path parameters, the query and the
+// fragment. It returns nil for one with a user name, which RFC 9110 §10.1.3 forbids.
+func Referrer(fields []http1.Field) []byte {
+	uri, _ := http1.Find(fields, "Referer")
+	_, rest, _ := bytes.Cut(uri, []byte("//"))
+	if i := bytes.IndexAny(rest, "/?#@"); i >= 0 && rest[i] == '@' {
+		return nil
+	}
+	uri = uri[:min(len(uri), maxLogged)]
+	if i := bytes.IndexAny(uri, ";?#"); i >= 0 {
+		return uri[:i]
+	}
+	return uri
+}
