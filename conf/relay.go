@@ -2,8 +2,10 @@ package conf
 
 import "slices"
 
-// CanRelay reports whether another member could connect to a backend of s for this one: it takes a TCP connection.
-func (s *Service) CanRelay(connect URI) bool { return s.Carrier(connect).URI.Scheme == "tcp" }
+// CanRelay reports whether another member could connect to a backend of s for this one: that takes exactly one TCP connection.
+func (s *Service) CanRelay(connect URI) bool {
+	return s.Carrier(connect).URI.Scheme == "tcp" && !connect.Emulated
+}
 
 // RelaysBackends reports whether the service has kz:connect.relay. The WebSockets of an http.proxy follow that service.
 func (s *Service) RelaysBackends() bool {
@@ -21,6 +23,6 @@ func (l *loader) checkRelay(n *node, s *Service, p settings, u *Upstream) {
 	case l.cfg.Cluster == nil || len(l.cfg.Cluster.Keys) == 0:
 		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect without a cluster key; add a <cluster> with a <kz:key-file>", l.service(n))
 	case !slices.ContainsFunc(s.Connects, s.CanRelay):
-		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect on backends that use UDP, a tunnel or a pipe; remove it", l.service(n))
+		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect on backends that use UDP, emulation, a tunnel or a pipe; remove it", l.service(n))
 	}
 }

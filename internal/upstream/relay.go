@@ -55,7 +55,12 @@ func (p *Pool) HasRelay() bool { return p.peers != nil && p.peers.Offer() }
 // Reachable lists the endpoints to which this member can connect for others. A drained one stays for its pinned
 // sessions, unless it is on this host, where the other members do not know of the drain.
 func (p *Pool) Reachable() []*Endpoint {
-	return slices.DeleteFunc(slices.Clone(p.Endpoints()), func(e *Endpoint) bool {
+	r := p.current()
+	endpoints := slices.Clone(r.endpoints)
+	if p.o.Policy == Hash {
+		endpoints = append(endpoints, r.omitted...)
+	}
+	return slices.DeleteFunc(endpoints, func(e *Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
 		return e.isUnreachable() || e.untested.Load() || e.Drained() && (!keepsSessions || e.Addr.Addr().IsLoopback())
 	})

@@ -147,11 +147,7 @@ func (d *Dialer) Connector(c *conf.Service, u conf.URI, config *tls.Config) func
 			}
 		}
 		if c.ConnectOptions.ProxyProtocol {
-			head := ownHead()
-			if client, ok := httpadapter.ClientOf(ctx); ok {
-				head = headFor(client.Addr, client.Local, client.User)
-			}
-			if _, err := socket.Write(head); err != nil {
+			if _, err := socket.Write(RequestHead(ctx)); err != nil {
 				return nil, err
 			}
 		}

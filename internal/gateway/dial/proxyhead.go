@@ -1,12 +1,14 @@
 package dial
 
 import (
+	"context"
 	"net"
 	"net/netip"
 
 	"github.com/pires/go-proxyproto"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -17,6 +19,14 @@ const userTLV proxyproto.PP2Type = 0xE1
 // ProxyHead is the head that tells a back end who the client is; nil when the name does not fit.
 func ProxyHead(client netip.AddrPort, o *session.Request) []byte {
 	return headFor(client, session.LocalAddr(o.Client), o.Principal)
+}
+
+// RequestHead is [ProxyHead] for the HTTP request with that context, or for a probe.
+func RequestHead(ctx context.Context) []byte {
+	if client, ok := httpadapter.ClientOf(ctx); ok {
+		return headFor(client.Addr, client.Local, client.User)
+	}
+	return ownHead()
 }
 
 func headFor(client, local netip.AddrPort, user string) []byte {

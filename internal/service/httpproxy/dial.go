@@ -80,6 +80,8 @@ func (c *connection) dial() {
 	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
 		c.lease.AcquireAt(c.h.upstreams.Lookup(c.back.upstream.URI, netip.AddrPort{}))
 		addr, over = c.redirect.addrs[0], c.redirect.over
+	} else if e := c.lease.Endpoint(); e.IsRelayed() {
+		addr, over = e.Relay().Layers(nil)
 	} else {
 		addr, over = c.lease.Endpoint().Addr, c.back.TLS
 		if c.back.Reversed && c.v != nil {

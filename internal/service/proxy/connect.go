@@ -97,15 +97,32 @@ func (p *pair) connect() {
 	p.state, p.began = stateDialing, clock()
 	p.logBackend(p.lease.Attempt(0, nil))
 	switch {
+	case p.lease.Endpoint().IsRelayed():
+		p.far = p.dialRelayed(t)
 	case t.Datagrams != nil:
 		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) {
 			t.Datagrams(w, addr, p.layers(t, t.TLS).Open(open))
 		}, p)
 	case t.WebSocket != nil:
-		p.far = p.dialWebSocket(t, addr)
+		p.far = p.dialWebSocket(p.dialing(t), addr)
 	default:
 		p.far = session.DialStream(w, addr, p.layers(t, t.TLS), p)
 	}
+}
+
+// dialRelayed connects to t through another member, which adds the backend's TLS.
+func (p *pair) dialRelayed(t *Target) session.Dialed {
+	var head []byte
+	if p.head != nil {
+		head = *p.head
+	}
+	addr, layers := p.lease.Endpoint().Relay().Layers(head)
+	if t.WebSocket == nil {
+		return session.DialStream(p.w, addr, layers, p)
+	}
+	d := *t.WebSocket
+	d.TLS = layers
+	return p.dialWebSocket(&d, addr)
 }
 
 // layers returns tls on top of whatever tells t who the client is: a PROXY protocol header or a tunnel.
@@ -122,8 +139,7 @@ func (p *pair) layers(t *Target, tls session.TLS) session.TLS {
 	return tls
 }
 
-func (p *pair) dialWebSocket(t *Target, addr netip.AddrPort) session.Dialed {
-	d := p.dialing(t)
+func (p *pair) dialWebSocket(d *session.Dialing, addr netip.AddrPort) session.Dialed {
 	if d.Emulated || !p.deflate && p.question == nil && p.failover == nil && p.s.o.Request == nil {
 		return d.Dial(p.w, addr, p.protocol, p)
 	}
@@ -166,7 +182,7 @@ func (p *pair) onDialError(err error) {
 		p.connect()
 		return
 	case !errors.As(err, &rejected) || p.isServerFault(rejected.Status):
-		p.lease.Fail(err)
+		p.lease.FailHandshake(err)
 	case p.forwardsRequest():
 		p.lease.Skip(err)
 	default: // the request is our own, so the operator has to know

@@ -120,6 +120,10 @@ func (r *spare) dial() bool {
 	if r.lease.Acquire() != nil {
 		return false
 	}
+	if r.lease.Endpoint().IsRelayed() { // clients dial for themselves meanwhile
+		r.lease.Release()
+		return false
+	}
 	r.began = time.Now()
 	session.DialStream(r.w, r.lease.Endpoint().Addr, r.s.o.Targets[r.lease.Backend().Index].TLS, r)
 	return true

@@ -55,6 +55,8 @@ type Options struct {
 	// Head gives the bytes with which the connection for a client begins, before TLS, such as
 	// its address; nil from it refuses the client. It does not go with Prepared.
 	Head func(client netip.AddrPort, o *session.Request) []byte
+	// RequestHead is Head for the HTTP request with that context. Target.Dial sends it by itself.
+	RequestHead func(context.Context) []byte
 	// Forwarding is for back ends that speak WebSocket.
 	Forwarding Forwarding
 	// Request changes the headers of each handshake with such a back end; nil changes none.

@@ -104,7 +104,7 @@ func (s *Service) connect(ctx context.Context, lease *upstream.Lease) (net.Conn,
 	own, cancel := context.WithTimeout(ctx, session.DialTimeout)
 	defer cancel()
 	began := time.Now()
-	c, err := s.o.Targets[lease.Backend().Index].Dial(own, lease.Endpoint().Addr)
+	c, err := s.dialContext(own, lease.Endpoint())
 	httpadapter.LogBackend(ctx, lease.Attempt(time.Since(began), err))
 	switch {
 	case err == nil:
@@ -115,6 +115,17 @@ func (s *Service) connect(ctx context.Context, lease *upstream.Lease) (net.Conn,
 		lease.Fail(err)
 	}
 	return c, err
+}
+
+func (s *Service) dialContext(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
+	if !e.IsRelayed() {
+		return s.o.Targets[e.Backend.Index].Dial(ctx, e.Addr)
+	}
+	var head []byte
+	if s.o.RequestHead != nil {
+		head = s.o.RequestHead(ctx)
+	}
+	return e.Relay().Connect(ctx, head)
 }
 
 // A leasedConn releases its lease when it is closed.
