@@ -3,6 +3,7 @@
 package compatibility
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -27,6 +28,12 @@ func TestReleasesRollbackCannotChangeDefaults(t *testing.T) {
 
 	r.WriteConfig(m, harness.Svc("echo", "echo", "ws", "/", "", harness.Options("ws.maximum.message.size", "32M"))+
 		harness.Elements("kz:gateway", harness.Elements("kz:log.timestamps", "enabled")))
+	// Release 1.3.0 lacks some options that the version sets, so the file has to give the version up, as the error says.
+	file := filepath.Join(r.Dir, m.Name+".xml")
+	text := strings.Replace(string(harness.ReadFile(t, file)), "<gateway-config ", `<gateway-config kz:defaults="1.3" `, 1)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	m.Upgrade(harness.Kzfast(t), old)
 }
 

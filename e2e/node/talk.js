@@ -1,12 +1,13 @@
 // Clients that ask one question after another: node talk.js URI COUNT ADDRESS... prints a
 // line when all are inside, when one has moved, and for whatever must not happen. The
-// addresses are those of the URI's host.
+// addresses are those of the URI's host. With IN_ORDER set, it tries them in order instead of picking one.
 import WebSocket from 'ws';
 import { ReconnectingWebSocket } from '../../client/js/kzfast.js';
 
 const [uri, count, ...addresses] = process.argv.slice(2);
 
 function lookup(host, options, done) {
+  if (process.env.IN_ORDER) return done(null, addresses.map((address) => ({ address, family: 4 })));
   const address = addresses[Math.floor(Math.random() * addresses.length)];
   if (options.all) done(null, [{ address, family: 4 }]);
   else done(null, address, 4);
@@ -14,7 +15,7 @@ function lookup(host, options, done) {
 
 class Socket extends WebSocket {
   constructor(url, protocols, options) {
-    super(url, protocols, { ...options, lookup });
+    super(url, protocols, { ...options, lookup, autoSelectFamily: true });
   }
 }
 
