@@ -33,6 +33,9 @@ const (
 	Balancee = "127.0.0.4:21080" // where its redirects lead
 )
 
+// FleetPorts is the first of the 60 ports of the web servers for the rows with many backends.
+const FleetPorts = 21100
+
 // TunnelPorts is the first of the ports of tunnels, which have two each.
 const TunnelPorts = 21060
 

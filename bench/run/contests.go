@@ -74,7 +74,7 @@ func cpuLine(title string, limit float64, peer string) []headlineLine {
 
 // contests lists all, in the order of the table.
 func contests() []contest {
-	return slices.Concat(messageContests(), calmContests(), httpContests(), newClientContests(), idleContests(), checkContests())
+	return slices.Concat(messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), checkContests())
 }
 
 func messageContests() []contest {
@@ -127,6 +127,16 @@ func httpContests() []contest {
 		{name: "file-300k", load: requests(conf.Front, "file", mediumFile, 20), peers: nginxOnly, lines: cpuLine("static file of 300 kB", 1.1, "nginx")},
 		{name: "file-10m", load: requests(conf.Front, "file", largeFile, 4), peers: nginxOnly, lines: cpuLine("static file of 10 MB", 1.1, "nginx")},
 		{name: "http-redirect", load: moved, second: cached, peers: []string{"nginx", secondLoad}, lines: cpuLine("response of `http.redirect`", 1, secondLoad)},
+	}
+}
+
+func fleetContests() []contest {
+	plain, secure := requests(conf.Front, "fleet-http", smallPage, 50), requests(conf.Front, "fleet-https", smallPage, 50)
+	plain.Duration, secure.Duration = time.Second, time.Second // each turn uses every idle connection
+	title := fmt.Sprintf("page of 2 kB, %d loops and %d", fleetLoops, fleetSize)
+	return []contest{
+		{name: "backends-plain", setup: manyBackends, load: plain, peers: []string{"nginx"}, lines: cpuLine(title+" backends", 1, "nginx")},
+		{name: "backends-tls", setup: manyBackends, load: secure, peers: []string{"nginx"}, lines: cpuLine(title+" TLS backends", 1, "nginx")},
 	}
 }
 

@@ -74,6 +74,9 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 	if option, ok := map[setup]string{accessLog: "kz:access.log", compression: "kz:compression"}[e.setup]; ok {
 		text = regexp.MustCompile(`<!-- (<.*`+option+`.*>) -->`).ReplaceAll(text, []byte("$1"))
 	}
+	if e.setup == manyBackends {
+		text = []byte(withFleets(string(text)))
+	}
 	config := b.write(e.name+".mixed.xml", atPort(e.port, string(text)))
 	defines := []string{"-D", "store=" + b.store(), "-D", "pages=" + b.pages(), "-D", "log=" + b.accessLog(e)}
 	program := b.bin(e.program())

@@ -25,6 +25,9 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 	proxy_set_header Connection "";
 	upstream page { server ` + conf.BackHTTP + `; keepalive 50; }
 	upstream origin { server ` + conf.Origin + `; keepalive 50; }
+{{- range $scheme, $addrs := .Fleets}}
+	upstream fleet-{{$scheme}} { {{range $addrs}}server {{.}}; {{end}}keepalive 500; }
+{{- end}}
 	server {
 		listen ` + conf.Front + ` backlog=4096{{if gt .Loops 1}} reuseport{{end}};
 		listen ` + conf.FrontTLS + ` backlog=4096{{.TLS}};
@@ -33,6 +36,9 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 		location /origin/ { proxy_pass http://origin; }
 {{- range .Levels}}
 		location /origin/{{.}}/ { proxy_pass http://origin; gzip_comp_level {{.}}; }
+{{- end}}
+{{- range $scheme, $_ := .Fleets}}
+		location /fleet-{{$scheme}}/ { proxy_pass {{$scheme}}://fleet-{{$scheme}}; proxy_ssl_protocols TLSv1.3; }
 {{- end}}
 		location /file/ { root {{.Out}}; }
 		location / { return 302 ` + redirectTarget + `; }
@@ -83,6 +89,7 @@ type peerSettings struct {
 	Levels []int  // of gzip; empty for no compression
 	TLS    string
 	Out    string
+	Fleets map[string][]string
 }
 
 func (b *Bench) peerConfig(e *entrant, t *template.Template, tls string) (text string, loops int) {
@@ -90,6 +97,8 @@ func (b *Bench) peerConfig(e *entrant, t *template.Template, tls string) (text s
 	switch e.setup {
 	case twoLoops:
 		s.Loops = 2
+	case manyBackends:
+		s.Loops, s.Fleets = fleetLoops, fleets()
 	case accessLog:
 		s.Log = b.accessLog(e)
 	case compression:

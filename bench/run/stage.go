@@ -21,13 +21,14 @@ const (
 	withoutRing       // kzfast without io_uring, as in a container
 	twoLoops          // two loops, workers or threads, on both CPUs
 	accessLog
-	compression // gzip for proxied responses
-	handshakes  // nginx is one that has ML-KEM
-	cluster     // kzfast is three members
-	upgrading   // kzfast runs a copy of its binary, which is replaced
-	fresh       // not aged, because clients that reuse freed memory would seem to need none
-	overloaded  // as handshakes, with RSA; not aged, because a collapsed server needs seconds to recover and is replaced
-	setups      // their number
+	compression  // gzip for proxied responses
+	manyBackends // and many loops or workers; see fleet.go
+	handshakes   // nginx is one that has ML-KEM
+	cluster      // kzfast is three members
+	upgrading    // kzfast runs a copy of its binary, which is replaced
+	fresh        // not aged, because clients that reuse freed memory would seem to need none
+	overloaded   // as handshakes, with RSA; not aged, because a collapsed server needs seconds to recover and is replaced
+	setups       // their number
 )
 
 func (s setup) isAged() bool           { return s != fresh && s != overloaded }
@@ -36,7 +37,8 @@ func (s setup) hasNewTLSClients() bool { return s == handshakes || s == overload
 // A stage is the servers of one setup. They run at once, each on its own port, and last through several contests.
 type stage struct {
 	entrants []*entrant
-	hybrid   bool // clients offer ML-KEM
+	backends []*process // that only this setup needs
+	hybrid   bool       // clients offer ML-KEM
 }
 
 // newStage starts and ages the servers of contests that share the setup s.
@@ -58,6 +60,12 @@ func (b *Bench) newStage(ctx context.Context, s setup, list []contest) (*stage, 
 	}
 	if st.entrant(own).leftOut != "" {
 		return st, nil
+	}
+	if s == manyBackends {
+		if err := b.startFleets(ctx, st); err != nil {
+			st.close()
+			return nil, err
+		}
 	}
 	st.hybrid = s.hasNewTLSClients() && b.hasHybrid(ctx, st.entrant("nginx"))
 	var ageing sync.WaitGroup
@@ -90,6 +98,9 @@ func (st *stage) close() {
 	for _, e := range st.entrants {
 		e.kill()
 	}
+	for _, p := range st.backends {
+		p.kill()
+	}
 }
 
 // mixedTraffic is what ages a server: mostly small messages, with larger ones and HTTP in between. Each message
@@ -113,6 +124,12 @@ func mixedTraffic() []load.Options {
 // age sends all of mixedTraffic at once. A server that only echoes gets the plain messages.
 func (b *Bench) age(ctx context.Context, e *entrant) error {
 	traffic := mixedTraffic()
+	if e.setup == manyBackends { // or the first rounds would measure handshakes
+		for _, c := range fleetContests() {
+			c.load.Count, c.load.Duration = 20000, 0
+			traffic = append(traffic, c.load)
+		}
+	}
 	errs := make([]error, len(traffic))
 	var loads sync.WaitGroup
 	for i, o := range traffic {
