@@ -64,7 +64,7 @@ func connectSide(s *Service) (Transports, []URI) { return s.ConnectOptions.Trans
 var connectBlock = blockOf("connect-options",
 	row("http.keepalive", Switch, "enabled", "Reuse backend connections").on(httpProxies),
 	row("http.keepalive.timeout", Interval, "4 s", "Idle timeout of a backend connection. Keep it below the backend's own, often 5 s, or requests can hit a closing connection. Follows `ws.inactivity.timeout` if only that is set").zeroIsDefault().on(httpProxies),
-	row("http.keepalive.connections", Integer, "0", "Maximum idle backend connections of the service, within the [budget of the process](backend-connections.md#idle-connections)").unset("on demand").on(httpProxies),
+	row("http.keepalive.connections", Integer, "", "Maximum idle backend connections of the service, within the [budget of the process](backend-connections.md#idle-connections)").unset("on demand").on(httpProxies),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout of a backend WebSocket. 0 disables it").needs(NewProcessForTunnels).on(webSocketBackends.or(httpProxies, outerGateways)),
 	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455").on(webSocketBackends),
 	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsBackends),
