@@ -49,6 +49,7 @@ func (l *Loop) dial(addr netip.AddrPort, timeout time.Duration, wide bool, open 
 		c.fail(fmt.Errorf("engine: dial %s: %w", addr, err))
 	}
 	l.watchDial(c, addr, timeout)
+	l.watchServer(c, addr)
 }
 
 // watchDial reports a dial that is not established after Options.SlowDial, and ends it after timeout.

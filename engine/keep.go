@@ -214,6 +214,7 @@ func (l *Loop) resume(k *Kept, open func(*Conn) Handler, opened func(*Conn)) {
 	if c.isCarried() {
 		l.carriedOf(c).Writable() // its carrier does not know that it waits
 	}
+	l.watchAdopted(c)
 	opened(c)
 }
 

@@ -40,6 +40,7 @@ type Loop struct {
 	causes     map[*Conn]error
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
 	tracked    map[*Conn]progress       // nil unless a sweep is due
+	servers    map[netip.AddrPort]*serverWatch
 	deferred   deferred
 	discards   discardPacer
 	batch      batch
@@ -98,6 +99,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 		space:     make([]byte, maxRecord+e.opts.ReadBuffer),
 		causes:    make(map[*Conn]error),
 		lostPeers: make(map[*Conn]netip.AddrPort),
+		servers:   make(map[netip.AddrPort]*serverWatch),
 		acceptors: make(map[int]*acceptor),
 		watched:   make(map[int]func()),
 		batch:     newBatch(e.opts.Sends),

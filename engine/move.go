@@ -93,6 +93,7 @@ func (l *Loop) receive(m move, armed bool) {
 		c.fail(ErrStopped)
 		return
 	}
+	l.watchAdopted(c)
 	if armed {
 		l.wakeAt(l.wheel.arm(c, l.engine.now()))
 	}

@@ -63,6 +63,8 @@ type Options struct {
 	// OnSlowDial, unless nil, is called on a loop for a dial that is not established after SlowDial, also if it has failed.
 	OnSlowDial func(addr netip.AddrPort)
 	SlowDial   time.Duration
+	// Silence, unless nil, is told of servers that acknowledge nothing (Linux only).
+	Silence SilencePolicy
 	// CloseTimeout is how long [Conn.Close] waits for the FIN of a silent peer that has
 	// received everything; 0 means 5 s. A peer that has been slow gets SendTimeout.
 	CloseTimeout time.Duration

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/gateway/returns"
@@ -83,3 +84,10 @@ func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
 }
 
 func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }
+
+func (s *shared) silencePolicy() *backends.SilencePolicy {
+	return &backends.SilencePolicy{Current: func() (*backends.BackEnds, *tasks.Group) {
+		g := s.current.Load()
+		return g.backEnds, g.tasks
+	}}
+}

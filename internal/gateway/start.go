@@ -93,6 +93,7 @@ func (g *Gateway) startLoops() error {
 		SendTimeout:   g.cfg.Gateway.SendTimeout,
 		OnSendTimeout: g.shared.reportSendTimeout,
 		OnSlowDial:    g.shared.reportSlowDial,
+		Silence:       g.shared.silencePolicy(),
 		SlowDial:      resolver.SlowConnect,
 		Logger:        g.log,
 	})

@@ -166,11 +166,14 @@ func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(n
 	return append(dst, "\r\n"...)
 }
 
+// CanRetry tells the engine whether the connection can be given up without loss when its backend is silent.
+func (c *connection) CanRetry() bool { return c.v == nil || !c.asked.once && !c.responding }
+
 // retry has a request that got no response served again, and reports whether that is safe. After a reused connection,
 // which a server may close at any time, the same endpoint may get it. Otherwise another endpoint does, except that a
 // sticky client stays until its own refuses connections.
 func (c *connection) retry() bool {
-	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 {
+	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
 		return false
 	}
 	if !c.reused && !c.lease.IsSticky() {

@@ -1,0 +1,31 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/panjf2000/gnet/v2/pkg/socket"
+	"golang.org/x/sys/unix"
+)
+
+const reportsAcks = true
+
+func sysAckState(fd int) ackState {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return ackState{}
+	}
+	heard := min(info.Last_ack_recv, info.Last_data_recv)
+	return ackState{
+		established: info.State == unix.BPF_TCP_ESTABLISHED,
+		zeroWindow:  info.Unacked == 0 && info.Notsent_bytes > 0 && info.Snd_wnd < info.Snd_mss,
+		// A receiver that is short of memory drops data, but answers each retransmission.
+		overdue: info.Probes > 1 || info.Retransmits > 0 && heard >= info.Last_data_sent+uint32(tick.Milliseconds()),
+		age:     time.Duration(heard) * time.Millisecond,
+	}
+}
+
+// sysProbeOften has the kernel send a keepalive probe each second while the connection is quiet.
+func sysProbeOften(fd int) {
+	const mostProbes = 127 // Options.StallTimeout still decides when the kernel gives up
+	_ = socket.SetKeepAlive(fd, true, 1, 1, mostProbes)
+}
