@@ -47,7 +47,7 @@ func TestProxiedPageWithAccessLogAllocatesNothing(t *testing.T) {
 			defer func() { _ = c.Close() }()
 
 			const runs = 2000
-			request := []byte("GET /page?a=b HTTP/1.1\r\nHost: " + at + "\r\nUser-Agent: Mozilla/5.0 (\"é\")\r\nAccept: */*\r\nReferer: https://www.example.com/a/long/path/to/a/page?q=1\r\nConnection: keep-alive\r\nCookie: a=b\r\n\r\n")
+			request := []byte("GET /page?a=b HTTP/1.1\r\nHost: " + at + "\r\nUser-Agent: Mozilla/5.0 (\"é\")\r\nAccept: */*\r\nReferer: https://www.example.com/a/long/path/to/a/form?q=1\r\nConnection: keep-alive\r\nCookie: a=b\r\n\r\n")
 			space := make([]byte, 4096)
 			n := testkit.AllocsPerRun(runs, func() {
 				_ = c.SetDeadline(time.Now().Add(patience))
