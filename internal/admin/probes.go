@@ -57,18 +57,23 @@ func (s *Server) ready(rw http.ResponseWriter, r *http.Request) {
 }
 
 // meets reports whether a requirement of a script holds: cluster:2 is for two members that
-// take clients, tunnels for a tunnel of each name.
+// take clients, tunnels for a tunnel of each name, backends for a healthy backend of each service.
 func (s *Server) meets(require string) error {
 	switch require {
 	case "":
 		return nil
 	case "tunnels":
 		return s.hasTunnels()
+	case "backends":
+		if check := s.current.Load().HasBackends; check != nil {
+			return check()
+		}
+		return nil
 	}
 	count, ok := strings.CutPrefix(require, "cluster:")
 	want, err := strconv.Atoi(count)
 	if !ok || err != nil {
-		return fmt.Errorf("require=%s is invalid; use cluster:2 or tunnels", record.Excerpt(require))
+		return fmt.Errorf("require=%s is invalid; use cluster:2, tunnels or backends", record.Excerpt(require))
 	}
 	up := 0
 	for _, m := range append(s.o.Members.Others(), s.o.Members.Self()) {

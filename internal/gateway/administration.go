@@ -46,7 +46,7 @@ func (g *Gateway) views() admin.Options {
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
 		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
-		Changes: g.management.changes.RLocker(),
+		Changes: g.management.changes.RLocker(), HasBackends: g.services.hasBackends,
 	}
 }
 
@@ -96,7 +96,7 @@ func (m *management) blockChanges() (unblock func()) {
 func (g *Gateway) sources() []metrics.Source {
 	return []metrics.Source{
 		g.measure, g.listeners.Measure, g.stores.Measure, g.services.measure, g.logins.Measure, g.balancers.Measure, g.members.Measure,
-		g.traffic.Measure, g.refusals.Measure, func(e metrics.Emitter) { returns.Measure(g.services.routes(), e) },
+		g.traffic.Measure, g.refusals.Measure, g.relayed.Measure, func(e metrics.Emitter) { returns.Measure(g.services.routes(), e) },
 	}
 }
 

@@ -65,6 +65,17 @@ func (s *service) lacksBackends() bool {
 	return p != nil && p.Unavailable()
 }
 
+// hasBackends returns an error if a running service has no healthy backend. It has the backends monitored from now on:
+// a member that its load balancer avoids gets no client that would notice their return.
+func (l *services) hasBackends() (err error) {
+	for _, s := range l.list {
+		if s.monitorHealth(); err == nil && !s.halted.Load() && !s.isHealthy() {
+			err = fmt.Errorf("service %q has no healthy backend", s.conf.Name)
+		}
+	}
+	return err
+}
+
 // halt stops a service for an operator, or starts it again.
 func (l *services) halt(name string, halted bool) error {
 	s := l.byName[name]

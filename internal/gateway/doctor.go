@@ -56,7 +56,7 @@ func (g *Gateway) doctor() *doctor {
 		{"member names", "member names are unique", g.members.CheckMemberNames},
 	}
 	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
-	d.troubles = append(d.troubles, g.report.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
+	d.troubles = append(d.troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	return d
 }
 

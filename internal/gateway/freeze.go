@@ -117,6 +117,7 @@ func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 			return err
 		}
 	}
+	k.RelayLinks = u.relays.Snapshot(l, p)
 	k.Requests, k.Arrivals, k.Endings = p.KeepRest(l)
 	k.streams = p.Streams
 	f.passage, f.files = p, k.files()

@@ -20,6 +20,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
+	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/balancers"
 	"github.com/kzfast/kzfast/internal/gateway/bulletin"
@@ -77,6 +78,7 @@ type Gateway struct {
 	listeners *accept.Listeners
 	balancers *balancers.Balancers
 	backEnds  *backends.BackEnds
+	relayed   *backendrelay.Services
 	tunnels   *tunnels.Tunnels
 	services  *services
 
@@ -130,6 +132,7 @@ func (g *Gateway) activate() {
 		}
 	}
 	g.backendDrains.Configure(g.services.drainable(), g.services.newName)
+	g.relayed.Activate()
 	g.members.Activate(g.services.offers)
 	g.balancers.Activate()
 }
@@ -269,6 +272,7 @@ func (g builder) buildSubjects() (err error) {
 	}); err != nil {
 		return err
 	}
+	g.relayed = g.relays.NewServices(g.log, g.full)
 	g.services = newServices(g.Gateway)
 	g.members.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
@@ -282,8 +286,13 @@ func (g builder) buildSubjects() (err error) {
 }
 
 func (g builder) handleEvent(e cluster.Event) {
-	g.logins.Clients.HandleEvent(e)
+	g.onClusterEvent(e)
 	g.backendDrains.HandleEvent(e)
+}
+
+func (g builder) onClusterEvent(e cluster.Event) {
+	g.logins.Clients.HandleEvent(e)
+	g.relays.HandleEvent(e)
 }
 
 // full reports that there is no room for a client that needs a tunnel to another member.

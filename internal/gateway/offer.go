@@ -16,7 +16,7 @@ func (l *services) offer(state balance.State, off map[[2]string]bool) *balance.A
 	if l.acme != nil {
 		a.Challenges = l.acme.State()
 	}
-	a.Management, a.Meetings = l.managedAt(), l.tunnels.Offer()
+	a.Management, a.Meetings, a.Backends = l.managedAt(), l.tunnels.Offer(), l.relayed.Offer()
 	for _, s := range l.list {
 		if len(s.conf.Balances) == 0 || s.withdrawn.Load() || !l.tunnels.Reaches(s.conf) {
 			continue

@@ -120,6 +120,9 @@ func (g *Gateway) restoreConversations(l *engine.Loop, r *restoredLoop, routes [
 func (g *Gateway) restoreLoop(w *front.Worker, r *restoredLoop, routes []*successor) {
 	p := r.passage
 	g.services.restoreLoop(w.Worker, r.services, p)
+	for _, link := range r.RelayLinks {
+		p.Try(func() { g.relays.Restore(p.Loop, link, p) })
+	}
 	for i := range r.conversations {
 		before := w.Count()
 		if p.Try(func() { g.restoreConversation(w, &r.conversations[i], routes, p) }) {

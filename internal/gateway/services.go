@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/refusals"
 	"github.com/kzfast/kzfast/internal/gateway/traffic"
@@ -29,6 +30,7 @@ type services struct {
 	traffic   *traffic.Traffic
 	refusals  *refusals.Counter
 	tunnels   *tunnels.Tunnels
+	relayed   *backendrelay.Services
 	acme      *acme.Manager     // nil without
 	files     *directory.Memory // of all directories; nil without one
 
@@ -45,7 +47,7 @@ func newServices(g *Gateway) *services {
 	return &services{
 		shared: g.shared, cfg: g.cfg, log: g.log, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
 		byConf: make(map[*conf.Service]*service), byName: make(map[string]*service), renamed: make(map[string]*service),
-		routeOf: make(map[string]*front.Route), accepted: make(map[string]int),
+		routeOf: make(map[string]*front.Route), accepted: make(map[string]int), relayed: g.relayed,
 	}
 }
 

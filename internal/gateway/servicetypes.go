@@ -16,6 +16,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
@@ -166,7 +167,7 @@ func makeProxy(g *Gateway, s *service) error {
 		o.Targets = append(o.Targets, t)
 	}
 	if c.ConnectOptions.ProxyProtocol {
-		o.Head = dial.ProxyHead
+		o.Head, o.RequestHead = dial.ProxyHead, dial.RequestHead
 	}
 	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: access.IsPass}
 	s.pass = true
@@ -271,8 +272,26 @@ func (g builder) buildService(s *service) error {
 	case build == nil:
 		return fmt.Errorf("type %q is not supported", s.conf.Type)
 	default:
-		return build(g.Gateway, s)
+		if err := build(g.Gateway, s); err != nil {
+			return err
+		}
+		return g.enableRelay(s)
 	}
+}
+
+// enableRelay lets a service connect to its backends through other members, and for them, if it has kz:connect.relay.
+func (g builder) enableRelay(s *service) error {
+	if !s.conf.RelaysBackends() || g.cfg.Cluster == nil || len(g.cfg.Cluster.Keys) == 0 {
+		return nil
+	}
+	return g.relayed.Add(&backendrelay.Service{
+		Config: s.conf, Pool: s.pool(), Withdrawn: &s.withdrawn, CloseIdle: s.run.(interface{ CloseIdle() }).CloseIdle,
+		State: registry.Lookup[backendrelay.ServiceState](g.scope, s.serviceState),
+		Layers: func(u conf.URI) (session.TLS, error) {
+			layers, _, err := g.dial.TLSTo(u, s.conf)
+			return layers, err
+		},
+	})
 }
 
 // A routeKey finds the state of a route in the registry. Several services may have one accept URI, at different binds.

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/report"
@@ -33,6 +34,7 @@ type shared struct {
 	names         *resolver.Resolver
 	resumable     resume.Registry
 	owners        *returns.Owners
+	relays        *backendrelay.Relays
 	clientLimits  *clientlimit.Tables
 	drain         *drain
 	backendDrains *backenddrain.Drains
@@ -49,6 +51,7 @@ type shared struct {
 
 func newShared(o *Options) *shared {
 	s := &shared{lifetime: tasks.New(), report: &report.Reporter{Log: o.Logger, Journal: new(record.Journal)}, clientLimits: clientlimit.NewTables(), owners: new(returns.Owners)}
+	s.relays = backendrelay.New()
 	s.names = cmp.Or(o.Resolver, new(resolver.Resolver))
 	s.panics.Logger, s.panics.Tell = o.Logger, s.report.Panicked
 	s.drain = &drain{shared: s, log: o.Logger}

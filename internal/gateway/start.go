@@ -71,6 +71,7 @@ func (g *Gateway) startTasks() {
 			_ = g.panics.Run("count of displaced clients", func() error { g.backEnds.WatchRooms(g.tasks.Ctx, g.traffic.Sessions); return nil })
 		})
 	}
+	g.tasks.Go(func() { g.relayed.Run(g.tasks.Ctx, g.members.Joined, g.members.Own.Republish) })
 	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer()}, g.listeners)
 }
 
@@ -210,6 +211,7 @@ func (g *Gateway) listen() error {
 	g.restoreConnections()
 	if joined := g.members.Joined; joined != nil { // any earlier, a returning client would be told that its session is lost
 		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))
+		g.relays.Serve(joined, g.listeners.Engine)
 	}
 	if err := g.listeners.Listen(false); err != nil {
 		return err

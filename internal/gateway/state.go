@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/resume"
 
 	"github.com/kzfast/kzfast/balance"
@@ -102,6 +103,7 @@ type keptLoop struct {
 	Tallies       []session.KeptTally
 	Services      *columns.Table // of keptService
 	Spool         *keptSpool     // in place of Streams and Conversations
+	RelayLinks    []backendrelay.LinkSnapshot
 	Poller        *engine.KeptPoller
 }
 

@@ -41,6 +41,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 	d.closeRest(ctx, 0)
 	g.listeners.Close()
 	g.log.Info("drained", "sessions", sessions, "closed", max(0, sessions-late), "late", late, "left", g.Sessions())
+	g.relays.Finish(ctx, deadline)
 }
 
 // Sessions is the number of open sessions.

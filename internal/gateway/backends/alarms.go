@@ -111,6 +111,8 @@ func (s *Service) withoutBackEnd() (api.Severity, string) {
 	switch {
 	case s.Config.Broadcast != nil:
 		return api.Critical, "its clients get no messages"
+	case s.pool != nil && !s.Withdrawn.Load() && !s.pool.RelayStatus().Since.IsZero():
+		return api.Warning, "its clients are served through another member"
 	case s.Withdrawn.Load() && len(s.Config.Balances) > 0:
 		return api.Warning, "clients are sent to other members until it recovers"
 	}

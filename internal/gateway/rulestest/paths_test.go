@@ -43,6 +43,11 @@ var paths = []path{
 	{name: "ssl-echo", carrier: tcpStream, service: echo, tls: true},
 	{name: "udp-proxy", carrier: udpFlow, service: proxyTo("tcp")},
 
+	{name: "peer-ws-forward-tls", carrier: webSocket, service: forwardingTo("wss"), route: throughPeer, tls: true},
+	{name: "peer-stream-httpproxy-h2", carrier: streamRequest, service: httpProxyTo("http", "stream"), route: throughPeer, http2: true},
+	{name: "peer-stream-proxy", carrier: streamPost, service: proxyTo("tcp"), route: throughPeer},
+	{name: "peer-tcp-proxy", carrier: tcpStream, service: proxyTo("tcp"), route: throughPeer},
+
 	{name: "idle-httpproxy", state: idle, carrier: shortRequest, service: httpProxyTo("http", "page")},
 	{name: "idle-httpproxy-h2", state: idle, carrier: shortRequest, service: httpProxyTo("http", "page"), http2: true},
 	{name: "idle-file", state: idle, carrier: shortRequest, service: smallFile},

@@ -15,12 +15,13 @@ const (
 	relayed            // a balancer on another member
 	tunneled           // an outer gateway and a reverse tunnel
 	eitherMember       // two members run the service, each at its own address, without a balancer
+	throughPeer        // the member reaches its backend only through another member
 )
 
 // start runs the gateways of a site, and returns when a client can reach the service.
 func (s *site) start() {
 	s.t.Helper()
-	if s.route == relayed || s.route == tunneled || s.route == eitherMember {
+	if s.route == relayed || s.route == tunneled || s.route == eitherMember || s.route == throughPeer {
 		s.links = [2]string{freeport.At(s.t, loopback), freeport.At(s.t, loopback)}
 	}
 	configs := s.configurations()
@@ -35,6 +36,8 @@ func (s *site) start() {
 		for _, m := range s.members {
 			await(s.t, "the members know each other", func() bool { return m.metric("gateway_cluster_members{") == 2 })
 		}
+	case throughPeer:
+		s.awaitRelay()
 	case tunneled:
 		await(s.t, "the tunnel is up", func() bool { return s.members[1].metric("gateway_tunnels{", `"up"`) > 0 })
 	}
@@ -46,6 +49,9 @@ func (s *site) reload() (closed int) {
 	for i, config := range s.configurations() {
 		closed += s.members[i].reload(config)
 	}
+	if s.route == throughPeer {
+		s.awaitRelay()
+	}
 	return closed
 }
 
@@ -53,6 +59,8 @@ func (s *site) reload() (closed int) {
 func (s *site) configurations() []string {
 	security := s.securityXML()
 	switch s.route {
+	case throughPeer:
+		return s.relayConfigurations(security)
 	case balanced:
 		return []string{s.balancerXML() + s.serviceXML(s.certificateOption()) + security}
 	case relayed:

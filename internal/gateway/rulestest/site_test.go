@@ -45,7 +45,9 @@ type site struct {
 	address     string    // to which clients connect
 	behind      string    // of the service itself, if a balancer or an outer gateway has address
 	links       [2]string // the addresses of cluster members, or of a tunnel endpoint
-	below       string    // the path that clients use, relative to the accept URI
+	peerAddress string    // see relayConfigurations, as for the next
+	closedPort  string
+	below       string // the path that clients use, relative to the accept URI
 	backend     *backend
 	loginServer *loginServer
 	clients     []*client
@@ -55,7 +57,9 @@ type site struct {
 func newSite(t testing.TB, p path, rules policy) *site {
 	s := &site{t: t, path: p, policy: rules, name: "app", dir: tempDir(t), address: freeport.At(t, loopback)}
 	s.behind = s.address
-	if p.route != direct {
+	if p.route == throughPeer {
+		s.prepareRelay()
+	} else if p.route != direct {
 		s.behind = freeport.At(t, loopback)
 	}
 	if p.service.backend != "" {

@@ -1,0 +1,108 @@
+package backendrelay
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A directory lists the other members to which this one has a link. It has one writer, and any number of readers.
+type directory struct{ peers atomic.Pointer[[]*peer] }
+
+// A peer is another member with its latest advert. It is immutable.
+type peer struct {
+	cluster.Member
+	cluster *cluster.Cluster
+	advert  []byte
+	offer   offer // empty unless it takes clients
+}
+
+func (d *directory) list() []*peer {
+	if peers := d.peers.Load(); peers != nil {
+		return *peers
+	}
+	return nil
+}
+
+func (d *directory) update(c *cluster.Cluster) {
+	var peers []*peer
+	known, others := d.list(), c.Others()
+	for _, e := range c.Adverts() {
+		if !slices.ContainsFunc(others, func(o cluster.Other) bool { return o.Instance == e.Member.Instance && o.Linked }) {
+			continue
+		}
+		if i := slices.IndexFunc(known, func(p *peer) bool { return p.Instance == e.Member.Instance && bytes.Equal(p.advert, e.Advert) }); i >= 0 {
+			peers = append(peers, known[i])
+			continue
+		}
+		p := &peer{Member: e.Member, cluster: c, advert: e.Advert}
+		if a, err := balance.DecodeAdvert(e.Advert); err == nil && a.State == balance.Up { // package members logs the error
+			p.offer, _ = decodeOffer(a.Backends) // what precedes an error is valid
+		}
+		peers = append(peers, p)
+	}
+	d.peers.Store(&peers)
+}
+
+func (d *directory) offers(k key) bool {
+	return slices.ContainsFunc(d.list(), func(p *peer) bool { return len(p.offer[k]) > 0 })
+}
+
+// routes lists the ways to a backend, by address and then by preference. Rendezvous hashing spreads the addresses over
+// the peers, and keeps each with its peer while others come and go: on localhost, another peer means another server.
+func (d *directory) routes(k key) []upstream.Route {
+	var all []*route
+	for _, p := range d.list() {
+		for _, addr := range p.offer[k] {
+			all = append(all, &route{p, k, addr, sha256.Sum256(fmt.Append(nil, p.Addr, addr))})
+		}
+	}
+	slices.SortFunc(all, func(a, b *route) int {
+		if order := a.addr.Compare(b.addr); order != 0 {
+			return order
+		}
+		return bytes.Compare(a.score[:], b.score[:])
+	})
+	routes := make([]upstream.Route, len(all))
+	for i, r := range all {
+		routes[i] = upstream.Route{Member: r.peer.ID, Addr: r.addr, Dialer: r}
+	}
+	return routes
+}
+
+// A route leads to one address through one peer. It implements [upstream.RelayDialer].
+type route struct {
+	peer  *peer
+	key   key
+	addr  netip.AddrPort
+	score [sha256.Size]byte
+}
+
+func (r *route) relay(prefix []byte) *dial.BackendRelay {
+	c, member := r.peer.cluster, r.peer.Addr
+	return &dial.BackendRelay{
+		Member: member, Source: c.RelaySource(), First: cluster.BackendRelayByte, TLS: c.BackendRelayTLS(member),
+		Request: (&request{r.key, r.addr, prefix}).encode(),
+	}
+}
+
+func (r *route) Layers(prefix []byte) (netip.AddrPort, session.TLS) {
+	return r.peer.Addr, func(open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
+		return r.relay(prefix).Layers()(open) // a WebSocket may dial twice, and each connection needs its own TLS
+	}
+}
+
+func (r *route) Connect(ctx context.Context, prefix []byte) (net.Conn, error) {
+	return r.relay(prefix).Connect(ctx)
+}

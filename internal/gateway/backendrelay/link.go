@@ -1,0 +1,199 @@
+package backendrelay
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/splice"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+)
+
+const (
+	// connectTimeout ends before the other member gives up, so that this one learns of a silent backend.
+	connectTimeout = session.DialTimeout - time.Second
+	// setupTimeout bounds the time from the TLS handshake to the splice.
+	setupTimeout = 2 * session.DialTimeout
+	finishPoll   = 50 * time.Millisecond
+)
+
+// Serve accepts the relays of other members on the loops of e.
+func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
+	c.HandleBackendRelays(func(config *tls.Config) func(net.Conn) {
+		open := engine.NewHandshaker(config, engine.HandshakeOptions{}).Open(func(t *engine.TLS) engine.Handler {
+			k := r.newLink(t.Loop())
+			k.member.Conn = t
+			t.SetTimeout(setupTimeout)
+			return &k.member
+		})
+		var turn atomic.Uint32
+		return func(conn net.Conn) {
+			if fd := inherit.Copy(conn); fd > 0 {
+				e.Loop(int(turn.Add(1)%uint32(e.NumLoops()))).Adopt(fd, open)
+			}
+		}
+	})
+}
+
+// Finish waits until the other members have closed their links, or until the deadline.
+func (r *Relays) Finish(ctx context.Context, deadline time.Time) {
+	for r.links.Load() > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
+		tasks.Pause(ctx, finishPoll)
+	}
+}
+
+type linkState uint8
+
+const (
+	reading    linkState = iota // the request
+	dialing                     // the backend
+	confirming                  // the member has yet to echo dial.RelayReady
+	spliced
+)
+
+// A link splices a connection from another member to a backend. It belongs to one loop. It is no client of this member:
+// no rule applies to it, and its lease counts a connection but holds no slot.
+type link struct {
+	relays  *Relays
+	loop    *engine.Loop
+	member  memberEnd
+	backend backendEnd
+	state   linkState
+	head    []byte // the request so far
+	request request
+	service *ServiceState
+	lease   upstream.Lease
+	began   time.Time
+}
+
+func (r *Relays) newLink(loop *engine.Loop) *link {
+	k := &link{relays: r, loop: loop}
+	k.member.link, k.backend.link = k, k
+	splice.Join(&k.member.End, &k.backend.End)
+	return k
+}
+
+func (k *link) readRequest(p []byte) {
+	k.head = append(k.head, p...)
+	if complete, err := k.request.decode(k.head); err != nil || complete && !k.dial() {
+		k.member.Conn.Abort()
+	}
+}
+
+// dial connects to the requested address, and reports false unless this member offers that.
+func (k *link) dial() bool {
+	all := k.relays.active.Load()
+	b := all.backends[k.request.key]
+	if b == nil || all.isFull() {
+		return false
+	}
+	endpoints := b.service.reachable()
+	i := slices.IndexFunc(endpoints, func(e *upstream.Endpoint) bool { return e.Backend == b.Backend && e.Addr == k.request.addr })
+	if i < 0 {
+		k.relays.wake() // the advert may be outdated
+		return false
+	}
+	k.state, k.service, k.began = dialing, b.service.State, time.Now()
+	k.lease = b.service.Pool.NewLease(upstream.Request{})
+	k.lease.AcquireAt(endpoints[i])
+	k.lease.Idle()
+	open := b.layers.Behind(k.request.prefix)(func(t session.Transport) session.Handler {
+		k.backend.Conn = t
+		return &k.backend
+	})
+	k.head, k.request.prefix = nil, nil
+	k.loop.Dial(k.request.addr, connectTimeout, func(c *engine.Conn) engine.Handler { return open(c) })
+	return true
+}
+
+func (k *link) count(delta int64) {
+	k.relays.links.Add(delta)
+	k.service.links.Add(delta)
+}
+
+// release ends the link when both connections have closed.
+func (k *link) release() {
+	if k.member.Conn == nil && k.backend.Conn == nil && k.state >= confirming {
+		k.lease.Release()
+		k.count(-1)
+	}
+}
+
+// A memberEnd handles the connection from the other member.
+type memberEnd struct {
+	splice.End
+	link *link
+}
+
+func (e *memberEnd) Data(p []byte) {
+	switch k := e.link; {
+	case k.state == spliced:
+		e.End.Data(p)
+	case k.state == reading:
+		k.readRequest(p)
+	case k.state == confirming && p[0] == dial.RelayReady && k.backend.Conn != nil:
+		k.state = spliced
+		e.Conn.SetTimeout(0)
+		k.backend.Conn.Resume()
+		if len(p) > 1 {
+			e.End.Data(p[1:])
+		}
+	default:
+		e.Conn.Abort()
+	}
+}
+
+func (e *memberEnd) EOF() {
+	if e.link.state != spliced {
+		e.Conn.Abort()
+		return
+	}
+	e.End.EOF()
+}
+
+func (e *memberEnd) Timeout() { e.Conn.Abort() }
+
+func (e *memberEnd) Closed(err error) {
+	if e.link.state != spliced {
+		err = cmp.Or(err, io.ErrUnexpectedEOF) // aborts a dial
+	}
+	e.End.Closed(err)
+	e.link.release()
+}
+
+// A backendEnd handles the connection to the backend.
+type backendEnd struct {
+	splice.End
+	link *link
+}
+
+func (e *backendEnd) Connected() {
+	k := e.link
+	k.state = confirming
+	k.lease.Connected(time.Since(k.began))
+	k.count(1)
+	e.Conn.Pause()
+	if k.member.Conn != nil {
+		k.member.Conn.Send([]byte{dial.RelayReady})
+	}
+}
+
+func (e *backendEnd) Closed(err error) {
+	if k := e.link; k.state == dialing && k.member.Conn != nil {
+		k.lease.Fail(cmp.Or(err, io.ErrUnexpectedEOF))
+		k.relays.wake()
+	}
+	e.End.Closed(err)
+	e.link.release()
+}

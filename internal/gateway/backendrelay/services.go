@@ -1,0 +1,186 @@
+package backendrelay
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/coalesce"
+)
+
+// Relays is the state of the process, for both directions. Its methods are safe for any goroutine.
+type Relays struct {
+	directory directory
+	active    atomic.Pointer[Services]
+	wakeup    chan struct{}
+	links     atomic.Int64 // that are connected to a backend
+	updating  sync.Mutex   // two generations overlap in a reload
+}
+
+// New returns relays that know no peer and no service.
+func New() *Relays { return &Relays{wakeup: make(chan struct{}, 1)} }
+
+// HandleEvent follows the other members. It does not block.
+func (r *Relays) HandleEvent(e cluster.Event) {
+	if e.Kind != cluster.Load && e.Kind != cluster.Told {
+		r.wake()
+	}
+}
+
+func (r *Relays) wake() {
+	select {
+	case r.wakeup <- struct{}{}:
+	default:
+	}
+}
+
+// Services are the services of one generation that have kz:connect.relay.
+type Services struct {
+	relays   *Relays
+	log      *slog.Logger
+	isFull   func() bool
+	list     []*Service
+	backends map[key]*backend
+	offered  atomic.Pointer[[]byte] // in the latest advert
+	warnOnce sync.Once
+}
+
+// NewServices returns an empty list. isFull reports whether the member has no room for another connection.
+func (r *Relays) NewServices(log *slog.Logger, isFull func() bool) *Services {
+	return &Services{relays: r, log: log, isFull: isFull, backends: make(map[key]*backend)}
+}
+
+// A Service is one service with its pool. It implements [upstream.Peers].
+type Service struct {
+	Config    *conf.Service
+	Pool      *upstream.Pool
+	Withdrawn *atomic.Bool
+	CloseIdle func()                              // closes the idle connections to drained endpoints
+	Layers    func(conf.URI) (session.TLS, error) // with which a connect is dialed
+	State     *ServiceState
+
+	directory *directory
+	keys      []key // by backend; "" for one that cannot be relayed
+}
+
+// A ServiceState is the part of a service that outlasts reloads.
+type ServiceState struct {
+	links  atomic.Int64
+	status upstream.RelayStatus // at the latest update; guarded by Relays.updating
+}
+
+// A backend is one connect of a service.
+type backend struct {
+	*upstream.Backend
+	service *Service
+	layers  session.TLS
+}
+
+// Add enables relays for a service, while its generation is built.
+func (all *Services) Add(s *Service) error {
+	s.directory, s.keys = &all.relays.directory, make([]key, len(s.Config.Connects))
+	for i, connect := range s.Config.Connects {
+		if !s.Config.CanRelay(connect) {
+			continue
+		}
+		layers, err := s.Layers(connect)
+		if err != nil {
+			return err
+		}
+		s.keys[i] = keyOf(s.Config, connect)
+		all.backends[s.keys[i]] = &backend{s.Pool.Backends()[i], s, layers}
+	}
+	s.Pool.SetPeers(s)
+	all.list = append(all.list, s)
+	return nil
+}
+
+// Offer implements [upstream.Peers].
+func (s *Service) Offer() bool { return slices.ContainsFunc(s.keys, s.directory.offers) }
+
+// Routes implements [upstream.Peers].
+func (s *Service) Routes(b *upstream.Backend) []upstream.Route {
+	return s.directory.routes(s.keys[b.Index])
+}
+
+// reachable lists the endpoints to which this member connects for others.
+func (s *Service) reachable() []*upstream.Endpoint {
+	if s.Withdrawn.Load() {
+		return nil
+	}
+	return slices.DeleteFunc(s.Pool.Reachable(), func(e *upstream.Endpoint) bool { return s.keys[e.Backend.Index] == "" })
+}
+
+// Activate has new links use these services.
+func (all *Services) Activate() { all.relays.active.Store(all) }
+
+// Offer returns the offer for a new advert of this member.
+func (all *Services) Offer() []byte {
+	b := all.encodeOffer()
+	all.offered.Store(&b)
+	return b
+}
+
+func (all *Services) encodeOffer() (b []byte) {
+	for _, s := range all.list {
+		endpoints, before := s.reachable(), len(b)
+		slices.SortFunc(endpoints, func(x, y *upstream.Endpoint) int { // DNS rotates its answers
+			return cmp.Or(x.Backend.Index-y.Backend.Index, x.Addr.Compare(y.Addr))
+		})
+		for i, e := range endpoints {
+			if i == 0 || e.Backend != endpoints[i-1].Backend {
+				b = appendKey(b, s.keys[e.Backend.Index])
+			}
+			b = appendAddr(b, e.Addr)
+		}
+		if len(b) > maxOfferBytes {
+			b = b[:before]
+			all.warnOnce.Do(func() {
+				all.log.Warn("too many backend addresses to offer all of them to other members; turn kz:connect.relay off for some services",
+					"service", s.Config.Name, "limit", maxOfferBytes)
+			})
+		}
+	}
+	return b
+}
+
+// Run follows the peers, and calls republish when this member's offer has changed, until ctx ends.
+func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func()) {
+	for len(all.list) > 0 && ctx.Err() == nil {
+		all.update(c)
+		if offered := all.offered.Load(); offered == nil || !bytes.Equal(*offered, all.encodeOffer()) {
+			republish()
+		}
+		select {
+		case <-ctx.Done():
+		case <-all.relays.wakeup:
+		case <-coalesce.After(time.Second):
+		}
+	}
+}
+
+func (all *Services) update(c *cluster.Cluster) {
+	all.relays.updating.Lock()
+	defer all.relays.updating.Unlock()
+	all.relays.directory.update(c)
+	for _, s := range all.list {
+		before, now := s.State.status, s.Pool.RelayStatus()
+		if !s.Pool.IsActive() {
+			continue
+		}
+		if now.Retirements != before.Retirements {
+			s.CloseIdle()
+		}
+		all.logChange(s, before, now)
+		s.State.status = now
+	}
+}

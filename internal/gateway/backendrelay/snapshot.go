@@ -1,0 +1,65 @@
+package backendrelay
+
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// A LinkSnapshot carries a link through an upgrade. Release 1.3.0 ignores it, and closes both connections.
+type LinkSnapshot struct {
+	Member, Backend       int // numbers of the streams
+	MemberEOF, BackendEOF bool
+	Spliced               bool
+	Key                   string
+	Addr                  netip.AddrPort
+}
+
+// Snapshot describes the links of a frozen loop. One that has not reached its backend ends, and its member tries again.
+func (r *Relays) Snapshot(loop *engine.Loop, p session.Passage) (list []LinkSnapshot) {
+	if r.links.Load() == 0 {
+		return nil
+	}
+	loop.Conns(func(_ int, c *engine.Conn, h engine.Handler) {
+		if e, ok := h.(*memberEnd); ok && !c.Closing() && e.link.state >= confirming && e.link.backend.Conn != nil {
+			if s, ok := e.link.snapshot(p); ok {
+				list = append(list, s)
+			}
+		}
+	})
+	return list
+}
+
+func (k *link) snapshot(p session.Passage) (s LinkSnapshot, ok bool) {
+	s = LinkSnapshot{MemberEOF: k.member.SawEOF, BackendEOF: k.backend.SawEOF, Spliced: k.state == spliced, Key: string(k.request.key), Addr: k.request.addr}
+	if s.Backend, ok = p.Keep(k.backend.Conn.(session.Transport)); ok {
+		s.Member, ok = p.Keep(k.member.Conn.(session.Transport))
+	}
+	return s, ok
+}
+
+// Restore continues a link in the new process, even if its service is gone: the client is another member's.
+func (r *Relays) Restore(loop *engine.Loop, s LinkSnapshot, p session.Passage) {
+	k := r.newLink(loop)
+	k.request, k.service = request{key: key(s.Key), addr: s.Addr}, new(ServiceState)
+	k.state, k.member.SawEOF, k.backend.SawEOF = confirming, s.MemberEOF, s.BackendEOF
+	if s.Spliced {
+		k.state = spliced
+	}
+	if b := r.active.Load().backends[k.request.key]; b != nil {
+		k.service, k.lease = b.service.State, b.service.Pool.NewLease(upstream.Request{})
+		k.lease.Restore(b.URI, s.Addr)
+		k.lease.Idle()
+	}
+	k.count(1)
+	p.Continue(s.Backend, func(t session.Transport) session.Handler {
+		k.backend.Conn = t
+		p.Continue(s.Member, func(t session.Transport) session.Handler { // before the backend's TLS delivers what it holds
+			k.member.Conn = t
+			return &k.member
+		})
+		return &k.backend
+	})
+}

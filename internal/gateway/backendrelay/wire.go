@@ -1,0 +1,96 @@
+package backendrelay
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/reload/formats"
+)
+
+// Both messages consist of fields (see package formats). An offer is a sequence of keys, each followed by its addresses.
+// A request is a 32-bit length, one key, one address and an optional prefix.
+const (
+	tagKey = iota + 1
+	tagAddr
+	tagPrefix
+)
+
+const (
+	maxOfferBytes   = 64 << 10  // a quarter of an advert
+	maxRequestBytes = 128 << 10 // twice the longest PROXY protocol header
+	lengthBytes     = 4
+)
+
+// A key identifies one <connect> of one service on all members.
+type key string
+
+// keyOf covers the options on which both members must agree for the backend to understand the bytes.
+func keyOf(c *conf.Service, connect conf.URI) key {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %t %t", c.Name, connect.String(), c.Carrier(connect).TLS, c.ConnectOptions.ProxyProtocol))
+	return key(sum[:12])
+}
+
+// An offer lists the addresses to which a member connects for others.
+type offer map[key][]netip.AddrPort
+
+func appendKey(dst []byte, k key) []byte { return formats.AppendText(dst, tagKey, string(k)) }
+
+func appendAddr(dst []byte, addr netip.AddrPort) []byte {
+	raw, _ := addr.MarshalBinary() // it never fails
+	return formats.AppendText(dst, tagAddr, raw)
+}
+
+func decodeOffer(b []byte) (offer, error) {
+	o, latest := make(offer), new(request)
+	return o, formats.Each(b, func(tag uint64, v []byte) error {
+		err := latest.setField(tag, v)
+		if tag == tagAddr && err == nil && latest.key != "" {
+			o[latest.key] = append(o[latest.key], latest.addr)
+		}
+		return err
+	})
+}
+
+// A request asks a peer for a connection.
+type request struct {
+	key    key
+	addr   netip.AddrPort
+	prefix []byte // goes to the backend before its TLS handshake: a PROXY protocol header
+}
+
+func (r *request) encode() []byte {
+	b := formats.AppendText(appendAddr(appendKey(make([]byte, lengthBytes), r.key), r.addr), tagPrefix, r.prefix)
+	binary.BigEndian.PutUint32(b, uint32(len(b)-lengthBytes))
+	return b
+}
+
+// decode reports false if b is only the beginning of a request. Nothing may follow the request.
+func (r *request) decode(b []byte) (complete bool, err error) {
+	if len(b) < lengthBytes {
+		return false, nil
+	}
+	switch n, fields := binary.BigEndian.Uint32(b), b[lengthBytes:]; {
+	case n > maxRequestBytes || len(fields) > int(n):
+		return false, errors.New("invalid length of a relay request")
+	case len(fields) < int(n):
+		return false, nil
+	default:
+		return true, formats.Each(fields, r.setField)
+	}
+}
+
+func (r *request) setField(tag uint64, v []byte) error {
+	switch tag {
+	case tagKey:
+		r.key = key(v)
+	case tagAddr:
+		return r.addr.UnmarshalBinary(v)
+	case tagPrefix:
+		r.prefix = v
+	}
+	return nil
+}
