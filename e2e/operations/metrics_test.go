@@ -14,7 +14,7 @@ import (
 
 // unmoved are the metrics that stay 0 in TestWithPrometheus, with the reason.
 var unmoved = map[*metrics.Metric]string{
-	metrics.CertificateMissing:   "TestMissingCertificateIsReported",
+	metrics.CertificateMissing:   "ACME is not in use; TestMissingCertificateIsReported",
 	metrics.UpgradeGeneration:    "no process is replaced",
 	metrics.ListenerAcceptErrors: "no descriptor runs out; package engine tests it",
 	metrics.ListenerRejected:     "no raw accept is full or drains; package gateway tests it",

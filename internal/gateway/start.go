@@ -65,7 +65,7 @@ func (g *Gateway) startServices() {
 
 func (g *Gateway) startTasks() {
 	g.migration.serving.Store(true)
-	g.startACME()
+	g.members.StartACME(g.acme)
 	if g.backEnds.HasRooms() {
 		g.tasks.Go(func() {
 			_ = g.panics.Run("count of displaced clients", func() error { g.backEnds.WatchRooms(g.tasks.Ctx, g.traffic.Sessions); return nil })
@@ -73,18 +73,6 @@ func (g *Gateway) startTasks() {
 	}
 	g.tasks.Go(func() { g.relayed.Run(g.tasks.Ctx, g.members.Joined, g.members.Own.Republish) })
 	g.members.Run(members.Load{Sessions: g.services.served, Release: g.services.rebalancer()}, g.listeners)
-}
-
-// startACME begins to obtain certificates, and takes over the other members' requests for them from the previous generation.
-func (g *Gateway) startACME() {
-	var respond func([]byte) []byte
-	if g.acme != nil {
-		respond = g.acme.Respond
-		defer g.acme.Start() // which has the others ask
-	}
-	if joined := g.members.Joined; joined != nil {
-		joined.HandleSecrets(respond)
-	}
 }
 
 func (g *Gateway) startLoops() error {
