@@ -45,6 +45,7 @@ var defaults14 = map[string]struct{ kind, accept, connect, properties, want stri
 	"own handshake":    {"proxy", "ws://a/", "ws://b/", "kz:connect.request=own", largeMessages},
 	"TCP backend":      {"proxy", "ws://a/", "tcp://b:1", "", largeMessages},
 	"in a cluster":     {"proxy", "tcp://a:1", "tcp://b:1", "", "kz:connect.relay=on"},
+	"pinned sessions":  {"proxy", "ws://a/", "tcp://b:1", "kz:connect.policy=hash kz:connect.hash=cookie:id", largeMessages + " kz:connect.drain.sessions=keep"},
 	"TCP client":       {"proxy", "tcp://a:1", "ws://b/", "", ""},
 }
 

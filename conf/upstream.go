@@ -22,7 +22,10 @@ type Upstream struct {
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
-	Relay           bool `conf:"kz:connect.relay"`
+
+	DrainKeepsSessions bool `conf:"kz:connect.drain.sessions"`
+
+	Relay bool `conf:"kz:connect.relay"`
 }
 
 var upstreamRows = []Entry{
@@ -34,10 +37,18 @@ var upstreamRows = []Entry{
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").within(0, 1<<31-1),
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
+	oneOf("kz:connect.drain.sessions", "move", "Sessions that a cookie or a session header pins to a drained backend: `keep` them there [until the deadline](backends.md#sticky-sessions-in-a-drain), or `move` them at once",
+		means("keep", true), means("move", false)).since(Defaults14, "keep", pinnedSessions),
 	oneOf("kz:connect.rehome", "off", "Close clients with 1012 when their `hash` key leads to another healthy backend, which reunites a [split room](../load-balancing.md#same-room-same-backend)", means("on", true), means("off", false)),
 	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members",
 		means("on", true), means("off", false)).since(Defaults14, "on", relayableInCluster),
 }
+
+var pinnedSessions = condition{"with the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {
+	key, _ := n.one("properties").value("kz:connect.hash")
+	by, _ := parseHashKey(key)
+	return by.Cookie+by.SessionHeader != ""
+}}
 
 const maxWeight = 65535
 
@@ -86,6 +97,9 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 	l.checkRelay(n, s, p, u)
 	if u.RefuseUnhealthy && u.Probe == "" && !n.one("properties").spoilt("kz:connect.probe") {
 		l.errorf(p.pos("kz:connect.unhealthy"), "KZ-16", "%s: <kz:connect.unhealthy> refuse needs a health check; add <kz:connect.probe>/health</kz:connect.probe>, or remove <kz:connect.unhealthy>", l.service(n))
+	}
+	if u.DrainKeepsSessions && !pinnedSessions.holds(n, s) {
+		l.warnf(p.pos("kz:connect.drain.sessions"), "KZ-16", "%s: <kz:connect.drain.sessions> keep has no effect unless <kz:connect.hash> is cookie:NAME or session-header:NAME; remove it", l.service(n))
 	}
 	if u.Rehome {
 		l.checkRehome(n, p, u)

@@ -80,7 +80,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver
 	}
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
-		RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names, Hosts: hosts,
+		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names, Hosts: hosts,
 	}
 }
 

@@ -31,7 +31,11 @@ named by --member, send new clients to their other backends. A backend on localh
 drained only on this host. Connected clients stay. With --deadline they are closed
 gradually with code 1012 and reconnect. This also applies with kz:handover, because the
 backend has not acknowledged their messages: to keep such clients connected, omit
---deadline and restart the backend, which then hands them over.`,
+--deadline and restart the backend, which then hands them over.
+
+To drain one replica behind a name, write its address in the URI. Members with a cluster
+key pass a drain on to those that start later. With kz:connect.drain.sessions keep, sticky
+sessions stay until --deadline; without one, --wait ends once they are idle for a minute.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		if deadline < 0 {
