@@ -31,10 +31,13 @@ func (b *Backend) Replicas() []*Endpoint {
 		return nil
 	}
 	var v4, v6 []*Endpoint
-	for _, e := range b.endpoints() {
-		if e.Addr.Addr().Is4() {
+	r := b.pool.current()
+	for _, e := range slices.Concat(r.endpoints, r.omitted) {
+		switch {
+		case e.Backend != b:
+		case e.Addr.Addr().Is4():
 			v4 = append(v4, e)
-		} else {
+		default:
 			v6 = append(v6, e)
 		}
 	}

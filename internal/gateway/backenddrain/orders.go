@@ -3,8 +3,10 @@ package backenddrain
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -108,21 +110,22 @@ func (o order) ended() order {
 	return o
 }
 
-// prune forgets undrains that are old or too many, unless they are exceptions to a drain that goes on. Only sets that
+// prune forgets undrains that are old or too many, unless they may be exceptions to a drain that goes on. Only sets that
 // were filled on several sides of a partition can lose drains. Held lock: mu.
 func (d *Drains) prune() {
-	drainedHosts := make(map[string]bool)
-	for _, o := range sorted(d.local, d.shared) {
-		if o.isDrain() {
-			drainedHosts[o.host()] = true
-		}
+	drains := slices.DeleteFunc(sorted(d.local, d.shared), func(o order) bool { return !o.isDrain() })
+	isException := func(undrain order) bool {
+		isOlder := func(o order) bool { return o.Version <= undrain.Version }
+		host := undrain.host()
+		_, err := netip.ParseAddrPort(host) // a name may cover any address
+		return slices.ContainsFunc(drains, func(o order) bool { return isOlder(o) && (err != nil || strings.Contains(o.URI, host)) })
 	}
 	for _, set := range []orders{d.local, d.shared} {
 		list := sorted(set)
 		slices.SortStableFunc(list, func(a, b order) int { return cmp.Compare(a.Ended, b.Ended) })
 		for _, o := range list {
 			isDue := len(set) > maxOrders || time.Since(time.Unix(0, o.Ended)) > undrainMemory
-			if !o.isDrain() && isDue && !drainedHosts[o.host()] {
+			if !o.isDrain() && isDue && !isException(o) {
 				delete(set, o.subject)
 			}
 		}
