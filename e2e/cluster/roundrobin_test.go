@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,14 +14,13 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
-	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // startRoundRobin starts two members without a balancer, under one name that nothing but DNS spreads.
 func startRoundRobin(t *testing.T) *harness.Rig {
 	r := harness.NewRig(t, 2)
 	r.Settings = harness.Elements("kz:profile", "wan")
-	site := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
 	t.Cleanup(site.Close)
 	for _, m := range r.Members {
 		m.Install(harness.Kzfast(t))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"syscall"
@@ -14,7 +15,6 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
-	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // While the inner gateway is silent, no outer gateway offers its services. A drain that begins then must not take its
@@ -25,7 +25,7 @@ func TestReverseOuterDrainsAfterInnerWasSilent(t *testing.T) {
 	d.Settings = harness.Elements("kz:profile", "wan")
 	leaver, other, inner := d.Members[0], d.Members[1], d.Inner[0]
 	other.Install(harness.Kzfast(t))
-	site := freeport.NewServer(t, http.HandlerFunc(respondByPath))
+	site := httptest.NewServer(http.HandlerFunc(respondByPath))
 	t.Cleanup(site.Close)
 	outward, inward := perimeter.ByKzReverse("ws://{ip}:{meet}/tunnel"), perimeter.ByKzReverse("ws://"+d.MeetAddr(leaver)+"/tunnel")
 	d.UpCluster(outward.BalancedFront() + harness.Elements("kz:gateway", harness.Elements("kz:drain.linger", "1ms")) +
