@@ -68,8 +68,12 @@ func (s *WebSocket) Continue(r *Route, u *Upgrade) {
 		x.ext = nil
 	}
 	w.reply.settle()
+	outer := w.accessOf(s)
 	w.Remove(s)
 	w.Add(s, r, WebSockets)
+	if outer != nil {
+		w.setAccess(&s.Entry, *outer)
+	}
 	s.begin(u)
 }
 
