@@ -25,6 +25,9 @@ func (b *Backend) SetDrains(drains Drains) (changed bool) {
 		if e.Drained() && !drains.cover(e.Addr) {
 			e.beginSlowStart()
 		}
+		if names := b.pool.o.Resolver; names != nil && !e.Drained() && drains.cover(e.Addr) {
+			names.Unreachable(e.Addr.Addr()) // its successor may be in DNS soon, and no failure will prompt a lookup
+		}
 	}
 	b.drains.Store(&drains)
 	b.pool.noteRoutingChange()

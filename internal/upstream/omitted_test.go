@@ -166,6 +166,16 @@ func TestOmittedAddressThatFailedIsNotUsedUntilItIsListed(t *testing.T) {
 	})
 }
 
+func TestSuccessorOfADrainedAddressIsFoundAtOnce(t *testing.T) {
+	withNamedPool(t, Options{}, []byte{1}, func(p *namedPool) {
+		p.backends[0].SetDrains(Drains{p.Endpoints()[0].Addr: {}})
+		p.run(5*time.Second, 1, 1)
+		if p.run(2*time.Second, 1, 2); p.replicaFor(Request{}) != 2 {
+			p.t.Error("the drained address gets the client")
+		}
+	})
+}
+
 func TestNameThatIsGoneEndsItsPins(t *testing.T) {
 	withNamedPool(t, Options{Policy: Hash, Sticky: Sticky{Cookie: "id"}}, []byte{1, 2}, func(p *namedPool) {
 		p.run(time.Minute, 0, 2)
