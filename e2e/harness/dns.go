@@ -37,12 +37,13 @@ type Zone struct {
 	mu      sync.Mutex
 	addrs   map[string][]netip.Addr
 	modes   map[int]DNSMode // by server
+	failing map[string]bool // names that get SERVFAIL
 	queries map[string]int  // for IPv4 addresses, by name
 }
 
 // NewZone returns a zone without names.
 func NewZone() *Zone {
-	return &Zone{addrs: make(map[string][]netip.Addr), modes: make(map[int]DNSMode), queries: make(map[string]int)}
+	return &Zone{addrs: make(map[string][]netip.Addr), modes: make(map[int]DNSMode), failing: make(map[string]bool), queries: make(map[string]int)}
 }
 
 // Set replaces the addresses of a name.
@@ -53,6 +54,13 @@ func (z *Zone) Set(name string, ips ...string) {
 	for _, ip := range ips {
 		z.addrs[name] = append(z.addrs[name], netip.MustParseAddr(ip))
 	}
+}
+
+// Fail has all servers respond to queries for one name with SERVFAIL.
+func (z *Zone) Fail(name string) {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	z.failing[name] = true
 }
 
 // SetModes sets the mode of each server, in order.
@@ -108,7 +116,7 @@ func (z *Zone) answer(server int, m *dnsmessage.Message) DNSMode {
 	}
 	m.Response, m.Authoritative, m.Additionals = true, true, nil
 	switch {
-	case mode == DNSFails:
+	case mode == DNSFails || z.failing[name]:
 		m.RCode = dnsmessage.RCodeServerFailure
 	case mode == DNSForgetful || z.addrs[name] == nil:
 		m.RCode = dnsmessage.RCodeNameError
