@@ -42,7 +42,7 @@ func describeDrain(deadline time.Duration, letsFinish bool) string {
 	case letsFinish:
 		return fmt.Sprintf("its clients move or finish, and the rest are closed shortly before the deadline of %v", deadline)
 	}
-	return fmt.Sprintf("its sessions are closed gradually from now on, and its requests have %v to finish", deadline)
+	return fmt.Sprintf("its sessions are closed gradually within %v, starting now", deadline)
 }
 
 func (s steering) undrain(r *http.Request) (any, error) {
