@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,9 +28,17 @@ func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
 	return found
 }
 
+// RelaysThrough reports whether addr is that of a member which connects to a backend for the pool.
+func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
+	return p.isRelayEngaged() && slices.ContainsFunc(p.relayedEndpoints().endpoints, func(e *Endpoint) bool {
+		member, _ := e.Relay().Layers(nil)
+		return member == addr
+	})
+}
+
 // IsReplaced reports whether e is down or has left the DNS, and its clients have somewhere else to go.
 func (p *Pool) IsReplaced(e *Endpoint) bool {
-	return (e.down.Load() || !e.isIn(p.Endpoints())) && (p.Healthy() || p.HasRelay())
+	return (e.down.Load() || !e.IsRelayed() && !e.isIn(p.Endpoints())) && (p.Healthy() || p.HasRelay())
 }
 
 // ConfirmSilence is for an endpoint that acknowledges nothing on some connection. It has the name looked up again, and

@@ -19,10 +19,12 @@ type SilencePolicy struct {
 	confirming sync.Map // the set of *upstream.Endpoint that are being probed
 }
 
-// Watches reports whether addr belongs to a backend.
+// Watches reports whether addr belongs to a backend, or to a member that relays to one.
 func (p *SilencePolicy) Watches(addr netip.AddrPort) bool {
 	backends, _ := p.Current()
-	return slices.ContainsFunc(backends.all, func(s *Service) bool { return len(s.endpointsAt(addr)) > 0 })
+	return slices.ContainsFunc(backends.all, func(s *Service) bool {
+		return len(s.endpointsAt(addr)) > 0 || s.pool != nil && s.pool.RelaysThrough(addr)
+	})
 }
 
 // OnSilence has the endpoints at addr probed. They count as replaced once no service needs them for its clients.
@@ -35,6 +37,9 @@ func (p *SilencePolicy) OnSilence(addr netip.AddrPort) (timeout time.Duration, r
 				replaced = true
 			} else if e.Leases() > 0 {
 				needed = true
+			}
+			if group.Ctx.Err() != nil { // the gateway is stopping
+				continue
 			}
 			if _, running := p.confirming.LoadOrStore(e, nil); !running {
 				group.Go(func() {
