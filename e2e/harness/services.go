@@ -98,7 +98,7 @@ func (r *Rig) RunEach(xml func(i int) string) {
 		for _, c := range r.Connects(i) {
 			cluster += "<connect>" + c + "</connect>"
 		}
-		r.launch(m, cluster+"<kz:name>"+m.Name+"</kz:name></cluster>"+xml(i))
+		r.launch(m, cluster+"<kz:name>"+m.Name+"</kz:name>"+r.Settings+"</cluster>"+xml(i))
 	}
 	for _, m := range r.Members {
 		m.WaitFor(Started, m.Began, Patience)
