@@ -106,14 +106,18 @@ func (a *activeDrain) stopEviction() {
 	}
 }
 
-// maxPinMargin is how long before the deadline pinned sessions move at most, so that their last requests can finish.
-const maxPinMargin = 2 * time.Second
+// Pinned sessions move before the deadline, which cuts all requests, so that their last ones can finish.
+const (
+	minPinMargin = 2 * time.Second  // or half of a shorter drain
+	maxPinMargin = 30 * time.Second // outlasts a long poll
+)
 
 func (o order) pinsEnd() time.Time {
 	if o.Until == 0 {
 		return time.Time{}
 	}
-	return o.deadline().Add(-min(max(time.Duration(o.Until-o.Version)/10, 0), maxPinMargin))
+	length := max(time.Duration(o.Until-o.Version), 0)
+	return o.deadline().Add(-min(max(length/10, minPinMargin), length/2, maxPinMargin))
 }
 
 // apply has the pools follow the orders. Held lock: mu.
