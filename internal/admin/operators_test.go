@@ -16,6 +16,7 @@ import (
 type condition struct{ err error }
 
 func (w condition) Alive(context.Context) error { return w.err }
+func (w condition) HasBackends() error          { return nil }
 func (w condition) Ready() error                { return w.err }
 
 func wants(t testing.TB, what string, rec *httptest.ResponseRecorder, status int) {

@@ -48,8 +48,6 @@ type Options struct {
 	Listeners *inherit.Listeners // has those that stay open in a reload; nil: none do
 	Changes   sync.Locker        // is held for each change; a reload makes it wait. nil: nothing does
 	Before    *Kept              // from before a reload; nil: the process has just started
-
-	HasBackends func() error // for /ready?require=backends; may be nil
 }
 
 // Members is what this member knows of the cluster.

@@ -21,6 +21,8 @@ type Condition interface {
 	Alive(ctx context.Context) error
 	// Ready says why no clients should be sent to this member, nil when they should.
 	Ready() error
+	// HasBackends returns an error if a service has no healthy backend.
+	HasBackends() error
 }
 
 // ServeProbes answers load balancers and orchestrators at l until ctx ends, without a
@@ -65,10 +67,7 @@ func (s *Server) meets(require string) error {
 	case "tunnels":
 		return s.hasTunnels()
 	case "backends":
-		if check := s.current.Load().HasBackends; check != nil {
-			return check()
-		}
-		return nil
+		return s.o.Condition.HasBackends()
 	}
 	count, ok := strings.CutPrefix(require, "cluster:")
 	want, err := strconv.Atoi(count)

@@ -66,6 +66,7 @@ func (c *current) Close(ctx context.Context, ids []uint32) (int, error) {
 }
 
 func (c *current) Alive(ctx context.Context) error           { return c.Load().Condition.Alive(ctx) }
+func (c *current) HasBackends() error                        { return c.Load().Condition.HasBackends() }
 func (c *current) Ready() error                              { return c.Load().Condition.Ready() }
 func (c *current) Examine(ctx context.Context) []api.Finding { return c.Load().Doctor.Examine(ctx) }
 func (c *current) Troubles(now time.Time) []api.Trouble      { return c.Load().Troubles.Troubles(now) }

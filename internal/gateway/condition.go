@@ -23,6 +23,7 @@ type condition struct {
 	sessions []*session.Worker
 	own      *members.Advert
 	stores   *trust.Stores
+	services *services
 	pulse    singleflight.Group // see Alive
 }
 
@@ -55,6 +56,9 @@ func (c *condition) touchLoops() error {
 	}
 	return nil
 }
+
+// HasBackends implements [admin.Condition].
+func (c *condition) HasBackends() error { return c.services.hasBackends() }
 
 // Ready implements [admin.Condition]. A member without a tunnel is ready: inner gateways may have to come through the
 // load balancer that asks.
