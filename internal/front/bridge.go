@@ -10,7 +10,7 @@ import (
 )
 
 // A bridge splices a client to a server whose bytes are not decoded: a back end behind an upgrade, or another member.
-// To the splice it adds the byte counts of the conversation, and closing a WebSocket with a code.
+// To the splice it adds the byte counts of the conversation, closing a WebSocket with a code, and [Signals].
 type bridge struct {
 	client, server splice.End
 	frames         passthrough // to the client
@@ -43,7 +43,17 @@ func (b *bridge) fromClient(p []byte) {
 	if b.liveness != nil {
 		b.liveness.heard = true
 	}
-	if b.frames.overdue {
+	switch {
+	case b.frames.overdue:
+	case b.hasHeartbeat():
+		b.filterHeartbeats(p)
+	default:
+		b.toServer(p)
+	}
+}
+
+func (b *bridge) toServer(p []byte) {
+	if len(p) == 0 {
 		return
 	}
 	if b.clientFrames != nil {
@@ -56,6 +66,9 @@ func (b *bridge) fromClient(p []byte) {
 
 func (b *bridge) fromServer(p []byte) {
 	b.entry.Tunnelled(0, len(p))
+	if s := b.frames.signals; s != nil && s.AwaitsFirst {
+		p = b.dropLateGreeting(p)
+	}
 	b.server.Data(p)
 }
 

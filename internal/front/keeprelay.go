@@ -31,6 +31,7 @@ type KeptRelay struct {
 	BackEnd         string // URI, of an upgrade through a site
 	HashKey         uint64 // by which BackEnd was chosen; 0 if unknown
 	Throttle        *session.KeptThrottle
+	Signals         *Signals
 }
 
 // Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
@@ -59,6 +60,10 @@ func (y *relay) Keep(p session.Passage) (any, bool) {
 
 // keep adds the state of b and the end of the login to k.
 func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
+	if b.hasHeartbeat() && !session.Reads(p, HeartbeatSnapshot) {
+		return nil, false
+	}
+	k.Signals = b.frames.signals.snapshot()
 	if !expiry.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
@@ -103,6 +108,9 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	y.frames.overdue, y.clientFrames = k.CutOff, new(wsproto.Cursor)
 	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
 		y.clientFrames = nil
+	}
+	if y.frames.signals = k.Signals; k.Signals != nil {
+		w.SetMover(y, k.Signals.Mover)
 	}
 	y.watchSilence()
 	y.throttle(&y.near, session.Unframed, k.Throttle)

@@ -35,6 +35,8 @@ type KeptVisit struct {
 	Offer    compression.Offer
 	Encoding *KeptEncoding // nil unless the body is being compressed
 
+	Signals *Signals // that a handshake has asked for
+
 	Visitor any // a session.KeptVisitor
 }
 
@@ -68,7 +70,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.retries,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Chunked: v.framing == framedByUs, CountsBytes: v.countsBytes,
-		Offer: v.offer, Encoding: v.encoding.keep(),
+		Offer: v.offer, Encoding: v.encoding.keep(), Signals: v.frames.signals.snapshot(),
 	}
 	if !end.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
@@ -125,7 +127,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route
 	} else if k.Chunked {
 		v.framing = framedByUs
 	}
-	v.offer = k.Offer
+	v.offer, v.frames.signals = k.Offer, k.Signals
 	k.Encoding.restore(v)
 	x.visit, x.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()

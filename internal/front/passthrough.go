@@ -12,7 +12,8 @@ import (
 // code of its own. The client's Close frame then reaches the server like any other frame, and tells it the same code.
 type passthrough struct {
 	cursor     wsproto.Cursor
-	closeFrame []byte // to be sent at the next frame boundary
+	closeFrame []byte   // to be sent at the next frame boundary
+	signals    *Signals // nil unless the client is one of ours
 	state      passState
 	progressed bool // bytes were forwarded since the close timer was set
 	overdue    bool // the close timer has fired, or access has ended: the client's bytes are dropped
@@ -35,6 +36,10 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 	case passOpaque:
 		t.Send(p)
 	case passOpen:
+		if f.signals != nil {
+			f.forwardMessages(t, p)
+			return
+		}
 		if f.pingOwed {
 			n := f.cursor.SkipFrame(p)
 			t.Write(p[:n])

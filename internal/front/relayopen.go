@@ -33,6 +33,9 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	y := w.newRelay()
 	y.remote, y.port, y.member, y.answer, y.cookie = x.t.RemoteAddr(), x.port, a.Member, buffers.Get(0), bytes.Clone(a.SetCookie)
 	y.charged = x.admission.charged
+	if mover := session.Mover(r); mover != "" { // the member greets, and echoes heartbeats
+		y.frames.signals = &Signals{Mover: mover}
+	}
 	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
 	if y.isReturn = req.purpose == forReturn; w.res.source || y.isReturn && !req.upgrade {
 		d := w.res.delivery
@@ -145,6 +148,7 @@ func (y *relay) begin(end int) {
 	y.near.t.Write(y.answer.B[end : end+2])
 	if y.source == nil {
 		y.frames.state, y.clientFrames = passOpen, new(wsproto.Cursor)
+		y.offerMove()
 	}
 	if rest := y.answer.B[end+2:]; len(rest) > 0 {
 		y.frames.forward(y.near.t, rest)
@@ -156,9 +160,23 @@ func (y *relay) begin(end int) {
 	y.drop()
 }
 
+// offerMove lets a drain of this member move the client, if the response of the other member allows that.
+func (y *relay) offerMove() {
+	if y.frames.signals == nil {
+		return
+	}
+	var r http1.Response
+	if _, err := r.ParseLoose(y.answer.B); err != nil || !allowsSignals(r.Headers()) {
+		y.frames.signals = nil
+	}
+	y.greet(y)
+}
+
 // splice opens the relay. deaf says that the client's bytes are dropped.
 func (y *relay) splice(deaf bool) {
-	y.open, y.deaf = true, deaf
+	if y.open, y.deaf = true, deaf; deaf {
+		y.frames.signals = nil
+	}
 	y.join(&y.Entry, y.near.t, y.far.t, true)
 }
 

@@ -108,6 +108,9 @@ func (x *exchange) beginVisit(req *request) *visit {
 	v.target = append(append(v.target, head.Authority...), req.decodedPath...)
 	v.body, v.http10, v.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
 	v.close = head.Close && !(v.http10 && head.HasToken("Connection", "keep-alive"))
+	if v.wantsUpgrade {
+		v.frames.signals = signalsOf(head)
+	}
 	v.hasEarlyBytes = len(req.early()) > 0
 	v.countsBytes, v.addsLastEventID = req.resume.Intent == resume.BeginBytes, req.addsLastEventID
 	if route.Admin || req.purpose == forReturn { // operators who look on do not hold up a drain, and a stream is listed itself

@@ -118,9 +118,10 @@ type Worker struct {
 	queued    int // bytes in the queues of sessions without a response
 	waiting   waitingList
 
-	redirects redirectRate
-	silent    atomic.Int32 // see Silent
-	holding   atomic.Bool  // see Hold
+	redirects    redirectRate
+	silent       atomic.Int32 // see Silent
+	holding      atomic.Bool  // see Hold
+	noHeartbeats atomic.Bool  // see RetireHeartbeats
 }
 
 // Silent is the number of connections that have not brought a request yet. It is safe for any

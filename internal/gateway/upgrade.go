@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
 	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
@@ -30,7 +31,8 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *Outlook, exec
 	}}
 	defer u.rollBack()
 	for _, step := range []func(context.Context) error{
-		u.awaitRequests,      // everybody is served
+		u.retireHeartbeats,   // everybody is served
+		u.awaitRequests,      // likewise
 		u.prepareConnections, // likewise
 		u.pauseRequests,      // new requests wait
 		u.pauseAccepts,       // new connections wait
@@ -81,6 +83,19 @@ func (u *upgrader) rollBack() {
 	for _, undo := range u.undo {
 		defer undo()
 	}
+}
+
+// retireHeartbeats moves the clients whose heartbeats an earlier release would forward to the backend of an http.proxy.
+func (u *upgrader) retireHeartbeats(ctx context.Context) error {
+	if u.version >= front.HeartbeatSnapshot {
+		return nil
+	}
+	clients, undo := front.RetireHeartbeats(ctx, u.listeners.Workers)
+	u.onFailure(undo)
+	if clients > 0 {
+		u.log.Info("clients reconnected for the rollback", "clients", clients, "reason", "the earlier release has no heartbeat through http.proxy")
+	}
+	return context.Cause(ctx)
 }
 
 // awaitRequests lets the requests finish that no snapshot can hold.

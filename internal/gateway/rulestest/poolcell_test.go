@@ -113,9 +113,10 @@ func holdSocket(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// skipToClose reads up to a Close frame, or the message that ends a resumable session.
 func skipToClose(in *bufio.Reader) error {
 	for {
-		if f, err := readFrame(in); err != nil || f.Header.OpCode == ws.OpClose {
+		if f, err := readFrame(in); err != nil || f.Header.OpCode == ws.OpClose || strings.HasPrefix(string(f.Payload), "\uf0ffE") {
 			return err
 		}
 	}
@@ -150,6 +151,11 @@ func (c *poolCell) awaitConnections(uri string, want int) {
 		for _, b := range list.Items[0].BackEnds {
 			if b.URI == uri+"/" {
 				return b.Sessions == want
+			}
+			for _, a := range b.Addresses {
+				if a.URI == uri+"/" {
+					return a.Sessions == want
+				}
 			}
 		}
 		return false

@@ -1,0 +1,142 @@
+package front
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+const (
+	// maskedHeader is the size of the header of a client's short frame.
+	maskedHeader = 6
+	// deflateOverhead is more than compression adds to a heartbeat.
+	deflateOverhead = 16
+)
+
+func (b *bridge) hasHeartbeat() bool {
+	return b.clientFrames != nil && b.frames.signals != nil && b.frames.signals.Heartbeat != nil
+}
+
+// withoutClientContext has the client compress each message by itself, which a server may always demand (RFC 7692
+// §7.1.1.2). Otherwise later messages could refer to a heartbeat that the backend has never seen.
+func withoutClientContext(extension []byte) []byte {
+	const parameter = "client_no_context_takeover"
+	if bytes.Contains(extension, []byte(parameter)) {
+		return extension
+	}
+	return append(slices.Clip(extension), "; "+parameter...)
+}
+
+// filterHeartbeats forwards the client's bytes, except for its heartbeats, which it echoes.
+func (b *bridge) filterHeartbeats(p []byte) {
+	s := b.frames.signals
+	for len(s.Held) > 0 && len(p) > 0 {
+		n := min(s.candidateSize(s.Held)-len(s.Held), len(p))
+		begun := append(s.Held, p[:n]...) //nolint:gocritic // filterFrames puts it back if it is still incomplete
+		s.Held, p = begun[:0], p[n:]
+		b.filterFrames(begun)
+	}
+	b.filterFrames(p)
+}
+
+// filterFrames is filterHeartbeats when no bytes are held.
+func (b *bridge) filterFrames(p []byte) {
+	s, cursor := b.frames.signals, *b.clientFrames
+	for n := 0; n < len(p); {
+		size := 0
+		if cursor.AtBoundary() {
+			size = s.candidateSize(p[n:])
+		}
+		switch {
+		case n+size > len(p):
+			s.Held, p = append(s.Held, p[n:]...), p[:n]
+		case size > 0 && s.isHeartbeat(p[n:n+size]):
+			b.toServer(p[:n])
+			p, n = p[n+size:], 0
+			if len(s.Owed) == 0 && !b.conn.Over() { // else the client has a sign of life coming
+				b.sendText(s.Heartbeat)
+			}
+		default:
+			n += cursor.SkipFrame(p[n:])
+		}
+	}
+	b.toServer(p)
+}
+
+// candidateSize returns how many bytes of the frame that p begins are needed to tell whether it is a heartbeat, or 0 if it
+// is none.
+func (s *Signals) candidateSize(p []byte) int {
+	isDeflated := s.Deflate && p[0] == finalText|deflatedBit
+	switch {
+	case p[0] != finalText && !isDeflated:
+		return 0
+	case len(p) == 1:
+		return 2
+	}
+	length := int(p[1] ^ maskBit)
+	if length == len(s.Heartbeat) || isDeflated && length <= len(s.Heartbeat)+deflateOverhead {
+		return maskedHeader + length
+	}
+	return 0
+}
+
+func (s *Signals) isHeartbeat(frame []byte) bool {
+	var scratch [125]byte
+	payload := scratch[:len(frame)-maskedHeader]
+	for i := range payload {
+		payload[i] = frame[maskedHeader+i] ^ frame[2+i%4]
+	}
+	if frame[0]&deflatedBit == 0 {
+		return bytes.Equal(payload, s.Heartbeat)
+	}
+	const room = 1 << 10 // for ordinary messages too, because the error for a longer one allocates
+	buffer := buffers.Get(room)
+	defer buffers.Put(buffer)
+	text, err := wsproto.Inflate(buffer.B[:0], payload, room)
+	return err == nil && bytes.Equal(text, s.Heartbeat)
+}
+
+// HeartbeatSnapshot is the first version of the snapshot whose readers echo heartbeats on a bridge. An earlier release
+// would forward them to the backend.
+const HeartbeatSnapshot = 4
+
+const (
+	// retireTime covers retireRounds, and the 11 s for which a client may read the connection that it has moved from.
+	retireTime     = 15 * time.Second
+	retireInterval = 200 * time.Millisecond
+	retireRounds   = 15
+	minRetireBatch = 100
+)
+
+// RetireHeartbeats prepares a rollback to a release before [HeartbeatSnapshot]. Bridges offer no heartbeat until undo is
+// called, and the clients that have one move to a new connection. It returns their number, once they have left or
+// retireTime is over.
+func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo func()) {
+	var loops []*session.Worker
+	for _, w := range workers {
+		w.noHeartbeats.Store(true)
+		loops = append(loops, w.Worker)
+	}
+	hasHeartbeat := func(c session.Conversation) bool {
+		b, ok := c.(interface{ hasHeartbeat() bool })
+		return ok && b.hasHeartbeat()
+	}
+	for began := time.Now(); time.Since(began) < retireTime; time.Sleep(retireInterval) {
+		left, err := session.CountReturnable(ctx, loops, hasHeartbeat)
+		if err != nil || left == 0 {
+			break
+		}
+		clients = max(clients, left)
+		_, _ = session.SendBack(ctx, loops, max(clients/retireRounds, minRetireBatch), hasHeartbeat) // the next count fails too
+	}
+	return clients, func() {
+		for _, w := range workers {
+			w.noHeartbeats.Store(false)
+		}
+	}
+}
