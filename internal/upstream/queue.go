@@ -256,7 +256,7 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 // mayServeOthers reports whether a waiter behind blocked may get an endpoint that blocked cannot use.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
-	if !p.IsActive() || p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
+	if !p.IsActive() || p.isRelayEngaged() && p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
 		return true
 	}
 	if p.o.Policy != Hash && len(blocked.lease.retry.skipped) == 0 {
