@@ -236,7 +236,9 @@ func (m *madeUp) Services() (list []api.Service) {
 		s := &list[2]
 		s.State, s.Reason = "withdrawn", "its backend is down"
 		s.Errors, s.LastError, s.LastErrorAt = 3, "tcp://news.internal:7100: connection refused", time.Now().Add(-4*time.Minute)
-		s.BackEnds = []api.Target{{URI: "tcp://news.internal:7100", State: "down", Reason: "connection refused"}}
+		s.BackEnds = []api.Target{{URI: "tcp://news.internal:7100", State: "down", Reason: "connection refused", Addresses: []api.Address{
+			{URI: "tcp://10.0.3.7:7100", State: "down", LastMinute: api.BackEndTraffic{Served: 2, Latency: 0.25, Errors: 41}},
+		}}}
 	}
 	add("balancer", "balancer", api.Service{Accepts: []string{chrome.MadeUpBalancer, "wss://gateway.example.com/news"}})
 	return list

@@ -138,6 +138,12 @@ func TestWithChromiumCommandCenter(t *testing.T) {
 		chrome.Do(t, ctx, "take it back", chromedp.Click("main [data-test=undrain]"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=member-name]", "up"))
 	})
+	t.Run("the addresses of a backend", func(t *testing.T) {
+		chrome.Do(t, ctx, "go to the service", chromedp.Evaluate[chromedp.Void](`void (location.hash = '#/services/news')`))
+		for _, text := range []string{"tcp://10.0.3.7:7100", "250", "41"} {
+			chrome.Until(t, ctx, chrome.Shows("main [data-test=back-ends]", text))
+		}
+	})
 	t.Run("drain a back end", func(t *testing.T) {
 		first := "main [data-test=back-ends] tbody tr:first-child"
 		chrome.Do(t, ctx, "go to the service", chromedp.Evaluate[chromedp.Void](`void (location.hash = '#/services/quotes')`))
