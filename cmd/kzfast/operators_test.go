@@ -135,6 +135,7 @@ func (p *played) StartService(string) error        { return nil }
 func (p *played) StopService(string) error         { return nil }
 func (p *played) Enable(_, _ string, _ bool) error { return nil }
 func (p *played) Forget(string) error              { return nil }
+func (p *played) SharedDrains() admin.Drains       { return nil }
 func (p *played) BackEnd(typed string) string      { return strings.Replace(typed, "a/", "a:80/", 1) }
 func (p *played) DrainBackEnd(string, string, time.Duration, bool) error {
 	p.mu.Lock()

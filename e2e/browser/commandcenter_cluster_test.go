@@ -370,6 +370,7 @@ func (m *madeUp) halt(name string, stopped bool) error {
 	return nil
 }
 
+func (m *madeUp) SharedDrains() admin.Drains  { return nil }
 func (m *madeUp) BackEnd(typed string) string { return typed }
 func (m *madeUp) DrainBackEnd(uri, _ string, _ time.Duration, _ bool) error {
 	return m.drain(uri, true)

@@ -27,7 +27,7 @@ func TestReleasesShareBackendDrains(t *testing.T) {
 		r.LaunchAgain(second)
 		second.WaitFor(harness.Started, second.Began, harness.Patience)
 		r.SeeOneAnother()
-		if said := old.Operate(old.Program, "services"); strings.Count(said, name+" is drained") != members {
+		if said := old.Operate(old.Program, "services"); strings.Count(said, `"state": "drained"`) != members {
 			t.Fatalf("want a drain on %d members:\n%s", members, said)
 		}
 	}

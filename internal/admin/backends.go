@@ -44,7 +44,7 @@ func (s steering) drainBackEnd(r *http.Request) (any, error) {
 	})
 	// Only the member that the operator has asked knows that none has refused.
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
-		s.o.Drains.ShareDrain(req.BackEnd, req.Service, deadline)
+		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
 	return sum(append(replies, users.outdated...))
 }
@@ -73,7 +73,7 @@ func (s steering) undrainBackEnd(r *http.Request) (any, error) {
 	})
 	// Every member shares it, because the operator may have asked one of a release that does not.
 	if s.isShared(r, req.BackEnd) && slices.ContainsFunc(replies, succeeded) {
-		s.o.Drains.ShareUndrain(req.BackEnd, req.Service)
+		s.o.Steering.SharedDrains().ShareUndrain(req.BackEnd, req.Service)
 	}
 	return sum(replies)
 }
@@ -81,7 +81,7 @@ func (s steering) undrainBackEnd(r *http.Request) (any, error) {
 // isShared reports whether a request is meant for the whole cluster, future members included.
 func (s steering) isShared(r *http.Request, uri string) bool {
 	member := r.URL.Query().Get("member")
-	return s.o.Drains != nil && (member == "all" || member == "" && !isHostLocal(uri))
+	return s.o.Steering.SharedDrains() != nil && (member == "all" || member == "" && !isHostLocal(uri))
 }
 
 func succeeded(a reply[api.Done]) bool { return a.err == nil }
@@ -128,7 +128,8 @@ func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (us
 		}
 		return one
 	}
-	users.self = self && (uses(s.o.Services.Services()) || orGone && s.o.Drains != nil && s.o.Drains.WasDrained(uri))
+	drains := s.o.Steering.SharedDrains()
+	users.self = self && (uses(s.o.Services.Services()) || orGone && drains != nil && drains.WasDrained(uri))
 	replies := ask[api.List[api.Service]](r.Context(), s.others, others, question{method: http.MethodGet, path: pathOf("services")})
 	for i, a := range replies {
 		if uses(a.value.Items) || a.err != nil { // an unreachable member is included, so that it is reported as missing

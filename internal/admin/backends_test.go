@@ -6,8 +6,10 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
@@ -55,6 +57,39 @@ func TestBackEndIsDrainedByItsUsers(t *testing.T) {
 			var p api.Problem
 			if g.ask(request, &p); !strings.Contains(p.Error(), want) {
 				t.Errorf("%s: %v, want %s", request, &p, want)
+			}
+		}
+	})
+}
+
+// sharedDrains counts what a member has shared.
+type sharedDrains struct{ atomic.Int32 }
+
+func (s *sharedDrains) ShareDrain(string, string, time.Duration) { s.Add(1) }
+func (s *sharedDrains) ShareUndrain(string, string)              { s.Add(1) }
+func (s *sharedDrains) WasDrained(string) bool                   { return false }
+
+func TestWhichDrainsAreShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 2, func(g *rig) {
+			for _, f := range g.members {
+				f.services = []api.Service{{Name: "chat", BackEnds: []api.Target{
+					{URI: "ws://b:80/chat", Addresses: []api.Address{{URI: "ws://10.0.0.7:80/chat"}}}, {URI: "ws://localhost:90/"},
+				}}}
+			}
+		})
+		for request, want := range map[string][2]int32{
+			`drain {"backEnd":"ws://b:80/chat"}`:                   {1, 0},
+			`drain {"backEnd":"ws://10.0.0.7:80/"}`:                {1, 0},
+			`undrain {"backEnd":"ws://b:80/chat"}`:                 {1, 1},
+			`drain?member=member-2 {"backEnd":"ws://b:80/chat"}`:   {},
+			`undrain?member=member-2 {"backEnd":"ws://b:80/chat"}`: {},
+			`drain {"backEnd":"ws://localhost:90/"}`:               {},
+			`drain?member=all {"backEnd":"ws://localhost:90/"}`:    {1, 0},
+		} {
+			code := g.ask("POST backends/"+request, new(api.Done))
+			if got := [2]int32{g.members[0].shared.Swap(0), g.members[1].shared.Swap(0)}; code != http.StatusOK || got != want {
+				t.Errorf("%s: status %d, shared by %v, want %v", request, code, got, want)
 			}
 		}
 	})

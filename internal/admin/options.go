@@ -27,7 +27,6 @@ type Options struct {
 	Tunnels  Tunnels
 	Settings Settings
 	Steering Steering
-	Drains   Drains // nil: backend drains are not shared
 	Reloads  Reloads
 	Levels   Levels
 	Log      Log
@@ -130,6 +129,8 @@ type Steering interface {
 	DrainBackEnd(uri, service string, deadline time.Duration, force bool) error
 	// UndrainBackEnd brings it back and probes it. down is why it does not work, "" if it does.
 	UndrainBackEnd(uri, service string) (down string, err error)
+	// SharedDrains returns the backend drains of the cluster, or nil.
+	SharedDrains() Drains
 	// Forget drops a failed member from the list.
 	Forget(id string) error
 }

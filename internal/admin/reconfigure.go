@@ -87,6 +87,8 @@ func (c *current) Enable(balancer, target string, enabled bool) error {
 	return c.Load().Steering.Enable(balancer, target, enabled)
 }
 
+func (c *current) SharedDrains() Drains { return c.Load().Steering.SharedDrains() }
+
 func (c *current) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
 	return c.Load().Steering.DrainBackEnd(uri, service, deadline, force)
 }

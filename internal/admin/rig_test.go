@@ -94,6 +94,7 @@ func (g *rig) request(request string, header http.Header) *httptest.ResponseReco
 
 // A fake is the gateway of one member.
 type fake struct {
+	shared      sharedDrains
 	backEndDown string // what an undrain finds
 
 	rig     *rig
@@ -242,6 +243,7 @@ func (f *fake) StopService(name string) error {
 func (f *fake) Enable(balancer, target string, enabled bool) error {
 	return f.steer(fmt.Sprint(balancer, " ", target, " ", enabled))
 }
+func (f *fake) SharedDrains() Drains        { return &f.shared }
 func (f *fake) BackEnd(typed string) string { return typed }
 func (f *fake) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
 	return f.steer(fmt.Sprint("drain ", uri, service, deadline, force))

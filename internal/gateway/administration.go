@@ -41,7 +41,7 @@ func (g *Gateway) views() admin.Options {
 	o := &g.cfg.Gateway.Operators
 	return admin.Options{
 		Members: view{g.members, g.self}, Services: with, Balancer: with, Sessions: g.traffic, Tunnels: seen,
-		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Drains: g.backendDrains, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
+		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
 		Condition: &condition{tasks: g.lifetime, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own, stores: g.stores, services: g.services},
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,

@@ -6,6 +6,7 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/gateway/backenddrain"
 )
 
@@ -19,6 +20,9 @@ func (g *Gateway) steering() *steering { return &steering{g.drain, g.backendDrai
 
 // BackEnd implements [admin.Steering].
 func (*steering) BackEnd(typed string) string { return backenddrain.Normalize(typed) }
+
+// SharedDrains implements [admin.Steering].
+func (s *steering) SharedDrains() admin.Drains { return s.Drains }
 
 // Quit implements [admin.Steering].
 func (*steering) Quit() { _ = syscall.Kill(os.Getpid(), syscall.SIGTERM) }
