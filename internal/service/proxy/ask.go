@@ -218,7 +218,9 @@ func (p *pair) unreached(err error) {
 
 // begin gives p its client, whose back end has agreed, has yet to answer, or is gone.
 func (p *pair) begin(ch session.Channel, o *session.Request) {
-	p.w.LogBackend(ch, p.question.backend)
+	if p.question != nil {
+		p.w.LogBackend(ch, p.question.backend)
+	}
 	p.near, p.vendor, p.protocol, p.question = ch, o.Vendor, o.Protocol, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {
