@@ -154,6 +154,8 @@ func (p *played) Examine(context.Context) []api.Finding {
 }
 func (p *played) Ready() error { return nil }
 
+func (p *played) HasBackends() error { return nil }
+
 // Alive fails with a program that calls itself ill.
 func (p *played) Alive(context.Context) error {
 	p.mu.Lock()

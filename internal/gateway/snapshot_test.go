@@ -55,6 +55,8 @@ var notRestored = map[string]string{
 	"admin.Kept.Invitations":  "need the admin socket, see TestReloadUnderOperators in e2e",
 	"admin.Kept.Series":       "are added to those of the new process, see package metrics",
 
+	"gateway.keptLoop.RelayLinks": "need another member, see TestRelayedConnectionsSurviveReloads in e2e",
+
 	"gateway.state.Loops":            "is compared decoded",
 	"gateway.state.Background":       "is compared decoded",
 	"gateway.keptLoop.Streams":       "is compared decoded",

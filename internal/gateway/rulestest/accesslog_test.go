@@ -10,6 +10,10 @@ import (
 func (c *cell) wantAccessFields(marker string) {
 	c.t.Helper()
 	hasBackend := c.service.kind == "proxy" || c.service.kind == "http.proxy"
+	wantError := ""
+	if c.route == throughPeer { // of the direct attempt
+		wantError = "refused"
+	}
 	for line := range strings.Lines(c.members[0].accessLog.String()) {
 		if !containsAll(line, marker, `"service":"`+c.name+`"`) {
 			continue
@@ -20,7 +24,7 @@ func (c *cell) wantAccessFields(marker string) {
 		}
 		err := json.Unmarshal([]byte(line), &got)
 		hasHost := c.carrier != tcpStream && c.carrier != udpFlow
-		if err != nil || (got.Host != "") != hasHost || got.Backend.IsValid() != hasBackend || got.BackendError != "" {
+		if err != nil || (got.Host != "") != hasHost || got.Backend.IsValid() != hasBackend || got.BackendError != wantError {
 			c.t.Errorf("want host: %v, backend: %v; got %v in %s", hasHost, hasBackend, err, line)
 		}
 		return

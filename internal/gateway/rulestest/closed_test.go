@@ -1,6 +1,7 @@
 package rulestest
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -41,8 +42,12 @@ func (b *backend) crash() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, p := range b.peers {
-		_ = p.Conn.(*net.TCPConn).SetLinger(0)
-		_ = p.Close()
+		socket := p.Conn
+		if secure, ok := socket.(*tls.Conn); ok {
+			socket = secure.NetConn()
+		}
+		_ = socket.(*net.TCPConn).SetLinger(0)
+		_ = socket.Close()
 	}
 }
 

@@ -12,6 +12,9 @@ func TestVersionShortensTheFileAndKeepsItsMeaning(t *testing.T) {
 	places := regexp.MustCompile(`"(File|ErrorPages)":"[^"]*"|"(Line|Col)":\d+`)
 	meaning := func(cfg *conf.Config) string {
 		for _, s := range cfg.Services {
+			if cfg.Cluster != nil && s.Proxy != nil { // release 1.3.0 lacks the option, so only a version can turn it on
+				s.Proxy.Upstream.Relay = false
+			}
 			if d := s.Directory; d != nil && len(d.Locations) == 1 && d.Locations[0].Text == "no-cache" {
 				d.Locations, d.RevalidateHTML = nil, true
 			}
