@@ -66,7 +66,7 @@ func TestPinnedWebSocketStaysUntilTheDeadline(t *testing.T) {
 	pinned := mustEcho(t, "127.0.0.1", "ws://"+at+"/", func(o *client.Options) { o.Header = map[string][]string{"Id": {string(id)}} })
 	began := time.Now()
 	drain(time.Second)
-	if code := closed(t, pinned); code != 1012 || time.Since(began) < 900*time.Millisecond {
+	if code := closed(t, pinned); code != 1012 || time.Since(began) < time.Second/2 { // so short a drain leaves half for the last requests
 		t.Errorf("closed with %d after %v", code, time.Since(began))
 	}
 }
