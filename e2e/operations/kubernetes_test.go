@@ -5,6 +5,7 @@ package operations
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,5 +29,29 @@ func TestWithKubernetes(t *testing.T) {
 	}
 	if said, _ := s.Try("kubectl get poddisruptionbudget kzfast -o 'jsonpath={.status.disruptionsAllowed}'"); strings.TrimSpace(said) != "1" {
 		t.Errorf("%s pods may go at once, want 1", said)
+	}
+	rollOutHTTPProxy(t, s)
+}
+
+// rollOutHTTPProxy replaces the pods of a release without a balancer. A plain WebSocket has to stay open for most of
+// drainSeconds, which only a working preStop hook achieves, and no request may fail.
+func rollOutHTTPProxy(t *testing.T, s *manual.Shell) {
+	const drainSeconds = 10
+	s.Run("helm install web deploy/helm/kzfast --wait --values " + harness.Absolute(t, "kubernetes/web.yaml") + " --set drainSeconds=" + harness.Itoa(drainSeconds))
+	s.Run("bash " + harness.Absolute(t, "kubernetes/rollout.sh"))
+	read := func(name string) string {
+		return strings.TrimSpace(string(harness.ReadFile(t, filepath.Join(s.Dir, name))))
+	}
+	if lasted := harness.Atoi(t, read("call.seconds")); lasted < drainSeconds-1 || read("call.end") != "88 02 03 e9" {
+		t.Errorf("a WebSocket got %q after %d s, want close code 1001 at the deadline", read("call.end"), lasted)
+	}
+	if statuses := slices.Compact(strings.Fields(read("requests.log"))); !slices.Equal(statuses, []string{"302"}) {
+		t.Errorf("requests got %v, want only the backend's 302", statuses)
+	}
+	if client := read("web-client.log"); !strings.Contains(client, "after the loss") || regexp.MustCompile("lost|failed").MatchString(client) {
+		t.Errorf("a client has not moved through http.proxy, or not without a gap:\n%s", client)
+	}
+	if events := read("hooks.log"); strings.Contains(events, "web-kzfast") {
+		t.Errorf("preStop has failed:\n%s", events)
 	}
 }

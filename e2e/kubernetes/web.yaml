@@ -1,0 +1,14 @@
+# Values for a cluster without a balancer.
+defaults: "1.4"
+replicas: 2
+hosts: [web.example.com]
+service: {type: ClusterIP}
+gateway: {drain.linger: 3s}
+resources:
+  requests: {cpu: 10m, memory: 64Mi}
+services:
+  - name: web
+    type: http.proxy
+    path: /
+    connect: http://chat:7000/
+    properties: {"kz:connect.host": back-end}
