@@ -212,6 +212,8 @@ func (c *Cluster) settle(ctx context.Context) {
 		}
 		wait = min(wait, settleMulticast)
 	}
+	c.heal.awaited.Store(true)
+	defer c.heal.awaited.Store(false)
 	begun, limit := time.Now(), time.After(wait)
 	poll := time.NewTicker(20 * time.Millisecond)
 	defer poll.Stop()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/backoff"
@@ -68,6 +69,7 @@ type healer struct {
 	log     *slog.Logger
 	told    *throttle.Throttle
 	tried   tally
+	awaited atomic.Bool // Start waits for a first member
 	ctx     context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
@@ -273,7 +275,8 @@ func (h *healer) round(now time.Time) {
 	slices.SortFunc(due, func(a, b *candidate) int { return a.tried.Compare(b.tried) })
 	h.begun = slices.DeleteFunc(h.begun, func(t time.Time) bool { return now.Sub(t) >= healRound })
 	for _, c := range due {
-		if h.joins >= maxJoins || len(h.begun) >= perRound || h.ctx.Err() != nil {
+		urgent := h.awaited.Load() && !h.joined && c.tried.IsZero() // dead seeds must not use up that wait
+		if h.joins >= maxJoins || len(h.begun) >= perRound && !urgent || h.ctx.Err() != nil {
 			return
 		}
 		h.begun = append(h.begun, now)

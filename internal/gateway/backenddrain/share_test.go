@@ -55,6 +55,17 @@ func TestDrainOutlivesAllMembers(t *testing.T) {
 	})
 }
 
+func TestDeadSeedsDoNotHideTheDrains(t *testing.T) {
+	inCluster(t, 1, 1, func(f *fleet) {
+		f.rigs[1].ShareDrain(replica(1), "", 0)
+		for i := 16; i < 20; i++ { // all lower numbers are its seeds
+			f.Start(i)
+			f.rigs[i].want("1/1")
+			f.Stop(i)
+		}
+	})
+}
+
 func TestUndrainWinsOverAnOlderDrain(t *testing.T) {
 	inCluster(t, 2, 3, func(f *fleet) {
 		fast := f.rigs[3] // its clock is an hour ahead
