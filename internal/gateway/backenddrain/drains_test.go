@@ -186,6 +186,20 @@ func TestDrainEndsWithItsServer(t *testing.T) {
 	}
 }
 
+func TestDeadlineCoversConnectionsThatNoAddressCounts(t *testing.T) {
+	standalone(t, func(r *rig) {
+		var lastWalk atomic.Int64
+		r.o.Workers = func() []*session.Worker { lastWalk.Store(time.Now().Unix()); return nil }
+		r.services[0].Opened() // as a relayed connection does
+		if err := r.DrainBackEnd(replica(1), "shop", time.Minute, false); err != nil {
+			r.t.Fatal(err)
+		}
+		if pass(time.Minute); lastWalk.Load() != time.Now().Unix() {
+			r.t.Error("no clients were looked for at the deadline")
+		}
+	})
+}
+
 func TestReloadThatRemovesABackendEndsItsDrain(t *testing.T) {
 	standalone(t, func(r *rig) {
 		r.drainHere(app, "chat")

@@ -51,9 +51,19 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 	}
 }
 
+// hasUnlisted reports whether the backend has connections that none of its addresses counts, such as those through
+// another member. They may lead to any address.
+func (m match) hasUnlisted() bool {
+	n := m.Figures().Connections
+	for _, e := range (match{Backend: m.Backend}).endpoints() {
+		n -= e.Figures().Connections
+	}
+	return n > 0
+}
+
 // isInUse reports whether clients are connected or connecting, or pinned sessions may still come.
 func (m match) isInUse() bool {
-	return m.connections() > 0 || slices.ContainsFunc(m.endpoints(), func(e *upstream.Endpoint) bool {
+	return m.connections() > 0 || m.hasUnlisted() || slices.ContainsFunc(m.endpoints(), func(e *upstream.Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
 		return keepsSessions || e.Leases() > 0
 	})
