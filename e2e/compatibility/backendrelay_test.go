@@ -1,0 +1,45 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+func TestBackendRelayLeavesOldMembersAlone(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 3)
+	cutOff, old, peer := r.Members[0], r.Members[1], r.Members[2]
+	old.Program = harness.Latest.Program(t)
+	r.Settings = harness.Elements("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
+	var ports []*harness.Server
+	for _, m := range r.Members {
+		ports = append(ports, harness.NewServer(t, m.IP, harness.TCPEcho))
+	}
+	r.RunEach(func(i int) string {
+		options := harness.Elements("connect-options", harness.Elements("tcp.transport", "tcp://"+ports[i].Addr))
+		if r.Members[i] != old {
+			options = harness.Props("kz:connect.relay", "on") + options
+		}
+		return harness.Svc("app", "proxy", "ws", "/app", harness.Elements("connect", "tcp://backend.test:1"), options)
+	})
+	r.SeeOneAnother()
+	cutOff.WantSum(1, 1, "gateway_upstream_relay_available")
+	ports[0].Stop()
+	for _, m := range r.Members {
+		ws := m.Connect(t, "/app")
+		ws.Says(t, "hello")
+		ws.Hears(t, "hello")
+	}
+	peer.WantSum(1, 1, "gateway_upstream_peer_connections")
+
+	peer.Kill()
+	cutOff.WantSum(0, 0, "gateway_upstream_relay_available")
+	if code := harness.CloseCode(cutOff.Connect(t, "/app")); code < 1001 {
+		t.Errorf("got close code %d without a backend", code)
+	}
+	cutOff.WantSum(1, 1, "gateway_upstream_relayed_total")
+	old.WantSum(1, 1, "gateway_upstream_connects_total")
+}
