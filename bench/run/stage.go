@@ -124,12 +124,6 @@ func mixedTraffic() []load.Options {
 // age sends all of mixedTraffic at once. A server that only echoes gets the plain messages.
 func (b *Bench) age(ctx context.Context, e *entrant) error {
 	traffic := mixedTraffic()
-	if e.setup == manyBackends { // or the first rounds would measure handshakes
-		for _, c := range fleetContests() {
-			c.load.Count, c.load.Duration = 20000, 0
-			traffic = append(traffic, c.load)
-		}
-	}
 	errs := make([]error, len(traffic))
 	var loads sync.WaitGroup
 	for i, o := range traffic {
@@ -139,6 +133,13 @@ func (b *Bench) age(ctx context.Context, e *entrant) error {
 		}
 	}
 	loads.Wait()
+	if e.setup == manyBackends { // or the first rounds would measure handshakes
+		for _, c := range fleetContests() {
+			c.load.Count, c.load.Duration = 20000/max(b.Scale, 1), 0
+			_, err := b.drive(ctx, b.aimedAt(e, c.load))
+			errs = append(errs, err)
+		}
+	}
 	return errors.Join(errs...)
 }
 
