@@ -11,8 +11,9 @@ type ConnectOptions struct {
 	Transports           Transports     // see Service.Carrier
 	Keepalive            bool           `conf:"http.keepalive"`
 	KeepaliveTimeout     time.Duration  `conf:"http.keepalive.timeout"`
-	KeepaliveConnections int            `conf:"http.keepalive.connections"` // 0: no limit for the service
-	InactivityTimeout    time.Duration  `conf:"ws.inactivity.timeout"`      // 0 off
+	KeepaliveConnections int            `conf:"http.keepalive.connections"`
+	KeepaliveLimitSet    bool           `conf:"http.keepalive.connections,derived"` // that number is not the default
+	InactivityTimeout    time.Duration  `conf:"ws.inactivity.timeout"`              // 0 off
 	MaximumRedirects     int            `conf:"http.maximum.redirects"`
 	AuthAttempts         int            `conf:"http.max.authentication.attempts"`
 	UDPInterface         string         `conf:"udp.interface"`
@@ -64,7 +65,7 @@ func connectSide(s *Service) (Transports, []URI) { return s.ConnectOptions.Trans
 var connectBlock = blockOf("connect-options",
 	row("http.keepalive", Switch, "enabled", "Reuse backend connections").on(httpProxies),
 	row("http.keepalive.timeout", Interval, "4 s", "Idle timeout of a backend connection. Keep it below the backend's own, often 5 s, or requests can hit a closing connection. Follows `ws.inactivity.timeout` if only that is set").zeroIsDefault().on(httpProxies),
-	row("http.keepalive.connections", Integer, "", "Maximum idle backend connections of the service, within the [budget of the process](backend-connections.md#idle-connections)").unset("on demand").on(httpProxies),
+	row("http.keepalive.connections", Integer, "200", "Maximum [idle backend connections](backend-connections.md#idle-connections) of the service. The default counts for each backend address, and `kz:idle.connections` lifts it").on(httpProxies),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout of a backend WebSocket. 0 disables it").needs(NewProcessForTunnels).on(webSocketBackends.or(httpProxies, outerGateways)),
 	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455").on(webSocketBackends),
 	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsBackends),
@@ -92,7 +93,8 @@ func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {
 		l.warnf(s.pos("kz:proxy.protocol"), "KZ-16", "%s: <kz:proxy.protocol> has no effect on the connections of type %s, which belong to no single client; remove it", l.service(n), t.name)
 	}
 	o.KeepaliveTimeout = l.keepalive(n, s, o.KeepaliveTimeout, o.InactivityTimeout)
-	if o.KeepaliveConnections == 0 && s.has("http.keepalive.connections") {
+	o.KeepaliveLimitSet = s.has("http.keepalive.connections")
+	if o.KeepaliveConnections == 0 {
 		l.errorf(s.pos("http.keepalive.connections"), "O-6", "%s: <http.keepalive.connections> 0 keeps no connection; use a number above 0, or http.keepalive disabled", l.service(n))
 	}
 	if v := s.text("ws.version"); v == "draft-75" {

@@ -34,12 +34,6 @@ var corrections = map[string][]correction{
 			reason: "browsers follow no redirect of a WebSocket handshake",
 		},
 	},
-	optionDefaults: {{
-		input:  "connect-options/http.keepalive.connections",
-		was:    "200",
-		is:     "on demand",
-		reason: "with many loops, backends or services, most requests dialed, and some failed for lack of ports",
-	}},
 	"two ports": {
 		{"start", "exit status 255", "", startedIn120},
 		{"ports", "", "tcp 0.0.0.0:8080 | tcp 0.0.0.0:9090 | tcp [::]:8080 | tcp [::]:9090", startedIn120},

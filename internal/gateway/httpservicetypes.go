@@ -35,10 +35,15 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c),
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout,
-		KeepAliveConnections: c.ConnectOptions.KeepaliveConnections, Resources: func() httpproxy.Resources { return g.process.engine },
-		Logger: g.log.With("service", c.Name),
+		Resources: func() httpproxy.Resources { return g.process.engine },
+		Logger:    g.log.With("service", c.Name),
 	}
 	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
+	if limit := c.ConnectOptions.KeepaliveConnections; c.ConnectOptions.KeepaliveLimitSet {
+		o.KeepAliveConnections = limit
+	} else if !g.cfg.Gateway.IdleOnDemand {
+		o.KeepAlivePerAddress = limit
+	}
 	if !g.cfg.Own {
 		o.Name = "kaazing"
 	}

@@ -23,6 +23,7 @@ type endpointState struct {
 	adopted time.Time   // when Pool.Lookup made it for a client at an address that has left the DNS
 
 	leases    atomic.Int64  // holds slots
+	idle      atomic.Int64  // see ReserveIdle
 	down      atomic.Bool   // it has failed, and has not worked since
 	responds  atomic.Bool   // it is down for what it has said, and no probe has failed since
 	turn      atomic.Uint64 // the lowest is next in round robin; each lease adds the inverse of the weight
@@ -61,6 +62,18 @@ func endpointID(addr netip.AddrPort) uint64 {
 
 // Leases returns the number of clients that use the endpoint or are connecting to it.
 func (e *Endpoint) Leases() int { return slots(e.leases.Load()).all() }
+
+// ReserveIdle counts an idle connection, and reports false if limit are counted already.
+func (e *Endpoint) ReserveIdle(limit int) bool {
+	fits := e.idle.Add(1) <= int64(limit)
+	if !fits {
+		e.ReleaseIdle()
+	}
+	return fits
+}
+
+// ReleaseIdle undoes a successful [Endpoint.ReserveIdle].
+func (e *Endpoint) ReleaseIdle() { e.idle.Add(-1) }
 
 // isIn reports whether list has e, or the same endpoint of another pool.
 func (e *Endpoint) isIn(list []*Endpoint) bool {

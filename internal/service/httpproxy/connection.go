@@ -376,7 +376,7 @@ func (c *connection) Drained() {
 func (c *connection) Timeout() {
 	switch {
 	case c.v == nil:
-		c.Evict()
+		c.onIdleTimeout()
 	case c.asked.waits:
 		c.asked.waits, c.asked.told = false, true
 		c.v.Inform(100, []byte("Continue"), nil)

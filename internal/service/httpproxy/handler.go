@@ -108,6 +108,8 @@ type Options struct {
 	KeepAliveTimeout time.Duration
 	// KeepAliveConnections limits the idle connections of all loops together; 0 leaves that to Resources.
 	KeepAliveConnections int
+	// KeepAlivePerAddress limits the connections to one endpoint that stay idle for a second or more; 0 is no limit.
+	KeepAlivePerAddress int
 	// Resources is called on the loops, which may start after New.
 	Resources func() Resources
 

@@ -40,11 +40,16 @@ type poolEntry struct {
 	key              idleKey // zero while the connection is in use
 	older, newer     *connection
 	process, service idle.Entry
+	reserved         bool // it counts against Options.KeepAlivePerAddress
 }
 
 // freshTime is how long a connection may have been idle for a request that must not be sent twice, unless the backend has
 // announced its timeout: some servers close idle connections after two seconds.
 const freshTime = time.Second
+
+// surplusTime is how long a connection is idle before it counts against Options.KeepAlivePerAddress. Busy connections
+// never touch that counter. With the delay of timers, a surplus lasts a second at most.
+const surplusTime = 800 * time.Millisecond
 
 // newServiceBudget returns the budget for o.KeepAliveConnections, or nil if that sets no limit.
 func newServiceBudget(o *Options) *idle.Budget {
@@ -133,12 +138,32 @@ func (p *pool) put(c *connection) {
 		e.older.entry.newer = c
 	}
 	p.newest[e.key] = c
-	c.t.SetTimeout(c.idleTimeout)
+	if c.needsReservation() {
+		c.t.SetTimeout(surplusTime)
+	} else {
+		c.t.SetTimeout(c.idleTimeout)
+	}
 	c.h.o.Resources().IdleBudget().Add(c.w.Index, &e.process, c, c.since)
 	if b := c.h.idleBudget; b != nil {
 		b.Add(c.w.Index, &e.service, c, c.since)
 		b.Enforce()
 	}
+}
+
+// needsReservation reports whether c has yet to be counted with its endpoint in order to stay idle until its timeout.
+func (c *connection) needsReservation() bool {
+	return c.h.o.KeepAlivePerAddress > 0 && c.idleTimeout > surplusTime && !c.entry.reserved
+}
+
+// onIdleTimeout closes c, unless only surplusTime has passed and its endpoint has room for it.
+func (c *connection) onIdleTimeout() {
+	left := c.idleTimeout - c.w.Loop.Now().Sub(c.since)
+	if left <= 0 || !c.needsReservation() || !c.lease.Endpoint().ReserveIdle(c.h.o.KeepAlivePerAddress) {
+		c.Evict()
+		return
+	}
+	c.entry.reserved = true
+	c.t.SetTimeout(left)
 }
 
 // remove forgets c, which has ended, if it was idle.
@@ -163,7 +188,10 @@ func (p *pool) unlink(e *poolEntry) {
 	default:
 		delete(p.newest, e.key)
 	}
-	e.key, e.older, e.newer = idleKey{}, nil, nil
+	if e.reserved {
+		e.key.endpoint.ReleaseIdle()
+	}
+	e.key, e.older, e.newer, e.reserved = idleKey{}, nil, nil, false
 }
 
 // closeIdle closes the idle connections to the endpoints that match, some in each turn of the loop.
