@@ -64,16 +64,18 @@ func (c *condition) HasBackends() error { return c.services.hasBackends() }
 // load balancer that asks.
 func (c *condition) Ready() error {
 	state := c.own.Now()
-	if state != api.Starting {
-		c.own.Probes.Record()
+	if state == api.Starting {
+		return errors.New("the member is starting")
 	}
+	if err := c.stores.Ready(); err != nil && state == api.Up {
+		return err
+	}
+	c.own.Probes.Record() // not earlier: a script that waits for the start is no load balancer
 	switch state {
 	case api.Up:
-		return c.stores.Ready()
+		return nil
 	case api.Full:
 		return errors.New("the member is at capacity")
-	case api.Starting:
-		return errors.New("the member is starting")
 	case api.Draining:
 		return errors.New("the member is draining")
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -174,7 +175,7 @@ func TestGradualDrainAndShutdownBeginAtOnce(t *testing.T) {
 
 func TestDrainClosesPortsUnlessReadinessIsPolled(t *testing.T) {
 	t.Parallel()
-	p := newPlainPair(t, "finish")
+	p := newPlainPair(t, "gradual")
 	call := mustEcho(t, "127.0.0.1", p.uri, declineResumption)
 	check := func(what string, force, wantOpen bool) {
 		t.Helper()
@@ -193,6 +194,33 @@ func TestDrainClosesPortsUnlessReadinessIsPolled(t *testing.T) {
 	check("forced", true, true)
 	p.pollReadiness()
 	check("polled", false, true)
+}
+
+// Release 1.3.0 closes one WebSocket in each interval here, and listens until the last has gone.
+func TestGradualShutdownListensAsLongAsItAlwaysHas(t *testing.T) {
+	t.Parallel()
+	p := newPlainPair(t, "gradual")
+	firstThatListens := func() string {
+		if p.isListening() {
+			return p.addrs[0]
+		}
+		return p.addrs[1]
+	}
+	clients := make([]*mover, 15)
+	for i := range clients {
+		clients[i] = startMover(t, p.uri, false, firstThatListens)
+	}
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	began := time.Now()
+	stopping.Go(func() { p.Drain(t.Context()) })
+	eventually(t, "the port closes", func() bool { return !p.isListening() })
+	if took, want := time.Since(began), time.Duration(len(clients))*draining.Interval; took < want {
+		t.Errorf("the port closed after %v, want at least %v", took, want)
+	}
+	for _, c := range clients {
+		eventually(t, "each client moves", func() bool { return c.moves.Load() == 1 })
+	}
 }
 
 // The balancer is the Helm chart's: a load balancer in front chooses the member, here twice the crowded one.

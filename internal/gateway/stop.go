@@ -3,8 +3,10 @@ package gateway
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -12,7 +14,7 @@ import (
 // connections, and has its clients leave in slices, so that they do not all reach the other members at once. It listens
 // until only HTTP requests are left, because an emulated client may need a connection to hear that it is over, and its own
 // balancers send clients on meanwhile. Then it closes its listeners and lets the requests finish. Where only a
-// refused connection sends clients elsewhere, it closes their ports first: see [drain.closePorts].
+// refused connection sends clients elsewhere, it closes their ports earlier: see [drain.closePorts].
 //
 // At the drain timeout the remaining sessions get the close code at once and the remaining requests are aborted; with a
 // timeout of zero that is all Drain does. It returns when nothing is left, lastFlush after the timeout, or with ctx. Stop
@@ -26,14 +28,26 @@ func (g *Gateway) Drain(ctx context.Context) {
 	timeout := g.cfg.Gateway.DrainTimeout
 	if timeout > 0 {
 		d.linger(ctx)
-		d.closePorts(ctx)
+		if d.LetsCallsFinish() {
+			d.closePorts(ctx)
+		}
 	}
 	d.closeRoutes(ctx)
 	d.closeIdle(ctx)
 	g.bulletin.StopsServices()
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)
-	if d.sendAway(ctx, deadline, d.hasOnlyRequests); time.Now().Before(deadline) {
+	// Clients that cannot find another address must not keep the ports open for longer than closing them would have.
+	closePorts := sync.OnceFunc(func() { d.closePorts(ctx) })
+	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
+	done := func(ctx context.Context) bool {
+		onlyRequests := d.hasOnlyRequests(ctx)
+		if !onlyRequests && time.Now().After(portsUntil) {
+			closePorts()
+		}
+		return onlyRequests
+	}
+	if d.sendAway(ctx, deadline, done); time.Now().Before(deadline) {
 		g.listeners.Close()
 		d.finishRequests(ctx, deadline)
 	}

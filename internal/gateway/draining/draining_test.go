@@ -11,9 +11,9 @@ func TestClosingStartsLateAndEndsInTime(t *testing.T) {
 		open, takers          int
 		deadline, move, close time.Duration
 	}{
-		{1, 2, 2 * time.Minute, 116900 * time.Millisecond, 119700 * time.Millisecond},
-		{10_000, 2, 2 * time.Minute, 107 * time.Second, 109800 * time.Millisecond},
-		{600_000, 2, 2 * time.Minute, 57 * time.Second, 59800 * time.Millisecond}, // too many for the safe rate
+		{1, 2, 2 * time.Minute, 109900 * time.Millisecond, 119700 * time.Millisecond},
+		{10_000, 2, 2 * time.Minute, 100 * time.Second, 109800 * time.Millisecond},
+		{600_000, 2, 2 * time.Minute, 50 * time.Second, 59800 * time.Millisecond}, // too many for the safe rate
 		{1, 1, 2 * time.Second, 900 * time.Millisecond, 1700 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,8 +12,8 @@ const Interval = 100 * time.Millisecond
 const Batch = 50
 
 const (
-	closeLead = 2 * Interval    // for the closing handshakes of the last batch
-	moveLead  = 3 * time.Second // for a client to connect elsewhere, with one retry, and get its last responses
+	closeLead = 2 * Interval     // for the closing handshakes of the last batch
+	moveLead  = 10 * time.Second // for a client to connect elsewhere, with one retry, and get its last responses
 )
 
 // A Schedule spreads the departure of clients over the time until a deadline.
@@ -32,6 +32,11 @@ func NewSchedule(deadline time.Time, open int) Schedule {
 // Batch returns how many clients leave in an interval: as many as that number of members can take, or more if that
 // would need over half of the time.
 func (s Schedule) Batch(takers int) int { return max(s.minBatch, Batch*takers) }
+
+// Longest returns how long that many sessions take to close at the slowest rate.
+func (s Schedule) Longest(open int) time.Duration {
+	return time.Duration(divideUp(open, max(s.minBatch, 1))) * Interval
+}
 
 // MustClose reports whether only the time remains that is needed to close the open sessions in batches of that size.
 func (s Schedule) MustClose(open, batch int) bool { return s.spare(open, batch) <= closeLead }
