@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
@@ -22,6 +23,9 @@ const touched = new Set();
 const faults = [];
 /** @type {Session[]} */
 const sessions = [];
+/** Tells a replica that was too slow for a deadline from a fault of the gateway. */
+const stalls = monitorEventLoopDelay();
+stalls.enable();
 
 /** Follows one client from replica to replica. */
 class Session {
@@ -55,7 +59,7 @@ class Session {
       } catch (error) {
         faults.push(`${this.kind} on ${this.replica}, after ${Date.now() - began} ms: ${inspect(error)}`);
       }
-      await sleep(100);
+      await sleep(250);
     }
   }
 }
@@ -114,6 +118,7 @@ async function settle() {
   const waiting = () => sessions.filter((s, i) => s.responses === before[i] || touched.has(s.replica));
   for (let i = 0; i < 1500 && waiting().length > 0; i++) await sleep(20);
   faults.push(...waiting().map((s) => `${s.kind} on ${s.replica}: not served`));
+  if (faults.length > 0) faults.push(`the replicas have stalled for up to ${Math.round(stalls.max / 1e6)} ms`);
   return faults.join('\n');
 }
 
