@@ -160,7 +160,22 @@ func (s *sides) checkName(in, out *end, r *Reversed) bool {
 	if fault != "" {
 		s.errorf(r.Pos, "KZ-25", "%s cannot be bound at %s: %s", shown(r.Label()), o.Pos.from(r.Pos), fault)
 	}
+	s.checkResumption(r, o)
 	return fault == ""
+}
+
+// checkResumption warns of an outer proxy in front of an inner service with kz:client.grace. It ends each WebSocket and
+// makes a handshake of its own, which asks for no session.
+func (s *sides) checkResumption(inner, outer *Reversed) {
+	resumes := func(c *Service) bool { return c.ResumeOptions().Grace > 0 }
+	if !slices.ContainsFunc(inner.Services, resumes) {
+		return
+	}
+	for _, c := range outer.Services {
+		if c.Proxy != nil && !resumes(c) && !c.Connects[0].Raw() {
+			s.warnf(c.Pos, "KZ-25", "service %q is a proxy, so its WebSockets get no session from the <kz:client.grace> of the inner gateway (%s); make it an http.proxy", shown(c.Name), inner.Pos.from(c.Pos))
+		}
+	}
 }
 
 // refusal explains why the two sides of a name reject each other, with a remedy. It returns "" if they may match.

@@ -62,12 +62,24 @@ func (l *loader) handoverObstacle(site *Service) string {
 		return other == name
 	}
 	switch {
-	case slices.ContainsFunc(site.Connects, site.reverses), slices.ContainsFunc(site.Accepts, func(a *Accept) bool { return a.Reversed }):
-		return "is not supported for an http.proxy with a reverse tunnel; give its WebSockets a service of type proxy on both gateways, and write the option in the inner one"
+	case slices.ContainsFunc(site.Connects, site.reverses):
+		return "is not supported for the http.proxy of an outer gateway; move the option to the inner gateway's http.proxy"
+	case slices.ContainsFunc(site.Accepts, l.hasTunneledWebSockets):
+		return "has no effect, because another service accepts them under the same tunnel name; remove that service"
 	case slices.ContainsFunc(l.root.all("service"), isNamed):
 		return "needs the service name " + shown(name) + " for the WebSockets; rename the service that has it"
 	}
 	return ""
+}
+
+// hasTunneledWebSockets reports whether a is a tunnel name that the file also accepts as a ws or wss URI. Until 1.4 an
+// inner http.proxy needed such a service beside it, so those files must stay valid.
+func (l *loader) hasTunneledWebSockets(a *Accept) bool {
+	isSameName := func(accept *node) bool {
+		u, err := ParseURI(accept.text)
+		return err == nil && strings.HasPrefix(u.Scheme, "ws") && u.reverseName() == a.URI.reverseName()
+	}
+	return a.Reversed && slices.ContainsFunc(l.root.all("service"), func(n *node) bool { return slices.ContainsFunc(n.all("accept"), isSameName) })
 }
 
 // asWebSocket turns an http or https URI into ws or wss.
