@@ -19,6 +19,7 @@ type bridge struct {
 
 	clientFrames *wsproto.Cursor // tracks the frames of the client; nil if their boundaries are unknown
 	liveness     *liveness       // nil without ws.inactivity.timeout
+	inner        innerSession    // also of a visit that is not upgraded
 }
 
 // halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.

@@ -32,6 +32,7 @@ type KeptRelay struct {
 	HashKey         uint64 // by which BackEnd was chosen; 0 if unknown
 	Throttle        *session.KeptThrottle
 	Signals         *Signals
+	Inner           innerSession
 }
 
 // Busy is for [session.Kept].Busy: no service of another type can take over bytes that were never decoded.
@@ -63,7 +64,7 @@ func (b *bridge) keep(k *KeptRelay, expiry *accessDeadline, p session.Passage) (
 	if b.hasHeartbeat() && !session.Reads(p, HeartbeatSnapshot) {
 		return nil, false
 	}
-	k.Signals = b.frames.signals.snapshot()
+	k.Signals, k.Inner = b.frames.signals.snapshot(), b.inner
 	if !expiry.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
 	}
@@ -112,6 +113,7 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	if y.frames.signals = k.Signals; k.Signals != nil {
 		w.SetMover(y, k.Signals.Mover)
 	}
+	y.inner = k.Inner
 	y.watchSilence()
 	y.throttle(&y.near, session.Unframed, k.Throttle)
 	upgrade.restoreClaim(k, p)

@@ -36,6 +36,7 @@ type KeptVisit struct {
 	Encoding *KeptEncoding // nil unless the body is being compressed
 
 	Signals *Signals // that a handshake has asked for
+	Inner   innerSession
 
 	Visitor any // a session.KeptVisitor
 }
@@ -70,7 +71,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.retries,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Chunked: v.framing == framedByUs, CountsBytes: v.countsBytes,
-		Offer: v.offer, Encoding: v.encoding.keep(), Signals: v.frames.signals.snapshot(),
+		Offer: v.offer, Encoding: v.encoding.keep(), Signals: v.frames.signals.snapshot(), Inner: v.inner,
 	}
 	if !end.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
@@ -127,7 +128,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route
 	} else if k.Chunked {
 		v.framing = framedByUs
 	}
-	v.offer, v.frames.signals = k.Offer, k.Signals
+	v.offer, v.frames.signals, v.inner = k.Offer, k.Signals, k.Inner
 	k.Encoding.restore(v)
 	x.visit, x.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()

@@ -33,6 +33,7 @@ func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnfra
 	if v.route.Resumption != nil && v.respondResumable(status, reason, fields) {
 		return
 	}
+	v.inner.noteResponse(status, fields)
 	fields = v.beginBody(status, fields)
 	v.writeHead(status, reason, fields, isUnframed && v.encoding == nil)
 }
@@ -62,7 +63,8 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 	v.countResponse(status)
 	out := appendHead(v.w.Out[:0], status, reason, fields)
 	switch {
-	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil:
+	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil,
+		v.close && !isUnframed && v.inner == innerConfirmed:
 		// After "Connection: close", Node's fetch takes a cut for the end of a chunked body, and would not resume it.
 		out = append(out, "Keep-Alive: timeout=0\r\n"...)
 	case v.close:

@@ -111,6 +111,9 @@ func (x *exchange) beginVisit(req *request) *visit {
 	if v.wantsUpgrade {
 		v.frames.signals = signalsOf(head)
 	}
+	if req.source && route.Passes && route.Resumption == nil {
+		v.inner = innerSessionOfSource(head)
+	}
 	v.hasEarlyBytes = len(req.early()) > 0
 	v.countsBytes, v.addsLastEventID = req.resume.Intent == resume.BeginBytes, req.addsLastEventID
 	if route.Admin || req.purpose == forReturn { // operators who look on do not hold up a drain, and a stream is listed itself

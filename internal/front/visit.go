@@ -179,6 +179,7 @@ func (v *visit) Duplex() { v.duplex = true }
 
 func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	v.countResponse(101)
+	v.inner.noteResponse(101, fields)
 	v.close = true
 	protocol, _ := http1.Find(fields, "Upgrade")
 	counted := session.Unframed

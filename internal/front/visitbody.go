@@ -87,6 +87,9 @@ func (v *visit) addOwnFieldsLast() {
 
 // Write implements [session.Visit].
 func (v *visit) Write(p []byte) {
+	if v.inner.watchesIDs() {
+		v.inner.noteEvents(p)
+	}
 	switch {
 	case len(p) == 0 || v.framing == bodiless:
 		return
@@ -144,6 +147,9 @@ func (v *visit) wrote(n int) {
 		if wait := v.pacer.spend(n); wait > 0 {
 			v.wakeIn(wait)
 		}
+	}
+	if v.inner != noInnerSession && (v.x.t.Over() || v.pacer != nil && v.pacer.tokens <= 0) { // a slow client may lack more than the gateway behind has kept
+		v.inner = noInnerSession
 	}
 	v.limitSilence()
 	if !v.paused {

@@ -108,6 +108,7 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 	defer cancel()
 	schedule := draining.NewSchedule(deadline, d.running().services.open())
 	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.Interval) {
+		d.detachSlice()
 		switch ready, delayed := d.takers(); {
 		case d.running().members.Alone():
 			d.leaveSlice(schedule.Batch(1), ready > 0) // there is nobody to be spared
@@ -128,6 +129,7 @@ func (d *drain) letFinish(ctx context.Context, deadline time.Time) {
 	defer cancel()
 	schedule := draining.NewSchedule(deadline, d.running().services.open())
 	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.Interval) {
+		d.detachSlice()
 		ready, _ := d.takers()
 		switch open, batch := d.running().services.open(), schedule.Batch(max(ready, 1)); {
 		case schedule.MustClose(open, batch):
@@ -162,6 +164,7 @@ func (d *drain) finishRequests(ctx context.Context, deadline time.Time) {
 	defer cancel()
 	for began := time.Now(); ; tasks.Pause(ctx, draining.Interval) {
 		d.leaveSlice(math.MaxInt/2, false) // a request may have become a WebSocket
+		d.detachSlice()
 		open := d.running().services.open()
 		left, err := d.running().listeners.CloseIdle(ctx)
 		if err != nil || open+left.Active == 0 && (left.New == 0 || time.Since(began) > firstRequestWait) {
@@ -188,6 +191,12 @@ func (d *drain) leaveSlice(n int, move bool) {
 	} else {
 		session.CloseSome(d.workers(), n, code)
 	}
+}
+
+// detachSlice disconnects some clients whose sessions a gateway behind this one keeps, if another member can take them.
+func (d *drain) detachSlice() {
+	ready, _ := d.takers()
+	session.DetachSome(d.workers(), draining.Batch*ready, wsproto.CodeGoingAway)
 }
 
 // takers is [members.State.Takers]. Other inner gateways need be no members, and count as one.

@@ -98,6 +98,9 @@ func appendEventID(dst []byte, id ID, secret *Secret, count uint64) []byte {
 	return strconv.AppendUint(append(secret.append(dst), '.'), count, 10)
 }
 
+// IsEventID reports whether a gateway has made this ID of an event.
+func IsEventID(text []byte) bool { return bytes.HasPrefix(text, []byte(eventIDPrefix)) }
+
 func parseEventID(text []byte) Request {
 	text, isOurs := bytes.CutPrefix(text, []byte(eventIDPrefix))
 	if !isOurs {
