@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -93,6 +94,9 @@ func (d *drain) carryOut(ctx context.Context, order keptDrain) {
 	}
 	if ctx.Err() == nil {
 		d.log.Info("drained", "sessions", d.running().services.open())
+	}
+	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, draining.Interval) {
+		d.detachSlice() // a stream may return to this member while its ports are open
 	}
 }
 
