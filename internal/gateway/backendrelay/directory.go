@@ -17,13 +17,14 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A directory lists the other members to which this one has a link. It has one writer, and any number of readers.
+// A directory lists the other members that are online. It has one writer, and any number of readers.
 type directory struct{ peers atomic.Pointer[[]*peer] }
 
 // A peer is another member with its latest advert. It is immutable.
 type peer struct {
 	cluster.Member
 	cluster *cluster.Cluster
+	linked  bool
 	advert  []byte
 	offer   offer // empty unless it takes clients
 }
@@ -39,14 +40,15 @@ func (d *directory) update(c *cluster.Cluster) {
 	var peers []*peer
 	known, others := d.list(), c.Others()
 	for _, e := range c.Adverts() {
-		if !slices.ContainsFunc(others, func(o cluster.Other) bool { return o.Instance == e.Member.Instance && o.Linked }) {
-			continue
+		linked := slices.ContainsFunc(others, func(o cluster.Other) bool { return o.Instance == e.Member.Instance && o.Linked })
+		isUnchanged := func(p *peer) bool {
+			return p.Instance == e.Member.Instance && p.linked == linked && bytes.Equal(p.advert, e.Advert)
 		}
-		if i := slices.IndexFunc(known, func(p *peer) bool { return p.Instance == e.Member.Instance && bytes.Equal(p.advert, e.Advert) }); i >= 0 {
+		if i := slices.IndexFunc(known, isUnchanged); i >= 0 {
 			peers = append(peers, known[i])
 			continue
 		}
-		p := &peer{Member: e.Member, cluster: c, advert: e.Advert}
+		p := &peer{Member: e.Member, cluster: c, linked: linked, advert: e.Advert}
 		if a, err := balance.DecodeAdvert(e.Advert); err == nil && a.State == balance.Up { // package members logs the error
 			p.offer, _ = decodeOffer(a.Backends) // what precedes an error is valid
 		}
@@ -61,6 +63,7 @@ func (d *directory) offers(k key) bool {
 
 // routes lists the ways to a backend, by address and then by preference. Rendezvous hashing spreads the addresses over
 // the peers, and keeps each with its peer while others come and go: on localhost, another peer means another server.
+// A peer whose link is down comes last: it may only be busy, and is better than none.
 func (d *directory) routes(k key) []upstream.Route {
 	var all []*route
 	for _, p := range d.list() {
@@ -69,10 +72,15 @@ func (d *directory) routes(k key) []upstream.Route {
 		}
 	}
 	slices.SortFunc(all, func(a, b *route) int {
-		if order := a.addr.Compare(b.addr); order != 0 {
-			return order
+		switch {
+		case a.addr != b.addr:
+			return a.addr.Compare(b.addr)
+		case a.peer.linked == b.peer.linked:
+			return bytes.Compare(a.score[:], b.score[:])
+		case a.peer.linked:
+			return -1
 		}
-		return bytes.Compare(a.score[:], b.score[:])
+		return 1
 	})
 	routes := make([]upstream.Route, len(all))
 	for i, r := range all {

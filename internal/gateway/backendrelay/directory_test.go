@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/clustertest"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
@@ -26,16 +28,18 @@ type simulation struct {
 }
 
 func simulate(t *testing.T, seed uint64, test func(*simulation)) {
-	clustertest.Run(t, seed, func(c *clustertest.Cluster) {
-		s := &simulation{Cluster: c}
-		c.BeforeJoin = s.configure
-		c.AfterJoin = func(m *clustertest.Member) {
-			all := s.services[m.Number]
-			m.Tasks.Go(func() { all.Run(m.Tasks.Ctx, m.Joined, m.Own.Republish) })
-		}
-		c.StartAll(simulatedMembers)
-		test(s)
-	})
+	clustertest.Run(t, seed, func(c *clustertest.Cluster) { test(newSimulation(c)) })
+}
+
+func newSimulation(c *clustertest.Cluster) *simulation {
+	s := &simulation{Cluster: c}
+	c.BeforeJoin = s.configure
+	c.AfterJoin = func(m *clustertest.Member) {
+		all := s.services[m.Number]
+		m.Tasks.Go(func() { all.Run(m.Tasks.Ctx, m.Joined, m.Own.Republish) })
+	}
+	c.StartAll(simulatedMembers)
+	return s
 }
 
 func (s *simulation) configure(m *clustertest.Member) {
@@ -98,6 +102,25 @@ func TestChoiceOfPeerFollowsEachFault(t *testing.T) {
 		}
 		s.Heal()
 		s.Within(time.Minute, "member 1 returns to its last peer", func() bool { return s.peerOf(1) == lost[3] })
+	})
+}
+
+func TestPeerWithASilentLinkIsTheLastResort(t *testing.T) {
+	clustertest.Run(t, 1, func(c *clustertest.Cluster) {
+		c.Configure = func(m *clustertest.Member) { m.Settings.Profile = conf.WANProfile }
+		s := newSimulation(c)
+		s.cutOff[1].Store(true)
+		s.Within(10*time.Second, "member 1 relays", s.isRight)
+		first := s.peerOf(1)
+		s.Partition(first)
+		s.Within(3*time.Second, "a linked peer is preferred", func() bool { return s.peerOf(1) != first })
+		s.Partition(1)
+		s.Within(3*time.Second, "all links are silent", func() bool {
+			return !slices.ContainsFunc(s.Member(1).Joined.Others(), func(o cluster.Other) bool { return o.Linked })
+		})
+		if time.Sleep(time.Second); s.peerOf(1) == 0 {
+			c.T.Error("no peer is left, although none has been declared dead")
+		}
 	})
 }
 
