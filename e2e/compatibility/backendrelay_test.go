@@ -35,8 +35,9 @@ func TestBackendRelayLeavesOldMembersAlone(t *testing.T) {
 	}
 	peer.WantSum(1, 1, "gateway_upstream_peer_connections")
 
-	peer.Kill()
+	peer.Command("drain", "--force")
 	cutOff.WantSum(0, 0, "gateway_upstream_relay_available")
+	cutOff.WantSum(0, 0, "gateway_upstream_relaying") // the pool caches its routes briefly
 	if code := harness.CloseCode(cutOff.Connect(t, "/app")); code < 1001 {
 		t.Errorf("got close code %d without a backend", code)
 	}
