@@ -39,8 +39,12 @@ const handshakeTime = 500 * time.Millisecond
 // browser tries the next address after a refused connection, but not after a 503. Emulated WebSockets need the ports.
 func (d *drain) closePorts(ctx context.Context) {
 	g := d.running()
-	if ready, _ := g.members.Takers(); ready == 0 || d.portsClosed.Load() || members.UsesBalancer(g.cfg) ||
+	if ready, _ := g.members.Takers(); ready == 0 || d.portsClosed.Load() ||
 		g.tunnels.Inside() || g.members.Own.Probes.AreRegular() || session.HasEmulations(ctx, d.workers()) {
+		return
+	}
+	// A draining balancer still redirects, and may be the only one. But it refuses the clients that it would have to relay.
+	if members.UsesBalancer(g.cfg) && !(g.cfg.Gateway.DrainFinishes && members.HasRoundRobinBalancers(ctx, g.cfg, g.names)) {
 		return
 	}
 	d.setPortsClosed(true)
