@@ -33,6 +33,9 @@ type chaosBackends struct {
 	queueWeb, queueTCP *chaosServer            // for the clients of withdrawals
 	handovers          map[string]*chaosServer // the same, by the name of the member that uses it
 
+	uplinks map[string]*chaosServer // to the far backend, by the name of the member
+	pair    [2]*chaosServer         // of which one is drained
+
 	silenced atomic.Int64 // how often the line has silently lost its connections
 
 	failsProbes  atomic.Bool // the web server responds to /health with 503
@@ -45,7 +48,8 @@ type chaosServer struct {
 	name       string
 	authority  string // by which gateways connect to it
 	restarting sync.Mutex
-	moved      atomic.Bool // to another address
+	moved      atomic.Bool  // to another address
+	requests   atomic.Int64 // of clients, without WebSockets
 
 	mu      sync.Mutex
 	leaving context.Context // done when the clients are to be handed over
@@ -72,9 +76,12 @@ func newChaosBackends(t *testing.T, d *perimeter.DMZ, run *chaosRun) *chaosBacke
 	b.chats = [2]*chaosServer{listen("chat-1", b.serveHTTP), listen("chat-2", b.serveHTTP)}
 	b.queueWeb, b.queueTCP = listen("queue-web", b.serveHTTP), listen("queue-tcp", b.serveTCP)
 	b.handovers = make(map[string]*chaosServer)
+	b.uplinks = make(map[string]*chaosServer)
+	b.pair = [2]*chaosServer{listen("pair-1", b.serveHTTP), listen("pair-2", b.serveHTTP)}
 	var meetingPlaces []string
 	for _, m := range d.Members {
 		b.handovers[m.Name] = listen("chat of "+m.Name, b.serveHTTP)
+		b.uplinks[m.Name] = listen("uplink of "+m.Name, b.serveHTTP)
 		meetingPlaces = append(meetingPlaces, d.MeetAddr(m))
 	}
 	b.line = listen(chaosLine, func(_ *chaosServer, c net.Conn) { b.serveLine(c, meetingPlaces) })
@@ -184,6 +191,7 @@ func (b *chaosBackends) serveHTTP(s *chaosServer, c net.Conn) {
 		if f == nil {
 			return
 		}
+		s.requests.Add(1)
 		if err := f.respond(c, req); err != nil || req.Close {
 			if errors.Is(err, endTruncated) || errors.Is(err, endUnexpected) {
 				f.backendFault.Store(&err)

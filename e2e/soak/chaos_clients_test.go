@@ -51,6 +51,7 @@ var chaosKinds = []chaosKind{
 	{"WebSocket download through http.proxy", routeWeb, modeDownload, isWebSocket | isHTTPProxied, overAny, runChaosWebSocket},
 	{"relayed WebSocket", routeRelay, modeEcho, isWebSocket, overAny, runChaosWebSocket},
 	{"relayed WebSocket download", routeRelay, modeDownload, isWebSocket, overAny, runChaosWebSocket},
+	{"WebSocket to the far backend", routeFarWeb, modeEcho, isWebSocket | isHTTPProxied, overAny, runChaosWebSocket},
 	{"tunneled WebSocket", routeTunnelSocket, modeEcho, isWebSocket, overAny, runChaosWebSocket},
 	{"tunneled WebSocket download", routeTunnelSocket, modeDownload, isWebSocket, overAny, runChaosWebSocket},
 
@@ -66,6 +67,8 @@ var chaosKinds = []chaosKind{
 	{"HTTP/2 upload", routeWeb, modeUpload, isRequest | isHTTP2, overAnyTLS, runChaosHTTP},
 	{"HTTP/2 full duplex", routeWeb, modeEcho, isRequest | isHTTP2, overAnyTLS, runChaosHTTP},
 	{"HTTP/2 file", routeFile, modeDownload, isRequest | isHTTP2, overAnyTLS, runChaosHTTP},
+	{"HTTP/1.1 download from the far backend", routeFarWeb, modeDownload, isRequest, overAny, runChaosHTTP},
+	{"HTTP/2 upload to the far backend", routeFarWeb, modeUpload, isRequest | isHTTP2, overAnyTLS, runChaosHTTP},
 	{"tunneled HTTP/1.0 download", routeTunnelWeb, modeDownload, isRequest, overAny, runChaosHTTP10},
 	{"tunneled HTTP/1.1 upload", routeTunnelWeb, modeUpload, isRequest, overAny, runChaosHTTP},
 

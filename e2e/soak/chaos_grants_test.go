@@ -21,8 +21,9 @@ var (
 	inRemoval    = []chaosEventKind{eventServiceRemoved}
 	inWithdrawal = []chaosEventKind{eventWithdrawal, eventLateWithdrawal}
 	inShutdown   = []chaosEventKind{eventDrainDeadline, eventTerminate}
+	inDrain      = []chaosEventKind{eventDrain, eventDrainDeadline}
 	inKill       = []chaosEventKind{eventKill}
-	inCrash      = []chaosEventKind{eventBackendCrash, eventBackendMove}
+	inCrash      = []chaosEventKind{eventBackendCrash, eventBackendMove, eventCutOff}
 	inMove       = []chaosEventKind{eventBackendMove, eventStaleAddress}
 	inOutage     = []chaosEventKind{eventLineOutage}
 	inAbsence    = []chaosEventKind{eventDrain, eventDrainDeadline, eventTerminate, eventKill}
@@ -51,6 +52,7 @@ var chaosGrants = []chaosGrant{
 
 	// A reload ends only what the new file withdraws.
 	{during: inRemoval, whom: isSpare, ends: endRefused | endNotFound | endCode1001},
+	{during: []chaosEventKind{eventBalancerRemoved}, whom: isBalanced, ends: endRefused | endNotFound | endCode1001 | endAborted, linger: time.Second},
 	{during: inWithdrawal, whom: isGuest, ends: endForbidden | endRefused},
 	// A shutdown ends the clients that hold the backends, so a queued request may have been forwarded by then.
 	{during: []chaosEventKind{eventLateWithdrawal}, whom: isGuest | isRequest, ends: endAborted},
@@ -71,6 +73,9 @@ var chaosGrants = []chaosGrant{
 	{during: inKill, whom: isDirect, ends: endAborted | endTruncated},
 	{during: inKill, whom: isIndirect, ends: endAborted | endCode1012},
 	{during: inKill, whom: isIndirect | isTCP, ends: endTruncated},
+
+	// A member that carries a peer's backend connections closes them at its deadline, which looks like a lost backend.
+	{during: inShutdown, whom: isViaPeer | isIndirect, ends: endAborted, after: chaosDeadlineGrace},
 
 	// A tunnel that gets no new connection in time is given up.
 	{during: inOutage, whom: isAny, ends: endRefused | endUpstreamError | endAborted | endCode1012},
@@ -100,6 +105,8 @@ const (
 	isSpare       // on the service that a reload removes
 	isGuest       // of an identity that loses its access
 	isBacklogged  // more data waits than the client reads at once, and a Close frame would wait behind it
+	isBalanced    // it has come through the balancer
+	isViaPeer     // its member may reach the backend through another
 	isHTTP2
 	isDirect   // the client is connected to the target
 	isIndirect // the target is behind the gateway that the client is connected to

@@ -47,6 +47,9 @@ var chaosOperations = []struct {
 	{1, (*chaosRun).failProbes},
 	{1, (*chaosRun).changeMemory},
 	{2, (*chaosRun).cutLine},
+	{1, (*chaosRun).cutOffMember},
+	{1, (*chaosRun).replaceMember},
+	{1, (*chaosRun).drainWithoutBalancer},
 	{1, withdrawal(ruleAddress, eventReload)},
 	{1, withdrawal(ruleAddress, eventUpgrade)},
 	{1, withdrawal(ruleUser, eventReload)},
@@ -108,6 +111,11 @@ const (
 	eventMemoryLimit    chaosEventKind = "memory limit lowered, raised"
 	eventLineCut        chaosEventKind = "connections cut"
 	eventLineOutage     chaosEventKind = "connections cut during a long upgrade"
+
+	eventCutOff          chaosEventKind = "refuses its member"
+	eventRelaying        chaosEventKind = "serves through a peer"
+	eventBackendDrain    chaosEventKind = "backend drained, undrained"
+	eventBalancerRemoved chaosEventKind = "balancer removed"
 )
 
 // begin opens an event on the timeline.
@@ -141,6 +149,9 @@ func (c *chaosRun) failUnlessStopped(e *chaosEvent, format string, args ...any) 
 	}
 }
 
+// anyStatus lets a command fail.
+const anyStatus = -2
+
 // command runs a command of kzfast for the gateway of e, and returns its output. It has to end, even if the gateway does.
 func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
@@ -153,7 +164,7 @@ func (c *chaosRun) command(e *chaosEvent, wantStatus int, args ...string) string
 			c.failf("%s: kzfast %v hangs: %s", e.target, args, out)
 		case strings.Contains(string(out), "a reload is in progress"): // the last steps of one by SIGHUP, behind its log line
 			continue
-		case status != wantStatus:
+		case status != wantStatus && wantStatus != anyStatus:
 			c.failUnlessStopped(e, "kzfast %v: exit status %d, want %d: %s", args, status, wantStatus, out)
 		}
 		return string(out)
@@ -205,9 +216,7 @@ func (c *chaosRun) reloadOtherLoops(s chaosStep) {
 }
 
 func (c *chaosRun) reloadWithoutService(s chaosStep) {
-	if s.gateway == c.office {
-		s.gateway = c.outer[0]
-	}
+	s.gateway = c.memberOf(s)
 	defer c.finish(c.begin(eventServiceRemoved, s.gateway.Name, ""))
 	c.reload(s, eventReload, "one service less", func(g *chaosGateway) { g.noSpare = true })
 	time.Sleep(s.hold)

@@ -22,6 +22,8 @@ const (
 	routeChat         chaosRoute = "/chat"
 	routeSocket       chaosRoute = "/socket"
 	routeWeb          chaosRoute = "/web/"
+	routeFarWeb       chaosRoute = "/far-web/"
+	routePair         chaosRoute = "/pair/"
 	routeFile         chaosRoute = "/files/data"
 	routeLargeFile    chaosRoute = "/files/large"
 	routeTunnelSocket chaosRoute = "/tunnel-socket"
@@ -52,7 +54,16 @@ func (p *chaosTopology) route(f *chaosFlow) {
 		f.behind = []string{chaosLine, p.office.Name, chaosWeb}
 	case routeTunnelTCP:
 		f.behind = []string{chaosLine, p.office.Name, chaosTCP}
+	case routeFarWeb:
+		f.behind = []string{p.uplinks[f.entry.Name].name}
+		if f.entry.wasCutOff.Load() {
+			f.traits |= isViaPeer
+			for _, peer := range p.peersOf(f.entry) {
+				f.behind = append(f.behind, peer.Name)
+			}
+		}
 	case routeRelay:
+		f.traits |= isBalanced
 		f.relay = p.outer[(slices.Index(p.outer, f.entry)+1)%len(p.outer)]
 		f.behind = []string{f.relay.Name, chaosWeb}
 	case routeFile:

@@ -25,6 +25,7 @@ import (
 //	chaos_phases      silent, trickling and busy periods
 //	chaos_operations  reloads, upgrades, drains, signals, restarts and cuts, and their schedule
 //	chaos_world       the operations on DNS, addresses, health checks and the memory limit
+//	chaos_peers       the operations after which a member needs its peers
 //	chaos_withdrawal  the operation that takes access away; chaos_access has its rules, and chaos_waiting its clients
 //	chaos_grants      which operation may end which flow, and how
 //	chaos_leaks       gauges, descriptors and goroutines

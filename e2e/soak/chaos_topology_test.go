@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -29,22 +30,25 @@ type chaosTopology struct {
 	outer  []*chaosGateway
 	office *chaosGateway // the inner gateway
 
-	securePort, secureRawPort, tunnelRawPort int // beside the ports of the dmz
-	queueRawPort, queueSecureRawPort         int
+	securePort, secureRawPort, tunnelRawPort   int // beside the ports of the dmz
+	queueRawPort, queueSecureRawPort, acmePort int
 
-	guests []chaosIdentity
-	stores string // keystore and truststore of all members
-	key    string // file of the tunnels' key
-	trust  *x509.CertPool
+	guests     []chaosIdentity
+	stores     string // keystore and truststore of all members
+	key        string // file of the tunnels' key
+	clusterKey string
+	trust      *x509.CertPool
 }
 
 // A chaosGateway is a process that operations act on.
 type chaosGateway struct {
 	*harness.Member
-	life, draining, withdrawing sync.Mutex // held by the operation that restarts it, drains it, or withdraws access at it
+	life, draining, withdrawing sync.Mutex  // held by the operation that restarts it, drains it, or withdraws access at it
+	wasCutOff                   atomic.Bool // from the far backend
 
 	file           sync.Mutex // guards the configuration on disk, what follows, and member.process against a restart
 	loops          int
+	noBalancer     bool
 	noSpare        bool
 	renamed        bool   // its proxies have other names
 	clusterAddress string // "" for its usual one
@@ -77,7 +81,8 @@ func newChaosTopology(t *testing.T, run *chaosRun) *chaosTopology {
 	store, authority := harness.MakeCertificate(t, append(p.Hosts(), "balancer.example.com")...)
 	p.trust = x509.NewCertPool()
 	p.trust.AppendCertsFromPEM(harness.ReadFile(t, authority))
-	p.key = harness.ClusterKey(t)
+	p.key, p.clusterKey, p.acmePort = harness.ClusterKey(t), harness.ClusterKey(t), harness.FreePort()
+	p.storeCertificate()
 	if err := os.Mkdir(filepath.Join(p.Dir, "files"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +110,7 @@ func (p *chaosTopology) configure(g *chaosGateway) {
 func (p *chaosTopology) configOf(g *chaosGateway) string {
 	// On a busy machine a handshake, or the return of a tunnel, takes longer than the defaults allow.
 	xml := harness.Elements("kz:gateway", harness.Elements("kz:loops", harness.Itoa(g.loops), "kz:drain.timeout", chaosDeadline.String(), "kz:drain.linger", "200ms",
-		"kz:handshake.timeout", "30", "kz:admin.pprof", "enabled")) +
+		"kz:handshake.timeout", "30", "kz:admin.pprof", "enabled", "kz:drain.mode", map[bool]string{true: "finish", false: "gradual"}[g.noBalancer])) +
 		harness.Elements("service-defaults", g.access.acceptOptions()+harness.Elements("connect-options", harness.Elements("http.keepalive.timeout", "1")))
 	if g == p.office {
 		return xml + g.rename(p.innerServices())
@@ -118,8 +123,8 @@ func (p *chaosTopology) configOf(g *chaosGateway) string {
 	realm := harness.Elements("realm", harness.Elements("name", "staff", "authentication",
 		harness.Elements("http-challenge-scheme", "Basic", "login-modules", harness.Elements("login-module", users))))
 	// The profile keeps members from declaring each other dead on a busy machine.
-	return xml + harness.Elements("cluster", cluster+harness.Elements("kz:name", g.Name, "kz:profile", "wan"), "security", p.stores+realm) +
-		g.rename(p.outerServices(g)+p.waitingServices(g))
+	return xml + harness.Elements("cluster", cluster+harness.Elements("kz:name", g.Name, "kz:profile", "wan", "kz:key-file", p.clusterKey), "security", p.stores+realm+p.acmeElement(g)) +
+		g.rename(p.outerServices(g)+p.waitingServices(g)+p.peerServices(g))
 }
 
 var chaosRenamer = strings.NewReplacer("chat</name>", "chat 2</name>", "socket</name>", "socket 2</name>", "web</name>", "web 2</name>", "tcp</name>", "tcp 2</name>")
@@ -167,11 +172,15 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://{ip}:{raw}", "accept", "ssl://{ip}:"+harness.Itoa(p.secureRawPort))+connect("tcp://"+p.tcp.authority)),
 		chaosService("feed", "broadcast", harness.Elements("accept", "ws://{ip}:{port}/feed", "accept", "sse://{ip}:{port}/news")+connect("tcp://"+p.feedAddr),
 			harness.Props("reconnect.delay", "200", "kz:message.end", `\n`, "kz:resume", "1M")),
-		chaosService("balancer", "balancer", relays, harness.Props("kz:balancer.mode", "relay"), harness.Options("ws.bind", "{ip}:{port}", "wss.bind", "{ip}:"+harness.Itoa(p.securePort))),
-		chaosService("relayed", "proxy", accepts("ws", "/"+g.Name)+connect("ws://"+p.web.authority+"/")+p.both("balance", "ws", balancer, "/"+g.Name)),
 		chaosService("tunnel socket", "proxy", accepts("ws", "/tunnel-socket")+connect("ws://socket.invalid/"), tunnel),
 		chaosService("tunnel web", "http.proxy", accepts("http", "/tunnel-web/")+connect("http://web.invalid/"), tunnel),
 		chaosService("tunnel tcp", "proxy", harness.Elements("accept", "tcp://{ip}:"+harness.Itoa(p.tunnelRawPort))+connect("tcp://tcp.invalid:7"), tunnel),
+	}
+	if !g.noBalancer {
+		services = append(services,
+			chaosService("balancer", "balancer", relays, harness.Props("kz:balancer.mode", "relay"), harness.Options("ws.bind", "{ip}:{port}", "wss.bind", "{ip}:"+harness.Itoa(p.securePort))),
+			chaosService("relayed", "proxy", accepts("ws", "/"+g.Name)+connect("ws://"+p.web.authority+"/")+p.both("balance", "ws", balancer, "/"+g.Name)),
+		)
 	}
 	if !g.noSpare {
 		services = append(services, chaosService("spare", "echo", accepts("ws", "/spare")))
