@@ -4,11 +4,13 @@ package harness
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -22,9 +24,9 @@ type CA struct {
 	Directory string // URL
 	CAFile    string // by which the directory's own certificate is trusted
 
-	trust    *x509.CertPool // the contents of CAFile
-	manage   string         // URL of its management API
-	accounts string         // elements for external account binding
+	web      *http.Client // reaches and trusts it
+	manage   string       // URL of its management API
+	accounts string       // elements for external account binding
 }
 
 // CAOptions configure a [CA].
@@ -33,6 +35,7 @@ type CAOptions struct {
 	Names             map[string]string // the address of each host
 	Seconds           int               // lifetime of its certificates; 0 for 90 days
 	ExternalAccount   bool              // it requires external account binding
+	Host              int               // in whose namespace it runs, if the fleet has a [Lab]
 }
 
 // StartCA starts a CA on the fleet's network. It ends with the test.
@@ -40,23 +43,31 @@ func StartCA(f *Fleet, o CAOptions) *CA {
 	t := f.T
 	t.Helper()
 	Need(t, Pebble)
-	ip := f.Network + ".200"
+	ip, dial, enter := f.Network+".200", Dialer(Plain), []string(nil)
+	if l := f.Spec.Lab; l != nil {
+		l.IP(o.Host, "addr", "add", ip+"/24", "dev", "eth0")
+		dial, enter = l.Inside(o.Host), []string{"ip", "netns", "exec", l.Namespace(o.Host)}
+	}
 	if out, err := exec.Command("sh", "-c", `cd "$0" && "$1" certs --make "$2"`, f.Dir, Kzfast(t), ip).CombinedOutput(); err != nil {
 		t.Fatalf("certificate of the ACME server: %v\n%s", err, out)
 	}
-	a := &CA{CAFile: filepath.Join(f.Dir, ip+"-ca.pem"), trust: x509.NewCertPool()}
+	a, trust := &CA{CAFile: filepath.Join(f.Dir, ip+"-ca.pem")}, x509.NewCertPool()
+	a.web = &http.Client{Transport: &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: trust},
+		DialContext:     func(_ context.Context, _, addr string) (net.Conn, error) { return dial(addr) },
+	}}
 	text, err := os.ReadFile(a.CAFile)
-	if err != nil || !a.trust.AppendCertsFromPEM(text) {
+	if err != nil || !trust.AppendCertsFromPEM(text) {
 		t.Fatalf("authority of the ACME server: %v", err)
 	}
 
 	dns, control := fmt.Sprintf("%s:%d", ip, FreePort()), fmt.Sprintf("%s:%d", ip, FreePort())
-	Start(t, f.Dir, "names", nil, Scratch+"/pebble-challtestsrv", "-dnsserver", dns, "-management", control,
-		"-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "", "-defaultIPv4", "", "-defaultIPv6", "")
+	Start(t, f.Dir, "names", nil, append(enter, Scratch+"/pebble-challtestsrv", "-dnsserver", dns, "-management", control,
+		"-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "", "-defaultIPv4", "", "-defaultIPv6", "")...)
 	for host, at := range o.Names {
 		Eventually(t, Patience, func() bool {
 			body := fmt.Sprintf(`{"host": %q, "addresses": [%q]}`, host, at)
-			r, err := http.Post("http://"+control+"/add-a", "application/json", strings.NewReader(body))
+			r, err := a.web.Post("http://"+control+"/add-a", "application/json", strings.NewReader(body))
 			return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 		}, "the name server does not take %s", host)
 	}
@@ -86,7 +97,7 @@ func StartCA(f *Fleet, o CAOptions) *CA {
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a.Process = Start(t, f.Dir, "pebble", []string{"PEBBLE_VA_NOSLEEP=1"}, Scratch+"/pebble", "-config", file, "-dnsserver", dns)
+	a.Process = Start(t, f.Dir, "pebble", []string{"PEBBLE_VA_NOSLEEP=1"}, append(enter, Scratch+"/pebble", "-config", file, "-dnsserver", dns)...)
 	a.WaitFor("ACME directory available", 0, Patience)
 	return a
 }
@@ -95,17 +106,23 @@ func StartCA(f *Fleet, o CAOptions) *CA {
 func (a *CA) Roots() *x509.CertPool {
 	a.T.Helper()
 	pool := x509.NewCertPool()
-	web := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: a.trust}}}
+	pool.AppendCertsFromPEM(a.RootPEM())
+	return pool
+}
+
+// RootPEM is the same in PEM.
+func (a *CA) RootPEM() (text []byte) {
+	a.T.Helper()
 	Eventually(a.T, Patience, func() bool {
-		r, err := web.Get(a.manage + "/roots/0")
+		r, err := a.web.Get(a.manage + "/roots/0")
 		if err != nil {
 			return false
 		}
 		defer r.Body.Close()
-		text, err := io.ReadAll(r.Body)
-		return err == nil && pool.AppendCertsFromPEM(text)
+		text, err = io.ReadAll(r.Body)
+		return err == nil && r.StatusCode == http.StatusOK
 	}, "no root certificate")
-	return pool
+	return text
 }
 
 // Element is what a configuration says to get certificates here, kept in folder.

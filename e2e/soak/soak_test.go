@@ -39,6 +39,7 @@ var drills = []drill{
 	{"restart", "all members but one are killed and started together", drillRestart},
 	{"rolling", "planned restarts one after the other, with the clients of this project", drillRolling},
 	{"drain", "one of three members is drained, restarted, and gets its share back", drillDrain},
+	{"replace", "members of every shape of cluster are replaced, killed, frozen and cut off, under every kind of client", drillReplace},
 	{"feed", "kill -9 of members that hear one feed, whose clients come back to their places", drillFeed},
 	{"slow", "most subscribers of a broadcast stop reading", drillSlow},
 	{"slow-read", "clients and backends read 1 MB at 2 kB/s, stall, or never read", drillSlowRead},

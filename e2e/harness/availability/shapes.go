@@ -1,0 +1,183 @@
+//go:build linux
+
+package availability
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+// A Shape is a way to deploy a cluster.
+type Shape struct {
+	name       string
+	port       int
+	linger     time.Duration // its kz:drain.linger
+	usesACME   bool
+	listsHosts bool // the members have names and addresses that stay
+	member     func(*cluster, *member) container
+	inner      func(*cluster, *member) container // a gateway beside each backend, if not nil
+}
+
+// The shapes.
+var (
+	// Balancer is a file with listed hosts, a balancer in front of a proxy, and an http.proxy.
+	Balancer = &Shape{name: "balancer", port: 443, linger: time.Second, listsHosts: true, member: withBalancer}
+	// Run is kzfast run with nothing but environment variables.
+	Run = &Shape{name: "run", port: 443, linger: time.Second, usesACME: true, member: fromEnvironment}
+	// Chart is what the Helm chart renders for an http.proxy.
+	Chart = &Shape{name: "chart", port: 8443, linger: 5 * time.Second, member: fromChart}
+	// TwoTiers is Run in front of a cluster of inner gateways with kz:client.grace.
+	TwoTiers = &Shape{name: "two-tiers", port: 443, linger: time.Second, usesACME: true, member: fromEnvironment, inner: innerGateway}
+)
+
+// A container says how to run and drain a gateway.
+type container struct {
+	program            string
+	env, args, preStop []string
+}
+
+const (
+	appPort   = "3000"
+	innerPort = "8080"
+	grace     = "30s"
+)
+
+// deadline is that of drains. It is long enough for a call that begins at the end of the linger.
+func (c *cluster) deadline() time.Duration {
+	return c.Shape.linger + c.Event.callLength + 3*time.Second + c.Slack
+}
+
+// isRelease reports whether m runs the latest release instead of the working tree.
+func (c *cluster) isRelease(m *member) bool {
+	return c.Event.isRelease != nil && c.Event.isRelease(m.generation)
+}
+
+func (c *cluster) container(m *member, args ...string) container {
+	program := harness.Kzfast(c.T)
+	if c.isRelease(m) {
+		program = harness.Latest.Program(c.T)
+	}
+	return container{program: program, args: args, preStop: []string{"drain", "--wait", "--deadline", c.deadline().String()}}
+}
+
+func (c *cluster) keyVariable() string {
+	lines := strings.Fields(string(harness.ReadFile(c.T, c.keyFile)))
+	return "KZFAST_CLUSTER_KEY=" + lines[len(lines)-1]
+}
+
+func fromEnvironment(c *cluster, m *member) container {
+	port := appPort
+	if c.Shape.inner != nil {
+		port = innerPort
+	}
+	box := c.container(m, "run")
+	box.env = []string{
+		"KZFAST_FRONT=https://" + publicName + "/", "KZFAST_BEHIND=http://" + backendName + ":" + port,
+		"KZFAST_HOSTS=" + membersName, c.keyVariable(),
+	}
+	if c.ca == nil { // only what the latest release has too
+		box.env = append(box.env, "KZFAST_CERTIFICATE="+c.certificate)
+	} else {
+		box.env = append(box.env, "KZFAST_DEFAULTS=1.4", "KZFAST_PROBE_LISTEN=:9001", "KZFAST_ACME_DIRECTORY="+c.ca.Directory, "KZFAST_ACME_CA_FILE="+c.ca.CAFile)
+	}
+	if c.Grace {
+		box.env = append(box.env, "KZFAST_GRACE="+grace)
+	}
+	return box
+}
+
+func innerGateway(c *cluster, m *member) container {
+	box := c.container(m, "run")
+	box.env = []string{
+		"KZFAST_DEFAULTS=1.4", "KZFAST_FRONT=:" + innerPort, "KZFAST_BEHIND=http://127.0.0.1:" + appPort, "KZFAST_GRACE=" + grace,
+		"KZFAST_HOSTS=" + backendName, c.keyVariable(),
+	}
+	return box
+}
+
+func withBalancer(c *cluster, m *member) container {
+	e, properties := harness.Elements, ""
+	if c.Grace {
+		properties = harness.Props("kz:client.grace", grace)
+	}
+	public, app := "wss://"+publicName+socketPath, backendName+":"+appPort
+	peer := func(host int) string { return "tcp://" + hostName(host) + ":5942" }
+	text := e(
+		"cluster", e("name", "gateway", "accept", peer(m.host), "connect", peer(0), "connect", peer(1), "connect", peer(2), "kz:key-file", c.keyFile),
+		"service-defaults", harness.Options("wss.bind", "443", "https.bind", "443"),
+		"service", e("name", "public", "accept", public, "type", "balancer"),
+		"service", e("name", "sockets", "accept", "wss://"+hostName(m.host)+socketPath, "connect", "ws://"+app+socketPath, "balance", public, "type", "proxy")+properties,
+		"service", e("name", "site", "accept", "https://"+publicName+"/", "connect", "http://"+app+"/", "type", "http.proxy")+properties,
+		"security", e("kz:certificate", e("kz:file", c.certificate)),
+		"kz:gateway", e("kz:probe.listen", "9001"),
+	)
+	return c.container(m, "-config", c.write(hostName(m.host)+".xml", `<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.4">`+text+"</gateway-config>\n"))
+}
+
+// A manifest has the fields of the chart's ConfigMap and StatefulSet that make up a container.
+type manifest struct {
+	Data map[string]string
+	Spec struct {
+		Template struct {
+			Spec struct {
+				Containers []struct {
+					Args      []string
+					Env       []struct{ Name, Value string }
+					Lifecycle struct {
+						PreStop struct{ Exec struct{ Command []string } }
+					}
+				}
+			}
+		}
+	}
+}
+
+// fromChart takes the configuration, arguments, environment and preStop command from the chart. Only the paths of its volumes change.
+func fromChart(c *cluster, m *member) container {
+	rendered, config := c.renderChart(m), fmt.Sprintf("member-%d.xml", m.host)
+	mount := strings.NewReplacer("/etc/kzfast/member.xml", filepath.Join(c.dir, config), "/etc/kzfast-key/cluster.key", c.keyFile,
+		"/etc/kzfast-tls/tls.crt", c.certificate, "/etc/kzfast-tls/tls.key", c.certificate)
+	var parts manifest
+	for document := range strings.SplitSeq(mount.Replace(rendered), "\n---\n") {
+		c.must(yaml.Unmarshal([]byte(document), &parts))
+	}
+	c.write(config, parts.Data["member.xml"])
+	spec := parts.Spec.Template.Spec.Containers[0]
+	box := c.container(m, spec.Args...)
+	box.preStop = spec.Lifecycle.PreStop.Exec.Command[1:]
+	for _, v := range spec.Env {
+		if v.Name == "POD_IP" {
+			v.Value = c.ip(m.host)
+		}
+		box.env = append(box.env, v.Name+"="+v.Value)
+	}
+	return box
+}
+
+func (c *cluster) renderChart(m *member) string {
+	programs, err := harness.KubernetesPrograms()
+	if err != nil {
+		c.T.Skip(err)
+	}
+	root, properties := "..", ""
+	if c.isRelease(m) {
+		root = harness.Latest.Source(c.T)
+	}
+	if c.Grace {
+		properties = `"kz:client.grace": ` + grace
+	}
+	values := c.write("values.yaml", fmt.Sprintf(`hosts: [%q]
+services: [{name: site, type: http.proxy, path: /, connect: "http://%s:%s/", properties: {%s}}]
+tls: {secretName: tls}
+drainSeconds: %.0f
+`, c.authority(), backendName, appPort, properties, c.deadline().Seconds()))
+	return harness.Output(c.T, exec.Command(filepath.Join(programs, "helm"), "template", "kzfast", filepath.Join(root, "deploy/helm/kzfast"),
+		"--values", values, "--show-only", "templates/configmap.yaml", "--show-only", "templates/statefulset.yaml"))
+}

@@ -1,0 +1,160 @@
+//go:build linux
+
+package soak
+
+import (
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness/availability"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
+)
+
+var (
+	replacePattern = flag.String("cells", "", "run only the cells of the replace drill that match this `regexp`, such as rollout/chart/dns")
+	replaceJobs    = flag.Int("cell-jobs", 10, "number of small cells that the replace drill runs at once, beside a third as many large ones")
+)
+
+// smallCell is ten clients of each kind.
+const smallCell = 90
+
+// replaceCells returns every event against every shape. The large cells are those of the headline figures.
+func replaceCells() (large, small []availability.Cell) {
+	add := func(c availability.Cell, isLarge bool) {
+		switch {
+		case !regexp.MustCompile(*replacePattern).MatchString(c.String()):
+		case isLarge:
+			c.Clients, c.Rollouts = max(size(1000), smallCell), rounds(10)
+			large = append(large, c)
+		default:
+			c.Clients, c.Rollouts = smallCell, max(c.Rollouts, 1)
+			small = append(small, c)
+		}
+	}
+	fronts := []availability.Front{availability.HAProxy, availability.DNS}
+	headline := []*availability.Event{availability.Rollout, availability.Refused, availability.Dropped, availability.AllRefused, availability.Frozen}
+	for _, event := range append(headline, availability.LongCalls, availability.AllDropped, availability.Silent, availability.Killed) {
+		for _, shape := range []*availability.Shape{availability.Run, availability.Chart, availability.Balancer} {
+			for _, front := range fronts {
+				for _, grace := range []bool{false, true} {
+					isLarge := slices.Contains(headline, event) && shape == availability.Run && grace == (front == availability.DNS)
+					add(availability.Cell{Event: event, Shape: shape, Grace: grace, Front: front}, isLarge)
+				}
+			}
+		}
+	}
+	for _, front := range fronts {
+		add(availability.Cell{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: front}, true)
+	}
+	for _, event := range []*availability.Event{availability.Mixed, availability.Released} {
+		add(availability.Cell{Event: event, Shape: availability.Chart, Front: availability.HAProxy, Rollouts: 2}, false)
+		add(availability.Cell{Event: event, Shape: availability.Run, Front: availability.DNS, Rollouts: 2}, false)
+	}
+	return large, small
+}
+
+// drillReplace prints the worst value of each figure, for the large cells and for the small ones.
+func drillReplace(t *testing.T, r *report) {
+	large, small := replaceCells()
+	if len(large)+len(small) == 0 {
+		t.Fatalf("no cell matches %q", *replacePattern)
+	}
+	ofLarge := make(chan [][]availability.Figure)
+	go func() { ofLarge <- r.playCells(t, large, *replaceJobs/3) }()
+	ofSmall := r.playCells(t, small, *replaceJobs)
+	r.tabulate(large, <-ofLarge)
+	r.tabulate(small, ofSmall)
+}
+
+// playCells returns the figures of each cell, or none for a cell that has not come to its end.
+func (r *report) playCells(t *testing.T, cells []availability.Cell, jobs int) [][]availability.Figure {
+	var running sync.WaitGroup
+	figures, slots := make([][]availability.Figure, len(cells)), make(chan struct{}, max(jobs, 1))
+	for i, cell := range cells {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			began := time.Now()
+			passed := t.Run(cell.String(), func(t *testing.T) {
+				figures[i] = cell.Run(t)
+				failOnMiss(t, figures[i])
+			})
+			r.say("%v: %s after %.0f s", cell, map[bool]string{true: "passed", false: "FAILED"}[passed && figures[i] != nil], time.Since(began).Seconds())
+		})
+		time.Sleep(time.Second) // a start costs the most CPU time
+	}
+	running.Wait()
+	return figures
+}
+
+func failOnMiss(t *testing.T, figures []availability.Figure) {
+	for _, f := range figures {
+		if f.Missed() {
+			isData, _ := regexp.MatchString("lost|duplicated", f.What)
+			t.Errorf("%s%s: %s, want at most %s\n%s", integrity.MarkIf(isData), f.What, f.Render(f.Value), f.Render(f.Limit), f.Detail)
+		}
+	}
+}
+
+// tabulate adds a block of rows for each event. Cells of one event follow each other.
+func (r *report) tabulate(cells []availability.Cell, figures [][]availability.Figure) {
+	for from, to := 0, 0; from < len(cells); from = to {
+		finished := 0
+		for ; to < len(cells) && cells[to].Event == cells[from].Event; to++ {
+			finished += min(len(figures[to]), 1)
+		}
+		title := fmt.Sprintf("%d clients: %s", cells[from].Clients, cells[from].Event.Title)
+		if cells[from].Event == availability.Rollout {
+			title += fmt.Sprintf(", %d x", cells[from].Rollouts)
+		}
+		r.goal(title, finished == to-from, fmt.Sprint(finished, " cells"), fmt.Sprint(to-from))
+		for _, f := range worstFigures(slices.Concat(figures[from:to]...)) {
+			if f.Limit == availability.NoGoal {
+				r.fact("  "+f.What, f.Render(f.Value))
+			} else {
+				r.goal("  "+f.What, !f.Missed(), f.Render(f.Value), f.Render(f.Limit))
+			}
+		}
+	}
+}
+
+func worstFigures(all []availability.Figure) (worst []availability.Figure) {
+	for _, f := range all {
+		if i := slices.IndexFunc(worst, func(w availability.Figure) bool { return w.What == f.What }); i < 0 {
+			worst = append(worst, f)
+		} else if f.Value > worst[i].Value {
+			worst[i] = f
+		}
+	}
+	return worst
+}
+
+// TestReplace is a sample of the drill. It judges counts, but no times, because other tests run beside it.
+func TestReplace(t *testing.T) {
+	t.Parallel()
+	var running sync.WaitGroup
+	for _, cell := range []availability.Cell{
+		{Event: availability.Rollout, Shape: availability.Chart, Front: availability.HAProxy},
+		{Event: availability.Mixed, Shape: availability.Chart, Front: availability.HAProxy},
+		{Event: availability.Rollout, Shape: availability.Run, Grace: true, Front: availability.DNS},
+		{Event: availability.Dropped, Shape: availability.Run, Front: availability.HAProxy},
+		{Event: availability.Refused, Shape: availability.Balancer, Front: availability.DNS},
+		{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: availability.DNS},
+		{Event: availability.Frozen, Shape: availability.Run, Grace: true, Front: availability.HAProxy},
+		{Event: availability.AllRefused, Shape: availability.Run, Front: availability.DNS},
+	} {
+		cell.Clients, cell.Rollouts, cell.Slack = smallCell, 1, 2*time.Second
+		running.Go(func() { // cells mostly wait, so they share one of the slots of -parallel
+			t.Run(cell.String(), func(t *testing.T) {
+				failOnMiss(t, slices.DeleteFunc(cell.Run(t), func(f availability.Figure) bool { return f.IsTime }))
+			})
+		})
+		time.Sleep(3 * time.Second)
+	}
+	running.Wait()
+}
