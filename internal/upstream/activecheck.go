@@ -50,7 +50,7 @@ func (p *Pool) recordCheck(e *Endpoint, err error) {
 
 // forgetChecks drops the results of active checks that a reload has switched off. A passive check decides instead.
 func (p *Pool) forgetChecks() {
-	for _, e := range p.resolved.Load().endpoints {
+	for _, e := range p.resolved.Load().all() {
 		e.untested.Store(false)
 		if e.failure.Swap(nil) != nil {
 			p.health.request(checkHealth, e)

@@ -165,8 +165,8 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 		}
 	}
 	record(e.stats)
-	// A backend works if any of its addresses does: a server on localhost may listen on [::1] alone.
-	if err == nil || !e.hasOther(b.endpoints(), (*Endpoint).InRotation) {
+	// A backend works if any of its listed addresses does: a server on localhost may listen on [::1] alone.
+	if listed := b.endpoints(); err == nil && e.isIn(listed) || err != nil && !e.hasOther(listed, (*Endpoint).InRotation) {
 		record(b.Stats)
 	}
 }

@@ -31,7 +31,7 @@ func (p *Pool) HomeOf(client any) *Backend {
 	}
 	var home candidate
 	for _, e := range p.current().candidates {
-		isOwn := e.endpointState == l.endpoint.endpointState
+		isOwn := e.isSameServer(l.endpoint)
 		if !isOwn && (e.down.Load() || e.untested.Load() || e.Drained()) {
 			continue
 		}

@@ -47,6 +47,7 @@ type retryState struct {
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && e.isIn(r.failed) }
 func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && e.isIn(r.skipped) }
+func (r *retryState) hasAttempted() bool          { return r != nil && (r.err != nil || r.relayFailures > 0) }
 
 func (l *Lease) retryState() *retryState {
 	if l.retry == nil {
@@ -86,7 +87,7 @@ func (l *Lease) Err() error {
 // [ErrBusy] if the client should [Lease.Wait]. Any other error is final, and is that of the last attempt if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
-	if l.Err() != nil {
+	if l.retry.hasAttempted() {
 		l.followReload()
 	}
 	if l.pool.o.Rate > 0 { // no event tells the queue that the rate limit allows another lease, and waiters come first
@@ -239,6 +240,18 @@ func (l *Lease) Idle() {
 	l.endpoint.leases.Add(-l.slot())
 	l.endAttempt(abandoned)
 	l.pool.queue.dispatch()
+}
+
+// Detach empties a connected lease of the pool's owner, and returns the function that uncounts its connection. That keeps
+// no configuration in memory, so it suits a connection that a reload does not migrate.
+func (l *Lease) Detach() (ended func()) {
+	l.Idle()
+	address, backend := l.endpoint.stats, l.Backend().Stats
+	*l = Lease{}
+	return func() {
+		address.Ended()
+		backend.Ended()
+	}
 }
 
 // Release leaves the wait queue, frees the slot and uncounts the connection. It may be called any number of times, and

@@ -188,3 +188,54 @@ func TestNameThatIsGoneEndsItsPins(t *testing.T) {
 		}
 	})
 }
+
+// twin returns another pool for the same name and policy, without active checks.
+func (p *namedPool) twin(state *State) *namedPool {
+	b, o := p.backends[0], p.o
+	o.State, o.ActiveChecks = state, false
+	return &namedPool{t: p.t, Pool: New([]*Backend{{URI: b.URI, Probe: b.Probe, Addrs: b.Addrs}}, o, discard)}
+}
+
+func TestOmittedAddressThatFailedStaysOutAfterAnUpgrade(t *testing.T) {
+	withNamedPool(t, Options{Policy: Hash, Sticky: Sticky{Cookie: "id"}}, []byte{1, 2}, func(p *namedPool) {
+		p.run(time.Minute, 1, 2)
+		p.run(time.Minute, 0, 2) // another application has the address
+		snapshot, _ := p.Snapshot()
+		next := p.twin(nil)
+		next.Restore(snapshot)
+		next.Lookup("http://app/", netip.MustParseAddrPort("192.0.2.1:80")) // for a client that has yet to notice
+		next.Start()
+		defer next.Stop()
+		if p.run(time.Second, 0, 2); next.replicaFor(pinnedTo(1)) == 1 {
+			p.t.Error("a pinned session reaches the other application")
+		}
+	})
+}
+
+func TestRemovedAddressDoesNotVouchForItsBackend(t *testing.T) {
+	withNamedPool(t, Options{Policy: Hash, Sticky: Sticky{Cookie: "id"}}, []byte{1}, func(p *namedPool) {
+		p.Monitor()
+		p.run(time.Minute, 2, 2)
+		for range 20 {
+			if p.run(time.Second, 2, 2); p.backends[0].Up() {
+				p.t.Fatal("the backend is up although its only address is dead")
+			}
+		}
+	})
+}
+
+func TestReloadForgetsTheChecksOfOmittedAddresses(t *testing.T) {
+	withNamedPool(t, Options{Policy: Hash, Sticky: Sticky{Cookie: "id"}, ActiveChecks: true}, []byte{1, 2}, func(p *namedPool) {
+		p.run(time.Minute, 1, 2)
+		p.Pool = p.twin(p.State).Pool
+		p.Activate()
+		defer p.Stop()
+		p.run(time.Minute, 0, 1, 2)
+		p.backends[0].Evaluate(time.Now())
+		<-time.After(2 * time.Minute)
+		p.backends[0].Evaluate(time.Now())
+		if h := p.Endpoints()[0].Health(); h.Condition != "" {
+			p.t.Errorf("the address is back and works, but has %+v", h)
+		}
+	})
+}

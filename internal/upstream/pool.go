@@ -68,6 +68,9 @@ type resolution struct {
 	at       time.Time
 }
 
+// all returns every endpoint whose state the pool remembers. One may occur twice.
+func (r *resolution) all() []*Endpoint { return slices.Concat(r.endpoints, r.retired, r.failed) }
+
 // resolveInterval is how long a resolution is used.
 const resolveInterval = 250 * time.Millisecond
 
@@ -153,7 +156,7 @@ func (p *Pool) current() *resolution {
 // resolution of an earlier pool.
 func (p *Pool) resolve(old *resolution) *resolution {
 	r := &resolution{complete: true, at: time.Now()}
-	known := slices.Concat(old.endpoints, old.retired, old.failed)
+	known := old.all()
 	for _, b := range p.backends {
 		addrs, omitted := p.addresses(b)
 		r.complete = r.complete && len(addrs) > 0
@@ -236,7 +239,7 @@ func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 	p.resolving.Lock()
 	defer p.resolving.Unlock()
 	r := *p.resolved.Load()
-	if e := cmp.Or(find(r.retired, b, addr), find(r.endpoints, b, addr)); e != nil {
+	if e := cmp.Or(find(r.retired, b, addr), find(r.endpoints, b, addr), find(r.failed, b, addr)); e != nil {
 		return e
 	}
 	if len(r.retired) >= maxAdopted {

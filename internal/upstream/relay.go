@@ -72,6 +72,11 @@ func (e *Endpoint) IsRelayed() bool { return e.relay != nil }
 // Relay returns what connects to e, which must be relayed.
 func (e *Endpoint) Relay() RelayDialer { return e.relay.Dialer }
 
+// isSameServer reports whether both are the same address of the same backend, whether direct or relayed.
+func (e *Endpoint) isSameServer(other *Endpoint) bool {
+	return e.id == other.id && e.Backend.BackendState == other.Backend.BackendState
+}
+
 // isUnreachable leaves out a server that has rejected a client or announced its shutdown, until a probe fails too.
 func (e *Endpoint) isUnreachable() bool { return e.down.Load() && !e.responds.Load() }
 
@@ -138,7 +143,7 @@ func (l *Lease) noteReceived() {
 // wouldRepeat reports whether e is another path to a server that may have received the client's request.
 func (r *retryState) wouldRepeat(e *Endpoint) bool {
 	return r != nil && slices.ContainsFunc(r.received, func(other *Endpoint) bool {
-		return other.id == e.id && other.endpointState != e.endpointState && other.Backend.BackendState == e.Backend.BackendState
+		return other.isSameServer(e) && other.endpointState != e.endpointState
 	})
 }
 

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"io"
 	"net/netip"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -195,6 +197,74 @@ func TestRelayDoesNotRepeatAHandshake(t *testing.T) {
 			if err := l.Acquire(); !errors.Is(err, io.ErrUnexpectedEOF) {
 				t.Errorf("after a %s handshake: got %v", path, err)
 			}
+		}
+	})
+}
+
+// successor activates another pool of the same backend, which is off. Nothing refers to it but its state.
+func (r *relayRig) successor(peers Peers) *Pool {
+	b := r.backends[0]
+	p := New([]*Backend{{URI: b.URI, Addrs: b.Addrs, Probe: b.Probe}}, Options{State: r.State, Accepts: accepts}, discard)
+	p.SetPeers(peers)
+	p.Activate()
+	return p
+}
+
+func TestRelaysKeepNoOldPoolInMemory(t *testing.T) {
+	for _, staysOn := range []bool{true, false} {
+		withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+			r.setCutOff(true)
+			r.wantPath(t, "a")
+			old := weak.Make(r.successor(&r.peers))
+			old.Value().RelayStatus()
+			var peers Peers
+			if staysOn { // and the outage ends before the reload
+				peers = &r.peers
+				r.setCutOff(false)
+				for range 3 {
+					<-time.After(maxHoldDown)
+					old.Value().RelayStatus()
+				}
+			}
+			r.successor(peers).Stop()
+			if runtime.GC(); old.Value() != nil {
+				t.Errorf("the old pool is still in memory; relays stay on: %v", staysOn)
+			}
+		})
+	}
+}
+
+func TestRelayThatFailsAfterAReloadTriesTheNextPeer(t *testing.T) {
+	withRelays(t, 1, Options{Accepts: accepts}, func(t *testing.T, r *relayRig) {
+		r.setCutOff(true)
+		r.wantPath(t, "a")
+		l := r.NewLease(Request{})
+		defer l.Release()
+		if err := l.Acquire(); err != nil {
+			t.Fatal(err)
+		}
+		defer r.successor(&r.peers).Stop()
+		l.Fail(ErrRelay)
+		if err := l.Acquire(); err != nil || !l.Endpoint().IsRelayed() {
+			t.Errorf("got the dead direct path, or %v", err)
+		}
+	})
+}
+
+func TestRelayedClientAtItsHomeIsNotDisplaced(t *testing.T) {
+	withRelays(t, 2, Options{Policy: Hash}, func(t *testing.T, r *relayRig) {
+		r.setCutOff(true)
+		r.wantPath(t, "a")
+		l := r.NewLease(Request{Key: 1})
+		defer l.Release()
+		if err := l.Acquire(); err != nil {
+			t.Fatal(err)
+		}
+		l.Connected(0)
+		r.off[1-l.Backend().Index].Store(false)
+		<-time.After(5 * time.Second)
+		if home := r.HomeOf(holder{&l}); home != nil {
+			t.Errorf("the client is sent from backend %s to %s", l.Backend().URI, home.URI)
 		}
 	})
 }

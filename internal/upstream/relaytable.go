@@ -110,6 +110,18 @@ func (p *Pool) relayedEndpoints() *resolution {
 	return &l.resolution
 }
 
+// onReload lets go of the previous pool, and ends the relays if the new one has none.
+func (t *relayTable) onReload(hasPeers bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.list.Store(nil)
+	if !hasPeers {
+		t.endpoints = nil
+		t.engaged.Store(false)
+		t.since.Store(nil)
+	}
+}
+
 // engage updates and returns t.engaged. Held lock: mu.
 func (t *relayTable) engage(cutOff bool, now time.Time) bool {
 	engaged := cutOff

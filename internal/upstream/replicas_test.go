@@ -187,3 +187,29 @@ func TestPinnedSessionsOutlastADrainUntilItsDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleReplicaIsWatchedLikeAListedBackend(t *testing.T) {
+	for _, watch := range []string{"none", "monitor", "active checks"} {
+		synctest.Test(t, func(t *testing.T) {
+			o := Options{ActiveChecks: watch == "active checks"}
+			named, listed := newReplicaRig(t, o, "10.0.0.1:80", "10.0.0.2:80"), newRig(t, 2, o)
+			for _, p := range []*Pool{named.pool, listed.Pool} {
+				if p.Start(); watch == "monitor" {
+					p.Monitor()
+				}
+			}
+			for second := range 40 {
+				if second == 15 {
+					named.faults.Store("10.0.0.2:80", outage.Down)
+					listed.off[1].Store(true)
+				}
+				named.Evaluate(time.Now())
+				listed.backends[1].Evaluate(time.Now())
+				<-time.After(time.Second)
+			}
+			if got, want := named.conditions()[1], listed.backends[1].Health().Condition; got != want || (got == outage.Down) == (watch == "none") {
+				t.Errorf("%s: the replica is %q, the listed backend %q", watch, got, want)
+			}
+		})
+	}
+}

@@ -29,8 +29,8 @@ type EndpointSnapshot struct {
 
 // Snapshot saves the health of the endpoints, and what Options.OnAvailability was last told.
 func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
-	s = new(Snapshot)
-	for _, e := range p.current().candidates {
+	s, r := new(Snapshot), p.current()
+	for _, e := range slices.Concat(r.candidates, r.failed) {
 		if len(e.Backend.Addrs()) > 1 {
 			s.Stats = append(s.Stats, EndpointStats{EndpointSnapshot{e.Backend.URI, e.Addr}, outage.Snapshot([]*Stats{e.stats})})
 		}
@@ -64,6 +64,7 @@ func (p *Pool) Restore(s *Snapshot) {
 			e.untested.Store(true)
 		}
 	}
+	p.refresh() // drops the omitted addresses that have failed, before a probe reaches their next owner
 }
 
 // RestoreAvailability sets what the previous process knew about the same backends, so that they need no probe at the

@@ -62,6 +62,7 @@ func (p *Pool) activate() {
 	p.resolved.Store(p.resolve(known))
 	p.removed.SetLogger(p.log)
 	p.active.Store(p)
+	p.relays.onReload(p.peers != nil)
 	p.noteRoutingChange()
 	if !p.o.ActiveChecks {
 		p.forgetChecks()
@@ -102,9 +103,10 @@ func (l *Lease) Migrate(p *Pool) {
 	if l.endpoint == nil {
 		return
 	}
-	l.endpoint = p.Lookup(from.URI(), from.endpoint.Addr)
-	if from.endpoint.IsRelayed() {
-		l.endpoint = &Endpoint{Backend: l.Backend(), Addr: from.endpoint.Addr, endpointState: from.endpoint.endpointState}
+	if e := from.endpoint; e.IsRelayed() {
+		l.endpoint = &Endpoint{Backend: p.Lookup(from.URI(), netip.AddrPort{}).Backend, Addr: e.Addr, endpointState: e.endpointState}
+	} else {
+		l.endpoint = p.Lookup(from.URI(), e.Addr)
 	}
 	if l.hasConn && (l.endpoint.endpointState != from.endpoint.endpointState || l.Backend().BackendState != from.Backend().BackendState) {
 		l.endpoint.opened()

@@ -63,7 +63,7 @@ const (
 )
 
 // A link splices a connection from another member to a backend. It belongs to one loop. It is no client of this member:
-// no rule applies to it, and its lease counts a connection but holds no slot.
+// no rule applies to it, and it counts as a connection but holds no slot.
 type link struct {
 	relays  *Relays
 	loop    *engine.Loop
@@ -73,12 +73,13 @@ type link struct {
 	head    []byte // the request so far
 	request request
 	service *ServiceState
-	lease   upstream.Lease
+	lease   upstream.Lease // while it dials
+	ended   func()         // uncounts the connection to the backend
 	began   time.Time
 }
 
 func (r *Relays) newLink(loop *engine.Loop) *link {
-	k := &link{relays: r, loop: loop}
+	k := &link{relays: r, loop: loop, ended: func() {}}
 	k.member.link, k.backend.link = k, k
 	splice.Join(&k.member.End, &k.backend.End)
 	return k
@@ -125,7 +126,7 @@ func (k *link) count(delta int64) {
 // release ends the link when both connections have closed.
 func (k *link) release() {
 	if k.member.Conn == nil && k.backend.Conn == nil && k.state >= confirming {
-		k.lease.Release()
+		k.ended()
 		k.count(-1)
 	}
 }
@@ -182,6 +183,7 @@ func (e *backendEnd) Connected() {
 	k := e.link
 	k.state = confirming
 	k.lease.Connected(time.Since(k.began))
+	k.ended = k.lease.Detach()
 	k.count(1)
 	e.Conn.Pause()
 	if k.member.Conn != nil {

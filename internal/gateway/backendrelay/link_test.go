@@ -8,9 +8,11 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
@@ -38,7 +40,12 @@ func newServices(t *testing.T, addr netip.AddrPort, o upstream.Options, probe up
 		t.Fatal(err)
 	}
 	all.Activate()
-	t.Cleanup(s.Pool.Stop)
+	pool := weak.Make(s.Pool)
+	t.Cleanup(func() {
+		if p := pool.Value(); p != nil {
+			p.Stop()
+		}
+	})
 	return all, s
 }
 
@@ -116,4 +123,22 @@ func TestPeerConnectsOnlyMembersToWhatItOffers(t *testing.T) {
 			t.Fatalf("%s: got %v, and %d connections to a server", name, err, accepted.Load())
 		}
 	}
+}
+
+func TestLinkKeepsNoOldPoolInMemory(t *testing.T) {
+	addr, c := startBackend(t, new(atomic.Int64)), startCluster(t, clusterKey)
+	all, s := newServices(t, addr, upstream.Options{}, nil)
+	e := testkit.Must(engine.New(engine.Options{Loops: 1}))
+	defer e.Stop(context.Background())
+	all.relays.Serve(c, e)
+	r := &route{peer: &peer{Member: c.Self(), cluster: c}, key: s.keys[0], addr: addr}
+	conn := testkit.Must(r.Connect(t.Context(), nil))
+	defer conn.Close()
+
+	old := weak.Make(s.Pool)
+	all.relays.NewServices(all.log, all.isFull).Activate()
+	testkit.Eventually(t, "the old pool is freed", func() bool {
+		runtime.GC()
+		return old.Value() == nil
+	})
 }

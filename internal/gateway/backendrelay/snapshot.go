@@ -51,7 +51,7 @@ func (r *Relays) Restore(loop *engine.Loop, s LinkSnapshot, p session.Passage) {
 	if b := r.active.Load().backends[k.request.key]; b != nil {
 		k.service, k.lease = b.service.State, b.service.Pool.NewLease(upstream.Request{})
 		k.lease.Restore(b.URI, s.Addr)
-		k.lease.Idle()
+		k.ended = k.lease.Detach()
 	}
 	k.count(1)
 	p.Continue(s.Backend, func(t session.Transport) session.Handler {
