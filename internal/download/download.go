@@ -61,7 +61,7 @@ func New(f *os.File, offset, length int64) (*Download, error) {
 // Start makes d the visitor of v, whose head has been written, and begins to send. It may end v.
 func (d *Download) Start(v session.Visit) {
 	d.visit = v
-	v.Instead(d)
+	v.SetVisitor(d)
 	d.Drained()
 }
 

@@ -18,7 +18,7 @@ func TestHalfClosedRequestEndsAfterSilence(t *testing.T) {
 		"WebSocket handshake": {sent: fmt.Sprintf(pageHead, "", "Connection: Upgrade\r\nUpgrade: websocket\r\n")},
 		"during the login":    {sent: fmt.Sprintf(pageHead, "", "Authorization: ann\r\n"), guard: askingGuard{}},
 		"quiet stream":        {sent: request, then: func(s *slowReader) { s.visit.Respond(200, []byte("OK"), nil, false) }},
-		"retry":               {sent: request, then: func(s *slowReader) { s.visit.Again() }},
+		"retry":               {sent: request, then: func(s *slowReader) { s.visit.Retry() }},
 		"pipelined":           {sent: request + request, then: func(s *slowReader) { s.visit.Reply().Fail(502, ""); s.visit.Answer() }},
 	} {
 		w, loop := newTestWorker()

@@ -29,7 +29,7 @@ type KeptRelay struct {
 	Unframed        bool   // the protocol does not show truncation
 	NearEOF, FarEOF bool   // that side has half-closed
 	BackEnd         string // URI, of an upgrade through a site
-	HashKey         uint64 // by which BackEnd was chosen; 0 if unknown
+	HashKey         uint64 // by which Backend was chosen; 0 if unknown
 	Throttle        *session.KeptThrottle
 	Signals         *Signals
 	Inner           innerSession

@@ -16,7 +16,7 @@ func (u *upgradeRelay) Served() any { return u.claim }
 func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
 	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.deaf}
 	if u.claim != nil {
-		k.BackEnd, k.HashKey = u.claim.BackEnd(), u.claim.HashKey()
+		k.BackEnd, k.HashKey = u.claim.Backend(), u.claim.HashKey()
 	}
 	return u.keep(k, &u.expiry, p)
 }

@@ -265,13 +265,13 @@ func (v *visit) End() {
 	x.nextRequest(retryLen)
 }
 
-func (v *visit) Instead(other session.Visitor) { v.visitor = other }
+func (v *visit) SetVisitor(other session.Visitor) { v.visitor = other }
 
 // maxRetries allows for a backend that closes an idle connection, and then the next one as it shuts down.
 const maxRetries = 2
 
-// Again is for a request that nobody has answered, and that may be sent twice.
-func (v *visit) Again() bool {
+// Retry is for a request that nobody has answered, and that may be sent twice.
+func (v *visit) Retry() bool {
 	x := v.x
 	if v.retryLen == 0 || v.status != 0 || x.retries == maxRetries {
 		return false
@@ -284,7 +284,7 @@ func (v *visit) Again() bool {
 	return true
 }
 
-func (v *visit) Repeated() bool { return v.x.retries > 0 }
+func (v *visit) IsRetry() bool { return v.x.retries > 0 }
 
 // logAccess writes the request's line of the access log.
 func (v *visit) logAccess() {

@@ -127,7 +127,7 @@ func TestAgainForAClientThatHasSaidAll(t *testing.T) {
 	c := connect(w, pageRoute(site, nil))
 	c.data(fmt.Appendf(nil, pageHead, "", ""))
 	c.handler.EOF()
-	if !site.visit.Again() {
+	if !site.visit.Retry() {
 		t.Fatal("it does not begin anew")
 	}
 	site.visit.Reply().Fail(502, "")

@@ -27,7 +27,7 @@ type visit struct {
 }
 
 func (v *visit) Write(p []byte)                                  { v.body.Write(p) }
-func (v *visit) Instead(other session.Visitor)                   { v.visitor = other }
+func (v *visit) SetVisitor(other session.Visitor)                { v.visitor = other }
 func (v *visit) TakeTarget() session.Target                      { return "" }
 func (v *visit) Over() bool                                      { return false }
 func (v *visit) End()                                            { v.end = "complete" }

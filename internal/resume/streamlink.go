@@ -138,7 +138,7 @@ type returnLink struct {
 
 // Content implements [session.Visitor]. The call says that the visit is ready for its response.
 func (l *returnLink) Content([]byte, bool) {
-	l.link.Instead(l.streamLink)
+	l.link.SetVisitor(l.streamLink)
 	(*Stream)(l.streamLink).replayFrom(l.position)
 }
 

@@ -39,8 +39,8 @@ func (Responded) Room() int                                       { return 0 }
 func (Responded) Pause()                                          {}
 func (Responded) Resume()                                         {}
 func (Responded) CheckReset() bool                                { return false }
-func (Responded) Instead(Visitor)                                 {}
-func (Responded) Again() bool                                     { return false }
-func (Responded) Repeated() bool                                  { return false }
+func (Responded) SetVisitor(Visitor)                              {}
+func (Responded) Retry() bool                                     { return false }
+func (Responded) IsRetry() bool                                   { return false }
 func (Responded) Attach(Companion)                                {}
 func (Responded) Attached() Companion                             { return nil }

@@ -65,8 +65,8 @@ func ContinueDialed(w *Worker, kept any, d *Dialing, recv Receiver, p Passage) D
 // A Claim is the [Visitor] of an upgraded connection, by which its site counts a connection to a back end until Left.
 type Claim interface {
 	Visitor
-	// BackEnd is the URI of that back end.
-	BackEnd() string
+	// Backend is the URI of that back end.
+	Backend() string
 	// HashKey is what the backend was chosen by, or 0.
 	HashKey() uint64
 }

@@ -42,7 +42,7 @@ type ContentSplicer interface {
 // A Visit is a plain HTTP request at a [Site]. Its methods are for the loop.
 //
 // Whoever answers in his own time calls Stream or Respond once, then Write, and End behind the last byte.
-// After End, Answer, Cut, Left and an Again that is true the visit belongs to another request.
+// After End, Answer, Cut, Left and a successful Retry, the visit belongs to another request.
 type Visit interface {
 	// Request is valid until Site.Visit returns.
 	Request() *Request
@@ -96,13 +96,13 @@ type Visit interface {
 	// Cut ends the client's connection so that the client can tell that the response is incomplete.
 	Cut()
 
-	// Instead has v be told from now on what happens.
-	Instead(v Visitor)
-	// Again serves the request anew, unless something of the answer has left, it was served anew
-	// twice, or it is none that may reach a server more than once: then it reports false.
-	Again() bool
-	// Repeated reports whether this is not the first time.
-	Repeated() bool
+	// SetVisitor makes v receive all further events.
+	SetVisitor(v Visitor)
+	// Retry serves the request again. It reports false if part of the response has been sent, if the request has been
+	// retried twice, or if it must not reach a backend more than once.
+	Retry() bool
+	// IsRetry reports whether the request is being served again.
+	IsRetry() bool
 
 	// Attach gives the client's connection something to close when it ends, in place of what it had;
 	// Attached is that.

@@ -99,7 +99,7 @@ func (v *visit) goes(h *Handler) string {
 }
 
 func (v *visit) Room() int                             { return max(v.room-v.body.Len(), 0) * maxWhole }
-func (v *visit) Instead(session.Visitor)               {}
+func (v *visit) SetVisitor(session.Visitor)            {}
 func (v *visit) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 func (v *visit) Stream(length int64) {
 	v.Respond(v.reply.Status, nil, v.reply.Fields, false)

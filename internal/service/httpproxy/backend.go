@@ -22,16 +22,16 @@ type Target struct {
 	Probe    upstream.ProbeFunc
 }
 
-// A backEnd is a target with the rewriting of its responses and its statistics.
-type backEnd struct {
+// A backend is a target with the rewriting of its responses and its statistics.
+type backend struct {
 	Target
 	rewriter
 	upstream  *upstream.Backend
 	authority []byte // Connect.Host, which would otherwise be copied for each request
 }
 
-func newBackEnd(o *Options, t Target, b *upstream.Backend) *backEnd {
-	return &backEnd{t, newRewriter(o, t.Connect), b, []byte(t.Connect.Host)}
+func newBackend(o *Options, t Target, b *upstream.Backend) *backend {
+	return &backend{t, newRewriter(o, t.Connect), b, []byte(t.Connect.Host)}
 }
 
 // addBackends creates the backends of o and their pool.
@@ -40,7 +40,7 @@ func (h *Handler) addBackends(o *Options) {
 	for _, t := range o.Targets {
 		b := &upstream.Backend{URI: t.Connect.String(), Addrs: t.Addrs, Probe: t.Probe, HTTP: true}
 		list = append(list, b)
-		h.backEnds = append(h.backEnds, *newBackEnd(o, t, b))
+		h.backends = append(h.backends, *newBackend(o, t, b))
 	}
 	o.Upstream.Owner = h
 	h.upstreams = upstream.New(list, o.Upstream, o.Logger)

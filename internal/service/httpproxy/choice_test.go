@@ -15,10 +15,10 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// named is a back end that says who it is, and what it was asked.
+// named is a backend that says who it is, and what it was asked.
 func named(t testing.TB, name string) Target {
 	t.Helper()
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		content, _ := io.ReadAll(r.Body)
 		w.Header().Set("Location", r.URL.Query().Get("to"))
 		http.SetCookie(w, &http.Cookie{Name: "n", Value: "v", Path: "/" + name + "/"})
@@ -27,7 +27,7 @@ func named(t testing.TB, name string) Target {
 	return target(t, back+name+"/")
 }
 
-// Each back end is asked by its own path and name, and is the gateway to the client, whichever of them it names.
+// Each backend is asked by its own path and name, and is the gateway to the client, whichever of them it names.
 func TestEachBackEndByItsOwnName(t *testing.T) {
 	one, two := named(t, "one"), named(t, "two")
 	_, addr := serve(t, "", Options{Targets: []Target{one, two}, Upstream: upstream.Options{Policy: upstream.RoundRobin}, RewriteCookiePath: true})
@@ -46,7 +46,7 @@ func TestEachBackEndByItsOwnName(t *testing.T) {
 	}
 }
 
-// A request of which nothing has left goes to the next back end, whatever it is.
+// A request of which nothing has left goes to the next backend, whatever it is.
 func TestRequestGoesToTheNextBackEnd(t *testing.T) {
 	off := target(t, "http://"+gone(t).String()+"/off/")
 	for _, public := range []bool{false, true} {
@@ -70,7 +70,7 @@ func TestRequestGoesToTheNextBackEnd(t *testing.T) {
 	}
 }
 
-// A back end that ends connections without an answer costs no request that may be repeated.
+// A backend that ends connections without an answer costs no request that may be repeated.
 func TestBackEndThatHangsUp(t *testing.T) {
 	rude := target(t, rawBackend(t, func(_ net.Conn, r *bufio.Reader) { readHead(r) }))
 	h, addr := serve(t, "", Options{Targets: []Target{rude, named(t, "two")}})
@@ -97,11 +97,11 @@ func hold[T any](r *http.Request, arrived chan<- T, what T, leave <-chan bool) {
 	}
 }
 
-// What counts is how many requests a back end has, not how many connections wait there.
+// What counts is how many requests a backend has, not how many connections wait there.
 func TestLeastConnectionsCountsRequests(t *testing.T) {
 	arrived, leave := make(chan string), make(chan bool)
 	held := func(name string) Target {
-		return target(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+		return target(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasSuffix(r.URL.Path, "hold") {
 				hold(r, arrived, name, leave)
 			}
@@ -139,12 +139,12 @@ func TestLeastConnectionsCountsRequests(t *testing.T) {
 	}
 }
 
-// A request waits until its back end may take it, on a connection that is there, and not for ever.
+// A request waits until its backend may take it, on a connection that is there, and not for ever.
 func TestRequestWaitsItsTurn(t *testing.T) {
 	const crowd = 20
 	var under, most, all int
 	var mu sync.Mutex
-	back := backend(t, func(http.ResponseWriter, *http.Request) {
+	back := startBackend(t, func(http.ResponseWriter, *http.Request) {
 		mu.Lock()
 		under++
 		all++
@@ -173,7 +173,7 @@ func TestRequestWaitsItsTurn(t *testing.T) {
 // A client that would wait for longer than for an answer is told to come again.
 func TestRequestWaitsInVain(t *testing.T) {
 	arrived, leave := make(chan bool), make(chan bool)
-	back := backend(t, func(_ http.ResponseWriter, r *http.Request) { hold(r, arrived, true, leave) })
+	back := startBackend(t, func(_ http.ResponseWriter, r *http.Request) { hold(r, arrived, true, leave) })
 	h, addr := serve(t, back, Options{Upstream: upstream.Options{Maximum: 1}})
 	var first sync.WaitGroup
 	defer first.Wait()

@@ -104,7 +104,7 @@ func TestServerThatDropsACompressedDownloadIsBlamed(t *testing.T) {
 
 func TestCompressionDelaysNoEvent(t *testing.T) {
 	read := make(chan struct{})
-	addr := serveCompressing(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := serveCompressing(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.URL.RawQuery)
 		for i := range 3 {
 			fmt.Fprintln(w, "event", i)
@@ -150,7 +150,7 @@ func TestCompressedResponseEndsBeforeItsRequestBody(t *testing.T) {
 }
 
 func TestCompressionKeepsConditionsAndRanges(t *testing.T) {
-	addr := serveCompressing(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+	addr := serveCompressing(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("ETag", `"v1"`)
 		http.ServeContent(w, r, "page.html", time.Time{}, strings.NewReader(page))
 	}))

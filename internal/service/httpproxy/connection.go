@@ -14,56 +14,54 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A connection is one to a back end, which carries one request at a time. It belongs to its loop.
+// A connection is an HTTP/1.1 connection to a backend, which carries one request at a time. It belongs to its loop.
 type connection struct {
-	h     *Handler
-	pool  *pool
-	w     *session.Worker
-	t     session.Transport // nil before it is dialled
-	back  *backEnd
-	lease upstream.Lease // counts the connection, and the request under way
+	h       *Handler
+	pool    *pool
+	w       *session.Worker
+	t       session.Transport // nil before it is dialed
+	backend *backend
+	lease   upstream.Lease // counts the connection, and the request under way
 
-	since       time.Time     // it was dialled, or waits for a request
-	idleTimeout time.Duration // how long it may wait
+	since       time.Time     // when it was dialed, or became idle
+	idleTimeout time.Duration // how long it may stay idle
 	entry       *poolEntry    // nil until it is first idle
 	trust       any           // see Options.Trust
-	client      netip.Addr    // whom a tunnel has named for it; zero for other back ends
+	client      netip.Addr    // whom a tunnel has named for it; zero for other backends
 	announced   bool          // the backend has said that it outlasts idleTimeout
-	connected   bool          // it stands
+	connected   bool          // the dial has succeeded
 	reused      bool          // it has carried a request
 	own         bool          // it belongs to one client
 	inherited   bool          // the old process has dialed it, perhaps with other settings: it enters no pool
 
 	// Of the request under way.
-	v           session.Visit // nil while it waits
+	v           session.Visit // nil while the connection is idle
 	site        *site
-	host        []byte // as the client calls us
-	public      []byte // the public host, if the back end has been told it
-	asked       asked
+	host        []byte // the authority in the client's request
+	public      []byte // the public host, if the backend has been told it
+	req         requestInfo
 	requestSent bool            // all of it has been sent
-	stalled     bool            // the back end takes no more of its body
-	early       *buffers.Buffer // what is sent once the connection stands
-	kept        []byte          // the head, if redirects are followed
-	ends        *trailers       // of a chunked body; nil for others
+	stalled     bool            // the backend takes no more of its body
+	early       *buffers.Buffer // what is sent once the backend is connected
+	requestHead []byte          // the head, if redirects are followed
+	trailers    *trailers       // of a chunked body; nil for others
 	redirect    *redirect       // the last one that was followed; nil without
 
-	// Of the answer.
-	held       *buffers.Buffer // an unfinished head
-	body       http1.Body
-	responding bool // its head has left
-	keepAlive  bool // another request can follow
-	dechunk    bool // the client is to get the content without chunks
-	duplex     bool // the back end gets the rest of the request body although it has responded
-	trails     bool // the response is complete, and the request body is not
-	throttled  bool // the client has read more slowly than the backend wrote
+	// Of the response.
+	held         *buffers.Buffer // an unfinished head
+	body         http1.Body
+	responding   bool // its head has been sent to the client
+	keepAlive    bool // another request can follow
+	dechunk      bool // the client is to get the body without chunks
+	duplex       bool // the backend gets the rest of the request body although it has responded
+	responseDone bool // the response is complete, and the request body is not
+	throttled    bool // the client has read more slowly than the backend wrote
 }
 
 const (
-	// continueTimeout is how long a back end has to say that it wants the content, or not: many
-	// do not know the question.
+	// continueTimeout is how long a backend has to respond to Expect: 100-continue, which many ignore.
 	continueTimeout = time.Second
-	// maxHead bounds the head of an answer, maxEarly what is kept of a request until the back end is
-	// connected, in bytes.
+	// maxHead limits a response head, and maxEarly what is buffered of a request until the backend is connected, in bytes.
 	maxHead  = 1 << 20
 	maxEarly = 64 << 10
 )
@@ -71,15 +69,15 @@ const (
 // begin gives c a request.
 func (c *connection) begin(s *site, v session.Visit, r *http1.Request) {
 	c.site, c.v = s, v
-	c.host, c.kept = append(c.host[:0], r.Authority...), c.kept[:0]
-	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.trails, c.ends = false, false, false, false, false, false, false, nil
+	c.host, c.requestHead = append(c.host[:0], r.Authority...), c.requestHead[:0]
+	c.requestSent, c.stalled, c.responding, c.keepAlive, c.dechunk, c.duplex, c.responseDone, c.trailers = false, false, false, false, false, false, false, nil
 	c.throttled = false
 	if r.Chunked {
-		c.ends = &trailers{s: s, body: http1.BodyOf(r)}
+		c.trailers = &trailers{s: s, body: http1.BodyOf(r)}
 	}
 }
 
-// sendBuffered gives the back end what there is of the request.
+// sendBuffered sends the buffered part of the request to the backend.
 func (c *connection) sendBuffered() {
 	if c.v.CheckReset() {
 		return
@@ -91,12 +89,12 @@ func (c *connection) sendBuffered() {
 	c.armTimeout()
 }
 
-// armTimeout bounds the wait for the back end. While it is the client's turn to send, there is no limit here.
+// armTimeout bounds the wait for the backend. While it is the client's turn to send, there is no limit here.
 func (c *connection) armTimeout() {
 	c.stalled = c.connected && !c.requestSent && c.t.Over()
 	switch {
 	case c.responding || !c.connected:
-	case c.asked.waits && !c.requestSent:
+	case c.req.expectsContinue && !c.requestSent:
 		c.t.SetTimeout(continueTimeout)
 	case c.requestSent || c.stalled:
 		c.t.SetTimeout(c.h.o.ResponseTimeout)
@@ -108,23 +106,23 @@ func (c *connection) armTimeout() {
 // Data implements [session.Handler].
 func (c *connection) Data(in []byte) {
 	switch {
-	case c.v == nil: // such as a 408, before the back end closes
-		c.leave()
+	case c.v == nil: // such as a 408, before the backend closes
+		c.close()
 	case c.responding:
-		c.content(in)
+		c.forwardBody(in)
 	default:
-		c.heads(in)
+		c.readHeads(in)
 	}
 }
 
-// heads reads interim answers and the head of the last one.
-func (c *connection) heads(in []byte) {
+// readHeads parses interim responses and the head of the final response.
+func (c *connection) readHeads(in []byte) {
 	held := c.held
 	if c.held = nil; held != nil {
 		defer buffers.Put(held)
 		in = buffers.Append(held, in).B
 	}
-	r := &c.pool.answer
+	r := &c.pool.response
 	for len(in) > 0 {
 		n, err := r.ParseLoose(in)
 		if err == nil && (n > maxHead || n == 0 && len(in) > maxHead) {
@@ -140,58 +138,58 @@ func (c *connection) heads(in []byte) {
 		}
 		in = in[n:]
 		if r.Status >= 200 || r.Status == 101 {
-			c.answer(r, in)
+			c.forwardResponse(r, in)
 			return
 		}
-		c.inform(r)
+		c.forwardInterim(r)
 	}
 }
 
-// inform passes an interim answer on, but no second 100.
-func (c *connection) inform(r *http1.Response) {
+// forwardInterim passes an interim response on, but no second 100.
+func (c *connection) forwardInterim(r *http1.Response) {
 	if r.Status == 100 {
-		if c.asked.told {
+		if c.req.continueSent {
 			return
 		}
-		c.asked.waits, c.asked.told = false, true
+		c.req.expectsContinue, c.req.continueSent = false, true
 		c.armTimeout()
 	}
-	c.v.Inform(r.Status, r.Reason, c.site.fieldsOf(c, r))
+	c.v.Inform(r.Status, r.Reason, c.site.responseFields(c, r))
 }
 
-// answer passes the head of the answer on, and in, which follows it.
-func (c *connection) answer(r *http1.Response, in []byte) {
+// forwardResponse forwards the head of the final response, and in, which follows it.
+func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	if r.Status == 101 {
 		c.switchProtocols(r, in)
 		return
 	}
-	if c.follow(r) {
+	if c.followRedirect(r) {
 		return
 	}
 	c.logAttempt(nil)
-	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.req.at))
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
-	if c.asked.head {
+	if c.req.head {
 		c.body = http1.Body{}
 	}
-	c.dechunk = c.asked.old && r.Chunked
+	c.dechunk = c.req.http10 && r.Chunked
 	c.keepAlive = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.redirect == nil
 	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // else something may follow
 	c.idleTimeout, c.announced = c.h.idleTimeoutOf(r)
 	// After an error or a redirect nobody wants the body, and a client that waits for 100 will not send it.
-	if c.duplex = r.Status < 300 && !c.asked.waits; c.duplex {
+	if c.duplex = r.Status < 300 && !c.req.expectsContinue; c.duplex {
 		c.v.Duplex()
 	}
-	c.v.Respond(r.Status, r.Reason, c.site.fieldsOf(c, r), c.isUnframed())
-	c.content(in)
+	c.v.Respond(r.Status, r.Reason, c.site.responseFields(c, r), c.isUnframed())
+	c.forwardBody(in)
 }
 
 // isUnframed reports whether the client's response ends with its connection.
 func (c *connection) isUnframed() bool { return c.dechunk || c.body.Endless() }
 
-// content passes on what there is of the answer's content.
-func (c *connection) content(in []byte) {
+// forwardBody forwards the next bytes of the response body.
+func (c *connection) forwardBody(in []byte) {
 	n := 0
 	for n < len(in) && !c.body.Done() {
 		data, m, err := c.body.Next(in[n:])
@@ -207,40 +205,40 @@ func (c *connection) content(in []byte) {
 		c.v.Write(in[:n])
 	}
 	if !c.body.Done() {
-		c.hold()
+		c.pauseIfClientSlow()
 		return
 	}
 	c.keepAlive = c.keepAlive && n == len(in)
 	c.endResponse()
 }
 
-// endResponse ends the visit behind a complete response, or once the back end has the request body too.
+// endResponse ends the visit behind a complete response, or once the backend has the request body too.
 func (c *connection) endResponse() {
 	if c.requestSent || !c.duplex {
-		c.done().End()
+		c.finishRequest().End()
 		return
 	}
-	if c.trails = true; c.isUnframed() {
+	if c.responseDone = true; c.isUnframed() {
 		c.v.CloseWrite()
 	}
 }
 
-// hold stops reading while the client is slow.
-func (c *connection) hold() {
+// pauseIfClientSlow stops reading while the client is slow.
+func (c *connection) pauseIfClientSlow() {
 	if c.v.Over() {
 		c.throttled = c.throttled || !session.IsYielding(c.v)
 		c.t.Pause()
 	}
 }
 
-// done lets go of the request, whose answer is complete, and has the connection wait for the next.
-func (c *connection) done() session.Visit {
+// finishRequest detaches the request, whose response is complete, and keeps the connection alive if it can.
+func (c *connection) finishRequest() session.Visit {
 	v := c.v
 	c.v, c.reused = nil, true
 	c.lease.Idle()
 	switch {
 	case !c.keepAlive || !c.requestSent || c.lease.Endpoint().Drained() || c.inherited && !c.own:
-		c.leave()
+		c.close()
 	case c.own:
 		c.t.SetTimeout(0)
 	default:
@@ -250,9 +248,9 @@ func (c *connection) done() session.Visit {
 	return v
 }
 
-// leave ends a connection that carries no request.
-func (c *connection) leave() {
-	c.gone()
+// close ends a connection that carries no request.
+func (c *connection) close() {
+	c.release()
 	if c.t == nil {
 		return
 	}
@@ -260,8 +258,8 @@ func (c *connection) leave() {
 	c.t.Close()
 }
 
-// gone notes the end of the connection, once.
-func (c *connection) gone() {
+// release frees the lease, the pool entry and the buffers of a connection that has ended. It is idempotent.
+func (c *connection) release() {
 	c.lease.Release()
 	c.connected = false
 	c.pool.remove(c)
@@ -270,7 +268,7 @@ func (c *connection) gone() {
 	c.early, c.held = nil, nil
 }
 
-// ReadsToEnd has the transport deliver an early response even if the back end has closed without reading the request body.
+// ReadsToEnd has the transport deliver an early response even if the backend has closed without reading the request body.
 func (c *connection) ReadsToEnd() {}
 
 // EOF implements [session.Handler].
@@ -278,11 +276,11 @@ func (c *connection) EOF() {
 	c.keepAlive = false
 	switch {
 	case c.v == nil:
-		c.leave()
-	case c.trails, c.responding && c.body.Endless():
+		c.close()
+	case c.responseDone, c.responding && c.body.Endless():
 		c.endResponse()
 	default:
-		c.lose(io.EOF)
+		c.onDisconnect(io.EOF)
 	}
 }
 
@@ -291,23 +289,23 @@ func (c *connection) Closed(err error) {
 	if err == nil {
 		err = io.EOF
 	}
-	c.lose(err)
+	c.onDisconnect(err)
 }
 
-// lose is the end of the connection by the back end, or the failure to make it.
-func (c *connection) lose(err error) {
+// onDisconnect handles a connection that the backend has closed, or a failed dial.
+func (c *connection) onDisconnect(err error) {
 	c.keepAlive = false
 	switch {
 	case c.v == nil:
-		c.leave()
-	case c.trails:
-		c.done().End()
+		c.close()
+	case c.responseDone:
+		c.finishRequest().End()
 	case !c.connected:
 		c.onDialError(err)
 	case !c.responding && c.retry():
 		c.v = nil
-		c.leave()
-	case c.throttled, !c.requestSent && !c.stalled && !c.asked.waits: // servers give up on clients that are slow to read or send
+		c.close()
+	case c.throttled, !c.requestSent && !c.stalled && !c.req.expectsContinue: // servers give up on clients that are slow to read or send
 		c.abort(err)
 	case errors.Is(err, io.EOF):
 		c.fail(io.ErrUnexpectedEOF)
@@ -316,25 +314,25 @@ func (c *connection) lose(err error) {
 	}
 }
 
-// fail counts a failure of the back end and aborts the request.
+// fail counts a failure of the backend and aborts the request.
 func (c *connection) fail(err error) {
 	switch e := c.lease.Endpoint(); {
 	case c.isRejectedGRPC(err):
 	case e != nil:
 		e.Unanswered(err)
 	default: // a redirect that has not been resolved
-		c.back.upstream.Unanswered(err)
+		c.backend.upstream.Unanswered(err)
 	}
 	c.abort(err)
 }
 
-// isRejectedGRPC reports whether the request is a gRPC call to which the back end has given no HTTP/1.1 response.
+// isRejectedGRPC reports whether the request is a gRPC call to which the backend has given no HTTP/1.1 response.
 func (c *connection) isRejectedGRPC(err error) bool {
-	return c.asked.grpc && c.connected && !c.responding && !errors.Is(err, os.ErrDeadlineExceeded)
+	return c.req.grpc && c.connected && !c.responding && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// cutBy is err as the cause of an incomplete response, for which no end of the connection is orderly.
-func cutBy(err error) error {
+// truncationError is err as the cause of an incomplete response, for which no end of the connection is orderly.
+func truncationError(err error) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}
@@ -346,25 +344,25 @@ func (c *connection) abort(err error) {
 	c.logFailure(err)
 	v, isGRPC := c.v, c.isRejectedGRPC(err)
 	if c.stalled {
-		visitor{c}.Left() // an orderly close would wait for the back end to read
+		visitor{c}.Left() // an orderly close would wait for the backend to read
 	} else {
 		c.v = nil
-		c.leave()
+		c.close()
 	}
 	switch {
 	case c.responding:
-		session.BackendEnded(v, cutBy(err))
+		session.BackendEnded(v, truncationError(err))
 		v.Cut()
 		return
 	case isGRPC:
-		c.h.rejectGRPC(v.Reply(), c.back)
+		c.h.rejectGRPC(v.Reply(), c.backend)
 	default:
 		c.h.fail(v.Reply(), err)
 	}
 	v.Answer()
 }
 
-// Drained implements [session.Handler]: the back end has read what the client has sent.
+// Drained implements [session.Handler]: the backend has read what the client has sent.
 func (c *connection) Drained() {
 	if c.v != nil {
 		c.armTimeout()
@@ -377,8 +375,8 @@ func (c *connection) Timeout() {
 	switch {
 	case c.v == nil:
 		c.onIdleTimeout()
-	case c.asked.waits:
-		c.asked.waits, c.asked.told = false, true
+	case c.req.expectsContinue:
+		c.req.expectsContinue, c.req.continueSent = false, true
 		c.v.Inform(100, []byte("Continue"), nil)
 		c.armTimeout()
 	default:
@@ -389,6 +387,6 @@ func (c *connection) Timeout() {
 // Close implements [session.Companion]: the client that the connection belongs to has gone.
 func (c *connection) Close() {
 	if c.v == nil && c.connected {
-		c.leave()
+		c.close()
 	}
 }

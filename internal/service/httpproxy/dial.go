@@ -29,25 +29,25 @@ func (c *connection) onAcquired(err error) {
 		return
 	}
 	if err == nil {
-		if err := c.retarget(&c.h.backEnds[c.lease.Backend().Index]); err != nil {
+		if err := c.retarget(&c.h.backends[c.lease.Backend().Index]); err != nil {
 			c.abort(err)
 			return
 		}
 	}
 	switch {
 	case errors.Is(err, upstream.ErrBusy):
-		if c.asked.queued.IsZero() {
-			c.asked.queued = time.Now()
+		if c.req.queued.IsZero() {
+			c.req.queued = time.Now()
 		}
-		if c.asked.waits { // stops the timeout for a body that the client may not send yet
+		if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
 			c.v.Pause()
 		}
-		c.lease.Wait(c.asked.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), c.w.Loop.Post, c.onAcquired)
+		c.lease.Wait(c.req.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), c.w.Loop.Post, c.onAcquired)
 	case err != nil:
 		c.lease.CountUnserved(err)
 		c.abort(err)
 	default:
-		c.asked.at = c.w.Loop.Now()
+		c.req.at = c.w.Loop.Now()
 		c.logAttempt(nil)
 		c.reuseOrDial()
 	}
@@ -56,8 +56,8 @@ func (c *connection) onAcquired(err error) {
 // reuseOrDial sends the request on an idle connection to the leased endpoint, or on a new one.
 func (c *connection) reuseOrDial() {
 	var idle *connection
-	if !c.v.Repeated() {
-		idle = c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.asked.once)
+	if !c.v.IsRetry() {
+		idle = c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.req.noRetry)
 	}
 	if idle == nil {
 		c.dial()
@@ -78,13 +78,13 @@ func (c *connection) dial() {
 	var addr netip.AddrPort
 	var over session.TLS
 	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
-		c.lease.AcquireAt(c.h.upstreams.Lookup(c.back.upstream.URI, netip.AddrPort{}))
+		c.lease.AcquireAt(c.h.upstreams.Lookup(c.backend.upstream.URI, netip.AddrPort{}))
 		addr, over = c.redirect.addrs[0], c.redirect.over
 	} else if e := c.lease.Endpoint(); e.IsRelayed() {
 		addr, over = e.Relay().Layers(nil)
 	} else {
-		addr, over = c.lease.Endpoint().Addr, c.back.TLS
-		if c.back.Reversed && c.v != nil {
+		addr, over = c.lease.Endpoint().Addr, c.backend.TLS
+		if c.backend.Reversed && c.v != nil {
 			c.client, over = c.v.RemoteAddr().Addr(), over.For(c.v.RemoteAddr())
 		}
 	}
@@ -121,15 +121,15 @@ func (c *connection) onDialError(err error) {
 }
 
 // retarget rewrites the path and the host of the unsent request for b.
-func (c *connection) retarget(b *backEnd) error {
-	if b == c.back {
+func (c *connection) retarget(b *backend) error {
+	if b == c.backend {
 		return nil
 	}
-	from, host := c.back, b.Connect.Host
+	from, host := c.backend, b.Connect.Host
 	if c.h.o.PublicHost {
 		host = ""
 	}
-	c.back = b
+	c.backend = b
 	return c.rewriteHead(func(r *http1.Request) []byte {
 		target, _ := from.replacePath(string(r.Target), b.root, b.base)
 		return c.replacePrefixHeader(appendHead(nil, r, target, host, nil), r, from)
@@ -144,8 +144,8 @@ func (c *connection) rewriteHead(rewrite func(*http1.Request) []byte) error {
 		return cmp.Or(err, io.ErrUnexpectedEOF)
 	}
 	head := rewrite(&r)
-	if len(c.kept) > 0 {
-		c.kept = head
+	if len(c.requestHead) > 0 {
+		c.requestHead = head
 	}
 	c.early.B = append(head[:len(head):len(head)], c.early.B[n:]...)
 	return nil
@@ -167,7 +167,7 @@ func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(n
 }
 
 // CanRetry tells the engine whether the connection can be given up without loss when its backend is silent.
-func (c *connection) CanRetry() bool { return c.v == nil || !c.asked.once && !c.responding }
+func (c *connection) CanRetry() bool { return c.v == nil || !c.req.noRetry && !c.responding }
 
 // retry has a request that got no response served again, and reports whether that is safe. After a reused connection,
 // which a server may close at any time, the same endpoint may get it. Otherwise another endpoint does, except that a
@@ -180,7 +180,7 @@ func (c *connection) retry() bool {
 		c.pool.avoid = c.lease.Endpoint()
 	}
 	c.lease.Release()
-	retried := c.v.Again()
+	retried := c.v.Retry()
 	c.pool.avoid = nil
 	return retried
 }

@@ -19,7 +19,7 @@ func TestBackEndFigures(t *testing.T) {
 		name, uri string
 		want      outage.Result
 	}{
-		{"plain", backend(t, answer), outage.OK},
+		{"plain", startBackend(t, answer), outage.OK},
 		{"gone", "http://" + gone(t).String() + "/", outage.Refused},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestBackEndFigures(t *testing.T) {
 func TestConnectionsAreUsedAgain(t *testing.T) {
 	const crowd, rounds = 50, 3
 	arrived, leave := make(chan bool), make(chan bool)
-	h, addr := serve(t, backend(t, func(http.ResponseWriter, *http.Request) {
+	h, addr := serve(t, startBackend(t, func(http.ResponseWriter, *http.Request) {
 		arrived <- true
 		<-leave
 	}), Options{KeepAliveTimeout: time.Hour})
@@ -95,7 +95,7 @@ func TestServersPatience(t *testing.T) {
 
 // An address that cannot be reached costs one request a moment, and no other.
 func TestAddressThatFailsIsPassedOver(t *testing.T) {
-	works := backend(t, func(http.ResponseWriter, *http.Request) {})
+	works := startBackend(t, func(http.ResponseWriter, *http.Request) {})
 	h, addr := serve(t, "", Options{Targets: []Target{target(t, works, gone(t), netip.MustParseAddrPort(parse(t, works).Host))}, NoKeepAlive: true})
 	for range 3 {
 		if r := get(t, addr, "/a/"); r.StatusCode != 200 {

@@ -20,4 +20,4 @@ func (p *pool) closeDrained() {
 func (c visitor) Lease() *upstream.Lease { return &c.lease }
 
 // Lease implements [upstream.Leaseholder].
-func (t *tunnel) Lease() *upstream.Lease { return &t.lease }
+func (t *upgradeClaim) Lease() *upstream.Lease { return &t.lease }

@@ -37,7 +37,7 @@ func TestSlowUploadDoesNotTimeOut(t *testing.T) {
 	t.Parallel()
 	const size = 20_000_000
 	received := make(chan bool)
-	back := backend(t, func(_ http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(_ http.ResponseWriter, r *http.Request) {
 		time.Sleep(200 * time.Millisecond) // the gateway's queue fills up
 		_, _ = io.CopyN(io.Discard, r.Body, size-1)
 		close(received)
@@ -71,7 +71,7 @@ func TestServerThatDropsAStalledUploadIsNotBlamed(t *testing.T) {
 func TestRequestIsRetriedAtAnotherAddressOfTheName(t *testing.T) {
 	addrOf := func(url string) netip.AddrPort { return netip.MustParseAddrPort(parse(t, url).Host) }
 	rude := addrOf(rawBackend(t, func(_ net.Conn, r *bufio.Reader) { readHead(r) }))
-	good := addrOf(backend(t, func(http.ResponseWriter, *http.Request) {}))
+	good := addrOf(startBackend(t, func(http.ResponseWriter, *http.Request) {}))
 	_, addr := serve(t, "", Options{Targets: []Target{target(t, "http://app.test/", rude, good)}})
 	for method, want := range map[string]int{"GET": 200, "POST": 502} {
 		if r := send(t, addr, method, "/a/"); r.StatusCode != want {
@@ -137,7 +137,7 @@ func TestRepeatedWebSocketKeyBlamesNoServer(t *testing.T) {
 // The time in the queue does not count against a client that waits for 100 Continue.
 func TestQueuedClientMayWaitForContinue(t *testing.T) {
 	arrived, leave := make(chan bool), make(chan bool)
-	h, addr := serve(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+	h, addr := serve(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			hold(r, arrived, true, leave)
 		}

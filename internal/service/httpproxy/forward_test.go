@@ -71,7 +71,7 @@ func TestRequestAsSeenByBackend(t *testing.T) {
 
 func TestRefused(t *testing.T) {
 	var reached atomic.Int32
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) { reached.Add(1) })
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) { reached.Add(1) })
 	h, addr := serve(t, back+"b/", Options{})
 	h.on(func() { h.via = "kaazing-u" })
 	for _, tt := range []struct {
@@ -254,7 +254,7 @@ func TestLargeTransfers(t *testing.T) {
 	const size = 32 << 20
 	data := random(size)
 	want := sha256.Sum256(data)
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.Method {
 		case "GET":
 			if r.URL.RawQuery != "chunked" {
@@ -328,7 +328,7 @@ func TestStreamsBothWays(t *testing.T) {
 }
 
 func TestTrailers(t *testing.T) {
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		w.Header().Set("Trailer", "X-Sum")
 		fmt.Fprintf(w, "%s %s %s", body, r.Trailer.Get("X-Up"), r.Header.Get("Te"))
@@ -393,7 +393,7 @@ func TestExpectContinue(t *testing.T) {
 }
 
 func TestBrokenClientBody(t *testing.T) {
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
 	_, addr := serve(t, back, Options{})
 	c, r := dial(t, addr)
 	io.WriteString(c, "POST /a/ HTTP/1.1\r\nHost: g\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\nabc\r\n")
@@ -463,7 +463,7 @@ func TestContentLeftUnread(t *testing.T) {
 // A client that leaves ends its request at the back end.
 func TestClientGone(t *testing.T) {
 	got, gone := make(chan struct{}), make(chan struct{})
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		close(got)
 		<-r.Context().Done()
 		close(gone)
@@ -545,7 +545,7 @@ func TestSmuggling(t *testing.T) {
 }
 
 func BenchmarkForward(b *testing.B) {
-	back := backend(b, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "hello") })
+	back := startBackend(b, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "hello") })
 	_, addr := serve(b, back, Options{})
 	c, r := dial(b, addr)
 	c.SetDeadline(time.Time{})
@@ -605,7 +605,7 @@ func TestContentBehindAnEmptyAnswer(t *testing.T) {
 
 // A client may ask for several pages at once, end its direction, and read all answers.
 func TestHalfClosedBehindSeveralRequests(t *testing.T) {
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) })
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) })
 	_, addr := serve(t, back, Options{})
 	c, r := dial(t, addr)
 	for _, page := range []string{"one", "two", "three"} {

@@ -17,7 +17,7 @@ func isGRPC(r *http1.Request) bool {
 
 // rejectGRPC fills in the response to a gRPC call that the backend has not understood. It is a trailers-only response
 // with the status UNIMPLEMENTED, whose message gRPC clients show.
-func (h *Handler) rejectGRPC(r *http1.Reply, b *backEnd) {
+func (h *Handler) rejectGRPC(r *http1.Reply, b *backend) {
 	if h.logs.First("grpc", time.Now()) {
 		h.o.Logger.Warn("gRPC is not supported", "backend", b.upstream.Figures().URI, "remedy", grpcMessage)
 	}

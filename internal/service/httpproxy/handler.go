@@ -130,7 +130,7 @@ type Handler struct {
 	via        string
 	pools      []pool
 	idleBudget *idle.Budget // nil without Options.KeepAliveConnections
-	backEnds   []backEnd    // by target
+	backends   []backend    // by target
 	sites      []*site      // by accept
 	upstreams  *upstream.Pool
 	logs       throttle.Throttle

@@ -39,27 +39,27 @@ func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field {
 	s := h.siteOf(r)
 	c := &connection{h: h, pool: &h.pools[w.Index], w: w, site: s, host: bytes.Clone(r.Head.Authority)}
-	c.asked.hints = s.hintsOf(r, r.Head)
+	c.req.hints = s.hintsOf(r, r.Head)
 	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = bytes.Clone(r.Host)
 	}
 	return func(lease *upstream.Lease, res *http1.Response) []http1.Field {
-		back, err := h.backEndOf(lease.Backend().URI)
+		backend, err := h.backendOf(lease.Backend().URI)
 		if err != nil {
 			return res.Headers()
 		}
-		c.back, c.lease = back, *lease // the copy is only read
-		return s.fieldsOf(c, res)
+		c.backend, c.lease = backend, *lease // the copy is only read
+		return s.responseFields(c, res)
 	}
 }
 
 // siteOf returns the site with the accept path of r, and if possible with its host and port.
 func (h *Handler) siteOf(r *session.Request) *site {
-	best, asked := h.sites[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
+	best, requested := h.sites[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
 	for _, s := range h.sites {
 		switch a := &s.accept; {
 		case a.root != r.Accept:
-		case a.authority == asked:
+		case a.authority == requested:
 			return s
 		case best.accept.root != r.Accept || a.scheme == session.Proto(r.Secure):
 			best = s

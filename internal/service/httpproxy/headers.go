@@ -28,7 +28,7 @@ func (s *site) appendEdited(dst []byte, own int, login headers.Login) []byte {
 // appendSource tells the backend the client IP and the stripped prefix.
 func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
 	edit := c.h.o.Request
-	source := headers.Source{Addr: c.v.RemoteAddr().Addr(), Prefix: c.back.strippedPrefix(&c.site.accept), Received: received}
+	source := headers.Source{Addr: c.v.RemoteAddr().Addr(), Prefix: c.backend.strippedPrefix(&c.site.accept), Received: received}
 	if edit.KeepsPrefix(source) {
 		c.public = c.public[:0] // the backend's redirects to the public host have paths of the proxy in front, not ours
 	}
@@ -37,8 +37,8 @@ func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
 
 // replacePrefixHeader corrects the prefix in the head that r has been parsed from, which was written for another backend.
 // A prefix that kz:forwarded.keep has let pass stays.
-func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *backEnd) []byte {
-	name, prefix := c.back.prefixHeader, c.back.strippedPrefix(&c.site.accept)
+func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *backend) []byte {
+	name, prefix := c.backend.prefixHeader, c.backend.strippedPrefix(&c.site.accept)
 	written, _ := r.Header(name)
 	if name == "" || string(written) == prefix || string(written) != from.strippedPrefix(&c.site.accept) {
 		return head
@@ -66,7 +66,7 @@ func (c *connection) editResponse(r *http1.Response, fields []http1.Field) []htt
 	if r.Status < 200 && r.Status != 101 {
 		return o.Response.Filter(fields)
 	}
-	if r.Status == 101 && c.asked.hasToken && o.TokenMarker != "" && r.Count(headers.Protocol) == 0 {
+	if r.Status == 101 && c.req.hasToken && o.TokenMarker != "" && r.Count(headers.Protocol) == 0 {
 		fields = append(fields, http1.Field{Name: []byte(headers.Protocol), Value: []byte(o.TokenMarker)})
 	}
 	return o.Response.Apply(fields, headers.Login{})

@@ -61,14 +61,14 @@ type KeptTrailers struct {
 
 // Keep implements [session.Keeper].
 func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
-	a, r := &c.asked, c.lease.Request()
+	a, r := &c.req, c.lease.Request()
 	k := &KeptRequest{
-		BackEnd: c.BackEnd(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
+		BackEnd: c.Backend(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
 		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled,
-		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.kept), Hints: a.hints,
-		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.old, a.waits, a.told, a.once, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
+		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.requestHead), Hints: a.hints,
+		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.http10, a.expectsContinue, a.continueSent, a.noRetry, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
 		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
-		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.trails,
+		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.responseDone,
 	}
 	if !a.queued.IsZero() {
 		k.Queued = max(time.Since(a.queued), 1)
@@ -76,8 +76,8 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	if c.redirect != nil {
 		k.Redirect, k.Redirects = c.redirect.to.String(), c.redirect.count
 	}
-	if c.ends != nil {
-		k.Trailers = &KeptTrailers{c.ends.body.Keep(), slices.Clone(c.ends.line)}
+	if c.trailers != nil {
+		k.Trailers = &KeptTrailers{c.trailers.body.Keep(), slices.Clone(c.trailers.line)}
 	}
 	if !c.connected {
 		return k, true
@@ -112,29 +112,29 @@ func (k *KeptRequest) Continue(v session.Visit, at session.Site, p session.Passa
 // restore returns the connection of k, without a transport.
 func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 	h, w, a := s.h, v.Worker(), &k.Asked
-	back, err := h.backEndOf(k.BackEnd)
+	backend, err := h.backendOf(k.BackEnd)
 	if err != nil {
 		return nil, err
 	}
 	c := &connection{
-		h: h, pool: &h.pools[w.Index], w: w, back: back, v: v, site: s, host: k.Host, public: k.Public, kept: k.Head,
+		h: h, pool: &h.pools[w.Index], w: w, backend: backend, v: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head,
 		lease:  h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession}),
-		reused: k.Reused, own: k.Own && back.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
-		asked: asked{
-			at: w.Loop.Now().Add(-a.Age), head: a.Head, old: a.HTTP10, waits: a.Waits, told: a.Told, once: a.Once, grpc: a.GRPC,
+		reused: k.Reused, own: k.Own && backend.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
+		req: requestInfo{
+			at: w.Loop.Now().Add(-a.Age), head: a.Head, http10: a.HTTP10, expectsContinue: a.Waits, continueSent: a.Told, noRetry: a.Once, grpc: a.GRPC,
 			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles}, hints: k.Hints,
 		},
-		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, trails: k.Trails,
+		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, responseDone: k.Trails,
 		throttled: k.Responding && v.Over(),
 	}
 	if k.Queued > 0 {
-		c.asked.queued = time.Now().Add(-k.Queued)
+		c.req.queued = time.Now().Add(-k.Queued)
 	}
 	if len(k.Held) > 0 {
 		c.held = buffers.Clone(k.Held)
 	}
 	if t := k.Trailers; t != nil {
-		c.ends = &trailers{s: s, body: t.Body.Body(), line: t.Line}
+		c.trailers = &trailers{s: s, body: t.Body.Body(), line: t.Line}
 	}
 	if k.Redirect != "" {
 		c.redirect = &redirect{count: k.Redirects}
@@ -143,17 +143,17 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 	return c, err
 }
 
-// backEndOf returns the backend with that URI. One that is not configured any more only completes its requests.
-func (h *Handler) backEndOf(uri string) (*backEnd, error) {
+// backendOf returns the backend with that URI. One that is not configured any more only completes its requests.
+func (h *Handler) backendOf(uri string) (*backend, error) {
 	b := h.upstreams.Lookup(uri, netip.AddrPort{}).Backend
 	if b.Index >= 0 {
-		return &h.backEnds[b.Index], nil
+		return &h.backends[b.Index], nil
 	}
 	connect, err := url.Parse(uri)
 	if err != nil {
 		return nil, err
 	}
-	return newBackEnd(&h.o, Target{Connect: connect}, b), nil
+	return newBackend(&h.o, Target{Connect: connect}, b), nil
 }
 
 // reconnect takes over the connection to the backend, and reports whether that is still there.

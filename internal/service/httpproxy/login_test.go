@@ -70,7 +70,7 @@ func TestLoginOfAConnectionIsItsClientsAlone(t *testing.T) {
 
 // Others log in with each request: their connections are everybody's.
 func TestLoginOfARequest(t *testing.T) {
-	h, addr := serve(t, backend(t, func(http.ResponseWriter, *http.Request) {}), Options{})
+	h, addr := serve(t, startBackend(t, func(http.ResponseWriter, *http.Request) {}), Options{})
 	for range 5 {
 		get(t, addr, "/a/", "Authorization: Basic am9l")
 	}

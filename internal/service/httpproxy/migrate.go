@@ -24,7 +24,7 @@ func (c *connection) followLease() error {
 	}
 	c.h, c.pool, c.site = to, &to.pools[c.w.Index], &site{to, c.site.accept}
 	return c.rewriteHead(func(r *http1.Request) []byte {
-		host := c.back.Connect.Host
+		host := c.backend.Connect.Host
 		switch {
 		case to.o.PublicHost && from.o.PublicHost:
 			host = ""
@@ -33,27 +33,27 @@ func (c *connection) followLease() error {
 		}
 		head := appendHead(nil, r, string(r.Target), host, func(name []byte) bool { return from.o.Request.Drops(name) || to.o.Request.Drops(name) })
 		head = bytes.TrimSuffix(head, []byte("\r\n"))
-		head = c.site.appendEdited(head, len(head), c.asked.login)
+		head = c.site.appendEdited(head, len(head), c.req.login)
 		return append(c.appendSource(head, r.Headers()), "\r\n"...)
 	})
 }
 
-// A tunnel counts an upgraded connection with its backend after a reload or an upgrade. Unlike a visitor, it keeps no
+// An upgradeClaim counts an upgraded connection with its backend after a reload or an upgrade. Unlike a visitor, it keeps no
 // earlier handler in memory.
-type tunnel struct{ lease upstream.Lease }
+type upgradeClaim struct{ lease upstream.Lease }
 
 // RestoreClaim implements [session.ClaimHolder].
 func (h *Handler) RestoreClaim(uri string, addr netip.AddrPort, hashKey uint64) session.Claim {
-	t := &tunnel{h.upstreams.NewLease(upstream.Request{Key: hashKey})}
+	t := &upgradeClaim{h.upstreams.NewLease(upstream.Request{Key: hashKey})}
 	t.lease.Restore(uri, addr)
 	return t
 }
 
 // MigrateClaim implements [session.ClaimHolder].
 func (h *Handler) MigrateClaim(claim session.Claim) session.Claim {
-	t, ok := claim.(*tunnel)
+	t, ok := claim.(*upgradeClaim)
 	if v, isVisitor := claim.(visitor); isVisitor {
-		t, ok = &tunnel{v.lease}, true
+		t, ok = &upgradeClaim{v.lease}, true
 		v.lease, v.v = v.h.upstreams.NewLease(upstream.Request{}), nil
 	}
 	if !ok {
@@ -63,12 +63,12 @@ func (h *Handler) MigrateClaim(claim session.Claim) session.Claim {
 	return t
 }
 
-// BackEnd implements [session.Claim], as the following methods do.
-func (c visitor) BackEnd() string { return c.back.Connect.String() }
+// Backend implements [session.Claim], as the following methods do.
+func (c visitor) Backend() string { return c.backend.Connect.String() }
 func (c visitor) HashKey() uint64 { return c.lease.Request().Key }
 
-func (t *tunnel) BackEnd() string      { return t.lease.Backend().URI }
-func (t *tunnel) HashKey() uint64      { return t.lease.Request().Key }
-func (t *tunnel) Left()                { t.lease.Release() }
-func (t *tunnel) Content([]byte, bool) {}
-func (t *tunnel) Drained()             {}
+func (t *upgradeClaim) Backend() string      { return t.lease.Backend().URI }
+func (t *upgradeClaim) HashKey() uint64      { return t.lease.Request().Key }
+func (t *upgradeClaim) Left()                { t.lease.Release() }
+func (t *upgradeClaim) Content([]byte, bool) {}
+func (t *upgradeClaim) Drained()             {}

@@ -25,8 +25,8 @@ type pool struct {
 
 	avoid *upstream.Endpoint // has just lost the request that is being retried
 
-	answer http1.Response // scratch, as the next
-	fields []http1.Field
+	response http1.Response // scratch space, as is fields
+	fields   []http1.Field
 }
 
 // An idleKey is equal for connections that can carry the same requests.
@@ -73,33 +73,33 @@ func (s *site) take(v session.Visit) (c *connection, err error) {
 	} else {
 		err = lease.AcquireAvoiding(p.avoid)
 	}
-	if err == nil && !attached && !v.Repeated() {
+	if err == nil && !attached && !v.IsRetry() {
 		c = h.idle(p, lease.Endpoint(), v, !v.Request().CanRetry())
 	}
 	switch {
 	case c != nil:
 		lease.Reuse(&c.lease)
 	case err == nil:
-		c = &connection{h: h, pool: p, w: w, back: &h.backEnds[lease.Backend().Index]}
+		c = &connection{h: h, pool: p, w: w, backend: &h.backends[lease.Backend().Index]}
 	default:
-		c = &connection{h: h, pool: p, w: w, back: &h.backEnds[0]}
+		c = &connection{h: h, pool: p, w: w, backend: &h.backends[0]}
 	}
 	c.lease = lease
 	return c, err
 }
 
-// idle takes an idle connection to an endpoint out of p, or returns nil. once says that the request cannot be retried.
+// idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
 // A connection through a tunnel serves only the client address that the inner gateway was told.
-func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, once bool) *connection {
+func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, noRetry bool) *connection {
 	key := idleKey{endpoint: at}
-	if h.backEnds[at.Backend.Index].Reversed {
+	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()
 	}
 	for c := p.newest[key]; c != nil; c = p.newest[key] {
 		switch {
 		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && session.Retired(c.t):
-			c.leave()
-		case once && !c.isFresh():
+			c.close()
+		case noRetry && !c.isFresh():
 			return nil
 		default:
 			p.unlink(c.entry)
@@ -123,7 +123,7 @@ func (c *connection) isFresh() bool {
 // put keeps c for the next request.
 func (p *pool) put(c *connection) {
 	if p.closed {
-		c.leave()
+		c.close()
 		return
 	}
 	if p.newest == nil {
@@ -216,7 +216,7 @@ func (p *pool) empty() {
 
 // Evict implements [idle.Conn]. The descriptor is free at the end of the turn.
 func (c *connection) Evict() {
-	c.gone()
+	c.release()
 	c.t.SetHandler(session.Ignore{})
 	if c.h.o.Resources().ReserveTimeWait(c.lease.Endpoint().Addr) {
 		c.t.CloseFast()

@@ -13,46 +13,45 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// schemes are those that are followed, by what they are called here: balancers write ws.
+// schemes maps the schemes of redirects that are followed to those of HTTP. Balancers redirect to ws and wss.
 var schemes = map[string]string{"http": "http", "https": "https", "ws": "http", "wss": "https"}
 
 // A redirect is one that is followed for a client.
 type redirect struct {
 	to    *url.URL
 	count int              // with those before it
-	addrs []netip.AddrPort // the one that is dialled, then those not yet tried
+	addrs []netip.AddrPort // the one that is dialed, then those not yet tried
 	over  session.TLS
 }
 
-// follow asks where an answer leads if that is a redirect to be followed. The last answer is the
-// client's, whatever it is; so is a redirect that asks for content again, sets a cookie, which the
-// client has to keep, or leads to an application.
-func (c *connection) follow(r *http1.Response) bool {
+// followRedirect follows r if it is a redirect, and reports whether it has. The client gets a redirect that exceeds the
+// limit, needs the request body again, sets a cookie, or has an application's own scheme.
+func (c *connection) followRedirect(r *http1.Response) bool {
 	location, found := r.Header("Location")
 	count := 0
 	if c.redirect != nil {
 		count = c.redirect.count
 	}
-	if !found || len(c.kept) == 0 || count >= c.h.o.Redirects || r.Status < 301 || r.Status > 308 || r.Status == 304 || r.Count("Set-Cookie") > 0 {
+	if !found || len(c.requestHead) == 0 || count >= c.h.o.Redirects || r.Status < 301 || r.Status > 308 || r.Status == 304 || r.Count("Set-Cookie") > 0 {
 		return false
 	}
-	if r.Status < 307 && !bytes.HasPrefix(c.kept, []byte("GET ")) && !c.asked.head { // it may want another method
+	if r.Status < 307 && !bytes.HasPrefix(c.requestHead, []byte("GET ")) && !c.req.head { // it may want another method
 		return false
 	}
-	from := c.from()
+	from := c.requestURL()
 	to, err := from.Parse(string(location))
 	if err != nil || schemes[to.Scheme] == "" || to.Host == "" {
 		return false
 	}
 	to.Scheme, to.Fragment = schemes[to.Scheme], ""
 	next := &connection{
-		h: c.h, pool: c.pool, w: c.w, back: c.back, v: c.v, site: c.site, host: c.host, public: c.public, asked: c.asked, requestSent: c.requestSent,
-		redirect: &redirect{to: to, count: count + 1}, kept: c.redirected(to), early: buffers.Get(0),
+		h: c.h, pool: c.pool, w: c.w, backend: c.backend, v: c.v, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
+		redirect: &redirect{to: to, count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
 		lease: c.h.upstreams.NewLease(upstream.Request{}),
 	}
 	c.v = nil
-	c.leave()
-	next.v.Instead(visitor{next})
+	c.close()
+	next.v.SetVisitor(visitor{next})
 	next.resolveRedirect()
 	return true
 }
@@ -69,38 +68,37 @@ func (c *connection) resolveRedirect() {
 			c.fail(err)
 		default:
 			c.redirect.addrs, c.redirect.over = addrs, over
-			c.early = buffers.Set(c.early, c.kept)
+			c.early = buffers.Set(c.early, c.requestHead)
 			c.dial()
 		}
 	})
 }
 
-// from is what the request under way was sent to.
-func (c *connection) from() *url.URL {
+// requestURL returns the URL that the request in flight was sent to.
+func (c *connection) requestURL() *url.URL {
 	if c.redirect != nil {
 		return c.redirect.to
 	}
 	var r http1.Request
-	_, _ = r.Parse(c.kept, noLimits)
-	u, err := c.back.Connect.Parse(string(r.Target))
+	_, _ = r.Parse(c.requestHead, noLimits)
+	u, err := c.backend.Connect.Parse(string(r.Target))
 	if err != nil {
-		return c.back.Connect
+		return c.backend.Connect
 	}
 	return u
 }
 
-// redirected is the head of the request for another address. The back end's own is nobody's business.
-func (c *connection) redirected(to *url.URL) []byte {
+// redirectedHead returns the request head for the target of a redirect, without credentials if it leaves the host or TLS.
+func (c *connection) redirectedHead(to *url.URL) []byte {
 	var r http1.Request
-	_, _ = r.Parse(c.kept, noLimits)
-	away := leaves(c.back.Connect, to)
+	_, _ = r.Parse(c.requestHead, noLimits)
+	away := leavesOrigin(c.backend.Connect, to)
 	return appendHead(nil, &r, to.RequestURI(), to.Host, func(name []byte) bool {
 		return away && (http1.IsOneOf(name, "Authorization", "Cookie", "Proxy-Authorization") || c.h.o.Request.Drops(name))
 	})
 }
 
-// leaves reports whether a redirect leads to another host, or out of TLS, where nobody is to learn
-// who the client is.
-func leaves(from, to *url.URL) bool {
+// leavesOrigin reports whether a redirect leads to another host, or from HTTPS to HTTP.
+func leavesOrigin(from, to *url.URL) bool {
 	return !strings.EqualFold(from.Hostname(), to.Hostname()) || from.Scheme == "https" && to.Scheme != "https"
 }

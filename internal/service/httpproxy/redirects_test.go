@@ -16,10 +16,10 @@ import (
 )
 
 func TestRedirectsFollowed(t *testing.T) {
-	other := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	other := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%s %s %q %q", r.Method, r.URL, r.Header.Get("Authorization"), r.Header.Get("Referer"))
 	})
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		left := strings.TrimPrefix(r.URL.Path, "/b/")
 		switch {
 		case left == "":
@@ -79,7 +79,7 @@ func TestRedirectsFollowed(t *testing.T) {
 
 // Another host is not told who the client is, and a redirect to an application is the client's.
 func TestRedirectsElsewhere(t *testing.T) {
-	other := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	other := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%q %q %q", r.Header.Get("Authorization"), r.Header.Get("Cookie"), r.Header.Get("X-User"))
 	})
 	for _, tt := range []struct {
@@ -92,7 +92,7 @@ func TestRedirectsElsewhere(t *testing.T) {
 		{"application", "app://done?code=1", 302, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			back := backend(t, func(w http.ResponseWriter, _ *http.Request) {
+			back := startBackend(t, func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Location", tt.location)
 				w.WriteHeader(http.StatusFound)
 			})
@@ -120,7 +120,7 @@ func TestLeaves(t *testing.T) {
 	} {
 		from, _ := url.Parse(tt.from)
 		to, _ := url.Parse(tt.to)
-		if leaves(from, to) != tt.want {
+		if leavesOrigin(from, to) != tt.want {
 			t.Errorf("from %s to %s: %v", from, to, !tt.want)
 		}
 	}
@@ -129,7 +129,7 @@ func TestLeaves(t *testing.T) {
 // A redirected upgrade ends in a tunnel to where it leads.
 func TestUpgradeRedirected(t *testing.T) {
 	target := echoing(t)
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, target, http.StatusFound) })
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, target, http.StatusFound) })
 	_, addr := serve(t, back, Options{Redirects: 1})
 	c, r := dial(t, addr)
 	io.WriteString(c, upgrade+"x")
@@ -144,7 +144,7 @@ func TestUpgradeRedirected(t *testing.T) {
 // A redirect that answers content is the client's, also over a connection that has carried a request
 // without: what that asked for is somebody else's.
 func TestRedirectBehindAnotherRequest(t *testing.T) {
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == "POST" {
 			http.Redirect(w, r, "/b/done", http.StatusFound)
 			return

@@ -9,29 +9,29 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// asked is what an answer has to know of its request.
-type asked struct {
-	at       time.Time // when a back end got it
-	queued   time.Time // when it first waited for a free one; zero if it has not
-	head     bool      // HEAD: the answer has no content
-	old      bool      // HTTP/1.0: it has no chunks
-	waits    bool      // the client sends its content once it is told to
-	told     bool      // it has been
-	once     bool      // it must not be sent twice
-	grpc     bool      // it is a gRPC call
-	hasToken bool      // its subprotocols had a login token
-	upgrade  string    // the list of protocols that the back end may switch to, "" = none
-	key      string    // Sec-WebSocket-Key, "" unless there is exactly one
+// A requestInfo is what the proxy needs to know of a request in order to handle its response.
+type requestInfo struct {
+	at              time.Time // when a backend got it
+	queued          time.Time // when it first waited for a free one; zero if it has not
+	head            bool      // HEAD: the response has no body
+	http10          bool      // HTTP/1.0: it has no chunks
+	expectsContinue bool      // the client waits for 100 Continue before it sends its body
+	continueSent    bool      // the client has been sent 100 Continue
+	noRetry         bool      // it must not be sent twice
+	grpc            bool      // it is a gRPC call
+	hasToken        bool      // its subprotocols had a login token
+	upgrade         string    // the list of protocols that the backend may switch to, "" = none
+	key             string    // Sec-WebSocket-Key, "" unless there is exactly one
 
 	hints LocationHints
 	login headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
 }
 
-// appendRequest appends the head of r as the back end of c gets it, and notes in c what the response depends on.
+// appendRequest appends the head of r as the backend of c gets it, and notes in c what the response depends on.
 func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte {
-	h, v, b, a := s.h, c.v, c.back, &c.asked
+	h, v, b, a := s.h, c.v, c.backend, &c.req
 	req := v.Request()
-	*a = asked{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", old: r.Minor == 0, waits: r.Expect100, once: !req.CanRetry()}
+	*a = requestInfo{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", http10: r.Minor == 0, expectsContinue: r.Expect100, noRetry: !req.CanRetry()}
 	a.hints = s.hintsOf(req, r)
 	dst = append(append(dst, req.Method...), ' ')
 	dst = b.appendPath(dst, &s.accept, req.Below)
@@ -40,7 +40,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 	}
 	dst = append(dst, " HTTP/1.1\r\n"...)
 	listed := http1.ConnectionOptions(r.Headers())
-	if !a.old && http1.ListHas(listed, "upgrade") {
+	if !a.http10 && http1.ListHas(listed, "upgrade") {
 		a.upgrade = offeredProtocols(r)
 	}
 	public, secure := req.Host, req.Secure
@@ -129,7 +129,7 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 	return append(append(dst, value...), '\r', '\n')
 }
 
-// keeps reports whether a header line of the client is for the back end. listed are the names in Connection.
+// keeps reports whether a header field of the client is for the backend. listed are the names in Connection.
 func (s *site) keeps(name, listed []byte) bool {
 	o := &s.h.o
 	switch {

@@ -62,7 +62,7 @@ func (r *rig) setIdleTime(d time.Duration) {
 
 func TestPostReusesAConnectionWithinTheAnnouncedTimeout(t *testing.T) {
 	for keepAlive, want := range map[string]bool{"timeout=60": true, "timeout=20": false, "max=100": false} {
-		h, addr := serve(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+		h, addr := serve(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Keep-Alive", keepAlive)
 			io.WriteString(w, r.RemoteAddr)
 		}), Options{KeepAliveTimeout: time.Minute})

@@ -64,7 +64,7 @@ func TestTunnelIsForOneClient(t *testing.T) {
 
 // An inner gateway has no address at which it was reached.
 func TestForwardedThroughATunnel(t *testing.T) {
-	r, _ := serve(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+	r, _ := serve(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, r.Header.Get("Forwarded")+" "+r.Header.Get("X-Forwarded-Server"))
 	}), Options{Forwarded: mode.Inject})
 	if got, want := r.asksFrom(t, "192.0.2.1:1"), `for=192.0.2.1;by=unknown;proto=http;host="gateway.test:8110" unknown`; got != want {

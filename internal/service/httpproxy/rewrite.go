@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// A rewriter turns a back end's names for itself into the gateway's. It is
+// A rewriter turns a backend's names for itself into the gateway's. It is
 // immutable.
 type rewriter struct {
 	location, domain, path    bool
@@ -38,15 +38,15 @@ func newRewriter(o *Options, c *url.URL) rewriter {
 	return rw
 }
 
-// cookies reports whether Set-Cookie is rewritten.
-func (rw *rewriter) cookies() bool { return rw.domain || rw.path }
+// rewritesCookies reports whether Set-Cookie is rewritten.
+func (rw *rewriter) rewritesCookies() bool { return rw.domain || rw.path }
 
-// mapLocation is that of the back end which has answered, or of another one that it names. public is the public host if
-// the back end has been told it, and else empty.
-func (h *Handler) mapLocation(by *backEnd, location string, a *accept, public string, hints LocationHints) string {
+// mapLocation is that of the backend which has answered, or of another one that it names. public is the public host if
+// the backend has been told it, and else empty.
+func (h *Handler) mapLocation(by *backend, location string, a *accept, public string, hints LocationHints) string {
 	mapped := by.mapLocation(location, a, hints)
-	for i := 0; i < len(h.backEnds) && mapped == location && !isPathAbsolute(location); i++ {
-		mapped = h.backEnds[i].mapLocation(location, a, hints)
+	for i := 0; i < len(h.backends) && mapped == location && !isPathAbsolute(location); i++ {
+		mapped = h.backends[i].mapLocation(location, a, hints)
 	}
 	if mapped == location && public != "" {
 		return by.mapPublicLocation(location, a, public, hints)

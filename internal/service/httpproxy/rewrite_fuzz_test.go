@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzRewrite requires that no answer of a back end gets a line or an attribute that it did not have, that
+// FuzzRewrite requires that no answer of a backend gets a line or an attribute that it did not have, that
 // addresses of others stay, and that its own become the gateway's once.
 func FuzzRewrite(f *testing.F) {
 	f.Add("http://back:8080/b/x?y=1#z", "n=v; Domain=back; Path=/b/; Secure")

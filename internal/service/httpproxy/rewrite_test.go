@@ -126,7 +126,7 @@ func TestMapCookie(t *testing.T) {
 	}
 	for _, tt := range tests {
 		rw := newRewriter(&tt.o, parse(t, "http://back.test:8080/b/"))
-		if got := rw.mapCookie(tt.in, &a); rw.cookies() && got != tt.want {
+		if got := rw.mapCookie(tt.in, &a); rw.rewritesCookies() && got != tt.want {
 			t.Errorf("%q becomes %q, want %q", tt.in, got, tt.want)
 		}
 	}
@@ -135,7 +135,7 @@ func TestMapCookie(t *testing.T) {
 func TestForwarded(t *testing.T) {
 	const old = "203.0.113.9"
 	seen := make(chan http.Header, 1)
-	back := backend(t, func(w http.ResponseWriter, r *http.Request) { seen <- r.Header })
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) { seen <- r.Header })
 	names := []string{"X-Forwarded-For", "X-Forwarded-Server", "X-Forwarded-Proto", "X-Forwarded-Host", "Forwarded", "X-Forwarded-Port"}
 	lines := []string{"X-Forwarded-For: " + old, "X-Forwarded-Server: s", "X-Forwarded-Proto: https", "X-Forwarded-Host: h:1", "Forwarded: for=" + old, "X-Forwarded-Port: 9"}
 	sent := []string{old, "s", "https", "h:1", "for=" + old, "9"}
@@ -199,7 +199,7 @@ func TestLooped(t *testing.T) {
 
 func TestForwardedHostInATrailerIsRemovedBehindProxies(t *testing.T) {
 	seen := make(chan http.Header, 1)
-	_, addr := serve(t, backend(t, func(_ http.ResponseWriter, r *http.Request) {
+	_, addr := serve(t, startBackend(t, func(_ http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
 		seen <- r.Trailer
 	}), Options{BehindProxies: true})
@@ -211,7 +211,7 @@ func TestForwardedHostInATrailerIsRemovedBehindProxies(t *testing.T) {
 
 func TestHostAndLengthInATrailerAreRemoved(t *testing.T) {
 	seen := make(chan http.Header, 1)
-	_, addr := serve(t, backend(t, func(_ http.ResponseWriter, r *http.Request) {
+	_, addr := serve(t, startBackend(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		seen <- r.Trailer
 	}), Options{})

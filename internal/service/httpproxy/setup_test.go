@@ -145,7 +145,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	return &rig{h, w, route}, l.Addr().String()
 }
 
-func backend(t testing.TB, h http.HandlerFunc) string {
+func startBackend(t testing.TB, h http.HandlerFunc) string {
 	t.Helper()
 	srv := freeport.NewServer(t, h)
 	t.Cleanup(srv.Close)

@@ -23,8 +23,8 @@ type site struct {
 // serves a client.
 func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
 	a := newAccept(u, neighbors...)
-	for i := range h.backEnds {
-		a.isMapped = a.isMapped || h.backEnds[i].base != a.path
+	for i := range h.backends {
+		a.isMapped = a.isMapped || h.backends[i].base != a.path
 	}
 	s := &site{h, a}
 	h.sites = append(h.sites, s)
@@ -49,7 +49,7 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
 	if h.o.Redirects > 0 && !r.HasBody() {
-		c.kept = append(c.kept[:0], w.Out...)
+		c.requestHead = append(c.requestHead[:0], w.Out...)
 	}
 	if r.LogsInConnection("Authorization", "Proxy-Authorization") { // no other client may have it afterwards
 		c.own = true

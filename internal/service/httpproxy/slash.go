@@ -45,12 +45,12 @@ func (s *site) watchRoot(c *connection, status int, fields []http1.Field) {
 			a.dropsSlash.Store(false)
 		}
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		if c.asked.once && status < http.StatusTemporaryRedirect { // a POST continues as a GET, which is no loop
+		if c.req.noRetry && status < http.StatusTemporaryRedirect { // a POST continues as a GET, which is no loop
 			return
 		}
 		location, _ := http1.Find(fields, "Location")
 		to, err := (&url.URL{Host: string(c.host), Path: a.path}).Parse(string(location))
-		if err != nil || to.EscapedPath()+"/" != a.path || twinDigest(nil, []byte(to.RawQuery)) != c.asked.hints.Twin {
+		if err != nil || to.EscapedPath()+"/" != a.path || twinDigest(nil, []byte(to.RawQuery)) != c.req.hints.Twin {
 			return
 		}
 		if strings.EqualFold(to.Hostname(), a.host) || http1.IsOneOf([]byte(to.Host), string(c.host), string(c.public)) {

@@ -17,7 +17,7 @@ func (c *connection) Splice(fd int) int {
 	}
 	moved := c.v.SpliceFrom(fd, n)
 	c.body.Skip(moved)
-	c.hold()
+	c.pauseIfClientSlow()
 	return moved
 }
 
@@ -25,12 +25,12 @@ func (c *connection) Splice(fd int) int {
 // behind Expect: 100-continue end the wait for the backend.
 func (c visitor) SpliceContent(fd, n int) int {
 	t, ok := c.t.(session.SpliceSink)
-	if !ok || c.early != nil || c.asked.waits {
+	if !ok || c.early != nil || c.req.expectsContinue {
 		return 0
 	}
 	moved := t.SpliceFrom(fd, n)
-	if c.ends != nil {
-		c.ends.body.Skip(moved)
+	if c.trailers != nil {
+		c.trailers.body.Skip(moved)
 	}
 	if c.t.Over() {
 		c.armTimeout()

@@ -18,7 +18,7 @@ import (
 func shop(t testing.TB, name string) Target {
 	var mu sync.Mutex
 	known := make(map[string]bool)
-	return target(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+	return target(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		c, err := r.Cookie("sid")
@@ -50,7 +50,7 @@ func (b browser) get(t testing.TB, addr string) string {
 	return bodyOf(t, r)
 }
 
-// A user stays with the back end that has his session, though his first request had no cookie. When it is gone he gets
+// A user stays with the backend that has his session, though his first request had no cookie. When it is gone he gets
 // another one, and stays there.
 func TestUserStaysWithHisSession(t *testing.T) {
 	shops := []Target{shop(t, "one"), shop(t, "two"), shop(t, "three")}
@@ -143,7 +143,7 @@ func TestUsersOfAStoppedServerSpreadAndStay(t *testing.T) {
 // One lost request is no reason to take a user away from the session.
 func TestStickyRequestIsRetriedAtItsOwnServer(t *testing.T) {
 	var drop atomic.Bool
-	flaky := target(t, backend(t, func(w http.ResponseWriter, _ *http.Request) {
+	flaky := target(t, startBackend(t, func(w http.ResponseWriter, _ *http.Request) {
 		if drop.Swap(false) {
 			panic(http.ErrAbortHandler)
 		}
@@ -164,7 +164,7 @@ func TestStickyRequestIsRetriedAtItsOwnServer(t *testing.T) {
 
 func TestSessionHeaderLeadsToTheBackendThatIssuedIt(t *testing.T) {
 	issuer := func(name string) Target {
-		return target(t, backend(t, func(w http.ResponseWriter, r *http.Request) {
+		return target(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Session", name+".1")
 			io.WriteString(w, name+" got "+r.Header.Get("Session"))
 		}))

@@ -65,7 +65,7 @@ func (c *connection) onBodyError(err error) {
 		return
 	}
 	if c.h.logs.First("trailers", time.Now()) {
-		c.h.o.Logger.Warn("response cut at a limit", "backend", c.back.upstream.Figures().URI, "err", err,
+		c.h.o.Logger.Warn("response cut at a limit", "backend", c.backend.upstream.Figures().URI, "err", err,
 			"remedy", "the limit is fixed: have the backend send the data in headers or in the body")
 	}
 	c.abort(err)

@@ -12,7 +12,7 @@ import (
 var errSwitched = errors.New("101 that does not fit the request")
 
 // offeredProtocols returns the protocols in the Upgrade fields of r as one list, in the client's order of preference
-// (RFC 9110 §7.8). h2c is left out: HTTP/2 in a tunnel would escape the path mapping.
+// (RFC 9110 §7.8). h2c is left out: HTTP/2 on an upgraded connection would escape the path mapping.
 func offeredProtocols(r *http1.Request) string {
 	var scratch [64]byte
 	list := scratch[:0]
@@ -43,11 +43,11 @@ func switchesToOffered(r *http1.Response, offered string) (ok bool) {
 	return ok && r.HasToken("Connection", "upgrade")
 }
 
-// switchProtocols opens the tunnel that the client has asked for. A 101 that nobody asked for, that switches
+// switchProtocols completes the upgrade that the client has requested. A 101 that nobody asked for, that switches
 // to something else, or that lacks the right response to a WebSocket key is a fault of the backend
-// (RFC 6455 §4.1): a tunnel would carry requests that nobody checks (CVE-2024-23326).
+// (RFC 6455 §4.1): the connection would carry requests that nobody checks (CVE-2024-23326).
 func (c *connection) switchProtocols(r *http1.Response, in []byte) {
-	a, isWebSocket := &c.asked, r.HasToken("Upgrade", "websocket")
+	a, isWebSocket := &c.req, r.HasToken("Upgrade", "websocket")
 	accept, _ := r.Header("Sec-WebSocket-Accept")
 	switch {
 	case !switchesToOffered(r, a.upgrade):
@@ -62,9 +62,9 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 		return
 	}
 	c.logAttempt(nil)
-	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.asked.at))
+	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.req.at))
 	server := c.t
 	server.SetTimeout(0)
 	c.t = nil // the visit has it from now on; Left releases the rest
-	c.v.Switch(r.Reason, c.site.fieldsOf(c, r), server, in)
+	c.v.Switch(r.Reason, c.site.responseFields(c, r), server, in)
 }

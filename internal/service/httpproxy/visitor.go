@@ -19,7 +19,7 @@ func (c visitor) Drained() {
 
 func (c visitor) Left() {
 	c.v = nil
-	c.gone()
+	c.release()
 	if c.t == nil {
 		return
 	}
@@ -31,16 +31,16 @@ func (c visitor) Left() {
 func (c *connection) send(p []byte, whole bool) {
 	c.sendContent(p, whole)
 	switch {
-	case c.trails && whole:
-		c.done().End()
+	case c.responseDone && whole:
+		c.finishRequest().End()
 	case c.early == nil && c.t.Over():
 		c.v.Pause()
 	}
 }
 
 func (c *connection) sendContent(p []byte, whole bool) {
-	if c.ends != nil {
-		p = c.ends.pass(p)
+	if c.trailers != nil {
+		p = c.trailers.pass(p)
 	}
 	if c.early != nil {
 		if c.early = buffers.Append(c.early, p); len(c.early.B) > maxEarly && !whole {
@@ -50,8 +50,8 @@ func (c *connection) sendContent(p []byte, whole bool) {
 		c.t.Write(p)
 	}
 	if c.requestSent = whole; whole || len(p) > 0 {
-		c.asked.told = c.asked.told || c.asked.waits // who sends at once needs no 100 any more (RFC 9110 §10.1.1)
-		c.asked.waits = false
+		c.req.continueSent = c.req.continueSent || c.req.expectsContinue // who sends at once needs no 100 any more (RFC 9110 §10.1.1)
+		c.req.expectsContinue = false
 		c.armTimeout()
 	}
 }
@@ -59,5 +59,5 @@ func (c *connection) sendContent(p []byte, whole bool) {
 // Divert implements [session.Divertible].
 func (c visitor) Divert(to session.Visit) {
 	c.v, c.dechunk = to, true
-	c.host, c.public, c.kept = nil, nil, nil // only the response head needs them
+	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them
 }

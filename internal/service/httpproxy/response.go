@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// fail fills in the answer for a back end that has failed with err.
+// fail fills in the response for a backend that has failed with err.
 func (h *Handler) fail(r *http1.Reply, err error) {
 	status := outage.Status(err)
 	if h.o.CompatErrors {
@@ -23,9 +23,9 @@ func (h *Handler) fail(r *http1.Reply, err error) {
 	r.Fail(status, "")
 }
 
-// fieldsOf gives the lines of an answer that are for the client, with the back end's names for itself
-// in our words. They are valid until the next call on this loop.
-func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
+// responseFields returns the header fields of r for the client, with Location and cookies rewritten. They are valid
+// until the next call on this loop.
+func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 	listed, fields, sized := http1.ConnectionOptions(r.Headers()), c.pool.fields[:0], false
 	if len(listed) > 0 && (r.Status == 101 || r.Status == 426) {
 		listed = nil // it names Upgrade, which is for the client too
@@ -33,15 +33,15 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 	for _, f := range r.Headers() {
 		switch len(f.Name) {
 		case len("Location"):
-			if c.back.location && http1.EqualFold(f.Name, "Location") {
-				f.Value = []byte(s.h.mapLocation(c.back, string(f.Value), s.accept.calledBy(string(c.host)), string(c.public), c.asked.hints))
+			if c.backend.location && http1.EqualFold(f.Name, "Location") {
+				f.Value = []byte(s.h.mapLocation(c.backend, string(f.Value), s.accept.calledBy(string(c.host)), string(c.public), c.req.hints))
 			}
 		case len("Set-Cookie"):
 			if !http1.EqualFold(f.Name, "Set-Cookie") {
 				break
 			}
-			if c.back.cookies() {
-				f.Value = []byte(c.back.mapCookie(string(f.Value), s.accept.calledBy(string(c.host))))
+			if c.backend.rewritesCookies() {
+				f.Value = []byte(c.backend.mapCookie(string(f.Value), s.accept.calledBy(string(c.host))))
 			}
 			if affinity := c.affinityCookie(f.Value); affinity != nil {
 				fields = append(fields, http1.Field{Name: f.Name, Value: affinity})
@@ -75,7 +75,7 @@ func (s *site) fieldsOf(c *connection, r *http1.Response) []http1.Field {
 		fields = append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: failover})
 	}
 	c.pool.fields = c.editResponse(r, fields)
-	if c.asked.hints.Root {
+	if c.req.hints.Root {
 		s.watchRoot(c, r.Status, c.pool.fields)
 	}
 	return c.pool.fields
