@@ -14,9 +14,9 @@ import (
 // negotiateProtocol chooses among the subprotocols that an admitted handshake offers. The backend is dialed first if the
 // route forwards handshakes, or if there are several to choose from. The request then waits, and is parsed, admitted and
 // brought here again. The result is nil while it waits and after a refusal; the outcome says which.
-func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.Answer, then outcome) {
+func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
-	if route.Forwards || route.Asks != nil && bytes.IndexByte(offered, ',') >= 0 {
+	if route.Forwards || route.Handshake != nil && bytes.IndexByte(offered, ',') >= 0 {
 		req.Protocols, known = route.Subprotocols.offer(offered)
 	}
 	if a = &x.w.agreed; !route.Forwards && len(req.Protocols) < 2 { // the backend has no choice
@@ -37,7 +37,7 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.A
 
 // backendResponse returns the backend's response if that has come and begins a conversation. Otherwise it asks the backend, or
 // passes its refusal on.
-func (x *exchange) backendResponse(req *request) (a *session.Answer, then outcome) {
+func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, then outcome) {
 	h, route := x.handshake, req.route
 	if h == nil || h.route != route {
 		x.startBackendHandshake(req)
@@ -66,8 +66,8 @@ type backendHandshake struct {
 	delivery
 	x        *exchange
 	expiry   accessDeadline
-	response *session.Answer // is nil until the backend has responded
-	cancel   func()          // tells the service that the client does not get the conversation
+	response *session.HandshakeResponse // is nil until the backend has responded
+	cancel   func()                     // tells the service that the client does not get the conversation
 }
 
 // startBackendHandshake passes the request on. The backend has all the time that the service gives it.
@@ -89,7 +89,7 @@ func (x *exchange) startBackendHandshake(req *request) {
 		h.expiry.at = end
 	}
 	h.expiry.arm(h, &h.Entry, 0)
-	h.cancel = route.Asks.Ask(w.Worker, &req.Request, func(a *session.Answer) {
+	h.cancel = route.Handshake(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
 		if x.handshake == h {
 			h.unlist()
 			h.response = a
@@ -141,7 +141,7 @@ func (h *backendHandshake) IsWaiting() bool { return true }
 func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
 // cookiesOf adds the cookies that a back end gives to those of an answer which is no 101.
-func cookiesOf(a *session.Answer, to [][]byte) [][]byte {
+func cookiesOf(a *session.HandshakeResponse, to [][]byte) [][]byte {
 	for _, f := range a.Fields {
 		if http1.EqualFold(f.Name, "Set-Cookie") {
 			to = append(to, f.Value)

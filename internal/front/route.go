@@ -79,19 +79,19 @@ const (
 // [session.Route]. One of Service, Balancer, Meeting and Site serves its clients.
 type Route struct {
 	session.Route
-	Direct   string        // Accept as others are told, where that is a wildcard address; empty: Accept
-	Balancer Balancer      // instead of Service
-	Meeting  Meeting       // instead of Service: inner gateways come here
-	Site     session.Site  // instead of all these: answers plain HTTP requests
-	Admin    bool          // Site is the Command Center, whose requests are no sessions
-	Passes   bool          // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
-	TakesOdd bool          // Site redirects with the path, and gets odd requests too
-	Events   bool          // Service gets event streams
-	Asks     session.Asker // Service, if a handshake can wait for its backend's response; else nil
-	Forwards bool          // kz:connect.request: every handshake goes to Asks, also for a path below the route's
-	Hashes   bool          // Service chooses a back end by a part of the request
-	Sibling  string        // the same service over TLS as an https URL; empty for none
-	Guard    Guard         // nil admits everybody
+	Direct    string                // Accept as others are told, where that is a wildcard address; empty: Accept
+	Balancer  Balancer              // instead of Service
+	Meeting   Meeting               // instead of Service: inner gateways come here
+	Site      session.Site          // instead of all these: answers plain HTTP requests
+	Admin     bool                  // Site is the Command Center, whose requests are no sessions
+	Passes    bool                  // Site is http.proxy: its backend gets odd requests, and may get CORS preflights
+	TakesOdd  bool                  // Site redirects with the path, and gets odd requests too
+	Events    bool                  // Service gets event streams
+	Handshake session.HandshakeFunc // nil unless a handshake can wait for its backend's response
+	Forwards  bool                  // kz:connect.request: every handshake goes to Handshake, also for a path below the route's
+	Hashes    bool                  // Service chooses a back end by a part of the request
+	Sibling   string                // the same service over TLS as an https URL; empty for none
+	Guard     Guard                 // nil admits everybody
 	// Subpaths reports whether a balancer sends a decoded path below its own on to the member; nil for none.
 	Subpaths func(rest []byte) bool
 	// Mount is the same for two http.proxy routes that send any one path to the same URL; "" if that is not known.

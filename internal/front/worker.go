@@ -93,10 +93,10 @@ type Worker struct {
 	answer  Answer
 	cors    []http1.Field
 	upgrade session.Upgrade
-	agreed  session.Answer // of nobody, where no back end is asked
-	idle    []*exchange    // ended exchanges, reused by the next connection
-	visits  []*visit       // the same for requests at sites
-	records []*Served      // and for the access log
+	agreed  session.HandshakeResponse // of nobody, where no back end is asked
+	idle    []*exchange               // ended exchanges, reused by the next connection
+	visits  []*visit                  // the same for requests at sites
+	records []*Served                 // and for the access log
 
 	request request
 	stream  streamScratch

@@ -55,7 +55,7 @@ func (g *Gateway) doctor() *doctor {
 		{"udp", "members reach each other over UDP and TCP", g.members.CheckUDP},
 		{"member names", "member names are unique", g.members.CheckMemberNames},
 	}
-	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.failoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
+	d.troubles = []func(time.Time) []api.Trouble{g.failingBackEnds, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.troubles}
 	d.troubles = append(d.troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	return d
 }

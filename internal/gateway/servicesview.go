@@ -77,7 +77,7 @@ func (l *services) measure(e metrics.Emitter) {
 			e.Value(metrics.ServiceUnbinds, float64(s.presence.unbinds[i].Load()), name, unbindReasons[i])
 		}
 		s.backEnds.Measure(e)
-		s.measureFailovers(e)
+		s.measureHandovers(e)
 		if p, ok := s.run.(interface{ Waiting() (int, bool) }); ok {
 			if n, prepares := p.Waiting(); prepares {
 				e.Value(metrics.PreparedConnections, float64(n), name)
@@ -86,8 +86,8 @@ func (l *services) measure(e metrics.Emitter) {
 	}
 }
 
-// failovers returns the statistics of clients that change or wait for a back end, or nil if s has no such clients.
-func (s *service) failovers() *proxy.FailoverStats {
+// handovers returns the statistics of clients that change or wait for a back end, or nil if s has no such clients.
+func (s *service) handovers() *proxy.HandoverStats {
 	p, ok := s.run.(*proxy.Service)
 	if !ok {
 		return nil
@@ -95,7 +95,7 @@ func (s *service) failovers() *proxy.FailoverStats {
 	if c := s.conf.Proxy; !c.HandsOver() && c.Upstream.Maximum == 0 && c.Upstream.Rate == 0 {
 		return nil
 	}
-	return p.Failovers()
+	return p.Handovers()
 }
 
 // waiting returns the number of clients in the wait queue that count against the limits of s.
@@ -109,8 +109,8 @@ func (s *service) waiting(pool *upstream.Pool) int {
 	return pool.Waiting()
 }
 
-func (s *service) measureFailovers(e metrics.Emitter) {
-	m, site := s.failovers(), s.conf.HTTPProxy
+func (s *service) measureHandovers(e metrics.Emitter) {
+	m, site := s.handovers(), s.conf.HTTPProxy
 	if pool := s.pool(); pool != nil && (m != nil || site != nil && (site.Upstream.Maximum > 0 || site.Upstream.Rate > 0)) {
 		e.Value(metrics.UpstreamWaiting, float64(s.waiting(pool)), s.conf.Name)
 	}
@@ -119,7 +119,7 @@ func (s *service) measureFailovers(e metrics.Emitter) {
 	}
 	name, f := s.conf.Name, m.Totals()
 	for i, n := range f.Results {
-		e.Value(metrics.UpstreamMoves, float64(n), name, proxy.FailoverResult(i).String())
+		e.Value(metrics.UpstreamMoves, float64(n), name, proxy.HandoverResult(i).String())
 	}
 	e.Value(metrics.UpstreamResent, float64(f.Replayed), name)
 	counts, sum := m.Gaps()
@@ -129,10 +129,10 @@ func (s *service) measureFailovers(e metrics.Emitter) {
 // loopAlarmTime is how long the alarm lasts after the last failover loop.
 const loopAlarmTime = time.Minute
 
-// failoverLoops returns an alarm for each service whose back ends keep handing clients over to one another.
-func (l *services) failoverLoops(now time.Time) (list []api.Trouble) {
+// handoverLoops returns an alarm for each service whose back ends keep handing clients over to one another.
+func (l *services) handoverLoops(now time.Time) (list []api.Trouble) {
 	for _, s := range l.list {
-		m := s.failovers()
+		m := s.handovers()
 		if m == nil || now.Sub(m.Totals().LastLoop) >= loopAlarmTime {
 			continue
 		}

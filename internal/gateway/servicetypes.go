@@ -179,8 +179,8 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	p := proxy.New(o)
 	s.ws, s.site, s.run = p, always(p.Site()), p
-	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanAsk() {
-		s.asks = p
+	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanForwardHandshake() {
+		s.handshake = p.ForwardHandshake
 	}
 	return nil
 }

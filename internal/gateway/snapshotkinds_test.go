@@ -319,14 +319,14 @@ func (g *generator) closingPair() *proxy.KeptPair {
 // travellingPair is between two back ends, and dials the next one.
 func (g *generator) travellingPair() *proxy.KeptPair {
 	k := g.pair("ws", &session.KeptWebSocket{Transport: -1})
-	k.Trip, k.BackEnd = random[proxy.FailoverSnapshot](g.sample), ""
+	k.Trip, k.BackEnd = random[proxy.HandoverSnapshot](g.sample), ""
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
 	g.fitReplay(k.Trip)
 	g.change(&k.Dialing)
 	return k
 }
 
-func (g *generator) fitReplay(k *proxy.FailoverSnapshot) {
+func (g *generator) fitReplay(k *proxy.HandoverSnapshot) {
 	held := g.replayBuffer()
 	k.From, k.Sent, k.Records, k.Open, k.Partly = held.First, held.Count, held.Records, held.InMessage, held.Truncated
 }
@@ -354,7 +354,7 @@ func (g *generator) proxyLoop() *proxy.KeptLoop {
 	}
 	k.Prepared[0].BackEnd, k.Prepared[0].Far = uri, g.byteStream(netip.AddrPort{}, nil)
 	g.outage(k.BackEnds, uri)
-	k.Places, k.Moves = random[upstream.Snapshot](g.sample), random[proxy.FailoverStatsSnapshot](g.sample)
+	k.Places, k.Moves = random[upstream.Snapshot](g.sample), random[proxy.HandoverStatsSnapshot](g.sample)
 	k.Places.Tested = nil
 	k.Places.Places[0].URI, k.Places.Places[0].Addr, k.Moves.Gaps = uri, g.backEnd, g.histogram()
 	return k

@@ -70,13 +70,13 @@ func DialWebSocket(w *Worker, addr netip.AddrPort, d *Dialing, protocol string, 
 	if protocol != "" {
 		shake.Protocols = []string{protocol}
 	}
-	return d.Ask(w, addr, shake, recv)
+	return d.DialHandshake(w, addr, shake, recv)
 }
 
-// Ask is [DialWebSocket] with a handshake of the caller's, in which a Target, with its Host, and Headers
+// DialHandshake is [DialWebSocket] with a handshake of the caller's, in which a Target, with its Host, and Headers
 // take the place of ours. With Deflate, recv gets compressed messages as they are, and may send such
 // where [Deflates] says so.
-func (d *Dialing) Ask(w *Worker, addr netip.AddrPort, shake *wsproto.Handshake, recv Receiver) *WebSocket {
+func (d *Dialing) DialHandshake(w *Worker, addr netip.AddrPort, shake *wsproto.Handshake, recv Receiver) *WebSocket {
 	if shake.Headers == nil {
 		shake.Headers = agent
 	}
@@ -177,8 +177,8 @@ func (h handshake) Data(p []byte) {
 		s.t.Abort()
 		return
 	}
-	if c, ok := s.recv.(Hearer); ok {
-		c.Agreed(&r, protocol)
+	if c, ok := s.recv.(HandshakeObserver); ok {
+		c.HandshakeAccepted(&r, protocol)
 	}
 	d.deflates = d.shake.Deflated
 	d.shake = nil
@@ -199,8 +199,8 @@ func (h handshake) Data(p []byte) {
 // refused gives an answer that opens no WebSocket to the receiver, and reports whether that waits
 // for more of it.
 func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
-	c, ok := h.recv.(Hearer)
-	return ok && c.Refused(r, content, ended)
+	c, ok := h.recv.(HandshakeObserver)
+	return ok && c.HandshakeRejected(r, content, ended)
 }
 
 // ends gives the receiver what has come of an answer that goes on until the connection ends.

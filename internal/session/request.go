@@ -42,8 +42,8 @@ type Request struct {
 	Deflate   bool      // the client and we may compress messages; see [PassDeflated]
 	Since     []byte    // a returning client's place in a feed; nil for one that does not follow places, see [Places]
 	Target    Target    // empty for the accept URI itself
-	Asked     time.Time // when its wait for an [Asker] began, which may be before an upgrade of the process; zero for now
-	Begun     any       // what an [Asker] has given with the answer that begins the conversation
+	Asked     time.Time // when its wait for a [HandshakeFunc] began, which may be before an upgrade of the process; zero for now
+	Begun     any       // what a [HandshakeFunc] has given with the answer that begins the conversation
 	Vendor    bool      // the client came by the extended handshake, and expects the close codes of KAAZING Gateway
 }
 

@@ -7,8 +7,8 @@ func (p *pair) logAttempt(err error) { p.logBackend(p.lease.Attempt(clock()-p.be
 
 // logBackend adds u to the client's line of the access log. It keeps u while the client waits for its handshake.
 func (p *pair) logBackend(u session.BackendUse) {
-	if p.asks() {
-		p.question.backend.Add(u)
+	if p.awaitsResponse() {
+		p.handshake.backend.Add(u)
 	} else {
 		p.w.LogBackend(p.near, u)
 	}

@@ -63,7 +63,7 @@ func TestErrorThatAClientProvokesMarksNoServerDown(t *testing.T) {
 		r := newRig(t, Options{Handover: mode.OnRestart, Wait: time.Hour, Forwarding: Forwarding{Client: true}, Targets: []Target{
 			{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "b", Target: "/"}},
 		}})
-		leave := r.s.Ask(r.w, &session.Request{Query: []byte("crash"), Client: new(looptest.Conn)}, func(*session.Answer) {})
+		leave := r.s.ForwardHandshake(r.w, &session.Request{Query: []byte("crash"), Client: new(looptest.Conn)}, func(*session.HandshakeResponse) {})
 		far := r.last(1)
 		far.Connect()
 		far.Says("HTTP/1.1 " + status + "\r\nContent-Length: 0\r\n\r\n")

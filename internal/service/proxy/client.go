@@ -13,26 +13,26 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Forwarding says how a WebSocket back end is asked what the client has asked us, as proxies for HTTP
-// do. The zero value has it asked a request of our own.
+// Forwarding says how much of a client's request goes into the handshake with a WebSocket backend. The zero value
+// forwards nothing.
 type Forwarding struct {
 	Client     bool // forwards the client's request
-	PublicHost bool // and the host in it, where the back end expects to read its own
-	// Hidden tells of a cookie that is not for back ends; nil hides none.
+	PublicHost bool // and the host in it, where the backend expects to read its own
+	// Hidden reports whether a cookie is withheld from backends; nil hides none.
 	Hidden func(name []byte) bool
 }
 
-// A clientRequest is what a back end is asked for a client.
+// A clientRequest is the part of a client's request that is forwarded to backends.
 type clientRequest struct {
-	host         string // "" for the back end's own
+	host         string // "" for the backend's own
 	below, query string
 	fields       []http1.Field  // nil for a request of our own
-	login        *headers.Login // nil unless the back end is told of one
+	login        *headers.Login // nil unless the backend is told of one
 	addr         netip.Addr     // of the client; zero in the snapshot of an earlier release
 	accept       string         // the path of its accept URI
 }
 
-// clientRequestOf returns what handshakes with back ends need of a client, or nil.
+// clientRequestOf returns what handshakes with backends need of a client, or nil.
 func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
@@ -66,7 +66,7 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 
 // requestOf copies the host, path and query of the request r of a client.
 func (f *Forwarding) requestOf(r *session.Request) *clientRequest {
-	q := &clientRequest{below: string(r.Below), query: withoutOurs(r.Query)}
+	q := &clientRequest{below: string(r.Below), query: stripGatewayParams(r.Query)}
 	if f.PublicHost {
 		q.host = string(r.Host)
 	}
@@ -92,7 +92,7 @@ func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 		case http1.EqualFold(field.Name, "Origin"):
 			hasOrigin = true
 		}
-		if !endsHere(field.Name) && !headers.HandshakeHop.Ends(field.Name, listed) && !headers.InHandshake.Replaces(field.Name) {
+		if !isGatewayField(field.Name) && !headers.HandshakeHop.Ends(field.Name, listed) && !headers.InHandshake.Replaces(field.Name) {
 			add(string(field.Name), bytes.Clone(field.Value))
 		}
 	}
@@ -104,9 +104,9 @@ func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 	})
 }
 
-// endsHere reports whether a header line says nothing to the back end: it belongs to the handshake, to a body or to
+// isGatewayField reports whether a header field says nothing to the backend: it belongs to the handshake, to a body or to
 // our own protocols. One with an underscore could pass for another header behind CGI or WSGI.
-func endsHere(name []byte) bool {
+func isGatewayField(name []byte) bool {
 	for _, prefix := range [...]string{"Sec-WebSocket-", "X-WebSocket-", "X-Origin", "Kz-", "Proxy-Connection"} {
 		if http1.HasPrefix(name, prefix) {
 			return true
@@ -116,8 +116,8 @@ func endsHere(name []byte) bool {
 		http1.IsOneOf(name, "Host", "Content-Type", "Expect", "X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
 }
 
-// withoutOurs is a query without the parameters of our own protocols (protocol.md §0).
-func withoutOurs(query []byte) string {
+// stripGatewayParams is a query without the parameters of our own protocols (protocol.md §0).
+func stripGatewayParams(query []byte) string {
 	if !bytes.HasPrefix(query, []byte(".k")) && !bytes.Contains(query, []byte("&.k")) {
 		return string(query)
 	}
@@ -130,12 +130,12 @@ func withoutOurs(query []byte) string {
 	return strings.Join(kept, "&")
 }
 
-// ownFields are the header lines of a request of our own.
+// ownFields are the header fields of a request of our own.
 var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
 
-// ask has h ask for q, which may be nil, where d leads. The edit is applied to each handshake, not to the stored request: after a
+// applyTo writes q, which may be nil, into the handshake h with d. The edit is applied to each handshake, not to the stored request: after a
 // reload, a handover must not replay a header that clients are no longer allowed to send.
-func (q *clientRequest) ask(h *wsproto.Handshake, d *session.Dialing, edit *headers.Edit) {
+func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *headers.Edit) {
 	h.Headers = ownFields
 	if q != nil && q.fields != nil {
 		h.Host, h.Target, h.Headers = cmp.Or(q.host, d.Host), q.target(d.Target), q.fields

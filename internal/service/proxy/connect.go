@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A backendState is how far a pair has come with its backend. A failed dial leads back to stateIdle and a failover to
+// A backendState is how far a pair has come with its backend. A failed dial leads back to stateIdle and a handover to
 // stateQueued; any other end leaves the state as it is.
 type backendState uint8
 
@@ -35,7 +35,7 @@ func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream
 	return r
 }
 
-// init prepares the lease and the failover for a new client.
+// init prepares the lease and the handover for a new client.
 func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	r := p.s.requestOf(client.Addr(), req)
 	r.HealthyOnly = p.s.o.Handover != mode.NoHandover
@@ -43,12 +43,12 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	if p.s.o.Handover == mode.NoHandover {
 		return
 	}
-	p.failover = &failover{waitingSince: clock()}
-	if p.question != nil {
-		p.failover.request = p.question.clientRequest
+	p.handover = &handover{waitingSince: clock()}
+	if p.handshake != nil {
+		p.handover.request = p.handshake.clientRequest
 	}
-	if p.asks() {
-		p.failover.waitingSince = p.question.since
+	if p.awaitsResponse() {
+		p.handover.waitingSince = p.handshake.since
 	}
 }
 
@@ -66,13 +66,13 @@ func (p *pair) onAcquired(err error) {
 		p.connect()
 	case errors.Is(err, upstream.ErrBusy):
 		p.enqueue()
-	case p.asks():
-		p.unreached(err)
+	case p.awaitsResponse():
+		p.onUnreachable(err)
 	default:
-		if p.failover != nil && p.failover.moved {
-			p.s.failovers.countClosed(timedOut)
+		if p.handover != nil && p.handover.moved {
+			p.s.handovers.countClosed(timedOut)
 		}
-		p.lost(err, false)
+		p.onBackendLost(err, false)
 		if p.near == nil {
 			p.release()
 		}
@@ -82,10 +82,10 @@ func (p *pair) onAcquired(err error) {
 // enqueue has the client wait for an endpoint.
 func (p *pair) enqueue() {
 	since := clock()
-	if p.failover != nil {
-		since = p.failover.waitingSince
-	} else if p.asks() {
-		since = p.question.since
+	if p.handover != nil {
+		since = p.handover.waitingSince
+	} else if p.awaitsResponse() {
+		since = p.handshake.since
 	}
 	p.state = stateQueued
 	p.lease.Wait(epoch.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
@@ -133,31 +133,31 @@ func (p *pair) layers(t *Target, tls session.TLS) session.TLS {
 	switch {
 	case t.Reversed && p.near != nil:
 		return tls.For(p.near.RemoteAddr())
-	case t.Reversed && p.question != nil:
-		return tls.For(p.question.client)
+	case t.Reversed && p.handshake != nil:
+		return tls.For(p.handshake.client)
 	}
 	return tls
 }
 
 func (p *pair) dialWebSocket(d *session.Dialing, addr netip.AddrPort) session.Dialed {
-	if d.Emulated || !p.deflate && p.question == nil && p.failover == nil && p.s.o.Request == nil {
+	if d.Emulated || !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil {
 		return d.Dial(p.w, addr, p.protocol, p)
 	}
-	h := &wsproto.Handshake{Deflate: p.deflate && p.failover == nil} // the next backend might not agree to compression
+	h := &wsproto.Handshake{Deflate: p.deflate && p.handover == nil} // the next backend might not agree to compression
 	var request *clientRequest
-	if p.question != nil {
-		request, h.Protocols = p.question.clientRequest, p.question.protocols
-	} else if p.failover != nil {
-		request = p.failover.request
+	if p.handshake != nil {
+		request, h.Protocols = p.handshake.clientRequest, p.handshake.protocols
+	} else if p.handover != nil {
+		request = p.handover.request
 	}
-	request.ask(h, d, p.s.o.Request)
-	if p.failover != nil {
-		p.failover.addToken(h)
+	request.applyTo(h, d, p.s.o.Request)
+	if p.handover != nil {
+		p.handover.addToken(h)
 	}
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}
 	}
-	return d.Ask(p.w, addr, h, p)
+	return d.DialHandshake(p.w, addr, h, p)
 }
 
 // dialing returns how to open a WebSocket to t for this client; nil if t speaks something else.
@@ -190,14 +190,14 @@ func (p *pair) onDialError(err error) {
 		p.lease.Skip(err)
 	}
 	p.logAttempt(err)
-	if p.failover != nil && p.failover.unauthorized {
+	if p.handover != nil && p.handover.unauthorized {
 		p.state = stateIdle
 		session.BackendEnded(p.near, nil)
 		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
 		return
 	}
 	// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
-	if p.failover != nil && clock()-p.failover.waitingSince >= p.s.o.Wait {
+	if p.handover != nil && clock()-p.handover.waitingSince >= p.s.o.Wait {
 		p.onAcquired(err)
 		return
 	}
@@ -214,7 +214,7 @@ func (p *pair) countUnserved(err error) {
 
 // needsBackend reports whether the client, or what it has sent, still waits for a backend.
 func (p *pair) needsBackend() bool {
-	return !p.closing && (p.near != nil || p.early != nil || p.asks())
+	return !p.closing && (p.near != nil || p.early != nil || p.awaitsResponse())
 }
 
 // forwardsRequest reports whether the handshake with the backend carries the client's path and headers.
@@ -224,7 +224,7 @@ func (p *pair) forwardsRequest() bool { return p.s.o.Forwarding.Client }
 // provoke most errors by its request, unless another backend has accepted that request before.
 func (p *pair) isServerFault(status int) bool {
 	switch {
-	case p.failover != nil && p.failover.moved:
+	case p.handover != nil && p.handover.moved:
 		return isShutdownStatus(status)
 	case p.forwardsRequest():
 		return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout

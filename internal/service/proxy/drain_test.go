@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// New clients go elsewhere while a back end is drained. The one that it has stays.
+// New clients go elsewhere while a backend is drained. The one that it has stays.
 func TestDrainedGetsNoNewClients(t *testing.T) {
 	r := newRig(t, Options{Targets: []Target{{Addrs: addrs("127.0.0.1:1")}, {Addrs: addrs("127.0.0.1:2")}}})
 	old, far := r.joined()
@@ -29,7 +29,7 @@ func TestDrainedGetsNoNewClients(t *testing.T) {
 	}
 }
 
-// Connections that wait for a client of a drained back end are closed, those being made too, and others take their place.
+// Connections that wait for a client of a drained backend are closed, those being made too, and others take their place.
 func TestDrainedIsNotPrepared(t *testing.T) {
 	r := newRig(t, Options{Strategy: mode.Prepared, Prepared: 2, Targets: []Target{{Addrs: addrs("127.0.0.1:1")}, {Addrs: addrs("127.0.0.1:2")}}})
 	r.s.Start()
@@ -48,7 +48,7 @@ func TestDrainedIsNotPrepared(t *testing.T) {
 	}
 }
 
-// Clients that find all back ends drained are no failure of one. Those that find none with an address are one of each.
+// Clients that find all backends drained are no failure of one. Those that find none with an address are one of each.
 func TestWhoIsToBlameWithoutABackEnd(t *testing.T) {
 	r := newRig(t, Options{Targets: []Target{{Addrs: addrs("127.0.0.1:1")}}})
 	setDrained(r.s, 0, true)

@@ -24,8 +24,8 @@ func (s *Service) isFailure(cause error) bool {
 	return s.o.Outage == mode.AnyEnd || !errors.Is(cause, io.EOF)
 }
 
-// endingFor returns what a client is told when its back end ends. connected says
-// whether the back end had been reached.
+// endingFor returns what a client is told when its backend ends. connected says
+// whether the backend had been reached.
 func (s *Service) endingFor(cause error, connected, vendor bool) ending {
 	var fault *wsproto.CloseError
 	switch {
@@ -41,15 +41,14 @@ func (s *Service) endingFor(cause error, connected, vendor bool) ending {
 	return ending{wsproto.CodeServiceRestart, "back end lost"}
 }
 
-// lost ends the client of a back end that ended without a Close frame, or that
-// none could be connected.
-func (p *pair) lost(cause error, connected bool) {
+// onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.
+func (p *pair) onBackendLost(cause error, connected bool) {
 	p.countLoss(cause, connected)
-	bye := p.s.endingFor(cause, connected, p.vendor)
-	p.end(bye.code, bye.reason)
+	closeFrame := p.s.endingFor(cause, connected, p.vendor)
+	p.end(closeFrame.code, closeFrame.reason)
 }
 
-// countLoss counts such an end against the back end, if it is a failure.
+// countLoss counts such an end against the backend, if it is a failure.
 func (p *pair) countLoss(cause error, connected bool) {
 	if connected {
 		session.BackendEnded(p.near, cause)
@@ -70,7 +69,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 	}
 }
 
-// causeOf is why a dialled channel has ended.
+// causeOf is why a dialed channel has ended.
 func causeOf(ch session.Channel) error {
 	cause := ch.(session.Dialed).Cause()
 	if cause == nil {

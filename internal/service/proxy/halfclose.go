@@ -9,9 +9,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// halfClosedIdle is how long a client may stay silent after its backend has ended its direction. The backend may have
+// halfClosedIdleTimeout is how long a client may stay silent after its backend has ended its direction. The backend may have
 // closed altogether, which looks the same, and the client holds one of its connection slots.
-const halfClosedIdle = 30 * time.Second
+const halfClosedIdleTimeout = 30 * time.Second
 
 // SaidAll implements [session.Replier]: between two byte streams, the end of one direction is passed on while the
 // other direction goes on.
@@ -30,12 +30,12 @@ func (p *pair) SaidAll(ch session.Channel) bool {
 // backendHalfClosed passes the end of the backend's direction on, and reports whether the client may go on sending.
 func (p *pair) backendHalfClosed(far *session.Stream) bool {
 	near, ok := p.near.(*session.Stream)
-	if !ok || !p.isConnected() || p.sawEOF || p.failover != nil || !near.CloseWrite() {
+	if !ok || !p.isConnected() || p.sawEOF || p.handover != nil || !near.CloseWrite() {
 		return false
 	}
 	p.countLoss(io.EOF, true)
 	p.sawData = false
-	far.SetTimeout(halfClosedIdle)
+	far.SetTimeout(halfClosedIdleTimeout)
 	return true
 }
 
@@ -46,7 +46,7 @@ func (p *pair) Timeout(far *session.Stream) {
 	case !ok || !far.HasEOF():
 	case p.sawData || p.nearPaused || near.Sending():
 		p.sawData = false
-		far.SetTimeout(halfClosedIdle)
+		far.SetTimeout(halfClosedIdleTimeout)
 	default:
 		p.end(wsproto.CodeNormal, "")
 	}

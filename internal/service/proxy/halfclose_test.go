@@ -68,7 +68,7 @@ func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 
 // A client that half-closes right after its request may be gone, so the silence of an HTTP backend is limited.
 func TestSilentHTTPBackendOfHalfClosedClient(t *testing.T) {
-	const pause, patience = responseIdle - time.Second, time.Hour
+	const pause, patience = responseIdleTimeout - time.Second, time.Hour
 	const header = "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n"
 	for _, c := range []struct {
 		name       string
@@ -76,8 +76,8 @@ func TestSilentHTTPBackendOfHalfClosedClient(t *testing.T) {
 		pieces     []string // of the response, each after a pause
 		want       time.Duration
 	}{
-		{"no response", true, nil, responseIdle},
-		{"stalled body", true, []string{header, "a", "b"}, 3*pause + responseIdle},
+		{"no response", true, nil, responseIdleTimeout},
+		{"stalled body", true, []string{header, "a", "b"}, 3*pause + responseIdleTimeout},
 		{"no half-close", false, nil, patience},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -16,8 +16,7 @@ import (
 
 func init() { columns.Register("proxy", new(KeptPair)) }
 
-// A KeptPair is a [pair] on its way into the new process. One whose back
-// end is not connected yet dials again there.
+// A KeptPair is the snapshot of a [pair]. If its backend is not connected yet, the new process dials again.
 type KeptPair struct {
 	Far      any    // nil before it was connected
 	BackEnd  string // its URI
@@ -28,29 +27,29 @@ type KeptPair struct {
 	Vendor   bool
 	NearHeld bool
 	FarHeld  bool
-	Dialing  bool // the back end was asked for
+	Dialing  bool // it was queued, dialing or connected
 	Closing  bool // the client was told to end
-	Asked    bool // the client has said all it will
+	Asked    bool // the client has half-closed
 	Deflate  bool // the client compresses
 	Left     *KeptLeaver
-	Request  *KeptRequest      // that the back end has yet to agree to; nil for one of our own
+	Request  *KeptRequest      // that the backend has yet to agree to; nil for one of our own
 	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
 	Session  uint64            // its key, if it has a pin
-	Trip     *FailoverSnapshot // nil without a handover
+	Trip     *HandoverSnapshot // nil without a handover
 }
 
-// A KeptRequest is a [clientRequest].
+// A KeptRequest is the snapshot of a [clientRequest].
 type KeptRequest struct {
 	Host, Below, Query string
 	Fields             []http1.Field
-	User, Roles        string // a headers.Login, if the back end is told
+	User, Roles        string // a headers.Login, if the backend is told
 	Addr               netip.Addr
 	Accept             string
 }
 
-// A KeptLeaver is a client that is gone while the back end has yet to get what it said.
+// A KeptLeaver is the snapshot of a client that has left before its messages have reached the backend.
 type KeptLeaver struct {
-	Service, Accept string // where it came in; empty before the back end was connected
+	Service, Accept string // where it came in; empty before the backend was connected
 	HasBye          bool
 	Code            wsproto.Code
 	Reason          string
@@ -58,11 +57,11 @@ type KeptLeaver struct {
 
 // Keep implements [session.Keeper].
 func (p *pair) Keep(pass session.Passage) (any, bool) {
-	k, ok := p.keepOn(pass)
+	k, ok := p.snapshot(pass)
 	return &k, ok
 }
 
-func (p *pair) keepOn(pass session.Passage) (k KeptPair, ok bool) {
+func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	k = KeptPair{Protocol: p.protocol, Vendor: p.vendor, NearHeld: p.nearPaused, FarHeld: p.farPaused, Dialing: p.state != stateIdle, Closing: p.closing, Asked: p.sawEOF, Deflate: p.deflate}
 	r := p.lease.Request()
 	k.Key = r.Key
@@ -75,14 +74,14 @@ func (p *pair) keepOn(pass session.Passage) (k KeptPair, ok bool) {
 	if p.head != nil {
 		k.Head, k.HasHead = *p.head, true
 	}
-	if q := p.question; q != nil && q.clientRequest != nil {
-		k.Request = q.keep()
+	if q := p.handshake; q != nil && q.clientRequest != nil {
+		k.Request = q.snapshot()
 	}
-	if p.failover != nil {
-		k.Trip = p.failover.snapshot(p)
+	if p.handover != nil {
+		k.Trip = p.handover.snapshot(p)
 	}
 	if p.closing || !p.isConnected() {
-		if p.failover != nil && p.failover.moved && !p.closing {
+		if p.handover != nil && p.handover.moved && !p.closing {
 			k.Far = noConnection
 		}
 		return k, true
@@ -98,17 +97,17 @@ func (p *pair) keepOn(pass session.Passage) (k KeptPair, ok bool) {
 // Continue implements [session.Continuer].
 func (s *Service) Continue(ch session.Channel, kept any, pass session.Passage) session.Receiver {
 	k, ok := kept.(*KeptPair)
-	if !ok { // its service had no back end
+	if !ok { // its service had no backend
 		user, _ := session.LoginOf(ch)
 		return s.Open(ch, &session.Request{Principal: user})
 	}
-	p := s.pairOf(ch.Worker(), k)
+	p := s.restorePair(ch.Worker(), k)
 	p.near = ch
 	if !p.updateHead(ch) {
 		ch.Close(wsproto.CodePolicyViolation, "")
 		return nil
 	}
-	if !p.goOn(k, pass) {
+	if !p.restoreBackend(k, pass) {
 		ch.Close(wsproto.CodeServiceRestart, "")
 		return nil
 	}
@@ -129,31 +128,31 @@ func (p *pair) unpause() {
 	}
 }
 
-func (s *Service) pairOf(w *session.Worker, k *KeptPair) *pair {
+func (s *Service) restorePair(w *session.Worker, k *KeptPair) *pair {
 	p := &pair{s: s, w: w, protocol: k.Protocol, vendor: k.Vendor, nearPaused: k.NearHeld, farPaused: k.FarHeld, closing: k.Closing, sawEOF: k.Asked, deflate: k.Deflate}
 	if k.HasHead {
 		p.head = &k.Head
 	}
 	if q := k.Request; q != nil {
-		p.question = &question{clientRequest: q.clientRequest()}
+		p.handshake = &handshake{clientRequest: q.clientRequest()}
 	}
 	if s.o.Handover != mode.NoHandover && k.Trip != nil { // a release without handovers has not counted what was sent
-		p.failover = k.Trip.restore(s)
-		if p.failover.Len() > 0 {
+		p.handover = k.Trip.restore(s)
+		if p.handover.Len() > 0 {
 			p.listForSweep()
 		}
 	}
-	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.failover != nil, Framed: true})
+	p.lease = s.upstreams.NewLease(upstream.Request{Key: cmp.Or(k.Session, k.Key), Pin: k.Key, HealthyOnly: p.handover != nil, Framed: true})
 	if k.Early != nil {
 		p.early = buffers.Clone(k.Early)
 	}
 	return p
 }
 
-// goOn takes over the connection to the back end, or dials again.
-func (p *pair) goOn(k *KeptPair, pass session.Passage) bool {
+// restoreBackend takes over the connection to the backend, or dials again.
+func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 	switch travels := k.Trip != nil && k.Trip.Travels && !k.Closing; {
-	case travels && p.failover == nil: // the configuration does not want it any more
+	case travels && p.handover == nil: // the configuration does not want it any more
 		return false
 	case travels, k.Far == nil && !k.Closing && (k.Early != nil || k.Dialing || k.Asked):
 		k.Far, p.state = nil, stateQueued

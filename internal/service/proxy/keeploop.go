@@ -20,7 +20,7 @@ type KeptLoop struct {
 	BackEnds []outage.KeptBackEnd   // with the first loop
 	Gone     bool                   // none can be reached, there too
 	Places   *upstream.Snapshot     // there too
-	Moves    *FailoverStatsSnapshot // there too
+	Moves    *HandoverStatsSnapshot // there too
 }
 
 // A KeptSpare is a prepared connection.
@@ -34,13 +34,13 @@ type KeptSpare struct {
 func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 	q, k := &s.pools[w.Index], new(KeptLoop)
 	for p := range q.leaving {
-		one, ok := p.keepOn(pass)
+		one, ok := p.snapshot(pass)
 		if !ok {
 			continue
 		}
 		one.Left = new(KeptLeaver)
-		if p.bye != nil {
-			one.Left.HasBye, one.Left.Code, one.Left.Reason = true, p.bye.code, p.bye.reason
+		if p.closeFrame != nil {
+			one.Left.HasBye, one.Left.Code, one.Left.Reason = true, p.closeFrame.code, p.closeFrame.reason
 		}
 		if c, served := p.far.(interface{ Route() *session.Route }); served && c.Route() != nil {
 			one.Left.Service, one.Left.Accept = c.Route().Name, c.Route().Accept
@@ -59,7 +59,7 @@ func (s *Service) KeepLoop(w *session.Worker, pass session.Passage) any {
 		} else {
 			k.Places = s.upstreams.ViewSnapshot()
 		}
-		k.Moves = s.failovers.snapshot()
+		k.Moves = s.handovers.snapshot()
 	}
 	return k
 }
@@ -85,7 +85,7 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 		s.upstreams.RestoreView(k.Places)
 	}
 	if k.Moves != nil {
-		s.failovers.restore(k.Moves)
+		s.handovers.restore(k.Moves)
 	}
 	if k.BackEnds != nil && s.ownsPool() {
 		known := func(t Target) bool {
@@ -100,15 +100,15 @@ func (s *Service) ContinueLoop(w *session.Worker, kept any, pass session.Passage
 
 // leaves delivers what a client has said that is gone.
 func (s *Service) leaves(w *session.Worker, k *KeptPair, pass session.Passage) {
-	p := s.pairOf(w, k)
+	p := s.restorePair(w, k)
 	if !p.updateHead(nil) {
 		return
 	}
 	if k.Left.HasBye {
-		p.bye = &ending{k.Left.Code, k.Left.Reason}
+		p.closeFrame = &ending{k.Left.Code, k.Left.Reason}
 	}
 	s.remember(p)
-	if p.goOn(k, pass) && k.Far != nil && k.Left.Accept != "" {
+	if p.restoreBackend(k, pass) && k.Far != nil && k.Left.Accept != "" {
 		session.StillServesAt(p.far, k.Left.Service, k.Left.Accept)
 	}
 	if p.far == nil && p.state != stateQueued {

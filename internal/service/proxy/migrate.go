@@ -49,39 +49,39 @@ func (p *pair) moveTo(s *Service) bool {
 	}
 	changesState := p.s.State != s.State
 	p.s = s
-	switch f := p.failover; {
+	switch f := p.handover; {
 	case f == nil:
 	case s.o.Handover != mode.NoHandover:
 		if f.listed && changesState {
 			p.listForSweep()
 		}
 	case f.moved && !p.isConnected(): // no backend would get its resume token
-		p.turnAway(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
+		p.reject(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
 		return false
 	default:
 		f.Truncate()
-		p.failover = nil
+		p.handover = nil
 		p.lease.AllowDown()
 	}
 	switch {
 	case !p.updateHead(p.near):
-		p.turnAway(wsproto.CodePolicyViolation, http.StatusForbidden)
-	case p.asks() && !s.CanAsk():
-		p.turnAway(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
+		p.reject(wsproto.CodePolicyViolation, http.StatusForbidden)
+	case p.awaitsResponse() && !s.CanForwardHandshake():
+		p.reject(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
 	default:
 		return true
 	}
 	return false
 }
 
-// turnAway ends a client that its new service cannot serve: with status during its handshake, and with code afterwards.
-func (p *pair) turnAway(code wsproto.Code, status int) {
+// reject ends a client that its new service cannot serve: with status during its handshake, and with code afterwards.
+func (p *pair) reject(code wsproto.Code, status int) {
 	if p.far == nil {
 		p.state = stateIdle
 		p.release()
 	}
-	if p.asks() {
-		p.answerLater(&session.Answer{Status: status})
+	if p.awaitsResponse() {
+		p.respondLater(&session.HandshakeResponse{Status: status})
 		return
 	}
 	p.end(code, "")
@@ -97,8 +97,8 @@ func (p *pair) updateHead(ch session.Channel) bool {
 		client := netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
 		if ch != nil {
 			client = ch.RemoteAddr()
-		} else if p.asks() {
-			client = p.question.client
+		} else if p.awaitsResponse() {
+			client = p.handshake.client
 		}
 		user, _ := session.LoginOf(ch)
 		head := p.s.o.Head(client, &session.Request{Principal: user})

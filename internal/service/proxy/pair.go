@@ -12,32 +12,32 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pair is one client with its back-end connection, and the receiver of
+// A pair is one client with its backend connection, and the receiver of
 // both. It belongs to the loop of both.
 type pair struct {
 	s          *Service
 	w          *session.Worker
 	near       session.Channel // the client; nil once it ended
-	far        session.Dialed  // the back end; nil before and after
+	far        session.Dialed  // the backend; nil before and after
 	early      *buffers.Buffer // what the client sent before far was connected
 	protocol   string
-	head       *[]byte   // see [Options.Head]; nil without, as most are
-	question   *question // for a client whose request is passed on, until the back end has agreed; else nil
-	failover   *failover // nil without kz:handover
+	head       *[]byte    // see [Options.Head]; nil without, as most are
+	handshake  *handshake // for a client whose request is passed on, until the backend has accepted it; else nil
+	handover   *handover  // nil without kz:handover
 	lease      upstream.Lease
 	began      time.Duration // when the dial began, or was done, by [clock]
-	bye        *ending       // near ended while early waits
+	closeFrame *ending       // near ended while early waits
 	state      backendState
 	vendor     bool // near is KAAZING Gateway's client
-	sawData    bool // a side has said something to the other
+	sawData    bool // either side has sent data
 	nearPaused bool // near is paused
 	farPaused  bool // far is paused
 	closing    bool // near was told to end
-	deflate    bool // near compresses, so the back end is offered that too
-	sawEOF     bool // near has said all it will, and waits for the answer
+	deflate    bool // near compresses, so the backend is offered that too
+	sawEOF     bool // near has half-closed, and waits for the response
 }
 
-// Connected implements [session.Connecter] for the back end.
+// Connected implements [session.Connecter] for the backend.
 func (p *pair) Connected(session.Channel) {
 	if p.state == stateRedialing {
 		p.far.Abort()
@@ -47,17 +47,17 @@ func (p *pair) Connected(session.Channel) {
 	now := clock()
 	p.lease.Connected(now - p.began)
 	p.state, p.began = stateConnected, now
-	if p.failover != nil {
-		p.failover.onConnected(p.s)
+	if p.handover != nil {
+		p.handover.onConnected(p.s)
 	}
 	p.far.SetHighWater(p.s.o.MaxPending)
-	if p.asks() {
-		if !p.answered() {
+	if p.awaitsResponse() {
+		if !p.respond() {
 			p.far.Abort()
 		}
 		return
 	}
-	p.question = nil
+	p.handshake = nil
 	if p.near != nil {
 		session.Serves(p.far, p.near)
 		session.PassDeflated(p.near, p.far)
@@ -65,8 +65,8 @@ func (p *pair) Connected(session.Channel) {
 	if p.early != nil {
 		p.forwardEarly()
 	}
-	if p.bye != nil {
-		p.far.Close(p.bye.code, p.bye.reason)
+	if p.closeFrame != nil {
+		p.far.Close(p.closeFrame.code, p.closeFrame.reason)
 		return
 	}
 	if p.near == nil {
@@ -85,7 +85,7 @@ func (p *pair) Connected(session.Channel) {
 	}
 }
 
-// adopt makes a prepared connection the back end. What it has already sent goes
+// adopt makes a prepared connection the backend. What it has already sent goes
 // to the client first.
 func (p *pair) adopt(r *spare) {
 	p.far, p.state, p.lease = r.ch, stateConnected, r.lease
@@ -111,8 +111,8 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	if p.near == nil || !p.isConnected() { // an aborted backend still delivers the rest of its read
 		return
 	}
-	if p.failover != nil {
-		p.failover.midMessage = !f.Last()
+	if p.handover != nil {
+		p.handover.midMessage = !f.Last()
 	}
 	p.near.SendFrame(f)
 	p.pauseFarIfOver()
@@ -130,10 +130,10 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 		return
 	}
 	if !p.isConnected() {
-		p.keep(f)
+		p.bufferEarly(f)
 		return
 	}
-	if p.failover != nil {
+	if p.handover != nil {
 		p.recordForReplay(f)
 	}
 	session.Forward(p.far, f)
@@ -147,19 +147,19 @@ func (p *pair) pauseNearIfOver() {
 	}
 }
 
-// maxEarly bounds what is held for a back end that is not connected: the
+// maxEarly bounds what is held for a backend that is not connected: the
 // messages of one read, which may have grown by decompression. One whole message of
 // the largest size comes on top, since it may have been gathered over many reads.
 const maxEarly = 1 << 20
 
-// keep holds what comes before the back end is connected. Reading stops at once, so this is at most one read. A client
+// bufferEarly holds what comes before the backend is connected. Reading stops at once, so this is at most one read. A client
 // that has a handover is read from for longer: its pings are answered while it waits.
-func (p *pair) keep(f *wsproto.Frame) {
+func (p *pair) bufferEarly(f *wsproto.Frame) {
 	if p.early == nil {
 		p.early = buffers.Get(0)
 	}
 	most := maxEarly + p.s.o.MaxMessage
-	if p.failover != nil {
+	if p.handover != nil {
 		most += max(2*p.s.o.Memory, p.s.o.MaxPending) // the replay, or what is read before the pause
 	}
 	if len(p.early.B)+len(f.Data) > most {
@@ -168,13 +168,13 @@ func (p *pair) keep(f *wsproto.Frame) {
 		return
 	}
 	p.early = replay.AppendRecord(p.early, f)
-	if !p.nearPaused && (p.failover == nil || len(p.early.B) > p.s.o.MaxPending) {
+	if !p.nearPaused && (p.handover == nil || len(p.early.B) > p.s.o.MaxPending) {
 		p.nearPaused = true
 		p.near.Pause()
 	}
 	if p.far == nil && p.state != stateQueued {
-		if p.failover != nil { // a deferred client has not been waiting until now
-			p.failover.waitingSince = clock()
+		if p.handover != nil { // a deferred client has not been waiting until now
+			p.handover.waitingSince = clock()
 		}
 		p.dial()
 	}
@@ -182,7 +182,7 @@ func (p *pair) keep(f *wsproto.Frame) {
 
 func (p *pair) forwardEarly() {
 	replay.Records(p.early.B).Each(func(f *wsproto.Frame) {
-		if p.failover != nil {
+		if p.handover != nil {
 			p.recordForReplay(f)
 		}
 		p.far.SendFrame(f)
@@ -221,7 +221,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	}
 	cause := p.far.Cause()
 	p.far = nil
-	if p.isConnected() && p.tryFailover(code, reason, cause) {
+	if p.isConnected() && p.tryHandover(code, reason, cause) {
 		return
 	}
 	if p.isConnected() {
@@ -232,9 +232,9 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 		session.BackendEnded(p.near, nil)
 		p.end(closeCode(code), string(reason))
 	case p.isConnected():
-		p.lost(cause, true)
-	case p.asks() && p.question.answer != nil:
-		p.refused()
+		p.onBackendLost(cause, true)
+	case p.awaitsResponse() && p.handshake.response != nil:
+		p.onRejected()
 	case p.isFailedHandshake(ch):
 		p.onFailedHandshake(causeOf(ch))
 	default:
@@ -248,36 +248,36 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 // release lets go of what is kept for a pair that is over.
 func (p *pair) release() {
 	p.lease.Release()
-	if p.failover != nil {
-		p.failover.Truncate()
+	if p.handover != nil {
+		p.handover.Truncate()
 	}
 	p.s.forget(p)
 }
 
-// nearClosed closes the back end's side. What the client sent before the back
+// nearClosed closes the backend's side. What the client sent before the back
 // end was connected is still delivered (protocol.md §8.5): the connect
-// goes on, and the back end is closed afterwards, with the client's code and
+// goes on, and the backend is closed afterwards, with the client's code and
 // reason.
 func (p *pair) nearClosed(code wsproto.Code, reason []byte) {
-	bye := ending{codeForBackend(code), string(reason)}
+	closeFrame := ending{codeForBackend(code), string(reason)}
 	switch {
 	case p.far == nil && (p.state != stateQueued || p.early == nil):
 		p.release()
 	case p.isConnected():
 		p.s.remember(p)
-		if p.failover != nil { // the back end may go without having taken all
-			p.bye = &ending{bye.code, bye.reason}
+		if p.handover != nil { // the backend may go without having taken all
+			p.closeFrame = &ending{closeFrame.code, closeFrame.reason}
 		}
-		p.far.Close(bye.code, bye.reason)
-	case p.early != nil: // the next back end gets it
+		p.far.Close(closeFrame.code, closeFrame.reason)
+	case p.early != nil: // the next backend gets it
 		p.s.remember(p)
-		p.bye = &ending{bye.code, bye.reason}
+		p.closeFrame = &ending{closeFrame.code, closeFrame.reason}
 	default:
 		p.far.Abort()
 	}
 }
 
-// end closes the client and drops what it sent that no back end has taken.
+// end closes the client and drops what it sent that no backend has taken.
 func (p *pair) end(code wsproto.Code, reason string) {
 	p.DropHeld()
 	if p.near != nil {

@@ -15,25 +15,25 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Target is one back end.
+// A Target is one backend.
 type Target struct {
-	// Addrs gives the addresses of the back end now. It is called on event
+	// Addrs gives the addresses of the backend now. It is called on event
 	// loops and must not block; nil means that the name is not known (yet).
 	Addrs func() []netip.AddrPort
 	URI   string // as the configuration has it, for the log
-	// WebSocket is how to speak to the back end; nil is a raw stream, over TLS
+	// WebSocket is how to speak to the backend; nil is a raw stream, over TLS
 	// unless that is nil too.
 	WebSocket *session.Dialing
 	TLS       session.TLS
 	// Reversed says that the way there is a tunnel, which tells the other end who the client is.
 	Reversed bool
-	// Datagrams opens what leads to a back end that speaks udp; nil for others.
+	// Datagrams opens what leads to a backend that speaks udp; nil for others.
 	Datagrams func(w *session.Worker, addr netip.AddrPort, open func(session.Transport) session.Handler)
 	// Dial connects for an owner that blocks, such as an HTTP request, and goes on, for example by a TLS
-	// handshake, until the back end works.
+	// handshake, until the backend works.
 	Dial  func(ctx context.Context, addr netip.AddrPort) (net.Conn, error)
 	Probe upstream.ProbeFunc
-	// HTTP is the URL that a back end which speaks HTTP is asked for; nil for others. Only HTTP
+	// HTTP is the URL that a backend which speaks HTTP is asked for; nil for others. Only HTTP
 	// requests reach it. At most Redirects of its redirects are followed for each; Elsewhere
 	// connects to where they lead, over TLS when secure.
 	HTTP      *url.URL
@@ -57,18 +57,18 @@ type Options struct {
 	Head func(client netip.AddrPort, o *session.Request) []byte
 	// RequestHead is Head for the HTTP request with that context. Target.Dial sends it by itself.
 	RequestHead func(context.Context) []byte
-	// Forwarding is for back ends that speak WebSocket.
+	// Forwarding is for backends that speak WebSocket.
 	Forwarding Forwarding
-	// Request changes the headers of each handshake with such a back end; nil changes none.
+	// Request changes the headers of each handshake with such a backend; nil changes none.
 	Request  *headers.Edit
 	Strategy mode.Strategy
 	Prepared int // connections held ready, of all loops together; for Prepared
 	Outage   mode.Outage
-	Handover mode.Handover // for back ends that speak WebSocket
+	Handover mode.Handover // for backends that speak WebSocket
 	Memory   int           // bytes of its latest messages that are kept for each client, for a handover
-	Wait     time.Duration // how long a client waits for a back end that takes nobody now
+	Wait     time.Duration // how long a client waits for a backend that takes nobody now
 	Logger   *slog.Logger  // nil discards
-	// Upstream says how a client's back end is chosen.
+	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
 	// Site, if set, has the pool, whose backends are the Targets. Its limits and header rules apply too, unless Separate is set.
 	Site     Site
@@ -93,12 +93,12 @@ func New(o Options) *Service {
 	}
 	s.upstreams = s.openPool()
 	if s.active.CompareAndSwap(nil, s) {
-		s.failovers.setLogger(o.Logger)
+		s.handovers.setLogger(o.Logger)
 	}
 	return s
 }
 
-// Start begins to look after the back ends, and fills the pools of prepared connections.
+// Start begins to look after the backends, and fills the pools of prepared connections.
 func (s *Service) Start() {
 	if s.o.Strategy == mode.Prepared && s.o.Workers != nil {
 		for _, w := range s.o.Workers() {
@@ -124,14 +124,14 @@ func (s *Service) Stop() {
 			w.Loop.Post(func() { s.empty(w) })
 		}
 	}
-	s.failovers.stop()
+	s.handovers.stop()
 }
 
 // Pool returns the pool of the backends. Safe for any goroutine.
 func (s *Service) Pool() *upstream.Pool { return s.upstreams }
 
-// Failovers returns the statistics of the clients that change their backend. Safe for any goroutine.
-func (s *Service) Failovers() *FailoverStats { return &s.failovers }
+// Handovers returns the statistics of the clients that change their backend. Safe for any goroutine.
+func (s *Service) Handovers() *HandoverStats { return &s.handovers }
 
 // Waiting is the number of prepared connections that wait for a client, if the service has
 // such. Safe for any goroutine.
@@ -147,7 +147,7 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 	}
 	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
 	if q := s.clientRequestOf(ch.RemoteAddr(), o); q != nil {
-		p.question = &question{clientRequest: q}
+		p.handshake = &handshake{clientRequest: q}
 	}
 	p.init(ch.RemoteAddr(), o)
 	ch.SetHighWater(s.o.MaxPending)

@@ -59,15 +59,15 @@ func (b *replayBuffer) reset() {
 
 // recordForReplay adds f to the client's replay buffer, and has the loop sweep that from now on.
 func (p *pair) recordForReplay(f *wsproto.Frame) {
-	p.failover.add(f, p.s.o.Memory)
-	if p.failover.listed {
+	p.handover.add(f, p.s.o.Memory)
+	if p.handover.listed {
 		return
 	}
 	p.listForSweep()
 }
 
 func (p *pair) listForSweep() {
-	p.failover.listed = true
+	p.handover.listed = true
 	q := &p.s.pools[p.w.Index]
 	q.replaying = append(q.replaying, p)
 	if len(q.replaying) == 1 {
@@ -80,11 +80,11 @@ func (p *pair) listForSweep() {
 func (s *State) sweep(w *session.Worker) {
 	q := &s.pools[w.Index]
 	q.replaying = slices.DeleteFunc(q.replaying, func(p *pair) bool {
-		if p.s.State != s || p.failover == nil { // a reload has moved it, or has switched handovers off
+		if p.s.State != s || p.handover == nil { // a reload has moved it, or has switched handovers off
 			return true
 		}
-		p.failover.listed = p.failover.sweep()
-		return !p.failover.listed
+		p.handover.listed = p.handover.sweep()
+		return !p.handover.listed
 	})
 	if len(q.replaying) == 0 {
 		q.replaying = nil

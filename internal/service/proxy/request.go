@@ -18,9 +18,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// ServeHTTP is a conversation that a plain HTTP request carries: its body goes to the back end, and
-// what that says is the body of the answer, until the back end ends it. A back end that speaks HTTP
-// is sent a request of its own with that body, and nothing else of the client's.
+// ServeHTTP sends the request body to the backend, and what the backend sends as the response body. An HTTP backend gets
+// a new request with that body, and nothing else of the client's.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	client, _ := httpadapter.ClientOf(r.Context())
 	s.serveDuplex(w, r, client.User, httpadapter.HalfClosed(r.Context()))
@@ -41,7 +40,7 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 	if slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.HTTP != nil }) {
 		go body.cancelIfGone(ctx, cancel, halfClosed)
 	}
-	lease, c, err := s.reach(r, user)
+	lease, c, err := s.acquireConn(r, user)
 	httpadapter.BeginForwarding(ctx)
 	if err != nil {
 		httpadapter.LogBackend(ctx, upstream.Unserved(err))
@@ -58,11 +57,11 @@ func (s *Service) serveDuplex(w http.ResponseWriter, r *http.Request, user strin
 		response := new(download)
 		response.startWaiting()
 		go response.cancelIfIdle(ctx, cancel, halfClosed)
-		s.ask(flushing{w, control}, r, body, response, c, lease.Endpoint())
+		s.roundTrip(flushWriter{w, control}, r, body, response, c, lease.Endpoint())
 		return
 	}
 	w.Header()["Content-Type"] = nil // nobody knows it
-	abortIf(r.Context(), (&tcpExchange{backend: c}).run(ctx, flushing{w, control}, body, halfClosed))
+	abortIf(r.Context(), (&tcpExchange{backend: c}).run(ctx, flushWriter{w, control}, body, halfClosed))
 }
 
 // abortIf ends a response whose body has failed in such a way that the client can tell.
@@ -73,8 +72,8 @@ func abortIf(ctx context.Context, err error) {
 	}
 }
 
-// reach connects the back end that a client gets. Without an error, the caller must release the lease.
-func (s *Service) reach(r *http.Request, user string) (upstream.Lease, net.Conn, error) {
+// acquireConn connects the backend that a client gets. Without an error, the caller must release the lease.
+func (s *Service) acquireConn(r *http.Request, user string) (upstream.Lease, net.Conn, error) {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
 	lease := s.upstreams.NewLease(s.requestOf(client.Addr(), &session.Request{Fields: fieldsOf(r.Header), Query: []byte(r.URL.RawQuery), Principal: user}))
@@ -89,7 +88,7 @@ func (s *Service) reach(r *http.Request, user string) (upstream.Lease, net.Conn,
 	}
 }
 
-// fieldsOf are header lines, of which the choice of a back end reads one.
+// fieldsOf are header fields, of which the choice of a backend reads one.
 func fieldsOf(h http.Header) (list []http1.Field) {
 	for name, values := range h {
 		for _, v := range values {
@@ -150,8 +149,8 @@ func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn
 	return leasedConn{c, sync.OnceFunc(lease.Release)}, nil
 }
 
-// ask has a back end that speaks HTTP answer: by c, and then wherever it redirects us.
-func (s *Service) ask(w flushing, r *http.Request, body *upload, response *download, c net.Conn, e *upstream.Endpoint) {
+// roundTrip sends the request to an HTTP backend on c, follows its redirects, and copies the response to w.
+func (s *Service) roundTrip(w flushWriter, r *http.Request, body *upload, response *download, c net.Conn, e *upstream.Endpoint) {
 	t := &s.o.Targets[e.Backend.Index]
 	q := (&http.Request{Method: http.MethodGet, URL: t.HTTP, Header: http.Header{"User-Agent": {http1.Agent}}}).WithContext(r.Context())
 	client, _ := httpadapter.ClientOf(r.Context())
@@ -183,7 +182,7 @@ func (s *Service) ask(w flushing, r *http.Request, body *upload, response *downl
 
 var errSwitched = errors.New("the backend switched to a protocol that was not requested")
 
-// client asks a target, and begins with the connection c.
+// client returns an HTTP client for e, whose first connection is c.
 func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
 	t := &s.o.Targets[e.Backend.Index]
 	dial := func(secure bool) func(context.Context, string, string) (net.Conn, error) {
@@ -204,19 +203,19 @@ func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
 			if len(via) > t.Redirects {
 				return http.ErrUseLastResponse
 			}
-			q.Header.Del("Referer") // the back end's address is nobody's business
+			q.Header.Del("Referer") // the backend's address must not leak
 			return nil
 		},
 	}
 }
 
-// flushing sends each piece of an answer at once.
-type flushing struct {
+// flushWriter sends each piece of a response at once.
+type flushWriter struct {
 	http.ResponseWriter
 	control *http.ResponseController
 }
 
-func (f flushing) Write(p []byte) (int, error) {
+func (f flushWriter) Write(p []byte) (int, error) {
 	n, err := f.ResponseWriter.Write(p)
 	if err == nil {
 		err = f.control.Flush()

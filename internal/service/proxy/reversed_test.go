@@ -59,12 +59,12 @@ func TestTunnelIsToldTheClient(t *testing.T) {
 	}
 }
 
-// So it is while the client waits for the back end's answer, and has no conversation yet.
+// So it is while the client waits for the backend's answer, and has no conversation yet.
 func TestTunnelIsToldWhoAsks(t *testing.T) {
 	r, l := tunnelRig(t, Options{Forwarding: Forwarding{Client: true}, Targets: []Target{
 		{Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: "office", Target: "/"}, Reversed: true},
 	}})
-	r.s.Ask(r.w, &session.Request{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(*session.Answer) {})
+	r.s.ForwardHandshake(r.w, &session.Request{Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(*session.HandshakeResponse) {})
 	if !slices.Equal(l.told, []string{"192.0.2.1:5"}) {
 		t.Errorf("told %q", l.told)
 	}

@@ -79,7 +79,7 @@ func (s *Service) siteFields(r *session.Request) []http1.Field {
 // isFailedHandshake reports whether a site's backend has accepted the connection ch of a new client, and then dropped it
 // or responded with a gateway error. A client can provoke both, so neither may take the endpoint from the site's requests.
 func (p *pair) isFailedHandshake(ch session.Channel) bool {
-	if ws, ok := ch.(*session.WebSocket); !ok || p.s.ownsPool() || !p.asks() || !ws.WasReached() {
+	if ws, ok := ch.(*session.WebSocket); !ok || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() {
 		return false
 	}
 	rejected, ok := errors.AsType[*wsproto.DisagreedError](causeOf(ch))
@@ -93,14 +93,14 @@ const handshakeRetry = time.Second
 // client keeps trying until its wait is over.
 func (p *pair) onFailedHandshake(err error) {
 	p.lease.Skip(err)
-	if p.failover == nil {
+	if p.handover == nil {
 		if !p.lease.IsSticky() && !errors.Is(err, os.ErrDeadlineExceeded) {
 			err = p.lease.Acquire()
 		}
 		p.onAcquired(err)
 		return
 	}
-	switch left := p.failover.waitingSince + p.s.o.Wait - clock(); {
+	switch left := p.handover.waitingSince + p.s.o.Wait - clock(); {
 	case left <= 0:
 		p.onAcquired(err)
 	case p.lease.Acquire() == nil:

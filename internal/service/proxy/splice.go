@@ -9,7 +9,7 @@ func (p *pair) Destination(from *session.Stream) *session.Stream {
 	near, nearOK := p.near.(*session.Stream)
 	far, farOK := p.far.(*session.Stream)
 	switch {
-	case !nearOK || !farOK || !p.isConnected() || p.closing || p.failover != nil:
+	case !nearOK || !farOK || !p.isConnected() || p.closing || p.handover != nil:
 		return nil
 	case from == near:
 		return far

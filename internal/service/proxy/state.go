@@ -12,7 +12,7 @@ import (
 type State struct {
 	active    atomic.Pointer[Service]
 	upstream  *upstream.State
-	failovers FailoverStats
+	handovers HandoverStats
 	pools     []pool       // by worker index; each touched on its loop only
 	prepared  atomic.Int64 // connections that wait for a client
 }
@@ -25,7 +25,7 @@ func NewState(loops int) *State {
 // Activate has s take the place of the service that has used its [State] so far. The loops are parked meanwhile.
 func (s *Service) Activate() {
 	s.active.Store(s)
-	s.failovers.setLogger(s.o.Logger)
+	s.handovers.setLogger(s.o.Logger)
 	if s.ownsPool() {
 		s.upstreams.Activate()
 	}

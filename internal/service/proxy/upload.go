@@ -14,9 +14,9 @@ const (
 	// promptTime is how soon after its request a client of an HTTP backend may end its direction and still wait for the
 	// response. One that does so later has gone: the two look alike.
 	promptTime = 250 * time.Millisecond
-	// responseIdle is how long a backend may stay silent after its client has ended its direction, or take for
+	// responseIdleTimeout is how long a backend may stay silent after its client has ended its direction, or take for
 	// one piece of the request body after it has ended its own.
-	responseIdle = 90 * time.Second
+	responseIdleTimeout = 90 * time.Second
 	// uploadPause is how long a request body may pause once the backend has ended its direction. The client may be
 	// waiting for the end of the response.
 	uploadPause = time.Second
@@ -74,7 +74,7 @@ func (u *upload) await(done <-chan struct{}) {
 			return
 		case <-time.After(uploadPause / 4):
 		}
-		if reading, idle := u.reading.Load(), u.idle(); idle > responseIdle || reading && idle > uploadPause {
+		if reading, idle := u.reading.Load(), u.idle(); idle > responseIdleTimeout || reading && idle > uploadPause {
 			return
 		}
 	}
@@ -113,7 +113,7 @@ func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <
 	case <-ctx.Done():
 		return
 	}
-	for left := responseIdle; left > 0; left = responseIdle - d.idle() {
+	for left := responseIdleTimeout; left > 0; left = responseIdleTimeout - d.idle() {
 		select {
 		case <-time.After(left):
 		case <-ctx.Done():
@@ -148,7 +148,7 @@ func (x *tcpExchange) send(ctx context.Context, body io.Reader, uploaded chan<- 
 	select {
 	case <-halfClosed:
 		x.halfClosed.Store(true)
-		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdle))
+		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdleTimeout))
 		if c, ok := x.backend.(interface{ CloseWrite() error }); ok {
 			_ = c.CloseWrite()
 		}
@@ -159,7 +159,7 @@ func (x *tcpExchange) send(ctx context.Context, body io.Reader, uploaded chan<- 
 // Read reads from the backend. Its silence is limited once the client has ended its direction, as the client may be gone.
 func (x *tcpExchange) Read(p []byte) (int, error) {
 	if x.halfClosed.Load() {
-		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdle))
+		_ = x.backend.SetReadDeadline(time.Now().Add(responseIdleTimeout))
 	}
 	return x.backend.Read(p)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// One client waits for a silent back end. Those after him begin with the next one, until it is found to work again.
+// One client waits for a silent backend. Those after him begin with the next one, until it is found to work again.
 func TestSilentBackEndIsTriedLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{Targets: []Target{{Addrs: addrs("127.0.0.1:1")}, {Addrs: addrs("127.0.0.1:2")}, {Addrs: addrs("127.0.0.1:3")}}})
@@ -69,7 +69,7 @@ func TestPreparedByNextAddress(t *testing.T) {
 	}
 }
 
-// A plain HTTP request gets to the second back end, however long the first one is silent.
+// A plain HTTP request gets to the second backend, however long the first one is silent.
 func TestRequestBesideSilentBackEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
@@ -83,7 +83,7 @@ func TestRequestBesideSilentBackEnd(t *testing.T) {
 		r := newRig(t, Options{Targets: []Target{silent, works}})
 		for _, want := range []time.Duration{2 * session.DialTimeout, 0} {
 			began := time.Now()
-			if at, c, err := r.s.reach(httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), ""); c != near || err != nil || at.Backend().Index != 1 || time.Since(began) != want {
+			if at, c, err := r.s.acquireConn(httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), ""); c != near || err != nil || at.Backend().Index != 1 || time.Since(began) != want {
 				t.Errorf("%v: %v after %v, want %v", at.Endpoint(), err, time.Since(began), want)
 			}
 		}

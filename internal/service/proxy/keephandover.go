@@ -8,15 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A FailoverSnapshot is a [failover] across a reload. Its field names are part of the saved state.
-type FailoverSnapshot struct {
+// A HandoverSnapshot is a [handover] across a reload. Its field names are part of the saved state.
+type HandoverSnapshot struct {
 	Request *KeptRequest // nil for a handshake of our own
 	Token   []byte
 	NoToken bool
 	Travels bool // the client is between two backends
 	Moved   bool
 	Hops    uint8
-	Answer  bool          // failover.midMessage
+	Answer  bool          // handover.midMessage
 	Since   time.Duration // how long ago it began to wait, or got its backend
 
 	Sent, From   uint64 // see replay.Snapshot: Count and First
@@ -24,13 +24,13 @@ type FailoverSnapshot struct {
 	Open, Partly bool // InMessage and Truncated
 }
 
-// noConnection stands for the backend of a client that is between two. A release without failover would dial without
+// noConnection stands for the backend of a client that is between two. A release without handover would dial without
 // the token; this makes it close the client with 1012 instead.
 var noConnection = &session.KeptWebSocket{Transport: -1}
 
-func (f *failover) snapshot(p *pair) *FailoverSnapshot {
+func (f *handover) snapshot(p *pair) *HandoverSnapshot {
 	held := f.Snapshot()
-	k := &FailoverSnapshot{
+	k := &HandoverSnapshot{
 		Token: f.token, NoToken: f.token == nil, Travels: f.moved && !p.isConnected(), Moved: f.moved, Hops: f.hops, Answer: f.midMessage,
 		Since: clock() - f.waitingSince, Sent: held.Count, From: held.First, Records: held.Records, Open: held.InMessage, Partly: held.Truncated,
 	}
@@ -38,15 +38,15 @@ func (f *failover) snapshot(p *pair) *FailoverSnapshot {
 		k.Since = clock() - f.connectedAt
 	}
 	if f.request != nil {
-		k.Request = f.request.keep()
+		k.Request = f.request.snapshot()
 	}
 	return k
 }
 
-func (k *FailoverSnapshot) restore(s *Service) *failover {
+func (k *HandoverSnapshot) restore(s *Service) *handover {
 	since := clock() - k.Since
 	held := replay.Snapshot{First: k.From, Count: k.Sent, Records: k.Records, InMessage: k.Open, Truncated: k.Partly}
-	f := &failover{
+	f := &handover{
 		token: k.Token, moved: k.Moved, hops: k.Hops, midMessage: k.Answer, waitingSince: since, connectedAt: since,
 		replayBuffer: replayBuffer{Buffer: held.Restore()},
 	}
@@ -59,7 +59,7 @@ func (k *FailoverSnapshot) restore(s *Service) *failover {
 	return f
 }
 
-func (q *clientRequest) keep() *KeptRequest {
+func (q *clientRequest) snapshot() *KeptRequest {
 	k := &KeptRequest{Host: q.host, Below: q.below, Query: q.query, Fields: q.fields, Addr: q.addr, Accept: q.accept}
 	if q.login != nil {
 		k.User, k.Roles = q.login.User, q.login.Roles
@@ -75,19 +75,19 @@ func (q *KeptRequest) clientRequest() *clientRequest {
 	return r
 }
 
-// A FailoverStatsSnapshot is [FailoverStats] across a reload. Its field names are part of the saved state.
-type FailoverStatsSnapshot struct {
-	Moved, TimedOut, TooMuch, InCircles uint64 // by FailoverResult
+// A HandoverStatsSnapshot is [HandoverStats] across a reload. Its field names are part of the saved state.
+type HandoverStatsSnapshot struct {
+	Moved, TimedOut, TooMuch, InCircles uint64 // by HandoverResult
 	Again                               uint64 // replayed messages
 	Gaps                                []byte // from delay.Histogram.Keep
 }
 
-func (s *FailoverStats) snapshot() *FailoverStatsSnapshot {
+func (s *HandoverStats) snapshot() *HandoverStatsSnapshot {
 	t := s.Totals()
-	return &FailoverStatsSnapshot{t.Results[moved], t.Results[timedOut], t.Results[notReplayable], t.Results[tooManyHops], t.Replayed, s.gaps.Keep()}
+	return &HandoverStatsSnapshot{t.Results[moved], t.Results[timedOut], t.Results[notReplayable], t.Results[tooManyHops], t.Replayed, s.gaps.Keep()}
 }
 
-func (s *FailoverStats) restore(k *FailoverStatsSnapshot) {
+func (s *HandoverStats) restore(k *HandoverStatsSnapshot) {
 	for i, n := range [numResults]uint64{k.Moved, k.TimedOut, k.TooMuch, k.InCircles} {
 		s.results[i].Add(n)
 	}

@@ -23,8 +23,8 @@ const (
 	hopTime = time.Second
 )
 
-// A failover is the state that a client carries from one backend to the next. Times are those of [clock].
-type failover struct {
+// A handover is the state that a client carries from one backend to the next. Times are those of [clock].
+type handover struct {
 	request *clientRequest // the handshake for every backend; nil for one of our own
 	token   []byte         // for the next backend; nil if none was given
 	replayBuffer
@@ -36,7 +36,7 @@ type failover struct {
 	unauthorized bool // the next backend has rejected its credentials
 }
 
-// A closeInfo is what the end of a backend connection says about a failover.
+// A closeInfo is what the end of a backend connection says about a handover.
 type closeInfo struct {
 	graceful  bool // the backend has closed with 1012 or 1001
 	hasCount  bool
@@ -60,7 +60,7 @@ func parseCloseInfo(code wsproto.Code, reason []byte, cause error) closeInfo {
 	return info
 }
 
-// covers reports whether the mode calls for a failover after such an end.
+// covers reports whether the mode calls for a handover after such an end.
 func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, cause error) bool {
 	switch {
 	case code == wsproto.CodeServiceRestart && info.graceful:
@@ -72,16 +72,16 @@ func covers(h mode.Handover, code wsproto.Code, info *closeInfo, hasToken bool, 
 	return info.graceful || cause != nil && !errors.As(cause, &protocolError)
 }
 
-// tryFailover queues the client, whose backend has ended, for the next one. It reports whether the client goes on.
-func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
-	f, s := p.failover, p.s
+// tryHandover queues the client, whose backend has ended, for the next one. It reports whether the client goes on.
+func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
+	f, s := p.handover, p.s
 	if f == nil || p.closing {
 		return false
 	}
 	info := parseCloseInfo(code, reason, cause)
 	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
 	// with the client's own code is its echo (RFC 6455 §5.5.1).
-	if p.near == nil && (p.bye == nil || code == p.bye.code || !info.hasCount) {
+	if p.near == nil && (p.closeFrame == nil || code == p.closeFrame.code || !info.hasCount) {
 		return false
 	}
 	if !covers(s.o.Handover, code, &info, f.token != nil, cause) {
@@ -108,11 +108,11 @@ func (p *pair) tryFailover(code wsproto.Code, reason []byte, cause error) bool {
 	case p.near == nil && replay == nil:
 		return false
 	case f.hops >= maxHops:
-		s.failovers.countClosed(tooManyHops)
+		s.handovers.countClosed(tooManyHops)
 	case f.midMessage && p.near != nil, !complete, !isHeaderValue(f.token):
-		s.failovers.countClosed(notReplayable)
+		s.handovers.countClosed(notReplayable)
 	default:
-		s.failovers.countBegun(p.lease.Backend().BackendState, replayed)
+		s.handovers.countBegun(p.lease.Backend().BackendState, replayed)
 		f.reset()
 		f.moved, f.waitingSince = true, now
 		p.early, p.sawData, p.farPaused = replay, false, false
@@ -142,29 +142,29 @@ func isHeaderValue(token []byte) bool {
 }
 
 // onConnected notes that the client has a backend.
-func (f *failover) onConnected(s *Service) {
+func (f *handover) onConnected(s *Service) {
 	f.connectedAt = clock()
 	if f.moved {
-		s.failovers.countMoved(f.connectedAt - f.waitingSince)
+		s.handovers.countMoved(f.connectedAt - f.waitingSince)
 	}
 }
 
 // addToken puts the resume token into the handshake with the next backend.
-func (f *failover) addToken(h *wsproto.Handshake) {
+func (f *handover) addToken(h *wsproto.Handshake) {
 	if f.moved && f.token != nil {
 		h.Headers = append(slices.Clip(h.Headers), http1.Field{Name: []byte(resumeHeader), Value: f.token})
 	}
 }
 
 // onAccepted saves the token of a handshake response.
-func (f *failover) onAccepted(r *http1.Response) {
+func (f *handover) onAccepted(r *http1.Response) {
 	if token, ok := r.Header(resumeHeader); ok {
 		f.token = bytes.Clone(token)
 	}
 }
 
 // onRejected notes whether a client that has had a backend must log in again.
-func (f *failover) onRejected(r *http1.Response) {
+func (f *handover) onRejected(r *http1.Response) {
 	f.unauthorized = f.moved && (r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden)
 }
 

@@ -10,11 +10,11 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// A FailoverResult is what has become of a client whose backend has ended.
-type FailoverResult uint8
+// A HandoverResult is what has become of a client whose backend has ended.
+type HandoverResult uint8
 
 const (
-	moved         FailoverResult = iota
+	moved         HandoverResult = iota
 	timedOut                     // no backend was available in time
 	notReplayable                // a message was half sent, or the replay buffer lacks some
 	tooManyHops                  // see maxHops
@@ -22,15 +22,15 @@ const (
 )
 
 // String returns the label of a result in metrics.
-func (r FailoverResult) String() string {
+func (r HandoverResult) String() string {
 	return [...]string{"moved", "timeout", "too-much", "hops"}[r]
 }
 
 // logKeys are the keys of the results in the log.
 var logKeys = [numResults]string{timedOut: "no_back_end", notReplayable: "half_done", tooManyHops: "in_circles"}
 
-// FailoverStats counts the failovers of a service, and logs them in batches. It is safe for any goroutine.
-type FailoverStats struct {
+// HandoverStats counts the handovers of a service, and logs them in batches. It is safe for any goroutine.
+type HandoverStats struct {
 	results  [numResults]atomic.Uint64
 	replayed atomic.Uint64 // messages
 	gaps     latency.Histogram
@@ -38,12 +38,12 @@ type FailoverStats struct {
 
 	mu    sync.Mutex // guards what follows
 	log   *slog.Logger
-	batch failoverBatch
+	batch handoverBatch
 	timer *time.Timer // logs the batch
 }
 
-// A failoverBatch is what has happened since the last log lines.
-type failoverBatch struct {
+// A handoverBatch is what has happened since the last log lines.
+type handoverBatch struct {
 	begun      map[*upstream.BackendState]int // by the backend that has ended
 	results    [numResults]int
 	replayed   uint64 // is carried over until a client has moved or was closed
@@ -53,15 +53,15 @@ type failoverBatch struct {
 // batchTime is how long a log line waits for more of the same.
 const batchTime = time.Second
 
-func (s *FailoverStats) setLogger(log *slog.Logger) {
+func (s *HandoverStats) setLogger(log *slog.Logger) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.log = log
 }
 
-func (s *FailoverStats) countBegun(from *upstream.BackendState, replayed uint64) {
+func (s *HandoverStats) countBegun(from *upstream.BackendState, replayed uint64) {
 	s.replayed.Add(replayed)
-	s.addToBatch(func(b *failoverBatch) {
+	s.addToBatch(func(b *handoverBatch) {
 		if b.begun == nil {
 			b.begun = make(map[*upstream.BackendState]int)
 		}
@@ -70,24 +70,24 @@ func (s *FailoverStats) countBegun(from *upstream.BackendState, replayed uint64)
 	})
 }
 
-func (s *FailoverStats) countMoved(gap time.Duration) {
+func (s *HandoverStats) countMoved(gap time.Duration) {
 	s.gaps.Add(gap)
 	s.results[moved].Add(1)
-	s.addToBatch(func(b *failoverBatch) {
+	s.addToBatch(func(b *handoverBatch) {
 		b.results[moved]++
 		b.longestGap = max(b.longestGap, gap)
 	})
 }
 
-func (s *FailoverStats) countClosed(why FailoverResult) {
+func (s *HandoverStats) countClosed(why HandoverResult) {
 	s.results[why].Add(1)
 	if why == tooManyHops {
 		s.lastLoop.Store(time.Now().UnixNano())
 	}
-	s.addToBatch(func(b *failoverBatch) { b.results[why]++ })
+	s.addToBatch(func(b *handoverBatch) { b.results[why]++ })
 }
 
-func (s *FailoverStats) addToBatch(add func(*failoverBatch)) {
+func (s *HandoverStats) addToBatch(add func(*handoverBatch)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	add(&s.batch)
@@ -96,7 +96,7 @@ func (s *FailoverStats) addToBatch(add func(*failoverBatch)) {
 	}
 }
 
-func (s *FailoverStats) logBatch() {
+func (s *HandoverStats) logBatch() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := &s.batch
@@ -116,11 +116,11 @@ func (s *FailoverStats) logBatch() {
 	}
 	attrs := []any{"moved", b.results[moved], "closed", closed, "longest", b.longestGap.Round(time.Millisecond).String(), "resent", b.replayed}
 	logf("clients handed over", append(attrs, causes...)...)
-	*b = failoverBatch{}
+	*b = handoverBatch{}
 }
 
 // stop ends the logging.
-func (s *FailoverStats) stop() {
+func (s *HandoverStats) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.timer != nil {
@@ -128,16 +128,16 @@ func (s *FailoverStats) stop() {
 	}
 }
 
-// FailoverTotals are the counters of [FailoverStats].
-type FailoverTotals struct {
+// HandoverTotals are the counters of [HandoverStats].
+type HandoverTotals struct {
 	Results  [numResults]uint64
 	Replayed uint64    // messages
 	LastLoop time.Time // when a client was last closed because one backend after another had dropped it; zero if never
 }
 
 // Totals returns the counters.
-func (s *FailoverStats) Totals() FailoverTotals {
-	t := FailoverTotals{Replayed: s.replayed.Load()}
+func (s *HandoverStats) Totals() HandoverTotals {
+	t := HandoverTotals{Replayed: s.replayed.Load()}
 	for i := range s.results {
 		t.Results[i] = s.results[i].Load()
 	}
@@ -148,4 +148,4 @@ func (s *FailoverStats) Totals() FailoverTotals {
 }
 
 // Gaps returns how long clients were without a backend, as [latency.Histogram.Read] does.
-func (s *FailoverStats) Gaps() (counts []uint64, sum float64) { return s.gaps.Read() }
+func (s *HandoverStats) Gaps() (counts []uint64, sum float64) { return s.gaps.Read() }

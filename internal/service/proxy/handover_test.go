@@ -21,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A crew are back ends that speak WebSocket, and what they have taken of one client together.
+// A crew are backends that speak WebSocket, and what they have taken of one client together.
 type crew struct {
 	*rig
 	o       Options
@@ -61,7 +61,7 @@ func newCrew(t *testing.T, n int, o Options) *crew {
 func (c *crew) reloads(client *client) {
 	old, sent := c.s, ""
 	if far := c.now(); far != nil {
-		sent = far.Text() // the back end has yet to read it
+		sent = far.Text() // the backend has yet to read it
 	}
 	next, p := c.rig.reload(c.o, client)
 	old.Stop()
@@ -73,7 +73,7 @@ func (c *crew) reloads(client *client) {
 	}
 }
 
-// pass lets time pass, and answers those who come to a back end.
+// pass lets time pass, and answers those who come to a backend.
 func (c *crew) pass(d time.Duration) {
 	for end := time.Now().Add(d); ; time.Sleep(10 * time.Millisecond) {
 		synctest.Wait()
@@ -104,7 +104,7 @@ func (c *crew) now() *looptest.Conn {
 	return c.l.Dials[len(c.l.Dials)-1]
 }
 
-// takes has the back end read so many messages of what it was sent, and gives the number that it has read.
+// takes has the backend read so many messages of what it was sent, and gives the number that it has read.
 func (c *crew) takes(far *looptest.Conn, most int) (n int) {
 	var d wsproto.Decoder
 	for p := slices.Clone(far.Out.Bytes()); len(p) > 0 && n < most; {
@@ -135,7 +135,7 @@ func leaves(far *looptest.Conn, code wsproto.Code, reason string) {
 	far.Handler.Closed(nil)
 }
 
-// Whatever a client says arrives once and in order, however often its back ends go and the gateway is reloaded.
+// Whatever a client says arrives once and in order, however often its backends go and the gateway is reloaded.
 func TestHandover(t *testing.T) {
 	for seed := range uint64(300) {
 		synctest.Test(t, func(t *testing.T) {
@@ -192,7 +192,7 @@ func TestHandover(t *testing.T) {
 	}
 }
 
-// A client that waits has its next back end soon after one listens again.
+// A client that waits has its next backend soon after one listens again.
 func TestClientsWaitForRestart(t *testing.T) {
 	for down := 100 * time.Millisecond; down < 20*time.Second; down += 1700 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
@@ -219,7 +219,7 @@ func TestClientsWaitForRestart(t *testing.T) {
 	}
 }
 
-// What a back end says when it leaves decides whether its client stays.
+// What a backend says when it leaves decides whether its client stays.
 func TestWhoSurvives(t *testing.T) {
 	lost := func(far *looptest.Conn) { far.Handler.EOF(); far.Handler.Closed(nil) }
 	closes := func(code wsproto.Code, reason string) func(*looptest.Conn) {
@@ -230,7 +230,7 @@ func TestWhoSurvives(t *testing.T) {
 		ends             func(*looptest.Conn)
 		resume, restarts bool
 		anyEnd           bool
-		token            string // that the next back end gets
+		token            string // that the next backend gets
 	}{
 		{"count and token", closes(1012, "#0 a b"), true, true, true, "a b"},
 		{"count", closes(1012, "#0"), true, true, true, ""},
@@ -260,7 +260,7 @@ func TestWhoSurvives(t *testing.T) {
 	}
 }
 
-// A back end that writes no reason gives its token before.
+// A backend that writes no reason gives its token before.
 func TestTokenOfHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newCrew(t, 2, Options{Handover: mode.OnResume})
@@ -275,7 +275,7 @@ func TestTokenOfHandshake(t *testing.T) {
 	})
 }
 
-// A client whose answer is half there cannot go on, nor one that all back ends send on, nor one that waits for too long.
+// A client whose answer is half there cannot go on, nor one that all backends send on, nor one that waits for too long.
 func TestWhoCannotGoOn(t *testing.T) {
 	start := func(t *testing.T) (*crew, *client) {
 		r := newCrew(t, 2, Options{Handover: mode.OnResume, Wait: 5 * time.Second})
@@ -283,7 +283,7 @@ func TestWhoCannotGoOn(t *testing.T) {
 		r.pass(2 * time.Second)
 		return r, c
 	}
-	for want, test := range map[FailoverResult]func(r *crew, c *client) wsproto.Code{
+	for want, test := range map[HandoverResult]func(r *crew, c *client) wsproto.Code{
 		notReplayable: func(r *crew, _ *client) wsproto.Code {
 			r.now().Says("\x01\x02ha")
 			leaves(r.now(), wsproto.CodeServiceRestart, "#0")
@@ -316,7 +316,7 @@ func TestWhoCannotGoOn(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, c := start(t)
 			code := test(r, c)
-			if got := r.s.Failovers().Totals().Results; len(c.closes) != 1 || c.closes[0] != code || got[want] != 1 {
+			if got := r.s.Handovers().Totals().Results; len(c.closes) != 1 || c.closes[0] != code || got[want] != 1 {
 				t.Errorf("%v: closed with %v, want %v; counted %v", want, c.closes, code, got)
 			}
 		})
@@ -331,12 +331,12 @@ func TestMessagesAreForgotten(t *testing.T) {
 		r.pass(time.Second)
 		c.text("hello")
 		p := c.recv.(*pair)
-		if p.failover.Cap() == 0 {
+		if p.handover.Cap() == 0 {
 			t.Fatal("it is not kept")
 		}
 		r.pass(3 * sweepInterval)
-		if p.failover.Cap() != 0 || p.failover.Count() != 1 {
-			t.Errorf("%d messages are still kept", p.failover.Count())
+		if p.handover.Cap() != 0 || p.handover.Count() != 1 {
+			t.Errorf("%d messages are still kept", p.handover.Count())
 		}
 	})
 }
@@ -360,7 +360,7 @@ func TestWaitLimitsRetries(t *testing.T) {
 		}
 		c.closedWith(t, wsproto.CodeTryAgainLater)
 		r.last(4)
-		if got := r.s.Failovers().Totals().Results; got[timedOut] != 1 {
+		if got := r.s.Handovers().Totals().Results; got[timedOut] != 1 {
 			t.Errorf("counted %v, want one timeout", got)
 		}
 	})
@@ -434,7 +434,7 @@ func TestFailedHandoverIsNotRetriedAfterReload(t *testing.T) {
 		r.reloads(c)
 		r.pass(20 * time.Millisecond)
 		c.closedWith(t, wsproto.CodeTryAgainLater)
-		if got := r.s.Failovers().Totals().Results; got[timedOut] != 1 {
+		if got := r.s.Handovers().Totals().Results; got[timedOut] != 1 {
 			t.Errorf("counted %v, want one timeout", got)
 		}
 	})
@@ -448,7 +448,7 @@ func TestReplayBufferIsSweptAfterReload(t *testing.T) {
 		r.pass(time.Second)
 		c.text("hello")
 		r.reloads(c)
-		f := c.recv.(*pair).failover
+		f := c.recv.(*pair).handover
 		if f.Cap() == 0 {
 			t.Fatal("the reload has lost the replay buffer")
 		}

@@ -15,7 +15,7 @@ import (
 // An asker is a client that waits for the answer of one of two back ends.
 type asker struct {
 	*rig
-	answer *session.Answer // nil until it has come
+	answer *session.HandshakeResponse // nil until it has come
 	leave  func()
 }
 
@@ -25,9 +25,9 @@ func asks(t *testing.T, forwards bool) *asker {
 	a := &asker{rig: newRig(t, Options{Forwarding: Forwarding{Client: forwards}, Targets: []Target{
 		{Addrs: addrs(backEnd), WebSocket: ws}, {Addrs: addrs("127.0.0.1:7000"), WebSocket: ws},
 	}})}
-	a.leave = a.s.Ask(a.w, &session.Request{
+	a.leave = a.s.ForwardHandshake(a.w, &session.Request{
 		Host: []byte("gw"), Query: []byte("id=7"), Protocols: []string{"a", "b"}, Fields: []http1.Field{{Name: []byte("Cookie"), Value: []byte("x=1")}},
-		Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(answer *session.Answer) { a.answer = answer })
+		Client: &looptest.Conn{Remote: netip.MustParseAddrPort("192.0.2.1:5")}}, func(answer *session.HandshakeResponse) { a.answer = answer })
 	return a
 }
 
@@ -140,7 +140,7 @@ func TestTarget(t *testing.T) {
 		}
 	}
 	for query, want := range map[string]string{".kl=Y": "", "a=.k&.kn=5&b": "a=.k&b", "x.k=1": "x.k=1", "": ""} {
-		if got := withoutOurs([]byte(query)); got != want {
+		if got := stripGatewayParams([]byte(query)); got != want {
 			t.Errorf("of %q goes on %q, want %q", query, got, want)
 		}
 	}

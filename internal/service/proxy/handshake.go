@@ -1,0 +1,232 @@
+package proxy
+
+import (
+	"bytes"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// A handshake is the state of a client's handshake with a backend, until one has accepted it.
+type handshake struct {
+	*clientRequest                                  // nil if the handshake has nothing of the client's
+	protocols      []string                         // offered to the backend; nil once the client has been told one
+	client         netip.AddrPort                   // who waits for the response
+	respond        func(*session.HandshakeResponse) // waits for the response; nil when the client has one already
+	since          time.Duration                    // by clock, when that wait began
+	response       *session.HandshakeResponse       // nil until it has arrived
+	backend        session.BackendUse               // for the access log
+
+	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // see Site.ResponseRewriter; nil without
+
+	forwards bool // the backend gets the client's request, and the client its response
+}
+
+var _ session.HandshakeObserver = (*pair)(nil)
+
+// CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
+func (s *Service) CanForwardHandshake() bool {
+	return !slices.ContainsFunc(s.o.Targets, func(t Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated })
+}
+
+// ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
+// forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code.
+func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
+	q := &handshake{clientRequest: s.clientRequestOf(r.Client.RemoteAddr(), r), protocols: r.Protocols, client: r.Client.RemoteAddr(), respond: respond, forwards: s.o.Forwarding.Client}
+	if q.since = clock(); !r.Asked.IsZero() {
+		q.since -= max(time.Since(r.Asked), 0)
+	}
+	if s.followsSite() {
+		q.rewrite = s.o.Site.ResponseRewriter(w, r)
+	}
+	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}
+	if !q.forwards {
+		w.Loop.After(subprotocolTimeout, p.acceptFirstProtocol)
+	}
+	p.init(q.client, r)
+	if s.o.Head == nil {
+		p.dial()
+		return p.cancelHandshake
+	}
+	if head := s.o.Head(q.client, r); head != nil {
+		p.head = &head
+		p.dial()
+	} else {
+		p.respondLater(&session.HandshakeResponse{Status: http.StatusForbidden})
+	}
+	return p.cancelHandshake
+}
+
+// subprotocolTimeout is how long a client waits for a subprotocol where the backend decides on nothing else.
+const subprotocolTimeout = time.Second
+
+// acceptFirstProtocol accepts a client that waits only for a subprotocol, with the first that it offers.
+func (p *pair) acceptFirstProtocol() {
+	if !p.awaitsResponse() {
+		return
+	}
+	request := p.handshake.clientRequest
+	p.handshake.response = &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: p.handshake.protocols[0], Begun: p}
+	if p.respond() && request != nil {
+		p.handshake = &handshake{clientRequest: request} // another backend may have to be asked
+	}
+}
+
+// cancelHandshake abandons the handshake of a client that has left or has been rejected.
+func (p *pair) cancelHandshake() {
+	p.handshake = nil
+	switch {
+	case p.near != nil:
+	case p.far != nil:
+		p.far.Abort()
+	default:
+		p.release()
+	}
+}
+
+// awaitsResponse reports whether a client waits for the backend's response.
+func (p *pair) awaitsResponse() bool { return p.handshake != nil && p.handshake.respond != nil }
+
+// HandshakeAccepted implements [session.HandshakeObserver].
+func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
+	if p.handover != nil {
+		p.handover.onAccepted(r)
+	}
+	if !p.awaitsResponse() {
+		if protocol != "" && protocol != p.protocol {
+			p.state = stateRedialing
+		}
+		return
+	}
+	a := &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
+	if p.handshake.forwards {
+		a.Fields = p.responseFields(r)
+	} else if protocol == "" {
+		a.Protocol = p.handshake.protocols[0] // browsers leave when they are told of none
+	}
+	p.handshake.response = a
+}
+
+// maxRejectionBody limits the body of a rejection that is forwarded to the client, in bytes.
+const maxRejectionBody = 64 << 10
+
+// HandshakeRejected implements [session.HandshakeObserver].
+func (p *pair) HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool) {
+	if p.handover != nil {
+		p.handover.onRejected(r)
+	}
+	if !p.awaitsResponse() || !p.handshake.forwards || p.handover != nil && isShutdownStatus(r.Status) {
+		return false
+	}
+	decoded, complete := decodeBody(r, body)
+	if !complete && !ended && len(decoded) <= maxRejectionBody {
+		return true
+	}
+	a := &session.HandshakeResponse{Status: r.Status, Reason: string(r.Reason), Fields: p.responseFields(r)}
+	if len(decoded) <= maxRejectionBody {
+		a.Body = decoded
+	}
+	p.handshake.response = a
+	return false
+}
+
+// decodeBody decodes p, the part of the body of r that has arrived.
+func decodeBody(r *http1.Response, p []byte) (body []byte, complete bool) {
+	decoder := r.Body()
+	for len(p) > 0 && !decoder.Done() {
+		data, n, err := decoder.Next(p)
+		if err != nil {
+			return body, true
+		}
+		body, p = append(body, data...), p[n:]
+	}
+	return body, decoder.Done()
+}
+
+// responseFields copies those header fields of a response that are for the client. Date and Server are ours.
+func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
+	listed := http1.ConnectionOptions(r.Headers())
+	received, sticky := r.Headers(), p.s.o.Upstream.Sticky
+	if rewrite := p.handshake.rewrite; rewrite != nil {
+		received, sticky = rewrite(&p.lease, r), upstream.Sticky{} // the site has pinned the session
+	}
+	for _, f := range received {
+		switch {
+		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader):
+		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
+		default:
+			value := sticky.ForClient(f, p.lease.Endpoint().Addr)
+			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(value)})
+		}
+	}
+	return fields
+}
+
+// respond gives the client the backend's response. It reports whether the conversation begins.
+func (p *pair) respond() (begins bool) {
+	respond := p.handshake.respond
+	p.handshake.respond = nil
+	p.handshake.response.Backend = p.handshake.backend
+	respond(p.handshake.response)
+	begins = p.handshake == nil
+	p.handshake = nil
+	return begins
+}
+
+// respondLater sends a response of the gateway's own, once ForwardHandshake has returned.
+func (p *pair) respondLater(a *session.HandshakeResponse) {
+	p.handshake.response = a
+	p.w.Loop.Post(func() {
+		if p.awaitsResponse() {
+			p.respond()
+		}
+	})
+}
+
+// onRejected forwards a response other than 101. The backend counts as healthy.
+func (p *pair) onRejected() {
+	p.state = stateIdle
+	p.logAttempt(nil)
+	p.lease.Connected(clock() - p.began)
+	p.lease.Release()
+	p.respond()
+}
+
+// onUnreachable responds to a client for which no backend could be reached.
+func (p *pair) onUnreachable(err error) {
+	if !p.handshake.forwards {
+		p.w.Loop.Post(p.acceptFirstProtocol)
+		return
+	}
+	p.countUnserved(err)
+	p.logBackend(upstream.Unserved(err))
+	a := &session.HandshakeResponse{Status: outage.Status(err)}
+	if a.Status == http.StatusServiceUnavailable {
+		a.Fields = []http1.Field{{Name: []byte("Retry-After"), Value: []byte("1")}}
+	}
+	p.respondLater(a)
+}
+
+// begin attaches the client to p, whose backend has accepted the handshake, has yet to respond, or is gone.
+func (p *pair) begin(ch session.Channel, o *session.Request) {
+	if p.handshake != nil {
+		p.w.LogBackend(ch, p.handshake.backend)
+	}
+	p.near, p.vendor, p.protocol, p.handshake = ch, o.Vendor, o.Protocol, nil
+	ch.SetHighWater(p.s.o.MaxPending)
+	switch {
+	case p.state == stateQueued: // it goes on to wait
+	case p.far == nil:
+		p.onBackendLost(p.lease.Err(), p.isConnected())
+	case p.isConnected():
+		session.Serves(p.far, ch)
+		session.PassDeflated(ch, p.far)
+	}
+}
