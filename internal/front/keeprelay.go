@@ -121,8 +121,8 @@ func (k *KeptRelay) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		lost.Closed(net.ErrClosed)
 		return
 	}
-	if f, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
-		y.Revoke(f.Farewell())
+	if f, ends := r.Service.(interface{ CloseCause() (wsproto.Code, string) }); ends {
+		y.Revoke(f.CloseCause())
 	} else if r.Balancer == nil && r.Site == nil {
 		y.Close(wsproto.CodeGoingAway, "")
 	} else if k.Life > 0 {

@@ -100,13 +100,13 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 		}
 		return v.x
 	})
-	farewell, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) })
+	closing, ends := r.Service.(interface{ CloseCause() (wsproto.Code, string) })
 	switch {
 	case v == nil:
 		closeFiles(k.Files())
 	case v.x == nil: // the connection has ended already
 	case ends:
-		v.Revoke(farewell.Farewell())
+		v.Revoke(closing.CloseCause())
 	case visitor == nil:
 		r.Lost.Add(1)
 		v.Close(wsproto.CodeServiceRestart, "")

@@ -92,7 +92,7 @@ func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Kept, r 
 		})
 		return restored
 	})
-	if _, ends := r.Service.(interface{ Farewell() (wsproto.Code, string) }); ends {
+	if _, ends := r.Service.(interface{ CloseCause() (wsproto.Code, string) }); ends {
 		s.Close(wsproto.CodeServiceRestart, "")
 	}
 }

@@ -32,7 +32,7 @@ type Log interface {
 // views shows operators each subject of this generation.
 func (g *Gateway) views() admin.Options {
 	seen := g.tunnels.View()
-	g.backEnds.Through(seen.Reached)
+	g.backends.Through(seen.Reached)
 	d, with := g.doctor(), withTunnels{g.services, g.balancers, seen}
 	if len(g.cfg.Meetings) > 0 {
 		d.examinations = append(d.examinations, examination{"tunnels", "all names have a tunnel, except any reported separately", seen.Check})

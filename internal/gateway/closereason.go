@@ -14,7 +14,7 @@ import (
 
 // judge returns why c, whose route has the successor s, cannot go on, and the successor whose route is the cause. why is nil
 // if c can go on. A reload and its dry run both decide by it.
-func (m *migration) judge(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *farewell) {
+func (m *migration) judge(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *closeCause) {
 	if s.route != nil {
 		if why = cmp.Or(m.connectionCloseReason(c, &s.route.Route), closeReason(w, c, s.review, s.continues)); why != nil {
 			return s, why
@@ -28,7 +28,7 @@ func (m *migration) judge(w *session.Worker, c session.Conversation, s *successo
 
 // judgeTarget is judge by the other routes whose rules apply to the request of c now, as that of a new service below the
 // path of its own. A client that they admit stays with its own service.
-func (m *migration) judgeTarget(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *farewell) {
+func (m *migration) judgeTarget(w *session.Worker, c session.Conversation, s *successor) (by *successor, why *closeCause) {
 	found, enclosing := m.reassess().RoutesOf(c, s.route)
 	for _, k := range [...]detour{{s.from, found, false}, {s.from, enclosing, true}} {
 		if k.to == nil || k.to == s.route {
@@ -61,14 +61,14 @@ func (m *migration) newDetour(k detour) *successor {
 	if i >= 0 && (k.encloses || k.to.Balancer != nil) { // the client has passed that route on the way to its own
 		before = k.from.all[i].Rules
 	}
-	s := &successor{route: k.to, endings: make(map[*farewell]*ending)}
+	s := &successor{route: k.to, endings: make(map[*closeCause]*ending)}
 	s.setReview(newReview(before, now, k.from.realms, m.realms))
 	return s
 }
 
 // closeReason returns why a conversation cannot go on with the successor of its route, or nil. v is the review of that route;
 // continues says whether its service takes over conversations.
-func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *farewell {
+func closeReason(w *session.Worker, c session.Conversation, v *review, continues bool) *closeCause {
 	switch {
 	case session.IsRequest(c):
 		return v.ofRequest(w.UserOf(c), session.OriginOf(c))
@@ -87,7 +87,7 @@ func closeReason(w *session.Worker, c session.Conversation, v *review, continues
 }
 
 // connectionCloseReason returns nil unless the certificate or the network of the client of c disqualifies it for r.
-func (m *migration) connectionCloseReason(c session.Conversation, r *session.Route) *farewell {
+func (m *migration) connectionCloseReason(c session.Conversation, r *session.Route) *closeCause {
 	if why := certificateCloseReason(c, m.g.listeners); why != nil {
 		return why
 	}
@@ -98,7 +98,7 @@ func (m *migration) connectionCloseReason(c session.Conversation, r *session.Rou
 }
 
 // certificateCloseReason returns nil unless the client of c has shown a certificate that ls do not trust.
-func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *farewell {
+func certificateCloseReason(c session.Conversation, ls *accept.Listeners) *closeCause {
 	if !ls.VerifiesClients() {
 		return nil
 	}

@@ -8,4 +8,14 @@
 // only load pointers.
 //
 //	New ─▶ Start ─▶ (Drain) ─▶ Stop
+//
+// A running gateway is replaced in one of two ways:
+//
+//   - A reload builds the next generation within the process. [Reload] in
+//     reload.go lists the steps, and migration.go moves the open connections.
+//   - A binary upgrade passes a snapshot and the sockets to a new program.
+//     [Gateway.Upgrade] in upgrade.go has the steps of the old process, and
+//     restore.go those of the new one.
+//
+// forecast.go is the dry run of both.
 package gateway

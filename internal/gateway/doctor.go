@@ -49,7 +49,7 @@ func (g *Gateway) doctor() *doctor {
 		{"public names", "balancer host names resolve to this member, and only to members", g.members.CheckPublicNames},
 		{"client ports", "this member can reach all ports that clients are sent to", g.members.Reach.Check},
 		{"certificates", "all parts of the certificate files are used", g.stores.Check},
-		{"back ends", "all backends that are in use respond", g.backEnds.Check},
+		{"back ends", "all backends that are in use respond", g.backends.Check},
 		{"seeds", "all configured members have joined", g.members.CheckSeeds},
 		{"multicast", "members receive each other's multicast announcements", g.members.CheckMulticast},
 		{"udp", "members reach each other over UDP and TCP", g.members.CheckUDP},
@@ -65,7 +65,7 @@ func (g *Gateway) failingBackEnds(now time.Time) []api.Trouble {
 	if proxies(g.cfg) > 0 {
 		g.traffic.Take()
 	}
-	return g.backEnds.Troubles(now)
+	return g.backends.Troubles(now)
 }
 
 // Examine implements [admin.Doctor].

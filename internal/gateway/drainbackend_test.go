@@ -87,7 +87,7 @@ func TestClientsLeaveABackEnd(t *testing.T) {
 	eventually(t, "the back end has no connection left", func() bool { return g.backEndsOf()[0].Sessions == 0 })
 }
 
-// A back end that is taken back keeps those who have not left yet.
+// A backend that is taken back keeps those who have not left yet.
 func TestClientsStayAtABackEndTakenBack(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.39")
 	g, uri, one, _ := twoBackEnds(t, ip)
@@ -121,7 +121,7 @@ func TestTunnelsLeaveABackEnd(t *testing.T) {
 	eventually(t, "the first client has left", func() bool { return g.backEndsOf()[0].Sessions == 1 })
 }
 
-// Operators name a back end as they see it or as they wrote it.
+// Operators name a backend as they see it or as they wrote it.
 func TestBackEndIsNamedAsItIsWritten(t *testing.T) {
 	for typed, want := range map[string]string{
 		"ws://Chat.example.com":      "ws://chat.example.com:80/",

@@ -12,8 +12,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// requestCut is the farewell of a request that no snapshot can hold, and that has not finished in time. It has no close code.
-var requestCut = farewell{reason: "requests that took too long"}
+// requestCut is the closeCause of a request that no snapshot can hold, and that has not finished in time. It has no close code.
+var requestCut = closeCause{reason: "requests that took too long"}
 
 // closeGrace is how long a reload waits for the closing handshakes of the WebSockets that it evicts.
 const closeGrace = 100 * time.Millisecond
@@ -21,7 +21,7 @@ const closeGrace = 100 * time.Millisecond
 // snapshot describes a conversation for the new process, or says why that cannot continue it. The reload and its dry run
 // both decide by it. Both results are nil if there is nothing to continue: the conversation is over, or it is a request
 // that the new process serves from its beginning.
-func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*session.Kept, *farewell) {
+func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*session.Kept, *closeCause) {
 	streams := len(p.Streams)
 	p.Refused = ""
 	k, ok := w.Keep(c, p)
@@ -38,33 +38,33 @@ func snapshot(w *session.Worker, c session.Conversation, p *accept.Passage) (*se
 	case session.IsRequest(c):
 		return nil, &requestCut
 	case p.Refused != "":
-		return nil, &farewell{wsproto.CodeServiceRestart, p.Refused}
+		return nil, &closeCause{wsproto.CodeServiceRestart, p.Refused}
 	}
-	return nil, &farewell{wsproto.CodeServiceRestart, k.Carrier.String()}
+	return nil, &closeCause{wsproto.CodeServiceRestart, k.Carrier.String()}
 }
 
-// A doomed is a conversation that a reload ends.
-type doomed struct {
+// An eviction is a conversation that a reload ends.
+type eviction struct {
 	session.Conversation
 	id  uint32 // tells it from a later request that reuses its memory
-	why *farewell
+	why *closeCause
 }
 
-// doom returns the entry for c, which cannot be continued.
-func doom(w *session.Worker, c session.Conversation, why *farewell) doomed {
+// newEviction returns the entry for c, which cannot be continued.
+func newEviction(w *session.Worker, c session.Conversation, why *closeCause) eviction {
 	about, _ := w.About(c)
-	return doomed{c, about.ID, why}
+	return eviction{c, about.ID, why}
 }
 
 // state reports whether d has yet to end, and whether it has yet to be told to.
-func (d doomed) state(w *session.Worker) (alive, open bool) {
+func (d eviction) state(w *session.Worker) (alive, open bool) {
 	about, alive := w.About(d.Conversation)
 	alive = alive && about.ID == d.id
 	return alive, alive && !about.Closing
 }
 
 // awaitEnd waits until the conversations of lists have ended, or until deadline.
-func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]doomed, deadline time.Time) {
+func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]eviction, deadline time.Time) {
 	for i, w := range loops {
 		for len(lists[i]) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 			tasks.Pause(ctx, 5*time.Millisecond)
@@ -74,15 +74,15 @@ func awaitEnd(ctx context.Context, loops []*session.Worker, lists [][]doomed, de
 }
 
 // withoutEnded removes from list the conversations that have ended. It runs on their loop.
-func withoutEnded(w *session.Worker, list []doomed) []doomed {
-	return slices.DeleteFunc(list, func(d doomed) bool {
+func withoutEnded(w *session.Worker, list []eviction) []eviction {
+	return slices.DeleteFunc(list, func(d eviction) bool {
 		alive, _ := d.state(w)
 		return !alive
 	})
 }
 
 // evict ends the conversations of list on their loop. It counts those that were not closing already.
-func evict(w *session.Worker, list []doomed, end func(session.Conversation), closed map[string]int) {
+func evict(w *session.Worker, list []eviction, end func(session.Conversation), closed map[string]int) {
 	for _, d := range list {
 		alive, open := d.state(w)
 		if open {

@@ -145,7 +145,7 @@ func TestBackEndDropsConnections(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			g.services.list[0].backEnds.List = nil // the test chooses when it is evaluated
+			g.services.list[0].backends.List = nil // the test chooses when it is evaluated
 			g.services.list[0].upstreams()[0].Probe = nil
 			if err := g.Start(t.Context()); err != nil {
 				t.Fatal(err)
@@ -197,9 +197,9 @@ func TestDoctorTriesBackEnds(t *testing.T) {
 	back := freeport.At(t, ip)
 	end := echoServer(t, back)
 	g := start(t, fmt.Sprintf("<service><name>wire</name><accept>tcp://%s</accept>\n<connect>tcp://%s</connect><type>proxy</type></service>", freeport.At(t, ip), back))
-	eventually(t, "all is well", func() bool { return len(g.backEnds.Check(t.Context())) == 0 })
+	eventually(t, "all is well", func() bool { return len(g.backends.Check(t.Context())) == 0 })
 	end()
-	list := g.backEnds.Check(t.Context())
+	list := g.backends.Check(t.Context())
 	if len(list) != 1 || !strings.Contains(list[0].Text, "the backend of service wire is down: tcp://"+back) || !strings.Contains(list[0].Remedy, "member.xml:2") {
 		t.Errorf("got %+v", list)
 	}
@@ -211,7 +211,7 @@ func TestDoctorHidesCodes(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.48")
 	g := start(t, fmt.Sprintf("<service><name>wire</name><accept>ws://%s/</accept>\n<connect>ws://%s/?code=geheim1</connect>\n<connect>ws://%s/?code=geheim2</connect><type>proxy</type></service>",
 		freeport.At(t, ip), freeport.At(t, ip), freeport.At(t, ip)))
-	list := g.backEnds.Check(t.Context())
+	list := g.backends.Check(t.Context())
 	if len(list) != 2 {
 		t.Fatalf("got %+v", list)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A client whose back end leaves it is counted, and what it says again.
+// A client whose backend leaves it is counted, and what it says again.
 func TestMovesAreCounted(t *testing.T) {
 	t.Parallel()
 	at, back := freeport.At(t, freeport.Loopback("127.0.0.157")), freeport.At(t, freeport.Loopback("127.0.0.157"))

@@ -76,7 +76,7 @@ func (u *upgrader) holdRequests(ctx context.Context) (goOn func()) {
 
 // unfinished are requests that the new process could not continue.
 type unfinished struct {
-	visits [][]doomed // by loop
+	visits [][]eviction // by loop
 }
 
 func (u *unfinished) count() int {
@@ -95,14 +95,14 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 
 // findUnfinished lists them, without the overdue ones.
 func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
-	open := &unfinished{visits: make([][]doomed, len(u.traffic.Sessions))}
+	open := &unfinished{visits: make([][]eviction, len(u.traffic.Sessions))}
 	// A stopped loop makes the freeze fail.
 	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool {
 		if !session.IsRequest(c) {
 			return true
 		}
 		if _, why := snapshot(w, c, &accept.Passage{Version: version}); why != nil {
-			if d := doom(w, c, why); !u.overdue[d.id] {
+			if d := newEviction(w, c, why); !u.overdue[d.id] {
 				open.visits[w.Index] = append(open.visits[w.Index], d)
 			}
 		}

@@ -77,12 +77,12 @@ func (o *Outlook) successor(service, accept string) (next *ServiceOutlook) {
 	return next
 }
 
-// Foresee tells what happens to whom if g hands over to a gateway with this outlook.
-func (g *Gateway) Foresee(ctx context.Context, next *Outlook) (*api.Forecast, error) {
-	return foresee(ctx, g, next, api.Exec)
+// Forecast reports which clients an upgrade to a gateway with this outlook would close.
+func (g *Gateway) Forecast(ctx context.Context, next *Outlook) (*api.Forecast, error) {
+	return forecastReload(ctx, g, next, api.Exec)
 }
 
-func foresee(ctx context.Context, g *Gateway, next *Outlook, method api.ReloadMethod) (*api.Forecast, error) {
+func forecastReload(ctx context.Context, g *Gateway, next *Outlook, method api.ReloadMethod) (*api.Forecast, error) {
 	now := g.Outlook()
 	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
 	number := make(map[string]int) // of services, by name
@@ -106,10 +106,10 @@ func foresee(ctx context.Context, g *Gateway, next *Outlook, method api.ReloadMe
 	return f, err
 }
 
-// An outcome is what a reload does to a conversation of a service. The zero farewell stands for nothing.
+// An outcome is what a reload does to a conversation of a service. The zero closeCause stands for nothing.
 type outcome struct {
 	service string
-	why     farewell
+	why     closeCause
 }
 
 // A prospect is what the conversations of a route have before them.
@@ -173,7 +173,7 @@ func predict(ctx context.Context, g *Gateway, next *Outlook, realms map[string]*
 	return all, nil
 }
 
-func (p *prospect) outcome(why *farewell) outcome {
+func (p *prospect) outcome(why *closeCause) outcome {
 	if why == nil {
 		return outcome{service: p.service.conf.Name}
 	}
@@ -181,7 +181,7 @@ func (p *prospect) outcome(why *farewell) outcome {
 }
 
 // ofAddress returns nil unless the next service denies the network of client.
-func (p *prospect) ofAddress(client netip.AddrPort) *farewell {
+func (p *prospect) ofAddress(client netip.AddrPort) *closeCause {
 	if p.networks.Denies(client.Addr()) == clientlimit.None {
 		return nil
 	}
@@ -189,13 +189,13 @@ func (p *prospect) ofAddress(client netip.AddrPort) *farewell {
 }
 
 // inPlace returns why a reload within the process would end a conversation, or nil. It runs on the conversation's loop.
-func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *farewell {
+func (p *prospect) inPlace(w *session.Worker, c session.Conversation) *closeCause {
 	_, why := p.migration.judge(w, c, p.migration.successorOfRetired(p.from))
 	return why
 }
 
 // inUpgrade is inPlace for a new process.
-func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, version byte) *farewell {
+func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map[string]*tunnels.Cut, version byte) *closeCause {
 	var pipes []string
 	about, why := snapshot(w, c, &accept.Passage{Version: version, Tunnelled: func(pipe string) { pipes = append(pipes, pipe) }})
 	switch {
@@ -206,9 +206,9 @@ func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map
 	}
 	sameType := p.next.Type == p.service.conf.Type
 	for _, pipe := range pipes {
-		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || sameType) { // another type needs no back end
+		if cut := cuts[pipe]; cut != nil && cut.Clients > 0 && (!cut.Outer || sameType) { // another type needs no backend
 			cut.Clients--
-			why = &farewell{wsproto.CodeServiceRestart, cut.Reason}
+			why = &closeCause{wsproto.CodeServiceRestart, cut.Reason}
 		}
 	}
 	switch {
@@ -222,7 +222,7 @@ func (p *prospect) inUpgrade(w *session.Worker, c session.Conversation, cuts map
 
 // ofReplayed returns why a new process will refuse a request that it serves from its beginning, or nil unless that is
 // certain. p may be nil.
-func (p *prospect) ofReplayed(w *session.Worker, c session.Conversation) *farewell {
+func (p *prospect) ofReplayed(w *session.Worker, c session.Conversation) *closeCause {
 	if about, alive := w.About(c); p == nil || !alive || about.Closing {
 		return nil
 	}
@@ -237,8 +237,8 @@ func (p *prospect) ofReplayed(w *session.Worker, c session.Conversation) *farewe
 }
 
 // count adds n conversations to f, which end for why, or go on if that is zero.
-func count(f *api.ServiceForecast, why farewell, n int) {
-	if why == (farewell{}) {
+func count(f *api.ServiceForecast, why closeCause, n int) {
+	if why == (closeCause{}) {
 		f.Kept += n
 		return
 	}

@@ -16,15 +16,15 @@ import (
 
 // A frozenLoop is the snapshot of a loop, with what that leaves out.
 type frozenLoop struct {
-	state   []byte // a keptLoop
-	files   []int
-	spools  []int // one for each snapshot; files has the latest
-	stopped time.Time
-	passage *accept.Passage
-	doomed  []doomed
-	closed  map[string]int
-	refused []*farewell // of the requests that the new process will not admit again
-	err     error
+	state     []byte // a keptLoop
+	files     []int
+	spools    []int // one for each snapshot; files has the latest
+	stopped   time.Time
+	passage   *accept.Passage
+	evictions []eviction
+	closed    map[string]int
+	refused   []*closeCause // of the requests that the new process will not admit again
+	err       error
 }
 
 // freezeLoops stops all loops until thaw is called, ends the connections that the new process cannot continue, and puts
@@ -45,7 +45,7 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes r
 		step(true, func(l *engine.Loop, f *frozenLoop) error {
 			f.stopped = time.Now()
 			err := keep(l, f)
-			if err == nil && (len(f.doomed) > 0 || f.passage.Incomplete) {
+			if err == nil && (len(f.evictions) > 0 || f.passage.Incomplete) {
 				evicts.Store(true)
 			}
 			return err
@@ -101,7 +101,7 @@ func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 	f.refused = nil
 	for c := range w.All() {
 		if about, why := snapshot(w.Worker, c, p); why != nil {
-			f.doomed = append(f.doomed, doom(w.Worker, c, why))
+			f.evictions = append(f.evictions, newEviction(w.Worker, c, why))
 		} else if about != nil {
 			about.Route = routes.of(w.RouteOf(c))
 			if err := k.add(about); err != nil {
@@ -127,7 +127,7 @@ func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 
 func (u *upgrader) evictConversations(l *engine.Loop, f *frozenLoop) error {
 	f.closed = make(map[string]int)
-	evict(u.listeners.Workers[l.Index()].Worker, f.doomed, session.EvictNow, f.closed)
+	evict(u.listeners.Workers[l.Index()].Worker, f.evictions, session.EvictNow, f.closed)
 	u.sockets.EvictHTTP2(l)
 	return nil
 }
@@ -139,14 +139,14 @@ func endLeftovers(l *engine.Loop, f *frozenLoop) error {
 
 // findUnkeepable adds to lists, by loop, the conversations other than requests that the new process cannot continue, while
 // the loops serve on. It describes only those that match.
-func (u *upgrader) findUnkeepable(ctx context.Context, lists [][]doomed, match func(id uint32) bool) {
+func (u *upgrader) findUnkeepable(ctx context.Context, lists [][]eviction, match func(id uint32) bool) {
 	passages := make([]accept.Passage, len(lists))
 	_ = session.WalkAll(context.WithoutCancel(ctx), u.traffic.Sessions, func(w *session.Worker, c session.Conversation) bool { // a stopped loop makes the freeze fail
 		if about, _ := w.About(c); match(about.ID) && !session.IsRequest(c) {
 			p := &passages[w.Index]
 			p.Streams, p.Version = p.Streams[:0], u.version
 			if _, why := snapshot(w, c, p); why != nil {
-				lists[w.Index] = append(lists[w.Index], doom(w, c, why))
+				lists[w.Index] = append(lists[w.Index], newEviction(w, c, why))
 			}
 		}
 		return ctx.Err() == nil
@@ -155,7 +155,7 @@ func (u *upgrader) findUnkeepable(ctx context.Context, lists [][]doomed, match f
 
 // closeUnkeepable closes the conversations of lists with the code after which clients come back, and counts them in closed
 // by reason.
-func (u *upgrader) closeUnkeepable(ctx context.Context, lists [][]doomed, closed map[string]int) {
+func (u *upgrader) closeUnkeepable(ctx context.Context, lists [][]eviction, closed map[string]int) {
 	for i, w := range u.traffic.Sessions {
 		for some := range slices.Chunk(lists[i], session.PerTurn) {
 			onLoop(ctx, w, func() { evict(w, some, session.Evict, closed) })

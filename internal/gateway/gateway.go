@@ -77,7 +77,7 @@ type Gateway struct {
 	refusals  *refusals.Counter
 	listeners *accept.Listeners
 	balancers *balancers.Balancers
-	backEnds  *backends.BackEnds
+	backends  *backends.Monitor
 	relayed   *backendrelay.Services
 	tunnels   *tunnels.Tunnels
 	services  *services
@@ -203,7 +203,7 @@ func (g builder) build(previous *Gateway) (err error) {
 	g.stores.OpenClientKeys()
 	g.balancers.Relays = g.dial.NewRelays(g.cfg)
 	for _, s := range g.services.list {
-		g.backEnds.Watch(&s.backEnds, s.pool(), s.upstreams())
+		g.backends.Watch(&s.backends, s.pool(), s.upstreams())
 	}
 	if g.cfg.Gateway.Operators.Profiles && runtime.MemProfileRate == 0 {
 		runtime.MemProfileRate = 512 << 10 // a process without profiles has switched it off
@@ -243,7 +243,7 @@ func (g builder) buildSubjects() (err error) {
 		past = g.before.Member
 	}
 	if g.members, err = members.New(members.Options{
-		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyTunnels, Heard: g.handleEvent, Remedy: g.remedy,
+		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyRelays, Heard: g.handleEvent, Remedy: g.remedy,
 		Moved: g.moved, Past: past, Lifetime: g.lifetime, Scope: g.scope,
 	}, g.given.Version); err != nil {
 		return err
@@ -261,7 +261,7 @@ func (g builder) buildSubjects() (err error) {
 		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Vouchers: vouchers, Secret: g.secret, Scope: g.scope, Continued: g.before != nil || !g.isFirst(),
 		Refused: g.refusals.Add, RouteFor: g.routeFor,
 	}}
-	g.backEnds = &backends.BackEnds{Config: g.cfg, Member: g.members.ID}
+	g.backends = &backends.Monitor{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
 		Monitor: func(c *conf.Service) func() bool {
@@ -295,7 +295,7 @@ func (g builder) onClusterEvent(e cluster.Event) {
 	g.relays.HandleEvent(e)
 }
 
-// full reports that there is no room for a client that needs a tunnel to another member.
+// full reports that there is no room for a client that needs a relay to another member.
 func (g *Gateway) full() bool { return g.listeners.Full() || g.members.Own.Full.Load() }
 
 // remedy says what to do about an address at which the gateway cannot listen.
@@ -303,8 +303,8 @@ func (g *Gateway) remedy(network string, addr netip.AddrPort, err error) string 
 	return accept.Remedy(network, addr, err, g.before != nil)
 }
 
-// verifyTunnels has all loops find out whether clients still reach a member.
-func (g *Gateway) verifyTunnels(member string) {
+// verifyRelays has all loops find out whether clients still reach a member.
+func (g *Gateway) verifyRelays(member string) {
 	for _, w := range g.listeners.Workers {
 		w.Loop.Post(func() { w.VerifyTunnels(member) })
 	}

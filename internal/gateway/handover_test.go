@@ -50,8 +50,8 @@ func TestHandOverFails(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if len(s.strangers()) > len(s.loops) || !inherited(s.Files, files) { // the spools are done with
-				t.Errorf("of the files %v the next process knows %v, but not what %v are", files, s.Files, s.strangers())
+			if len(s.unknownFiles()) > len(s.loops) || !inherited(s.Files, files) { // the spools are done with
+				t.Errorf("of the files %v the next process knows %v, but not what %v are", files, s.Files, s.unknownFiles())
 			}
 			return why
 		}); err != why {

@@ -87,7 +87,7 @@ func neighborPaths(cfg *conf.Config, a *conf.Accept) (paths []string) {
 	return paths
 }
 
-// webServer is a back end of an http.proxy.
+// webServer is a backend of an http.proxy.
 func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
 	if t.Connect, err = url.Parse(u.String()); err != nil {
 		return t, err

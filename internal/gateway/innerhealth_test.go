@@ -84,7 +84,7 @@ func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
 				start(t, fmt.Sprintf(service, name, c.backScheme+"://"+backs[letter], c.innerType, "<accept-options>"+option+"</accept-options>"))
 			}
 			view := outer.tunnels.View()
-			// A back end that stops without a word is found out by the first client that fails.
+			// A backend that stops without a word is found out by the first client that fails.
 			waitForInners := func(up int) {
 				t.Helper()
 				eventually(t, fmt.Sprint(up, " of 2 inner gateways take clients"), func() bool {

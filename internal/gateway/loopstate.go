@@ -136,7 +136,7 @@ func (l *loopState) readSpool() error {
 		}
 		l.streams[k.Stream].Conn.Lent = k.Chunks
 	}
-	l.Spool = nil // its file is among the strangers
+	l.Spool = nil // its file is among the unknownFiles
 	return err
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Subscribers get the lines of a back end one by one, wherever its writes end.
+// Subscribers get the lines of a backend one by one, wherever its writes end.
 func TestBroadcastOfLines(t *testing.T) {
 	t.Parallel()
 	at := freeport.At(t, freeport.Loopback("127.0.0.158"))

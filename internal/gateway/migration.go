@@ -132,7 +132,7 @@ func (m *migration) move(w *session.Worker, c session.Conversation) {
 }
 
 // end closes c because of the route next, which is nil if its service is removed. A request gets some time to finish.
-func (m *migration) end(w *session.Worker, c session.Conversation, next *front.Route, why *farewell) {
+func (m *migration) end(w *session.Worker, c session.Conversation, next *front.Route, why *closeCause) {
 	closeNow := ifOpen(w, c, func() { c.Close(why.code, why.reason) })
 	switch {
 	case why.isAboutAccess():
@@ -161,7 +161,7 @@ func (m *migration) outlivesService(c session.Conversation) bool {
 }
 
 // withdraw ends a conversation whose client the route r does not admit.
-func (m *migration) withdraw(c session.Conversation, r *session.Route, why *farewell) {
+func (m *migration) withdraw(c session.Conversation, r *session.Route, why *closeCause) {
 	end := session.ByLogin
 	if why == &addressDenied { // which has a report of its own
 		end = session.ByServer

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
-// A back end that can be connected gets no clients while it does not answer its probe by 2xx.
+// A backend that can be connected gets no clients while it does not answer its probe by 2xx.
 func TestProbeKeepsClientsFromABackEnd(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.162")
 	for _, tt := range []struct {

@@ -61,15 +61,15 @@ func (r *Reload) sockets() *accept.Switchover {
 	return &accept.Switchover{From: r.old.listeners, To: r.next.listeners}
 }
 
-// Foresee is the dry run: it reports which clients Commit would close, or why it would fail.
-func (r *Reload) Foresee(ctx context.Context) (*api.Forecast, error) {
+// Forecast is the dry run: it reports which clients Commit would close, or why it would fail.
+func (r *Reload) Forecast(ctx context.Context) (*api.Forecast, error) {
 	r.next.migration.prepare(nil)
 	next := r.next.Outlook()
 	next.Blocked = r.next.BlockedAddresses()
 	if err := cmp.Or(r.old.CutOff(next), r.old.CheckAddresses(next)); err != nil {
 		return nil, err
 	}
-	return foresee(ctx, r.old, next, api.InPlace)
+	return forecastReload(ctx, r.old, next, api.InPlace)
 }
 
 // Commit puts the new generation into service, and returns it when the conversations have moved, except those that are

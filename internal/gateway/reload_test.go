@@ -185,7 +185,7 @@ func TestReloadThatCannotBindChangesNothing(t *testing.T) {
 	g := startReloading(t, echo)
 	c := mustEcho(t, "127.0.0.1", "ws://"+at+"/echo")
 	next := g.prepare(serviceXML("a", "echo", "ws://"+free+"/", "") + serviceXML("b", "echo", "ws://"+taken.Addr().String()+"/", ""))
-	if _, err := next.Foresee(t.Context()); err == nil {
+	if _, err := next.Forecast(t.Context()); err == nil {
 		t.Error("the dry run misses the port that is taken")
 	}
 	if _, err := next.Commit(1); err == nil {
@@ -276,7 +276,7 @@ func TestClientsMoveInSlicesAndTheDryRunAgrees(t *testing.T) {
 	}
 	smaller := strings.Replace(kept, "</service>", "<accept-options><ws.maximum.message.size>8</ws.maximum.message.size></accept-options></service>", 1)
 	dry := g.prepare(smaller)
-	f, err := dry.Foresee(t.Context())
+	f, err := dry.Forecast(t.Context())
 	dry.Discard()
 	if err != nil || f.Method != api.InPlace || f.Services[0].Closed[0].Count != 1 || f.Services[1].Kept != clients {
 		t.Fatalf("forecast %+v, %v", f, err)

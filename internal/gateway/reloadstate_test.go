@@ -114,7 +114,7 @@ func TestDiscardedGenerationLeavesTheProcessAsItWas(t *testing.T) {
 	other := strings.Replace(wsProxyKind.xml("talk", at, "a", "", newChatServer(t, "two")), "<connect>ws://127.0.0.1", "<connect>ws://localhost", 1) +
 		balanced("127.0.0.1", port, "other") + serviceXML("late", "echo", "ws://"+taken.Addr().String()+"/", "")
 	dryRun := g.prepare(other)
-	_, _ = dryRun.Foresee(t.Context())
+	_, _ = dryRun.Forecast(t.Context())
 	dryRun.Discard()
 	if _, err := g.prepare(other).Commit(1); err == nil {
 		t.Fatal("reloaded")

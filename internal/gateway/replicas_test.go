@@ -39,7 +39,7 @@ func TestServerOnOneAddressFamilyRaisesNoAlarm(t *testing.T) {
 	g, at := startBeforeName(t, netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback())
 	for i := range 10 {
 		answering(t, at)
-		troubles, findings := g.backEnds.Troubles(time.Now().Add(time.Duration(i)*time.Second)), g.backEnds.Check(t.Context())
+		troubles, findings := g.backends.Troubles(time.Now().Add(time.Duration(i)*time.Second)), g.backends.Check(t.Context())
 		if len(troubles)+len(findings) > 0 {
 			t.Fatalf("%+v, %+v", troubles, findings)
 		}

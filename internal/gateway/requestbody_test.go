@@ -33,7 +33,7 @@ func dialRaw(t *testing.T, at string) (*net.TCPConn, *bufio.Reader) {
 	return c.(*net.TCPConn), bufio.NewReader(c)
 }
 
-// rawBackEnd has serve handle each request, whose head has been read, and returns the back end's URL.
+// rawBackEnd has serve handle each request, whose head has been read, and returns the backend's URL.
 func rawBackEnd(t *testing.T, serve func(c *net.TCPConn, in *bufio.Reader, r *http.Request)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", freeport.At(t, "127.0.0.1"))
@@ -175,7 +175,7 @@ func TestResponseBeforeTheBodySaysClose(t *testing.T) {
 	}
 }
 
-// A back end that responds with 200 before the request body has ended gets the rest of the body.
+// A backend that responds with 200 before the request body has ended gets the rest of the body.
 func TestFullDuplex(t *testing.T) {
 	t.Parallel()
 	const size = 3 << 20
@@ -330,7 +330,7 @@ func TestLastBytesBehindAnUpgradeReachAClientThatKeepsSending(t *testing.T) {
 	eventually(t, "the session to end", func() bool { return g.Sessions() == 0 })
 }
 
-// A back end that refuses an upload and closes without reading it resets its connection. The client still gets its status.
+// A backend that refuses an upload and closes without reading it resets its connection. The client still gets its status.
 func TestEarlyResponseOfAClosingBackEnd(t *testing.T) {
 	t.Parallel()
 	back := rawBackEnd(t, func(c *net.TCPConn, in *bufio.Reader, _ *http.Request) {

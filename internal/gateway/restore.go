@@ -18,11 +18,11 @@ func (g *Gateway) restoreConnections() {
 	if s == nil {
 		return
 	}
-	routes, strangers := g.services.successors(s.state), s.strangers()
+	routes, unknownFiles := g.services.successors(s.state), s.unknownFiles()
 	g.migration.prepare(s.Realms)
 	g.given.Commit()
 	g.committed = true
-	inherit.Close(strangers...)
+	inherit.Close(unknownFiles...)
 	session.SetLastID(s.LastID)
 	g.listeners.Inherit(s.Datagrams)
 	loops := make([]restoredLoop, len(s.loops))
@@ -153,7 +153,7 @@ func (g *Gateway) restoreConversation(w *front.Worker, k *session.Kept, routes [
 	w.GoOn(k, route, p)
 }
 
-// claimPassage is the passage of an upgrade through http.proxy, which counts it with its back end.
+// claimPassage is the passage of an upgrade through http.proxy, which counts it with its backend.
 type claimPassage struct {
 	*accept.Passage
 	session.ClaimHolder

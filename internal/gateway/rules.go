@@ -136,31 +136,31 @@ func hasAll(have, need []string) bool {
 	return !slices.ContainsFunc(need, func(role string) bool { return !slices.Contains(have, role) })
 }
 
-// A farewell is why a client may not stay. One who is certainly not admitted any more is told
+// A closeCause is why a client may not stay. One who is certainly not admitted any more is told
 // so; others, about whom only a new handshake can tell, are told to come back.
-type farewell struct {
+type closeCause struct {
 	code   wsproto.Code
 	reason string
 }
 
 var (
-	originWithdrawn      = farewell{wsproto.CodePolicyViolation, "origin not allowed any more"}
-	userWithdrawn        = farewell{wsproto.CodePolicyViolation, "user not admitted any more"}
-	addressDenied        = farewell{wsproto.CodePolicyViolation, "address not allowed any more"}
-	certificateWithdrawn = farewell{wsproto.CodePolicyViolation, "certificate not trusted any more"}
-	originUnsure         = farewell{wsproto.CodeServiceRestart, "allowed origins have changed"}
-	loginNeeded          = farewell{wsproto.CodeServiceRestart, "login needed"}
-	loginChanged         = farewell{wsproto.CodeServiceRestart, "logins have changed"}
-	certificateAsks      = farewell{wsproto.CodeServiceRestart, "certificate needed"}
-	otherType            = farewell{wsproto.CodeServiceRestart, "service has another type"}
-	notContinued         = farewell{wsproto.CodeServiceRestart, "service could not go on"} // known only when it has tried
-	serviceGone          = farewell{wsproto.CodeGoingAway, serviceRemoved}
+	originWithdrawn      = closeCause{wsproto.CodePolicyViolation, "origin not allowed any more"}
+	userWithdrawn        = closeCause{wsproto.CodePolicyViolation, "user not admitted any more"}
+	addressDenied        = closeCause{wsproto.CodePolicyViolation, "address not allowed any more"}
+	certificateWithdrawn = closeCause{wsproto.CodePolicyViolation, "certificate not trusted any more"}
+	originUnsure         = closeCause{wsproto.CodeServiceRestart, "allowed origins have changed"}
+	loginNeeded          = closeCause{wsproto.CodeServiceRestart, "login needed"}
+	loginChanged         = closeCause{wsproto.CodeServiceRestart, "logins have changed"}
+	certificateAsks      = closeCause{wsproto.CodeServiceRestart, "certificate needed"}
+	otherType            = closeCause{wsproto.CodeServiceRestart, "service has another type"}
+	notContinued         = closeCause{wsproto.CodeServiceRestart, "service could not go on"} // known only when it has tried
+	serviceGone          = closeCause{wsproto.CodeGoingAway, serviceRemoved}
 )
 
-var farewells = []*farewell{&originWithdrawn, &userWithdrawn, &originUnsure, &loginNeeded, &loginChanged, &certificateAsks, &otherType}
+var closeCauses = []*closeCause{&originWithdrawn, &userWithdrawn, &originUnsure, &loginNeeded, &loginChanged, &certificateAsks, &otherType}
 
 // of returns nil for a client who may stay.
-func (v *review) of(k *session.Kept) *farewell {
+func (v *review) of(k *session.Kept) *closeCause {
 	if v == nil {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (v *review) of(k *session.Kept) *farewell {
 }
 
 // ofRequest is of for an HTTP request in flight, which needs nothing of the new service.
-func (v *review) ofRequest(user, page string) *farewell {
+func (v *review) ofRequest(user, page string) *closeCause {
 	switch {
 	case v == nil:
 		return nil
@@ -190,7 +190,7 @@ func (v *review) ofRequest(user, page string) *farewell {
 }
 
 // isAboutAccess reports whether the client is closed because the rules of admission have changed.
-func (f *farewell) isAboutAccess() bool {
+func (f *closeCause) isAboutAccess() bool {
 	return f != &serviceGone && f != &otherType && f != &notContinued
 }
 
@@ -204,7 +204,7 @@ func shakes(k *session.Kept) bool {
 	return ok
 }
 
-func (v *review) ofOrigin(page string) *farewell {
+func (v *review) ofOrigin(page string) *closeCause {
 	switch {
 	case page == "" || v.sameOrigins() || allows(v.now.Origins, page):
 		return nil
@@ -218,7 +218,7 @@ func allows(p *origin.Policy, page string) bool {
 	return origin.Decide(p, &origin.Request{Method: []byte("GET"), Origin: []byte(page)}).Verdict == origin.Allow
 }
 
-func (v *review) ofUser(name string) *farewell {
+func (v *review) ofUser(name string) *closeCause {
 	switch {
 	case v.now.Realm == "":
 		return nil
@@ -246,7 +246,7 @@ func (v *review) ofUser(name string) *farewell {
 
 // A parting is the service of conversations that end with a reload.
 type parting struct {
-	farewell
+	closeCause
 	from session.Service // nil if it is gone too
 }
 

@@ -73,7 +73,7 @@ func TestReview(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, now house
 		user, page  string
-		want        *farewell
+		want        *closeCause
 	}{
 		"nothing changed":           {before: house{users: "joe:x:A", pages: a}, now: house{users: "joe:x:A", pages: a}, user: "joe", page: a},
 		"no page":                   {before: house{pages: a}},
@@ -183,7 +183,7 @@ func TestRateWithdrawn(t *testing.T) {
 	if next := g.services.successors(&state{Routes: []keptRoute{r}})[0]; next.route.Options.Tune == nil {
 		t.Error("the rate stays")
 	}
-	if next := g.services.successorOf(&retiredRoute{route: keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}}, nil); next.assignRoute(new(session.Kept)).Service != (parting{farewell: serviceGone}) {
+	if next := g.services.successorOf(&retiredRoute{route: keptRoute{Service: "other", Accept: "ws://127.0.0.1:8001/other"}}, nil); next.assignRoute(new(session.Kept)).Service != (parting{closeCause: serviceGone}) {
 		t.Error("a service that is gone says nothing")
 	}
 }

@@ -27,7 +27,7 @@ type service struct {
 	*serviceState
 	run      runner // nil when there is nothing to start
 	stopped  sync.Once
-	backEnds backends.Service
+	backends backends.Service
 }
 
 // A runner is a service that does something of its own besides answering.

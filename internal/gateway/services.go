@@ -74,7 +74,7 @@ func (l *services) drainable() (list []backenddrain.Backend) {
 		if !ok {
 			continue
 		}
-		for _, b := range s.backEnds.List {
+		for _, b := range s.backends.List {
 			list = append(list, backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, ListedAs: b.ListedAs(), AddressURI: b.AddressURI, CloseIdle: run.CloseIdle})
 		}
 	}
@@ -99,7 +99,7 @@ func (l *services) open() int {
 }
 
 // served is the number of sessions of our own services. Those that balancers
-// tunnel to other members count there.
+// relay to other members count there.
 func (l *services) served() int {
 	n := 0
 	for _, s := range l.list {

@@ -53,14 +53,14 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 	case run.withdrawn.Load():
 		s.State, s.Reason = "withdrawn", "its backend is down"
 	}
-	run.backEnds.Show(&s)
+	run.backends.Show(&s)
 	return s
 }
 
-// health says how the back ends of the service behind a route do; "" when they do well.
+// health says how the backends of the service behind a route do; "" when they do well.
 func (l *services) health(r *front.Route) string {
 	var about api.Service
-	l.byConf[l.traffic.ServiceOf[&r.Route]].backEnds.Show(&about)
+	l.byConf[l.traffic.ServiceOf[&r.Route]].backends.Show(&about)
 	return string(about.Health)
 }
 
@@ -76,7 +76,7 @@ func (l *services) measure(e metrics.Emitter) {
 			e.Value(metrics.ServiceBinds, float64(s.presence.binds[i].Load()), name, bindReasons[i])
 			e.Value(metrics.ServiceUnbinds, float64(s.presence.unbinds[i].Load()), name, unbindReasons[i])
 		}
-		s.backEnds.Measure(e)
+		s.backends.Measure(e)
 		s.measureHandovers(e)
 		if p, ok := s.run.(interface{ Waiting() (int, bool) }); ok {
 			if n, prepares := p.Waiting(); prepares {
@@ -86,7 +86,7 @@ func (l *services) measure(e metrics.Emitter) {
 	}
 }
 
-// handovers returns the statistics of clients that change or wait for a back end, or nil if s has no such clients.
+// handovers returns the statistics of clients that change or wait for a backend, or nil if s has no such clients.
 func (s *service) handovers() *proxy.HandoverStats {
 	p, ok := s.run.(*proxy.Service)
 	if !ok {
@@ -129,7 +129,7 @@ func (s *service) measureHandovers(e metrics.Emitter) {
 // loopAlarmTime is how long the alarm lasts after the last failover loop.
 const loopAlarmTime = time.Minute
 
-// handoverLoops returns an alarm for each service whose back ends keep handing clients over to one another.
+// handoverLoops returns an alarm for each service whose backends keep handing clients over to one another.
 func (l *services) handoverLoops(now time.Time) (list []api.Trouble) {
 	for _, s := range l.list {
 		m := s.handovers()

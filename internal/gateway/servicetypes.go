@@ -72,7 +72,7 @@ func makeRedirect(_ *Gateway, s *service) error {
 	return nil
 }
 
-// upstreamOptions say how a service chooses among its back ends.
+// upstreamOptions say how a service chooses among its backends.
 func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver) upstream.Options {
 	var hosts []string
 	for _, connect := range c.Connects {
@@ -114,7 +114,7 @@ func tokenMarker(c *conf.Service) string {
 	return c.Realm.Subprotocol
 }
 
-// makeProbe returns the health check for a back end of c. A panic in it counts as a failure.
+// makeProbe returns the health check for a backend of c. A panic in it counts as a failure.
 func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
 	probe := g.dial.Probe(c, u, config)
 	return func(ctx context.Context, addr netip.AddrPort) error {
@@ -265,7 +265,7 @@ func (g builder) buildServices(previous *Gateway) error {
 }
 
 func (g builder) buildService(s *service) error {
-	s.backEnds = backends.Service{Config: s.conf, Withdrawn: &s.withdrawn, Log: g.log}
+	s.backends = backends.Service{Config: s.conf, Withdrawn: &s.withdrawn, Log: g.log}
 	switch build := makers[s.conf.Type]; {
 	case s.conf.Type == conf.ReverseType: // a meeting place, whose route leads to the tunnels
 		return nil

@@ -78,7 +78,7 @@ func (s *shared) migrateLater(w *session.Worker, c session.Conversation) {
 
 // ifOpen returns a function that calls fn unless c has begun to close by then.
 func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
-	d := doom(w, c, nil)
+	d := newEviction(w, c, nil)
 	return func() {
 		if _, open := d.state(w); open {
 			fn()
@@ -89,8 +89,8 @@ func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
 func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }
 
 func (s *shared) silencePolicy() *backends.SilencePolicy {
-	return &backends.SilencePolicy{Current: func() (*backends.BackEnds, *tasks.Group) {
+	return &backends.SilencePolicy{Current: func() (*backends.Monitor, *tasks.Group) {
 		g := s.current.Load()
-		return g.backEnds, g.tasks
+		return g.backends, g.tasks
 	}}
 }

@@ -210,8 +210,8 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*state, *ba
 	thaw()
 	defer inherit.Close(frozen.spools...)
 	loop := new(loopState)
-	if frozen.err != nil || len(frozen.doomed) > 0 || loop.decode(frozen.state) != nil {
-		t.Fatalf("snapshot: %v; %d conversations cannot be continued", frozen.err, len(frozen.doomed))
+	if frozen.err != nil || len(frozen.evictions) > 0 || loop.decode(frozen.state) != nil {
+		t.Fatalf("snapshot: %v; %d conversations cannot be continued", frozen.err, len(frozen.evictions))
 	}
 
 	g.management.server = admin.New(admin.Options{

@@ -44,7 +44,7 @@ type generator struct {
 // The bits of engine.Kept.State that a sample uses.
 const connPaused, connClosing = 1 << 0, 1 << 4
 
-// socket returns the descriptor of a new connection to the back end.
+// socket returns the descriptor of a new connection to the backend.
 func (g *generator) socket(network string) int {
 	c, err := net.Dial(network, g.backEnd.String())
 	if err != nil {
@@ -149,7 +149,7 @@ func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptS
 	return k
 }
 
-// udp adds a client by datagrams, whose back end is one too.
+// udp adds a client by datagrams, whose backend is one too.
 func (g *generator) udp() {
 	near, far := &session.KeptStream{Datagrams: true}, &session.KeptStream{Datagrams: true}
 	near.Receiver = g.pair("udp", far)
@@ -309,14 +309,14 @@ func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 	}
 }
 
-// closingPair has let its back end go.
+// closingPair has let its backend go.
 func (g *generator) closingPair() *proxy.KeptPair {
 	k := g.pair("ws", nil)
 	k.BackEnd, k.Dialing, k.Closing, k.Trip = "", false, true, nil
 	return k
 }
 
-// travellingPair is between two back ends, and dials the next one.
+// travellingPair is between two backends, and dials the next one.
 func (g *generator) travellingPair() *proxy.KeptPair {
 	k := g.pair("ws", &session.KeptWebSocket{Transport: -1})
 	k.Trip, k.BackEnd = random[proxy.HandoverSnapshot](g.sample), ""

@@ -112,7 +112,7 @@ func TestProxyUsesEveryPortAndWarnsBeforeTheLast(t *testing.T) {
 		wantAlarms := func(at time.Time, want ...api.Severity) {
 			t.Helper()
 			var got []api.Severity
-			for _, a := range g.backEnds.Troubles(at) {
+			for _, a := range g.backends.Troubles(at) {
 				if got = append(got, a.Severity); a.Name != "ports_scarce" || !strings.Contains(a.Remedy, "kz:connect.source") {
 					t.Errorf("with %d clients: alarm %+v", clients, a)
 				}

@@ -66,9 +66,9 @@ func (g *Gateway) startServices() {
 func (g *Gateway) startTasks() {
 	g.migration.serving.Store(true)
 	g.members.StartACME(g.acme)
-	if g.backEnds.HasRooms() {
+	if g.backends.HasRooms() {
 		g.tasks.Go(func() {
-			_ = g.panics.Run("count of displaced clients", func() error { g.backEnds.WatchRooms(g.tasks.Ctx, g.traffic.Sessions); return nil })
+			_ = g.panics.Run("count of displaced clients", func() error { g.backends.WatchRooms(g.tasks.Ctx, g.traffic.Sessions); return nil })
 		})
 	}
 	g.tasks.Go(func() { g.relayed.Run(g.tasks.Ctx, g.members.Joined, g.members.Own.Republish) })

@@ -216,8 +216,8 @@ func cannotGoOn(release, before string, why error) error {
 	return fmt.Errorf("release %s cannot take over from release %s: %w; drain the member, and restart it with the new binary", release, before, why)
 }
 
-// strangers are files for which this release has no field.
-func (s *wholeState) strangers() []int {
+// unknownFiles returns the inherited files for which this release has no field.
+func (s *wholeState) unknownFiles() []int {
 	var known fdSet
 	for _, d := range s.Doors {
 		known.add(d.FD)

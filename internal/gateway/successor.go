@@ -14,11 +14,11 @@ import (
 // A successor says what becomes of the conversations of one old route, after a reload or an upgrade.
 type successor struct {
 	from      *retiredRoute
-	route     *front.Route          // the new route; nil if the configuration has none for them
-	review    *review               // finds the clients that the new route does not admit; nil if no change concerns them
-	continues bool                  // the service of route takes over conversations, if it has any
-	site      session.ClaimHolder   // that service, if it counts requests with their backends
-	endings   map[*farewell]*ending // the routes of the conversations that are closed, by close code and reason
+	route     *front.Route            // the new route; nil if the configuration has none for them
+	review    *review                 // finds the clients that the new route does not admit; nil if no change concerns them
+	continues bool                    // the service of route takes over conversations, if it has any
+	site      session.ClaimHolder     // that service, if it counts requests with their backends
+	endings   map[*closeCause]*ending // the routes of the conversations that are closed, by close code and reason
 }
 
 // An ending counts the conversations that are closed for one reason. An upgrade restores them on its route, whose service
@@ -90,7 +90,7 @@ func (l *services) successors(s *state) []*successor {
 }
 
 func (l *services) successorOf(from *retiredRoute, realmsNow map[string]*keptRealm) *successor {
-	s, r := &successor{from: from, endings: make(map[*farewell]*ending)}, &from.route
+	s, r := &successor{from: from, endings: make(map[*closeCause]*ending)}, &from.route
 	now := l.nextRoute(r)
 	if now == nil {
 		s.addEnding(&serviceGone, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
@@ -106,7 +106,7 @@ func (l *services) successorOf(from *retiredRoute, realmsNow map[string]*keptRea
 // setReview gives s its review, which may be nil, and an ending for each result of that.
 func (s *successor) setReview(v *review) {
 	if s.review = v; v != nil {
-		for _, f := range farewells {
+		for _, f := range closeCauses {
 			s.addEnding(f, s.route)
 		}
 	}
@@ -132,7 +132,7 @@ func (l *services) nextRoute(r *keptRoute) *front.Route {
 	return l.routeOf[r.Accept]
 }
 
-func (s *successor) addEnding(f *farewell, r *front.Route) {
+func (s *successor) addEnding(f *closeCause, r *front.Route) {
 	from := r.Service
 	if s.review != nil && !s.review.sameType() {
 		from = nil // it would begin with the client
@@ -159,7 +159,7 @@ func (s *successor) assignRoute(k *session.Kept) *front.Route {
 }
 
 // countClosed notes that a client is closed.
-func (s *successor) countClosed(why *farewell) {
+func (s *successor) countClosed(why *closeCause) {
 	if e := s.endings[why]; e != nil {
 		e.clients.Add(1)
 	} else {
@@ -168,7 +168,7 @@ func (s *successor) countClosed(why *farewell) {
 }
 
 // countAt notes that a client of r is closed for a reason that no [review] finds.
-func countAt(r *session.Route, why *farewell) {
+func countAt(r *session.Route, why *closeCause) {
 	switch why {
 	case &notContinued:
 		r.Lost.Add(1)
@@ -190,7 +190,7 @@ func (s *successor) routeForCounters() *session.Route {
 // countEndings adds the clients that a change has cost the connection to closed, by reason, and
 // returns their number.
 func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
-	count := func(r *front.Route, f *farewell, n int64) {
+	count := func(r *front.Route, f *closeCause, n int64) {
 		if n > 0 {
 			all += int(n)
 			closed[f.reason] += int(n)
@@ -210,8 +210,8 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 	return all
 }
 
-// Farewell is for relays, which have no receiver that a service could close.
-func (p parting) Farewell() (wsproto.Code, string) { return p.code, p.reason }
+// CloseCause is for relays, which have no receiver that a service could close.
+func (p parting) CloseCause() (wsproto.Code, string) { return p.code, p.reason }
 
 // removedRoute closes the restored conversations whose route an earlier reload had removed.
-var removedRoute = &front.Route{Route: session.Route{Service: parting{farewell: serviceGone}}}
+var removedRoute = &front.Route{Route: session.Route{Service: parting{closeCause: serviceGone}}}

@@ -62,8 +62,8 @@ type upgrader struct {
 	overdue           map[uint32]bool // the requests that finishRequests has given up on
 	late              int             // HTTP/2 connections that were still open then
 	inheritable       engine.Inheritable
-	unkeepable        [][]doomed // by loop
-	lastChecked       uint32     // the newest conversation that prepareConnections has seen
+	unkeepable        [][]eviction // by loop
+	lastChecked       uint32       // the newest conversation that prepareConnections has seen
 	handshakeDeadline time.Time
 	state             *wholeState
 	files             []int // that the snapshot refers to
@@ -112,7 +112,7 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 	}
 	inheritable, undo := u.listeners.Engine.MakeInheritable()
 	u.onFailure(undo)
-	u.inheritable, u.unkeepable, u.lastChecked = inheritable, make([][]doomed, len(u.traffic.Sessions)), session.LastID()
+	u.inheritable, u.unkeepable, u.lastChecked = inheritable, make([][]eviction, len(u.traffic.Sessions)), session.LastID()
 	u.findUnkeepable(ctx, u.unkeepable, func(id uint32) bool { return !u.isUnchecked(id) })
 	return nil
 }

@@ -224,7 +224,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		return err
 	}
 	if q.dryRun {
-		v.Forecast, err = g.Foresee(ctx, next)
+		v.Forecast, err = g.Forecast(ctx, next)
 		return err
 	}
 	return r.upgrade(ctx, g, q.number, program, next)

@@ -8,7 +8,7 @@ import (
 // execve closes the sockets that the new process does not get with a FIN, and forgets what is queued for them. That would
 // make half a response look complete, and cut a complete one. So each of them is ended before.
 
-// needsEnd reports whether c, which is not in a snapshot, must not be left to execve. Other connections to back ends are
+// needsEnd reports whether c, which is not in a snapshot, must not be left to execve. Other connections to backends are
 // idle, have been sent nothing, or have a request that an older release repeats.
 func needsEnd(c *engine.Conn, h engine.Handler) bool {
 	return !c.Closing() && (c.Accepted() || front.IsClosing(h))

@@ -49,7 +49,7 @@ type Listeners struct {
 	binding         sync.Mutex             // guards what sockets listen with, and closed; loops never take it
 	closed          bool                   // nothing listens any more
 	drained         atomic.Bool            // see ClientPorts
-	holding         atomic.Bool            // see Handover.AvoidHTTP2
+	holding         atomic.Bool            // see Upgrade.AvoidHTTP2
 }
 
 // Run gives the listeners the loops on which connections live.

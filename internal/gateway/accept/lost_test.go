@@ -16,7 +16,7 @@ import (
 )
 
 // A client whose conversation panics, and one of whom nothing is known, are closed after a reload and
-// counted, and so is a connection to a back end that the first one had.
+// counted, and so is a connection to a backend that the first one had.
 func TestNobodyWaitsForEver(t *testing.T) {
 	e, err := engine.New(engine.Options{Loops: 1})
 	if err != nil {

@@ -23,7 +23,7 @@ type inletRoute struct {
 	isHealthy func() bool
 }
 
-// A HealthMonitor starts checking the back ends of a service. Its result reports whether one of them is healthy; it is
+// A HealthMonitor starts checking the backends of a service. Its result reports whether one of them is healthy; it is
 // called on the loops.
 type HealthMonitor func(*conf.Service) (isHealthy func() bool)
 
@@ -43,7 +43,7 @@ func NewInlet(ls *Listeners, addr netip.AddrPort, monitor HealthMonitor) *Inlet 
 }
 
 // Ready reports whether a new client would be served: the gateway has room, and a service of the name is open and has a
-// healthy back end.
+// healthy backend.
 func (in *Inlet) Ready() bool {
 	return !in.ls.Full() && slices.ContainsFunc(in.routes, func(r inletRoute) bool { return !r.Unbound.Load() && !r.Draining.Load() && r.isHealthy() })
 }

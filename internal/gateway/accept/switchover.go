@@ -22,7 +22,7 @@ type lineage struct {
 	streams []*h2server.Worker // by loop index
 	readers sync.WaitGroup     // of datagrams
 
-	deferring atomic.Bool // no TLS handshake begins; see Handover.HoldClients
+	deferring atomic.Bool // no TLS handshake begins; see Upgrade.HoldClients
 }
 
 // A Switchover gives the sockets of one generation to the next, within the process. Its methods are called in the order

@@ -18,10 +18,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// mostNamed is how many back ends of a service an alarm names.
+// mostNamed is how many backends of a service an alarm names.
 const mostNamed = 5
 
-// failing are the alarms for the conditions of back ends.
+// failing are the alarms for the conditions of backends.
 var failing = []struct {
 	condition  outage.Condition
 	name, verb string
@@ -33,7 +33,7 @@ var failing = []struct {
 }
 
 // Troubles has an alarm for each service and condition.
-func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
+func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 	for _, s := range w.all {
 		of := make(map[outage.Condition][]server)
 		for _, b := range s.List {
@@ -61,7 +61,7 @@ func (w *BackEnds) Troubles(now time.Time) (list []api.Trouble) {
 	return append(list, w.portTroubles(now, engine.EphemeralPorts())...)
 }
 
-// trouble describes back ends of one service that have the same condition.
+// trouble describes backends of one service that have the same condition.
 func (s *Service) trouble(ill []server, verb string) (t api.Trouble) {
 	first, servers := ill[0].health, s.servers()
 	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.Since
@@ -88,7 +88,7 @@ func (s *Service) trouble(ill []server, verb string) (t api.Trouble) {
 	}
 	if first.Condition == outage.Down && !slices.ContainsFunc(servers, server.takesClients) {
 		var means string
-		t.Severity, means = s.withoutBackEnd()
+		t.Severity, means = s.withoutBackend()
 		t.Text += "; " + means
 	} else if first.Condition == outage.Down && s.Config.Broadcast == nil {
 		t.Text += "; " + besideOthers(ill)
@@ -106,8 +106,8 @@ func besideOthers(down []server) string {
 	return "new clients go to the other backends"
 }
 
-// withoutBackEnd says what it means that no back end of s works.
-func (s *Service) withoutBackEnd() (api.Severity, string) {
+// withoutBackend says what it means that no backend of s works.
+func (s *Service) withoutBackend() (api.Severity, string) {
 	switch {
 	case s.Config.Broadcast != nil:
 		return api.Critical, "its clients get no messages"
@@ -142,7 +142,7 @@ func (s *Service) lastResort() (best upstream.Fate) {
 	return best
 }
 
-// remedy says what to do about a back end, and where it stands in the configuration.
+// remedy says what to do about a backend, and where it stands in the configuration.
 func (b *BackEnd) remedy(h upstream.Health) string {
 	at := b.all.connectAt(b.service.Config, b.uri)
 	switch h.Condition {
@@ -160,14 +160,14 @@ func (b *BackEnd) remedy(h upstream.Health) string {
 	return report.RemedyAt(h.Reason, "<connect>", at)
 }
 
-// local tells whether a back end is on this host, as others of the same URI are on others.
+// local tells whether a backend is on this host, as others of the same URI are on others.
 func (b *BackEnd) local() bool {
 	a, err := netip.ParseAddr(b.uri.Host)
 	return !b.reversed && (b.uri.Host == "localhost" || b.uri.Scheme == "pipe" || err == nil && a.IsLoopback())
 }
 
 // connectAt is where a connect URI of a service stands, or the service if the file writes it in another way.
-func (w *BackEnds) connectAt(c *conf.Service, u conf.URI) conf.Pos {
+func (w *Monitor) connectAt(c *conf.Service, u conf.URI) conf.Pos {
 	at, written := c.Pos, secrets.Hide(u.String())
 	for _, s := range w.Config.Settings {
 		number, ok := strings.CutPrefix(s.Path, "service "+c.Name+"/connect")

@@ -1,4 +1,4 @@
-// Package backends shows operators the health of the back ends of services, which package upstream keeps: it raises
+// Package backends shows operators the health of the backends of services, which package upstream keeps: it raises
 // alarms, and says what helps.
 package backends
 
@@ -13,17 +13,17 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// BackEnds are those of all services of one member.
-type BackEnds struct {
+// A Monitor watches the backends of all services of one member.
+type Monitor struct {
 	Config  *conf.Config
 	Member  string
 	all     []*Service
 	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // see Through
 }
 
-// Through says how to find out whether a reversed back end has a tunnel. While it has none it is not judged: that has
+// Through says how to find out whether a reversed backend has a tunnel. While it has none it is not judged: that has
 // an alarm of its own.
-func (w *BackEnds) Through(reached func(*conf.Service, conf.URI) bool) { w.reached.Store(&reached) }
+func (w *Monitor) Through(reached func(*conf.Service, conf.URI) bool) { w.reached.Store(&reached) }
 
 // Service are those of one service.
 type Service struct {
@@ -52,15 +52,15 @@ func (s *Service) upstream() *conf.Upstream {
 // A BackEnd is one of a service, with its place in the configuration.
 type BackEnd struct {
 	*upstream.Backend
-	all      *BackEnds
+	all      *Monitor
 	service  *Service
 	uri      conf.URI
 	carrier  conf.URI // what is dialed
 	reversed bool     // an inner gateway serves it
 }
 
-// Watch adds the back ends of a service.
-func (w *BackEnds) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backend) {
+// Watch adds the backends of a service.
+func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backend) {
 	s.pool = pool
 	connects := s.Config.Connects
 	s.sources, _ = s.Config.ConnectOptions.SourceAddrs(conf.SystemResolver{}) // building the service has reported an error

@@ -12,9 +12,9 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Check connects to each back end of which nothing bad is known and that is not drained. Those that fail or lack a
+// Check connects to each backend of which nothing bad is known and that is not drained. Those that fail or lack a
 // tunnel already have an alarm, and so a finding.
-func (w *BackEnds) Check(ctx context.Context) []api.Finding {
+func (w *Monitor) Check(ctx context.Context) []api.Finding {
 	var (
 		mu    sync.Mutex
 		tries sync.WaitGroup

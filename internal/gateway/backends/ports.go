@@ -44,7 +44,7 @@ func (s *Service) portPools(to netip.AddrPort) (pools []portPool) {
 }
 
 // portsInUse estimates the ports that are taken in each pool. A service spreads its connections evenly.
-func (w *BackEnds) portsInUse() map[portPool]float64 {
+func (w *Monitor) portsInUse() map[portPool]float64 {
 	used := make(map[portPool]float64)
 	for _, s := range w.all {
 		for _, b := range s.List {
@@ -60,7 +60,7 @@ func (w *BackEnds) portsInUse() map[portPool]float64 {
 }
 
 // portTroubles has an alarm for each service that is about to run out of ports for a backend, or has.
-func (w *BackEnds) portTroubles(now time.Time, ports engine.PortRange) (list []api.Trouble) {
+func (w *Monitor) portTroubles(now time.Time, ports engine.PortRange) (list []api.Trouble) {
 	used := w.portsInUse()
 	for _, s := range w.all {
 		var worst api.Trouble

@@ -24,14 +24,14 @@ const (
 	minRehomeBatch = 20
 )
 
-// HasRooms reports whether any service needs [BackEnds.WatchRooms].
-func (w *BackEnds) HasRooms() bool { return slices.ContainsFunc(w.all, (*Service).hasRooms) }
+// HasRooms reports whether any service needs [Monitor.WatchRooms].
+func (w *Monitor) HasRooms() bool { return slices.ContainsFunc(w.all, (*Service).hasRooms) }
 
 func (s *Service) hasRooms() bool { return s.pool != nil && s.pool.HasHomes() }
 
 // WatchRooms counts the clients that the hash policy has displaced, and closes them where kz:connect.rehome is on. It
 // returns when ctx ends.
-func (w *BackEnds) WatchRooms(ctx context.Context, loops []*session.Worker) {
+func (w *Monitor) WatchRooms(ctx context.Context, loops []*session.Worker) {
 	services := slices.DeleteFunc(slices.Clone(w.all), func(s *Service) bool { return !s.hasRooms() })
 	for ctx.Err() == nil {
 		for _, s := range services {

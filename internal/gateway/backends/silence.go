@@ -14,7 +14,7 @@ import (
 // and is safe for any goroutine.
 type SilencePolicy struct {
 	// Current returns the backends and the tasks of the running generation.
-	Current func() (*BackEnds, *tasks.Group)
+	Current func() (*Monitor, *tasks.Group)
 
 	confirming sync.Map // the set of *upstream.Endpoint that are being probed
 }

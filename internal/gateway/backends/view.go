@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Show fills in what an operator sees of the back ends of s.
+// Show fills in what an operator sees of the backends of s.
 func (s *Service) Show(to *api.Service) {
 	servers := s.servers()
 	for _, v := range servers {

@@ -1,4 +1,4 @@
-// Package dial connects to back ends and to other members: it looks up their addresses, and speaks TLS and
+// Package dial connects to backends and to other members: it looks up their addresses, and speaks TLS and
 // the PROXY protocol to them as the configuration says.
 package dial
 
@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A Dialer connects to the back ends of one generation. Safe for any goroutine once that is built.
+// A Dialer connects to the backends of one generation. Safe for any goroutine once that is built.
 type Dialer struct {
 	Log    *slog.Logger
 	Tasks  *tasks.Group
@@ -32,7 +32,7 @@ type Dialer struct {
 	held    map[string]*resolver.Name // the host names of backends; see Addrs
 }
 
-// At is what is dialled for a connect URI of a service: what carries it, or a proxy on the way.
+// At is what is dialed for a connect URI of a service: what carries it, or a proxy on the way.
 func (d *Dialer) At(c *conf.Service, connect conf.URI) conf.URI {
 	if p := d.proxyFor(c, connect); p != nil {
 		return p.at
@@ -118,7 +118,7 @@ func (d *Dialer) TLSTo(u conf.URI, c *conf.Service) (over session.TLS, config *t
 	return over, config, err
 }
 
-// config is how the TLS back ends of a service are spoken to, but for what is trusted: see
+// config is how the TLS backends of a service are spoken to, but for what is trusted: see
 // [trust.Stores.Roots]. Those that ask for a certificate get one of the key store. Sessions are
 // resumed, since a proxy connects for each client.
 func (d *Dialer) config(c *conf.Service) (*tls.Config, error) {
@@ -132,7 +132,7 @@ func (d *Dialer) configOf(c *conf.Service, o conf.TLSOptions) (*tls.Config, erro
 	return t, d.Stores.OpenTrust()
 }
 
-// Connector connects a back end of a service for an owner that blocks, as far as it does for a client
+// Connector connects a backend of a service for an owner that blocks, as far as it does for a client
 // that says nothing. The head of the PROXY protocol names the client of a request; a probe has none.
 func (d *Dialer) Connector(c *conf.Service, u conf.URI, config *tls.Config) func(context.Context, netip.AddrPort) (net.Conn, error) {
 	network := "tcp"
@@ -176,7 +176,7 @@ func (d *Dialer) Connector(c *conf.Service, u conf.URI, config *tls.Config) func
 	}
 }
 
-// Dialing says how to speak to a ws back end of c, of which as many redirects are followed; nil
+// Dialing says how to speak to a ws backend of c, of which as many redirects are followed; nil
 // for others.
 func (d *Dialer) Dialing(u conf.URI, c *conf.Service, over session.TLS, redirects int) *session.Dialing {
 	if u.Scheme != "ws" && u.Scheme != "wss" {
@@ -198,7 +198,7 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, over session.TLS, redirect
 	return how
 }
 
-// connect opens a connection to a back end for an owner that blocks.
+// connect opens a connection to a backend for an owner that blocks.
 func (d *Dialer) connect(ctx context.Context, sources *engine.Sources, network string, addr netip.AddrPort) (net.Conn, error) {
 	if engine.PipeName(addr) == "" {
 		return d.dialFrom(ctx, sources, network, addr)

@@ -19,7 +19,7 @@ type Meeting struct {
 	tls    map[string]session.TLS // by host
 }
 
-// Meeting makes it, before anything is dialled: WebSockets to the same host and port take its proxy too.
+// Meeting makes it, before anything is dialed: WebSockets to the same host and port take its proxy too.
 func (d *Dialer) Meeting(m *conf.Meeting) (way *Meeting, err error) {
 	way = &Meeting{d: d, tls: make(map[string]session.TLS)}
 	if way.proxy, err = proxyTo(m); err != nil {
@@ -45,7 +45,7 @@ func (d *Dialer) proxyFor(c *conf.Service, u conf.URI) *forwardProxy {
 	return d.proxies[u.Authority()]
 }
 
-// Doors gives what is dialled for a host and port. pending says that the name is still being looked up.
+// Doors gives what is dialed for a host and port. pending says that the name is still being looked up.
 func (m *Meeting) Doors(address string) (at []netip.AddrPort, pending bool) {
 	if m.proxy != nil {
 		address = m.proxy.at.Authority()

@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
-// A back end works while it answers its page with 2xx. Without a page it is enough that it can be connected.
+// A backend works while it answers its page with 2xx. Without a page it is enough that it can be connected.
 func TestProbe(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s := freeport.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

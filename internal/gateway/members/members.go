@@ -190,7 +190,7 @@ func (m *Members) onEvent(e cluster.Event) {
 	case cluster.Unnamed:
 		m.leftOut.record(e)
 	case cluster.Refused:
-		m.strangers.record(e)
+		m.incompatible.record(e)
 		m.Log.Warn("member not taken: another release", "member", id, "release", e.Member.Product, "own", m.release, "err", e.Reason)
 	case cluster.Conflict:
 		m.Log.Error("member conflict", "event", "cluster.conflict", "member", id, "addr", e.Member.Addr.String())
@@ -199,7 +199,7 @@ func (m *Members) onEvent(e cluster.Event) {
 
 func (m *Members) online(e cluster.Event) {
 	id := e.Member.ID
-	m.strangers.forget(id)
+	m.incompatible.forget(id)
 	before := m.others[id]
 	restarted := before != nil && before.instance != 0 && before.instance != e.Member.Instance
 	o := m.other(id)

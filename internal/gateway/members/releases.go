@@ -23,7 +23,7 @@ func (m *Members) releaseAlarms(now time.Time) (list []api.Trouble) {
 			Text: fmt.Sprintf("member %s runs release %s, and this member runs %s: ", strings.TrimPrefix(m.nameOf(o.ID), "tcp://"), o.Product, m.release) + text,
 		}})
 	}
-	for _, s := range m.strangers.active(now) {
+	for _, s := range m.incompatible.active(now) {
 		raise("member_release", api.Critical, &s.Member, 0, "they cannot form a cluster ("+s.reason+")", releaseRemedy)
 	}
 	for _, o := range m.Joined.Others() {

@@ -21,10 +21,10 @@ type State struct {
 	Listing  *listing
 	Arrivals balance.Arrivals
 
-	settled   chan struct{} // closed when Joined is set; events wait for it
-	strangers outsiders     // their release is not understood here
-	leftOut   outsiders     // no connect names them
-	newcomers newcomers
+	settled      chan struct{} // closed when Joined is set; events wait for it
+	incompatible outsiders     // their release is not understood here
+	leftOut      outsiders     // no connect names them
+	newcomers    newcomers
 
 	mu     sync.Mutex // held for each event; guards what follows
 	active *Members

@@ -43,9 +43,9 @@ func (t *Traffic) Service(r *session.Route) (s *conf.Service, known bool) {
 	return s, known
 }
 
-// countPatience is how long a loop has to give its counts. One that is late is counted
+// countTimeout is how long a loop has to give its counts. One that is late is counted
 // as it last was, so that no figure ever shrinks.
-const countPatience = 100 * time.Millisecond
+const countTimeout = 100 * time.Millisecond
 
 // A loopCount is what one loop has counted.
 type loopCount struct {
@@ -70,13 +70,13 @@ func (t *Traffic) Take() (list []session.Tally, handshakes latency.Times) {
 			asked++
 		}
 	}
-	patience := time.NewTimer(countPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(countTimeout)
+	defer timeout.Stop()
 wait:
 	for range asked {
 		select {
 		case <-done:
-		case <-patience.C:
+		case <-timeout.C:
 			break wait
 		}
 	}

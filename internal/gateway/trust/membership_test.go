@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// A relay shows an accept what that asks for: members of a release without this one's certificates, and back ends, see the
+// A relay shows an accept what that asks for: members of a release without this one's certificates, and backends, see the
 // key store's as before. While the key of a cluster is changed, members have several.
 func TestWhatRelaysShow(t *testing.T) {
 	t.Parallel()

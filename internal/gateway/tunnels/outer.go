@@ -36,7 +36,7 @@ func (t *Tunnels) addOuter(m *conf.Meeting) {
 	t.outers = append(t.outers, o)
 }
 
-// namesOf returns the names that a service connects to, and whether it has no other back end.
+// namesOf returns the names that a service connects to, and whether it has no other backend.
 func (t *Tunnels) namesOf(s *conf.Service) (names []*reverse.OuterName, all bool) {
 	for _, u := range s.Connects {
 		if n, ok := t.names[engine.PipeAddr(s.Carrier(u).URI.Host)]; ok {
@@ -99,7 +99,7 @@ func (o *outer) Meet(t session.Transport) session.Handler {
 	return o.Accept(socket, !o.conf.Place.Raw(), p)
 }
 
-// Reaches reports false if all back ends of a service are names without a tunnel, so that it should not be advertised.
+// Reaches reports false if all backends of a service are names without a tunnel, so that it should not be advertised.
 func (t *Tunnels) Reaches(s *conf.Service) bool {
 	if len(t.outers) == 0 || !t.settled.Load() {
 		return true

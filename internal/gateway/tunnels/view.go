@@ -248,7 +248,7 @@ func peerOf(p *reverse.PeerStatus) api.TunnelPeer {
 	}
 }
 
-// ShowServices marks the inner services that lack a tunnel. An outer service reports that through its back ends.
+// ShowServices marks the inner services that lack a tunnel. An outer service reports that through its backends.
 func (v *View) ShowServices(to []api.Service) {
 	for _, t := range v.Tunnels() {
 		if t.End != api.Inner || !t.Lacks() {
