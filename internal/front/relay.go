@@ -147,7 +147,7 @@ func (w *Worker) VerifyTunnels(member string) {
 		if !ok || y.member != member || y.far.t == nil {
 			return true
 		}
-		if t, ok := y.far.t.(session.Verifier); ok && y.open {
+		if t, ok := y.far.t.(session.Outgoing); ok && y.open {
 			t.Verify()
 		} else if !y.open {
 			// The balancer now prefers any other member. If there is none, this one may have been only slow.

@@ -16,7 +16,7 @@ type Socket interface {
 	session.Transport
 	session.CloseWriter
 	session.SendReporter
-	session.Verifier
+	Verify()
 	Keep() (engine.Kept, bool)
 	Loop() *engine.Loop
 	Move(to *engine.Loop, prefix []byte)

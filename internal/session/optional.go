@@ -28,12 +28,6 @@ type Controller interface {
 	Control(fn func(fd int) error) error
 }
 
-// A Verifier can probe its peer, and fails soon if that is gone.
-type Verifier interface{ Verify() }
-
-// A Retirer knows when it should not be reused, because its tunnel takes no new clients.
-type Retirer interface{ Retired() bool }
-
 // A ClientNamer tells the other end of a tunnel for which client it was dialed; see [TLS.For].
 type ClientNamer interface{ For(client netip.AddrPort) }
 
@@ -75,8 +69,10 @@ type Outgoing interface {
 	Transport
 	EOFReporter
 	SendReporter
-	Verifier
-	Retirer
+	// Verify probes the peer. The transport fails soon if that is gone.
+	Verify()
+	// Retired reports whether the transport must not be reused, because its tunnel takes no new clients.
+	Retired() bool
 }
 
 // A Layer passes the optional methods on to the transport below, or does nothing if that lacks them. It leaves out
@@ -113,14 +109,14 @@ func (w Layer) Control(fn func(fd int) error) error {
 	return errors.ErrUnsupported
 }
 
-// Verify implements [Verifier].
+// Verify implements [Outgoing].
 func (w Layer) Verify() {
-	if t, ok := w.Transport.(Verifier); ok {
+	if t, ok := w.Transport.(Outgoing); ok {
 		t.Verify()
 	}
 }
 
-// Retired implements [Retirer].
+// Retired implements [Outgoing].
 func (w Layer) Retired() bool { return Retired(w.Transport) }
 
 // For implements [ClientNamer].
@@ -150,7 +146,7 @@ func LocalAddr(t Transport) netip.AddrPort {
 
 // Retired reports whether t leads to an inner gateway that takes no new clients.
 func Retired(t Transport) bool {
-	r, ok := t.(Retirer)
+	r, ok := t.(Outgoing)
 	return ok && r.Retired()
 }
 
