@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,11 +21,14 @@ type newFlags struct {
 	named                                                      bool // FILE is given
 }
 
-// planFlags are the names of the flags that describe a gateway.
-var planFlags = []string{
-	"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect",
-	"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file",
-}
+var (
+	// basicFlags choose a gateway from flags over one from a file.
+	basicFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect"}
+	// extraFlags came after 1.3.0, so an existing file may use their variables as parameters. New flags belong here.
+	extraFlags = []string{"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file"}
+	// planFlags are the names of all flags that describe a gateway.
+	planFlags = slices.Concat(basicFlags, extraFlags)
+)
 
 // add registers the planFlags.
 func (f *newFlags) add(cmd *cobra.Command) {

@@ -113,19 +113,27 @@ func strayArgument(arg string) error {
 }
 
 // readEnvironment sets the flags that the command line leaves out from their variables. If the command line chooses between
-// a file and flags, the variables of the other way are ignored.
+// a file and flags, the variables of the other way are ignored. Those of extraFlags never choose.
 func readEnvironment(cmd *cobra.Command) error {
 	flags := cmd.Flags()
 	names := []string{"log", "pprof", "verbose", "strict", "data-dir", "member"}
-	if !slices.ContainsFunc(planFlags, flags.Changed) {
+	if !slices.ContainsFunc(basicFlags, flags.Changed) {
 		names = append(names, "config")
 	}
 	if !flags.Changed("config") {
-		names = append(names, planFlags...)
+		names = append(names, basicFlags...)
 	}
+	if err := readVariables(cmd, names); err != nil || !slices.ContainsFunc(planFlags, flags.Changed) {
+		return err
+	}
+	return readVariables(cmd, extraFlags)
+}
+
+// readVariables sets those of the named flags that the command line leaves out.
+func readVariables(cmd *cobra.Command, names []string) error {
 	for _, name := range names {
 		value := strings.TrimSpace(os.Getenv(variableOf(name)))
-		if value == "" || flags.Changed(name) {
+		if value == "" || cmd.Flags().Changed(name) {
 			continue
 		}
 		if err := setFromText(cmd, name, value); err != nil {

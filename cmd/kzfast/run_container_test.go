@@ -124,3 +124,15 @@ func TestContainerFlagsThatDoNotFit(t *testing.T) {
 		}
 	}
 }
+
+// Under release 1.3.0, a file could take such a variable as its own parameter.
+func TestContainerVariablesDoNotDisplaceAFile(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{"KZFAST_CONFIG=site.xml", "GATEWAY_OPTS=-DGATEWAY_CONFIG=site.xml"} {
+		s := newBareSite(t, file, "KZFAST_ACCESS_LOG=stdout", "KZFAST_COMPRESSION=gzip")
+		s.configure("")
+		s.start("", "run")
+		s.mustBehave(withDefaults13)
+	}
+	newShell(t, "KZFAST_CONFIG=site.xml").expect(exitUsage, "exclude each other", "run", "--compression")
+}
