@@ -28,8 +28,9 @@ func (s steering) drain(r *http.Request) (any, error) {
 	if deadline > 0 {
 		what = fmt.Sprintf("drain within %v", deadline)
 	}
-	then := describeDrain(deadline, s.o.Steering.LetsCallsFinish())
-	return s.steer(r, how, what, "the member gets no new clients; "+then, func() error { return s.o.Steering.Drain(deadline, how.Force) })
+	letsFinish := s.o.Steering.LetsCallsFinish()
+	done := api.Done{Text: "the member gets no new clients; " + describeDrain(deadline, letsFinish), LetsCallsFinish: letsFinish}
+	return s.steer(r, how, what, done, func() error { return s.o.Steering.Drain(deadline, how.Force) })
 }
 
 // describeDrain says what becomes of the clients of a draining member.
@@ -42,24 +43,24 @@ func describeDrain(deadline time.Duration, letsFinish bool) string {
 	case letsFinish:
 		return fmt.Sprintf("its clients move or finish, and the rest are closed shortly before the deadline of %v", deadline)
 	}
-	return fmt.Sprintf("its sessions are closed gradually within %v, starting now", deadline)
+	return fmt.Sprintf("its sessions are closed after %v at the latest, starting now", deadline) // begins as in 1.3.0, for scripts
 }
 
 func (s steering) undrain(r *http.Request) (any, error) {
-	return s.steer(r, nil, "undrain", "the member gets new clients again", s.o.Steering.Undrain)
+	return s.steer(r, nil, "undrain", api.Done{Text: "the member gets new clients again"}, s.o.Steering.Undrain)
 }
 
 func (s steering) shutdown(r *http.Request) (any, error) {
-	return s.steer(r, nil, "shut down", "the member is draining and will stop", func() error { s.o.Steering.Quit(); return nil })
+	return s.steer(r, nil, "shut down", api.Done{Text: "the member is draining and will stop"}, func() error { s.o.Steering.Quit(); return nil })
 }
 
 // steer changes the member that the path names.
-func (s steering) steer(r *http.Request, body any, what, text string, do func() error) (any, error) {
+func (s steering) steer(r *http.Request, body any, what string, done api.Done, do func() error) (any, error) {
 	self, others, err := s.find(r, r.PathValue("id"))
 	if err != nil {
 		return nil, err
 	}
-	return s.changeOn(r, self, others, body, what, func() (api.Done, error) { return api.Done{Text: text}, do() })
+	return s.changeOn(r, self, others, body, what, func() (api.Done, error) { return done, do() })
 }
 
 // forget drops a failed member from every member's list.

@@ -32,6 +32,8 @@ type Done struct {
 	// BackEnd is the URI of the one that was changed, as the services list it.
 	BackEnd string `json:"backEnd,omitempty"`
 	Down    bool   `json:"down,omitempty"` // it was undrained, but failed the probe of a member
+	// LetsCallsFinish says that a member drains with kz:drain.mode finish.
+	LetsCallsFinish bool `json:"letsCallsFinish,omitempty"`
 
 	Missing []Missing `json:"missing,omitempty"` // members on which it was not done
 }

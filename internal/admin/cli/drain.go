@@ -58,14 +58,21 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 		if deadline > 0 {
 			how.Deadline = deadline.String()
 		}
-		if err := t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/drain", nil, how); err != nil || !wait {
+		var done api.Done
+		if err := t.send(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/drain", nil, how, &done); err != nil {
 			return err
+		}
+		if err := t.printDone(done); err != nil || !wait {
+			return err
+		}
+		if !done.LetsCallsFinish { // scripts take success to mean that no session is left
+			return t.waitEmpty(m, 0)
 		}
 		return t.waitEmpty(m, deadline)
 	})
 	f := c.Flags()
 	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions gradually within this `duration`; 0 leaves them open")
-	f.BoolVar(&wait, "wait", false, "wait until no session is left")
+	f.BoolVar(&wait, "wait", false, "wait until no session is left; with kz:drain.mode finish, at most until just after the deadline")
 	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
 	c.memberFlag(&of.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
 	c.backEndFlags(&of, "drain the backend with this `URI`, as written in the configuration or the Command Center")

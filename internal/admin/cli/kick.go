@@ -80,6 +80,10 @@ func (t *talk) do(method, path string, query url.Values, body any) error {
 	if err := t.send(method, path, query, body, &done); err != nil {
 		return err
 	}
+	return t.printDone(done)
+}
+
+func (t *talk) printDone(done api.Done) error {
 	if t.json {
 		return t.printJSON(done)
 	}
