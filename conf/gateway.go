@@ -62,7 +62,7 @@ var gatewayBlock = blockOf("kz:gateway",
 ).fills(Gateway{})
 
 func (l *loader) resolveGateway() {
-	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.root.one("kz:gateway"))
+	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.drainModeFromEnvironment(), l.root.one("kz:gateway"))
 	g := &l.cfg.Gateway
 	s.fill(g)
 	l.applyNewDefaults(l.root, nil, s, g)

@@ -157,26 +157,21 @@ func TestWithHelmChartScalesDownAsFastAsPodsDrain(t *testing.T) {
 	}
 }
 
-func TestWithHelmChartLetsCallsFinish(t *testing.T) {
+// Pods of the previous release read the new ConfigMap until they are replaced, so what only this release knows goes
+// into the environment.
+func TestWithHelmChartSetsDrainModeAndDefaultsInThePod(t *testing.T) {
 	t.Parallel()
-	for set, want := range map[string]string{
-		"gateway=null": "finish", "image.tag=1.10.0": "finish", `gateway.drain\.mode=gradual`: "gradual", "image.tag=1.3.0": "",
+	finish := core.EnvVar{Name: "KZFAST_DRAIN_MODE", Value: "finish"}
+	for set, want := range map[string][]core.EnvVar{
+		"gateway=null":                {finish},
+		`gateway.drain\.mode=gradual`: {{Name: finish.Name, Value: "gradual"}},
+		"defaults=1.4":                {finish, {Name: "KZFAST_DEFAULTS", Value: "1.4"}},
 	} {
-		config, got := rendered[core.ConfigMap](t, "configmap.yaml", "--set", set).Data["member.xml"], ""
-		for _, match := range regexp.MustCompile(`<kz:drain.mode>(\w+)`).FindAllStringSubmatch(config, -1) {
-			got += match[1]
-		}
-		if got != want {
-			t.Errorf("--set %s: kz:drain.mode is %q, want %q", set, got, want)
-		}
-	}
-}
-
-func TestWithHelmChartSelectsDefaults(t *testing.T) {
-	t.Parallel()
-	for set, want := range map[string][]core.EnvVar{"replicas=3": nil, "defaults=1.4": {{Name: "KZFAST_DEFAULTS", Value: "1.4"}}} {
 		if got := rendered[apps.StatefulSet](t, "statefulset.yaml", "--set", set).Spec.Template.Spec.Containers[0].Env[1:]; !slices.Equal(got, want) {
 			t.Errorf("--set %s: the environment has %v, want %v", set, got, want)
+		}
+		if config := rendered[core.ConfigMap](t, "configmap.yaml", "--set", set).Data["member.xml"]; strings.Contains(config, "kz:drain.mode") {
+			t.Errorf("--set %s: release 1.3.0 would reject:\n%s", set, config)
 		}
 	}
 }

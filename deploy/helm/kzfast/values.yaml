@@ -34,7 +34,7 @@ acceptOptions:
 # The kz:gateway settings of docs/reference/configuration.md, without the prefix kz:.
 gateway:
   drain.linger: 5s # time for load balancers to notice a terminating pod
-  # drain.mode: gradual # closes WebSockets from the start of a drain; the chart sets finish
+  # drain.mode: gradual # closes WebSockets from the start of a drain; the chart sets finish. A change replaces the pods
   rebalance.rate: 50 # clients per second that move to new pods
 
 tls:

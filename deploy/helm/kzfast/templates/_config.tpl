@@ -36,19 +36,14 @@
   {{- if hasKey $gateway "probe.listen" }}
   {{- fail "gateway: leave probe.listen out: the pods are asked at port 9001 whether they are ready" }}
   {{- end }}
-  {{- $own := dict "reload.on-change" "enabled" "probe.metrics" "enabled" "balance.port-mapping" "allowed" }}
-  {{- /* Images before 1.4 reject this option. */}}
-  {{- if not (regexMatch "^v?1[.][0-3]([^0-9]|$)" (toString .Values.image.tag)) }}
-  {{- $_ := set $own "drain.mode" "finish" }}
-  {{- end }}
   <kz:gateway>
     <kz:probe.listen>9001</kz:probe.listen>
-    {{- range $name, $value := $own }}
+    {{- range $name, $value := dict "reload.on-change" "enabled" "probe.metrics" "enabled" "balance.port-mapping" "allowed" }}
     {{- if not (hasKey $gateway $name) }}
     <kz:{{ $name }}>{{ $value }}</kz:{{ $name }}>
     {{- end }}
     {{- end }}
-    {{- range $name, $value := $gateway }}
+    {{- range $name, $value := omit $gateway "drain.mode" }}
     <kz:{{ $name }}>{{ include "kzfast.text" $value }}</kz:{{ $name }}>
     {{- end }}
   </kz:gateway>
