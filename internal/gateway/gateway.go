@@ -286,13 +286,9 @@ func (g builder) buildSubjects() (err error) {
 }
 
 func (g builder) handleEvent(e cluster.Event) {
-	g.onClusterEvent(e)
-	g.backendDrains.HandleEvent(e)
-}
-
-func (g builder) onClusterEvent(e cluster.Event) {
 	g.logins.Clients.HandleEvent(e)
 	g.relays.HandleEvent(e)
+	g.backendDrains.HandleEvent(e)
 }
 
 // full reports that there is no room for a client that needs a relay to another member.
