@@ -16,11 +16,16 @@ import (
 // A loop samples one conn to each server once a second, and has the kernel send keepalive probes on that sentinel while
 // it is quiet. If the sentinel falls silent, all conns to the server become suspects and are probed too. Each ends only
 // for its own silence, since one address may stand for several hosts.
+//
+// A server that receives nothing may still send: one burst of new data, and then retransmissions. The kernel counts those
+// as signs of life, so the samples compare its counters instead.
 
 const (
 	// silentAfter is how long an acknowledgment must be missing before the server is reported.
 	silentAfter = 2 * time.Second
 	sampleTicks = uint32(time.Second / tick)
+	// stalledAfter is how long a sentinel may get nothing but retransmissions. It allows for one lost probe.
+	stalledAfter = 2500 * time.Millisecond
 	// pruneEvery so many samples, a watch forgets its closed conns even if nothing else has happened.
 	pruneEvery = 64
 )
@@ -40,25 +45,14 @@ type Retriable interface {
 	CanRetry() bool
 }
 
-// An ackState is what the kernel knows about the acknowledgments on a connection.
-type ackState struct {
-	established bool
-	zeroWindow  bool          // the kernel's probes may be minutes apart
-	overdue     bool          // repeated data or probes are unanswered
-	age         time.Duration // of the latest packet from the peer
-}
-
-func (s ackState) isSilent() bool { return s.established && s.overdue && s.age >= silentAfter }
-
-// isTestable reports whether silence would show within seconds.
-func (s ackState) isTestable() bool { return s.established && !s.zeroWindow }
-
 // A serverWatch has the conns of one loop to one address.
 type serverWatch struct {
 	loop     *Loop
 	addr     netip.AddrPort
 	conns    []watchedConn // the oldest first, including some that have ended
 	sentinel *Conn
+	acks     ackTracker // of the sentinel
+	progress uint32     // the tick at which that last showed any
 	samples  int
 	alerted  bool // the silence of the sentinel has made suspects of the others
 	needed   bool // a sweep: there are new conns or suspects
@@ -66,8 +60,8 @@ type serverWatch struct {
 
 type watchedConn struct {
 	*Conn
-	since   uint32 // the tick from which an acknowledgment is awaited
-	suspect bool
+	since     uint32     // the tick from which an acknowledgment is awaited
+	suspicion *suspicion // nil unless it is a suspect
 }
 
 // A silenceSweep is one pass over the conns of a watch.
@@ -124,14 +118,24 @@ func (w *serverWatch) sample() {
 	if !state.isTestable() {
 		w.sentinel = nil
 	}
-	alert := state.isSilent() && !w.alerted
-	w.alerted = state.isSilent()
+	silent := w.isStalled(state) || state.isSilent()
+	alert := silent && !w.alerted
+	w.alerted = silent
 	if !alert && !w.needed && w.sentinel != nil && w.samples%pruneEvery != 0 {
 		w.schedule()
 		return
 	}
 	w.needed = false
 	(&silenceSweep{serverWatch: w, alert: alert}).step()
+}
+
+// isStalled takes the next state of the sentinel.
+func (w *serverWatch) isStalled(state ackState) bool {
+	now := w.loop.engine.now()
+	if acknowledged, sent := w.acks.update(state, now); acknowledged || sent || w.sentinel == nil {
+		w.progress = now
+	}
+	return time.Duration(now-w.progress)*tick >= stalledAfter
 }
 
 func (w *serverWatch) stopProbing(c *Conn) {
@@ -166,15 +170,19 @@ func (s *silenceSweep) check(c *watchedConn) {
 		s.checkDial(c)
 		return
 	}
-	if s.sentinel == nil && sysAckState(int(c.fd)).isTestable() {
-		s.sentinel = c.Conn
+	now := s.loop.engine.now()
+	if s.sentinel == nil {
+		if state := sysAckState(int(c.fd)); state.isTestable() {
+			s.sentinel, s.acks, s.progress = c.Conn, ackTracker{state, now}, now
+			sysProbeOften(int(c.fd))
+		}
+	}
+	if s.alert && c.suspicion == nil {
+		state := sysAckState(int(c.fd))
+		c.suspicion, c.since = &suspicion{ackTracker: ackTracker{state, now}}, now-uint32(min(state.age, silentAfter)/tick)
 		sysProbeOften(int(c.fd))
 	}
-	if s.alert && !c.suspect {
-		c.suspect, c.since = true, s.loop.engine.now()-uint32(silentAfter/tick)
-		sysProbeOften(int(c.fd))
-	}
-	if c.suspect {
+	if c.suspicion != nil {
 		s.checkSuspect(c)
 	}
 }
@@ -191,21 +199,21 @@ func (s *silenceSweep) checkDial(c *watchedConn) {
 
 func (s *silenceSweep) checkSuspect(c *watchedConn) {
 	state := sysAckState(int(c.fd))
-	if hasAnswered := state.age < s.waited(c)-silentAfter-tick; hasAnswered || !state.established {
-		if c.suspect = false; c.Conn != s.sentinel {
+	if c.suspicion.isRefuted(state, s.loop.engine.now()) {
+		if c.suspicion = nil; c.Conn != s.sentinel {
 			s.stopProbing(c.Conn)
 		}
 		return
 	}
 	s.needed = true
-	if !state.isSilent() {
+	if !c.suspicion.wasSilent || c.suspicion.isInBurst() {
 		return
 	}
 	s.report()
 	h, isRetriable := c.topHandler().(Retriable)
 	switch {
 	case c.flags&flagPaused != 0: // a slow client has yet to get what the kernel has received
-	case s.timeout > 0 && min(state.age, s.waited(c)) >= s.timeout, s.replaced && isRetriable && h.CanRetry():
+	case s.timeout > 0 && s.waited(c) >= s.timeout, s.replaced && isRetriable && h.CanRetry():
 		c.fail(syscall.ETIMEDOUT)
 	}
 }

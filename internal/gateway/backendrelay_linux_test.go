@@ -47,7 +47,6 @@ func TestRelayBypassesASilentPath(t *testing.T) {
 		socket := mustEcho(t, "127.0.0.1", "ws://"+silenceFront+"/handover/")
 
 		iptables("-A INPUT -s 127.0.0.9 -j DROP")
-		iptables("-A INPUT -d 127.0.0.9 -j DROP")
 		defer iptables("-F")
 		began := time.Now()
 		dialing, pooled := beginRequest(t, "POST", "/cold/"), beginRequest(t, "GET", "/warm/")
@@ -82,7 +81,6 @@ func TestRelayedWebSocketsEndWithASilentPeer(t *testing.T) {
 		}
 
 		iptables("-A INPUT -d 127.0.0.8 -j DROP")
-		iptables("-A INPUT -s 127.0.0.8 -j DROP")
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
 		for i, socket := range sockets {

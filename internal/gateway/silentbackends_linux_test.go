@@ -21,6 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // These tests have a network namespace each, and so fixed ports.
@@ -245,5 +246,49 @@ func TestOnlySilentConnectionsAreClosed(t *testing.T) {
 		}
 		servers[thinking].Write([]byte{1})
 		testkit.Must(clients[thinking].Read(make([]byte, 1)))
+	})
+}
+
+// The backend's packets still arrive, and it retransmits what it sends from then on.
+func TestOneWayDropIsSilence(t *testing.T) {
+	withFirewall(t, func(iptables func(string)) {
+		backend := testkit.Must(net.Listen("tcp", "127.0.0.2:3000"))
+		defer backend.Close()
+		start(t, "<kz:gateway><kz:loops>1</kz:loops><kz:silence.timeout>8s</kz:silence.timeout></kz:gateway>"+
+			"<service><name>p</name><accept>tcp://"+silenceFront+"</accept><connect>tcp://127.0.0.2:3000</connect><type>proxy</type></service>")
+		const often = 200 * time.Millisecond
+		var closed sync.WaitGroup
+		var healthyEnded atomic.Bool
+		for _, c := range []struct {
+			name         string
+			first, every time.Duration // when the backend sends
+		}{{"once", 0, time.Hour}, {"quiet", time.Hour, time.Hour}, {"talking", 0, often}, {"late", 7 * time.Second, time.Hour}, {"healthy", 0, often}} {
+			client, server := openClients(t, silenceFront, 1)[0], testkit.Must(backend.Accept())
+			defer server.Close()
+			client.SetDeadline(time.Now().Add(patience))
+			if c.name == "healthy" {
+				go func() {
+					io.Copy(io.Discard, client)
+					healthyEnded.Store(true)
+				}()
+			} else {
+				iptables(fmt.Sprintf("-A INPUT -d 127.0.0.2 -p tcp --sport %d -j DROP", server.RemoteAddr().(*net.TCPAddr).Port))
+				began := time.Now()
+				closed.Go(func() {
+					io.Copy(io.Discard, client)
+					wantWithin(t, c.name, began, 15*time.Second)
+				})
+			}
+			go func() {
+				for wait := c.first; t.Context().Err() == nil; wait = c.every {
+					tasks.Pause(t.Context(), wait)
+					io.WriteString(server, "news")
+				}
+			}()
+		}
+		closed.Wait()
+		if time.Sleep(1500 * time.Millisecond); healthyEnded.Load() { // another sweep
+			t.Error("a stream that gets its acknowledgments was closed")
+		}
 	})
 }
