@@ -197,6 +197,7 @@ func TestRelayedConnectionsSurviveReloads(t *testing.T) {
 			c.wantEchoes(sockets...)
 			c.post("", 10, http.StatusOK)
 		}
+		c.Members[0].WantSum(0, 0, "gateway_upstream_address_connections") // the peer's cluster port is no backend
 		for _, ws := range sockets {
 			ws.Close()
 		}

@@ -3,6 +3,9 @@
 package compatibility
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -43,4 +46,49 @@ func TestBackendRelayLeavesOldMembersAlone(t *testing.T) {
 	}
 	cutOff.WantSum(1, 1, "gateway_upstream_relayed_total")
 	old.WantSum(1, 1, "gateway_upstream_connects_total")
+}
+
+func TestRollbackWhileRelaying(t *testing.T) {
+	t.Parallel()
+	old, now, r := harness.Latest.Program(t), harness.Kzfast(t), harness.NewRig(t, 2)
+	cutOff, peer := r.Members[0], r.Members[1]
+	r.Settings = harness.Elements("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
+	var ports []*harness.Server
+	for _, m := range r.Members {
+		m.Install(now)
+		ports = append(ports, harness.NewServer(t, m.IP, harness.TCPEcho))
+	}
+	relay := harness.Props("kz:connect.relay", "on")
+	r.RunEach(func(i int) string {
+		return harness.Svc("app", "proxy", "ws", "/app", harness.Elements("connect", "tcp://backend.test:1"),
+			relay+harness.Elements("connect-options", harness.Elements("tcp.transport", "tcp://"+ports[i].Addr)))
+	})
+	rollBack := func(m *harness.Member) {
+		file := filepath.Join(r.Dir, m.Name+".xml")
+		text, err := os.ReadFile(file)
+		if err == nil {
+			err = os.WriteFile(file, bytes.Replace(text, []byte(relay), nil, 1), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Upgrade(now, old)
+	}
+	cutOff.WantSum(1, 1, "gateway_upstream_relay_available")
+	ports[0].Stop()
+	relayed, direct := cutOff.Connect(t, "/app"), peer.Connect(t, "/app")
+	relayed.Says(t, "before")
+	relayed.Hears(t, "before")
+
+	rollBack(cutOff)
+	relayed.Says(t, "after")
+	relayed.Hears(t, "after")
+
+	rollBack(peer)
+	if code := harness.CloseCode(relayed); code < 1000 {
+		t.Errorf("got close code %d when the relay ended", code)
+	}
+	direct.Says(t, "after")
+	direct.Hears(t, "after")
+	cutOff.WantSum(0, 0, "gateway_upstream_connections")
 }

@@ -30,6 +30,8 @@ type KeptRelay struct {
 	NearEOF, FarEOF bool   // that side has half-closed
 	BackEnd         string // URI, of an upgrade through a site
 	HashKey         uint64 // by which Backend was chosen; 0 if unknown
+	Pin             uint64 // see session.Placement, as for the next
+	RelayedTo       netip.AddrPort
 	Throttle        *session.KeptThrottle
 	Signals         *Signals
 	Inner           innerSession

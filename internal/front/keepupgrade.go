@@ -16,9 +16,13 @@ func (u *upgradeRelay) Served() any { return u.claim }
 func (u *upgradeRelay) Keep(p session.Passage) (any, bool) {
 	k := &KeptRelay{Client: u.remote, Member: u.member, Refused: u.deaf}
 	if u.claim != nil {
-		k.BackEnd, k.HashKey = u.claim.Backend(), u.claim.HashKey()
+		k.setPlacement(u.claim.Placement())
 	}
 	return u.keep(k, &u.expiry, p)
+}
+
+func (k *KeptRelay) setPlacement(p session.Placement) {
+	k.BackEnd, k.HashKey, k.Pin, k.RelayedTo = p.Backend, p.HashKey, p.Pin, p.RelayedTo
 }
 
 // restoreClaim has the site of p count the connection to the backend.
@@ -27,7 +31,7 @@ func (u *upgradeRelay) restoreClaim(k *KeptRelay, p Passage) {
 	if !ok || k.BackEnd == "" || u.far.t == nil {
 		return
 	}
-	u.claim = site.RestoreClaim(k.BackEnd, u.far.t.RemoteAddr(), k.HashKey)
+	u.claim = site.RestoreClaim(session.Placement{Backend: k.BackEnd, HashKey: k.HashKey, Pin: k.Pin, RelayedTo: k.RelayedTo}, u.far.t.RemoteAddr())
 	u.far.t.SetHandler(claimedEnd{&u.far, u})
 }
 

@@ -59,7 +59,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 	if v.Tunnels() {
 		k := &KeptRelay{Client: v.RemoteAddr()}
 		if c, ok := v.visitor.(session.Claim); ok {
-			k.BackEnd, k.HashKey = c.Backend(), c.HashKey()
+			k.setPlacement(c.Placement())
 		}
 		return v.keep(k, end, p)
 	}

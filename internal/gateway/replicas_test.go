@@ -83,3 +83,23 @@ func TestSeriesOfAddressesAreBounded(t *testing.T) {
 		t.Errorf("%d addresses have series, want 100", n)
 	}
 }
+
+func TestHandshakesCountForTheirAddress(t *testing.T) {
+	t.Parallel()
+	for name, option := range map[string]string{"plain": "", "grace": "<kz:client.grace>60</kz:client.grace>"} {
+		t.Run(name, func(t *testing.T) {
+			at, dropping, faulty := localAddr(t), localAddr(t), localAddr(t)
+			serve(t, dropping, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+			serve(t, faulty, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }))
+			g := start(t, fmt.Sprintf("<service><name>shop</name><accept>http://%s/</accept><connect>http://%s/</connect><connect>http://%s/</connect><type>http.proxy</type>%s</service>",
+				at, dropping, faulty, properties(option)))
+			if _, err := dialAs(t, "127.0.0.1", "ws://"+at+"/"); err == nil {
+				t.Fatal("the handshake has succeeded")
+			}
+			e := g.services.byName["shop"].pool().Endpoints()
+			if lost, failed := e[0].Errors(upstream.LostError), e[1].LastMinute(); lost != 1 || failed.Served != 1 || failed.Errors != 1 {
+				t.Errorf("%d dropped; the second backend has %+v", lost, failed)
+			}
+		})
+	}
+}

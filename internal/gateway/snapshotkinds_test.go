@@ -234,7 +234,7 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 	k.BackEnd, k.Frames = backEnd, append(cursor.Append(nil), byte(1+g.IntN(3)))
 	k.ClientFrames = cursor.Append(nil)
 	if backEnd == "" {
-		k.HashKey = 0
+		k.HashKey, k.Pin, k.RelayedTo = 0, 0, netip.AddrPort{}
 	}
 	g.busyStream(&k.Near)
 	g.stream(&k.Far, netip.AddrPort{})
@@ -259,7 +259,7 @@ func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
 		k.Addr, k.Unsent = g.backEnd, nil
 		g.stream(&k.Stream, netip.AddrPort{})
 	} else {
-		k.Addr, k.Stream = netip.AddrPort{}, -1
+		k.Addr, k.Relayed, k.Stream = netip.AddrPort{}, false, -1
 	}
 	return k
 }
@@ -313,13 +313,14 @@ func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 func (g *generator) closingPair() *proxy.KeptPair {
 	k := g.pair("ws", nil)
 	k.BackEnd, k.Dialing, k.Closing, k.Trip = "", false, true, nil
+	k.RelayedTo = netip.AddrPort{}
 	return k
 }
 
 // travellingPair is between two backends, and dials the next one.
 func (g *generator) travellingPair() *proxy.KeptPair {
 	k := g.pair("ws", &session.KeptWebSocket{Transport: -1})
-	k.Trip, k.BackEnd = random[proxy.HandoverSnapshot](g.sample), ""
+	k.Trip, k.BackEnd, k.RelayedTo = random[proxy.HandoverSnapshot](g.sample), "", netip.AddrPort{}
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
 	g.fitReplay(k.Trip)
 	g.change(&k.Dialing)

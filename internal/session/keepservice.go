@@ -65,16 +65,22 @@ func ContinueDialed(w *Worker, kept any, d *Dialing, recv Receiver, p Passage) D
 // A Claim is the [Visitor] of an upgraded connection, by which its site counts a connection to a back end until Left.
 type Claim interface {
 	Visitor
-	// Backend is the URI of that back end.
-	Backend() string
-	// HashKey is what the backend was chosen by, or 0.
-	HashKey() uint64
+	// Placement describes that connection for a snapshot.
+	Placement() Placement
+}
+
+// A Placement says which backend a [Claim] counts for, and why.
+type Placement struct {
+	Backend   string         // its URI
+	HashKey   uint64         // by which it was chosen, or 0
+	Pin       uint64         // of the client's session, or 0
+	RelayedTo netip.AddrPort // its address, if the connection goes through another member
 }
 
 // A ClaimHolder is a service that counts upgraded connections with their backends, whichever service has made them.
 type ClaimHolder interface {
-	// RestoreClaim counts a connection of the previous process to the backend with that URI, at addr.
-	RestoreClaim(backend string, addr netip.AddrPort, hashKey uint64) Claim
+	// RestoreClaim counts a connection of the previous process, whose remote address is peer.
+	RestoreClaim(p Placement, peer netip.AddrPort) Claim
 	// MigrateClaim takes over a claim after a reload, and returns the one that replaces it.
 	MigrateClaim(Claim) Claim
 }

@@ -161,3 +161,26 @@ func (p *Pool) onRelayed() {
 		p.health.retest(now)
 	}
 }
+
+// RelayedTo returns the address of the lease's endpoint if that is relayed, and the zero address otherwise.
+func (l *Lease) RelayedTo() netip.AddrPort {
+	if l.endpoint == nil || !l.endpoint.IsRelayed() {
+		return netip.AddrPort{}
+	}
+	return l.endpoint.Addr
+}
+
+// RestoreRoute is [Lease.Restore] for a connection to peer that may be relayed; see [Lease.RelayedTo]. The endpoint of a
+// relayed one cannot be dialed again.
+func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
+	if !relayedTo.IsValid() {
+		l.Restore(uri, peer)
+		return
+	}
+	p := l.pool
+	e := newEndpoint(p.Lookup(uri, netip.AddrPort{}).Backend, relayedTo, &p.unlisted)
+	e.relay = new(relayState)
+	e.relay.retired.Store(true)
+	p.relays.inherited.LoadOrStore(peer, nil)
+	l.restoreAt(e)
+}

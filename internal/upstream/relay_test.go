@@ -268,3 +268,20 @@ func TestRelayedClientAtItsHomeIsNotDisplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestInheritedRelayKeepsItsBackendAddress(t *testing.T) {
+	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+		b, member, addr := r.backends[0], netip.MustParseAddrPort("192.0.2.1:5941"), r.Endpoints()[0].Addr
+		l := r.NewLease(Request{})
+		l.RestoreRoute(b.URI, member, addr)
+		if _, retired := b.Addresses(); len(retired) > 0 || l.RelayedTo() != addr {
+			t.Errorf("%d retired addresses; relayed to %v", len(retired), l.RelayedTo())
+		}
+		if drains, watched := b.MustLeave(holder{&l}, addr), r.RelaysThrough(member); !drains || !watched {
+			t.Errorf("a drain of the address closes it: %v; its member is watched for silence: %v", drains, watched)
+		}
+		if l.Release(); b.Figures().Connections != 0 {
+			t.Error("the connection is still counted")
+		}
+	})
+}

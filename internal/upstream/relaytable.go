@@ -27,6 +27,8 @@ type relayTable struct {
 
 	connections, failures, retirements atomic.Uint64
 
+	inherited sync.Map // the set of member addresses through which connections of the previous process go
+
 	mu        sync.Mutex // held to replace list; guards what follows
 	endpoints map[routeKey]*Endpoint
 	recovered time.Time // when the hold-down began

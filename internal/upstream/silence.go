@@ -30,7 +30,8 @@ func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
 
 // RelaysThrough reports whether addr is that of a member which connects to a backend for the pool.
 func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
-	return p.isRelayEngaged() && slices.ContainsFunc(p.relayedEndpoints().endpoints, func(e *Endpoint) bool {
+	_, inherited := p.relays.inherited.Load(addr)
+	return inherited || p.isRelayEngaged() && slices.ContainsFunc(p.relayedEndpoints().endpoints, func(e *Endpoint) bool {
 		member, _ := e.Relay().Layers(nil)
 		return member == addr
 	})

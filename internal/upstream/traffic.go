@@ -141,6 +141,9 @@ func (e *Endpoint) Unanswered(err error) {
 	e.Lost(err, 1)
 }
 
+// Dropped counts a request that has got no response on a new connection. Unlike Unanswered, it begins no outage.
+func (e *Endpoint) Dropped() { e.errors[LostError].Add(1) }
+
 // Refused counts a failed connection attempt. It does not mark the endpoint down, as [Lease.Fail] does.
 func (e *Endpoint) Refused(err error) {
 	e.errors[ConnectError].Add(1)

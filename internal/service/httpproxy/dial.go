@@ -182,5 +182,8 @@ func (c *connection) retry() bool {
 	c.lease.Release()
 	retried := c.v.Retry()
 	c.pool.avoid = nil
+	if retried && !c.reused {
+		c.lease.Endpoint().Dropped()
+	}
 	return retried
 }

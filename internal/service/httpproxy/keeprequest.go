@@ -22,6 +22,7 @@ type KeptRequest struct {
 	BackEnd string         // URI for which the request was written
 	Stream  int            // number of the connection; -1 without
 	Addr    netip.AddrPort // of its endpoint; zero behind a redirect
+	Relayed bool           // the connection goes through another member
 	Unsent  []byte         // without a connection
 	Queued  time.Duration  // since it first waited for a free backend; 0 if it has not
 
@@ -63,7 +64,7 @@ type KeptTrailers struct {
 func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	a, r := &c.req, c.lease.Request()
 	k := &KeptRequest{
-		BackEnd: c.Backend(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
+		BackEnd: c.backend.Connect.String(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
 		Reused: c.reused, Own: c.own, Sent: c.requestSent, Stalled: c.stalled,
 		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.requestHead), Hints: a.hints,
 		Asked:  KeptAsked{c.w.Loop.Now().Sub(a.at), a.head, a.http10, a.expectsContinue, a.continueSent, a.noRetry, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
@@ -82,7 +83,7 @@ func (c visitor) Keep(p session.Passage) (_ any, ok bool) {
 	if !c.connected {
 		return k, true
 	}
-	k.Addr = c.lease.Endpoint().Addr
+	k.Addr, k.Relayed = c.lease.Endpoint().Addr, c.lease.Endpoint().IsRelayed()
 	k.Stream, ok = p.Keep(c.t)
 	return k, ok
 }
@@ -160,7 +161,11 @@ func (h *Handler) backendOf(uri string) (*backend, error) {
 func (c *connection) reconnect(k *KeptRequest, p session.Passage) bool {
 	p.Continue(k.Stream, func(t session.Transport) session.Handler {
 		c.t, c.connected, c.inherited = t, true, true
-		c.lease.Restore(k.BackEnd, k.Addr)
+		if k.Relayed {
+			c.lease.RestoreRoute(k.BackEnd, t.RemoteAddr(), k.Addr)
+		} else {
+			c.lease.Restore(k.BackEnd, k.Addr)
+		}
 		return c
 	})
 	return c.inherited

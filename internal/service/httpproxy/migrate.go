@@ -43,9 +43,9 @@ func (c *connection) followLease() error {
 type upgradeClaim struct{ lease upstream.Lease }
 
 // RestoreClaim implements [session.ClaimHolder].
-func (h *Handler) RestoreClaim(uri string, addr netip.AddrPort, hashKey uint64) session.Claim {
-	t := &upgradeClaim{h.upstreams.NewLease(upstream.Request{Key: hashKey})}
-	t.lease.Restore(uri, addr)
+func (h *Handler) RestoreClaim(p session.Placement, peer netip.AddrPort) session.Claim {
+	t := &upgradeClaim{h.upstreams.NewLease(upstream.Request{Key: p.HashKey, Pin: p.Pin})}
+	t.lease.RestoreRoute(p.Backend, peer, p.RelayedTo)
 	return t
 }
 
@@ -63,12 +63,20 @@ func (h *Handler) MigrateClaim(claim session.Claim) session.Claim {
 	return t
 }
 
-// Backend implements [session.Claim], as the following methods do.
-func (c visitor) Backend() string { return c.backend.Connect.String() }
-func (c visitor) HashKey() uint64 { return c.lease.Request().Key }
+func placementOf(uri string, l *upstream.Lease) session.Placement {
+	r := l.Request()
+	if r.NewSession { // its pin is that of an earlier session
+		r.Pin = 0
+	}
+	return session.Placement{Backend: uri, HashKey: r.Key, Pin: r.Pin, RelayedTo: l.RelayedTo()}
+}
 
-func (t *upgradeClaim) Backend() string      { return t.lease.Backend().URI }
-func (t *upgradeClaim) HashKey() uint64      { return t.lease.Request().Key }
-func (t *upgradeClaim) Left()                { t.lease.Release() }
-func (t *upgradeClaim) Content([]byte, bool) {}
-func (t *upgradeClaim) Drained()             {}
+// Placement implements [session.Claim], as the following methods do.
+func (c visitor) Placement() session.Placement {
+	return placementOf(c.backend.Connect.String(), &c.lease)
+}
+
+func (t *upgradeClaim) Placement() session.Placement { return placementOf(t.lease.URI(), &t.lease) }
+func (t *upgradeClaim) Left()                        { t.lease.Release() }
+func (t *upgradeClaim) Content([]byte, bool)         {}
+func (t *upgradeClaim) Drained()                     {}

@@ -194,6 +194,7 @@ func (p *pair) respondLater(a *session.HandshakeResponse) {
 func (p *pair) onRejected() {
 	p.state = stateIdle
 	p.logAttempt(nil)
+	p.countResponse(p.handshake.response.Status)
 	p.lease.Connected(clock() - p.began)
 	p.lease.Release()
 	p.respond()

@@ -36,6 +36,8 @@ type KeptPair struct {
 	Key      uint64            // by which the policy hash knows the client: its pin, or else its key
 	Session  uint64            // its key, if it has a pin
 	Trip     *HandoverSnapshot // nil without a handover
+
+	RelayedTo netip.AddrPort // the backend's address, if Far goes through another member
 }
 
 // A KeptRequest is the snapshot of a [clientRequest].
@@ -86,7 +88,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 		}
 		return k, true
 	}
-	k.BackEnd = p.lease.URI()
+	k.BackEnd, k.RelayedTo = p.lease.URI(), p.lease.RelayedTo()
 	far, ok := p.far.(session.Keeper)
 	if ok {
 		k.Far, ok = far.Keep(pass)
@@ -165,7 +167,7 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 		return false
 	}
 	p.state = stateConnected
-	p.lease.Restore(k.BackEnd, p.far.RemoteAddr())
+	p.lease.RestoreRoute(k.BackEnd, p.far.RemoteAddr(), k.RelayedTo)
 	p.far.SetHighWater(p.s.o.MaxPending)
 	return true
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/replay"
@@ -44,6 +45,7 @@ func (p *pair) Connected(session.Channel) {
 		return
 	}
 	p.logAttempt(nil)
+	p.countResponse(http.StatusSwitchingProtocols)
 	now := clock()
 	p.lease.Connected(now - p.began)
 	p.state, p.began = stateConnected, now

@@ -86,12 +86,25 @@ func (p *pair) isFailedHandshake(ch session.Channel) bool {
 	return !ok || p.isServerFault(rejected.Status)
 }
 
+// countResponse counts the response to a handshake as the site would, if there is one.
+func (p *pair) countResponse(status int) {
+	if !p.s.ownsPool() {
+		p.lease.Endpoint().Answered(status, clock()-p.began)
+	}
+}
+
 // handshakeRetry is the pause before a client with a handover tries the endpoints again that have failed its handshake.
 const handshakeRetry = time.Second
 
 // onFailedHandshake tries another endpoint, as the site would. With a handover the backends may be restarting, so the
 // client keeps trying until its wait is over.
 func (p *pair) onFailedHandshake(err error) {
+	if rejected, ok := errors.AsType[*wsproto.DisagreedError](err); ok {
+		p.countResponse(rejected.Status)
+	} else {
+		p.lease.Endpoint().Dropped()
+	}
+	p.logAttempt(err)
 	p.lease.Skip(err)
 	if p.handover == nil {
 		if !p.lease.IsSticky() && !errors.Is(err, os.ErrDeadlineExceeded) {
