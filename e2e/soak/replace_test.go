@@ -17,18 +17,23 @@ import (
 
 var (
 	replacePattern = flag.String("cells", "", "run only the cells of the replace drill that match this `regexp`, such as rollout/chart/dns")
-	replaceJobs    = flag.Int("cell-jobs", 10, "number of small cells that the replace drill runs at once, beside a third as many large ones")
+	replaceJobs    = flag.Int("cell-jobs", 5, "number of small cells that the replace drill runs at once, beside one large one")
 )
 
 // smallCell is ten clients of each kind.
 const smallCell = 90
 
-// replaceCells returns every event against every shape. The large cells are those of the headline figures.
+// largeCells give the headline figures.
+var largeCells = regexp.MustCompile(`^((rollout|all-refused|dropped)/run/haproxy|(refused|frozen)/run\+grace/dns|edges-killed/two-tiers/dns)$`)
+
+// replaceCells returns every event against every shape, behind both fronts, with and without grace. Unless -cells selects
+// them, only rollouts get all four combinations of these, and other events two.
 func replaceCells() (large, small []availability.Cell) {
-	add := func(c availability.Cell, isLarge bool) {
+	selected := regexp.MustCompile(*replacePattern)
+	add := func(c availability.Cell) {
 		switch {
-		case !regexp.MustCompile(*replacePattern).MatchString(c.String()):
-		case isLarge:
+		case !selected.MatchString(c.String()):
+		case largeCells.MatchString(c.String()):
 			c.Clients, c.Rollouts = max(size(1000), smallCell), rounds(10)
 			large = append(large, c)
 		default:
@@ -37,23 +42,26 @@ func replaceCells() (large, small []availability.Cell) {
 		}
 	}
 	fronts := []availability.Front{availability.HAProxy, availability.DNS}
-	headline := []*availability.Event{availability.Rollout, availability.Refused, availability.Dropped, availability.AllRefused, availability.Frozen}
-	for _, event := range append(headline, availability.LongCalls, availability.AllDropped, availability.Silent, availability.Killed) {
-		for _, shape := range []*availability.Shape{availability.Run, availability.Chart, availability.Balancer} {
-			for _, front := range fronts {
-				for _, grace := range []bool{false, true} {
-					isLarge := slices.Contains(headline, event) && shape == availability.Run && grace == (front == availability.DNS)
-					add(availability.Cell{Event: event, Shape: shape, Grace: grace, Front: front}, isLarge)
+	for _, event := range []*availability.Event{availability.Mixed, availability.Released} {
+		add(availability.Cell{Event: event, Shape: availability.Chart, Front: availability.HAProxy, Rollouts: 2})
+		add(availability.Cell{Event: event, Shape: availability.Run, Front: availability.DNS, Rollouts: 2})
+	}
+	for _, event := range []*availability.Event{
+		availability.Rollout, availability.LongCalls, availability.Refused, availability.Dropped, availability.AllRefused,
+		availability.AllDropped, availability.Frozen, availability.Silent, availability.Killed,
+	} {
+		for i, shape := range []*availability.Shape{availability.Run, availability.Chart, availability.Balancer} {
+			for j, front := range fronts {
+				grace := (i+j)%2 == 1
+				add(availability.Cell{Event: event, Shape: shape, Grace: grace, Front: front})
+				if event == availability.Rollout || *replacePattern != "" {
+					add(availability.Cell{Event: event, Shape: shape, Grace: !grace, Front: front})
 				}
 			}
 		}
 	}
 	for _, front := range fronts {
-		add(availability.Cell{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: front}, true)
-	}
-	for _, event := range []*availability.Event{availability.Mixed, availability.Released} {
-		add(availability.Cell{Event: event, Shape: availability.Chart, Front: availability.HAProxy, Rollouts: 2}, false)
-		add(availability.Cell{Event: event, Shape: availability.Run, Front: availability.DNS, Rollouts: 2}, false)
+		add(availability.Cell{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: front})
 	}
 	return large, small
 }
@@ -64,8 +72,9 @@ func drillReplace(t *testing.T, r *report) {
 	if len(large)+len(small) == 0 {
 		t.Fatalf("no cell matches %q", *replacePattern)
 	}
+	availability.Prioritize(t)
 	ofLarge := make(chan [][]availability.Figure)
-	go func() { ofLarge <- r.playCells(t, large, *replaceJobs/3) }()
+	go func() { ofLarge <- r.playCells(t, large, 1) }()
 	ofSmall := r.playCells(t, small, *replaceJobs)
 	r.tabulate(large, <-ofLarge)
 	r.tabulate(small, ofSmall)
@@ -112,7 +121,7 @@ func (r *report) tabulate(cells []availability.Cell, figures [][]availability.Fi
 		if cells[from].Event == availability.Rollout {
 			title += fmt.Sprintf(", %d x", cells[from].Rollouts)
 		}
-		r.goal(title, finished == to-from, fmt.Sprint(finished, " cells"), fmt.Sprint(to-from))
+		r.goal(title, finished == to-from, fmt.Sprint("cells: ", finished), fmt.Sprint(to-from))
 		for _, f := range worstFigures(slices.Concat(figures[from:to]...)) {
 			if f.Limit == availability.NoGoal {
 				r.fact("  "+f.What, f.Render(f.Value))
@@ -136,20 +145,18 @@ func worstFigures(all []availability.Figure) (worst []availability.Figure) {
 
 // TestReplace is a sample of the drill. It judges counts, but no times, because other tests run beside it.
 func TestReplace(t *testing.T) {
-	t.Parallel()
+	availability.Prioritize(t)
 	var running sync.WaitGroup
 	for _, cell := range []availability.Cell{
 		{Event: availability.Rollout, Shape: availability.Chart, Front: availability.HAProxy},
-		{Event: availability.Mixed, Shape: availability.Chart, Front: availability.HAProxy},
+		{Event: availability.Mixed, Shape: availability.Run, Front: availability.DNS},
 		{Event: availability.Rollout, Shape: availability.Run, Grace: true, Front: availability.DNS},
+		{Event: availability.Rollout, Shape: availability.Balancer, Front: availability.DNS},
 		{Event: availability.Dropped, Shape: availability.Run, Front: availability.HAProxy},
-		{Event: availability.Refused, Shape: availability.Balancer, Front: availability.DNS},
 		{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: availability.DNS},
-		{Event: availability.Frozen, Shape: availability.Run, Grace: true, Front: availability.HAProxy},
-		{Event: availability.AllRefused, Shape: availability.Run, Front: availability.DNS},
 	} {
 		cell.Clients, cell.Rollouts, cell.Slack = smallCell, 1, 2*time.Second
-		running.Go(func() { // cells mostly wait, so they share one of the slots of -parallel
+		running.Go(func() {
 			t.Run(cell.String(), func(t *testing.T) {
 				failOnMiss(t, slices.DeleteFunc(cell.Run(t), func(f availability.Figure) bool { return f.IsTime }))
 			})

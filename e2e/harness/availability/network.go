@@ -95,7 +95,7 @@ func (n *network) write(name, text string) string {
 
 // run starts a program on a host, with the network's name server and a host name.
 func (n *network) run(host int, name string, argv ...string) *harness.Process {
-	const enter = `mount --bind resolv.conf /etc/resolv.conf && hostname "$0" && exec "$@"`
+	const enter = `mount --bind resolv.conf /etc/resolv.conf && hostname "$0" && exec nice -n 5 "$@"` // see Prioritize
 	return harness.Start(n.T, n.dir, name, nil, append([]string{"ip", "netns", "exec", n.Namespace(host), "unshare", "--uts", "sh", "-c", enter, name}, argv...)...)
 }
 

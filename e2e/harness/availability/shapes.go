@@ -166,7 +166,10 @@ func (c *cluster) renderChart(m *member) string {
 	if err != nil {
 		c.T.Skip(err)
 	}
-	root, properties := "..", ""
+	root, properties, defaults := "..", "", ""
+	if !c.Event.isPlanned {
+		defaults = `defaults: "1.4"`
+	}
 	if c.isRelease(m) {
 		root = harness.Latest.Source(c.T)
 	}
@@ -177,7 +180,7 @@ func (c *cluster) renderChart(m *member) string {
 services: [{name: site, type: http.proxy, path: /, connect: "http://%s:%s/", properties: {%s}}]
 tls: {secretName: tls}
 drainSeconds: %.0f
-`, c.authority(), backendName, appPort, properties, c.deadline().Seconds()))
+`, c.authority(), backendName, appPort, properties, c.deadline().Seconds())+defaults)
 	return harness.Output(c.T, exec.Command(filepath.Join(programs, "helm"), "template", "kzfast", filepath.Join(root, "deploy/helm/kzfast"),
 		"--values", values, "--show-only", "templates/configmap.yaml", "--show-only", "templates/statefulset.yaml"))
 }
