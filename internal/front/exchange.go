@@ -28,6 +28,8 @@ type exchange struct {
 	seen int             // is how many of them have been parsed without finding a whole head
 	keep time.Duration   // is the http.keepalive.timeout of the last route; 0 is that of the port
 
+	respondedAt time.Time // when a site last finished a response; see [reuseGrace]
+
 	companion session.Companion // ends with the connection; nil for none
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.

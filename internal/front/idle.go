@@ -1,6 +1,14 @@
 package front
 
-import "github.com/kzfast/kzfast/internal/session"
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// reuseGrace is how long a drain leaves a connection open after a response that has promised keep-alive. A busy client's
+// next request would cross an earlier close. Its response announces the close instead.
+const reuseGrace = 500 * time.Millisecond
 
 // A ConnState is what an HTTP/1 connection is doing, as far as a graceful shutdown is concerned.
 type ConnState uint8
@@ -9,7 +17,7 @@ type ConnState uint8
 const (
 	ConnOther  ConnState = iota // not an HTTP/1 connection, an operator's, or closing
 	ConnNew                     // its first request has not begun
-	ConnActive                  // a request is in flight
+	ConnActive                  // a request is in flight, or likely to follow: see [reuseGrace]
 	ConnIdle                    // between two requests
 )
 
@@ -29,6 +37,10 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnNew
 	case x.lastEmulated && len(x.w.emulated) > 0:
 		return ConnIdle
+	}
+	if left := x.respondedAt.Add(reuseGrace).Sub(x.w.Loop.Now()); left > 0 && !x.respondedAt.IsZero() {
+		x.t.SetTimeout(left)
+		return ConnActive
 	}
 	x.end()
 	return ConnIdle

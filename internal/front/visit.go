@@ -81,6 +81,9 @@ func (w *Worker) takeVisit() *visit {
 
 // recycle takes the visit off the worker's lists and frees it for reuse. The caller must not touch it afterwards.
 func (v *visit) recycle(why session.End) {
+	if v.x != nil {
+		v.x.respondedAt = v.w.Loop.Now()
+	}
 	w := v.w
 	v.expiry.disarm()
 	v.Ends(why)
@@ -169,10 +172,15 @@ func (v *visit) editReply() {
 }
 
 // isLast reports whether the connection ends with this response, whatever becomes of the request body.
-func (v *visit) isLast() bool {
+func (v *visit) isLast() bool { return v.mustClose() || v.isDraining() }
+
+func (v *visit) isDraining() bool { return v.Route().Leaving.Load() || v.Route().Draining.Load() }
+
+// mustClose reports whether the client expects the connection to end with this response.
+func (v *visit) mustClose() bool {
 	x := v.x
 	pipelined := v.hasEarlyBytes || x.held != nil && len(x.held.B) > v.retryLen
-	return v.close || x.halfClosed && !pipelined || v.Route().Draining.Load()
+	return v.close || x.halfClosed && !pipelined
 }
 
 func (v *visit) Duplex() { v.duplex = true }
@@ -248,13 +256,16 @@ func (v *visit) End() {
 		v.call = callEnded
 		return
 	}
-	x, closes, retryLen := v.x, v.isLast() || v.x.bodyUnread, v.retryLen
+	x, closes, retryLen := v.x, v.mustClose() || v.x.bodyUnread, v.retryLen
 	v.finishEncoding()
 	if v.framing == framedByUs {
 		x.t.Write(lastChunk)
 	}
 	v.setUnframed(false)
 	x.settled(v.route)
+	if v.isDraining() { // headers from before the drain have promised keep-alive
+		x.keep = reuseGrace
+	}
 	v.logAccess()
 	v.recycle(session.ByServer)
 	x.visit, x.since = nil, time.Time{}

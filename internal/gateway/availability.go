@@ -108,6 +108,14 @@ func (s *shared) refuseNew(refuse bool) {
 	}
 }
 
+// setLeaving says whether responses end keep-alive, as they do from the start of a drain.
+func (d *drain) setLeaving(leaving bool) {
+	d.availability.Lock()
+	defer d.availability.Unlock()
+	d.isLeaving = leaving
+	d.running().services.markRoutes()
+}
+
 // setPortsClosed closes the ports of clients for a drain, or reopens them.
 func (s *shared) setPortsClosed(closed bool) {
 	s.availability.Lock()
@@ -124,6 +132,7 @@ func (l *services) markRoutes() {
 	for _, s := range l.list {
 		s.unbind(s.withdrawn.Load())
 		for _, r := range s.routes {
+			r.Leaving.Store(l.drain.isLeaving)
 			r.Draining.Store(l.refusing)
 		}
 	}

@@ -22,12 +22,14 @@ type drain struct {
 	log         *slog.Logger
 	pausing     pausing
 	portsClosed atomic.Bool // written under availability
+	isLeaving   bool        // guarded by availability
 }
 
 func (d *drain) running() *Gateway { return d.current.Load() }
 
-// withdraw tells those who send clients here to send them elsewhere: balancers, and outer gateways.
+// withdraw tells those who send clients here to send them elsewhere: balancers, and outer gateways. It also ends keep-alive.
 func (d *drain) withdraw() {
+	d.setLeaving(true)
 	d.running().members.Own.Publish(balance.Draining)
 	d.running().tunnels.Drain(true)
 }
@@ -121,10 +123,6 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 		}
 	}
 }
-
-// keepAliveGrace is how long a drain that lets calls finish leaves idle HTTP connections open. One that is in use closes
-// after its next response meanwhile, so that no request crosses the close.
-const keepAliveGrace = time.Second
 
 // letFinish leaves the sessions open until only the time remains that is needed to end the rest at the rate of sendAway.
 // Clients that lose nothing by a move are asked at once. It returns when no session is left, or at the deadline.

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bufio"
 	"context"
 	"io"
 	"net"
@@ -261,5 +262,46 @@ func TestPublicNamesWithoutABalancer(t *testing.T) {
 	}
 	if found := g.members.CheckPublicNames(t.Context()); len(found) != 1 || !strings.Contains(found[0].Text, "also resolves to 192.0.2.1") {
 		t.Errorf("got %+v, want the address without a member", found)
+	}
+}
+
+func TestDrainAnnouncesTheEndOfKeepAlive(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct{ linger, firstPath string }{
+		"during the linger":    {"1 min", "/"},
+		"between two requests": {"1 ms", "/"},
+		"during a response":    {"1 ms", "/slow"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr, release := localAddr(t), make(chan struct{})
+			g := start(t, "<kz:gateway><kz:drain.linger>"+tt.linger+"</kz:drain.linger></kz:gateway>"+
+				serviceXML("site", "http.proxy", "http://"+addr+"/", namedSite(t, "site", release)))
+			c := testkit.Must(net.Dial("tcp", addr))
+			defer c.Close()
+			in := bufio.NewReader(c)
+			get := func(path string) (body io.Reader, closes bool) {
+				_, _ = io.WriteString(c, "GET "+path+" HTTP/1.1\r\nHost: "+addr+"\r\n\r\n")
+				res, err := http.ReadResponse(in, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { _ = res.Body.Close() })
+				return res.Body, res.Close
+			}
+			first, _ := get(tt.firstPath)
+			if err := g.drain.Drain(0, true); err != nil {
+				t.Fatal(err)
+			}
+			if tt.linger == "1 ms" {
+				g.drain.closeRoutes(t.Context())
+				g.drain.closeIdle(t.Context())
+			}
+			close(release)
+			testkit.Must(io.ReadAll(first))
+			if _, closes := get("/"); !closes {
+				t.Error("the response lacks Connection: close")
+			}
+		})
 	}
 }

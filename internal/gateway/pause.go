@@ -73,9 +73,6 @@ func (d *drain) carryOut(ctx context.Context, order keptDrain) {
 	move := session.MoveSome
 	if order.Finishes {
 		move = session.MoveUnlessResumable
-		if order.Until.IsZero() || time.Until(order.Until) > 4*keepAliveGrace { // a short drain needs its time for moves
-			tasks.Pause(ctx, keepAliveGrace)
-		}
 	}
 	d.closeIdle(ctx)
 	var minAge time.Duration
@@ -111,6 +108,7 @@ func (d *drain) Undrain() error {
 	if !d.endPause() {
 		return errors.New("the member is not draining")
 	}
+	d.setLeaving(false)
 	d.refuseNew(false)
 	d.setPortsClosed(false)
 	d.running().members.Own.Publish(balance.Up)

@@ -22,6 +22,7 @@ type Route struct {
 	Lost      atomic.Int64 // conversations of the old process that could not go on; safe for any goroutine
 	Denied    atomic.Int64 // conversations that a reload closes for their network; safe for any goroutine
 	Untrusted atomic.Int64 // the same for their certificate
+	Leaving   atomic.Bool  // a drain has begun: responses end keep-alive; safe for any goroutine
 	Draining  atomic.Bool  // no new conversations: 503; safe for any goroutine
 	Unbound   atomic.Bool  // its back end is gone: 503 to an upgrade, else as if it were not there; safe for any goroutine
 
