@@ -11,8 +11,9 @@ type Gateway struct {
 	DrainCloseCode     int           `conf:"kz:drain.close.code"`
 	DrainLinger        time.Duration `conf:"kz:drain.linger"`
 	DrainLingerAlone   time.Duration `conf:"kz:drain.linger,except"`
-	Loops              int           `conf:"kz:loops"`         // 0: one per CPU
-	KernelBuffer       int64         `conf:"kz:kernel.buffer"` // 0 leaves it to the kernel
+	DrainLingerPolled  time.Duration `conf:"kz:drain.linger,derived"` // in the mode finish, while /ready is polled; 0: no longer than otherwise
+	Loops              int           `conf:"kz:loops"`                // 0: one per CPU
+	KernelBuffer       int64         `conf:"kz:kernel.buffer"`        // 0 leaves it to the kernel
 	HandshakeTimeout   time.Duration `conf:"kz:handshake.timeout"`
 	FirstByteTimeout   time.Duration `conf:"kz:handshake.timeout,derived"` // 0: the port's http.keepalive.timeout
 	CloseTimeout       time.Duration `conf:"kz:ws.close.timeout"`
@@ -35,7 +36,7 @@ type Gateway struct {
 }
 
 var gatewayBlock = blockOf("kz:gateway",
-	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react").except("0", "without other members").zeroIsDefault(),
+	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react. In the mode `finish`, the default is [7 s if `/ready` is polled](draining.md#where-new-clients-go)").except("0", "without other members").zeroIsDefault(),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
 	oneOf("kz:drain.mode", "gradual", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)).since(Defaults14, "finish", always),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),
@@ -61,6 +62,9 @@ var gatewayBlock = blockOf("kz:gateway",
 	oneOf("kz:balance.port-mapping", "refused", "Whether accept and balance URIs may differ in port, path and scheme", means("refused", false), means("allowed", true)),
 ).fills(Gateway{})
 
+// polledLinger covers HAProxy's default of three failed checks, 2 s apart, and stays below the 10 s that docker stop allows.
+const polledLinger = 7 * time.Second
+
 func (l *loader) resolveGateway() {
 	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.drainModeFromEnvironment(), l.root.one("kz:gateway"))
 	g := &l.cfg.Gateway
@@ -68,6 +72,9 @@ func (l *loader) resolveGateway() {
 	l.applyNewDefaults(l.root, nil, s, g)
 	if s.overrides("kz:handshake.timeout") {
 		g.FirstByteTimeout = g.HandshakeTimeout
+	}
+	if g.DrainFinishes && !s.overrides("kz:drain.linger") {
+		g.DrainLingerPolled = polledLinger
 	}
 	if g.ServerHeader == "" {
 		g.ServerHeader = l.cfg.Product()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
@@ -54,5 +55,15 @@ func TestOnlyADrainThatLetsCallsFinishReturnsWithSessionsLeft(t *testing.T) {
 			eventually(t, "the session is listed", func() bool { return strings.Contains(s.expect(0, "", "sessions"), c.LocalAddr().String()) })
 			s.expect(0, tt.want, "drain", "--force", "--wait", "--deadline", "1ms")
 		})
+	}
+}
+
+func TestDrainWaitsForTheLingerOfAnEmptyMember(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.startEcho("<kz:drain.linger>1 s</kz:drain.linger><kz:drain.mode>finish</kz:drain.mode>")
+	began := time.Now()
+	if s.expect(0, "has no sessions left", "drain", "--force", "--wait"); time.Since(began) < time.Second {
+		t.Errorf("returned after %v", time.Since(began))
 	}
 }

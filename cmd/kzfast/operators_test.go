@@ -120,6 +120,8 @@ func (p *played) become(s api.State) error {
 
 func (p *played) LetsCallsFinish() bool { return false }
 
+func (p *played) Linger(time.Duration) time.Duration { return 0 }
+
 func (p *played) Drain(deadline time.Duration, force bool) error {
 	if !force {
 		return errors.New("no other member takes clients; drain it with force")

@@ -356,6 +356,8 @@ func (m *madeUp) become(s api.State) {
 
 func (m *madeUp) LetsCallsFinish() bool { return false }
 
+func (m *madeUp) Linger(time.Duration) time.Duration { return 0 }
+
 func (m *madeUp) Drain(time.Duration, bool) error { m.become(api.Draining); return nil }
 func (m *madeUp) Undrain() error                  { m.become(api.Up); return nil }
 func (m *madeUp) Quit()                           { m.become(api.Left) }

@@ -52,7 +52,7 @@ func sum(replies []reply[api.Done]) (any, error) {
 		all.Count += a.value.Count
 		if all.Text == "" || a.value.Down && !all.Down {
 			all.Text, all.BackEnd, all.Down = a.value.Text, a.value.BackEnd, a.value.Down
-			all.LetsCallsFinish = a.value.LetsCallsFinish
+			all.LetsCallsFinish, all.LingerMs = a.value.LetsCallsFinish, a.value.LingerMs
 		}
 	}
 	if len(replies) > 0 && len(all.Missing) == len(replies) {

@@ -112,6 +112,8 @@ type Steering interface {
 	Drain(deadline time.Duration, force bool) error
 	// LetsCallsFinish reports whether Drain leaves sessions open until shortly before its deadline.
 	LetsCallsFinish() bool
+	// Linger returns how long a drain with this deadline would go on accepting new clients.
+	Linger(deadline time.Duration) time.Duration
 	// Undrain brings it back.
 	Undrain() error
 	// Quit stops the process, as SIGTERM does.

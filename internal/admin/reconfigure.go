@@ -73,6 +73,10 @@ func (c *current) Troubles(now time.Time) []api.Trouble      { return c.Load().T
 
 func (c *current) LetsCallsFinish() bool { return c.Load().Steering.LetsCallsFinish() }
 
+func (c *current) Linger(deadline time.Duration) time.Duration {
+	return c.Load().Steering.Linger(deadline)
+}
+
 func (c *current) Drain(deadline time.Duration, force bool) error {
 	return c.Load().Steering.Drain(deadline, force)
 }

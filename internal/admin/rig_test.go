@@ -224,6 +224,8 @@ func (f *fake) did(what string) bool {
 
 func (f *fake) LetsCallsFinish() bool { return false }
 
+func (f *fake) Linger(time.Duration) time.Duration { return 0 }
+
 func (f *fake) Drain(deadline time.Duration, force bool) error {
 	return f.steer(fmt.Sprint("drain ", deadline, force))
 }

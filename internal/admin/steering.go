@@ -30,6 +30,9 @@ func (s steering) drain(r *http.Request) (any, error) {
 	}
 	letsFinish := s.o.Steering.LetsCallsFinish()
 	done := api.Done{Text: "the member gets no new clients; " + describeDrain(deadline, letsFinish), LetsCallsFinish: letsFinish}
+	if letsFinish {
+		done.LingerMs = s.o.Steering.Linger(deadline).Milliseconds()
+	}
 	return s.steer(r, how, what, done, func() error { return s.o.Steering.Drain(deadline, how.Force) })
 }
 

@@ -152,13 +152,13 @@ func snapshotAdvert(g *Gateway, s *wholeState) {
 	k.PreviousProbe, k.LatestProbe = g.members.Own.Probes.Snapshot()
 }
 
-// restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in meanwhile.
+// restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in after the linger.
 func restoreAdvert(g *Gateway, s *wholeState) {
 	k := &s.Steering
 	g.members.Own.Probes.Restore(k.PreviousProbe, k.LatestProbe)
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })
 	if g.members.Own.Restore(k.State, k.Since, k.Full, off) && k.Drain != nil {
-		g.refuseNew(true)
+		g.refuseNew(time.Now().After(k.Drain.LingersUntil))
 		g.setPortsClosed(k.Drain.PortsClosed)
 	}
 }

@@ -39,19 +39,36 @@ const handshakeTime = 500 * time.Millisecond
 
 // closePorts closes the ports of clients if nothing else would send them to another member, as with DNS round robin. A
 // browser tries the next address after a refused connection, but not after a 503. Emulated WebSockets need the ports.
-func (d *drain) closePorts(ctx context.Context) {
+//
+// A gradual drain relies on whoever polls /ready. One that finishes calls has given a load balancer its time by now.
+func (d *drain) closePorts(ctx context.Context, finishes bool) {
 	g := d.running()
 	if ready, _ := g.members.Takers(); ready == 0 || d.portsClosed.Load() ||
-		g.tunnels.Inside() || g.members.Own.Probes.AreRegular() || session.HasEmulations(ctx, d.workers()) {
+		g.tunnels.Inside() || !finishes && g.members.Own.Probes.AreRegular() || session.HasEmulations(ctx, d.workers()) {
 		return
 	}
 	// A draining balancer still redirects, and may be the only one. But it refuses the clients that it would have to relay.
-	if members.UsesBalancer(g.cfg) && !(g.cfg.Gateway.DrainFinishes && members.HasRoundRobinBalancers(ctx, g.cfg, g.names)) {
+	if members.UsesBalancer(g.cfg) && !(finishes && members.HasRoundRobinBalancers(ctx, g.cfg, g.names)) {
 		return
 	}
 	d.setPortsClosed(true)
-	d.log.Info("client ports closed", "reason", "no load balancer polls /ready, so clients have to try another address")
+	d.log.Info("client ports closed", "reason", "new clients have to try another address")
 	tasks.Pause(ctx, handshakeTime)
+}
+
+// followTakers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
+func (d *drain) followTakers(ctx context.Context, finishes bool) {
+	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, draining.Interval) {
+		ready, _ := d.running().members.Takers()
+		switch {
+		case ready == 0 && d.portsClosed.Load():
+			d.setPortsClosed(false)
+			d.log.Warn("client ports reopened", "reason", "no other member accepts clients")
+		case ready > 0 && wasLast:
+			d.closePorts(ctx, finishes)
+		}
+		wasLast = ready == 0
+	}
 }
 
 // closeRoutes refuses new sessions, and waits for the handshakes under way. A client whom a loop has taken from a tunnel
@@ -71,14 +88,20 @@ func (d *drain) closeIdle(ctx context.Context) {
 	_, _ = d.running().listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
 }
 
-// linger waits until others have heard that this member takes no new clients, so that clients redirected a moment ago
-// still get in.
-func (d *drain) linger(ctx context.Context) {
-	wait := d.running().cfg.Gateway.DrainLinger
-	if d.running().members.Alone() {
-		wait = d.running().cfg.Gateway.DrainLingerAlone
+// Linger implements [admin.Steering]. It is the time that others need to hear that this member takes no new clients.
+func (d *drain) Linger(deadline time.Duration) time.Duration {
+	g := d.running()
+	o := &g.cfg.Gateway
+	if g.members.Alone() {
+		return o.DrainLingerAlone
 	}
-	tasks.Pause(ctx, wait)
+	if !g.members.Own.Probes.AreRegular() {
+		return o.DrainLinger
+	}
+	if deadline > 0 { // clients need the other half to move
+		return max(o.DrainLinger, min(o.DrainLingerPolled, deadline/2))
+	}
+	return max(o.DrainLinger, o.DrainLingerPolled)
 }
 
 // lastFlush is how long the sessions still open at the end of a drain have to

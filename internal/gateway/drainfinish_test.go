@@ -66,6 +66,7 @@ func graceProxy(t *testing.T) string {
 // A plainPair is two members without a balancer. The first one is to be drained.
 type plainPair struct {
 	*reloading
+	other   *Gateway
 	addrs   [2]string
 	config  string
 	uri     string // of WebSockets
@@ -84,7 +85,7 @@ func newPlainPair(t *testing.T, mode string) *plainPair {
 	}
 	p.config = config(p.addrs[0], seed)
 	p.reloading = startReloading(t, p.config)
-	start(t, config(p.addrs[1], freeport.New(t)))
+	p.other = start(t, config(p.addrs[1], freeport.New(t)))
 	eventually(t, "the other member takes clients", func() bool { ready, _ := p.drain.takers(); return ready == 1 })
 	return p
 }
@@ -127,11 +128,10 @@ func TestDrainLetsCallsFinish(t *testing.T) {
 	t.Parallel()
 	const deadline = 7 * time.Second
 	p := newPlainPair(t, "finish")
-	p.pollReadiness()
 	early, call := p.openStream(), mustEcho(t, "127.0.0.1", p.uri, declineResumption)
 	stateless, resumable := startMover(t, p.uri, false, inTurn(p.addrs[:]...)), startMover(t, p.uri, true, inTurn(p.addrs[:]...))
 	end := time.Now().Add(deadline)
-	p.beginDrain(deadline, false)
+	p.beginDrain(deadline, true)                                // which leaves the ports open for a late request
 	p.reload(strings.Replace(p.config, "finish", "gradual", 1)) // which is for the next drain
 
 	eventually(t, "a client without a session moves", func() bool { return stateless.moves.Load() == 1 })
@@ -304,4 +304,42 @@ func TestDrainAnnouncesTheEndOfKeepAlive(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPolledMemberLingersAndThenClosesItsPorts(t *testing.T) {
+	t.Parallel()
+	p := newPlainPair(t, "finish")
+	wantLinger := func(what string, deadline, want time.Duration) {
+		t.Helper()
+		if got := p.drain.Linger(deadline); got != want {
+			t.Errorf("%s: the linger is %v, want %v", what, got, want)
+		}
+	}
+	unset := strings.Replace(p.config, "<kz:drain.linger>1ms</kz:drain.linger>", "", 1)
+	p.reload(unset)
+	wantLinger("not polled", 0, time.Second)
+	p.pollReadiness()
+	wantLinger("polled", time.Minute, 7*time.Second)
+	wantLinger("a short deadline", 4*time.Second, 2*time.Second)
+	p.reload(strings.Replace(unset, "finish", "gradual", 1))
+	wantLinger("gradual", 0, time.Second)
+	p.reload(p.config)
+	wantLinger("configured", 0, time.Millisecond)
+	if p.beginDrain(0, false); p.isListening() {
+		t.Error("polling keeps the port open")
+	}
+}
+
+func TestDrainedMemberListensWhileItIsTheLast(t *testing.T) {
+	t.Parallel()
+	p := newPlainPair(t, "gradual")
+	p.beginDrain(0, false)
+	if err := p.other.drain.Drain(0, true); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the port reopens", p.isListening)
+	if err := p.other.drain.Undrain(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the port closes again", func() bool { return !p.isListening() })
 }

@@ -23,13 +23,18 @@ type pausing struct {
 	isStopping bool
 }
 
-// beginShutdown ends an operator's drain, and rules out a later undrain, which would let clients in again.
-func (d *drain) beginShutdown() {
+// beginShutdown ends an operator's drain, and rules out a later undrain, which would let clients in again. It returns
+// how long that drain has run.
+func (d *drain) beginShutdown() (drained time.Duration) {
 	p := &d.pausing
 	p.commands.Lock()
 	defer p.commands.Unlock()
 	p.isStopping = true
+	if k := d.snapshot(); k != nil {
+		drained = time.Since(k.Began)
+	}
 	d.endPause()
+	return drained
 }
 
 // Drain implements [admin.Steering].
@@ -50,6 +55,7 @@ func (d *drain) Drain(deadline time.Duration, force bool) error {
 	}
 	d.log.Info("drain begun", "sessions", d.running().services.open(), "deadline", deadline.String())
 	order := keptDrain{Began: time.Now(), Finishes: d.LetsCallsFinish(), MayClosePorts: !force}
+	order.LingersUntil = order.Began.Add(d.Linger(deadline))
 	if deadline > 0 {
 		order.Until = order.Began.Add(deadline)
 	}
@@ -62,9 +68,12 @@ func (d *drain) LetsCallsFinish() bool { return d.running().cfg.Gateway.DrainFin
 
 // carryOut refuses new sessions once others have heard of the drain, and ends the open
 // ones by the deadline. Without one, only clients that can move are asked to leave.
-func (d *drain) carryOut(ctx context.Context, order keptDrain) {
-	if d.linger(ctx); order.MayClosePorts && ctx.Err() == nil {
-		d.closePorts(ctx)
+func (d *drain) carryOut(ctx context.Context, order keptDrain, following *sync.WaitGroup) {
+	if tasks.Pause(ctx, time.Until(order.LingersUntil)); order.MayClosePorts && ctx.Err() == nil {
+		d.closePorts(ctx, order.Finishes)
+		following.Go(func() {
+			_ = d.panics.Run("drain", func() error { d.followTakers(ctx, order.Finishes); return nil })
+		})
 	}
 	if ctx.Err() != nil {
 		return
@@ -139,7 +148,9 @@ func (d *drain) beginPause(order keptDrain) {
 	d.withdraw()
 	d.lifetime.Go(func() {
 		defer close(p.ended)
-		_ = d.panics.Run("drain", func() error { d.carryOut(ctx, order); return nil })
+		var following sync.WaitGroup // has followTakers, which outlasts the sessions
+		defer following.Wait()
+		_ = d.panics.Run("drain", func() error { d.carryOut(ctx, order, &following); return nil })
 	})
 }
 
@@ -147,6 +158,7 @@ func (d *drain) beginPause(order keptDrain) {
 // only Until.
 type keptDrain struct {
 	Began         time.Time
+	LingersUntil  time.Time // when new sessions are refused
 	Until         time.Time // when the conversations that are left end; zero: never
 	Finishes      bool      // kz:drain.mode
 	MayClosePorts bool

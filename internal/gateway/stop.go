@@ -22,15 +22,17 @@ import (
 func (g *Gateway) Drain(ctx context.Context) {
 	g.bulletin.Stops()
 	d := g.drain
-	d.beginShutdown()
+	drained := d.beginShutdown()
 	d.withdraw()
 	g.bulletin.Drains(g.Sessions())
 	timeout := g.cfg.Gateway.DrainTimeout
-	if timeout > 0 {
-		d.linger(ctx)
-		if d.LetsCallsFinish() {
-			d.closePorts(ctx)
-		}
+	switch {
+	case timeout <= 0:
+	case d.LetsCallsFinish():
+		tasks.Pause(ctx, d.Linger(timeout)-drained)
+		d.closePorts(ctx, true)
+	default:
+		tasks.Pause(ctx, d.Linger(timeout))
 	}
 	d.closeRoutes(ctx)
 	d.closeIdle(ctx)
@@ -38,7 +40,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)
 	// Clients that cannot find another address must not keep the ports open for longer than closing them would have.
-	closePorts := sync.OnceFunc(func() { d.closePorts(ctx) })
+	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, d.LetsCallsFinish()) })
 	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {
 		onlyRequests := d.hasOnlyRequests(ctx)

@@ -34,6 +34,8 @@ type Done struct {
 	Down    bool   `json:"down,omitempty"` // it was undrained, but failed the probe of a member
 	// LetsCallsFinish says that a member drains with kz:drain.mode finish.
 	LetsCallsFinish bool `json:"letsCallsFinish,omitempty"`
+	// LingerMs is how long such a member goes on accepting new clients.
+	LingerMs int64 `json:"lingerMs,omitempty"`
 
 	Missing []Missing `json:"missing,omitempty"` // members on which it was not done
 }

@@ -19,12 +19,13 @@ func newDrain(o Options) *cobra.Command {
 		Short: "Stop sending new clients to a member or a backend",
 		Long: `Remove a member from every balancer, for example before maintenance. Clients that
 support moves (docs/clients.md) switch to other members without a gap. Other sessions stay
-until they disconnect. With --deadline they are closed gradually: from the start, or with
+until they disconnect. With --deadline they are closed: gradually from the start, or with
 kz:drain.mode finish as late as possible. HTTP requests have until the deadline. The
 process keeps running, and 'kzfast undrain' puts the member back into service.
 
-In a cluster without a balancer, if nothing polls /ready, the member also closes its
-ports, so that clients try the next DNS address. With --force they stay open.
+In a cluster without a balancer, the member also closes its ports, so that clients try
+the next DNS address. If /ready is polled, a gradual drain leaves them open, and the mode
+finish first gives the load balancer 7 s (kz:drain.linger). With --force they stay open.
 
 With --backend, drain a backend server before you restart it. All members, or only the one
 named by --member, send new clients to their other backends. A backend on localhost is
@@ -66,12 +67,12 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 			return err
 		}
 		if !done.LetsCallsFinish { // scripts take success to mean that no session is left
-			return t.waitEmpty(m, 0)
+			return t.waitEmpty(m, 0, 0)
 		}
-		return t.waitEmpty(m, deadline)
+		return t.waitEmpty(m, time.Duration(done.LingerMs)*time.Millisecond, deadline)
 	})
 	f := c.Flags()
-	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions gradually within this `duration`; 0 leaves them open")
+	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions within this `duration`; 0 leaves them open")
 	f.BoolVar(&wait, "wait", false, "wait until no session is left; with kz:drain.mode finish, at most until just after the deadline")
 	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
 	c.memberFlag(&of.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
@@ -83,8 +84,8 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 const closingTime = 6 * time.Second
 
 // waitEmpty returns when a member has no sessions any more, or soon after the deadline, unless that is 0. A member
-// that still gets requests may never be empty.
-func (t *talk) waitEmpty(m api.Member, deadline time.Duration) error {
+// that still gets requests may never be empty. Being empty does not count during the linger, when clients still arrive.
+func (t *talk) waitEmpty(m api.Member, linger, deadline time.Duration) error {
 	last, began := -1, time.Now()
 	for tick := time.NewTicker(pollPause); ; {
 		now, err := t.memberNow(m.ID)
@@ -96,7 +97,7 @@ func (t *talk) waitEmpty(m api.Member, deadline time.Duration) error {
 			return fail(No, "%s is gone", clean(m.Name))
 		case now.State == api.Up:
 			return fail(No, "%s accepts clients again", clean(m.Name))
-		case now.Sessions == 0:
+		case now.Sessions == 0 && time.Since(began) >= linger:
 			t.note("%s has no sessions left", clean(m.Name))
 			return nil
 		case deadline > 0 && time.Since(began) > deadline+closingTime:
