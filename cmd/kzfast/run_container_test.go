@@ -136,3 +136,14 @@ func TestContainerVariablesDoNotDisplaceAFile(t *testing.T) {
 	}
 	newShell(t, "KZFAST_CONFIG=site.xml").expect(exitUsage, "exclude each other", "run", "--compression")
 }
+
+func TestEmptyACMECAFileAsksOnlyForPEM(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := planFromFlags(0, "--acme-ca-file "+file); err == nil || !strings.Contains(err.Error(), "contains no certificate; name a PEM file") {
+		t.Errorf("got %v", err)
+	}
+}

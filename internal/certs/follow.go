@@ -203,7 +203,7 @@ func (o Options) read(seen io.Writer) (contents, error) {
 	}
 	c, err := read(data[0], data[1], password)
 	switch {
-	case errors.Is(err, errFormat) && o.Type != "":
+	case errors.Is(err, ErrFormat) && o.Type != "":
 		err = fmt.Errorf("it is not %s: %w", o.Type, err)
 	case err == nil && o.Serving && c.locked:
 		err = errNoPassword

@@ -13,7 +13,8 @@ import (
 )
 
 var (
-	errFormat      = errors.New("it is empty or in an unknown format; use JKS, JCEKS, PKCS12 or PEM")
+	// ErrFormat reports a file that is not a store of any supported type.
+	ErrFormat      = errors.New("it is empty or in an unknown format; use JKS, JCEKS, PKCS12 or PEM")
 	errPKCS7       = errors.New("it is a PKCS7 file of an unusual kind; turn it into PEM with openssl pkcs7 -print_certs")
 	errBroken      = errors.New("a certificate is damaged; copy it again")
 	errUnusable    = errors.New("a certificate is of a kind that cannot be used")
@@ -71,7 +72,7 @@ func read(data, keys []byte, password string) (c contents, err error) {
 	case "PKCS12":
 		return c, c.readPKCS12(data, password)
 	case "":
-		return c, errFormat
+		return c, ErrFormat
 	}
 	all, err := parts(c.kind, data)
 	if err == nil && keys != nil {

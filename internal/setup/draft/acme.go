@@ -44,6 +44,9 @@ func (p *Plan) SetACMECAFile(file string) error {
 		return nil
 	}
 	store, err := certs.Open(certs.Options{File: file})
+	if errors.Is(err, certs.ErrFormat) {
+		err = fmt.Errorf("%s contains no certificate", file)
+	}
 	if err != nil {
 		return fmt.Errorf("%w; name a PEM file with the root certificate of the ACME server", err)
 	}
