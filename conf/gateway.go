@@ -20,6 +20,7 @@ type Gateway struct {
 	SendTimeout        time.Duration `conf:"kz:send.timeout"`
 	SilenceTimeout     time.Duration `conf:"kz:silence.timeout"` // 0 leaves it to the kernel
 	IdleOnDemand       bool          `conf:"kz:idle.connections"`
+	ProxyHeartbeat     bool          `conf:"kz:proxy.heartbeat"`
 	EmulatedIdle       time.Duration `conf:"kz:wse.idle.timeout"`
 	DatagramIdle       time.Duration `conf:"kz:udp.idle.timeout"`
 	MaximumConnections int           `conf:"kz:maximum.connections"` // 0: from the fd limit
@@ -46,6 +47,7 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:send.timeout", Interval, "90 s", "Reset a connection whose client or backend reads nothing for this long while data is waiting").zeroIsDefault().needs(NewProcess),
 	row("kz:silence.timeout", Interval, "0", "Close a backend connection on which the backend's host acknowledges nothing for this long, and for 3 s at least. A slow or frozen process is not [silent](backend-connections.md#silent-backends). 0 leaves it to the kernel. Linux only").since(Defaults14, "8 s", always),
 	oneOf("kz:idle.connections", "limited", "[Idle backend connections](backend-connections.md#idle-connections) of a service without `http.keepalive.connections`: `limited` to that option's default for each address, or `on-demand`", means("limited", false), means("on-demand", true)).since(Defaults14, "on-demand", always),
+	row("kz:proxy.heartbeat", Switch, "disabled", "Give kzfast.js a heartbeat [through `http.proxy`](protocol.md#through-httpproxy). It then notices a silent member, but also reconnects if one message takes longer to arrive than its `heartbeat` option allows").since(Defaults14, "enabled", always),
 	row("kz:ws.close.timeout", Interval, "5 s", "Timeout for the client's close frame, once it has received the gateway's").zeroIsDefault(),
 	row("kz:wse.idle.timeout", Interval, "60 s", "Timeout for an emulated WebSocket without requests").zeroIsDefault(),
 	row("kz:udp.idle.timeout", Interval, "60 s", "Idle timeout of a UDP client, unless `ws.inactivity.timeout` is set").zeroIsDefault(),

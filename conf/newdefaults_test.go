@@ -124,7 +124,7 @@ func TestOnlyTheFirstHopDescribesTheClient(t *testing.T) {
 	for _, c := range parseWith(t, Defaults14, strings.Replace(outer, "http.proxy", "outer", 1)+inner).DefaultChanges() {
 		got = append(got, c.Service+" "+c.Option)
 	}
-	if want := []string{" kz:drain.mode", " kz:silence.timeout", " kz:idle.connections", " kz:log.timestamps", "outer use-forwarded", "outer kz:client.ip.header", "outer kz:prefix.header"}; !slices.Equal(got, want) {
+	if want := []string{" kz:drain.mode", " kz:silence.timeout", " kz:idle.connections", " kz:proxy.heartbeat", " kz:log.timestamps", "outer use-forwarded", "outer kz:client.ip.header", "outer kz:prefix.header"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

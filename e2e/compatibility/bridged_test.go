@@ -12,6 +12,9 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
+// withHeartbeats enables kz:proxy.heartbeat in a way that a rollback tolerates.
+const withHeartbeats = "KZFAST_DEFAULTS=1.4"
+
 // bridgedClients runs a member of this tree, and behind a plain http.proxy each the kzfast.js of this tree and of the releases.
 func bridgedClients(t *testing.T, releases ...*harness.Release) (m *harness.Member, clients []*harness.Process) {
 	harness.Need(t, harness.NodeModules)
@@ -20,6 +23,7 @@ func bridgedClients(t *testing.T, releases ...*harness.Release) (m *harness.Memb
 		roots = append(roots, release.Source(t))
 	}
 	m = r.Members[0]
+	m.Env = append(m.Env, withHeartbeats)
 	m.Install(harness.Kzfast(t))
 	services, ports := "", make([]string, len(roots))
 	for i := range ports {

@@ -23,10 +23,13 @@ type tlsEdges struct {
 	next         atomic.Pointer[harness.Member] // gets the next connection
 }
 
-func newTLSEdges(t *testing.T) *tlsEdges {
+func newTLSEdges(t *testing.T, env ...string) *tlsEdges {
 	e := &tlsEdges{Rig: harness.NewRig(t, 2)}
 	ip := e.Members[0].IP
 	e.next.Store(e.Members[0])
+	for _, m := range e.Members {
+		m.Env = append(m.Env, env...)
+	}
 	e.Members[0].Install(harness.Kzfast(t))
 	backend := harness.WSBackend(t, ip, func(_ *http.Request, ws *harness.WSConn) {
 		for first, payload, err := ws.RawFrame(); err == nil; first, payload, err = ws.RawFrame() {
@@ -89,7 +92,7 @@ func TestReleasesGoClientsMoveThroughHTTPProxy(t *testing.T) {
 func TestSignalsOverTLSOutlastUpgrades(t *testing.T) {
 	t.Parallel()
 	const greeting, heartbeat, move = "\uf0ffN", "\uf0ffHk3v9", "\uf0ffMk3v9"
-	e := newTLSEdges(t)
+	e := newTLSEdges(t, withHeartbeats)
 	m := e.Members[0]
 	ws, _, err := harness.Knock(harness.DialerOverTLS(t, e.caFile), e.addr, "wss://"+e.addr+"/?.kl=Y&.kh=k3v9&.kmove=k3v9")
 	if err != nil || ws == nil {
@@ -131,4 +134,21 @@ func TestSignalsOverTLSOutlastUpgrades(t *testing.T) {
 	expect(0x00, long)
 	expect(0x80, "last")
 	expect(0x81, move)
+}
+
+// With a heartbeat, kzfast.js would give up on a slow message that arrives through release 1.3.0.
+func TestOldDefaultsOfferNoHeartbeatThroughHTTPProxy(t *testing.T) {
+	t.Parallel()
+	e := newTLSEdges(t)
+	ws, _, err := harness.Knock(harness.DialerOverTLS(t, e.caFile), e.addr, "wss://"+e.addr+"/?.kl=Y&.kh=k3v9&.kmove=k3v9")
+	if err != nil || ws == nil {
+		t.Fatalf("no WebSocket: %v", err)
+	}
+	defer ws.Close()
+	e.Members[0].Command("drain")
+	for _, want := range []string{"\uf0ffN", "\uf0ffMk3v9"} {
+		if _, got, err := ws.RawFrame(); string(got) != want {
+			t.Fatalf("got %q, %v; want %q", got, err, want)
+		}
+	}
 }

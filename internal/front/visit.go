@@ -195,7 +195,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 		v.frames.state, counted = passOpen, session.Frames
 		v.clientFrames = new(wsproto.Cursor)
 	}
-	v.frames.signals = v.frames.signals.negotiate(fields, first, !v.w.noHeartbeats.Load())
+	v.frames.signals = v.frames.signals.negotiate(fields, first, v.w.options.Heartbeats && !v.w.noHeartbeats.Load())
 	v.expiry.arm(v, &v.Entry, 0)
 	x, early := v.x, v.x.held
 	v.w.Out = appendHead(v.w.Out[:0], 101, reason, fields)

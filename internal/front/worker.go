@@ -21,6 +21,8 @@ type Options struct {
 	Server string
 	// Head bounds request heads.
 	Head http1.Limits
+	// Heartbeats offers heartbeats on the WebSockets that a site passes through. See [Signals].
+	Heartbeats bool
 	// HeadTimeout bounds the time from a request's first byte to its last.
 	HeadTimeout time.Duration
 	// IdleTimeout bounds the wait for a request's first byte, at a port that sets no timeout.

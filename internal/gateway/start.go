@@ -122,6 +122,7 @@ func (g *Gateway) frontOptions() *front.Options {
 	return &front.Options{
 		Server:        g.cfg.Gateway.ServerHeader,
 		Head:          http1.Limits{},
+		Heartbeats:    g.cfg.Gateway.ProxyHeartbeat,
 		HeadTimeout:   g.cfg.Gateway.HandshakeTimeout,
 		IdleTimeout:   g.cfg.Gateway.FirstByteTimeout,
 		DetachTimeout: g.cfg.Gateway.EmulatedIdle,
