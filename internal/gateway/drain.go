@@ -147,6 +147,10 @@ func (d *drain) sendAway(ctx context.Context, deadline time.Time, done func(cont
 	}
 }
 
+// keepAliveGrace is how long a drain that lets calls finish leaves idle HTTP connections open. One that is in use closes
+// after its next response meanwhile, so that no request crosses the close.
+const keepAliveGrace = time.Second
+
 // letFinish leaves the sessions open until only the time remains that is needed to end the rest at the rate of sendAway.
 // Clients that lose nothing by a move are asked at once. It returns when no session is left, or at the deadline.
 func (d *drain) letFinish(ctx context.Context, deadline time.Time) {

@@ -82,6 +82,9 @@ func (d *drain) carryOut(ctx context.Context, order keptDrain, following *sync.W
 	move := session.MoveSome
 	if order.Finishes {
 		move = session.MoveUnlessResumable
+		if order.Until.IsZero() || time.Until(order.Until) > 4*keepAliveGrace { // a short drain needs its time for moves
+			tasks.Pause(ctx, keepAliveGrace)
+		}
 	}
 	d.closeIdle(ctx)
 	var minAge time.Duration
