@@ -179,7 +179,7 @@ func (s *silenceSweep) check(c *watchedConn) {
 	}
 	if s.alert && c.suspicion == nil {
 		state := sysAckState(int(c.fd))
-		c.suspicion, c.since = &suspicion{ackTracker: ackTracker{state, now}}, now-uint32(min(state.age, silentAfter)/tick)
+		c.suspicion, c.since = &suspicion{ackTracker: ackTracker{state, now}, began: now}, now-uint32(min(state.age, silentAfter)/tick)
 		sysProbeOften(int(c.fd))
 	}
 	if c.suspicion != nil {

@@ -21,6 +21,7 @@ func sysAckState(fd int) ackState {
 		// A receiver that is short of memory drops data, but answers each retransmission.
 		overdue: info.Probes > 1 || info.Retransmits > 0 && heard >= info.Last_data_sent+uint32(tick.Milliseconds()),
 		age:     time.Duration(heard) * time.Millisecond,
+		resent:  time.Duration(uint32(min(info.Retransmits, 1))*info.Last_data_sent) * time.Millisecond,
 
 		pureAcks: info.Segs_in - info.Data_segs_in, acked: info.Bytes_acked, received: info.Bytes_received,
 	}

@@ -10,6 +10,7 @@ type ackState struct {
 	zeroWindow  bool          // the kernel's probes may be minutes apart
 	overdue     bool          // repeated data or probes are unanswered
 	age         time.Duration // of the latest packet from the peer
+	resent      time.Duration // the age of our latest retransmission; 0 if none is outstanding
 
 	pureAcks        uint32 // segments without data; 0 if the kernel does not count them
 	acked, received uint64 // bytes
@@ -33,6 +34,7 @@ func (t *ackTracker) update(s ackState, now uint32) (acknowledged, sent bool) {
 // A suspicion lasts until the peer of a conn has shown that it receives our packets.
 type suspicion struct {
 	ackTracker
+	began     uint32 // a tick
 	wasSilent bool
 	hasBurst  bool
 	burstAt   uint32 // the tick at which new data was first seen
@@ -44,7 +46,9 @@ func (u *suspicion) isRefuted(s ackState, now uint32) bool {
 	if sent && !u.hasBurst {
 		u.hasBurst, u.burstAt = true, now
 	}
-	u.wasSilent = u.wasSilent || s.isSilent()
+	// If both sides retransmit in step, the peer's packets look like replies to the kernel.
+	lasted := time.Duration(now-u.began) * tick
+	u.wasSilent = u.wasSilent || s.isSilent() || s.resent >= silentAfter && s.resent < lasted-tick
 	return acknowledged || sent && !u.isInBurst() || !s.established
 }
 

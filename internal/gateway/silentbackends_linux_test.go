@@ -262,7 +262,7 @@ func TestOneWayDropIsSilence(t *testing.T) {
 		for _, c := range []struct {
 			name         string
 			first, every time.Duration // when the backend sends
-		}{{"once", 0, time.Hour}, {"quiet", time.Hour, time.Hour}, {"talking", 0, often}, {"late", 7 * time.Second, time.Hour}, {"healthy", 0, often}} {
+		}{{"once", 0, time.Hour}, {"quiet", time.Hour, time.Hour}, {"talking", 0, often}, {"late", 7 * time.Second, time.Hour}, {"both", often / 10, time.Hour}, {"healthy", 0, often}} {
 			client, server := openClients(t, silenceFront, 1)[0], testkit.Must(backend.Accept())
 			defer server.Close()
 			client.SetDeadline(time.Now().Add(patience))
@@ -274,6 +274,9 @@ func TestOneWayDropIsSilence(t *testing.T) {
 			} else {
 				iptables(fmt.Sprintf("-A INPUT -d 127.0.0.2 -p tcp --sport %d -j DROP", server.RemoteAddr().(*net.TCPAddr).Port))
 				began := time.Now()
+				if c.name == "both" {
+					io.WriteString(client, "news")
+				}
 				closed.Go(func() {
 					io.Copy(io.Discard, client)
 					wantWithin(t, c.name, began, 15*time.Second)
