@@ -29,7 +29,7 @@ type relayCluster struct {
 var relayServices = []string{"/site/", "/handover/", "/proxy"}
 
 // newRelayCluster starts n members. If firstPort is set, the first member uses that address instead of its port.
-func newRelayCluster(t *testing.T, n int, firstPort string) *relayCluster {
+func newRelayCluster(t *testing.T, n int, firstPort string, settings ...string) *relayCluster {
 	c := &relayCluster{Rig: harness.NewRig(t, n)}
 	c.Settings = harness.Elements("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
 	for _, m := range c.Members {
@@ -44,7 +44,7 @@ func newRelayCluster(t *testing.T, n int, firstPort string) *relayCluster {
 			return harness.Svc(strings.Trim(path, "/"), kind, scheme, path, harness.Elements("connect", scheme+"://backend.test/"),
 				harness.Props(append(properties, "kz:connect.relay", "on")...)+harness.Elements("connect-options", harness.Elements("http.transport", "tcp://"+port)))
 		}
-		return service("/site/", "http.proxy", "http") + service("/handover/", "http.proxy", "http", "kz:handover", "any-end") + service("/proxy", "proxy", "ws")
+		return strings.Join(settings, "") + service("/site/", "http.proxy", "http") + service("/handover/", "http.proxy", "http", "kz:handover", "any-end") + service("/proxy", "proxy", "ws")
 	})
 	c.SeeOneAnother()
 	c.Members[0].WantSum(3, 3, "gateway_upstream_relay_available")
@@ -228,4 +228,41 @@ func TestRelayOutlivesItsPeer(t *testing.T) {
 	c.Members[0].WantSum(1, 1, "gateway_upstream_moves_total", `"moved"`)
 	c.wantEchoes(handedOver)
 	c.post("", 10, http.StatusOK)
+}
+
+func TestDrainOfAPeerCoversWhatItCarries(t *testing.T) {
+	t.Parallel()
+	c := newRelayCluster(t, 2, "", harness.Elements("kz:gateway", harness.Elements("kz:drain.mode", "finish")))
+	c.ports[0].Stop()
+	plain := c.openSockets()
+	var movers []*harness.WSConn
+	for _, path := range relayServices {
+		movers = append(movers, c.Members[0].Connect(t, path+"?.kmove=k3v9"))
+	}
+	c.wantEchoes(movers...)
+	c.ports[0].Start()
+	var report string
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		report, err = c.Members[1].Try("drain", "--force", "--wait", "--deadline", "30s")
+	}()
+	for _, ws := range movers {
+		ws.Hears(t, "\uf0ffMk3v9")
+		ws.Close()
+	}
+	c.Members[1].WantSum(3, 3, "gateway_upstream_peer_connections")
+	c.wantEchoes(plain...)
+	select {
+	case <-done:
+		t.Fatalf("the wait has ended while the peer carries clients: %s", report)
+	case <-time.After(time.Second):
+	}
+	for _, ws := range plain {
+		ws.Close()
+	}
+	if <-done; err != nil || !strings.Contains(report, "no sessions left") {
+		t.Errorf("%v: %s", err, report)
+	}
 }

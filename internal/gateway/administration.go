@@ -134,6 +134,9 @@ func (g *Gateway) self() api.Member {
 	g.process.vitals(m.Figures)
 	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
 	m.State = g.members.Own.Now()
+	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // drain --wait covers the calls of other members too
+		m.Sessions += g.relays.Carried()
+	}
 	m.Name, m.Since = g.members.Own.Told()
 	return m
 }

@@ -273,6 +273,7 @@ func (g builder) buildSubjects() (err error) {
 		return err
 	}
 	g.relayed = g.relays.NewServices(g.log, g.full)
+	g.relayed.Workers = g.drain.workers
 	g.services = newServices(g.Gateway)
 	g.members.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo

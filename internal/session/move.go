@@ -38,6 +38,18 @@ func MoveUnlessResumable(workers []*Worker, n int) {
 	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, false, nil) })
 }
 
+// MoveThose is [MoveSome] for the clients for which which reports true.
+func MoveThose(workers []*Worker, n int, which func(Conversation) bool) {
+	share(workers, n, func(w *Worker, q *quota) {
+		w.Walk(func(c Conversation) bool {
+			if e := c.entry(); w.movers[e] != asked && which(c) {
+				q.spend(func() bool { return w.ask(e) })
+			}
+			return !q.isSpent()
+		}, nil)
+	})
+}
+
 // isResumable reports whether c is a session that outlives its client's connection.
 func isResumable(c Conversation) bool {
 	r, ok := c.(interface{ IsResumable() bool })

@@ -28,6 +28,7 @@ type Peers interface {
 // A Route leads to one address of a backend through another member.
 type Route struct {
 	Member string
+	Via    netip.AddrPort // its cluster port
 	Addr   netip.AddrPort
 	Dialer RelayDialer
 }
@@ -179,8 +180,27 @@ func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
 	}
 	p := l.pool
 	e := newEndpoint(p.Lookup(uri, netip.AddrPort{}).Backend, relayedTo, &p.unlisted)
-	e.relay = new(relayState)
+	e.relay = &relayState{Route: Route{Via: peer}}
 	e.relay.retired.Store(true)
 	p.relays.inherited.LoadOrStore(peer, nil)
 	l.restoreAt(e)
+}
+
+// HasRelayed reports whether the service has ever had a relayed connection in this process.
+func (p *Pool) HasRelayed() bool {
+	for range p.relays.inherited.Range {
+		return true
+	}
+	return p.relays.connections.Load() > 0
+}
+
+// CanLeaveRelay reports whether client is a [Leaseholder] that is relayed through one of the members, and would get
+// another route if it reconnected. It must be called on the client's event loop.
+func CanLeaveRelay(client any, members []netip.AddrPort) bool {
+	h, ok := client.(Leaseholder)
+	if !ok || !h.Lease().hasSlot {
+		return false
+	}
+	r, p := h.Lease().endpoint.relay, h.Lease().pool
+	return r != nil && r.retired.Load() && slices.Contains(members, r.Via) && (p.Healthy() || p.HasRelay())
 }

@@ -23,10 +23,11 @@ type directory struct{ peers atomic.Pointer[[]*peer] }
 // A peer is another member with its latest advert. It is immutable.
 type peer struct {
 	cluster.Member
-	cluster *cluster.Cluster
-	linked  bool
-	advert  []byte
-	offer   offer // empty unless it takes clients
+	cluster  *cluster.Cluster
+	linked   bool
+	draining bool
+	advert   []byte
+	offer    offer // empty unless it takes clients
 }
 
 func (d *directory) list() []*peer {
@@ -51,6 +52,8 @@ func (d *directory) update(c *cluster.Cluster) {
 		p := &peer{Member: e.Member, cluster: c, linked: linked, advert: e.Advert}
 		if a, err := balance.DecodeAdvert(e.Advert); err == nil && a.State == balance.Up { // package members logs the error
 			p.offer, _ = decodeOffer(a.Backends) // what precedes an error is valid
+		} else if err == nil {
+			p.draining = a.State == balance.Draining
 		}
 		peers = append(peers, p)
 	}
@@ -84,7 +87,7 @@ func (d *directory) routes(k key) []upstream.Route {
 	})
 	routes := make([]upstream.Route, len(all))
 	for i, r := range all {
-		routes[i] = upstream.Route{Member: r.peer.ID, Addr: r.addr, Dialer: r}
+		routes[i] = upstream.Route{Member: r.peer.ID, Via: r.peer.Addr, Addr: r.addr, Dialer: r}
 	}
 	return routes
 }

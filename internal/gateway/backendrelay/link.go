@@ -28,8 +28,11 @@ const (
 	finishPoll   = 50 * time.Millisecond
 )
 
-// Serve accepts the relays of other members on the loops of e.
+// Serve accepts the relays of other members on the loops of e. It also reads their offers, for the first clients of the process.
 func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
+	r.updating.Lock()
+	r.directory.update(c)
+	r.updating.Unlock()
 	c.HandleBackendRelays(func(config *tls.Config) func(net.Conn) {
 		open := engine.NewHandshaker(config, engine.HandshakeOptions{}).Open(func(t *engine.TLS) engine.Handler {
 			k := r.newLink(t.Loop())
@@ -45,6 +48,9 @@ func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
 		}
 	})
 }
+
+// Carried returns the number of connections that this member carries for others.
+func (r *Relays) Carried() int { return int(r.links.Load()) }
 
 // Finish waits until the other members have closed their links, or until the deadline.
 func (r *Relays) Finish(ctx context.Context, deadline time.Time) {

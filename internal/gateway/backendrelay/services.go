@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -45,6 +46,8 @@ func (r *Relays) wake() {
 
 // Services are the services of one generation that have kz:connect.relay.
 type Services struct {
+	Workers func() []*session.Worker // of all loops
+
 	relays   *Relays
 	log      *slog.Logger
 	isFull   func() bool
@@ -157,6 +160,7 @@ func (all *Services) encodeOffer() (b []byte) {
 func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func()) {
 	for len(all.list) > 0 && ctx.Err() == nil {
 		all.update(c)
+		all.leaveDrainingPeers()
 		if offered := all.offered.Load(); offered == nil || !bytes.Equal(*offered, all.encodeOffer()) {
 			republish()
 		}
@@ -182,5 +186,21 @@ func (all *Services) update(c *cluster.Cluster) {
 		}
 		all.logChange(s, before, now)
 		s.State.status = now
+	}
+}
+
+// moveBatch is how many clients are asked to move in one round of Run.
+const moveBatch = 1000
+
+// leaveDrainingPeers asks the clients that a draining member carries to move, before its stop cuts them off.
+func (all *Services) leaveDrainingPeers() {
+	var draining []netip.AddrPort
+	for _, p := range all.relays.directory.list() {
+		if p.draining {
+			draining = append(draining, p.Addr)
+		}
+	}
+	if all.Workers != nil && len(draining) > 0 && slices.ContainsFunc(all.list, func(s *Service) bool { return s.Pool.HasRelayed() }) {
+		session.MoveThose(all.Workers(), moveBatch, func(c session.Conversation) bool { return upstream.CanLeaveRelay(session.Served(c), draining) })
 	}
 }
