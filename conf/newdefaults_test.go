@@ -20,6 +20,7 @@ func blockWith(tag string, options ...string) string { return element(tag, eleme
 
 const (
 	clientHeaders = "kz:client.ip.header=X-Real-IP kz:prefix.header=X-Forwarded-Prefix"
+	roundRobin    = " kz:connect.policy=round-robin"
 	largeMessages = "ws.maximum.message.size=32M"
 )
 
@@ -31,13 +32,15 @@ var defaults14 = map[string]struct{ kind, accept, connect, properties, want stri
 	"files":            {"directory", "http://a/", "", "directory=x", "kz:compression=on welcome-file=index.html kz:range=on kz:revalidate=html kz:dotfiles=hide"},
 	"redirect":         {"http.redirect", "http://a/", "", "location=/x", "status-code=302"},
 	"redirect of path": {"http.redirect", "http://a/", "", "location=http://b/ kz:keep.path=on", ""},
-	"site":             {"http.proxy", "http://a/", "http://b.test/", "", "kz:connect.host=public use-forwarded=inject " + clientHeaders},
-	"site with grace":  {"http.proxy", "http://a/", "http://b/", "kz:client.grace=30", "kz:connect.host=public use-forwarded=inject " + clientHeaders},
-	"handover site":    {"http.proxy", "http://a/", "https://b/", "kz:handover=resume use-forwarded=exclude", "kz:handover.websockets=shared"},
-	"TLS backend":      {"http.proxy", "http://a/", "https://b/", "", "use-forwarded=inject " + clientHeaders},
-	"hidden client":    {"http.proxy", "http://a/", "http://b/", "use-forwarded=exclude", "kz:connect.host=public"},
-	"fixed prefix":     {"http.proxy", "http://a/", "http://b/", "kz:request.header.set=x_forwarded_prefix:/p", "kz:connect.host=public use-forwarded=inject kz:client.ip.header=X-Real-IP"},
-	"removed headers":  {"http.proxy", "http://a/", "http://b/", "kz:request.header.remove=X-Real-IP,X-Forwarded-Prefix", "kz:connect.host=public use-forwarded=inject"},
+	"site":             {"http.proxy", "http://a/", "http://b.test/", "", "kz:connect.host=public use-forwarded=inject " + clientHeaders + roundRobin},
+	"site with grace":  {"http.proxy", "http://a/", "http://b/", "kz:client.grace=30", "kz:connect.host=public use-forwarded=inject " + clientHeaders + roundRobin},
+	"handover site":    {"http.proxy", "http://a/", "https://b/", "kz:handover=resume use-forwarded=exclude", "kz:handover.websockets=shared" + roundRobin},
+	"TLS backend":      {"http.proxy", "http://a/", "https://b/", "", "use-forwarded=inject " + clientHeaders + roundRobin},
+	"hidden client":    {"http.proxy", "http://a/", "http://b/", "use-forwarded=exclude", "kz:connect.host=public" + roundRobin},
+	"fixed prefix":     {"http.proxy", "http://a/", "http://b/", "kz:request.header.set=x_forwarded_prefix:/p", "kz:connect.host=public use-forwarded=inject kz:client.ip.header=X-Real-IP" + roundRobin},
+	"removed headers":  {"http.proxy", "http://a/", "http://b/", "kz:request.header.remove=X-Real-IP,X-Forwarded-Prefix", "kz:connect.host=public use-forwarded=inject" + roundRobin},
+	"local site":       {"http.proxy", "http://a/", "https://localhost/", "use-forwarded=exclude", ""},
+	"site by address":  {"http.proxy", "http://a/", "https://10.0.0.1/", "use-forwarded=exclude", ""},
 	"WebSocket":        {"proxy", "ws://a/", "ws://b/", "", largeMessages + " kz:connect.request=client kz:connect.host=public " + clientHeaders},
 	"old connect":      {"proxy", "ws://a/", "", "connect=wss://b/", largeMessages + " kz:connect.request=client " + clientHeaders},
 	"deferred":         {"proxy", "ws://a/", "ws://b/", "connect.strategy=deferred", largeMessages},
@@ -124,7 +127,7 @@ func TestOnlyTheFirstHopDescribesTheClient(t *testing.T) {
 	for _, c := range parseWith(t, Defaults14, strings.Replace(outer, "http.proxy", "outer", 1)+inner).DefaultChanges() {
 		got = append(got, c.Service+" "+c.Option)
 	}
-	if want := []string{" kz:drain.mode", " kz:silence.timeout", " kz:idle.connections", " kz:proxy.heartbeat", " kz:log.timestamps", "outer use-forwarded", "outer kz:client.ip.header", "outer kz:prefix.header"}; !slices.Equal(got, want) {
+	if want := []string{" kz:drain.mode", " kz:silence.timeout", " kz:idle.connections", " kz:proxy.heartbeat", " kz:log.timestamps", "outer use-forwarded", "outer kz:client.ip.header", "outer kz:prefix.header", "http.proxy kz:connect.policy"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -30,7 +30,8 @@ type Upstream struct {
 
 var upstreamRows = []Entry{
 	oneOf("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend",
-		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)),
+		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)).
+		since(Defaults14, "round-robin", namedReplicas),
 	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").within(0, 1<<31-1),
@@ -43,6 +44,16 @@ var upstreamRows = []Entry{
 	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members",
 		means("on", true), means("off", false)).since(Defaults14, "on", relayableInCluster),
 }
+
+// Several connects may be a primary and its standbys, but the addresses of one name have no order.
+var namedReplicas = condition{"for an `http.proxy` whose only connect is a host name other than `localhost`, without a tunnel or a pipe", func(_ *node, s *Service) bool {
+	if s.HTTPProxy == nil || len(s.Connects) != 1 {
+		return false
+	}
+	carrier := s.Carrier(s.Connects[0])
+	_, isAddress := carrier.URI.Addr()
+	return !isAddress && !isLoopback(carrier.URI) && !carrier.Reversed && carrier.URI.Scheme != "pipe"
+}}
 
 var pinnedSessions = condition{"with the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {
 	key, _ := n.one("properties").value("kz:connect.hash")

@@ -15,6 +15,9 @@ func TestVersionShortensTheFileAndKeepsItsMeaning(t *testing.T) {
 			if cfg.Cluster != nil && s.Proxy != nil { // release 1.3.0 lacks the option, so only a version can turn it on
 				s.Proxy.Upstream.Relay = false
 			}
+			if s.HTTPProxy != nil && len(s.Connects) == 1 { // without a version, the text must stay that of release 1.3.0
+				s.HTTPProxy.Upstream.Policy = 0
+			}
 			if d := s.Directory; d != nil && len(d.Locations) == 1 && d.Locations[0].Text == "no-cache" {
 				d.Locations, d.RevalidateHTML = nil, true
 			}
