@@ -38,6 +38,11 @@ type history struct {
 	resolved        bool // its name has had an address
 	unresolvedSince time.Time
 	health          Health
+
+	// Of a backend; see followAddresses.
+	listed        []*Endpoint
+	lastDeparture time.Time
+	superseded    bool
 }
 
 // idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle.
@@ -67,16 +72,38 @@ func (b *Backend) Excuse(until time.Time) {
 // these leave a doubt. The owner of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
 	current, retired := b.Addresses()
-	if why := b.history.evaluate(now, b, b.Stats, b.failedCheck()); why != noRequest {
-		b.pool.health.request(why, current...)
-	}
 	replicas := b.Replicas()
 	for _, e := range slices.Concat(current, retired) {
 		e.sample(now)
+		if e.isIn(b.pool.resolved.Load().dead) {
+			e.history.confirmFailure(now)
+		}
 		if why := e.history.evaluate(now, b, e.stats, e.failure.Load()); why != noRequest && e.isIn(replicas) {
 			b.pool.health.request(why, e)
 		}
 	}
+	b.history.followAddresses(now, current, len(retired) > 0)
+	if why := b.history.evaluate(now, b, b.Stats, b.failedCheck()); why != noRequest {
+		b.pool.health.request(why, current...)
+	}
+}
+
+// confirmFailure stands in for the probes of an address that is not probed until DNS lists it again.
+func (h *history) confirmFailure(now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.window.Tried(now, false)
+}
+
+// followAddresses decides whether the trouble in a backend's window is that of addresses that it no longer has.
+func (h *history) followAddresses(now time.Time, current []*Endpoint, hasRetired bool) {
+	allWell := len(current) > 0 && !slices.ContainsFunc(current, func(e *Endpoint) bool { return e.Health().Condition != "" })
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if hasRetired || slices.ContainsFunc(h.listed, func(e *Endpoint) bool { return !e.isIn(current) }) {
+		h.lastDeparture = now
+	}
+	h.listed, h.superseded = current, allWell && now.Sub(h.lastDeparture) <= trafficWindow
 }
 
 // evaluate updates the history of b or of one of its addresses, and returns the probe that would settle a doubt.
@@ -125,6 +152,9 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 		return Health{Condition: outage.Down, Since: h.unresolvedSince, Reason: outage.ErrUnknownName.Error()}
 	}
 	condition, since := h.window.Judge(now, isHTTP)
+	if h.superseded && condition != outage.Down { // that ends with the first success
+		condition, since = "", time.Time{}
+	}
 	health := Health{Condition: condition, Since: since, Reason: lastError}
 	switch condition {
 	case outage.Faulty:
@@ -140,7 +170,7 @@ func (h *history) describe(f *checkFailure, isHTTP bool) Health {
 	health := Health{Condition: outage.Down, Since: f.since, Reason: outage.Reason(f.err)}
 	switch last := h.window.Latest(f.since); {
 	case !f.hasConnected(), last.Failed > last.Worked:
-	case isHTTP && last.Timed > 2*last.Errors, !isHTTP && last.Worked > 0:
+	case isHTTP && last.Timed-last.Abandoned > 2*last.Errors, !isHTTP && last.Worked > 0:
 		health.Clients = Served
 	default:
 		health.Clients = Accepted

@@ -32,6 +32,8 @@ type endpointState struct {
 
 	nextViewLease atomic.Int64 // the same for a View with limits of its own
 
+	lastDrained atomic.Int64 // when it was last seen drained while DNS omitted it, in Unix nanoseconds
+
 	untested atomic.Bool                  // it has joined a pool with active checks, and none has ended yet
 	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
 
@@ -62,6 +64,9 @@ func endpointID(addr netip.AddrPort) uint64 {
 
 // Leases returns the number of clients that use the endpoint or are connecting to it.
 func (e *Endpoint) Leases() int { return slots(e.leases.Load()).all() }
+
+// ViewLeases returns the share of the pool's [View] in [Endpoint.Leases].
+func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
 
 // ReserveIdle counts an idle connection, and reports false if limit are counted already.
 func (e *Endpoint) ReserveIdle(limit int) bool {

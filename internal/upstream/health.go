@@ -286,7 +286,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	s.inFlight, s.requested, s.last = false, noRequest, time.Now()
 	isCurrent := s.generation == generation // otherwise a client has failed meanwhile, and markDown has set the next probe
 	switch {
-	case err != nil:
+	case err != nil && (!reachable || why != checkLatency): // with a backoff, the proof that it is slow would expire
 		s.next = s.last.Add(backoff.Exponential(minBackoff, h.maxBackoff(), s.failures))
 		s.failures++
 	case isCurrent && h.pool().isRelayEngaged(): // the hold-down needs evidence

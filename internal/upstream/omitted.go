@@ -3,6 +3,7 @@ package upstream
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
@@ -12,6 +13,10 @@ import (
 // meanwhile, so that a server that has stopped is dropped before another one gets its address.
 //
 // A pin proves that a session exists. A hashed key may be a new client's, so it counts only while the answers seem partial.
+
+// deadTime is how long a failed address is reported as down while partial answers omit it. After several answers
+// without it, it has more likely been removed.
+const deadTime = 2 * time.Minute
 
 // addresses returns what the latest DNS answer for b lists, and what it omits. Entries may repeat, and the first counts.
 func (p *Pool) addresses(b *Backend) ([]netip.AddrPort, []resolver.Omitted) {
@@ -38,6 +43,11 @@ func (r *resolution) addOmitted(b *Backend, listed []netip.AddrPort, omitted []r
 		switch e := b.endpointAt(addr, known); {
 		case e.down.Load():
 			r.failed = append(r.failed, e)
+			if e.Drained() { // it was stopped on purpose, and its drain is about to lapse
+				e.lastDrained.Store(r.at.UnixNano())
+			} else if !o.Removed && r.at.Sub(o.Since) < deadTime && o.Since.UnixNano() > e.lastDrained.Load() {
+				r.retired, r.dead = append(r.retired, e), append(r.dead, e)
+			}
 		case o.Removed:
 			r.retired, r.removed = append(r.retired, e), append(r.removed, e)
 		default:

@@ -239,3 +239,45 @@ func TestReloadForgetsTheChecksOfOmittedAddresses(t *testing.T) {
 		}
 	})
 }
+
+func TestDeadReplicaStaysDownThroughPartialAnswers(t *testing.T) {
+	for _, active := range []bool{false, true} {
+		withNamedPool(t, Options{ActiveChecks: active}, eightOfTwelve(0), func(p *namedPool) {
+			b, dead := p.backends[0], p.Endpoints()[3]
+			secondsDown := func(seconds int, round byte) (n int) {
+				for range seconds {
+					p.run(time.Second, 4, eightOfTwelve(round)...)
+					if b.Evaluate(time.Now()); dead.isIn(b.Replicas()) && dead.Health().Condition == outage.Down {
+						n++
+					}
+				}
+				return n
+			}
+			secondsDown(45, 1) // omits it
+			for round := range byte(6) {
+				if n := secondsDown(40, round); n != 40 {
+					p.t.Fatalf("active checks %v, answer %d: down for %d of 40 s", active, round, n)
+				}
+			}
+			if secondsDown(160, 1); dead.isIn(b.Replicas()) {
+				p.t.Error("it is still reported although no answer lists it")
+			}
+			secondsDown(40, 0)
+			b.SetDrains(Drains{dead.Addr: {}})
+			secondsDown(40, 1)
+			if b.SetDrains(nil); secondsDown(5, 1) > 0 {
+				p.t.Error("it is reported although it was drained and removed")
+			}
+		})
+	}
+}
+
+func TestDiscoverFindsAndProbesNewAddresses(t *testing.T) {
+	withNamedPool(t, Options{ActiveChecks: true}, []byte{1}, func(p *namedPool) {
+		p.run(time.Second, 3, 1, 2, 3)
+		p.backends[0].Discover(p.t.Context())
+		if list := p.Endpoints(); len(list) != 3 || !list[1].Up() || list[1].Untested() || list[2].Up() {
+			p.t.Errorf("want a working and a dead address added, got %v", list)
+		}
+	})
+}

@@ -62,6 +62,7 @@ type resolution struct {
 	omitted    []*Endpoint // by answers that seem partial
 	removed    []*Endpoint // from a complete answer
 	failed     []*Endpoint // are not used until DNS lists them again
+	dead       []*Endpoint // those of failed that probably still belong to the name
 	candidates []*Endpoint // endpoints, omitted and removed, in this order
 
 	complete bool // every backend has an address

@@ -1,7 +1,9 @@
 package upstream
 
 import (
+	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -31,6 +33,23 @@ func (p *Pool) lookUpAgain(e *Endpoint) {
 		p.awaitsLookup.Store(false)
 		p.health.changed()
 	}()
+}
+
+// Discover looks the backend's name up at once, and probes its new addresses. It waits for both until ctx ends.
+func (b *Backend) Discover(ctx context.Context) {
+	p := b.pool
+	if p.o.Resolver != nil && b.Index < len(p.o.Hosts) {
+		p.o.Resolver.Renew(ctx, p.o.Hosts[b.Index])
+	}
+	p.refresh()
+	var probes sync.WaitGroup
+	for _, e := range b.endpoints() {
+		if e.Untested() || !e.hasWorked() {
+			probes.Go(func() { _ = e.Recheck(ctx) }) // the result is in the endpoint's state
+		}
+	}
+	probes.Wait()
+	p.health.changed()
 }
 
 func (p *Pool) refresh() {

@@ -7,7 +7,7 @@ import (
 )
 
 // Addresses returns the endpoints of the backend: those that its name resolves to, and those that have left the DNS but
-// still have clients.
+// still have clients or an alarm.
 func (b *Backend) Addresses() (current, retired []*Endpoint) {
 	if b.pool == nil {
 		return nil, nil
@@ -32,7 +32,7 @@ func (b *Backend) Replicas() []*Endpoint {
 	}
 	var v4, v6 []*Endpoint
 	r := b.pool.current()
-	for _, e := range slices.Concat(r.endpoints, r.omitted) {
+	for _, e := range slices.Concat(r.endpoints, r.omitted, r.dead) {
 		switch {
 		case e.Backend != b:
 		case e.Addr.Addr().Is4():

@@ -19,15 +19,18 @@ import (
 type replicaRig struct {
 	*Backend
 	log    testkit.Log
-	faults sync.Map // by address: outage.Down, outage.Faulty or outage.Slow
+	faults sync.Map // by address: outage.Down, outage.Faulty, outage.Slow or "hung"
 }
 
 func newReplicaRig(t *testing.T, o Options, addrs ...string) *replicaRig {
 	r := new(replicaRig)
-	r.Backend = &Backend{URI: "http://app/", HTTP: true, Addrs: looptest.Addrs(addrs...), Probe: func(_ context.Context, addr netip.AddrPort) error {
+	r.Backend = &Backend{URI: "http://app/", HTTP: true, Addrs: looptest.Addrs(addrs...), Probe: func(ctx context.Context, addr netip.AddrPort) error {
 		switch fault, _ := r.faults.Load(addr.String()); fault {
 		case outage.Down:
 			return errOff
+		case "hung":
+			<-ctx.Done()
+			return ErrNoResponse
 		case outage.Slow:
 			<-time.After(3 * time.Second)
 		}
@@ -212,4 +215,44 @@ func TestIdleReplicaIsWatchedLikeAListedBackend(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReplacementInheritsNoCondition(t *testing.T) {
+	for _, fault := range []outage.Condition{outage.Faulty, outage.Slow} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newReplicaRig(t, Options{}, "10.0.0.1:80")
+			r.faults.Store("10.0.0.1:80", fault)
+			if r.serve(30); r.Health().Condition != fault {
+				t.Fatalf("got %+v, want %s", r.Health(), fault)
+			}
+			r.pool.resolving.Lock()
+			r.Addrs = looptest.Addrs("10.0.0.2:80")
+			r.pool.resolving.Unlock()
+			r.pool.refresh()
+			for range 70 {
+				if r.serve(1); r.Health().Condition != "" {
+					t.Fatalf("the replacement has %+v", r.Health())
+				}
+			}
+		})
+	}
+}
+
+func TestClientsThatGiveUpRevealOnlyAHungReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicaRig(t, Options{}, "10.0.0.1:80", "10.0.0.2:80")
+		r.faults.Store("10.0.0.2:80", "hung")
+		r.pool.Start()
+		for second := range 200 {
+			for _, e := range r.Replicas() {
+				if e.Abandoned(6 * time.Second); !e.Up() {
+					t.Fatalf("%v is down", e.Addr)
+				}
+			}
+			if r.Evaluate(time.Now()); second > 15 && !slices.Equal(r.conditions(), []outage.Condition{"", outage.Slow}) {
+				t.Fatalf("after %d s: %q", second, r.conditions())
+			}
+			<-time.After(time.Second)
+		}
+	})
 }

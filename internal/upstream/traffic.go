@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
@@ -32,6 +33,7 @@ type meter struct {
 	latency latency.Histogram
 	errors  [NumErrorKinds]atomic.Uint64
 
+	abandonedWait  atomic.Int64 // in microseconds
 	pinnedRequests atomic.Uint64
 
 	// Guarded by history.mu.
@@ -41,9 +43,10 @@ type meter struct {
 
 // Traffic is what an endpoint has done in some period.
 type Traffic struct {
-	Served uint64  // responses of an HTTP backend, connections of any other
-	Waited float64 // seconds that clients have waited for those, in total
-	Errors uint64
+	Served    uint64  // responses of an HTTP backend, connections of any other
+	Abandoned uint64  // see Endpoint.Abandoned
+	Waited    float64 // seconds that clients have waited for both, in total
+	Errors    uint64
 }
 
 type trafficSample struct {
@@ -65,12 +68,12 @@ func (m *meter) LastMinute() Traffic {
 	m.history.mu.Lock()
 	defer m.history.mu.Unlock()
 	t := m.totals()
-	return Traffic{t.Served - m.before.Served, t.Waited - m.before.Waited, t.Errors - m.before.Errors}
+	return Traffic{t.Served - m.before.Served, t.Abandoned - m.before.Abandoned, t.Waited - m.before.Waited, t.Errors - m.before.Errors}
 }
 
 func (m *meter) totals() Traffic {
 	counts, sum := m.Latency()
-	t := Traffic{Waited: sum}
+	t := Traffic{Abandoned: m.stats.Totals(true).Abandoned, Waited: sum + float64(m.abandonedWait.Load())/1e6}
 	for _, n := range counts {
 		t.Served += n
 	}
@@ -130,6 +133,17 @@ func (e *Endpoint) Answered(status int, elapsed time.Duration) {
 	if status >= http.StatusInternalServerError {
 		e.errors[StatusError].Add(1)
 	}
+}
+
+// Abandoned counts a client that has left without an HTTP response, if it has waited long. That is no failure, and makes
+// the endpoint slow only if a probe has to wait too.
+func (e *Endpoint) Abandoned(elapsed time.Duration) {
+	if e.IsRelayed() || elapsed < outage.LateTime {
+		return
+	}
+	e.stats.CountAbandoned()
+	e.Backend.CountAbandoned()
+	e.abandonedWait.Add(elapsed.Microseconds())
 }
 
 // Unanswered counts a request that has got no response.

@@ -22,7 +22,7 @@ type Address struct {
 // BackEndTraffic is what a backend or one of its addresses has done lately.
 type BackEndTraffic struct {
 	Served  uint64  `json:"served"`  // responses or, without HTTP, connections
-	Latency float64 `json:"latency"` // the mean wait for those, in seconds
+	Latency float64 `json:"latency"` // the mean wait for those and of clients that gave up, in seconds
 	Errors  uint64  `json:"errors"`  // failed connection attempts, lost connections and 5xx responses
 }
 

@@ -17,7 +17,7 @@ func (t *talk) printBackEnds(l api.List[api.Service], names []string) error {
 			indent := ""
 			for _, a := range b.Rows() {
 				latency := "-"
-				if a.LastMinute.Served > 0 {
+				if a.LastMinute.Served > 0 || a.LastMinute.Latency > 0 {
 					latency = fmt.Sprintf("%.1fms", a.LastMinute.Latency*1000)
 				}
 				out.add(s.Name, indent+a.URI, a.State, fmt.Sprint(a.Sessions), size(a.LastMinute.Served), latency, size(a.LastMinute.Errors), t.called(s.Member), a.Reason)

@@ -46,6 +46,9 @@ func (b *BackEnd) target() api.Target {
 	var sum upstream.Traffic
 	for _, a := range b.addresses() {
 		f, recent := a.Figures(), a.LastMinute()
+		if b.service.isView() { // the site's rows have all traffic
+			f, recent = outage.Figures{Connections: int64(a.ViewLeases())}, upstream.Traffic{}
+		}
 		row := api.Address{URI: b.AddressURI(a.Addr), State: a.state, Reason: a.reason, Sessions: int(f.Connections), Sent: f.Connects[outage.OK], LastMinute: trafficOf(recent)}
 		if until, ok := a.KeepsSessions(); ok {
 			row.Pinned = &api.PinnedSessions{Until: until, Requests: a.PinnedRequests()}
@@ -54,7 +57,7 @@ func (b *BackEnd) target() api.Target {
 				t.Pinned.Requests += row.Pinned.Requests
 			}
 		}
-		sum = upstream.Traffic{Served: sum.Served + recent.Served, Waited: sum.Waited + recent.Waited, Errors: sum.Errors + recent.Errors}
+		sum = upstream.Traffic{Served: sum.Served + recent.Served, Abandoned: sum.Abandoned + recent.Abandoned, Waited: sum.Waited + recent.Waited, Errors: sum.Errors + recent.Errors}
 		if row.URI != "" {
 			t.Addresses = append(t.Addresses, row)
 		}
@@ -65,7 +68,7 @@ func (b *BackEnd) target() api.Target {
 }
 
 func trafficOf(t upstream.Traffic) api.BackEndTraffic {
-	return api.BackEndTraffic{Served: t.Served, Latency: t.Waited / float64(max(t.Served, 1)), Errors: t.Errors}
+	return api.BackEndTraffic{Served: t.Served, Latency: t.Waited / float64(max(t.Served+t.Abandoned, 1)), Errors: t.Errors}
 }
 
 // maxMeasured is how many addresses of one service have their own series.

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,6 +43,7 @@ type poolCell struct {
 	front    string
 	connects string
 	replicas map[string]*httptest.Server // by address
+	hanging  atomic.Int64                // requests for /hang and /upload that have arrived
 }
 
 func newPoolCell(t *testing.T, mode socketMode, isNamed bool) *poolCell {
@@ -90,6 +92,14 @@ func (c *poolCell) serve(addr string, isSick bool) {
 		switch {
 		case r.URL.Path == "/drop/"+addr, isSick && !isSocket:
 			panic(http.ErrAbortHandler)
+		case r.URL.Path == "/error":
+			w.WriteHeader(http.StatusInternalServerError)
+		case r.URL.Path == "/hang":
+			c.hanging.Add(1)
+			<-r.Context().Done()
+		case r.URL.Path == "/upload":
+			c.hanging.Add(1)
+			_, _ = r.Body.Read(make([]byte, 1))
 		case isSocket:
 			holdSocket(w, r)
 		case r.URL.Path == "/hold":
@@ -140,15 +150,19 @@ func (c *poolCell) steer(verb, uri, deadline string) {
 	c.call("POST", "/api/v1/backends/"+verb, fmt.Sprintf(`{"backEnd":%q%s}`, uri+"/", deadline))
 }
 
+func (c *poolCell) services() []api.Service {
+	var list api.List[api.Service]
+	if err := json.Unmarshal([]byte(c.call("GET", "/api/v1/services", "")), &list); err != nil {
+		c.t.Fatal(err)
+	}
+	return list.Items
+}
+
 // awaitConnections waits for the number that kzfast drain --wait reads.
 func (c *poolCell) awaitConnections(uri string, want int) {
 	c.t.Helper()
 	await(c.t, fmt.Sprint(uri, " has ", want, " connections"), func() bool {
-		var list api.List[api.Service]
-		if err := json.Unmarshal([]byte(c.call("GET", "/api/v1/services", "")), &list); err != nil {
-			c.t.Fatal(err)
-		}
-		for _, b := range list.Items[0].BackEnds {
+		for _, b := range c.services()[0].BackEnds {
 			if b.URI == uri+"/" {
 				return b.Sessions == want
 			}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // TestEveryBackendRuleOnEveryPool checks that the requests and the WebSockets of an http.proxy share one pool, whichever
@@ -16,6 +18,7 @@ func TestEveryBackendRuleOnEveryPool(t *testing.T) {
 		"drain": drainsBackend, "drain-by-view": drainsByView, "maximum": sharesMaximum, "rate": sharesRate,
 		"health": sharesHealth, "dropped-handshake": survivesDroppedHandshake, "stickiness": sharesPins,
 		"forwarding": sharesForwarding, "reload": keepsPoolInReloads, "reload-while-waiting": movesWaitersInReload,
+		"statistics": countsHandshakes,
 	} {
 		for _, mode := range socketModes {
 			for _, layout := range []string{"listed", "named"} {
@@ -201,4 +204,56 @@ func movesWaitersInReload(c *poolCell) {
 		c.t.Errorf("status %d for a client that waited while its option was removed", status)
 	}
 	c.socket("/").replica()
+}
+
+// countsHandshakes also checks that a view does not repeat what its site has counted.
+func countsHandshakes(c *poolCell) {
+	c.start()
+	addr := c.request("/hold").replica()
+	c.socket("/").replica()
+	for range 3 {
+		c.socket("/error").response() // with a handover, both replicas get it
+	}
+	services := c.services()
+	first, _ := services[0].BackEnds[0].Find("http://" + addr + "/")
+	if got := first.LastMinute; got.Served != 5 || got.Errors != 3 {
+		c.t.Errorf("got %+v, want 5 responses and 3 errors", got)
+	}
+	for _, view := range services[1:] {
+		for _, row := range view.BackEnds[0].Rows() {
+			if row.LastMinute.Served > 0 || row.Sessions > 1 {
+				c.t.Errorf("the view has %+v", row)
+			}
+		}
+	}
+}
+
+func TestLatencyIsTheWaitForTheBackend(t *testing.T) {
+	t.Parallel()
+	open := func(mode socketMode, send func(*poolCell, string, ...string) *poolClient, path string, lines ...string) (*poolCell, *poolClient) {
+		c := newPoolCell(t, mode, false)
+		c.start()
+		client := send(c, path, lines...)
+		await(t, "the backend has the request", func() bool { return c.hanging.Load() > 0 })
+		return c, client
+	}
+	waiting := make(map[*poolCell]*poolClient)
+	for _, mode := range socketModes {
+		c, client := open(mode, (*poolCell).socket, "/hang")
+		waiting[c] = client
+	}
+	site, upload := open(socketModes[0], (*poolCell).request, "/upload", "Content-Length: 1")
+	<-time.After(outage.LateTime + 100*time.Millisecond)
+	_, _ = upload.conn.Write([]byte("x"))
+	upload.replica()
+	if got := site.services()[0].BackEnds[0].LastMinute; got.Served != 1 || got.Latency >= outage.LateTime.Seconds() {
+		t.Errorf("a slow upload counts as %+v", got)
+	}
+	for c, client := range waiting {
+		_ = client.conn.Close()
+		await(t, c.mode.name+": the wait of a client that gave up counts", func() bool {
+			b := c.services()[0].BackEnds[0]
+			return b.State == "active" && b.LastMinute.Errors == 0 && b.LastMinute.Latency >= outage.LateTime.Seconds()
+		})
+	}
 }

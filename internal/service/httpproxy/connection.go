@@ -167,7 +167,7 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 		return
 	}
 	c.logAttempt(nil)
-	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.req.at))
+	c.lease.Endpoint().Answered(r.Status, c.waited())
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
 	if c.req.head {

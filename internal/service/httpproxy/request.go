@@ -12,6 +12,7 @@ import (
 // A requestInfo is what the proxy needs to know of a request in order to handle its response.
 type requestInfo struct {
 	at              time.Time // when a backend got it
+	bodyAt          time.Time // when the client last sent a part of its body
 	queued          time.Time // when it first waited for a free one; zero if it has not
 	head            bool      // HEAD: the response has no body
 	http10          bool      // HTTP/1.0: it has no chunks
@@ -25,6 +26,14 @@ type requestInfo struct {
 
 	hints LocationHints
 	login headers.Login // set if the request names its user, or is unsent: a reload may then have it do so
+}
+
+// waited returns how long the client has waited for the backend, without the time of its own upload.
+func (c *connection) waited() time.Duration {
+	if c.req.bodyAt.After(c.req.at) {
+		return c.w.Loop.Now().Sub(c.req.bodyAt)
+	}
+	return c.w.Loop.Now().Sub(c.req.at)
 }
 
 // appendRequest appends the head of r as the backend of c gets it, and notes in c what the response depends on.

@@ -62,7 +62,7 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 		return
 	}
 	c.logAttempt(nil)
-	c.lease.Endpoint().Answered(r.Status, c.w.Loop.Now().Sub(c.req.at))
+	c.lease.Endpoint().Answered(r.Status, c.waited())
 	server := c.t
 	server.SetTimeout(0)
 	c.t = nil // the visit has it from now on; Left releases the rest

@@ -27,6 +27,17 @@ func (c visitor) Left() {
 	c.t.Abort()
 }
 
+// Abandoned implements [session.Abandonable].
+func (c visitor) Abandoned() {
+	if c.t == nil || c.v == nil || c.responding { // queued, upgraded or answered
+		return
+	}
+	c.logAttempt(nil)
+	if c.requestSent || c.stalled {
+		c.lease.Endpoint().Abandoned(c.waited())
+	}
+}
+
 // send passes on what the client sends.
 func (c *connection) send(p []byte, whole bool) {
 	c.sendContent(p, whole)
@@ -39,6 +50,9 @@ func (c *connection) send(p []byte, whole bool) {
 }
 
 func (c *connection) sendContent(p []byte, whole bool) {
+	if len(p) > 0 {
+		c.req.bodyAt = c.w.Loop.Now()
+	}
 	if c.trailers != nil {
 		p = c.trailers.pass(p)
 	}

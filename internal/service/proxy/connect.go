@@ -184,6 +184,7 @@ func (p *pair) onDialError(err error) {
 	case !errors.As(err, &rejected) || p.isServerFault(rejected.Status):
 		p.lease.FailHandshake(err)
 	case p.forwardsRequest():
+		p.countResponse(rejected.Status)
 		p.lease.Skip(err)
 	default: // the request is our own, so the operator has to know
 		p.lease.Endpoint().Refused(err)

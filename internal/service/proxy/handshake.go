@@ -85,6 +85,9 @@ func (p *pair) cancelHandshake() {
 	switch {
 	case p.near != nil:
 	case p.far != nil:
+		if p.state == stateDialing && !p.s.ownsPool() {
+			p.lease.Endpoint().Abandoned(clock() - p.began)
+		}
 		p.far.Abort()
 	default:
 		p.release()

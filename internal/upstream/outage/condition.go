@@ -34,6 +34,8 @@ type Spell struct {
 	Timed  uint64 // how often it is known how long clients had to wait
 	Late   uint64 // and was longer than they like to
 	Errors uint64 // answers that say that the back end has failed
+
+	Abandoned uint64 // of Late, the clients that left without a response
 }
 
 // A Course is the recent past of a back end, from which its condition is judged. One failure says
@@ -59,6 +61,7 @@ type Totals struct {
 	Worked, Failed, Lost uint64    // see [BackEnd.Trials]
 	Probes               [2]uint64 // that failed, that succeeded
 	Timed, Late, Errors  uint64    // see [Spell]
+	Abandoned            uint64
 }
 
 // Look adds what has been counted since the last look. The first one only begins to count.
@@ -69,6 +72,7 @@ func (k *Course) Look(now time.Time, n Totals) (used bool) {
 		return false
 	}
 	s := Spell{At: now, Failed: n.Failed - old.Failed, Timed: n.Timed - old.Timed, Late: n.Late - old.Late, Errors: n.Errors - old.Errors}
+	s.Abandoned = n.Abandoned - old.Abandoned
 	if worked, lost := n.Worked-old.Worked, n.Lost-old.Lost; worked > lost {
 		s.Worked = worked - lost
 	}

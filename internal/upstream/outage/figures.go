@@ -50,6 +50,7 @@ type counts struct {
 
 	worked, failed, lost atomic.Uint64 // see Trials
 	timed, late, errors  atomic.Uint64 // see Spell
+	abandoned            atomic.Uint64
 }
 
 type failure struct {
@@ -105,12 +106,16 @@ func (b *BackEnd) Answered(status int, took time.Duration) {
 	}
 }
 
+// CountAbandoned counts a client that has waited for [LateTime] or longer, and has left without a response.
+func (b *BackEnd) CountAbandoned() { b.abandoned.Add(1) }
+
 // Totals gives what has been counted for a [Course]. Waits are those for responses if http is set, else for connects.
 func (b *BackEnd) Totals(http bool) Totals {
 	n := Totals{Probes: [2]uint64{b.probes[0].Load(), b.probes[1].Load()}}
 	n.Worked, n.Failed, n.Lost = b.Trials()
 	if http {
-		n.Timed, n.Late, n.Errors = b.timed.Load(), b.late.Load(), b.errors.Load()
+		n.Abandoned = b.abandoned.Load()
+		n.Timed, n.Late, n.Errors = b.timed.Load()+n.Abandoned, b.late.Load()+n.Abandoned, b.errors.Load()
 		return n
 	}
 	counts, _ := b.Took()

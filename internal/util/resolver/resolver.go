@@ -94,6 +94,18 @@ func (r *Resolver) Refresh(ctx context.Context, host string) ([]netip.Addr, erro
 	return addrs, nil
 }
 
+// Renew looks host up again if it is in the cache, and waits for the result until ctx ends.
+func (r *Resolver) Renew(ctx context.Context, host string) {
+	var pending *lookup
+	r.mu.Lock()
+	if n := r.names[host]; n != nil {
+		n.start()
+		pending = n.pending
+	}
+	r.mu.Unlock()
+	_ = pending.wait(ctx) // the last answer stays
+}
+
 // lookup returns the last good answer and the error of the latest lookup.
 func (r *Resolver) lookup(ctx context.Context, host string, force bool) ([]netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {

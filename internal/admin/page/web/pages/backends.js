@@ -61,7 +61,7 @@ export function BackEnds({ name, of, reload }) {
     { name: 'From', by: (b) => b.by, show: (b) => html`<${Member} id=${b.by} />` },
     { name: 'State', by: (b) => b.state, show: (b) => html`<${State} of=${b.state} />${b.reason && html` <small>${b.reason}${b.pinned && '; its sticky sessions go on'}</small>`}` },
     { name: 'Sessions', num: true, by: (b) => b.sessions, show: (b) => count(b.sessions) },
-    { name: 'Latency', num: true, by: (b) => b.lastMinute?.latency ?? 0, show: (b) => (b.lastMinute?.served ? delay(b.lastMinute.latency) : NONE) },
+    { name: 'Latency', num: true, by: (b) => b.lastMinute?.latency ?? 0, show: (b) => (b.lastMinute?.served || b.lastMinute?.latency ? delay(b.lastMinute.latency) : NONE) },
     { name: 'Errors/min', num: true, by: (b) => b.lastMinute?.errors ?? 0, show: (b) => count(b.lastMinute?.errors ?? 0) },
   ];
   if (mayChange() && of[0].type !== 'broadcast') {
