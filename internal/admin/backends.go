@@ -130,6 +130,10 @@ func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (us
 	}
 	drains := s.o.Steering.SharedDrains()
 	users.self = self && (uses(s.o.Services.Services()) || orGone && drains != nil && drains.WasDrained(uri))
+	if self && !users.self && drains != nil {
+		drains.Discover(uri, service)
+		users.self = uses(s.o.Services.Services())
+	}
 	replies := ask[api.List[api.Service]](r.Context(), s.others, others, question{method: http.MethodGet, path: pathOf("services")})
 	for i, a := range replies {
 		if uses(a.value.Items) || a.err != nil { // an unreachable member is included, so that it is reported as missing

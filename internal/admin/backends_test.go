@@ -67,6 +67,7 @@ type sharedDrains struct{ atomic.Int32 }
 
 func (s *sharedDrains) ShareDrain(string, string, time.Duration) { s.Add(1) }
 func (s *sharedDrains) ShareUndrain(string, string)              { s.Add(1) }
+func (s *sharedDrains) Discover(_, _ string)                     {}
 func (s *sharedDrains) WasDrained(string) bool                   { return false }
 
 func TestWhichDrainsAreShared(t *testing.T) {

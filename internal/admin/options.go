@@ -102,6 +102,8 @@ type Drains interface {
 	ShareUndrain(uri, service string)
 	// WasDrained reports whether uri is an address that was drained lately, and that no service has any more.
 	WasDrained(uri string) bool
+	// Discover looks up the names that may have the address uri, in one service or, without a name, in all.
+	Discover(uri, service string)
 }
 
 // Steering changes what this member does.

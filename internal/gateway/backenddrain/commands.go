@@ -33,9 +33,37 @@ func (d *Drains) existing(s subject) ([]match, error) {
 
 // DrainBackEnd drains a backend or an address on this member, for one service or, without a name, for all.
 func (d *Drains) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
+	s := subject{uri, service}
+	if d.drain(s, deadline, force) == nil {
+		return nil
+	}
+	d.Discover(uri, service) // a replica that has just started is not in the cached DNS answer
+	return d.drain(s, deadline, force)
+}
+
+// discoverTime bounds Discover, which one command may call twice. Members wait 2 s for each other's responses.
+const discoverTime = 800 * time.Millisecond
+
+// Discover updates the addresses of all backends of the services that may have uri.
+func (d *Drains) Discover(uri, service string) {
+	d.mu.Lock()
+	backends, list := d.backends, d.matches(subject{uri, service})
+	d.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), discoverTime)
+	defer cancel()
+	var lookups sync.WaitGroup
+	for _, b := range backends {
+		if slices.ContainsFunc(list, func(m match) bool { return m.Service == b.Service }) {
+			lookups.Go(func() { b.Discover(ctx) })
+		}
+	}
+	lookups.Wait()
+}
+
+func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	o := d.newOrder(subject{uri, service}, deadline)
+	o := d.newOrder(s, deadline)
 	list, err := d.existing(o.subject)
 	if err != nil {
 		return err
@@ -66,7 +94,7 @@ func (d *Drains) hasAlternative(service string, leaving []match) bool {
 			return false
 		}
 		if replicas := b.Replicas(); replicas != nil {
-			return slices.ContainsFunc(replicas, func(e *upstream.Endpoint) bool { return e.Up() && !isOut(e) })
+			return slices.ContainsFunc(replicas, func(e *upstream.Endpoint) bool { return e.Up() && !e.Untested() && !isOut(e) })
 		}
 		current, _ := b.Addresses()
 		return b.Up() && len(current) > 0 && !slices.ContainsFunc(current, isOut)

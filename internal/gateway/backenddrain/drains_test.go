@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -245,4 +246,33 @@ func TestOrdersAreBounded(t *testing.T) {
 			t.Errorf("%d orders, want %d", len(r.local), maxOrders)
 		}
 	})
+}
+
+func TestDrainLooksForASuccessorBeforeItRefuses(t *testing.T) {
+	standalone(t, func(r *rig) {
+		r.resolveTo(1)
+		pass(time.Second)
+		r.wantError(r.DrainBackEnd(replica(1), "", 0, false), "no other working backend")
+		r.resolveTo(1, 2)
+		if err := r.DrainBackEnd(replica(1), "", 0, false); err != nil {
+			r.t.Error(err)
+		}
+	})
+}
+
+func TestUpgradeMergesTheDrainsOfASiteAndItsWebSockets(t *testing.T) {
+	soon := time.Now().Add(time.Hour)
+	for _, c := range []struct{ site, sockets, want time.Time }{{site: soon, want: soon}, {sockets: soon, want: soon}, {}} {
+		var log testkit.Log
+		r := newRig(t, tasks.New())
+		r.o.Log = log.Logger()
+		b := &upstream.Backend{URI: app, Addrs: r.services[0].Addrs}
+		upstream.New([]*upstream.Backend{b}, upstream.Options{}, r.o.Log).SetView(upstream.View{Owner: r, URIs: []string{app}})
+		r.services[0].Backend, r.services[1].Backend = b, b
+		r.Configure(r.services, sameName)
+		r.Restore(nil, []Drained{{"shop", app, c.site}, {"chat", app, c.sockets}})
+		if _, got := r.Snapshot(); !got[0].Until.Equal(c.want) || strings.Contains(log.String(), "has no deadline") != c.want.IsZero() {
+			t.Errorf("%+v: got %+v and the log\n%s", c, got, &log)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package backenddrain
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 )
 
@@ -35,7 +36,8 @@ func (d *Drains) Restore(encoded []byte, drained []Drained) {
 	defer d.mu.Unlock()
 	var saved savedOrders
 	if json.Unmarshal(encoded, &saved) != nil {
-		for _, k := range drained {
+		// Such a release drains an http.proxy and its WebSockets separately. The last order wins, so deadlines go last.
+		for _, k := range slices.SortedStableFunc(slices.Values(drained), func(a, b Drained) int { return a.Until.Compare(b.Until) }) {
 			o := d.newOrder(subject{k.URI, k.Service}, 0)
 			if !k.Until.IsZero() {
 				o.Until = k.Until.UnixNano()
@@ -55,4 +57,17 @@ func (d *Drains) Restore(encoded []byte, drained []Drained) {
 		d.usage[o] = &usage{needed: true, witness: true, lastPresent: time.Now()}
 	}
 	d.reconcile()
+	if len(encoded) == 0 {
+		d.warnOfLostDeadlines()
+	}
+}
+
+// warnOfLostDeadlines reports the inherited drains that may have had a deadline. Release 1.3.0 forgets it once an
+// http.proxy has no connections, not counting the WebSockets with a grace period or a handover. Held lock: mu.
+func (d *Drains) warnOfLostDeadlines() {
+	for _, a := range d.active {
+		if a.order.Until == 0 && a.match.ViewStats() != nil {
+			d.o.Log.Warn("inherited drain has no deadline; to close its WebSockets, repeat kzfast drain with --deadline", "service", a.match.Service, "backend", a.match.uri())
+		}
+	}
 }
