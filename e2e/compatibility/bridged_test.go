@@ -12,31 +12,29 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
-// withHeartbeats enables kz:proxy.heartbeat in a way that a rollback tolerates.
-const withHeartbeats = "KZFAST_DEFAULTS=1.4"
+const withHeartbeats = "<kz:gateway><kz:proxy.heartbeat>enabled</kz:proxy.heartbeat></kz:gateway>"
 
 // bridgedClients runs a member of this tree, and behind a plain http.proxy each the kzfast.js of this tree and of the releases.
-func bridgedClients(t *testing.T, releases ...*harness.Release) (m *harness.Member, clients []*harness.Process) {
+func bridgedClients(t *testing.T, releases ...*harness.Release) (m *harness.Member, clients []*harness.Process, removeOption func()) {
 	harness.Need(t, harness.NodeModules)
 	r, roots := harness.NewRig(t, 1), []string{harness.Absolute(t, "..")}
 	for _, release := range releases {
 		roots = append(roots, release.Source(t))
 	}
 	m = r.Members[0]
-	m.Env = append(m.Env, withHeartbeats)
 	m.Install(harness.Kzfast(t))
 	services, ports := "", make([]string, len(roots))
 	for i := range ports {
 		ports[i] = harness.Itoa(harness.FreePort())
 		services += harness.Svc("app"+ports[i], "http.proxy", "http", "/"+ports[i]+"/", harness.Elements("connect", "http://"+m.IP+":"+ports[i]+"/"), "")
 	}
-	r.Run(0, services)
+	r.Run(0, withHeartbeats+services)
 	for i, port := range ports {
 		clients = append(clients, harness.Start(t, r.Dir, "client"+harness.Itoa(i), nil,
 			"node", harness.Absolute(t, "node/bridged.js"), filepath.Join(roots[i], "client/js/kzfast.js"), "ws://"+m.Addr()+"/"+port+"/", m.IP, port))
 	}
 	wantTalking(t, clients, "heartbeat", 0)
-	return m, clients
+	return m, clients, func() { r.WriteConfig(m, services) }
 }
 
 // wantTalking waits until each client prints the event and an echo. None may have closed, except for that many moves.
@@ -56,12 +54,13 @@ func wantTalking(t *testing.T, clients []*harness.Process, event string, moves i
 func TestReleasesNpmClientsThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
 	old, now := harness.Latest.Program(t), harness.Kzfast(t)
-	m, clients := bridgedClients(t, since110...)
+	m, clients, removeOption := bridgedClients(t, since110...)
 	m.Reload()
 	wantTalking(t, clients, "heartbeat", 0)
 	m.ReplaceProgram()
 	m.Reload()
 	wantTalking(t, clients, "heartbeat", 0)
+	removeOption() // which the release does not know
 	m.Upgrade(now, old)
 	wantTalking(t, clients, "echo", 1)
 	m.Upgrade(old, now)
@@ -70,7 +69,7 @@ func TestReleasesNpmClientsThroughHTTPProxy(t *testing.T) {
 
 func TestReleasesNpmClientsNoticeASilentHTTPProxy(t *testing.T) {
 	t.Parallel()
-	m, clients := bridgedClients(t, harness.Latest)
+	m, clients, _ := bridgedClients(t, harness.Latest)
 	m.Signal(syscall.SIGSTOP)
 	defer m.Signal(syscall.SIGCONT)
 	for _, c := range clients {

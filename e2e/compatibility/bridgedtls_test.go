@@ -23,13 +23,10 @@ type tlsEdges struct {
 	next         atomic.Pointer[harness.Member] // gets the next connection
 }
 
-func newTLSEdges(t *testing.T, env ...string) *tlsEdges {
+func newTLSEdges(t *testing.T, settings string) *tlsEdges {
 	e := &tlsEdges{Rig: harness.NewRig(t, 2)}
 	ip := e.Members[0].IP
 	e.next.Store(e.Members[0])
-	for _, m := range e.Members {
-		m.Env = append(m.Env, env...)
-	}
 	e.Members[0].Install(harness.Kzfast(t))
 	backend := harness.WSBackend(t, ip, func(_ *http.Request, ws *harness.WSConn) {
 		for first, payload, err := ws.RawFrame(); err == nil; first, payload, err = ws.RawFrame() {
@@ -44,7 +41,7 @@ func newTLSEdges(t *testing.T, env ...string) *tlsEdges {
 	})
 	store, caFile := harness.MakeCertificate(t, ip)
 	e.addr, e.caFile = harness.NewServer(t, ip, e.balance).Addr, caFile
-	e.RunCluster(harness.Elements("security", harness.Elements("keystore", harness.Elements("file", store)),
+	e.RunCluster(settings + harness.Elements("security", harness.Elements("keystore", harness.Elements("file", store)),
 		"service", harness.Elements("name", "edge", "accept", "https://"+e.addr+"/", "connect", "http://"+backend.Addr+"/", "type", "http.proxy")+
 			harness.Options("https.bind", "{ip}:{port}")))
 	e.SeeOneAnother()
@@ -67,7 +64,7 @@ func (e *tlsEdges) balance(client net.Conn) {
 // Each client waits for an echo before its next message. A drain without a deadline closes nobody, so it ends only if all move.
 func TestReleasesGoClientsMoveThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
-	e := newTLSEdges(t)
+	e := newTLSEdges(t, "")
 	var clients []*harness.Process
 	for _, r := range since110 {
 		clients = append(clients, harness.Start(t, e.Dir, "client-"+r.Commit, []string{"SSL_CERT_FILE=" + e.caFile},
@@ -139,7 +136,7 @@ func TestSignalsOverTLSOutlastUpgrades(t *testing.T) {
 // With a heartbeat, kzfast.js would give up on a slow message that arrives through release 1.3.0.
 func TestOldDefaultsOfferNoHeartbeatThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
-	e := newTLSEdges(t)
+	e := newTLSEdges(t, "")
 	ws, _, err := harness.Knock(harness.DialerOverTLS(t, e.caFile), e.addr, "wss://"+e.addr+"/?.kl=Y&.kh=k3v9&.kmove=k3v9")
 	if err != nil || ws == nil {
 		t.Fatalf("no WebSocket: %v", err)
