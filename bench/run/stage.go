@@ -136,8 +136,9 @@ func (b *Bench) age(ctx context.Context, e *entrant) error {
 	if e.setup == manyBackends { // or the first rounds would measure handshakes
 		for _, c := range fleetContests() {
 			c.load.Count, c.load.Duration = 20000/max(b.Scale, 1), 0
-			_, err := b.drive(ctx, b.aimedAt(e, c.load))
-			errs = append(errs, err)
+			if _, err := b.drive(ctx, b.aimedAt(e, c.load)); err != nil {
+				return err
+			}
 		}
 	}
 	return errors.Join(errs...)
