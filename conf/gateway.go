@@ -64,7 +64,7 @@ var gatewayBlock = blockOf("kz:gateway",
 	oneOf("kz:balance.port-mapping", "refused", "Whether accept and balance URIs may differ in port, path and scheme", means("refused", false), means("allowed", true)),
 ).fills(Gateway{})
 
-// polledLinger covers HAProxy's default of three failed checks, 2 s apart, and stays below the 10 s that docker stop allows.
+// polledLinger covers HAProxy's default of three failed checks, 2 s apart.
 const polledLinger = 7 * time.Second
 
 func (l *loader) resolveGateway() {

@@ -330,6 +330,17 @@ func TestPolledMemberLingersAndThenClosesItsPorts(t *testing.T) {
 	}
 }
 
+func TestShutdownDoesNotWaitForALoadBalancer(t *testing.T) {
+	t.Parallel()
+	p := newPlainPair(t, "finish")
+	p.reload(strings.Replace(p.config, "<kz:drain.linger>1ms</kz:drain.linger>", "", 1))
+	p.pollReadiness()
+	began, polledLinger := time.Now(), p.drain.Linger(0)
+	if p.Drain(t.Context()); time.Since(began) >= polledLinger {
+		t.Errorf("an empty member took %v to shut down", time.Since(began))
+	}
+}
+
 func TestDrainedMemberListensWhileItIsTheLast(t *testing.T) {
 	t.Parallel()
 	p := newPlainPair(t, "gradual")

@@ -26,13 +26,14 @@ func (g *Gateway) Drain(ctx context.Context) {
 	d.withdraw()
 	g.bulletin.Drains(g.Sessions())
 	timeout := g.cfg.Gateway.DrainTimeout
+	onlyRefusalHelps := d.LetsCallsFinish() && !g.members.Own.Probes.AreRegular() // a load balancer that polls needs the ports
 	switch {
 	case timeout <= 0:
 	case d.LetsCallsFinish():
-		tasks.Pause(ctx, d.Linger(timeout)-drained)
-		d.closePorts(ctx, true)
+		tasks.Pause(ctx, d.shutdownLinger()-drained)
+		d.closePorts(ctx, onlyRefusalHelps)
 	default:
-		tasks.Pause(ctx, d.Linger(timeout))
+		tasks.Pause(ctx, d.shutdownLinger())
 	}
 	d.closeRoutes(ctx)
 	d.closeIdle(ctx)
@@ -40,7 +41,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)
 	// Clients that cannot find another address must not keep the ports open for longer than closing them would have.
-	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, d.LetsCallsFinish()) })
+	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
 	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {
 		onlyRequests := d.hasOnlyRequests(ctx)
