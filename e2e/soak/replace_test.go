@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -104,7 +105,7 @@ func (r *report) playCells(t *testing.T, cells []availability.Cell, jobs int) []
 func failOnMiss(t *testing.T, figures []availability.Figure) {
 	for _, f := range figures {
 		if f.Missed() {
-			isData, _ := regexp.MatchString("lost|duplicated", f.What)
+			isData := strings.Contains(f.What, "lost") || strings.Contains(f.What, "duplicated")
 			t.Errorf("%s%s: %s, want at most %s\n%s", integrity.MarkIf(isData), f.What, f.Render(f.Value), f.Render(f.Limit), f.Detail)
 		}
 	}
