@@ -51,7 +51,12 @@ const (
 
 // deadline is that of drains. It is long enough for a call that begins at the end of the linger.
 func (c *cluster) deadline() time.Duration {
-	return c.Shape.linger + c.Event.callLength + 3*time.Second + c.Slack
+	d := c.Shape.linger + c.Event.callLength + 3*time.Second + c.Slack
+	if c.Event.isRelease != nil {
+		// A second stream can follow on a keep-alive connection, and the old defaults abort that too at the deadline.
+		d += c.Event.callLength
+	}
+	return d
 }
 
 // isRelease reports whether m runs the latest release instead of the working tree.
