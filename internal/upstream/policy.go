@@ -51,6 +51,9 @@ func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, sho
 	var someFull, mayBeFreed bool
 	fullTier := backup // the best among the healthy endpoints that are full
 	for i, e := range r.candidates {
+		if best.tier == primary && policy == RoundRobin && float64(e.turn.Load()) >= best.score {
+			continue // it cannot win, whatever its state
+		}
 		isDown := e.down.Load()
 		switch {
 		case !r.offers(i, l, policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
