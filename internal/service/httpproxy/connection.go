@@ -262,7 +262,7 @@ func (c *connection) close() {
 func (c *connection) release() {
 	c.lease.Release()
 	c.connected = false
-	c.pool.remove(c)
+	c.leavePool()
 	buffers.Put(c.early)
 	buffers.Put(c.held)
 	c.early, c.held = nil, nil

@@ -64,6 +64,7 @@ func (c *connection) reuseOrDial() {
 		return
 	}
 	c.lease.Reuse(&idle.lease)
+	idle.leavePool()
 	c.t, c.since, c.trust, c.client, c.connected, c.reused = idle.t, idle.since, idle.trust, idle.client, true, true
 	c.t.SetHandler(c)
 	c.sendBuffered()

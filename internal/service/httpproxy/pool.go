@@ -20,7 +20,7 @@ type Resources interface {
 
 // A pool has the idle connections of one service on one loop.
 type pool struct {
-	newest map[idleKey]*connection // the tops of stacks, so that surplus connections time out
+	stacks map[idleKey]*idleStack
 	closed bool
 
 	avoid *upstream.Endpoint // has just lost the request that is being retried
@@ -35,9 +35,19 @@ type idleKey struct {
 	client   netip.Addr // see connection.client
 }
 
+// An idleStack has the idle connections of one key. The newest is reused first, so that a surplus times out. The stack
+// remains while its connections are in use, which spares each request a deletion and an insertion in the map.
+type idleStack struct {
+	pool   *pool
+	key    idleKey
+	newest *connection
+	conns  int // idle or in use
+}
+
 // A poolEntry is the place of a connection in its stack and its budgets.
 type poolEntry struct {
-	key              idleKey // zero while the connection is in use
+	stack            *idleStack
+	isIdle           bool
 	older, newer     *connection
 	process, service idle.Entry
 	reserved         bool // it counts against Options.KeepAlivePerAddress
@@ -95,14 +105,14 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, v session.Visit, noRetry 
 	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()
 	}
-	for c := p.newest[key]; c != nil; c = p.newest[key] {
-		switch {
+	for s := p.stacks[key]; s != nil && s.newest != nil; {
+		switch c := s.newest; {
 		case h.o.Trust != nil && c.trust != h.o.Trust(), key.client.IsValid() && session.Retired(c.t):
 			c.close()
 		case noRetry && !c.isFresh():
 			return nil
 		default:
-			p.unlink(c.entry)
+			c.entry.unlink()
 			c.entry.process.Remove()
 			c.entry.service.Remove()
 			return c
@@ -126,18 +136,15 @@ func (p *pool) put(c *connection) {
 		c.close()
 		return
 	}
-	if p.newest == nil {
-		p.newest = make(map[idleKey]*connection)
-	}
-	if c.entry == nil {
-		c.entry = new(poolEntry)
+	if key := (idleKey{c.lease.Endpoint(), c.client}); c.entry == nil || c.entry.stack.key != key {
+		c.leavePool()
+		c.entry = p.newEntry(key)
 	}
 	e := c.entry
-	e.key = idleKey{c.lease.Endpoint(), c.client}
-	if e.older = p.newest[e.key]; e.older != nil {
+	if e.older = e.stack.newest; e.older != nil {
 		e.older.entry.newer = c
 	}
-	p.newest[e.key] = c
+	e.stack.newest, e.isIdle = c, true
 	if c.needsReservation() {
 		c.t.SetTimeout(surplusTime)
 	} else {
@@ -148,6 +155,19 @@ func (p *pool) put(c *connection) {
 		b.Add(c.w.Index, &e.service, c, c.since)
 		b.Enforce()
 	}
+}
+
+func (p *pool) newEntry(key idleKey) *poolEntry {
+	if p.stacks == nil {
+		p.stacks = make(map[idleKey]*idleStack)
+	}
+	s := p.stacks[key]
+	if s == nil {
+		s = &idleStack{pool: p, key: key}
+		p.stacks[key] = s
+	}
+	s.conns++
+	return &poolEntry{stack: s}
 }
 
 // needsReservation reports whether c has yet to be counted with its endpoint in order to stay idle until its timeout.
@@ -166,39 +186,44 @@ func (c *connection) onIdleTimeout() {
 	c.t.SetTimeout(left)
 }
 
-// remove forgets c, which has ended, if it was idle.
-func (p *pool) remove(c *connection) {
-	if e := c.entry; e != nil && e.key.endpoint != nil {
-		p.unlink(e)
+// leavePool gives up the entry of c, if it has one.
+func (c *connection) leavePool() {
+	e := c.entry
+	if e == nil {
+		return
+	}
+	if e.isIdle {
+		e.unlink()
 		e.process.Discard()
 		e.service.Discard()
 	}
+	if e.stack.conns--; e.stack.conns == 0 {
+		delete(e.stack.pool.stacks, e.stack.key)
+	}
+	c.entry = nil
 }
 
 // unlink takes e out of its stack.
-func (p *pool) unlink(e *poolEntry) {
+func (e *poolEntry) unlink() {
 	if e.older != nil {
 		e.older.entry.newer = e.newer
 	}
-	switch {
-	case e.newer != nil:
+	if e.newer != nil {
 		e.newer.entry.older = e.older
-	case e.older != nil:
-		p.newest[e.key] = e.older
-	default:
-		delete(p.newest, e.key)
+	} else {
+		e.stack.newest = e.older
 	}
 	if e.reserved {
-		e.key.endpoint.ReleaseIdle()
+		e.stack.key.endpoint.ReleaseIdle()
 	}
-	e.key, e.older, e.newer, e.reserved = idleKey{}, nil, nil, false
+	e.isIdle, e.older, e.newer, e.reserved = false, nil, nil, false
 }
 
 // closeIdle closes the idle connections to the endpoints that match, some in each turn of the loop.
 func (p *pool) closeIdle(matches func(*upstream.Endpoint) bool) {
 	left := idle.ClosesPerTurn
-	for key, c := range p.newest {
-		for ; c != nil && matches(key.endpoint); c = p.newest[key] {
+	for key, s := range p.stacks {
+		for c := s.newest; c != nil && matches(key.endpoint); c = s.newest {
 			c.Evict()
 			if left--; left == 0 {
 				c.w.Loop.Post(func() { p.closeIdle(matches) })

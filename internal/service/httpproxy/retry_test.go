@@ -54,10 +54,27 @@ func sendAsBackendCloses(t *testing.T, method, body string, idle time.Duration) 
 // setIdleTime makes the next connection to each endpoint seem idle for that long.
 func (r *rig) setIdleTime(d time.Duration) {
 	r.on(func() {
-		for _, c := range r.pools[0].newest {
-			c.since = r.worker.Loop.Now().Add(-d)
+		for _, s := range r.pools[0].stacks {
+			s.newest.since = r.worker.Loop.Now().Add(-d)
 		}
 	})
+}
+
+func TestIdleStackEndsWithItsLastConnection(t *testing.T) {
+	h, addr := serve(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", r.URL.RawQuery)
+	}), Options{KeepAliveTimeout: time.Minute})
+	for _, step := range []struct {
+		connection string
+		stacks     int
+	}{{"keep-alive", 1}, {"keep-alive", 1}, {"close", 0}} {
+		bodyOf(t, get(t, addr, "/a/?"+step.connection))
+		h.on(func() {
+			if got := len(h.pools[0].stacks); got != step.stacks {
+				t.Errorf("after Connection: %s, %d stacks, want %d", step.connection, got, step.stacks)
+			}
+		})
+	}
 }
 
 func TestPostReusesAConnectionWithinTheAnnouncedTimeout(t *testing.T) {
