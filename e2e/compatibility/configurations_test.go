@@ -50,6 +50,7 @@ var redefined = map[string]string{
 	"Balancer.Affinity": "auto is a cookie, except where that costs a tunnel",
 
 	"ConnectOptions.KeepaliveTimeout": "4 s: back ends ended idle connections first, and requests that met that failed",
+	"ConnectOptions.KeepaliveByFiles": "the open-file limit bounds the idle connections of all services together; a fixed share made a busy one run out of ports",
 	"Gateway.ServerHeader":            "kzfast where the file declares our namespace: no client looks at it",
 
 	"Broadcast.MaximumPendingBytes": "16 MB, with which no subscriber is cut off earlier than by any release",

@@ -61,10 +61,10 @@ func (s *succession) refused(from, to string, words ...string) {
 // moreState adds a field to each part of the state, and an open file.
 var moreState = []harness.Change{
 	{File: "internal/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
-	{File: "internal/gateway/handover.go", Before: "s := &state{\n", After: "s := &state{Later: map[string]int{\"later\": 1},\n"},
-	{File: "internal/gateway/handover.go", Before: "	s.LastID = session.LastID()\n",
-		After: "	later, _ := os.Open(g.cfg.File + \".later\")\n	defer later.Close()\n	files = append(files, int(later.Fd()))\n	s.LastID = session.LastID()\n"},
-	{File: "internal/gateway/handover.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
+	{File: "internal/gateway/upgrade.go", Before: "state: &state{\n", After: "state: &state{Later: map[string]int{\"later\": 1},\n"},
+	{File: "internal/gateway/upgrade.go", Before: "	s.LastID = session.LastID()\n",
+		After: "	later, _ := os.Open(u.cfg.File + \".later\")\n	u.onFailure(func() { later.Close() })\n	u.files = append(u.files, int(later.Fd()))\n	s.LastID = session.LastID()\n"},
+	{File: "internal/gateway/upgrade.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
 	{File: "internal/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
 	{File: "internal/gateway/freeze.go", Before: "keptLoop{Uptime:", After: "keptLoop{Later: []string{\"later\"}, Uptime:"},
 	{File: "internal/gateway/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
