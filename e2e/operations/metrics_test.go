@@ -41,6 +41,8 @@ var unmoved = map[*metrics.Metric]string{
 	metrics.UpstreamResent:          "the same",
 	metrics.UpstreamGap:             "the same",
 	metrics.UpstreamDisplaced:       "no service hashes its clients; package gateway tests it",
+	metrics.AddressDrained:          "no backend is drained",
+	metrics.AddressesOmitted:        "no service has 100 addresses; TestSeriesOfAddressesAreBounded",
 	metrics.UpstreamRelayed:         "no service has kz:connect.relay; e2e/cluster tests it",
 	metrics.UpstreamRelaying:        "the same",
 	metrics.UpstreamRelayAvailable:  "the same",
