@@ -285,3 +285,13 @@ func TestInheritedRelayKeepsItsBackendAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestFirstOfferIsUsedAtOnce(t *testing.T) {
+	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
+		r.peers.members = nil
+		r.setCutOff(true)
+		r.wantPath(t, errOff.Error())
+		r.peers.members = []string{"b"}
+		r.wantPath(t, "b")
+	})
+}

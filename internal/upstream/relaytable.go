@@ -46,6 +46,11 @@ type relayList struct {
 	resolution
 }
 
+// isFresh reports whether l may still be used. An empty list expires with the first offer: no relay can fail and outdate it.
+func (l *relayList) isFresh() bool {
+	return time.Since(l.at) < routeInterval && (len(l.endpoints) > 0 || !l.pool.HasRelay())
+}
+
 // A relayState is what only a relayed endpoint has.
 type relayState struct {
 	Route
@@ -83,7 +88,7 @@ func (p *Pool) isRelayEngaged() bool { return p.peers != nil && p.relays.engaged
 
 func (p *Pool) relayedEndpoints() *resolution {
 	t := &p.relays
-	if l := t.list.Load(); l != nil && l.pool == p && t.engaged.Load() && time.Since(l.at) < routeInterval {
+	if l := t.list.Load(); l != nil && l.pool == p && t.engaged.Load() && l.isFresh() {
 		return &l.resolution
 	}
 	t.mu.Lock()
