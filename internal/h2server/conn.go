@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/net/http2/hpack"
-
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -20,7 +18,7 @@ type Conn struct {
 	t       session.Transport
 	options *Options
 	remote  netip.AddrPort
-	fields  *hpack.Decoder
+	fields  http2.Decoder
 	in      *buffers.Buffer // the beginning of a frame; nil without
 
 	heading http2.Header // of the header block under way, whose end is to come; Stream 0: there is none

@@ -100,7 +100,7 @@ func (r *rig) say() {
 // hear reads what has come.
 func (r *rig) hear() {
 	in := xhttp2.NewFramer(io.Discard, bytes.NewReader(bytes.Clone(r.conn.Out.Bytes())))
-	in.ReadMetaHeaders = hpack.NewDecoder(tableSize, nil)
+	in.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	r.conn.Out.Reset()
 	for {
 		f, err := in.ReadFrame()

@@ -56,13 +56,10 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 	if s != nil {
 		r.BeginTrailers(c.options.Head)
 	}
-	_, err := c.fields.Write(block)
-	if err == nil {
-		err = c.fields.Close()
-	}
+	err := c.fields.Decode(r, block)
 	switch {
 	case err != nil:
-		return http2.Error{Code: http2.CompressionError, Text: err.Error()}
+		return err
 	case s != nil:
 		return s.receiveTrailers(h, r)
 	case h.Stream <= c.last && r.HasPseudo(): // RFC 9113 §5.1.1

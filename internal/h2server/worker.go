@@ -4,8 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/http2/hpack"
-
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
@@ -44,14 +42,11 @@ type Worker struct {
 	busy     *Conn  // whose event is being handled
 	frames   []byte // that it has gathered
 	alone    []byte // one that belongs to no event
-	add      func(hpack.HeaderField)
 }
 
 // NewWorker makes the worker of l.
 func NewWorker(l session.Loop) *Worker {
-	w := &Worker{loop: l, staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
-	w.add = w.request.Add
-	return w
+	return &Worker{loop: l, staying: make(map[*Conn]struct{}), leaving: make(map[*Conn]struct{})}
 }
 
 // Count is the number of connections. It is safe for any goroutine.
@@ -88,7 +83,7 @@ func (w *Worker) Leave() int {
 // Open serves a new connection whose client has chosen HTTP/2. o.Open finds t by [Stream.Under].
 func (w *Worker) Open(t session.Transport, o *Options) session.Handler {
 	c := &Conn{
-		w: w, t: t, options: o, remote: t.RemoteAddr(), fields: hpack.NewDecoder(tableSize, w.add),
+		w: w, t: t, options: o, remote: t.RemoteAddr(),
 		window: http2.FirstWindow, first: http2.FirstWindow, room: connWindow,
 	}
 	c.settleLater = c.settlePosted
@@ -103,8 +98,7 @@ func (w *Worker) Open(t session.Transport, o *Options) session.Handler {
 }
 
 const (
-	tableSize  = 4096 // of HPACK, in bytes
-	maxStreams = 250  // at once
+	maxStreams = 250 // at once
 
 	prefaceTimeout = 5 * time.Second
 )

@@ -21,8 +21,8 @@ func FuzzRequest(f *testing.F) {
 			{Name: ":method", Value: method}, {Name: ":scheme", Value: "https"}, {Name: ":path", Value: path}, {Name: ":authority", Value: authority},
 			{Name: name1, Value: value1}, {Name: name2, Value: value2},
 		}
-		for _, f := range fields {
-			r.Add(f)
+		if err := new(Decoder).Decode(&r, encodeFields(fields)); err != nil {
+			t.Fatal(err)
 		}
 		if r.End(end) != nil {
 			return
