@@ -37,7 +37,7 @@ func (l *loader) checkResumption(n *node, s *Service) {
 		return
 	}
 	for _, c := range s.CrossSite {
-		if !slices.Contains(c.Methods, "GET") {
+		if !slices.Contains(c.Methods, "GET") && !slices.Contains(c.Methods, "*") {
 			warn(c.Pos, "pages of %s cannot resume a stream with fetch, which returns by GET; add that to <allow-methods>", shown(c.Origin))
 		}
 	}

@@ -19,12 +19,12 @@ type CrossSite struct {
 
 var originBlock = blockOf("cross-site-constraint",
 	row("allow-origin", Name, "", "Origins, separated by commas: `*`, `http(s)://host[:port]`, or an app's origin such as `capacitor://localhost` or `null`").times(1, 1),
-	row("allow-methods", CSV, "GET,POST", "Allowed methods").breaking("O-12", "").each(methodFault),
-	row("allow-headers", CSV, "", "Allowed request headers, in addition to the built-in list"),
+	row("allow-methods", CSV, "GET,POST", "Allowed methods, or `*` for all").breaking("O-12", "").each(methodFault),
+	row("allow-headers", CSV, "", "Allowed request headers, in addition to the built-in list, or `*` for all (2 KiB of names in one request)"),
 	row("maximum-age", Integer, "", "Seconds for which browsers may cache the preflight response"),
 ).fills(CrossSite{})
 
-var corsMethods = []string{"OPTIONS", "GET", "HEAD", "POST", "PUT", "DELETE", "TRACE", "CONNECT"}
+var corsMethods = []string{"OPTIONS", "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "TRACE", "CONNECT", "*"}
 
 func methodFault(items []string, e *Entry) string {
 	for _, m := range items {
@@ -76,6 +76,19 @@ func (l *loader) resolveOrigins(n *node, s *Service) {
 	}
 	if i := slices.IndexFunc(s.CrossSite, func(x CrossSite) bool { return x.Origin == "*" }); i >= 0 && len(s.CrossSite) > 1 {
 		l.errorf(s.CrossSite[i].Pos, "O-14", "%s: allow-origin * is combined with other constraints%s; remove the wildcard", l.service(n), acceptNote(s))
+	}
+}
+
+// trustPages implements [Options].TrustPages.
+func (l *loader) trustPages() {
+	for _, s := range l.cfg.Services {
+		if !l.o.TrustPages || s.HTTPProxy == nil && s.Directory == nil {
+			continue
+		}
+		s.CrossSite = slices.Clone(s.CrossSite) // the service for its WebSockets shares the list
+		for i := range s.CrossSite {
+			s.CrossSite[i].Methods, s.CrossSite[i].Headers = []string{"*"}, []string{"*"}
+		}
 	}
 }
 

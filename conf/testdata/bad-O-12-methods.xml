@@ -5,7 +5,7 @@
     <type>echo</type>
     <cross-site-constraint>
       <allow-origin>*</allow-origin>
-      <allow-methods>GET,PATCH</allow-methods>
+      <allow-methods>GET,FETCH</allow-methods>
     </cross-site-constraint>
   </service>
   <service>

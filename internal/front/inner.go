@@ -84,6 +84,7 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	}
 	i := &inner{t: x.t, w: w, route: route, outer: outerOf(r, cors, &params)}
 	i.outer.authority, i.outer.secure = bytes.Clone(r.Authority), x.port.Secure
+	i.outer.isOwnPage = i.outer.page != nil && req.isOwnPage(false)
 	i.outer.authorization = bytes.Clone(route.credentials(r))
 	if route.Forwards || route.Hashes {
 		target := req.CloneTarget()
@@ -363,6 +364,7 @@ type outerRequest struct {
 	accept        []byte // Sec-WebSocket-Accept, inside and outside alike
 	upgrade       []byte
 	page          []byte           // its origin
+	isOwnPage     bool             // whatever the policy says
 	request       *session.Request // for a back end that is told of it, or chosen by it; nil for others
 	cors          []http1.Field
 	directives    bool // the client knows them (.kl=Y)

@@ -13,6 +13,23 @@ func (req *request) isForeign() bool {
 	return req.route.Origins.Foreign(&origin.Request{Origin: page, Host: req.Head.Authority, Secure: req.port.Secure})
 }
 
+// isOwnPage gathers the evidence for [origin.Request.IsOwnPage].
+func (req *request) isOwnPage(listed bool) bool {
+	head := req.Head
+	site, _ := head.Header("Sec-Fetch-Site")
+	e := origin.Evidence{
+		Listed: listed, SameOrigin: string(site) == "same-origin",
+		Read: req.form == formSite && req.purpose != forSession && req.isGetOrHead(),
+	}
+	if req.port.Public != nil {
+		host, scheme := req.port.Public(req.Client, req.route, head)
+		e.ProxyHost, e.ProxyTLS = host, http1.IsOneOf(scheme, "https", "wss") // Traefik says wss for a handshake
+	}
+	page, _ := head.Header("Origin")
+	r := origin.Request{Origin: page, XOrigin: req.xOrigin, Param: req.params.Origin, Host: head.Authority, Secure: req.port.Secure}
+	return r.IsOwnPage(e)
+}
+
 // toPage makes the head of an answer say no more to the page that it is for than it may know.
 func (d *delivery) toPage(status int, reason []byte, fields []http1.Field) (int, []byte, []http1.Field) {
 	now, fields := origin.Narrow(status, fields, d.cors)

@@ -68,6 +68,7 @@ type Refusal struct {
 	Host   []byte // that the client asked for
 	Path   []byte
 	Origin []byte  // nil for none
+	Method []byte  // that an allowed origin may not use; nil for other refusals
 	Err    error   // what is wrong with a bad request
 	Status int     // of the answer; 0 for that which goes with the reason
 	User   string  // who has logged in; "" for nobody

@@ -194,16 +194,25 @@ func checkOrigin(w *Worker, req *request) verdict {
 	if page == nil && req.xOrigin == nil && req.params.Origin == nil {
 		return admitted // most requests: spare them the search for other headers
 	}
-	_, asksMethod := head.Header("Access-Control-Request-Method")
-	_, asksHeaders := head.Header("Access-Control-Request-Headers")
+	askedMethod, asksMethod := head.Header("Access-Control-Request-Method")
+	askedHeaders, asksHeaders := head.Header("Access-Control-Request-Headers")
 	d := origin.Decide(route.Origins, &origin.Request{
 		Method: req.Method, Host: head.Authority, Secure: req.port.Secure, Origin: page, XOrigin: req.xOrigin, Param: req.params.Origin,
+		AskedMethod: askedMethod, AskedHeaders: askedHeaders,
 		ControlRequest: (asksMethod || asksHeaders) && !req.isHandshake(),
 		AlwaysCORS:     req.params.AlwaysCORS || req.source, // a browser may have been redirected from a balancer's host
 	})
+	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
+		d.Verdict = origin.Allow
+		if req.form == formSite && !d.IsListed() { // no reload can withdraw it
+			d.Page = nil
+		}
+	}
 	w.cors = d.Fields(w.cors[:0])
 	req.cors, req.Origin = w.cors, d.Page
 	switch {
+	case d.RefusesMethod():
+		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page, Method: req.Method})
 	case d.Verdict == origin.Refuse:
 		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page}) // which may have come as X-Origin
 	case d.Verdict != origin.Preflight:
@@ -216,7 +225,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 // checkOuterOrigin checks the page of an extended handshake again, since a reload may have changed the policy.
 func checkOuterOrigin(req *request) verdict {
 	outer := req.inner.outer
-	if outer.page == nil || outer.authority == nil {
+	if outer.page == nil || outer.authority == nil || outer.isOwnPage {
 		return admitted
 	}
 	d := origin.Decide(req.route.Origins, &origin.Request{Method: methods["GET"], Host: outer.authority, Secure: outer.secure, Origin: outer.page})

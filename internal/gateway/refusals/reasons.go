@@ -31,6 +31,9 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 		} else {
 			at = r.Service.Pos
 		}
+		if f.Method != nil {
+			return "pages of this origin may not use the method " + report.Excerpt(f.Method), "add the method, or *, to <allow-methods> in the origin's <cross-site-constraint>", at
+		}
 		return "pages of this origin may not use the service", "", at
 	case front.LoginRefused, front.LoginPutOff:
 		d := denialOf(f)

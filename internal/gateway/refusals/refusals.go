@@ -92,8 +92,8 @@ func (c *Counter) Add(f *front.Refusal) {
 	}
 	r.byWhy[f.Reason].Add(1)
 	r.byOption[f.Option].Add(1)
-	page := ""
-	if f.Reason == front.OriginRefused {
+	page, isUnlisted := "", f.Reason == front.OriginRefused && f.Method == nil
+	if isUnlisted {
 		if page = origin.Canonical(f.Origin); page != "" {
 			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
@@ -103,7 +103,7 @@ func (c *Counter) Add(f *front.Refusal) {
 		return
 	}
 	text, remedy, at := r.explain(f)
-	if f.Reason == front.OriginRefused {
+	if isUnlisted {
 		remedy = c.letIn(f.Route, page)
 	}
 	c.note(f, r.Service, text, remedy, at, others+1)

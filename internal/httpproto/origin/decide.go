@@ -7,8 +7,8 @@ import (
 
 // A Constraint lets one foreign origin, or all, use a service.
 type Constraint struct {
-	Origin    string // "*", or such as "https://host:443"
-	Methods   []string
+	Origin    string   // "*", or such as "https://host:443"
+	Methods   []string // may have the wildcard, as may Headers
 	Headers   []string // added to the fixed list on a preflight
 	MaxAge    int64    // seconds; counts when HasMaxAge
 	HasMaxAge bool
@@ -41,6 +41,8 @@ type Request struct {
 	Host           []byte // authority, with or without port
 	Secure         bool   // came over TLS
 	ControlRequest bool   // has Access-Control-Request-Method or -Headers
+	AskedMethod    []byte // the value of the former
+	AskedHeaders   []byte // the value of the latter
 	AlwaysCORS     bool   // .kac=ex
 }
 
@@ -59,9 +61,20 @@ type Decision struct {
 	Page       []byte      // the origin that counted, as received; nil when there was none
 	constraint *Constraint // the one that matched; nil for same origin
 	origin     []byte      // as received, nil when no CORS lines are due
+
+	askedMethod, askedHeaders []byte // of a preflight
 }
 
-const null = "null"
+// IsListed reports whether a constraint names the page's origin itself, not by the wildcard.
+func (d *Decision) IsListed() bool { return d.constraint != nil && d.constraint.Origin != wildcard }
+
+// RefusesMethod reports whether the page may use the service, but not with this method.
+func (d *Decision) RefusesMethod() bool { return d.Verdict == Refuse && d.constraint != nil }
+
+const (
+	null     = "null"
+	wildcard = "*"
+)
 
 // Decide applies the table of protocol.md §1.8. It does not allocate.
 func Decide(p *Policy, r *Request) Decision {
@@ -85,8 +98,8 @@ func Decide(p *Policy, r *Request) Decision {
 	}
 	d := Decision{Page: page, constraint: p.constraint(o)}
 	if string(r.Method) == "OPTIONS" && r.ControlRequest {
-		d.Verdict = Preflight
-	} else if d.constraint != nil && contains(d.constraint.Methods, r.Method) {
+		d.Verdict, d.askedMethod, d.askedHeaders = Preflight, r.AskedMethod, r.AskedHeaders
+	} else if d.constraint != nil && (contains(d.constraint.Methods, r.Method) || slices.Contains(d.constraint.Methods, wildcard)) {
 		d.Verdict = Allow
 	}
 	if d.constraint != nil { // a page may read that it has used a method it must not

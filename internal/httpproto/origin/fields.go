@@ -1,6 +1,8 @@
 package origin
 
 import (
+	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,9 +42,9 @@ func (d *Decision) Fields(dst []http1.Field) []http1.Field {
 
 func (d *Decision) preflight(dst []http1.Field) []http1.Field {
 	c := d.constraint
-	dst = append(dst, http1.Field{Name: hMethods, Value: []byte(strings.Join(c.Methods, ","))})
+	dst = append(dst, http1.Field{Name: hMethods, Value: allowed(c.Methods, d.askedMethod)})
 	if len(c.Headers) > 0 {
-		dst = append(dst, http1.Field{Name: hHeaders, Value: []byte(strings.Join(c.Headers, ","))})
+		dst = append(dst, http1.Field{Name: hHeaders, Value: allowed(c.Headers, d.askedHeaders)})
 	}
 	if c.HasMaxAge {
 		age := strconv.AppendInt(nil, c.MaxAge, 10)
@@ -50,3 +52,21 @@ func (d *Decision) preflight(dst []http1.Field) []http1.Field {
 	}
 	return dst
 }
+
+// allowed returns the methods or headers for the response to a preflight. Browsers ignore the wildcard in requests with
+// credentials, so the names that were asked for follow it, except X-Origin.
+func allowed(configured []string, asked []byte) []byte {
+	list := []byte(strings.Join(configured, ","))
+	if !slices.Contains(configured, wildcard) {
+		return list
+	}
+	for name := range bytes.SplitSeq(asked, []byte(",")) {
+		if name = bytes.TrimSpace(name); http1.IsToken(name) && !http1.EqualFold(name, "X-Origin") && len(list) < maxAllowedBytes {
+			list = append(append(list, ','), name...)
+		}
+	}
+	return list
+}
+
+// maxAllowedBytes bounds that list, and with it the work of [Narrow].
+const maxAllowedBytes = 2 << 10

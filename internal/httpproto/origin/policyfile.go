@@ -1,6 +1,9 @@
 package origin
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // An Access says which constraints rule an accept path of one authority.
 type Access struct {
@@ -55,7 +58,11 @@ func appendPolicy(dst []byte, path string, c *Constraint) []byte {
 		dst = append(dst, "\"/>\n"...)
 	}
 	dst = append(dst, "</allow-from>\n<grant-to>\n"...)
-	for _, m := range c.Methods {
+	methods := c.Methods
+	if slices.Contains(methods, wildcard) {
+		methods = []string{"GET", "POST", "PUT", "DELETE"} // all that a path can carry
+	}
+	for _, m := range methods {
 		dst = append(dst, "<resource path=\"/;"...)
 		dst = append(dst, strings.ToLower(m)...)
 		dst = appendXML(dst, path)

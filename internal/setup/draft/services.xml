@@ -110,6 +110,7 @@
     <cross-site-constraint>
       <!-- An allowed origin, in addition to the gateway's own: security.md -->
       <allow-origin>{{x .}}</allow-origin>
+{{- if $.Back.HTTP}}{{template "requests" $}}{{end}}
     </cross-site-constraint>
 {{- else}}
 {{- if not .Back.HTTP}}
@@ -155,9 +156,17 @@
 {{- range .Origins}}
     <cross-site-constraint>
       <allow-origin>{{x .}}</allow-origin>
+{{- template "requests" $}}
     </cross-site-constraint>
 {{- end}}
   </service>
+{{- end}}
+
+{{- define "requests"}}
+{{- if .Versioned}}
+      <allow-methods>*</allow-methods>
+      <allow-headers>*</allow-headers>
+{{- end}}
 {{- end}}
 
 {{- define "redirect"}}
