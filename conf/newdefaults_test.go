@@ -33,7 +33,7 @@ var defaults14 = map[string]struct{ kind, accept, connect, properties, want stri
 	"redirect":         {"http.redirect", "http://a/", "", "location=/x", "status-code=302"},
 	"redirect of path": {"http.redirect", "http://a/", "", "location=http://b/ kz:keep.path=on", ""},
 	"site":             {"http.proxy", "http://a/", "http://b.test/", "", "kz:connect.host=public use-forwarded=inject " + clientHeaders + roundRobin},
-	"site with grace":  {"http.proxy", "http://a/", "http://b/", "kz:client.grace=30", "kz:connect.host=public use-forwarded=inject " + clientHeaders + roundRobin},
+	"site with grace":  {"http.proxy", "http://a/", "http://b/", "kz:client.grace=30", "kz:connect.host=public use-forwarded=inject " + clientHeaders + roundRobin + " kz:client.event.ids=accept"},
 	"handover site":    {"http.proxy", "http://a/", "https://b/", "kz:handover=resume use-forwarded=exclude", "kz:handover.websockets=shared" + roundRobin},
 	"TLS backend":      {"http.proxy", "http://a/", "https://b/", "", "use-forwarded=inject " + clientHeaders + roundRobin},
 	"hidden client":    {"http.proxy", "http://a/", "http://b/", "use-forwarded=exclude", "kz:connect.host=public" + roundRobin},

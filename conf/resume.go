@@ -1,11 +1,19 @@
 package conf
 
-import "time"
+import (
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/service/mode"
+	"golang.org/x/net/http/httpguts"
+)
 
 // ResumeOptions let the clients of a proxy or an http.proxy continue their sessions on another connection.
 type ResumeOptions struct {
 	Grace  time.Duration `conf:"kz:client.grace"` // 0 off
 	Window int64         `conf:"kz:client.window"`
+
+	Credentials mode.Credentials `conf:"kz:client.credentials"`
 }
 
 var resumingClients = needing("kz:client.grace", "add that, or remove it", func(s *Service) bool { return s.ResumeOptions().Grace > 0 })
@@ -13,6 +21,30 @@ var resumingClients = needing("kz:client.grace", "add that, or remove it", func(
 var resumeRows = []Entry{
 	row("kz:client.grace", Interval, "0", "How long a [resumable](../resumable-streams.md) event stream or WebSocket waits for a client that has lost its connection, such as `30 s`. 0 turns resumption off").on(webSocketAccepts.or(httpProxies)),
 	row("kz:client.window", Size, "256k", "Bytes that are kept for a resumable client in each direction, from `4k` to `4M`").zeroIsDefault().on(resumingClients),
+	row("kz:client.credentials", Name, "auto", "[What a client must repeat](event-streams.md#credentials) to resume its session: `auto`, `none`, or a list of `cookie:NAME`, `header:NAME` and `query:NAME`").reading(credentialList).on(resumingClients),
+}
+
+var eventIDsRow = oneOf("kz:client.event.ids", "all", "[Which readers](event-streams.md#who-gets-event-ids) of an event stream get IDs to resume it by. `accept`: those that send `Accept: text/event-stream`. `all` breaks some SDKs, such as Gemini's",
+	means("all", mode.IDsForAll), means("accept", mode.IDsByAccept), means("none", mode.NoIDs)).on(resumingClients).since(Defaults14, "accept", always)
+
+var credentialList = &syntax{forms: "auto, none, or a list such as cookie:sid, header:Authorization, query:token", parse: parseCredentials}
+
+func parseCredentials(text string) (any, bool) {
+	c := mode.Credentials{Explicit: text != "auto"}
+	if !c.Explicit || text == none {
+		return c, true
+	}
+	lists := map[string]*[]string{"cookie": &c.Cookies, "header": &c.Headers, "query": &c.Params}
+	items := strings.Fields(strings.ReplaceAll(text, ",", " "))
+	for _, item := range items {
+		place, name, _ := strings.Cut(item, ":")
+		list := lists[place]
+		if list == nil || !httpguts.ValidHeaderFieldName(name) {
+			return c, false
+		}
+		*list = append(*list, name)
+	}
+	return c, len(items) > 0
 }
 
 // ResumeOptions returns zero for a type of service that has none.

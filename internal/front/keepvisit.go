@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -37,6 +38,7 @@ type KeptVisit struct {
 
 	Signals *Signals // that a handshake has asked for
 	Inner   innerSession
+	Terms   resume.Terms
 
 	Visitor any // a session.KeptVisitor
 }
@@ -72,6 +74,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Chunked: v.framing == framedByUs, CountsBytes: v.countsBytes,
 		Offer: v.offer, Encoding: v.encoding.keep(), Signals: v.frames.signals.snapshot(), Inner: v.inner,
+		Terms: v.terms.Clone(),
 	}
 	if !end.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason, k.Expiring = max(time.Until(end.at), 1), end.code, end.reason, end.firm
@@ -120,6 +123,7 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route
 	v := w.takeVisit()
 	x := k.Request.exchange(w, t, port)
 	v.x, v.visitor, v.delivery, v.countsBytes = x, session.NoVisitor{}, k.Request.delivery(r), k.CountsBytes
+	v.terms = k.Terms.Clone()
 	v.source, v.relayed, v.varies = k.EventSource, k.Relayed, k.Varies
 	v.body, v.bodySize, v.status, v.retryLen = k.Body.Body(), k.Size, k.Status, k.Head
 	v.bodyDone, v.http10, v.paused, v.duplex = v.body.Done(), k.HTTP10, k.Paused, k.Duplex

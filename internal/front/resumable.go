@@ -59,7 +59,7 @@ var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers")
 // respondResumable makes the response a [resume.Stream] if it can be one. v is then only the first request of that.
 func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field) bool {
 	source, ok := v.visitor.(session.Divertible)
-	if !ok || !v.bodyDone || v.isHead || !resume.IsResumable(status, fields) {
+	if !ok || !v.bodyDone || v.isHead || !v.countsBytes && !v.terms.GetsIDs() || !resume.IsResumable(status, fields) {
 		return false
 	}
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
@@ -71,8 +71,10 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 	}
 	v.expiry.disarm()
 	v.expiry = accessDeadline{}
+	v.terms.Credentials = v.terms.Credentials.WithCookiesOf(fields)
 	v.visitor, fields = v.w.resumable.BeginStream(v, source, v.route.Resumption, v.countsBytes, fields, until)
 	v.RespondUnsized(status, reason, fields)
+	v.terms.Apply(v.visitor)
 	return true
 }
 

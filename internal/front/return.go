@@ -71,7 +71,10 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 			return then, resume.Resumed
 		}
 	}
-	if result := s.Verify(&req.resume, req.Principal); result != resume.Resumed {
+	if result := resume.Authorize(s, &req.resume, req.Head, req.Principal); result != resume.Resumed {
+		if stream, ok := s.(*resume.Stream); ok {
+			stream.Refused(&req.resume, result)
+		}
 		return answered, result
 	}
 	if socket, ok := s.(*resume.Socket); ok {
@@ -136,6 +139,11 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 	case why == resume.OwnerSilent:
 		req.letPageRead()
 		return x.unavailable(), true
+	case req.resume.ForCall && string(req.Method) == http.MethodGet: // MCP's status for "no stream here", after which clients give up quietly
+		req.letPageRead()
+		then = x.fail(http.StatusMethodNotAllowed, "")
+		x.w.res.Add([]byte("Allow"), []byte(http.MethodPost))
+		return then, true
 	case req.resume.Intent == resume.ResumeEvents:
 		return answered, false
 	case req.resume.Intent == resume.ResumeSocket:

@@ -132,8 +132,10 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	if isResumable {
 		w.upgrade.LinkDeflate = deflate
 		x.t.SetTimeout(0)
+		credentials := resume.Credentials{}.Append(head, req.Principal, &route.Resumption.Credentials).WithCookiesOf(agreed.Fields)
 		s, link := w.resumable.AcceptSocket(x.t, &route.Route, route.Resumption, &req.resume, &w.upgrade)
 		s.Hold(&x.admission.claim)
+		s.Bind(credentials)
 		handler = link
 	} else {
 		s := w.Accept(x.t, &route.Route, &w.upgrade)

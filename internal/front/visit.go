@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
@@ -38,6 +39,7 @@ type visit struct {
 	addsLastEventID bool       // see request.allowLastEventID
 	hasEarlyBytes   bool       // the request came with more bytes, which exchange.held does not have yet
 	wantsUpgrade    bool
+	terms           resume.Terms
 
 	// The response.
 	status   int // is 0 until the head has left
@@ -99,8 +101,9 @@ func (v *visit) recycle(why session.End) {
 		v.target = nil
 	}
 	target, entry := v.target[:0], v.Entry // by the entry, those who listed it see that it is over
+	credentials := v.terms.Credentials[:0]
 	*v = visit{}
-	v.w, v.target, v.Entry = w, target, entry
+	v.w, v.target, v.Entry, v.terms.Credentials = w, target, entry, credentials
 	if len(w.visits) < maxIdleExchanges {
 		w.visits = append(w.visits, v)
 	}

@@ -11,7 +11,7 @@
 //
 //	loop, local := registry.Locate(ret.ID) // else front relays it to the member ret.ID.Owner
 //	s := tables[loop].Find(ret.ID)         // on that loop
-//	result := s.Verify(ret, user)          // which disturbs nobody
+//	result := Authorize(s, ret, head, user) // which disturbs nobody
 //
 // and only then does the new connection displace the old one. docs/reference/protocol.md has the wire format.
 //

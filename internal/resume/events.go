@@ -19,6 +19,7 @@ type eventParser struct {
 
 	SentID    bool // the client has been sent an ID of ours
 	BackendID bool // the backend has sent an ID, and gets none of ours from then on
+	Reader    Reader
 }
 
 // A lineState says where in a line the parser is.
@@ -77,7 +78,11 @@ func (p *eventParser) parse(in []byte, out eventSink) {
 			}
 			in = in[1:]
 		case p.skipsBOM(c):
-			run++
+			if p.SentID { // behind a priming event, it would be a part of a field's name
+				in = in[1:]
+			} else {
+				run++
+			}
 		case p.Line == inKeepAlive, p.Line == atLineStart && c == ':' && p.addsIDs() && !p.HasField:
 			flush(false)
 			n, first := lineEnd(in), p.Line == atLineStart

@@ -40,6 +40,9 @@ type Request struct {
 	ID       ID
 	secret   Secret
 	position uint64 // the events or bytes that the client has
+
+	// ForCall says that the event ID is from the response to an MCP call, which a new request cannot replace.
+	ForCall bool
 }
 
 // ParseHandshake reads a WebSocket handshake.
@@ -92,10 +95,14 @@ func parseByteReturn(id ID, header []byte) Request {
 
 const eventIDPrefix = "kz."
 
-// appendEventID appends the ID of the event after which a client has count of them.
-func appendEventID(dst []byte, id ID, secret *Secret, count uint64) []byte {
+// appendEventID appends the ID of the event after which a client has count of them. A leading zero in the count,
+// which release 1.3.0 reads too, stands for [Request.ForCall].
+func appendEventID(dst []byte, id ID, secret *Secret, count uint64, forCall bool) []byte {
 	dst = append(id.append(append(dst, eventIDPrefix...)), '.')
-	return strconv.AppendUint(append(secret.append(dst), '.'), count, 10)
+	if dst = append(secret.append(dst), '.'); forCall {
+		dst = append(dst, '0')
+	}
+	return strconv.AppendUint(dst, count, 10)
 }
 
 // IsEventID reports whether a gateway has made this ID of an event.
@@ -114,7 +121,7 @@ func parseEventID(text []byte) Request {
 	if !hasID || !hasSecret || !hasCount {
 		return Request{}
 	}
-	return Request{Intent: ResumeEvents, ID: id, secret: secret, position: count}
+	return Request{Intent: ResumeEvents, ID: id, secret: secret, position: count, ForCall: len(encodedCount) > 1 && encodedCount[0] == '0'}
 }
 
 func parseCount(text []byte) (uint64, bool) {

@@ -152,4 +152,5 @@ func (c *core) forget() {
 	c.charge(0)
 	delete(c.table.sockets, c.key)
 	delete(c.table.streams, c.key)
+	delete(c.table.credentials, c.key)
 }

@@ -33,12 +33,15 @@ type CoreSnapshot struct {
 	Grace  time.Duration
 	Window int
 
+	Credentials Credentials // release 1.3.0 has none
+
 	Waits        bool
 	Waited, Left time.Duration
 }
 
 func (c *core) snapshot() CoreSnapshot {
 	k := CoreSnapshot{Key: c.key, Secret: slices.Clone(c.secret[:]), Client: c.RemoteAddr(), Grace: c.options.Grace, Window: c.options.Window}
+	k.Credentials = c.table.credentials[c.key]
 	if w := c.wait; w != nil {
 		k.Waits, k.Waited, k.Left = true, time.Since(w.since), time.Until(w.deadline)
 	}
@@ -57,6 +60,7 @@ func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats}
 	}
 	t.put(s)
+	c.Bind(slices.Clone(k.Credentials))
 	t.registry.shards.LoadOrStore(shardOf(c.key), t)
 }
 
@@ -178,7 +182,7 @@ func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
 	if s.link != nil {
 		if visit, ok := s.link.Keep(p); ok {
 			k.Visit, k.MissedLineStart = visit, s.is(missedLineStart)
-		} else if !s.canResume() {
+		} else if !s.awaitsReturn() {
 			return nil, false
 		}
 	}

@@ -173,7 +173,7 @@ func (k *streamSink) writeKeepAlive(p []byte, first bool) {
 
 func (k *streamSink) endWithID(eol string) {
 	t := k.table
-	t.scratch = appendEventID(append(t.scratch, "id: "...), k.id(), &k.secret, k.history.Count()+1)
+	t.scratch = (*Stream)(k).appendIDField(t.scratch, k.history.Count()+1)
 	t.scratch = append(append(t.scratch, eol...), eol...)
 	k.flush(true)
 	k.end = k.history.Count()

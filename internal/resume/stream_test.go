@@ -275,7 +275,7 @@ func FuzzRequests(f *testing.F) {
 			t.Errorf("the word is %q", r.Word)
 		}
 		if r := ParseRequest(&head); r.Intent == ResumeEvents {
-			if again := parseEventID(appendEventID(nil, r.ID, &r.secret, r.position)); again.ID != r.ID || again.secret != r.secret || again.position != r.position {
+			if again := parseEventID(appendEventID(nil, r.ID, &r.secret, r.position, r.ForCall)); again.ID != r.ID || again.secret != r.secret || again.position != r.position {
 				t.Errorf("%+v comes back as %+v", r, again)
 			}
 		}

@@ -45,7 +45,7 @@ func (l *streamLink) Left() {
 	if s.link == nil {
 		return
 	}
-	if s.dropLink(); !s.canResume() {
+	if s.dropLink(); !s.awaitsReturn() {
 		s.discard(session.ByClient)
 	}
 	if s.State != session.StateOpen {
@@ -148,6 +148,7 @@ func (s *Stream) replayFrom(position uint64) {
 		fields = withResumeHeader(fields, strconv.AppendUint(nil, position, 10))
 	}
 	v.RespondUnsized(200, []byte("OK"), fields)
+	s.prime(position)
 	missed, skip, _ := s.after(position)
 	out := s.table.scratch[:0]
 	missed.Each(func(f *wsproto.Frame) { out = append(out, f.Data...) })

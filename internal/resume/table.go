@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -14,6 +15,10 @@ type Options struct {
 	Grace  time.Duration // how long a session waits for its client
 	Window int           // bytes that are kept in each direction
 	Stats  *Stats
+
+	// These apply only when a session begins.
+	EventIDs    mode.EventIDs
+	Credentials mode.Credentials
 }
 
 // A Registry knows which loop of the process has a session.
@@ -46,6 +51,8 @@ type Table struct {
 	sockets map[uint64]*Socket
 	streams map[uint64]*Stream
 
+	credentials map[uint64]Credentials // of the sessions that have any
+
 	owingAcks  []*Socket // whose client is owed an acknowledgement when ackDelay is over
 	scratch    []byte
 	unrecorded int // where the part of scratch begins that a stream has yet to add to its history
@@ -59,6 +66,7 @@ type Table struct {
 // NewTable returns the table of the loop of w.
 func (r *Registry) NewTable(w *session.Worker) *Table {
 	t := &Table{registry: r, w: w, sockets: make(map[uint64]*Socket), streams: make(map[uint64]*Stream)}
+	t.credentials = make(map[uint64]Credentials)
 	t.oldest.Store(noRank)
 	for taken := true; taken; {
 		t.shard = w.Rand.Uint32()

@@ -13,7 +13,10 @@ import (
 func Configure(r *front.Route, s *conf.Service, scope *registry.Scope) {
 	r.Aliases = aliasesOf(s)
 	if o := s.ResumeOptions(); o.Grace > 0 {
-		r.Resumption = &resume.Options{Grace: o.Grace, Window: int(o.Window), Stats: registry.Lookup[resume.Stats](scope, r.State)}
+		r.Resumption = &resume.Options{Grace: o.Grace, Window: int(o.Window), Credentials: o.Credentials, Stats: registry.Lookup[resume.Stats](scope, r.State)}
+		if s.HTTPProxy != nil {
+			r.Resumption.EventIDs = s.HTTPProxy.EventIDs
+		}
 		r.OnlyResumable = s.OnlyResumable
 	}
 }

@@ -1,0 +1,139 @@
+package resume
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/mode"
+)
+
+// Credentials are digests of the headers, cookies and query parameters that identify a client to its backend. A return
+// must repeat each name with one of its values. That takes no configuration, so a reload cannot change what a session
+// demands. The digests are part of the upgrade snapshot.
+type Credentials []byte
+
+// A digest has the hash of a credential's place and name, and then that of its value.
+type digest [digestLen]byte
+
+const (
+	nameHashLen    = 4
+	digestLen      = nameHashLen + 12
+	maxCredentials = 64  // of one request
+	maxNameLen     = 256 // that is looked at
+)
+
+// A place is where a request has a credential.
+type place uint8
+
+const (
+	inHeader place = iota
+	inParam
+	inCookie
+)
+
+func digestOf(at place, name, value []byte) (d digest) {
+	var buf [maxNameLen]byte
+	nameSum, valueSum := sha256.Sum256(appendLower(append(buf[:0], byte(at)), name)), sha256.Sum256(value)
+	copy(d[:nameHashLen], nameSum[:])
+	copy(d[nameHashLen:], valueSum[:])
+	return d
+}
+
+// eachPart calls fn with every part of a request that could be a credential.
+func eachPart(head *http1.Request, fn func(at place, name, value []byte)) {
+	eachPair := func(at place, list []byte, separator byte) {
+		for pair := range bytes.SplitSeq(list, []byte{separator}) {
+			if name, value := splitPair(pair); len(name) > 0 {
+				fn(at, name, value)
+			}
+		}
+	}
+	for _, f := range head.Headers() {
+		fn(inHeader, f.Name, f.Value)
+	}
+	eachPair(inParam, head.RawQuery, '&')
+	head.Each("Cookie", func(list []byte) bool {
+		eachPair(inCookie, list, ';')
+		return true
+	})
+}
+
+func splitPair(pair []byte) (name, value []byte) {
+	name, value, _ = bytes.Cut(pair, []byte{'='})
+	return bytes.TrimSpace(name), bytes.TrimSpace(value)
+}
+
+// Append adds the credentials that rule selects from a request. user is the one that a realm has logged in, if any:
+// [Session.Verify] compares that, so the client is free to refresh its token.
+func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credentials) Credentials {
+	if !rule.Explicit && user != "" {
+		return c
+	}
+	least := leastBoundCookie(head)
+	eachPart(head, func(at place, name, value []byte) {
+		if len(c) < maxCredentials*digestLen && isCredential(at, name, rule, least) {
+			d := digestOf(at, name, value)
+			c = append(c, d[:]...)
+		}
+	})
+	return c
+}
+
+// WithCookiesOf adds the values that the first response gives to bound cookies, as it does for a rolling session.
+func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
+	for _, f := range response {
+		if len(c) == 0 || !http1.EqualFold(f.Name, "Set-Cookie") {
+			continue
+		}
+		pair, _, _ := bytes.Cut(f.Value, []byte{';'})
+		name, value := splitPair(pair)
+		if d := digestOf(inCookie, name, value); c.has(d[:nameHashLen]) {
+			c = append(c, d[:]...)
+		}
+	}
+	return c
+}
+
+// has reports whether a digest begins with prefix.
+func (c Credentials) has(prefix []byte) bool {
+	for d := range slices.Chunk(c, digestLen) {
+		if bytes.HasPrefix(d, prefix) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c Credentials) areIn(head *http1.Request) bool {
+	var repeated Credentials
+	eachPart(head, func(at place, name, value []byte) {
+		if d := digestOf(at, name, value); c.has(d[:]) && !repeated.has(d[:]) {
+			repeated = append(repeated, d[:]...)
+		}
+	})
+	for d := range slices.Chunk(c, digestLen) {
+		if !repeated.has(d[:min(len(d), nameHashLen)]) {
+			return false
+		}
+	}
+	return true
+}
+
+// Bind demands the credentials of every return. The session keeps the slice.
+func (c *core) Bind(credentials Credentials) {
+	if t := c.table; len(credentials) > 0 && t.Find(c.id()) != nil { // its service may have ended it at once
+		t.credentials[c.key] = credentials
+	}
+}
+
+// Authorize is [Session.Verify] for a return that must also repeat the session's credentials. A cancellation discloses
+// nothing and may follow a logout, so it need not.
+func Authorize(s Session, r *Request, head *http1.Request, user string) Result {
+	c := s.common()
+	if bound, ok := c.table.credentials[c.key]; ok && r.Intent != Cancel && !bound.areIn(head) {
+		return Denied
+	}
+	return s.Verify(r, user)
+}

@@ -1,0 +1,129 @@
+package resume
+
+import (
+	"bytes"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A Reader is what a request shows of how its client treats event IDs. The values are part of the upgrade snapshot.
+type Reader uint8
+
+const (
+	standardReader  Reader = iota // returns with the last ID that it has seen, as EventSource does
+	passiveReader                 // gets no IDs
+	mcpCaller                     // awaits the response to a POST, and returns by GET
+	primedMCPCaller               // the same, and accepts an event without data
+	mcpListener                   // reads the only GET stream of its MCP session, and accepts an event without data
+)
+
+func (r Reader) isMCPCaller() bool { return r == mcpCaller || r == primedMCPCaller }
+
+// Revisions of the Model Context Protocol. They are dates, and so compare as text.
+const (
+	mcpWithPriming       = "2025-11-25" // a stream may begin with an event that has an ID and empty data
+	mcpWithoutResumption = "2026-07-28" // closing the stream cancels the call
+)
+
+// Terms are what a [Stream] must know of its first request, which is gone when the response begins. The field names are
+// part of the upgrade snapshot.
+type Terms struct {
+	Reader      Reader
+	Credentials Credentials
+}
+
+// Read sets the terms for a request by user, and reuses their memory. o is nil at a service without resumption.
+func (t *Terms) Read(head *http1.Request, intent Intent, user string, o *Options) {
+	if t.Reader, t.Credentials = passiveReader, t.Credentials[:0]; o == nil {
+		return
+	}
+	if t.Reader = readerOf(head, intent, o.EventIDs); t.GetsIDs() || intent == BeginBytes {
+		t.Credentials = t.Credentials.Append(head, user, &o.Credentials)
+	}
+}
+
+// Clone returns a copy with memory of its own.
+func (t *Terms) Clone() Terms { return Terms{t.Reader, bytes.Clone(t.Credentials)} }
+
+// GetsIDs reports whether the events of the response are to get IDs of ours.
+func (t *Terms) GetsIDs() bool { return t.Reader != passiveReader }
+
+func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
+	switch {
+	case policy == mode.NoIDs, intent != None && intent != ResumeEvents:
+		return passiveReader
+	case intent == None && policy == mode.IDsByAccept && !acceptsEvents(head):
+		return passiveReader
+	case intent == None && len(sse.LastEventID(head)) > 0: // an ID of ours would overwrite the client's cursor at the backend
+		return passiveReader
+	}
+	revision, hasRevision := head.Header("Mcp-Protocol-Version")
+	_, hasSession := head.Header("Mcp-Session-Id")
+	isPost, canPrime := string(head.Method) == "POST", string(revision) >= mcpWithPriming
+	switch {
+	case string(revision) >= mcpWithoutResumption:
+		return passiveReader
+	case isPost && canPrime:
+		return primedMCPCaller
+	case isPost && (hasRevision || hasSession):
+		return mcpCaller
+	case !hasSession:
+		return standardReader
+	case canPrime && policy == mode.IDsForAll:
+		return mcpListener
+	}
+	return passiveReader // while we hold its stream, the backend refuses a client that returns without our ID
+}
+
+func acceptsEvents(head *http1.Request) (accepts bool) {
+	head.Each("Accept", func(list []byte) bool {
+		for mediaRange := range bytes.SplitSeq(list, []byte{','}) {
+			accepts = accepts || http1.IsMediaType(bytes.TrimSpace(mediaRange), "text/event-stream")
+		}
+		return !accepts
+	})
+	return accepts
+}
+
+// Apply puts the terms into effect for the stream of which [Table.BeginStream] has returned link, once the head of the
+// response has been sent.
+func (t *Terms) Apply(link session.Visitor) {
+	s := (*Stream)(link.(*streamLink))
+	s.Bind(t.Credentials)
+	t.Credentials = nil
+	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller { // whose first event may be its result
+		s.prime(0)
+	}
+}
+
+// prime gives an MCP client the ID of its position in an event without data. A return needs that too, because the
+// TypeScript SDK forgets its last ID with each new connection.
+func (s *Stream) prime(position uint64) {
+	if r := s.parser.Reader; r != primedMCPCaller && r != mcpListener {
+		return
+	}
+	event := append(s.appendIDField(s.table.scratch[:0], position), "\ndata: \n\n"...)
+	s.parser.SentID = true
+	s.Out.Bytes += uint64(len(event))
+	s.link.Write(event)
+}
+
+func (s *Stream) appendIDField(dst []byte, position uint64) []byte {
+	return appendEventID(append(dst, "id: "...), s.id(), &s.secret, position, s.parser.Reader.isMCPCaller())
+}
+
+// awaitsReturn reports whether a client that loses its connection now may return here. One that has been sent an ID of the
+// backend's returns to the backend instead.
+func (s *Stream) awaitsReturn() bool { return s.canResume() && !s.parser.BackendID }
+
+// Refused follows a return that could not continue the stream. If that shows that the absent client starts over at the
+// backend, the stream ends, because a backend may allow a client only one.
+func (s *Stream) Refused(r *Request, why Result) {
+	startsOver := why == TooOld || s.parser.Reader == mcpListener
+	if startsOver && r.Intent == ResumeEvents && s.isWaiting(absent) && r.secret.equal(&s.secret) {
+		s.discard(session.ByClient)
+	}
+}

@@ -1,0 +1,17 @@
+package mode
+
+// EventIDs says which readers of an event stream get the gateway's event IDs, with which they can resume it.
+type EventIDs uint8
+
+// The values of kz:client.event.ids.
+const (
+	IDsForAll   EventIDs = iota
+	IDsByAccept          // those that ask for text/event-stream, or return with such an ID
+	NoIDs
+)
+
+// Credentials says which parts of its first request a client has to repeat to resume a session.
+type Credentials struct {
+	Explicit                 bool // only the listed ones; otherwise those that look like a login
+	Cookies, Headers, Params []string
+}
