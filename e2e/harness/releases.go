@@ -27,7 +27,9 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = newRelease("1bf454f8") // 1.3.0
+	Latest = Release130
+	// Release130 is 1.3.0, in which grace, compression and allowed origins break some applications.
+	Release130 = newRelease("1bf454f8")
 	// Release120 is 1.2.0, which has no resumable sessions, no compression of responses and no splice.
 	Release120 = newRelease("acaff8e2")
 	// Release110 is 1.1.0, whose upgrade keeps neither requests in flight nor TLS 1.2 connections.
