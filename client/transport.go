@@ -10,13 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// A Transport is an [http.RoundTripper] whose event streams survive a lost connection, if the service has
+// A Transport is an [http.RoundTripper] whose streamed responses survive a lost connection, if the service has
 // kz:client.grace. A response body then continues at its byte offset, at any member. The request is never repeated: a
 // body that cannot be continued fails with [ErrSessionLost]. Closing the body early, or canceling the request's
-// context, ends the request at the backend at once. All other responses pass unchanged. The zero value works.
+// context, ends the request at the backend at once. While a body is read, small GET requests acknowledge it to the
+// gateway. Other responses, such as those with a Content-Length, pass unchanged. The zero value works.
 type Transport struct {
 	// Base sends the requests; nil means [http.DefaultTransport].
 	Base http.RoundTripper
@@ -24,6 +26,11 @@ type Transport struct {
 	// merely quiet; 0 means 15 s, negative never.
 	Silence time.Duration
 }
+
+const (
+	decodesHeader = "Kz-Decodes" // of a request: the content coding that we decode
+	ackHeader     = "Kz-Ack"     // of a response: the bytes between two acknowledgements
+)
 
 // returnTimeout bounds the first attempt to continue a stream. Later ones get up to eight times as long.
 const returnTimeout = 3 * time.Second
@@ -33,26 +40,37 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	base := cmp.Or(t.Base, http.DefaultTransport)
 	asking := req.Clone(req.Context())
 	asking.Header.Set(sessionHeader, "stream")
+	asking.Header.Set(decodesHeader, "gzip")
 	asking.Header.Del("Accept-Encoding") // offsets count decoded bytes, so only Base may ask for compression
 	res, err := base.RoundTrip(asking)
 	if err != nil {
 		return nil, err
 	}
 	res.Request = req
+	t.makeResumable(res, asking, base)
+	decodeGzip(res)
+	return res, nil
+}
+
+// makeResumable replaces the body of the response to req, if the gateway has begun a session.
+func (t *Transport) makeResumable(res *http.Response, req *http.Request, base http.RoundTripper) {
 	var id, secret string
 	var graceMillis int64
 	if n, _ := fmt.Sscan(res.Header.Get(sessionHeader), &id, &secret, &graceMillis); n != 3 {
-		return res, nil
+		return
 	}
-	res.Header.Del(sessionHeader)
 	s := &stream{
-		base: base, request: returnRequest(asking, id), secret: secret, body: res.Body,
+		base: base, request: returnRequest(req, id), secret: secret, body: res.Body, acks: newAcknowledger(res.Header),
 		grace: time.Duration(graceMillis) * time.Millisecond, silence: cmp.Or(t.Silence, 15*time.Second),
 	}
 	s.ctx, s.stop = context.WithCancel(req.Context())
-	s.keep = context.AfterFunc(s.ctx, s.cancel)
+	context.AfterFunc(s.ctx, s.release)
+	if s.acks.step > 0 {
+		go s.acknowledge()
+	}
+	res.Header.Del(sessionHeader)
+	res.Header.Del(ackHeader)
 	res.Body = s
-	return res, nil
 }
 
 // returnRequest returns the request that continues the response to req, without its offset.
@@ -74,13 +92,15 @@ type stream struct {
 	request        *http.Request
 	secret         string
 	grace, silence time.Duration
+	acks           acknowledger
 
-	ctx  context.Context // ends when the application has no use for the rest
+	ctx  context.Context // ends with the body, or when the application has no use for the rest
 	stop context.CancelFunc
-	keep func() bool // prevents cancel
 
-	offset int64 // owned by Read, as is err
-	err    error
+	// Only Read writes these.
+	offset     atomic.Int64
+	isComplete atomic.Bool
+	err        error
 
 	mu   sync.Mutex
 	body io.ReadCloser // only Read replaces it
@@ -89,10 +109,12 @@ type stream struct {
 func (s *stream) Read(p []byte) (n int, err error) {
 	for n == 0 && len(p) > 0 && s.err == nil {
 		n, err = s.readBody(p)
-		s.offset += int64(n)
+		s.offset.Add(int64(n))
+		trySignal(s.acks.progress)
 		switch {
 		case errors.Is(err, io.EOF):
-			s.keep()
+			s.isComplete.Store(true)
+			s.stop()
 			s.err = io.EOF
 		case err != nil && n == 0:
 			s.err = s.comeBack()
@@ -116,6 +138,13 @@ func (s *stream) Close() error {
 	return s.body.Close()
 }
 
+// interrupt makes Read continue on a new connection.
+func (s *stream) interrupt() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.body.Close()
+}
+
 // comeBack replaces the body, and tries so for the whole grace period.
 func (s *stream) comeBack() error {
 	s.body.Close()
@@ -124,6 +153,7 @@ func (s *stream) comeBack() error {
 		isFinal, err := s.tryReturn(returnTimeout << min(failures, 3))
 		switch {
 		case err == nil:
+			trySignal(s.acks.returned)
 			return nil
 		case s.ctx.Err() == nil && (isFinal || time.Now().After(deadline)):
 			return fmt.Errorf("%w: %w", ErrSessionLost, err)
@@ -136,7 +166,7 @@ func (s *stream) comeBack() error {
 func (s *stream) tryReturn(timeout time.Duration) (isFinal bool, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer time.AfterFunc(timeout, cancel).Stop()
-	offset := strconv.FormatInt(s.offset, 10)
+	offset := strconv.FormatInt(s.offset.Load(), 10)
 	req := s.requestFor(ctx, offset)
 	req.Close = true                  // or HTTP/2 would send every attempt on the connection that has gone silent
 	res, err := s.base.RoundTrip(req) //nolint:bodyclose // it becomes s.body
@@ -167,16 +197,7 @@ func (b cancelingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// cancel tells the gateway, which would otherwise let the backend go on for the grace period.
-func (s *stream) cancel() {
-	ctx, cancel := context.WithTimeout(context.Background(), returnTimeout)
-	defer cancel()
-	if res, err := s.base.RoundTrip(s.requestFor(ctx, "cancel")); err == nil {
-		res.Body.Close()
-	}
-}
-
-// requestFor makes a return. what is an offset, or "cancel".
+// requestFor makes a return. what is an offset, an acknowledgement or "cancel".
 func (s *stream) requestFor(ctx context.Context, what string) *http.Request {
 	req := s.request.Clone(ctx)
 	req.Header.Set(sessionHeader, s.secret+" "+what)

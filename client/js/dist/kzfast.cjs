@@ -77,6 +77,11 @@ const ACK_DELAY = 4e3;
 const REPLY_TIME = 2e3;
 const RETURN_DELAY = 100;
 const MAX_RETURN_DELAY = 2e3;
+const FIRST_ACK_DELAY = 20;
+const MAX_ACK_FAILURES = 8;
+const SMALL_BODY = 4096;
+const READ_AHEAD = 65536;
+const GZIP_SUFFIX = "; kz-coding=gzip";
 const CLOCK = {
   setTimeout: (fn, ms) => setTimeout(fn, ms),
   clearTimeout: (t) => clearTimeout(t),
@@ -1016,24 +1021,35 @@ function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), sil
     const request = input instanceof Request ? input : void 0;
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);
     const headers = new Headers(init?.headers ?? request?.headers);
+    const decodes = typeof DecompressionStream === "function";
     if (globalThis.location && url.origin !== globalThis.location.origin) {
-      input = withResume(url.href, "stream");
+      input = withResume(url.href, decodes ? "stream&.kresume=gzip" : "stream");
       if (request) input = new Request(input, await contentsOf(request));
     } else {
       headers.set("Kz-Session", "stream");
+      if (decodes) headers.set("Kz-Decodes", "gzip");
     }
     const response = await send(input, { ...init, headers });
-    if (!/^\S+ \S+ \d+$/.test(response.headers.get("Kz-Session") ?? "") || !response.body) return response;
+    const hasSession = /^\S+ \S+ \d+$/.test(response.headers.get("Kz-Session") ?? "");
+    const type = response.headers.get("Content-Type") ?? "";
+    const isGzip = type.endsWith(GZIP_SUFFIX);
+    if (!(hasSession || isGzip) || !response.body) return response;
     const from = response.url || url.href;
     for (const name of [...headers.keys()]) {
       const isCredential = name === "authorization" || name === "cookie";
-      if (/^(content-|if-|expect$|range$)/.test(name) || isCredential && new URL(from).origin !== url.origin) headers.delete(name);
+      if (/^(content-|if-|expect$|range$|kz-decodes$)/.test(name) || isCredential && new URL(from).origin !== url.origin) headers.delete(name);
     }
     const again = { ...init, method: "GET", body: void 0, headers, credentials: init?.credentials ?? request?.credentials, cache: "no-store" };
-    const download = new Download(response, from, again, init?.signal ?? request?.signal, { send, silence, connectTimeout });
-    const resumable = new Response(new ReadableStream(download, { highWaterMark: 0 }), response);
+    let body = response.body;
+    if (hasSession) {
+      const download = new Download(response, from, again, init?.signal ?? request?.signal, { send, silence, connectTimeout });
+      body = new ReadableStream(download, { highWaterMark: READ_AHEAD, size });
+    }
+    const resumable = new Response(isGzip ? gunzip(body) : body, response);
     resumable.headers.delete("Kz-Session");
-    return Object.defineProperties(resumable, { url: { value: withResume(from, "") }, redirected: { value: response.redirected } });
+    resumable.headers.delete("Kz-Ack");
+    if (isGzip) resumable.headers.set("Content-Type", type.slice(0, -GZIP_SUFFIX.length));
+    return Object.defineProperties(resumable, { url: { value: withResume(from, "") }, redirected: { value: response.redirected }, type: { value: response.type } });
   };
 }
 const fetch = /* @__PURE__ */ createFetch();
@@ -1048,6 +1064,44 @@ function withResume(href, value) {
   url.search = [...others, ...value ? [`.kresume=${value}`] : []].join("&");
   return url.href;
 }
+function gunzip(body) {
+  const source = body.getReader();
+  const { readable, writable } = new DecompressionStream("gzip");
+  const [input, output] = [writable.getWriter(), readable.getReader()];
+  let isWanted = true;
+  let wake = () => {
+  };
+  const feed = async () => {
+    for (let next = await source.read(); !next.done; next = await source.read()) {
+      await input.write(next.value);
+      if (!isWanted) await new Promise((resolve) => {
+        wake = () => resolve(null);
+      });
+    }
+    await input.close();
+  };
+  const cancel = () => {
+    for (const reader of [source, output]) reader.cancel().catch(() => {
+    });
+  };
+  return new ReadableStream({
+    start(controller) {
+      feed().catch((e) => {
+        controller.error(e);
+        cancel();
+      });
+    },
+    async pull(controller) {
+      isWanted = true;
+      wake();
+      const { done, value } = await output.read();
+      isWanted = false;
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel
+  }, { highWaterMark: 0 });
+}
 class Download {
   /** @type {ReadableStreamDefaultReader<Uint8Array>} */
   #reader;
@@ -1057,6 +1111,13 @@ class Download {
   #grace;
   #o;
   #offset = 0;
+  #ackStep;
+  // bytes between two acknowledgements; 0 if the gateway takes none
+  #acked = 0;
+  #ackFailures = 0;
+  #isAcking = false;
+  #interruptRead = () => {
+  };
   #ended = new AbortController();
   // the body is complete, has failed, or is not wanted any more
   #signal;
@@ -1070,28 +1131,37 @@ class Download {
   constructor(response, url, init, signal, o) {
     const [id, secret, grace] = response.headers.get("Kz-Session").split(" ");
     [this.#url, this.#init, this.#secret, this.#grace, this.#signal, this.#o] = [withResume(url, id), init, secret, Number(grace), signal, o];
+    this.#ackStep = Number(response.headers.get("Kz-Ack"));
     this.#reader = response.body.getReader();
   }
   /** @param {ReadableStreamDefaultController} controller */
   start(controller) {
     const abort = () => {
       this.cancel();
-      controller.error(this.#signal.reason);
+      controller.error(this.#signal?.reason ?? exception("the page was left", "AbortError"));
     };
-    if (this.#signal?.aborted) abort();
-    else this.#signal?.addEventListener("abort", abort, { signal: this.#ended.signal });
+    if (this.#signal?.aborted) return abort();
+    this.#signal?.addEventListener("abort", abort, { signal: this.#ended.signal });
+    if (!this.#init.keepalive) globalThis.addEventListener?.("pagehide", abort, { signal: this.#ended.signal });
+    this.#sleep(FIRST_ACK_DELAY).then(() => this.#acknowledge());
   }
   /** @param {ReadableStreamDefaultController} controller */
   async pull(controller) {
     for (; ; ) {
-      const result = await this.#within(this.#o.silence, this.#reader.read()).catch(() => null);
+      const reading = new Promise((resolve, reject) => {
+        this.#interruptRead = reject;
+        this.#reader.read().then(resolve, reject);
+      });
+      const result = await this.#within(this.#o.silence, reading).catch(() => null);
       if (this.#ended.signal.aborted) return;
       if (result?.done) {
         this.#ended.abort();
+        if (this.#ackStep && this.#offset > SMALL_BODY) this.#release("ack end");
         return controller.close();
       }
       if (result) {
         this.#offset += result.value.byteLength;
+        if (this.#owesAck()) this.#acknowledge();
         return controller.enqueue(result.value);
       }
       this.#reader.cancel().catch(() => {
@@ -1108,8 +1178,34 @@ class Download {
     this.#ended.abort();
     this.#reader.cancel().catch(() => {
     });
-    this.#ask("cancel", { keepalive: true, signal: AbortSignal.timeout(this.#o.connectTimeout) }).catch(() => {
+    this.#release("cancel");
+  }
+  /** @param {string} what the last request of the session, which may outlive the page */
+  #release(what) {
+    this.#ask(what, { keepalive: true, signal: AbortSignal.timeout(this.#o.connectTimeout) }).catch(() => {
     });
+  }
+  #owesAck() {
+    return this.#offset - this.#acked >= this.#ackStep;
+  }
+  // From the first acknowledgement on, the gateway pauses the backend rather than drop bytes that may not have arrived.
+  async #acknowledge() {
+    if (this.#isAcking || !this.#ackStep) return;
+    this.#isAcking = true;
+    while (this.#ackFailures < MAX_ACK_FAILURES && !this.#ended.signal.aborted) {
+      const [offset, attempt] = [this.#offset, new AbortController()];
+      const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).then((response) => response.status, () => 0);
+      const status = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      if (status === 204) {
+        [this.#acked, this.#ackFailures] = [offset, 0];
+        if (this.#owesAck()) continue;
+        break;
+      }
+      attempt.abort();
+      if (status === null && offset === this.#offset && this.#owesAck()) this.#interruptRead();
+      if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
+    }
+    this.#isAcking = false;
   }
   async #return() {
     const deadline = Date.now() + this.#grace;
@@ -1119,17 +1215,26 @@ class Download {
       const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
       if (response?.status === 200 && response.headers.get("Kz-Session") === String(this.#offset) && !this.#ended.signal.aborted) {
         this.#reader = response.body.getReader();
+        this.#ackFailures = 0;
         return;
       }
       attempt.abort();
       if (response && ![429, 502, 503, 504].includes(response.status)) throw new TypeError(`the stream was lost, and resuming it got status ${response.status}`);
       if (Date.now() >= deadline) throw new TypeError("the stream was lost, and could not be resumed in time");
-      await this.#within(1 + Math.random() * Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** failures), new Promise(() => {
-      })).catch(() => {
-      });
+      await this.#backOff(failures);
     }
   }
-  /** @param {string} what an offset, or 'cancel' @param {RequestInit} init @returns {Promise<Response>} */
+  /** @param {number} failures */
+  #backOff(failures) {
+    return this.#sleep(1 + Math.random() * Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** failures));
+  }
+  /** @param {number} ms */
+  #sleep(ms) {
+    return this.#within(ms, new Promise(() => {
+    })).catch(() => {
+    });
+  }
+  /** @param {string} what an offset, an acknowledgement or 'cancel' @param {RequestInit} init @returns {Promise<Response>} */
   async #ask(what, init) {
     const headers = new Headers(this.#init.headers);
     headers.set("Kz-Session", `${this.#secret} ${what}`);

@@ -263,8 +263,9 @@ export interface FetchOptions {
 }
 
 /**
- * The standard fetch, except that an event stream from a service with kz:client.grace continues after a lost
- * connection. The request is never repeated: a stream that cannot be continued fails. An abort reaches the backend at once.
+ * The standard fetch, except that a streamed response from a service with kz:client.grace continues after a lost
+ * connection. The request is never repeated: a stream that cannot be continued fails. An abort, or leaving the page,
+ * reaches the backend at once.
  */
 export const fetch: typeof globalThis.fetch;
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import test from 'node:test';
+import { constants, gzipSync } from 'node:zlib';
 import { createFetch, fetch } from '../kzfast.js';
 
 const STREAM = { 'Content-Type': 'text/event-stream', 'Kz-Session': 'ID SECRET 30000' };
@@ -80,5 +81,70 @@ test('a page asks another origin in the query', async (t) => {
   t.after(() => delete globalThis.location);
   const response = await fetch(new Request(url, POST));
   assert.deepEqual([response.url, await response.text()], [url, 'a']);
-  assert.deepEqual(requests, ['POST /chat?a=%20b&.kresume=stream  key application/json']);
+  assert.deepEqual(requests, ['POST /chat?a=%20b&.kresume=stream&.kresume=gzip  key application/json']);
+});
+
+// signalling returns a handler that responds with code, and has the promise called.
+function signalling(code) {
+  let resolve;
+  const called = new Promise((r) => { resolve = r; });
+  return Object.assign((response) => resolve(status(code)(response)), { called });
+}
+
+test('leaving the page cancels a stream', async (t) => {
+  const page = new EventTarget();
+  globalThis.addEventListener = page.addEventListener.bind(page);
+  t.after(() => delete globalThis.addEventListener);
+  const cancel = signalling(204);
+  const { url, requests } = await serve(t, begins('a'), cancel);
+  const response = await fetch(url);
+  page.dispatchEvent(new Event('pagehide'));
+  await assert.rejects(response.text(), { name: 'AbortError' });
+  await cancel.called;
+  assert.match(requests[1], /SECRET cancel$/);
+});
+
+test('a stream is acknowledged at its start, after each step and at its end', async (t) => {
+  let first;
+  const [start, step, end] = [signalling(204), signalling(204), signalling(204)];
+  const { url, requests } = await serve(t, (r) => (first = r).writeHead(200, { ...STREAM, 'Kz-Ack': 5000 }).flushHeaders(), start, status(503), step, end);
+  const text = (await fetch(url)).text();
+  await start.called;
+  first.write('a'.repeat(5000));
+  await step.called;
+  first.end();
+  await end.called;
+  assert.equal((await text).length, 5000);
+  assert.deepEqual(requests.slice(1).map((r) => r.split('SECRET ')[1]), ['ack 0', 'ack 5000', 'ack 5000', 'ack end']);
+});
+
+test('a stream whose acknowledgements get no connection returns instead', async (t) => {
+  const { url } = await serve(t, (r) => r.writeHead(200, { ...STREAM, 'Kz-Ack': 1 }).write('a'), ...Array(5).fill(continues(1, 'b')));
+  const send = (input, init) => (init.headers.get('Kz-Session').includes(' ack ') ? new Promise(() => {}) : globalThis.fetch(input, init));
+  assert.equal(await (await createFetch({ fetch: send, silence: 0, connectTimeout: 300 })(url)).text(), 'ab');
+});
+
+const GZIP = { 'Content-Type': 'text/plain; kz-coding=gzip' };
+const beginsGzip = (response) => response.writeHead(200, { ...STREAM, ...GZIP }).write(gzipSync('a', { finishFlush: constants.Z_SYNC_FLUSH }));
+
+test('gzip is decoded even if a proxy hides the session', async (t) => {
+  const { url } = await serve(t, (r) => r.writeHead(200, GZIP).end(gzipSync('a'.repeat(1e6))));
+  const response = await fetch(url);
+  assert.deepEqual([response.headers.get('Content-Type'), (await response.text()).length], ['text/plain', 1e6]);
+});
+
+test('a compressed stream that is lost fails with the reason', async (t) => {
+  let first;
+  const { url } = await serve(t, (r) => beginsGzip(first = r), status(410), status(204));
+  await assert.rejects(cutAfterFirstRead(await fetch(url), () => first), /the stream was lost/);
+});
+
+test('cancelling a compressed stream reaches the gateway', async (t) => {
+  const cancel = signalling(204);
+  const { url, requests } = await serve(t, beginsGzip, cancel);
+  const reader = (await fetch(url)).body.getReader();
+  await reader.read();
+  await reader.cancel();
+  await cancel.called;
+  assert.match(requests[1], /SECRET cancel$/);
 });
