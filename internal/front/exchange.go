@@ -23,6 +23,7 @@ type exchange struct {
 
 	gen    uint32         // counts the connections that this exchange was used for
 	client netip.AddrPort // see [exchange.remoteAddr]
+	local  netip.AddrPort // see [exchange.localAddr]
 
 	held *buffers.Buffer // has the bytes that are not served yet; nil when there are none
 	seen int             // is how many of them have been parsed without finding a whole head
@@ -210,6 +211,14 @@ func (x *exchange) remoteAddr() netip.AddrPort {
 		x.client = x.t.RemoteAddr()
 	}
 	return x.client
+}
+
+// localAddr is remoteAddr for the address that the client has connected to.
+func (x *exchange) localAddr() netip.AddrPort {
+	if !x.local.IsValid() {
+		x.local = session.LocalAddr(x.t)
+	}
+	return x.local
 }
 
 // idleTimeout bounds the wait for the next request.

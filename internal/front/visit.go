@@ -131,7 +131,7 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 // Connection returns the client's.
 func (v *visit) Connection() session.Transport { return v.x.t }
 
-func (v *visit) LocalAddr() netip.AddrPort { return session.LocalAddr(v.x.t) }
+func (v *visit) LocalAddr() netip.AddrPort { return v.x.localAddr() }
 
 // Reply returns the worker's only response. During Site.Visit the exchange has prepared it for this request. Later, other
 // requests have used it, so each call resets it.

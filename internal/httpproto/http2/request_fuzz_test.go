@@ -73,7 +73,7 @@ func FuzzResponse(f *testing.F) {
 func TestStaticTable(t *testing.T) {
 	var r http1.Response
 	for name := range nameIndex {
-		fields, err := hpack.NewDecoder(0, nil).DecodeFull(appendField(nil, http1.Field{Name: []byte(name), Value: []byte("a")}, func([]byte) bool { return false }))
+		fields, err := hpack.NewDecoder(0, nil).DecodeFull(appendField(nil, http1.Field{Name: []byte(name), Value: []byte("a")}, nil))
 		if err != nil || len(fields) != 1 || fields[0].Name != name {
 			t.Errorf("%s is read as %v, %v", name, fields, err)
 		}

@@ -35,12 +35,12 @@ func AppendResponse(dst []byte, r *http1.Response) []byte {
 	} else {
 		dst = append(dst, status, 3, byte('0'+r.Status/100), byte('0'+r.Status/10%10), byte('0'+r.Status%10))
 	}
-	_, hops := r.Header("Connection")
+	listed := http1.ConnectionOptions(r.Headers())
 	for _, f := range r.Headers() {
 		if r.ForbidsFraming() && http1.EqualFold(f.Name, "Content-Length") {
 			continue
 		}
-		dst = appendField(dst, f, func(name []byte) bool { return hops && r.HasToken("Connection", string(name)) })
+		dst = appendField(dst, f, listed)
 	}
 	return dst
 }
@@ -50,13 +50,14 @@ func AppendTrailers(dst, lines []byte) []byte {
 	for line := range bytes.Lines(lines) {
 		name, value, ok := bytes.Cut(line, []byte{':'})
 		if ok && http1.IsToken(name) && !http1.EqualFold(name, "Content-Length") {
-			dst = appendField(dst, http1.Field{Name: name, Value: bytes.TrimSpace(value)}, func([]byte) bool { return false })
+			dst = appendField(dst, http1.Field{Name: name, Value: bytes.TrimSpace(value)}, nil)
 		}
 	}
 	return dst
 }
 
-func appendField(dst []byte, f http1.Field, hop func(name []byte) bool) []byte {
+// appendField leaves out the fields of the connection, among them those that the Connection header has listed.
+func appendField(dst []byte, f http1.Field, listed []byte) []byte {
 	var space [64]byte
 	name := space[:0]
 	for _, c := range f.Name {
@@ -69,7 +70,7 @@ func appendField(dst []byte, f http1.Field, hop func(name []byte) bool) []byte {
 	case "connection", "proxy-connection", "keep-alive", "te", "transfer-encoding", "upgrade":
 		return dst
 	}
-	if hop(name) {
+	if len(listed) >= len(name) && http1.ListHas(listed, string(name)) {
 		return dst
 	}
 	kind := byte(0)
