@@ -44,6 +44,7 @@ func (p *Pool) recordCheck(e *Endpoint, err error) {
 		p.log.Info("health check passed", append(about, "after", time.Since(before.since).Round(time.Second/10).String())...)
 	}
 	if e.untested.Swap(false) {
+		e.rerank()
 		p.noteRoutingChange()
 	}
 }

@@ -59,14 +59,7 @@ func NewBackendState(log *slog.Logger, uri string) *BackendState {
 	return &BackendState{Stats: outage.New(log, uri)}
 }
 
-func (b *Backend) endpoints() (list []*Endpoint) {
-	for _, e := range b.pool.Endpoints() {
-		if e.Backend == b {
-			list = append(list, e)
-		}
-	}
-	return list
-}
+func (b *Backend) endpoints() []*Endpoint { return b.pool.current().of(b).endpoints }
 
 // InRotation reports whether any address of the backend is not marked down.
 func (b *Backend) InRotation() bool {

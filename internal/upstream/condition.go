@@ -71,19 +71,23 @@ func (b *Backend) Excuse(until time.Time) {
 // Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests probes where
 // these leave a doubt. The owner of the pool calls it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
-	current, retired := b.Addresses()
-	replicas := b.Replicas()
-	for _, e := range slices.Concat(current, retired) {
+	var s share
+	if b.pool != nil {
+		s = b.pool.current().of(b)
+	}
+	current, replicas := s.endpoints, SetOf(b.Replicas())
+	hasAddress := len(current) > 0 || len(b.Addrs()) > 0
+	for _, e := range s.dead {
+		e.history.confirmFailure(now)
+	}
+	for _, e := range append(slices.Clip(current), s.retired...) {
 		e.sample(now)
-		if e.isIn(b.pool.resolved.Load().dead) {
-			e.history.confirmFailure(now)
-		}
-		if why := e.history.evaluate(now, b, e.stats, e.failure.Load()); why != noRequest && e.isIn(replicas) {
+		if why := e.history.evaluate(now, b, hasAddress, e.stats, e.failure.Load()); why != noRequest && replicas.Has(e) {
 			b.pool.health.request(why, e)
 		}
 	}
-	b.history.followAddresses(now, current, len(retired) > 0)
-	if why := b.history.evaluate(now, b, b.Stats, b.failedCheck()); why != noRequest {
+	b.history.followAddresses(now, current, len(s.retired) > 0)
+	if why := b.history.evaluate(now, b, hasAddress, b.Stats, b.failedCheck()); why != noRequest {
 		b.pool.health.request(why, current...)
 	}
 }
@@ -100,14 +104,14 @@ func (h *history) followAddresses(now time.Time, current []*Endpoint, hasRetired
 	allWell := len(current) > 0 && !slices.ContainsFunc(current, func(e *Endpoint) bool { return e.Health().Condition != "" })
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if hasRetired || slices.ContainsFunc(h.listed, func(e *Endpoint) bool { return !e.isIn(current) }) {
+	if hasRetired || !slices.Equal(h.listed, current) && !SetOf(current).hasAll(h.listed) {
 		h.lastDeparture = now
 	}
 	h.listed, h.superseded = current, allWell && now.Sub(h.lastDeparture) <= trafficWindow
 }
 
 // evaluate updates the history of b or of one of its addresses, and returns the probe that would settle a doubt.
-func (h *history) evaluate(now time.Time, b *Backend, counts *Stats, failure *checkFailure) probeRequest {
+func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *Stats, failure *checkFailure) probeRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	stats, totals := counts.Figures(), counts.Totals(b.HTTP)
@@ -126,7 +130,7 @@ func (h *history) evaluate(now time.Time, b *Backend, counts *Stats, failure *ch
 	if isFirst || used {
 		h.lastUsed = now
 	}
-	h.resolved = h.resolved || len(b.Addrs()) > 0
+	h.resolved = h.resolved || hasAddress
 	h.health = h.summarize(now, stats.Error, b.HTTP)
 	if failure != nil {
 		h.health = h.describe(failure, b.HTTP)
@@ -196,7 +200,7 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 	}
 	record(e.stats)
 	// A backend works if any of its listed addresses does: a server on localhost may listen on [::1] alone.
-	if listed := b.endpoints(); err == nil && e.isIn(listed) || err != nil && !e.hasOther(listed, (*Endpoint).InRotation) {
+	if r := b.pool.current(); err == nil && r.listedAt(b, e.Addr) != nil || err != nil && !e.hasOther(r.of(b).endpoints, (*Endpoint).InRotation) {
 		record(b.Stats)
 	}
 }

@@ -30,15 +30,12 @@ func (p *Pool) HomeOf(client any) *Backend {
 		return nil
 	}
 	var home candidate
-	for _, e := range p.current().candidates {
-		isOwn := e.isSameServer(l.endpoint)
-		if !isOwn && (e.down.Load() || e.untested.Load() || e.Drained()) {
-			continue
+	r := p.current()
+	r.searchByHash(l, &home, func(i int) {
+		if e := r.candidates[i]; e.isSameServer(l.endpoint) || !e.down.Load() && !e.untested.Load() && !e.Drained() {
+			home.keepBetter(rank(e, false, l, Hash), i)
 		}
-		if c := rank(e, false, l, Hash); home.endpoint == nil || c.isBetter(&home) {
-			home = c
-		}
-	}
+	})
 	if home.endpoint == nil || home.endpoint.id == l.endpoint.id {
 		return nil
 	}

@@ -30,6 +30,9 @@ func (b *Backend) SetDrains(drains Drains) (changed bool) {
 		}
 	}
 	b.drains.Store(&drains)
+	for _, e := range b.endpoints() {
+		e.rerank()
+	}
 	b.pool.noteRoutingChange()
 	b.pool.queue.dispatch()
 	return true

@@ -65,6 +65,16 @@ func endpointID(addr netip.AddrPort) uint64 {
 // Leases returns the number of clients that use the endpoint or are connecting to it.
 func (e *Endpoint) Leases() int { return slots(e.leases.Load()).all() }
 
+func (e *Endpoint) addLeases(delta int64) {
+	e.leases.Add(delta)
+	e.rerank()
+}
+
+func (e *Endpoint) setDown(down bool) {
+	e.down.Store(down)
+	e.rerank()
+}
+
 // ViewLeases returns the share of the pool's [View] in [Endpoint.Leases].
 func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
 

@@ -91,6 +91,7 @@ func (h *healthChecker) markDown(e *Endpoint, delay time.Duration) {
 	if e.Backend.Probe == nil || e.down.Swap(true) {
 		return
 	}
+	e.rerank()
 	now, s := time.Now(), &e.probe
 	h.mu.Lock()
 	if now.Sub(s.upSince) < minBackoff { // probes succeed where clients fail
@@ -111,7 +112,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	e.probe.upSince = time.Now()
 	h.mu.Unlock()
 	e.beginSlowStart()
-	e.down.Store(false)
+	e.setDown(false)
 	e.responds.Store(false)
 	h.state.noteRoutingChange()
 	h.changed()
@@ -161,6 +162,19 @@ func (h *healthChecker) run() {
 		case <-h.ctx.Done():
 		case <-h.wakeup:
 		case <-time.After(sleep):
+		}
+		h.gatherEvents()
+	}
+}
+
+// gatherEvents delays the next pass over the schedule of a large pool. The end of each probe asks for one, which would
+// take quadratic time.
+func (h *healthChecker) gatherEvents() {
+	const perEndpoint = 20 * time.Microsecond
+	if n := len(h.pool().resolved.Load().candidates); n >= minIndexed {
+		select {
+		case <-h.ctx.Done():
+		case <-time.After(min(time.Duration(n)*perEndpoint, waitersBackoff)):
 		}
 	}
 }
@@ -297,7 +311,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	if !reachable && !inconclusive {
 		s.confirmed = true
 		e.responds.Store(false)
-		e.down.Store(true)
+		e.setDown(true)
 	}
 	h.mu.Unlock()
 

@@ -35,18 +35,18 @@ type Lease struct {
 
 // A retryState is what a lease remembers from its first attempt until one succeeds.
 type retryState struct {
-	failed   []*Endpoint // may be tried again after a wait
-	skipped  []*Endpoint // are not tried again
-	err      error       // of the latest attempt
-	deadline time.Time   // of the first wait, which later ones do not extend
-	waiter   *waiter     // while the lease is in the wait queue
+	failed   Set       // may be tried again after a wait
+	skipped  Set       // are not tried again
+	err      error     // of the latest attempt
+	deadline time.Time // of the first wait, which later ones do not extend
+	waiter   *waiter   // while the lease is in the wait queue
 
 	received      []*Endpoint // may have got the request; see wouldRepeat
 	relayFailures int
 }
 
-func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && e.isIn(r.failed) }
-func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && e.isIn(r.skipped) }
+func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }
+func (r *retryState) hasSkipped(e *Endpoint) bool { return r != nil && r.skipped.Has(e) }
 func (r *retryState) hasAttempted() bool          { return r != nil && (r.err != nil || r.relayFailures > 0) }
 
 func (l *Lease) retryState() *retryState {
@@ -120,6 +120,7 @@ func (l *Lease) takeSlot() error {
 		case c.endpoint.Drained():
 			c.endpoint.pinnedRequests.Add(1)
 		}
+		c.endpoint.rerank()
 		l.endpoint, l.hasSlot, l.lastResort = c.endpoint, true, c.endpoint.down.Load()
 		return nil
 	}
@@ -143,7 +144,7 @@ func (l *Lease) noEndpoint() error {
 // AcquireAvoiding is Acquire for a request that e has just lost: it gets e only if there is no other. e may be nil.
 func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 	if e != nil {
-		l.retryState().skipped = []*Endpoint{e}
+		l.retryState().skipped = SetOf([]*Endpoint{e})
 		err := l.Acquire()
 		if err == nil || errors.Is(err, ErrBusy) {
 			return err
@@ -156,7 +157,7 @@ func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 // AcquireAt is Acquire for a client that is bound to e. It ignores health and limits.
 func (l *Lease) AcquireAt(e *Endpoint) {
 	l.Release()
-	e.leases.Add(l.slot())
+	e.addLeases(l.slot())
 	l.endpoint, l.hasSlot, l.lastResort = e, true, false
 }
 
@@ -203,11 +204,11 @@ func (l *Lease) Fail(err error) {
 	r := l.retryState()
 	switch exhausted := outage.Exhausted(err); {
 	case exhausted && l.IsSticky():
-		r.skipped = slices.Clone(l.pool.current().candidates)
+		r.skipped = SetOf(l.pool.current().candidates)
 	case exhausted:
-		r.skipped = append(r.skipped, l.endpoint)
+		r.skipped.add(l.endpoint)
 	default:
-		r.failed = append(r.failed, l.endpoint)
+		r.failed.add(l.endpoint)
 		l.endpoint.responds.Store(l.endpoint.isIn(r.received))
 		l.pool.lookUpAgain(l.endpoint)
 		l.pool.health.markDown(l.endpoint, 0)
@@ -220,7 +221,8 @@ func (l *Lease) Fail(err error) {
 // Skip releases the endpoint and rules it out for this client, whom it has rejected with err. The endpoint stays up.
 func (l *Lease) Skip(err error) {
 	r := l.retryState()
-	r.skipped, r.err = append(r.skipped, l.endpoint), err
+	r.skipped.add(l.endpoint)
+	r.err = err
 	l.rejected = true
 	l.noteReceived()
 	l.Release()
@@ -239,7 +241,7 @@ func (l *Lease) Idle() {
 		return
 	}
 	l.hasSlot = false
-	l.endpoint.leases.Add(-l.slot())
+	l.endpoint.addLeases(-l.slot())
 	l.endAttempt(abandoned)
 	l.pool.queue.dispatch()
 }

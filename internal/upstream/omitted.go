@@ -29,30 +29,32 @@ func (p *Pool) addresses(b *Backend) ([]netip.AddrPort, []resolver.Omitted) {
 	return listed, slices.Concat(p.o.Resolver.Omitted(host), before)
 }
 
-// addOmitted adds the endpoints of b that its DNS answer omits. listed is that answer.
-func (r *resolution) addOmitted(b *Backend, listed []netip.AddrPort, omitted []resolver.Omitted, known []*Endpoint) {
-	if len(listed) == 0 {
-		return
-	}
+// addOmitted adds the endpoints of b that its DNS answer omits. It adds those that it retires to placed.
+func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omitted, known map[endpointKey]*Endpoint, placed map[endpointKey]bool) {
+	s, seen := &r.byBackend[b.Index], make(map[netip.Addr]bool)
 	hasPins := b.pool.o.Policy == Hash && !b.pool.HasHomes()
 	for _, o := range omitted {
-		addr := netip.AddrPortFrom(o.Addr, listed[0].Port())
-		if o.Removed && !hasPins || slices.Contains(listed, addr) || find(r.retired, b, addr) != nil || find(r.failed, b, addr) != nil {
+		addr := netip.AddrPortFrom(o.Addr, port)
+		if o.Removed && !hasPins || placed[b.keyAt(addr)] || seen[o.Addr] {
 			continue
 		}
+		seen[o.Addr] = true
 		switch e := b.endpointAt(addr, known); {
 		case e.down.Load():
 			r.failed = append(r.failed, e)
 			if e.Drained() { // it was stopped on purpose, and its drain is about to lapse
 				e.lastDrained.Store(r.at.UnixNano())
 			} else if !o.Removed && r.at.Sub(o.Since) < deadTime && o.Since.UnixNano() > e.lastDrained.Load() {
-				r.retired, r.dead = append(r.retired, e), append(r.dead, e)
+				s.retired, s.dead = append(s.retired, e), append(s.dead, e)
 			}
 		case o.Removed:
-			r.retired, r.removed = append(r.retired, e), append(r.removed, e)
+			s.retired, r.removed = append(s.retired, e), append(r.removed, e)
 		default:
-			r.retired, r.omitted = append(r.retired, e), append(r.omitted, e)
+			s.retired, s.omitted = append(s.retired, e), append(s.omitted, e)
 		}
+	}
+	for _, e := range s.retired {
+		placed[e.key()] = true
 	}
 }
 

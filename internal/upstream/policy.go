@@ -30,6 +30,7 @@ const (
 // A candidate is an endpoint with its rank for one client. The lowest rank wins.
 type candidate struct {
 	endpoint        *Endpoint
+	index           int // in resolution.candidates
 	tier            tier
 	score, tieBreak float64
 	weight          float64 // reduced during a slow start
@@ -41,47 +42,84 @@ func (c *candidate) isBetter(than *candidate) bool {
 		return c.tier < than.tier
 	case c.score != than.score:
 		return c.score < than.score
+	case c.tieBreak != than.tieBreak:
+		return c.tieBreak < than.tieBreak
 	}
-	return c.tieBreak < than.tieBreak
+	return c.index < than.index
 }
 
 // pick returns the best endpoint of r that l may try, if there is one. Otherwise shouldWait reports whether one may become
 // available. A client waits for a healthy endpoint that is full rather than use one of a lower tier.
 func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, shouldWait bool) {
-	var someFull, mayBeFreed bool
-	fullTier := backup // the best among the healthy endpoints that are full
-	for i, e := range r.candidates {
-		if best.tier == primary && policy == RoundRobin && float64(e.turn.Load()) >= best.score {
-			continue // it cannot win, whatever its state
-		}
-		isDown := e.down.Load()
-		switch {
-		case !r.offers(i, l, policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
-		case isDown && l.healthyOnly:
-			mayBeFreed = true
-		case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
-		case policy != Hash && e.isFull(l):
-			someFull = someFull || !isDown
-			if !isDown && e.Backend.weight > 0 {
-				fullTier = primary
-			}
-			mayBeFreed = mayBeFreed || l.waitsForLastResort()
-		default:
-			c := rank(e, isDown && (policy != Hash || !p.isRetesting()), l, policy)
-			if best.endpoint == nil || c.isBetter(&best) {
-				best = c
+	c := choice{pool: p, from: r, lease: *l, policy: policy}
+	c.search()
+	return c.result()
+}
+
+// A choice is the search for one client's endpoint. The order in which it considers candidates does not matter.
+type choice struct {
+	pool   *Pool
+	from   *resolution
+	lease  Lease // a copy, so that the original does not escape
+	policy Policy
+
+	best                  candidate
+	considered            int
+	someFull, primaryFull bool // of the healthy endpoints
+	mayBeFreed            bool
+}
+
+// search considers all candidates that may win.
+func (c *choice) search() {
+	switch r := c.from; {
+	case c.policy == Hash:
+		r.searchByHash(&c.lease, &c.best, c.consider)
+	case r.index != nil && c.pool.IsActive() && r.index.ranking.hasPrimary():
+		r.index.ranking.search(c, 1)
+	default:
+		for i, e := range r.endpoints {
+			comesLater := c.policy == InOrder || c.policy == RoundRobin && float64(e.turn.Load()) >= c.best.score
+			if c.best.tier != primary || !comesLater {
+				c.consider(i)
 			}
 		}
 	}
-	switch {
+}
+
+func (c *choice) consider(i int) {
+	p, l, e := c.pool, &c.lease, c.from.candidates[i]
+	c.considered++
+	switch isDown := e.down.Load(); {
+	case !c.from.offers(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
+	case isDown && l.healthyOnly:
+		c.mayBeFreed = true
+	case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
+	case c.policy != Hash && e.isFull(l):
+		c.someFull = c.someFull || !isDown
+		c.primaryFull = c.primaryFull || !isDown && e.Backend.weight > 0
+		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
+	default:
+		c.best.keepBetter(rank(e, isDown && (c.policy != Hash || !p.isRetesting()), l, c.policy), i)
+	}
+}
+
+func (c *choice) result() (best candidate, shouldWait bool) {
+	switch best = c.best; {
 	case best.endpoint == nil:
-		return best, someFull || mayBeFreed
-	case policy == Hash && best.endpoint.isFull(l): // a sticky client waits for its own endpoint
-		return candidate{}, best.tier < pinnedDown || l.waitsForLastResort()
-	case someFull && best.tier > fullTier:
+		return best, c.someFull || c.mayBeFreed
+	case c.policy == Hash && best.endpoint.isFull(&c.lease): // a sticky client waits for its own endpoint
+		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
+	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
 		return candidate{}, true
 	}
 	return best, false
+}
+
+// keepBetter replaces c by the rival with that index, unless c is better.
+func (c *candidate) keepBetter(rival candidate, index int) {
+	if rival.index = index; c.endpoint == nil || rival.isBetter(c) {
+		*c = rival
+	}
 }
 
 func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
@@ -107,22 +145,35 @@ func rank(e *Endpoint, isDown bool, l *Lease, policy Policy) candidate {
 	case InOrder: // all scores are equal, so the first wins
 	case Hash:
 		c.score = rendezvous(e.id, l.key) / c.weight
-	case RoundRobin:
+	case RoundRobin, LeastConnections:
 		c.weight *= e.slowStartFactor()
-		c.score = float64(e.turn.Load())
-	case LeastConnections:
-		c.weight *= e.slowStartFactor()
-		c.score, c.tieBreak = float64(e.Leases())/c.weight, float64(e.turn.Load())
+		c.score, c.tieBreak = e.scores(policy, c.weight)
 	}
 	return c
+}
+
+// scores returns the part of a rank that is the same for all clients.
+func (e *Endpoint) scores(policy Policy, weight float64) (score, tieBreak float64) {
+	switch policy {
+	case RoundRobin:
+		return float64(e.turn.Load()), 0
+	case LeastConnections:
+		return float64(e.Leases()) / weight, float64(e.turn.Load())
+	default:
+		return 0, 0
+	}
 }
 
 // rendezvous returns the score of an endpoint for a key in weighted rendezvous hashing: exponentially distributed, and
 // the same each time. When an endpoint goes away, only its own clients move, and they spread over all others.
 func rendezvous(id, key uint64) float64 {
-	x := id ^ key // mixed as in SplitMix64, or the scores of endpoints would be correlated
+	return -math.Log((float64(mix(id, key)>>11) + 0.5) / (1 << 53))
+}
+
+// mix is the finalizer of SplitMix64. Without it, the scores of endpoints would be correlated.
+func mix(id, key uint64) uint64 {
+	x := id ^ key
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
-	x ^= x >> 31
-	return -math.Log((float64(x>>11) + 0.5) / (1 << 53))
+	return x ^ x>>31
 }

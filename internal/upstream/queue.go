@@ -118,7 +118,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 		r.deadline = deadline
 	}
 	w := &waiter{lease: *l, since: time.Now()}
-	w.lease.retry = &retryState{skipped: slices.Clone(r.skipped), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
+	w.lease.retry = &retryState{skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
 	return w
 }
 
@@ -259,7 +259,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	if !p.IsActive() || p.isRelayEngaged() && p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
 		return true
 	}
-	if p.o.Policy != Hash && len(blocked.lease.retry.skipped) == 0 {
+	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 {
 		return false
 	}
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()

@@ -55,7 +55,7 @@ func (b *Backend) Discover(ctx context.Context) {
 func (p *Pool) refresh() {
 	p.resolving.Lock()
 	defer p.resolving.Unlock()
-	p.resolved.Store(p.resolve(p.resolved.Load()))
+	p.renew(p.resolved.Load())
 }
 
 // waitsForLookup reports whether l, whose attempts have failed, should wait for a new address. If so, it rules out the
@@ -64,6 +64,6 @@ func (l *Lease) waitsForLookup() bool {
 	if l.Err() == nil || !l.pool.awaitsLookup.Load() {
 		return false
 	}
-	l.retry.skipped, l.retry.failed = slices.Concat(l.retry.skipped, l.retry.failed), nil
+	l.retry.skipped, l.retry.failed = SetOf(slices.Concat(l.retry.skipped.list, l.retry.failed.list)), Set{}
 	return true
 }

@@ -7,22 +7,17 @@ import (
 )
 
 // Addresses returns the endpoints of the backend: those that its name resolves to, and those that have left the DNS but
-// still have clients or an alarm.
+// still have clients or an alarm. The caller must not change the slices.
 func (b *Backend) Addresses() (current, retired []*Endpoint) {
 	if b.pool == nil {
 		return nil, nil
 	}
-	current = b.endpoints()
-	for _, e := range b.pool.resolved.Load().retired {
-		if e.Backend.BackendState == b.BackendState && !e.isIn(current) {
-			retired = append(retired, e)
-		}
-	}
-	return current, retired
+	s := b.pool.current().of(b)
+	return s.endpoints, s.retired
 }
 
 // Replicas returns the endpoints that are servers in their own right, each with its own alarms and log lines. It
-// returns nil for a backend that is one server.
+// returns nil for a backend that is one server. The caller must not change the slice.
 //
 // A name with both address families often works in only one: the servers do not listen on the other, or this host has
 // no route for it. So a family counts only once one of its addresses has worked, and localhost is always one server.
@@ -30,14 +25,22 @@ func (b *Backend) Replicas() []*Endpoint {
 	if b.pool == nil {
 		return nil
 	}
+	s := b.pool.current().of(b)
+	all := s.endpoints
+	if len(s.omitted)+len(s.dead) > 0 {
+		all = slices.Concat(all, s.omitted, s.dead)
+	}
+	if len(all) < 2 {
+		return nil
+	}
+	if !slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Addr.Addr().Is4() != all[0].Addr.Addr().Is4() }) {
+		return all
+	}
 	var v4, v6 []*Endpoint
-	r := b.pool.current()
-	for _, e := range slices.Concat(r.endpoints, r.omitted, r.dead) {
-		switch {
-		case e.Backend != b:
-		case e.Addr.Addr().Is4():
+	for _, e := range all {
+		if e.Addr.Addr().Is4() {
 			v4 = append(v4, e)
-		default:
+		} else {
 			v6 = append(v6, e)
 		}
 	}
@@ -46,7 +49,7 @@ func (b *Backend) Replicas() []*Endpoint {
 	}
 	var replicas []*Endpoint
 	for _, family := range [][]*Endpoint{v4, v6} {
-		if v4 == nil || v6 == nil || slices.ContainsFunc(family, (*Endpoint).hasWorked) {
+		if slices.ContainsFunc(family, (*Endpoint).hasWorked) {
 			replicas = append(replicas, family...)
 		}
 	}

@@ -31,7 +31,7 @@ type EndpointSnapshot struct {
 func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 	s, r := new(Snapshot), p.current()
 	for _, e := range slices.Concat(r.candidates, r.failed) {
-		if len(e.Backend.Addrs()) > 1 {
+		if len(r.of(e.Backend).endpoints) > 1 {
 			s.Stats = append(s.Stats, EndpointStats{EndpointSnapshot{e.Backend.URI, e.Addr}, outage.Snapshot([]*Stats{e.stats})})
 		}
 		if e.down.Load() {
@@ -49,18 +49,26 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 // Restore marks the endpoints down that were down in the previous process, and those untested that it did not know. It
 // must be called before Start.
 func (p *Pool) Restore(s *Snapshot) {
+	stats, down, tested := make(map[EndpointSnapshot][]outage.KeptBackEnd), make(map[EndpointSnapshot]bool), make(map[EndpointSnapshot]bool)
+	for _, k := range s.Stats {
+		stats[k.Endpoint] = k.Stats
+	}
+	for _, name := range s.Places {
+		down[name] = true
+	}
+	for _, name := range s.Tested {
+		tested[name] = true
+	}
 	for _, e := range p.current().candidates {
 		name := EndpointSnapshot{e.Backend.URI, e.Addr}
-		if i := slices.IndexFunc(s.Stats, func(k EndpointStats) bool { return k.Endpoint == name }); i >= 0 {
-			outage.Restore([]*Stats{e.stats}, s.Stats[i].Stats)
-		}
+		outage.Restore([]*Stats{e.stats}, stats[name])
 		switch {
-		case slices.Contains(s.Places, name):
+		case down[name]:
 			e.down.Store(true)
 			if p.o.ActiveChecks { // until the first probe gives the reason
 				e.failure.Store(&checkFailure{BadResponse("it failed its last health check"), time.Now()})
 			}
-		case p.o.ActiveChecks && len(s.Tested) > 0 && !slices.Contains(s.Tested, name):
+		case p.o.ActiveChecks && len(s.Tested) > 0 && !tested[name]:
 			e.untested.Store(true)
 		}
 	}
@@ -79,7 +87,7 @@ func (p *Pool) RestoreAvailability(unavailable bool) {
 	}
 	for _, e := range endpoints {
 		e.probe.confirmed = true
-		e.down.Store(true)
+		e.setDown(true)
 	}
 }
 

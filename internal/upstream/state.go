@@ -57,9 +57,9 @@ func (p *Pool) activate() {
 	known, hasNewBackend := new(resolution), false
 	if previous := p.active.Load(); previous != nil {
 		known = previous.resolved.Load()
-		hasNewBackend = slices.ContainsFunc(p.backends, func(b *Backend) bool { return !previous.has(b.BackendState) })
+		hasNewBackend = len(p.backendsNotIn(previous)) > 0
 	}
-	p.resolved.Store(p.resolve(known))
+	p.renew(known)
 	p.removed.SetLogger(p.log)
 	p.active.Store(p)
 	p.relays.onReload(p.peers != nil)
@@ -67,6 +67,7 @@ func (p *Pool) activate() {
 	if !p.o.ActiveChecks {
 		p.forgetChecks()
 	}
+	p.resolved.Load().rerankAll()
 	if hasNewBackend || p.o.OnAvailability == nil {
 		p.health.resetAvailability()
 	}
@@ -81,7 +82,7 @@ func (p *Pool) IsActive() bool { return p.active.Load() == p }
 // and must not reach the backends of p.
 func (p *Pool) replaces(old *Pool) bool {
 	isLost := func(accept string) bool { return !slices.Contains(p.o.Accepts, accept) }
-	return len(old.o.Accepts) > 0 && !slices.ContainsFunc(old.o.Accepts, isLost)
+	return len(old.o.Accepts) > 0 && (slices.Equal(p.o.Accepts, old.o.Accepts) || !slices.ContainsFunc(old.o.Accepts, isLost))
 }
 
 // followReload moves a lease that holds nothing to the active pool, if that replaces its own and can serve it.
@@ -117,7 +118,7 @@ func (l *Lease) Migrate(p *Pool) {
 		from.countInView((*Stats).Ended)
 	}
 	if l.hasSlot && l.endpoint.endpointState != from.endpoint.endpointState {
-		l.endpoint.leases.Add(l.slot())
+		l.endpoint.addLeases(l.slot())
 		from.Idle()
 	}
 }

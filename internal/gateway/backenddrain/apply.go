@@ -33,7 +33,7 @@ func (m match) uri() string {
 
 func (m match) endpoints() []*upstream.Endpoint {
 	current, retired := m.Addresses()
-	return slices.DeleteFunc(append(current, retired...), func(e *upstream.Endpoint) bool { return m.addr.IsValid() && e.Addr != m.addr })
+	return slices.DeleteFunc(slices.Concat(current, retired), func(e *upstream.Endpoint) bool { return m.addr.IsValid() && e.Addr != m.addr })
 }
 
 // exists reports false for an address that the name does not have at present.

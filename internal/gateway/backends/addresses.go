@@ -21,10 +21,11 @@ type address struct {
 func (b *BackEnd) addresses() (list []address) {
 	current, retired := b.Addresses()
 	replicas, whole := b.Replicas(), b.whole()
+	replicaSet := upstream.SetOf(replicas)
 	for i, e := range slices.Concat(current, retired) {
 		a := address{Endpoint: e, of: b}
 		switch {
-		case e.Drained(), slices.Contains(replicas, e):
+		case e.Drained(), replicaSet.Has(e):
 			a.state, a.reason = b.replica(e).state()
 		case i >= len(current):
 			a.state, a.reason = "retired", "it has left the DNS"

@@ -35,15 +35,7 @@ var failing = []struct {
 // Troubles has an alarm for each service and condition.
 func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 	for _, s := range w.all {
-		of := make(map[outage.Condition][]server)
-		for _, b := range s.List {
-			b.Look(now)
-		}
-		for _, v := range s.servers() {
-			if c := v.health.Condition; c != "" && !v.drained {
-				of[c] = append(of[c], v)
-			}
-		}
+		of := s.evaluate(now)
 		for _, f := range failing {
 			if ill := of[f.condition]; len(ill) > 0 {
 				t := s.trouble(ill, f.verb)
@@ -59,6 +51,26 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 		}
 	}
 	return append(list, w.portTroubles(now, engine.EphemeralPorts())...)
+}
+
+// evaluate brings the health of all backends up to date, and returns the servers that are not well, by their condition.
+func (s *Service) evaluate(now time.Time) map[outage.Condition][]server {
+	allWell := true
+	for _, b := range s.List {
+		b.Look(now)
+		allWell = allWell && b.Health().Condition == "" &&
+			!slices.ContainsFunc(b.Replicas(), func(e *upstream.Endpoint) bool { return e.Health().Condition != "" })
+	}
+	if allWell {
+		return nil
+	}
+	of := make(map[outage.Condition][]server)
+	for _, v := range s.servers() {
+		if c := v.health.Condition; c != "" && !v.drained {
+			of[c] = append(of[c], v)
+		}
+	}
+	return of
 }
 
 // trouble describes backends of one service that have the same condition.
@@ -168,15 +180,21 @@ func (b *BackEnd) local() bool {
 
 // connectAt is where a connect URI of a service stands, or the service if the file writes it in another way.
 func (w *Monitor) connectAt(c *conf.Service, u conf.URI) conf.Pos {
-	at, written := c.Pos, secrets.Hide(u.String())
-	for _, s := range w.Config.Settings {
-		number, ok := strings.CutPrefix(s.Path, "service "+c.Name+"/connect")
-		if ok && (number == "" || number[0] == ' ') && (s.Value == written || at == c.Pos) {
-			at = conf.Pos{File: cmp.Or(s.File, w.Config.File), Line: s.Line}
-			if s.Value == written {
-				break
-			}
+	w.indexed.Do(w.indexConnects)
+	service := "service " + c.Name
+	return cmp.Or(w.connects[connectKey{service, secrets.Hide(u.String())}], w.connects[connectKey{service, ""}], c.Pos)
+}
+
+// A connectKey names a <connect> by the path of its service and its value. "" stands for the first.
+type connectKey struct{ service, value string }
+
+func (w *Monitor) indexConnects() {
+	const tag = "/connect"
+	w.connects = make(map[connectKey]conf.Pos)
+	for _, s := range slices.Backward(w.Config.Settings) {
+		if service, ok := strings.CutSuffix(strings.TrimRight(s.Path, " 0123456789"), tag); ok {
+			at := conf.Pos{File: cmp.Or(s.File, w.Config.File), Line: s.Line}
+			w.connects[connectKey{service, s.Value}], w.connects[connectKey{service, ""}] = at, at
 		}
 	}
-	return at
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,9 @@ type Monitor struct {
 	Member  string
 	all     []*Service
 	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // see Through
+
+	indexed  sync.Once
+	connects map[connectKey]conf.Pos // see connectAt
 }
 
 // Through says how to find out whether a reversed backend has a tunnel. While it has none it is not judged: that has
@@ -64,9 +68,13 @@ func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backen
 	s.pool = pool
 	connects := s.Config.Connects
 	s.sources, _ = s.Config.ConnectOptions.SourceAddrs(conf.SystemResolver{}) // building the service has reported an error
+	byText := make(map[string]int)
+	for i, u := range slices.Backward(connects) {
+		byText[u.String()] = i
+	}
 	for i, b := range list {
 		uri := connects[i] // an http.proxy knows it by another scheme
-		if at := slices.IndexFunc(connects, func(u conf.URI) bool { return u.String() == b.URI }); at >= 0 {
+		if at, ok := byText[b.URI]; ok {
 			uri = connects[at]
 		}
 		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, carrier: s.Config.Carrier(uri).URI, reversed: s.Config.Carrier(uri).Reversed})

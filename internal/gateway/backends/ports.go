@@ -49,6 +49,9 @@ func (w *Monitor) portsInUse() map[portPool]float64 {
 	for _, s := range w.all {
 		for _, b := range s.List {
 			for to, clients := range b.Leases() {
+				if clients == 0 {
+					continue
+				}
 				pools := s.portPools(to)
 				for _, p := range pools {
 					used[p] += float64(clients) / float64(len(pools))
@@ -94,12 +97,15 @@ func (b *BackEnd) portTrouble(now time.Time, ports engine.PortRange, used map[po
 // portShortage describes the first address of b for which few ports are left, or returns "".
 func (b *BackEnd) portShortage(ports engine.PortRange, used map[portPool]float64) string {
 	for to, clients := range b.Leases() {
+		if clients == 0 {
+			continue
+		}
 		pools, taken := b.service.portPools(to), 0.0
 		for _, p := range pools {
 			taken += used[p]
 		}
 		fast := ports.Fast * len(pools)
-		if clients == 0 || fast == 0 || 100*taken < float64(scarcePercent*fast) {
+		if fast == 0 || 100*taken < float64(scarcePercent*fast) {
 			continue
 		}
 		text := fmt.Sprintf("service %s: %.0f of %d local ports for connections to %s are in use", b.service.Config.Name, taken, ports.Size*len(pools), to)

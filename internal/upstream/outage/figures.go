@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -56,6 +57,16 @@ type counts struct {
 type failure struct {
 	err error
 	at  time.Time
+
+	described sync.Once // not by the loop that records it
+	reason    string
+	shows     bool
+}
+
+// describe examines the error only once: status and alarms ask several times a second for each backend.
+func (f *failure) describe() (reason string, at time.Time, reproducible bool) {
+	f.described.Do(func() { f.reason, f.shows = Reason(f.err), shows(f.err) })
+	return f.reason, f.at, f.shows
 }
 
 // Connected says that a connection stands which took so long to make. Ended follows.
@@ -142,7 +153,7 @@ func (b *BackEnd) Probed(err error) {
 	b.gone.Store(err != nil)
 	if err != nil {
 		b.probes[0].Add(1)
-		b.last.Store(&failure{err, time.Now()})
+		b.last.Store(&failure{err: err, at: time.Now()})
 		return
 	}
 	b.probes[1].Add(1)
@@ -161,7 +172,7 @@ func (b *BackEnd) Figures() Figures {
 		f.Probes[i] = b.probes[i].Load()
 	}
 	if last := b.last.Load(); last != nil {
-		f.Error, f.ErrorAt, f.Shows = Reason(last.err), last.at, shows(last.err)
+		f.Error, f.ErrorAt, f.Shows = last.describe()
 	}
 	return f
 }

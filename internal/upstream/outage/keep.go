@@ -58,9 +58,13 @@ func (b *BackEnd) keep() KeptBackEnd {
 
 // Restore has each of list go on with what is known of its URI.
 func Restore(list []*BackEnd, kept []KeptBackEnd) {
+	byURI := make(map[string]*KeptBackEnd)
+	for i := range slices.Backward(kept) { // the first wins
+		byURI[secrets.Hide(kept[i].URI)] = &kept[i]
+	}
 	for _, b := range list {
-		if i := slices.IndexFunc(kept, func(k KeptBackEnd) bool { return secrets.Hide(k.URI) == b.uri }); i >= 0 {
-			b.goOn(&kept[i])
+		if k := byURI[b.uri]; k != nil {
+			b.goOn(k)
 		}
 	}
 }
@@ -73,7 +77,7 @@ func (b *BackEnd) goOn(k *KeptBackEnd) {
 	b.probes[1].Add(k.Probes)
 	b.took.Continue(k.Took)
 	if k.Error != "" {
-		b.last.Store(&failure{errors.New(k.Error), k.ErrorAt})
+		b.last.Store(&failure{err: errors.New(k.Error), at: k.ErrorAt})
 	}
 	b.gone.Store(k.Gone)
 	b.mu.Lock()

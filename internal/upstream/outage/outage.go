@@ -76,7 +76,7 @@ func (b *BackEnd) Record(err error, clients int, impact Impact) {
 	}
 	overloaded := isOverload(err)
 	if !overloaded || !b.trouble.Load() {
-		b.last.Store(&failure{err, time.Now()})
+		b.last.Store(&failure{err: err, at: time.Now()})
 	}
 	if impact != Noted && !overloaded && !errors.Is(err, io.EOF) {
 		b.failed.Add(1)

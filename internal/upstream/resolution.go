@@ -1,0 +1,171 @@
+package upstream
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// A resolution lists the endpoints of a pool at one time. It is immutable.
+type resolution struct {
+	endpoints []*Endpoint // in the order of the backends
+	retired   []*Endpoint // have left the DNS but still have leases or sticky sessions
+
+	// Of the addresses that the resolver remembers; see omitted.go.
+	omitted    []*Endpoint // by answers that seem partial
+	removed    []*Endpoint // from a complete answer
+	failed     []*Endpoint // are not used until DNS lists them again
+	candidates []*Endpoint // endpoints, omitted and removed, in this order
+
+	byBackend  []share
+	index      *index     // nil for a small pool
+	unresolved []*Backend // have no address
+	at         time.Time
+}
+
+// A share is the part of a resolution that belongs to one backend.
+type share struct {
+	endpoints, retired, omitted []*Endpoint
+	dead                        []*Endpoint // those of resolution.failed that probably still belong to the name
+}
+
+// of returns the share of b, which is empty if b is not configured.
+func (r *resolution) of(b *Backend) share {
+	if b.Index < 0 {
+		return share{}
+	}
+	return r.byBackend[b.Index]
+}
+
+// all returns every endpoint whose state the pool remembers. One may occur twice.
+func (r *resolution) all() []*Endpoint { return slices.Concat(r.endpoints, r.retired, r.failed) }
+
+// resolveInterval is how long a resolution is used.
+const resolveInterval = 250 * time.Millisecond
+
+// current returns the resolution, which it renews when that is due.
+func (p *Pool) current() *resolution {
+	r := p.resolved.Load()
+	if len(r.endpoints) == 0 {
+		p.resolving.Lock() // a stale empty list would fail the request
+	} else if !p.isDue(r) || !p.resolving.TryLock() {
+		return r
+	}
+	defer p.resolving.Unlock()
+	old := p.resolved.Load()
+	if p.isUpToDate(old) {
+		p.extendResolution()
+		return old
+	}
+	r = p.renew(old)
+	if !slices.Equal(r.endpoints, old.endpoints) || r.changesOmitted(old) {
+		p.health.wake() // a new endpoint waits for its first probe, and one that is down may no longer be the only one
+	}
+	return r
+}
+
+func (p *Pool) isDue(r *resolution) bool {
+	return int64(time.Since(p.created)) >= p.resolvedUntil.Load() ||
+		slices.ContainsFunc(r.unresolved, func(b *Backend) bool { return len(b.Addrs()) > 0 })
+}
+
+func (p *Pool) extendResolution() {
+	p.resolvedUntil.Store(int64(time.Since(p.created) + resolveInterval))
+}
+
+// isUpToDate reports whether resolve would only repeat r.
+func (p *Pool) isUpToDate(r *resolution) bool {
+	return len(r.retired)+len(r.failed) == 0 && !slices.ContainsFunc(p.backends, func(b *Backend) bool {
+		addrs, omitted := p.addresses(b)
+		return len(omitted) > 0 || !slices.EqualFunc(r.of(b).endpoints, addrs, func(e *Endpoint, addr netip.AddrPort) bool { return e.Addr == addr })
+	})
+}
+
+// renew replaces the resolution of p by the successor of old.
+func (p *Pool) renew(old *resolution) *resolution {
+	r := p.resolve(old)
+	p.resolved.Store(r)
+	p.extendResolution()
+	r.rerankAll()
+	return r
+}
+
+// resolve lists the current addresses of all backends. Endpoints that old has keep their state; old may be the
+// resolution of an earlier pool.
+func (p *Pool) resolve(old *resolution) *resolution {
+	r := &resolution{at: time.Now(), byBackend: make([]share, len(p.backends))}
+	known, inUse := make(map[endpointKey]*Endpoint), make(map[*BackendState][]*Endpoint)
+	for _, e := range old.all() {
+		if known[e.key()] == nil {
+			known[e.key()] = e
+		}
+		if e.Leases() > 0 || r.at.Sub(e.adopted) < resolveInterval {
+			inUse[e.Backend.BackendState] = append(inUse[e.Backend.BackendState], e)
+		}
+	}
+	placed := make(map[endpointKey]bool) // listed or retired
+	for i, b := range p.backends {
+		place := func(list *[]*Endpoint, addr netip.AddrPort) {
+			if key := b.keyAt(addr); !placed[key] {
+				*list, placed[key] = append(*list, b.endpointAt(addr, known)), true
+			}
+		}
+		s := &r.byBackend[i]
+		addrs, omitted := p.addresses(b)
+		for _, addr := range addrs {
+			place(&s.endpoints, addr)
+		}
+		if len(addrs) == 0 {
+			r.unresolved = append(r.unresolved, b)
+		} else {
+			r.addOmitted(b, addrs[0].Port(), omitted, known, placed)
+		}
+		for _, e := range inUse[b.BackendState] {
+			place(&s.retired, e.Addr)
+		}
+		r.endpoints, r.retired, r.omitted = append(r.endpoints, s.endpoints...), append(r.retired, s.retired...), append(r.omitted, s.omitted...)
+	}
+	r.candidates = slices.Concat(r.endpoints, r.omitted, r.removed)
+	if len(known) > 0 {
+		p.noteArrivals(r.candidates, old.candidates)
+	}
+	r.index = newIndex(r, p.o.Policy)
+	return r
+}
+
+// noteArrivals has the endpoints that a reload or the DNS has added tested before they get clients.
+func (p *Pool) noteArrivals(endpoints, before []*Endpoint) {
+	changed := len(endpoints) != len(before)
+	known := SetOf(before)
+	for _, e := range endpoints {
+		if known.Has(e) {
+			continue
+		}
+		changed = true
+		e.untested.Store(p.o.ActiveChecks)
+	}
+	if changed {
+		p.noteRoutingChange()
+	}
+}
+
+// endpointAt returns the endpoint of b at addr, with the state that it has in known, if it is there.
+func (b *Backend) endpointAt(addr netip.AddrPort, known map[endpointKey]*Endpoint) *Endpoint {
+	switch e := known[b.keyAt(addr)]; {
+	case e == nil:
+		return newEndpoint(b, addr, &meter{stats: b.At(addr)})
+	case e.Backend == b:
+		return e
+	default:
+		return &Endpoint{Backend: b, Addr: addr, endpointState: e.endpointState}
+	}
+}
+
+func find(list []*Endpoint, b *Backend, addr netip.AddrPort) *Endpoint {
+	for _, e := range list {
+		if e.Backend.BackendState == b.BackendState && e.Addr == addr {
+			return e
+		}
+	}
+	return nil
+}
