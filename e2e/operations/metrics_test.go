@@ -50,6 +50,7 @@ var unmoved = map[*metrics.Metric]string{
 	metrics.ResumableAbsent:         "no service has a grace period; e2e/resume and e2e/soak test it",
 	metrics.ResumableKept:           "the same",
 	metrics.ResumableReturns:        "the same",
+	metrics.Unresumable:             "the same",
 	metrics.ResumableDropped:        "the same",
 	metrics.ResumableGap:            "the same",
 	metrics.TunnelUp:                "there is no meeting place; TestOperatorsSeeTunnels",

@@ -37,7 +37,7 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 		y.frames.signals = &Signals{Mover: mover}
 	}
 	y.tried, y.sent, y.early = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
-	if y.isReturn = req.purpose == forReturn; w.res.source || y.isReturn && !req.upgrade {
+	if y.isReturn = req.purpose&(forReturn|forAck) != 0; w.res.source || y.isReturn && !req.upgrade {
 		d := w.res.delivery
 		d.own()
 		y.source = &d

@@ -84,9 +84,10 @@ const (
 	forTunnel                         // from an inner gateway
 	forResumption                     // takes up an event stream of a session service after its connection was lost
 	forReturn                         // takes up a session of package resume
+	forAck                            // acknowledges a part of such a session; it proves the secret in place of a login
 	forMessages                       // carries messages of a session whose ID it knows, or uses the cookie helper
 
-	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forMessages
+	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forAck | forMessages
 )
 
 // begin fills in the worker's request from the head that has just been parsed from raw[:headLen].

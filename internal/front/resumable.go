@@ -35,7 +35,11 @@ func (req *request) hideResumption() {
 	switch req.resume.Intent {
 	case resume.BeginBytes:
 		head.DeleteHeader(resume.Header)
+		head.DeleteHeader(resume.DecodesHeader)
 		head.DeleteParam(resume.Param)
+		if req.resume.DecodesGzip {
+			resume.PreferGzip(head)
+		}
 	case resume.ResumeEvents:
 		sse.DeleteLastEventID(head)
 	case resume.None:
@@ -59,7 +63,10 @@ var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers")
 // respondResumable makes the response a [resume.Stream] if it can be one. v is then only the first request of that.
 func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field) bool {
 	source, ok := v.visitor.(session.Divertible)
-	if !ok || !v.bodyDone || v.isHead || !v.countsBytes && !v.terms.GetsIDs() || !resume.IsResumable(status, fields) {
+	candidate := resume.Candidate{
+		Status: status, Fields: fields, GetsIDs: v.terms.GetsIDs(), CountsBytes: v.countsBytes, DecodesGzip: v.terms.DecodesGzip, IsUploading: !v.bodyDone,
+	}
+	if !ok || v.isHead || !candidate.Qualifies(v.route.Resumption.Stats) {
 		return false
 	}
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {

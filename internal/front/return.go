@@ -31,7 +31,7 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 		return answered, false
 	}
 	named, purpose := req.route, req.purpose
-	req.purpose = forReturn
+	req.purpose = returnPurpose(r)
 	if then, ok := x.admit(req); !ok {
 		return then, true
 	}
@@ -49,6 +49,13 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	}
 	req.route, req.purpose = named, purpose
 	return x.failReturn(req, result)
+}
+
+func returnPurpose(r *resume.Request) purpose {
+	if r.Intent == resume.Acknowledge {
+		return forAck
+	}
+	return forReturn
 }
 
 // continueSession gives a return to its session on this loop. aliases are those of the route that the client has named.
@@ -71,6 +78,9 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 			return then, resume.Resumed
 		}
 	}
+	if req.purpose == forAck {
+		return answered, x.acknowledge(req)
+	}
 	if result := resume.Authorize(s, &req.resume, req.Head, req.Principal); result != resume.Resumed {
 		if stream, ok := s.(*resume.Stream); ok {
 			stream.Refused(&req.resume, result)
@@ -81,6 +91,15 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 		return x.continueSocket(req, socket), resume.Resumed
 	}
 	return x.continueStream(req, s.(*resume.Stream)), resume.Resumed
+}
+
+func (x *exchange) acknowledge(req *request) resume.Result {
+	if !x.w.resumable.Acknowledge(&req.resume) {
+		return resume.Denied
+	}
+	req.letPageRead()
+	x.w.res.Status = http.StatusNoContent
+	return resume.Resumed
 }
 
 // continueSocket completes the handshake. The client proves the secret inside the WebSocket.
@@ -131,7 +150,7 @@ func (x *exchange) continueStream(req *request, s *resume.Stream) outcome {
 // failReturn counts and answers a return that cannot continue its session. It reports false if the request is to be served
 // as an ordinary one.
 func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok bool) {
-	if o := req.route.Resumption; o != nil && !x.admission.returnFailed {
+	if o := req.route.Resumption; o != nil && !x.admission.returnFailed && req.resume.Intent != resume.Acknowledge {
 		o.Stats.Returns[why].Add(1)
 	}
 	x.admission.returnFailed = true
@@ -175,6 +194,7 @@ func (x *exchange) allowReturn(req *request) outcome {
 	if asked, ok := req.Head.Header("Access-Control-Request-Headers"); ok {
 		x.w.res.Add([]byte("Access-Control-Allow-Headers"), asked)
 	}
+	x.w.res.Add([]byte("Access-Control-Max-Age"), []byte("600")) // acknowledgements repeat the URL
 	x.w.res.Status = http.StatusNoContent
 	return answered
 }

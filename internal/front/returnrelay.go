@@ -80,7 +80,7 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 		a.Lines = strconv.AppendUint(append(a.Lines, ' '), uint64(alias), 16)
 	}
 	a.Lines = append(a.Lines, "\r\n"...)
-	if o := req.route.Resumption; o != nil {
+	if o := req.route.Resumption; o != nil && req.purpose != forAck {
 		o.Stats.Returns[resume.Relayed].Add(1)
 	}
 	req.letPageRead() // if the relay has to give up
@@ -90,13 +90,14 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 // serveRelayedReturn serves a request that has come to the cluster port, where nothing else is served.
 func (x *exchange) serveRelayedReturn(req *request) outcome {
 	w, head := x.w, req.Head
-	req.purpose, req.close = forReturn, true
+	req.close = true
 	if req.upgrade = head.IsUpgrade(); req.upgrade {
 		req.form, req.carrier, req.resume = formHandshake, session.WebSockets, resume.ParseHandshake(head)
 	} else {
 		req.form, req.resume = formSite, resume.ParseRequest(head)
 		req.identify()
 	}
+	req.purpose = returnPurpose(&req.resume)
 	loop, isLocal := w.resumable.Registry().Locate(req.resume.ID)
 	if !isLocal || !req.resume.Intent.IsReturn() {
 		return x.deny(http.StatusGone)

@@ -3,7 +3,7 @@
 //	client ◀── link, replaced at each return ──▶ Socket | Stream ◀──▶ service ◀──▶ backend
 //
 // The member that holds the backend connection is the session's owner. A [Socket] is a WebSocket whose client
-// acknowledges messages; a [Stream] is a response of type text/event-stream. Both are listed as conversations, so that
+// acknowledges messages; a [Stream] is a streamed response. Both are listed as conversations, so that
 // limits, reloads, drains and operators reach them while the client is away, and both keep what they have sent in a
 // [replay.Buffer].
 //

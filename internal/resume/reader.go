@@ -33,6 +33,7 @@ const (
 type Terms struct {
 	Reader      Reader
 	Credentials Credentials
+	DecodesGzip bool // see [Request]
 }
 
 // Read sets the terms for a request by user, and reuses their memory. o is nil at a service without resumption.
@@ -46,7 +47,7 @@ func (t *Terms) Read(head *http1.Request, intent Intent, user string, o *Options
 }
 
 // Clone returns a copy with memory of its own.
-func (t *Terms) Clone() Terms { return Terms{t.Reader, bytes.Clone(t.Credentials)} }
+func (t *Terms) Clone() Terms { return Terms{t.Reader, bytes.Clone(t.Credentials), t.DecodesGzip} }
 
 // GetsIDs reports whether the events of the response are to get IDs of ours.
 func (t *Terms) GetsIDs() bool { return t.Reader != passiveReader }
@@ -120,10 +121,12 @@ func (s *Stream) appendIDField(dst []byte, position uint64) []byte {
 func (s *Stream) awaitsReturn() bool { return s.canResume() && !s.parser.BackendID }
 
 // Refused follows a return that could not continue the stream. If that shows that the absent client starts over at the
-// backend, the stream ends, because a backend may allow a client only one.
+// backend, the stream ends, because a backend may allow a client only one. So does a finished stream that the
+// client has shown to have received.
 func (s *Stream) Refused(r *Request, why Result) {
 	startsOver := why == TooOld || s.parser.Reader == mcpListener
-	if startsOver && r.Intent == ResumeEvents && s.isWaiting(absent) && r.secret.equal(&s.secret) {
+	isNeedless := startsOver && s.isWaiting(absent) || why == Unknown && s.isWaiting(lingering)
+	if isNeedless && r.Intent == ResumeEvents && r.secret.equal(&s.secret) {
 		s.discard(session.ByClient)
 	}
 }

@@ -27,7 +27,8 @@ const (
 	ResumeSocket        // the secret follows inside the WebSocket
 	ResumeEvents        // by Last-Event-ID
 	ResumeBytes
-	Cancel // the client has no use for the rest of its stream
+	Cancel      // the client has no use for the rest of its stream
+	Acknowledge // the client has received its stream up to a position
 )
 
 // IsReturn reports whether the request is for an existing session.
@@ -43,6 +44,8 @@ type Request struct {
 
 	// ForCall says that the event ID is from the response to an MCP call, which a new request cannot replace.
 	ForCall bool
+	// DecodesGzip says that the client of a [BeginBytes] decodes gzip itself.
+	DecodesGzip bool
 }
 
 // ParseHandshake reads a WebSocket handshake.
@@ -73,17 +76,24 @@ func ParseRequest(head *http1.Request) Request {
 		return parseByteReturn(id, header)
 	}
 	if string(header) == "stream" || string(param) == "stream" {
-		return Request{Intent: BeginBytes}
+		return Request{Intent: BeginBytes, DecodesGzip: decodesGzip(head)}
 	}
 	return parseEventID(sse.LastEventID(head))
 }
 
-// parseByteReturn reads "SECRET OFFSET" or "SECRET cancel". Anything else leaves the secret zero, which opens no session.
+// parseByteReturn reads SECRET and then "OFFSET", "ack OFFSET", "ack end" or "cancel".
+// Anything else leaves the secret zero, which opens no session.
 func parseByteReturn(id ID, header []byte) Request {
 	r := Request{Intent: ResumeBytes, ID: id}
 	secret, offset, _ := bytes.Cut(header, []byte{' '})
+	offset, isAck := bytes.CutPrefix(offset, []byte("ack "))
 	position, ok := parseCount(offset)
-	if string(offset) == "cancel" {
+	switch {
+	case isAck && string(offset) == "end":
+		r.Intent, position, ok = Acknowledge, wholeBody, true
+	case isAck:
+		r.Intent = Acknowledge
+	case string(offset) == "cancel":
 		r.Intent, ok = Cancel, true
 	}
 	if ok {

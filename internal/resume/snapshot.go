@@ -171,6 +171,8 @@ type StreamSnapshot struct {
 	Unit, Outcome   uint8
 	LoginLeft       time.Duration // 0 if the login does not expire
 	MissedLineStart bool
+	Acknowledges    bool
+	Unacked         uint32
 }
 
 // Keep implements [session.Keeper].
@@ -199,7 +201,7 @@ func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
 func (s *Stream) snapshotAlone() *StreamSnapshot {
 	k := &StreamSnapshot{
 		Core: s.snapshot(), Header: s.header.Value(), History: s.history.Snapshot(), End: s.end, Parser: s.parser,
-		Unit: uint8(s.unit), Outcome: uint8(s.outcome),
+		Unit: uint8(s.unit), Outcome: uint8(s.outcome), Acknowledges: s.is(acknowledges), Unacked: s.unacked,
 	}
 	if s.login != nil {
 		k.LoginLeft = max(time.Until(s.login.at), 1)
@@ -240,7 +242,10 @@ func (t *Table) RestoreStream(
 ) *Stream {
 	s := &Stream{
 		header: unique.Make(k.Header), history: k.History.Restore(), end: k.End, parser: k.Parser,
-		unit: unit(k.Unit), outcome: outcome(k.Outcome),
+		unit: unit(k.Unit), outcome: outcome(k.Outcome), unacked: k.Unacked,
+	}
+	if k.Acknowledges {
+		s.flags |= acknowledges
 	}
 	t.restore(s, &k.Core, current)
 	if about.State == session.StateEnded {
@@ -270,8 +275,8 @@ func (t *Table) RestoreStream(
 		if s.source = source.Continue(s.Body(), site, p); s.source == nil {
 			r.Lost.Add(1)
 			s.finish(broken)
-		} else if !s.isOver() { // a connection that was left out may have paused it
-			s.source.Drained()
+		} else {
+			s.resumeSource() // a connection that was left out may have paused it
 		}
 	}
 	return s

@@ -34,6 +34,8 @@ type Stats struct {
 	Evicted   atomic.Uint64 // sessions that ended because the memory budget was spent
 	Returns   [NumResults]atomic.Uint64
 	Gaps      latency.Histogram // from the noticed loss of a connection to the return; see latency.GapScale
+
+	Unresumable [NumObstacles]atomic.Uint64 // streamed responses
 }
 
 // A StatsSnapshot has the counters of [Stats] across an upgrade. Its field names are part of the saved state.
@@ -41,6 +43,7 @@ type StatsSnapshot struct {
 	Expired, Evicted uint64
 	Returns          []uint64
 	Gaps             []byte
+	Unresumable      []uint64
 }
 
 // Snapshot returns the counters. The gauges follow from the sessions that are restored.
@@ -48,6 +51,9 @@ func (s *Stats) Snapshot() StatsSnapshot {
 	k := StatsSnapshot{Expired: s.Expired.Load(), Evicted: s.Evicted.Load(), Gaps: s.Gaps.Keep()}
 	for i := range s.Returns {
 		k.Returns = append(k.Returns, s.Returns[i].Load())
+	}
+	for i := range s.Unresumable {
+		k.Unresumable = append(k.Unresumable, s.Unresumable[i].Load())
 	}
 	return k
 }
@@ -58,6 +64,9 @@ func (s *Stats) Restore(k *StatsSnapshot) {
 	s.Evicted.Add(k.Evicted)
 	for i, n := range k.Returns[:min(len(k.Returns), len(s.Returns))] {
 		s.Returns[i].Add(n)
+	}
+	for i, n := range k.Unresumable[:min(len(k.Unresumable), len(s.Unresumable))] {
+		s.Unresumable[i].Add(n)
 	}
 	s.Gaps.Continue(k.Gaps)
 }

@@ -2,6 +2,7 @@ package resume
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 	"time"
 	"unique"
@@ -12,11 +13,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Stream is a response of type text/event-stream that outlives the request that began it. It takes the body from its
+// A Stream is a streamed response that outlives the request that began it. It takes the body from its
 // site, and gives it to the visit of the client's latest request: see streamlink.go.
 //
-// Its client sends no acknowledgements, so the stream keeps its recent past: at most the window, for the grace period
-// and noticeTime. While the client is absent nothing is dropped, and a full window pauses the backend.
+// The stream keeps its recent past: at most the window, for the grace period and noticeTime, or until the client has
+// acknowledged it (streamack.go). While the client is absent nothing is dropped, and a full window pauses the backend.
 type Stream struct {
 	core
 	source  session.Visitor // nil once the response has ended
@@ -31,6 +32,7 @@ type Stream struct {
 	unit    unit
 	outcome outcome
 	flags   streamFlags
+	unacked uint32 // bytes since the latest acknowledgement; it saturates
 }
 
 // streamFlags share a byte, which keeps a [Stream] in its size class.
@@ -39,6 +41,8 @@ type streamFlags uint8
 const (
 	sweepScheduled  streamFlags = 1 << iota
 	missedLineStart             // the client has returned in the middle of a keep-alive comment
+	acknowledges                // the client has sent an acknowledgement
+	pauseWatched
 )
 
 func (s *Stream) is(f streamFlags) bool { return s.flags&f != 0 }
@@ -66,7 +70,7 @@ type loginExpiry struct {
 	stop func()
 }
 
-// IsResumable reports whether a response can become a [Stream]. A position in a compressed body would mean nothing.
+// IsResumable reports whether a gateway could add event IDs to a response.
 func IsResumable(status int, fields []http1.Field) bool {
 	contentType, _ := http1.Find(fields, "Content-Type")
 	coding, isCoded := http1.Find(fields, "Content-Encoding")
@@ -77,6 +81,7 @@ func IsResumable(status int, fields []http1.Field) bool {
 // countsBytes says that the client has asked by [BeginBytes], and until is the end of its login, or zero. The caller gives v the returned visitor, and responds
 // with the returned fields.
 func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (session.Visitor, []http1.Field) {
+	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
 	s.setClient(v.RemoteAddr())
 	t.add(s, o)
@@ -88,7 +93,7 @@ func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options
 	}
 	s.unit = inBytes
 	value := s.secret.append(append(s.id().append(nil), ' '))
-	return (*streamLink)(s), withResumeHeader(fields, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10))
+	return (*streamLink)(s), s.offerAcks(withResumeHeader(fields, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10)))
 }
 
 func (s *Stream) expireAt(at time.Time) {
@@ -123,10 +128,14 @@ func (s *Stream) write(p []byte) {
 	t := s.table
 	if s.unit == inBytes {
 		s.end += uint64(len(p))
+		s.unacked = min(s.unacked+uint32(len(p)), math.MaxInt32)
 		s.record(p, true)
 	} else {
 		t.scratch, t.unrecorded = t.scratch[:0], 0
-		s.parser.parse(p, (*streamSink)(s))
+		hadBackendID := s.parser.BackendID
+		if s.parser.parse(p, (*streamSink)(s)); s.parser.BackendID && !hadBackendID {
+			s.options.Stats.Unresumable[BackendIDs].Add(1)
+		}
 		(*streamSink)(s).flush(false)
 		p = t.scratch
 	}
@@ -134,6 +143,7 @@ func (s *Stream) write(p []byte) {
 		s.Out.Bytes += uint64(len(p))
 		s.link.Write(p)
 		s.trim()
+		s.watchPause()
 	}
 	account(s, s.history.Cap())
 }
@@ -193,6 +203,8 @@ func (s *Stream) trim() {
 		limit = 0
 	case s.history.Len() > smallHistory && s.table.registry.pressure() >= halfSpent:
 		limit = smallHistory
+	case s.expectsAck():
+		limit = math.MaxInt
 	}
 	if s.history.Trim(limit); s.history.PartialLen() > s.options.Window {
 		s.history.Truncate()
@@ -222,9 +234,9 @@ func (s *Stream) sweep(n uint64) {
 
 func (s *Stream) isOver() bool {
 	if s.link != nil {
-		return s.link.Over()
+		return s.link.Over() || s.awaitsAck()
 	}
-	return s.history.Len() >= s.options.Window
+	return s.awaitsAck() || s.history.Len() >= s.options.Window
 }
 
 // finish is the end of the response. An absent client keeps its place until it has fetched the rest.

@@ -34,8 +34,8 @@ func (l *streamLink) Content([]byte, bool) {}
 
 // Drained implements [session.Visitor].
 func (l *streamLink) Drained() {
-	if l.link != nil && l.source != nil {
-		l.source.Drained()
+	if l.link != nil {
+		(*Stream)(l).resumeSource()
 	}
 }
 
@@ -52,9 +52,7 @@ func (l *streamLink) Left() {
 		return
 	}
 	startWait(s, absent, s.options.Grace)
-	if s.source != nil && !s.isOver() { // the old connection may have paused the site
-		s.source.Drained()
-	}
+	s.resumeSource() // the old connection may have paused the site
 }
 
 // dropLink detaches the present request, and returns its visit, which must end.
@@ -154,11 +152,11 @@ func (s *Stream) replayFrom(position uint64) {
 	missed.Each(func(f *wsproto.Frame) { out = append(out, f.Data...) })
 	s.Out.Bytes += uint64(len(out) - skip)
 	v.Write(out[skip:])
-	switch {
-	case s.outcome != running:
+	s.dropReceived(position)
+	if s.outcome != running {
 		s.endLink()
-	case !v.Over():
-		s.source.Drained()
+	} else {
+		s.resumeSource()
 	}
 }
 

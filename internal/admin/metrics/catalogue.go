@@ -59,6 +59,7 @@ var (
 	ResumableAbsent   = gauge("resumable_absent", "Resumable sessions that are waiting for their client.", "service")
 	ResumableKept     = gauge("resumable_kept_bytes", "Memory of the replay buffers of resumable sessions.", "service")
 	ResumableReturns  = counter("resumable_returns_total", "Returns of clients to their sessions. result: resumed, relayed (to the owner), unknown, denied (wrong secret, user or service), too_old (beyond kz:client.window), owner_gone, owner_unreachable.", "service", "result")
+	Unresumable       = counter("unresumable_streams_total", "Streamed responses that were not made resumable. reason: client (it shows no sign of resuming), status, upload (the request body had not ended), encoding (compressed by the backend), trailers, cacheable, backend_ids (the backend numbers its events).", "service", "reason")
 	ResumableDropped  = counter("resumable_dropped_total", "Resumable sessions that ended without their client. reason: grace (it did not return in time), memory (the budget for slow clients was spent).", "service", "reason")
 	ResumableGap      = histogram(Gaps, "resumable_gap_seconds", "Time from the noticed loss of a connection to the client's return; 0 if the return came first.", "service")
 	Bytes             = counter("bytes_total", "Payload bytes.", "service", "transport", "dir")

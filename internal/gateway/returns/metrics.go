@@ -21,6 +21,9 @@ func Measure(routes []*front.Route, e metrics.Emitter) {
 		for result := range resume.NumResults {
 			e.Value(metrics.ResumableReturns, float64(s.Returns[result].Load()), r.Name, result.String())
 		}
+		for why := range resume.NumObstacles {
+			e.Value(metrics.Unresumable, float64(s.Unresumable[why].Load()), r.Name, why.String())
+		}
 		counts, sum := s.Gaps.Read()
 		e.Histogram(metrics.ResumableGap, counts, sum*latency.GapScale, r.Name)
 	}

@@ -1,0 +1,124 @@
+package resume
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// An Obstacle is the reason why a streamed response is not resumable.
+type Obstacle uint8
+
+// The obstacles. Their order is part of the upgrade snapshot.
+const (
+	PassiveClient Obstacle = iota // it shows no sign of resuming this response
+	WrongStatus
+	OpenUpload // the response has begun before the end of the request body
+	Encoded    // in a content coding that the client does not decode itself
+	HasTrailers
+	Cacheable  // a cache would store the secret
+	BackendIDs // the backend numbers its events, so their resumption is up to it
+	NumObstacles
+)
+
+// String returns the label of the obstacle in metrics.
+func (o Obstacle) String() string {
+	return [NumObstacles]string{"client", "status", "upload", "encoding", "trailers", "cacheable", "backend_ids"}[o]
+}
+
+// A Candidate is a response that may become a [Stream], with what is known of its request.
+type Candidate struct {
+	Status int
+	Fields []http1.Field
+
+	GetsIDs     bool // see [Terms.GetsIDs]
+	CountsBytes bool // the client has asked by [BeginBytes]
+	DecodesGzip bool // see [Request]
+	IsUploading bool
+}
+
+// Qualifies reports whether the response can become a [Stream]. If it is streamed and cannot, stats count the reason.
+func (c *Candidate) Qualifies(stats *Stats) bool {
+	contentType, _ := http1.Find(c.Fields, "Content-Type")
+	isEvents := http1.IsMediaType(contentType, "text/event-stream")
+	if !isEvents && !c.isStreamed(contentType) {
+		return false
+	}
+	var why Obstacle
+	switch coding := contentCoding(c.Fields); {
+	case !c.CountsBytes && (!isEvents || !c.GetsIDs):
+		why = PassiveClient
+	case c.Status != http.StatusOK && (!c.CountsBytes || !hasWholeBody(c.Status)):
+		why = WrongStatus
+	case c.IsUploading:
+		why = OpenUpload
+	case !isEvents && isCacheable(c.Fields):
+		why = Cacheable
+	case !isEvents && (hasField(c.Fields, "Trailer") || isGRPC(contentType)):
+		why = HasTrailers
+	case coding != nil && (!c.DecodesGzip || !http1.EqualFold(coding, "gzip") || len(contentType) == 0):
+		why = Encoded
+	default:
+		return true
+	}
+	stats.Unresumable[why].Add(1)
+	return false
+}
+
+// recordTypes are the media types, other than that of events, which exist for streaming.
+var recordTypes = []string{"application/x-ndjson", "application/ndjson", "application/jsonl", "application/json-seq", "application/stream+json"}
+
+// isStreamed reports whether the response has no length, and either its type or its client suggests a stream.
+func (c *Candidate) isStreamed(contentType []byte) bool {
+	if hasField(c.Fields, "Content-Length") {
+		return false
+	}
+	return c.CountsBytes && hasWholeBody(c.Status) || slices.ContainsFunc(recordTypes, func(t string) bool { return http1.IsMediaType(contentType, t) })
+}
+
+func hasWholeBody(status int) bool { return status >= http.StatusOK && status < http.StatusNoContent }
+
+func hasField(fields []http1.Field, name string) bool {
+	_, ok := http1.Find(fields, name)
+	return ok
+}
+
+// isGRPC reports whether the response ends in trailers that it need not announce. gRPC-Web has them in the body.
+func isGRPC(contentType []byte) bool {
+	name, _, _ := bytes.Cut(contentType, []byte{'+'})
+	return http1.IsMediaType(name, "application/grpc")
+}
+
+// contentCoding returns the list of codings, or nil for none.
+func contentCoding(fields []http1.Field) (list []byte) {
+	for _, f := range fields {
+		switch {
+		case !http1.EqualFold(f.Name, "Content-Encoding") || http1.IsOneOf(f.Value, "", "identity"):
+		case list == nil:
+			list = f.Value
+		default:
+			list = slices.Concat(list, []byte{','}, f.Value)
+		}
+	}
+	return list
+}
+
+// isCacheable reports whether a response has a validator or a lifetime, and may be stored.
+func isCacheable(fields []http1.Field) (cacheable bool) {
+	for _, f := range fields {
+		cacheable = cacheable || http1.IsOneOf(f.Name, "ETag", "Last-Modified") || http1.EqualFold(f.Name, "Expires") && !http1.IsOneOf(f.Value, "0", "-1")
+		if !http1.EqualFold(f.Name, "Cache-Control") {
+			continue
+		}
+		for directive := range bytes.SplitSeq(f.Value, []byte{','}) {
+			name, value, _ := bytes.Cut(bytes.TrimSpace(directive), []byte{'='})
+			if http1.EqualFold(name, "no-store") {
+				return false
+			}
+			cacheable = cacheable || http1.IsOneOf(name, "max-age", "s-maxage") && string(value) != "0"
+		}
+	}
+	return cacheable
+}

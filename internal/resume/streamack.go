@@ -1,0 +1,110 @@
+package resume
+
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A client that counts bytes may acknowledge them in requests of their own. A full window then pauses the backend, so no
+// silent connection outruns it. That begins with the first acknowledgement, which proves that they get through.
+
+// ackHeader tells a client the bytes between two acknowledgements.
+const ackHeader = "Kz-Ack"
+
+// wholeBody is the position of a client that has seen the end of the response.
+const wholeBody = math.MaxUint64
+
+// ackPoll is how often a paused stream checks whether it should still wait for an acknowledgement.
+const ackPoll = time.Second
+
+func (s *Stream) ackStep() int { return s.options.Window / 4 }
+
+func (s *Stream) offerAcks(fields []http1.Field) []http1.Field {
+	return append(fields,
+		http1.Field{Name: []byte(ackHeader), Value: strconv.AppendInt(nil, int64(s.ackStep()), 10)},
+		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(ackHeader)})
+}
+
+// Acknowledge applies a request with that intent, and reports whether it was valid. It discloses nothing, so the secret
+// is all that it has to prove.
+func (t *Table) Acknowledge(r *Request) bool {
+	s := t.streams[r.ID.Key]
+	switch {
+	case s == nil || s.unit != inBytes || !r.secret.equal(&s.secret):
+		return false
+	case r.position == wholeBody && s.isWaiting(lingering):
+		s.discard(session.ByClient)
+		return true
+	case r.position > s.end:
+		return false
+	}
+	s.flags |= acknowledges
+	s.dropReceived(r.position)
+	s.resumeSource()
+	return true
+}
+
+// dropReceived frees the writes before position, if the client acknowledges.
+func (s *Stream) dropReceived(position uint64) {
+	if !s.is(acknowledges) {
+		return
+	}
+	s.unacked = uint32(min(uint64(s.unacked), s.end-position))
+	if missed, _, ok := s.after(position); ok {
+		first := s.history.Count()
+		missed.Each(func(*wsproto.Frame) { first-- })
+		s.history.DropBefore(first)
+		s.charge(s.history.Cap() + s.overhead())
+	}
+}
+
+func (s *Stream) overhead() int {
+	if s.isWaiting(lingering) {
+		return lingerCost
+	}
+	return 0
+}
+
+// expectsAck reports whether the client owes an acknowledgement. None may reach a member that is leaving, or a
+// service that has been removed.
+func (s *Stream) expectsAck() bool {
+	if !s.is(acknowledges) || int(s.unacked) < s.ackStep() {
+		return false
+	}
+	route := s.Route().Latest()
+	_, isRemoved := route.Retired()
+	return !isRemoved && !route.Leaving.Load()
+}
+
+// awaitsAck reports whether the backend has to pause. It leaves a step of the window for the read that fills it.
+func (s *Stream) awaitsAck() bool {
+	return s.history.Len() >= s.options.Window-s.ackStep() && s.expectsAck()
+}
+
+// watchPause ends a pause whose reason has gone without an acknowledgement: by a drain, or by the age of the history.
+func (s *Stream) watchPause() {
+	if s.is(pauseWatched) || !s.awaitsAck() {
+		return
+	}
+	s.flags |= pauseWatched
+	s.Worker().Loop.After(ackPoll, func() {
+		s.flags &^= pauseWatched
+		s.resumeSource()
+	})
+}
+
+// resumeSource lets the site write again, if there is room.
+func (s *Stream) resumeSource() {
+	switch {
+	case s.State != session.StateOpen || s.source == nil:
+	case s.isOver():
+		s.watchPause()
+	default:
+		s.source.Drained()
+	}
+}
