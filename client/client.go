@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -71,7 +72,10 @@ type Client struct {
 	closed bool
 	code   wsproto.Code
 
-	left sync.WaitGroup // closing handshakes of connections that are not in use any more
+	backlog       backlog
+	inOpenHandler atomic.Bool
+
+	left sync.WaitGroup // closing handshakes of connections that are not in use any more, and the sender of the backlog
 }
 
 // New returns a client for uri that does nothing until [Client.Run].
@@ -87,7 +91,7 @@ func New(uri string, o Options, h Handlers) (*Client, error) {
 	if h.Message == nil {
 		h.Message = func(Message) {}
 	}
-	return &Client{d: d, h: h, uri: bare(d.origin), wake: func() {}}, nil
+	return &Client{d: d, h: h, uri: bare(d.origin), wake: func() {}, backlog: backlog{turn: make(chan struct{}, 1)}}, nil
 }
 
 // Run connects, delivers messages and reconnects until [Client.Close], which
@@ -147,9 +151,10 @@ func (c *Client) attempt(ctx context.Context, cancel context.CancelFunc, wait *r
 		return "", context.Canceled
 	}
 	l := c.newLine(conn)
-	c.h.State(State{Phase: Open, URI: c.uri, Member: conn.URI(), Conn: conn})
+	c.opened(conn, false)
 	err = l.serve(ctx)
 	c.adopt(nil, cancel)
+	c.backlog.reclaim(l.conn)
 	l.end()
 	c.d.last = err
 	wait.opened(time.Since(l.began), l.served, err)
@@ -202,12 +207,20 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // Send sends one message on the open connection. [ErrNotOpen] means that there
 // is none; after any other error the message may or may not have arrived. It waits
 // for a peer that reads slowly, as long as ctx lasts.
+//
+// If a resumable session is lost, the messages that it never sent go to the next connection, behind
+// those that are sent while Handlers.State reports that as open.
 func (c *Client) Send(ctx context.Context, m Message) error {
 	c.mu.Lock()
 	conn := c.conn
 	c.mu.Unlock()
 	if conn == nil {
 		return ErrNotOpen
+	}
+	if !c.inOpenHandler.Load() {
+		if err := c.backlog.flush(ctx, conn); err != nil {
+			return err
+		}
 	}
 	return conn.Write(ctx, m)
 }
@@ -244,6 +257,9 @@ func (c *Client) Close(code wsproto.Code, reason string) error {
 	}
 	var err error
 	if conn != nil {
+		ctx, stop := context.WithTimeout(context.Background(), conn.o.CloseTimeout)
+		defer stop()
+		_ = c.backlog.flush(ctx, conn) // there is no next connection to keep it for
 		err = conn.Close(code, reason)
 	}
 	if cancel != nil {

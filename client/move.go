@@ -220,6 +220,7 @@ func isUnavailable(err error) bool {
 // beginning of another one, with no time between them.
 func (l *line) change() {
 	old := l.conn
+	l.c.backlog.reclaim(old)
 	if l.conn, l.next = l.next, nil; l.c.d.cursor.isPinned() {
 		l.c.hangUp(old, wsproto.CodeNormal, "moved")
 	} else {
@@ -230,7 +231,7 @@ func (l *line) change() {
 		return // the client is closed, and its context ends
 	}
 	l.c.h.State(State{Phase: Closed, URI: l.c.uri, Member: old.URI(), Code: wsproto.CodeServiceRestart, Moved: true})
-	l.c.h.State(State{Phase: Open, URI: l.c.uri, Member: l.conn.URI(), Conn: l.conn, Moved: true})
+	l.c.opened(l.conn, true)
 }
 
 // end closes all connections. Nothing of the line runs any more then, but closing handshakes.

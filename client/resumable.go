@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -30,6 +31,7 @@ type resumable struct {
 	window   int
 	attempts int // to return; owned by run
 
+	isAway     atomic.Bool // there is no link
 	wakeSender chan struct{}
 	hasRoom    chan struct{} // holds a token after an acknowledgement
 
@@ -119,7 +121,9 @@ func (s *resumable) run(link *Conn) {
 	for end == nil {
 		if end = s.serve(ctx, link); end == nil {
 			s.dialer.blame(link.addr)
+			s.isAway.Store(true)
 			link, end = s.comeBack(ctx)
+			s.isAway.Store(link == nil)
 		}
 	}
 	s.conn.end(end)

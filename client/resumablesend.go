@@ -51,6 +51,9 @@ func (s *resumable) add(m Message) (added bool, err error) {
 	if s.closing != nil {
 		return false, errClosing
 	}
+	if s.conn.over() { // takeUnsent may have run
+		return false, s.conn.err
+	}
 	if len(s.outbox) > 0 && s.outboxCost+len(m.Data)+messageCost > s.window {
 		s.asks, s.blocked = s.asks || !s.blocked, true
 		return false, nil

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// A backlog holds the messages that a lost session had accepted and never sent, for the next connection of a [Client].
+// They cost at most the window of that session.
+type backlog struct {
+	count atomic.Int64  // of reclaimed and queue together
+	turn  chan struct{} // held by the goroutine that sends
+	queue []Message     // owned by that goroutine
+
+	mu        sync.Mutex
+	reclaimed []Message // older than those in queue
+}
+
+// reclaim takes what conn will not send any more.
+func (b *backlog) reclaim(conn *Conn) {
+	if conn.session == nil {
+		return
+	}
+	unsent := conn.session.takeUnsent()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.reclaimed = append(b.reclaimed, unsent...)
+	b.count.Add(int64(len(unsent)))
+}
+
+// flush returns nil once all messages have been written to conn.
+func (b *backlog) flush(ctx context.Context, conn *Conn) error {
+	if b.count.Load() == 0 {
+		return nil
+	}
+	select {
+	case b.turn <- struct{}{}:
+		defer func() { <-b.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	b.mu.Lock()
+	b.queue, b.reclaimed = slices.Concat(b.reclaimed, b.queue), nil
+	b.mu.Unlock()
+	for len(b.queue) > 0 {
+		if err := conn.Write(ctx, b.queue[0]); err != nil { // the peer has no whole message then
+			return err
+		}
+		b.queue = b.queue[1:]
+		b.count.Add(-1)
+	}
+	b.queue = nil
+	return nil
+}
+
+// opened reports a new connection. What the handler sends, such as a login, goes ahead of the backlog.
+func (c *Client) opened(conn *Conn, moved bool) {
+	c.inOpenHandler.Store(true)
+	c.h.State(State{Phase: Open, URI: c.uri, Member: conn.URI(), Conn: conn, Moved: moved})
+	c.inOpenHandler.Store(false)
+	if c.backlog.count.Load() > 0 {
+		c.left.Go(func() { _ = c.backlog.flush(context.Background(), conn) }) // the rest waits for the next connection
+	}
+}
+
+// takeUnsent removes the messages that no link has carried, if the session has ended or is without a link.
+func (s *resumable) takeUnsent() []Message {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing != nil || !s.isAway.Load() && !s.conn.over() {
+		return nil
+	}
+	unsent := slices.Clone(s.outbox[s.sent:])
+	for _, m := range unsent {
+		s.outboxCost -= len(m.Data) + messageCost
+	}
+	s.outbox = s.outbox[:s.sent]
+	return unsent
+}
