@@ -207,16 +207,31 @@ export class ReconnectingWebSocket extends EventTarget {
   send(data) {
     const bytes = size(data);
     if (this.#writable()) {
+      if (this.#socket instanceof Session && !this.#socket.admits(bytes)) return false;
       this.#socket.send(data);
       this.#owed++;
       this.#lastSend = this.#clock.now();
       this.#sent += bytes;
       return true;
     }
+    return this.#enqueue(data);
+  }
+
+  #enqueue(data) {
+    const bytes = size(data);
     if (this.#state === 'closed' || this.#queue.length >= this.#o.maxQueued || this.#queued + bytes > this.#o.maxQueuedBytes) return false;
     this.#queue.push(copy(data));
     this.#queued += bytes;
     return true;
+  }
+
+  // reclaim keeps for the next connection what a session without a connection has never sent.
+  #reclaim() {
+    if (!(this.#socket instanceof Session)) return;
+    const all = [...this.#socket.takeUnsent(), ...this.#queue];
+    this.#queue = [];
+    this.#queued = 0;
+    for (const data of all) if (!this.#enqueue(data)) break;
   }
 
   // writable is false already when the server's close frame is here, and the close event is not.
@@ -258,6 +273,7 @@ export class ReconnectingWebSocket extends EventTarget {
   reconnect(code = 1000, reason = '') {
     checkClose(code, reason);
     this.#place.skip();
+    if (this.#o.maxQueued > 0) this.#reclaim(); // else the old session is their only way
     if (this.#state === 'open') this.#socket.close(code, reason);
     const wasOpen = this.#state === 'open'; // still, but for a mock
     this.#farewell?.();
@@ -483,6 +499,7 @@ export class ReconnectingWebSocket extends EventTarget {
     const watched = next.#timer !== null;
     const further = next.#next; // the member that we move to leaves as well
     const old = this.#socket;
+    if (this.#o.maxQueued > 0) this.#reclaim();
     this.#clock.clearTimeout(this.#moveTimer);
     this.#cancel();
     this.#retire(old, this.#marks);
@@ -610,6 +627,7 @@ export class ReconnectingWebSocket extends EventTarget {
   // lost takes the end of a connection, or of an attempt; final when asking again does not help.
   #lost(code, reason, final = !RETRY.has(code) && !(code === 1008 && this.#renews())) {
     if (this.#return(code, reason)) return;
+    this.#reclaim();
     const { said } = this.#place;
     this.#place.free();
     if (!final && !said && this.#next?.readyState === 1) return this.#change();
@@ -709,7 +727,16 @@ class Outbox {
   get isEmpty() { return this.#messages.length === 0; }
 
   /** The bytes that no connection has been given. */
-  get unsent() { return this.#total - this.#inFlight - MESSAGE_COST * (this.#messages.length - this.#sent); }
+  get unsent() { return this.#total - this.#inFlight - MESSAGE_COST * this.unsentCount; }
+
+  /** The number of those messages. */
+  get unsentCount() { return this.#messages.length - this.#sent; }
+
+  /** @returns {any[]} those messages, which it forgets */
+  takeUnsent() {
+    this.#total = this.#inFlight;
+    return this.#messages.splice(this.#sent).map(({ data }) => data);
+  }
 
   /** @param {any} data @param {boolean} isLast it ends the session, and needs no room in the window */
   add(data, isLast = false) {
@@ -799,7 +826,7 @@ class Session {
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, connectTimeout: number, clock: typeof CLOCK }} o
+   * @param {{ heartbeat: number, connectTimeout: number, maxQueued: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
    * @param {(id: string) => Promise<() => any>} reconnect
    */
   constructor(ws, word, o, reconnect) {
@@ -828,6 +855,20 @@ class Session {
   get bufferedAmount() { return this.#outbox.unsent + (this.#ws?.bufferedAmount ?? 0); }
 
   terminate() { this.#ws?.terminate?.(); }
+
+  /** @param {number} bytes of a message @returns {boolean} false if too much waits for a return already */
+  admits(bytes) {
+    if (this.#timers.has('overflow')) return false;
+    if (this.#state !== 'away') return true;
+    const most = this.#o.maxQueued || DEFAULTS.maxQueued; // 0 only keeps messages from the next session
+    if (this.#outbox.unsentCount < most && this.#outbox.unsent + bytes <= this.#o.maxQueuedBytes) return true;
+    // A library that takes us for a standard WebSocket ignores the result of send(), and must not go on behind a gap.
+    if (this.#o.retry === false) this.#after('overflow', 0, () => this.#finish(1006, 'send queue full'));
+    return false;
+  }
+
+  /** @returns {any[]} the messages that the gateway cannot have, unless a connection is there to carry them */
+  takeUnsent() { return this.#closing || this.#state === 'connected' ? [] : this.#outbox.takeUnsent(); }
 
   /** @param {any} data */
   send(data) {

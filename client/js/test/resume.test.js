@@ -140,3 +140,50 @@ test('returns go on for the whole grace period, each with a fresh URL', async ()
   assert.deepEqual([q.closes[0].at, q.closes[0].code], [30000, 1006]);
   assert.ok(asked >= 4 && FakeSocket.list.at(-1).url.includes(`token=${asked}&`), `${asked} attempts`);
 });
+
+for (const [name, lose] of Object.entries({
+  'the grace period ends': ({ clock }) => clock.advance(30000),
+  'the owner dies': ({ answer }) => answer(`\uf0ffX${WORD} 1006 `),
+  'the application reconnects': ({ client }) => client.reconnect(),
+})) {
+  test(`unsent messages go to the next session when ${name}`, async () => {
+    const s = start();
+    s.client.send('may have arrived');
+    cut(s.first);
+    for (const data of 'abc') s.client.send(data);
+    await lose(s);
+    s.client.send('d');
+    assert.equal(s.client.bufferedAmount, 4);
+    s.client.onopen = () => s.client.send('login');
+    s.clock.advance(1000);
+    assert.deepEqual(messagesOf(s.open()), ['login', 'a', 'b', 'c', 'd']);
+  });
+}
+
+for (const option of ['maxQueued', 'maxQueuedBytes']) {
+  test(`${option} bounds what waits for a return`, async () => {
+    const { client, first, accept } = start({ [option]: 2 });
+    cut(first);
+    assert.deepEqual([...'abc'].map((data) => client.send(data)), [true, true, false]);
+    assert.deepEqual(messagesOf(await accept(0)), ['a', 'b']);
+  });
+}
+
+test('with maxQueued 0, messages wait for their own session only', async () => {
+  const { client, clock, first, accept, open } = start({ maxQueued: 0 });
+  cut(first);
+  client.send('a');
+  const second = await accept(0);
+  cut(second);
+  client.send('b');
+  clock.advance(31000);
+  assert.deepEqual([messagesOf(second), messagesOf(open())], [['a'], []]);
+});
+
+test('without retries, a dropped message ends the session', () => {
+  const { client, clock, first, closes } = start({ maxQueued: 1, retry: false });
+  cut(first);
+  for (const data of 'ab') client.send(data);
+  clock.advance(0);
+  assert.deepEqual(closes.map((e) => [e.code, e.reason]), [[1006, 'send queue full']]);
+});
