@@ -18,7 +18,7 @@ func (e *Engine) held() int64 {
 // vacancies is the number of further conns that may stay. It includes the room of idle conns only if there is no other,
 // since counting those reads memory of every loop.
 func (e *Engine) vacancies(passing int) int64 {
-	n := e.unused() + int64(passing)
+	n := e.unusedBeside(0) + int64(passing) // reserved conns give way
 	if n <= 0 {
 		n += int64(e.idle.budget.Len())
 	}
@@ -26,12 +26,14 @@ func (e *Engine) vacancies(passing int) int64 {
 }
 
 // unused is the room that no conn takes, by their number and by memory.
-func (e *Engine) unused() int64 {
+func (e *Engine) unused() int64 { return e.unusedBeside(e.reserved.Load()) }
+
+func (e *Engine) unusedBeside(reserved int64) int64 {
 	conns := e.live.Load()
 	if conns >= e.limits.resample.Load() {
 		e.limits.watcher.wake()
 	}
-	return min(e.limits.conns.Load()-e.held()-e.reserved.Load(), e.limits.stay.Load()-conns)
+	return min(e.limits.conns.Load()-e.held()-reserved, e.limits.stay.Load()-conns)
 }
 
 // Full reports that more conns are held than MaxConns or memory allows, not counting some that are
