@@ -46,6 +46,7 @@ type Carried struct {
 	by     Carrier
 	unread *outbound // received while the conn was paused; nil when there is nothing
 	ended  bool      // EOF follows the unread bytes
+	reset  bool      // or a reset in its place
 }
 
 // noFile is the fd of a conn that has lost its socket. Smaller ones encode an index into [Loop].carried.
@@ -238,7 +239,11 @@ func (x *Carried) catchUp() {
 		x.forget(n)
 		x.deliver(l.buf[:n])
 	}
-	if c := x.c; x.ended && x.unread == nil && c.flags&flagNoRead == 0 {
+	switch c := x.c; {
+	case !x.ended || x.unread != nil || c.flags&flagNoRead != 0:
+	case x.reset:
+		c.fail(syscall.ECONNRESET)
+	default:
 		l.peerEnded(c)
 	}
 }
@@ -326,11 +331,12 @@ type KeptCarried struct {
 	FD     int // as in the [Kept] of its conn
 	Unread []byte
 	Ended  bool
+	Reset  bool
 }
 
 // Keep returns the snapshot of x.
 func (x *Carried) Keep() KeptCarried {
-	k := KeptCarried{FD: int(x.c.fd), Ended: x.ended}
+	k := KeptCarried{FD: int(x.c.fd), Ended: x.ended, Reset: x.reset}
 	if x.unread != nil {
 		var held Kept
 		x.unread.keep(&held)
@@ -341,7 +347,7 @@ func (x *Carried) Keep() KeptCarried {
 
 // Continue restores k into a new x. Its conn is then restored through [Kept.CarriedBy], or else x is abandoned.
 func (x *Carried) Continue(k *KeptCarried) {
-	x.ended = k.Ended
+	x.ended, x.reset = k.Ended, k.Reset
 	if len(k.Unread) > 0 {
 		x.hold(k.Unread)
 	}

@@ -71,6 +71,10 @@ func (c *Conn) CheckReset() bool {
 
 // finish is called when c has nothing left to send and was told to end.
 func (c *Conn) finish(l *Loop) {
+	if l.resetting[c] {
+		c.resetOnceReceived(l)
+		return
+	}
 	if c.flags&flagClosing != 0 && !c.lingers() && (c.fd < 0 || sysUnsent(int(c.fd)) == 0) {
 		c.release(nil)
 		return
@@ -95,6 +99,8 @@ func (c *Conn) expired(l *Loop) {
 	switch {
 	case c.flags&flagConnecting != 0 && c.isCarried(): // its carrier bounds the wait
 		c.setTimer(answerTime)
+	case l.resetting[c]:
+		c.touch()
 	case c.flags&flagClosing == 0:
 		l.current = c
 		c.handler.Timeout()
@@ -150,6 +156,7 @@ func (c *Conn) unlink(l *Loop) {
 	}
 	l.wheel.disarm(c)
 	l.untrack(c)
+	delete(l.resetting, c)
 	c.dropOut(l)
 	l.engine.live.Add(-1)
 	l.portOf(c).conns--

@@ -16,7 +16,7 @@ import (
 type Kept struct {
 	FD      int
 	Port    netip.AddrPort // that it came to; zero if it was dialled
-	State   uint32         // bit i stands for lasting[i]
+	State   uint32         // bit i stands for lasting[i]; see also keptResetting
 	Timer   time.Duration  // until it fires; 0: it is not set
 	Limit   int            // see SetLimit
 	High    int            // see SetHighWater
@@ -74,6 +74,9 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 		if c.flags&f != 0 {
 			k.State |= 1 << i
 		}
+	}
+	if l.resetting[c] {
+		k.State |= keptResetting
 	}
 	if c.Closing() { // only the pacing of this loop has paused it
 		k.Resume()
@@ -190,6 +193,9 @@ func (l *Loop) resume(k *Kept, open func(*Conn) Handler, opened func(*Conn)) {
 		if k.State&(1<<i) != 0 {
 			c.flags |= f
 		}
+	}
+	if k.State&keptResetting != 0 {
+		l.resetting[c] = true
 	}
 	c.SetLimit(k.Limit)
 	c.SetHighWater(k.High)

@@ -38,6 +38,7 @@ type Loop struct {
 	settled    int   // conns of dirty that this turn has settled
 	current    *Conn // whose handler runs; a panic resets it
 	causes     map[*Conn]error
+	resetting  map[*Conn]bool           // closing conns that end in a reset; a conn has no flag to spare
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
 	tracked    map[*Conn]progress       // nil unless a sweep is due
 	servers    map[netip.AddrPort]*serverWatch
@@ -97,6 +98,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 	l := &Loop{
 		engine: e, index: index, poller: p, waker: w,
 		space:     make([]byte, maxRecord+e.opts.ReadBuffer),
+		resetting: make(map[*Conn]bool),
 		causes:    make(map[*Conn]error),
 		lostPeers: make(map[*Conn]netip.AddrPort),
 		servers:   make(map[netip.AddrPort]*serverWatch),

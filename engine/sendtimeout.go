@@ -138,6 +138,8 @@ func (p *progress) check(l *Loop, c *Conn, now time.Duration) bool {
 	case c.flags&flagClosing == 0:
 		c.flags &^= flagAwaited
 		return false
+	case l.resetting[c]:
+		c.touch()
 	case p.hasLingered(c, &l.engine.opts, now):
 		c.release(nil)
 	}

@@ -86,6 +86,12 @@ func (t *dedicatedTunnel) EOF()             { t.client.ReceiveEnd() }
 func (t *dedicatedTunnel) Drained()         { t.client.Writable() }
 func (t *dedicatedTunnel) Closed(err error) { t.client.Fail(cmp.Or(err, io.ErrUnexpectedEOF)) }
 
+// HasBacklog implements [engine.Backlogger]: what the peer has sent before a reset still reaches a slow client.
+func (c *tunnelConn) HasBacklog() bool {
+	t, ok := c.handler.(*dedicatedTunnel)
+	return ok && t.client != nil && t.client.Unread() > 0
+}
+
 // Timeout implements [session.Handler]. Silence does not count while reading is paused.
 func (t *dedicatedTunnel) Timeout() {
 	if t.client.Unread() > 0 {

@@ -82,7 +82,11 @@ func (s *stream) handleFrame(f frame) error {
 		s.conn.ReceiveEnd()
 	case typeClose:
 		s.peerClosed = true
-		s.conn.ReceiveEnd()
+		if len(f.payload) > 0 && f.payload[0] == closedByReset {
+			s.conn.ReceiveReset()
+		} else {
+			s.conn.ReceiveEnd()
+		}
 		s.conn.Writable()
 	case typeReset:
 		s.peerClosed = true
@@ -179,6 +183,18 @@ func (s *stream) Release(reset bool) {
 	} else {
 		s.send(typeClose, nil)
 	}
+}
+
+// closedByReset is the payload of a typeClose whose stream has broken off. A typeReset would drop the data that the peer
+// holds. Release 1.3.0 ignores the payload.
+const closedByReset = 1
+
+var _ engine.ResettingCarrier = (*stream)(nil)
+
+// CloseWithReset implements [engine.ResettingCarrier].
+func (s *stream) CloseWithReset() {
+	s.send(typeClose, []byte{closedByReset})
+	s.peerClosed = true
 }
 
 // End, Addr and Lasts implement [engine.Carrier]. A stream survives any reload, because its link can reconnect.

@@ -11,6 +11,9 @@ import (
 // A CloseWriter can half-close its connection, behind what is queued.
 type CloseWriter interface{ CloseWrite() }
 
+// A Resetter can close its connection with a reset, behind what is queued.
+type Resetter interface{ CloseWithReset() }
+
 // An EOFReporter knows whether its peer has half-closed the connection.
 type EOFReporter interface{ HasEOF() bool }
 
@@ -90,6 +93,13 @@ var (
 func (w Layer) HasEOF() bool {
 	t, ok := w.Transport.(EOFReporter)
 	return ok && t.HasEOF()
+}
+
+// CloseWithReset implements [Resetter].
+func (w Layer) CloseWithReset() {
+	if t, ok := w.Transport.(Resetter); ok {
+		t.CloseWithReset()
+	}
 }
 
 // Sending implements [SendReporter].

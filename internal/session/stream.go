@@ -190,6 +190,16 @@ func (s *Stream) SendShared(m *Shared) {
 // when there is no way to.
 func (s *Stream) CloseWrite() bool { return s.message == nil && CloseWrite(s.t) }
 
+// IsDatagrams reports whether s carries datagrams, and no byte stream.
+func (s *Stream) IsDatagrams() bool { return s.message != nil }
+
+// CloseWithReset has a byte stream end in a reset, behind what is queued, if its transport can. Close must follow.
+func (s *Stream) CloseWithReset() {
+	if t, ok := s.t.(Resetter); ok && !s.IsDatagrams() {
+		t.CloseWithReset()
+	}
+}
+
 // Close implements [Channel].
 func (s *Stream) Close(wsproto.Code, string) {
 	s.Ends(ByServer)
