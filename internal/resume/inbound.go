@@ -143,6 +143,9 @@ func (s *Socket) cutInbox(offset int) {
 
 // take gives f to the service. A message counts as taken from its first frame on, because the rest is safe in the inbox.
 func (s *Socket) take(f *wsproto.Frame) {
+	if s.awaitsLastReplies() { // nothing follows an E
+		return
+	}
 	cost := costOf(f)
 	if cost > len(f.Data) {
 		s.taken++
@@ -170,16 +173,6 @@ func (s *Socket) take(f *wsproto.Frame) {
 func (s *Socket) controlIn(f *wsproto.Frame) (control, bool) {
 	c, ok := parseControl(f)
 	return c, ok && c.secret.equal(&s.secret)
-}
-
-// onClientEnd handles the client's E, behind all of its messages.
-func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
-	s.Ends(session.ByClient)
-	s.acknowledge()
-	s.end(code, reason)
-	if s.link != nil {
-		s.link.Close(frameCode(code), string(reason))
-	}
 }
 
 // acknowledge tells the client how many of its messages have been taken.

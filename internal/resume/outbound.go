@@ -71,6 +71,13 @@ func (s *Socket) transmit(f *wsproto.Frame) {
 	}
 }
 
+// transmitNext sends the first unsent frame.
+func (s *Socket) transmitNext() {
+	f, held := &s.table.frame, s.out.Records()
+	s.unsent = int32(len(held[len(held)-int(s.unsent):].Next(f)))
+	s.transmit(f)
+}
+
 // dropOversized stops keeping a message that is larger than the window. The session is lost if the connection is, before
 // the client has that message.
 func (s *Socket) dropOversized() {
@@ -81,10 +88,8 @@ func (s *Socket) dropOversized() {
 
 // flush sends what the window allows of the unsent messages, and lets the service go on.
 func (s *Socket) flush() {
-	for f := &s.table.frame; s.unsent > 0 && s.maySend(); {
-		held := s.out.Records()
-		s.unsent = int32(len(held[len(held)-int(s.unsent):].Next(f)))
-		s.transmit(f)
+	for s.unsent > 0 && s.maySend() {
+		s.transmitNext()
 	}
 	s.dropOversized()
 	s.account()

@@ -28,7 +28,7 @@ type Socket struct {
 	owed   int32         // cost of the taken messages that we have not acknowledged
 
 	attempt uint32       // of the latest return
-	code    wsproto.Code // with which the session closes or has ended
+	code    wsproto.Code // with which the session closes or has ended; see also awaitsLastReplies
 	flags   socketFlags
 }
 
@@ -94,6 +94,10 @@ func (s *Socket) Close(code wsproto.Code, reason string) {
 	if s.State != session.StateOpen {
 		return
 	}
+	if s.awaitsLastReplies() {
+		s.confirmEnd(s.code, []byte(reason))
+		return
+	}
 	s.Ends(session.ByServer)
 	if s.is(linkMidway) { // nothing can follow on this connection; the client drops the part, and returns
 		s.dropLink().Close(wsproto.CodeAbnormal, "")
@@ -138,12 +142,17 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 	if s.State == session.StateEnded {
 		return
 	}
-	if s.link != nil && !s.is(linkMidway) {
-		s.sendControl(appendCloseCode(appendSecretTag(s.table.scratch[:0], letterLost, &s.secret), code, reason))
-	}
+	s.sendLost(code, reason)
 	s.end(code, nil)
 	if s.link != nil {
 		s.link.Close(frameCode(code), reason)
+	}
+}
+
+// sendLost sends an X, if the link can take a message.
+func (s *Socket) sendLost(code wsproto.Code, reason string) {
+	if s.link != nil && !s.is(linkMidway) {
+		s.sendControl(appendCloseCode(appendSecretTag(s.table.scratch[:0], letterLost, &s.secret), code, reason))
 	}
 }
 
@@ -187,6 +196,8 @@ func (s *Socket) discard(why session.End) {
 func (s *Socket) awaitClient() {
 	switch {
 	case s.State == session.StateEnded, s.link == nil && s.isWaiting(absent):
+	case s.link == nil && s.awaitsLastReplies():
+		s.end(s.code, nil)
 	case s.link == nil:
 		startWait(s, absent, s.options.Grace)
 	case s.State == session.StateClosing:

@@ -71,6 +71,9 @@ func (l *socketLink) Closed(_ session.Channel, code wsproto.Code, reason []byte)
 	}
 }
 
+// ReportFault implements [session.FaultReporter]. To the client, a Close frame alone ends only the connection.
+func (l *socketLink) ReportFault(code wsproto.Code) { (*Socket)(l).sendLost(code, "") }
+
 // Failed implements [session.LinkReceiver]. A client that has broken the protocol or a limit would do so again.
 func (l *socketLink) Failed(_ session.Channel, err error) {
 	s := (*Socket)(l)

@@ -186,6 +186,9 @@ func (s *WebSocket) Fail(err error) {
 		if code == wsproto.CodeTooBig {
 			s.more().tooBig = true
 		}
+		if r, ok := s.recv.(FaultReporter); ok {
+			r.ReportFault(code)
+		}
 		s.writeClose(code, nil)
 	}
 	s.finish(code, nil, err)

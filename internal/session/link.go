@@ -15,6 +15,25 @@ type LinkReceiver interface {
 	Failed(link Channel, err error)
 }
 
+// A FaultReporter is a [LinkReceiver] that has a last message for a client that has broken a rule.
+type FaultReporter interface {
+	// ReportFault is called before the Close frame with that code is sent.
+	ReportFault(code wsproto.Code)
+}
+
+// A CloseForwarder is a [Receiver] that can leave the closing handshake of its client to a backend.
+type CloseForwarder interface {
+	// ForwardClose reports whether it has done so. The client is then closed behind the backend's last message.
+	ForwardClose(code wsproto.Code, reason []byte) bool
+	// AwaitsLastReplies reports whether that is under way, so that messages are wanted after our Close frame.
+	AwaitsLastReplies() bool
+}
+
+func (s *WebSocket) awaitsLastReplies() bool {
+	r, ok := s.recv.(CloseForwarder)
+	return ok && s.State == StateClosing && r.AwaitsLastReplies()
+}
+
 // Failed implements [LinkReceiver].
 func (Discard) Failed(Channel, error) {}
 

@@ -191,7 +191,7 @@ func (s *WebSocket) frame(f *wsproto.Frame) {
 		}
 		return
 	}
-	if s.State != StateOpen {
+	if s.State != StateOpen && !s.awaitsLastReplies() {
 		return
 	}
 	if s.tooManyFragments() {

@@ -81,7 +81,8 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	info := parseCloseInfo(code, reason, cause)
 	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
 	// with the client's own code is its echo (RFC 6455 §5.5.1).
-	if p.near == nil && (p.closeFrame == nil || code == p.closeFrame.code || !info.hasCount) {
+	hasLeft := p.near == nil || p.AwaitsLastReplies()
+	if hasLeft && (p.closeFrame == nil || code == p.closeFrame.code || !info.hasCount) {
 		return false
 	}
 	if !covers(s.o.Handover, code, &info, f.token != nil, cause) {
@@ -105,7 +106,7 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	}
 	replay, replayed, complete := f.after(processed)
 	switch {
-	case p.near == nil && replay == nil:
+	case hasLeft && replay == nil:
 		return false
 	case f.hops >= maxHops:
 		s.handovers.countClosed(tooManyHops)

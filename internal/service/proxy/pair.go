@@ -35,7 +35,7 @@ type pair struct {
 	farPaused  bool // far is paused
 	closing    bool // near was told to end
 	deflate    bool // near compresses, so the backend is offered that too
-	sawEOF     bool // near has half-closed, and waits for the response
+	sawEOF     bool // near has half-closed or sent its Close, and waits for the response
 }
 
 // Connected implements [session.Connecter] for the backend.
@@ -218,6 +218,9 @@ func (p *pair) Drained(ch session.Channel) {
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	if ch == p.near {
 		p.near = nil
+		if _, isBytes := ch.(*session.Stream); isBytes && p.isConnected() {
+			passReset(ch, p.far)
+		}
 		p.nearClosed(code, reason)
 		return
 	}
@@ -228,9 +231,10 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	}
 	if p.isConnected() {
 		p.lease.Release()
+		passReset(ch, p.near)
 	}
 	switch {
-	case p.isConnected() && (cause == nil || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
+	case p.isConnected() && (cause == nil || p.AwaitsLastReplies() || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
 		session.BackendEnded(p.near, nil)
 		p.end(closeCode(code), string(reason))
 	case p.isConnected():

@@ -1,0 +1,35 @@
+package resume
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// onClientEnd handles the client's E, behind all of its messages. As on a direct connection, the client still gets what
+// the backend sends before its own Close frame.
+func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
+	s.Ends(session.ByClient)
+	s.acknowledge()
+	service, ok := session.Served(s).(session.CloseForwarder)
+	if ok && s.State == session.StateOpen && s.link != nil && service.ForwardClose(code, reason) {
+		s.code = code
+		s.ReleaseLimits() // the client may be connecting again already
+		return
+	}
+	s.confirmEnd(code, reason)
+}
+
+// awaitsLastReplies reports whether the client has ended the session, and the backend has not. Such a client does not
+// return.
+func (s *Socket) awaitsLastReplies() bool { return s.State == session.StateOpen && s.code != 0 }
+
+// confirmEnd answers the client's E with a Close frame, behind the messages that waited for the window.
+func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
+	for s.unsent > 0 && s.link != nil && s.State == session.StateOpen {
+		s.transmitNext()
+	}
+	s.end(code, reason)
+	if s.link != nil {
+		s.link.Close(frameCode(code), string(reason))
+	}
+}

@@ -1,0 +1,50 @@
+package resume
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A forwarder is a service whose backend takes part in the closing handshake.
+type forwarder struct{ *service }
+
+func (forwarder) ForwardClose(wsproto.Code, []byte) bool { return true }
+func (forwarder) AwaitsLastReplies() bool                { return true }
+
+func (o *owner) beginAndClose() *peer {
+	p := o.begin()
+	p.socket.recv = forwarder{o.service}
+	p.send("request", "~E$ 4000 bye", "too late")
+	p.want("~A$ 2")
+	return p
+}
+
+func TestLastRepliesPrecedeTheCloseFrame(t *testing.T) {
+	o := newOwner(t)
+	p, large := o.beginAndClose(), strings.Repeat("x", testWindow)
+	o.service.say(large, "beyond the window")
+	p.socket.Close(wsproto.CodeNormal, "")
+	if p.want(large, "beyond the window"); p.closeCode != 4000 || len(o.service.got) != 1 {
+		t.Errorf("close code %d; the service got %q", p.closeCode, o.service.got)
+	}
+	o.wantNothingLeft()
+}
+
+func TestClientThatHasClosedIsNotWaitedFor(t *testing.T) {
+	o := newOwner(t)
+	p := o.beginAndClose()
+	p.cut()
+	if o.loop.Settle(); o.service.closed != 4000 || p.socket.State != session.StateEnded {
+		t.Errorf("the service has %d", o.service.closed)
+	}
+	o.wantNothingLeft()
+}
+
+func TestOversizedMessageIsReportedAtItsHeader(t *testing.T) {
+	p := newOwner(t).begin()
+	p.Handler.Data(wsproto.AppendMaskedHeader(nil, wsproto.OpBinary, true, false, 34e6, [4]byte{}))
+	p.want("~X$ 1009 ")
+}
