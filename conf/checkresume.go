@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // slowestReturn is how long clients take by default to try again: EventSource waits 3 s in Chromium and 5 s in Firefox.
@@ -15,7 +17,8 @@ func (l *loader) checkResumption(n *node, s *Service) {
 	if o.Grace == 0 {
 		return
 	}
-	at := settingsOf(l.typeOf(n).properties, n.one("properties")).pos("kz:client.grace")
+	p := settingsOf(l.typeOf(n).properties, n.one("properties"))
+	at := p.pos("kz:client.grace")
 	warn := func(at Pos, format string, args ...any) {
 		l.warnf(at, "KZ-16", "%s: %s", l.service(n), fmt.Sprintf(format, args...))
 	}
@@ -35,6 +38,10 @@ func (l *loader) checkResumption(n *node, s *Service) {
 	}
 	if s.HTTPProxy == nil {
 		return
+	}
+	if s.HTTPProxy.EventIDs == mode.IDsForAll && !p.has(eventIDsRow.Name) {
+		l.notef(at, "%s: <kz:client.grace> adds IDs to every event stream, which Gemini's SDKs and other simple readers cannot parse; "+
+			"set <kz:client.event.ids> to accept, or use --defaults 1.4", l.service(n))
 	}
 	for _, c := range s.CrossSite {
 		if !slices.Contains(c.Methods, "GET") && !slices.Contains(c.Methods, "*") {

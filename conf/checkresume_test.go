@@ -45,3 +45,24 @@ func TestSettingsThatDefeatResumptionAreReported(t *testing.T) {
 		}
 	}
 }
+
+func TestCredentialsOfAReturn(t *testing.T) {
+	for text, want := range map[string]string{
+		"auto": "{false [] [] []}", "none": "{true [] [] []}", "cookie:a, header:B query:c,cookie:d": "{true [a d] [B] [c]}",
+		"sid": "", "cookie:": "", "auto, cookie:a": "", ",": "",
+	} {
+		properties := blockWith("properties", "kz:client.grace=30", "kz:client.credentials="+text)
+		c, faults := Parse("m.xml", []byte(document(serviceOf("http.proxy", "http://a/", "http://b/", properties))), Options{})
+		if faults.Failed() != (want == "") {
+			t.Fatalf("%q: got the diagnostics %v", text, faults)
+		}
+		if want == "" {
+			continue
+		}
+		for _, s := range c.Services { // that of the WebSockets too
+			if got := fmt.Sprint(s.ResumeOptions().Credentials); got != want {
+				t.Errorf("%q at %s: got %s, want %s", text, s.Name, got, want)
+			}
+		}
+	}
+}

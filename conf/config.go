@@ -43,6 +43,7 @@ type Config struct {
 	fallbacks  []writtenPath
 
 	defaultChanges []DefaultChange
+	notes          []string
 }
 
 // Files are the texts that the configuration was read from.

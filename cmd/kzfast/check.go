@@ -37,7 +37,7 @@ Exit status: 0 valid, 255 invalid, 2 usage error.`,
 			if flags.defaults != "" {
 				changes = cmd.OutOrStdout()
 			}
-			if !check.Report(cmd.OutOrStdout(), changes, files, o, resolve) {
+			if !check.Report(cmd.OutOrStdout(), changes, cmd.ErrOrStderr(), files, o, resolve) {
 				return errReported
 			}
 			return nil

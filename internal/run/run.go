@@ -108,6 +108,9 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 	if before != nil && !before.Returned && cfg.Changed() { // while SIGHUP was ignored
 		signals.askForReload()
 	}
+	for _, note := range cfg.Notes() {
+		log.Warn("configuration checked", "note", note)
+	}
 	limitMemory(log)
 	r := newReloader(all, o, signals)
 	g, err := start(ctx, cfg, all, before, r, o.Version)

@@ -39,11 +39,11 @@ func Load(file string, o conf.Options) (*conf.Config, conf.Diagnostics) {
 // error, and the balancers' names are looked up as well. Name servers may be
 // asked, each name of a file once.
 func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
-	return checkFiles(files, o, here, nil)
+	return checkFiles(files, o, here, nil, io.Discard)
 }
 
-// checkFiles is [Files], and writes to changes what o.Defaults change in each valid file.
-func checkFiles(files []string, o conf.Options, here bool, changes io.Writer) conf.Diagnostics {
+// checkFiles is [Files], and writes to changes what o.Defaults change in each valid file, and to notes its notes.
+func checkFiles(files []string, o conf.Options, here bool, changes, notes io.Writer) conf.Diagnostics {
 	most, names := conf.Warning, conf.Resolver(nil)
 	if here {
 		most, names = conf.Error, conf.SystemResolver{}
@@ -60,6 +60,9 @@ func checkFiles(files []string, o conf.Options, here bool, changes io.Writer) co
 			all = append(all, TokenFile(cfg)...)
 			all = append(all, secretFiles(cfg)...)
 			all = append(all, cfg.CheckDirectories()...)
+			for _, note := range cfg.Notes() {
+				_, _ = fmt.Fprintln(notes, "note:", note)
+			}
 			if changes != nil {
 				reportDefaults(changes, f, cfg, o)
 			}
@@ -92,9 +95,9 @@ func Failure(found conf.Diagnostics) error {
 }
 
 // Report writes what [Files] finds, and a summary. It reports whether there is no error. If changes is not nil,
-// it gets the options whose values o.Defaults change.
-func Report(out, changes io.Writer, files []string, o conf.Options, here bool) bool {
-	faults := checkFiles(files, o, here, changes)
+// it gets the options whose values o.Defaults change. notes gets [conf.Config.Notes].
+func Report(out, changes, notes io.Writer, files []string, o conf.Options, here bool) bool {
+	faults := checkFiles(files, o, here, changes, notes)
 	for _, d := range faults {
 		fmt.Fprintln(out, d)
 	}
