@@ -40,6 +40,8 @@ type Conn struct {
 	spent  int // of it, which the client has not been given back
 	growth int // of the windows of all streams; see maxGrowth
 
+	lingering []lingering // oldest first
+
 	due         time.Time // of the timer; zero: it is not set
 	idle        time.Time // when the wait for a request ends; zero: there is one
 	goodbye     time.Time // when a client that was asked to leave has heard; zero: none was

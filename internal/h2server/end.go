@@ -9,7 +9,7 @@ import (
 // finish ends a stream whose response is sent. The rest of its request is of no use (RFC 9113 §8.1).
 func (s *Stream) finish() {
 	if s.request == requestOpen {
-		s.reset(http2.NoError)
+		s.linger()
 		return
 	}
 	s.end(nil)

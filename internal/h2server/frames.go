@@ -79,6 +79,7 @@ func (c *Conn) reset(h http2.Header, p []byte) error {
 	if s := c.stream(h.Stream); s != nil {
 		s.end(errReset)
 	}
+	c.discard(h)
 	return nil
 }
 

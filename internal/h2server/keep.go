@@ -25,6 +25,7 @@ func (c *Conn) evict() {
 	for _, s := range c.streams {
 		s.Abort()
 	}
+	c.resetLingering(c.after(lingerTime))
 	c.goAway(c.last, http2.NoError)
 	c.end(errReload)
 }

@@ -64,6 +64,8 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 		return s.receiveTrailers(h, r)
 	case h.Stream <= c.last && r.HasPseudo(): // RFC 9113 §5.1.1
 		return http2.Error{Code: http2.ProtocolError, Text: "a request whose stream ID is not above the earlier ones"}
+	case h.Stream <= c.last && c.discard(h):
+		return nil
 	case h.Stream <= c.last: // trailers that crossed our reset
 		return c.refuse(h.Stream, http2.StreamClosed)
 	}
@@ -125,7 +127,7 @@ func (c *Conn) content(h http2.Header, frame []byte) error {
 		s.receiveData(h, frame, p)
 	case h.Stream > c.last, h.Stream%2 == 0:
 		return http2.Error{Code: http2.ProtocolError, Text: "content for a stream that was never open"}
-	default:
+	case !c.discard(h):
 		err = c.refuse(h.Stream, http2.StreamClosed)
 	}
 	c.giveRoom()

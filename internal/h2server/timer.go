@@ -23,7 +23,7 @@ func (c *Conn) wake(at time.Time) {
 
 // rest waits for the next request, or leaves if that is to come over another connection.
 func (c *Conn) rest() {
-	if c.parting == gone {
+	if c.parting == gone && len(c.lingering) == 0 {
 		c.end(nil)
 		return
 	}
@@ -44,6 +44,7 @@ func (c *Conn) Timeout() {
 	defer c.settle()
 	now := c.w.loop.Now()
 	c.due = time.Time{}
+	c.resetLingering(now)
 	if past(c.idle, now) {
 		c.goAway(c.last, http2.NoError)
 		c.end(nil)

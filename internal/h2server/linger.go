@@ -1,0 +1,56 @@
+package h2server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http2"
+)
+
+// A response may be complete before its request is, as a 413 or a 401 often is. RFC 9113 §8.1 then allows RST_STREAM with
+// NO_ERROR, but some clients, such as curl 7.88, drop a response that arrives together with that frame. So the reset waits,
+// and the upload is discarded meanwhile, as in the lingering close of HTTP/1.1.
+const (
+	lingerTime   = time.Second
+	lingerWindow = 4 << 20 // bytes, for clients that read the response only after their upload
+)
+
+// A lingering stream has ended for its handler, while its client may still be sending.
+type lingering struct {
+	id      uint32
+	resetAt time.Time
+}
+
+// linger ends a stream whose response is sent, and puts its reset off.
+func (s *Stream) linger() {
+	c := s.c
+	if s.hasEnded() || c.ended || len(c.lingering) >= maxStreams {
+		s.reset(http2.NoError)
+		return
+	}
+	c.wrote(http2.AppendWord(c.buffer(), http2.WindowUpdate, s.id, lingerWindow))
+	c.lingering = append(c.lingering, lingering{s.id, c.after(lingerTime)})
+	c.wake(c.lingering[0].resetAt)
+	s.end(s.closeErr)
+}
+
+// discard reports whether a frame belongs to a lingering stream, and forgets a stream that the frame ends.
+func (c *Conn) discard(h http2.Header) bool {
+	i := slices.IndexFunc(c.lingering, func(l lingering) bool { return l.id == h.Stream })
+	if i >= 0 && (h.Type != http2.Data || h.Has(http2.EndStream)) {
+		c.lingering = slices.Delete(c.lingering, i, i+1)
+	}
+	return i >= 0
+}
+
+// resetLingering resets the lingering streams that are due at now.
+func (c *Conn) resetLingering(now time.Time) {
+	for ; len(c.lingering) > 0; c.lingering = c.lingering[1:] {
+		l := c.lingering[0]
+		if !past(l.resetAt, now) {
+			c.wake(l.resetAt)
+			return
+		}
+		c.wrote(http2.AppendWord(c.buffer(), http2.ResetStream, l.id, uint32(http2.NoError)))
+	}
+}
