@@ -13,6 +13,7 @@ const (
 	UnreadableCredentials
 	NoCertificate
 	MalformedToken
+	UnsupportedAlgorithm
 	UnknownKey
 	WrongCredentials
 	WrongAuthority
@@ -34,6 +35,7 @@ var denialTexts = [NumDenials]string{
 	UnreadableCredentials: "the credentials are malformed, or not of the realm's scheme",
 	NoCertificate:         "the client sent no certificate",
 	MalformedToken:        "the token is not a signed JWT",
+	UnsupportedAlgorithm:  "the token's signing algorithm is not supported by any of the issuer's keys",
 	UnknownKey:            "the token's signing key is not among the issuer's keys",
 	WrongCredentials:      "wrong credentials",
 	WrongAuthority:        "the client's certificate is from the wrong authority",

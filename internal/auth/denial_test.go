@@ -23,6 +23,7 @@ func TestRealmSaysWhyATokenIsRefused(t *testing.T) {
 		NoCredentials:         "",
 		UnreadableCredentials: "Basic am9lOng=",
 		MalformedToken:        "Bearer opaque",
+		UnsupportedAlgorithm:  "Bearer " + encoding.EncodeToString([]byte(`{"alg":"HS256"}`)) + ".e30.c2ln",
 		UnknownKey:            bearer(other, nil),
 		BadSignature:          bearer(forger, nil),
 		WrongIssuer:           bearer(own, map[string]any{"iss": "di"}),

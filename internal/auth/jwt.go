@@ -92,6 +92,8 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	switch {
 	case proven:
 		return j.admit(c, claims, time.Now())
+	case !slices.ContainsFunc(set.verifiers, func(v verifier) bool { return slices.Contains(v.algs, token.alg) }):
+		return nil, UnsupportedAlgorithm
 	case token.kid == "" || set.has(token.kid):
 		return nil, BadSignature
 	}
