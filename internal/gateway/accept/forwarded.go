@@ -92,6 +92,9 @@ func (n proxies) client(peer netip.AddrPort, header func(name string) []string) 
 		return peer, true
 	}
 	common, standard := header(headers.ForwardedFor), header(headers.Forwarded)
+	if strings.Trim(strings.Join(common, ""), emptyElements) == "" {
+		common = common[:0]
+	}
 	a, inCommon := n.follow(peer, common, readCommon)
 	b, inStandard := n.follow(peer, standard, readStandard)
 	switch {
@@ -122,9 +125,12 @@ func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (
 	return from, named
 }
 
-// readCommon is the entryReader of X-Forwarded-For.
+// emptyElements is the cutset that trims the empty elements off a list (RFC 9110 §5.6.1.2).
+const emptyElements = ", \t"
+
+// readCommon is the entryReader of X-Forwarded-For. It skips empty elements.
 func readCommon(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
-	rest, entry := headers.CutLastElement(list)
+	rest, entry := headers.CutLastElement(bytes.Trim(list, emptyElements))
 	if addr, ok := parseNode(string(entry)); ok {
 		return rest, addr, named
 	}
@@ -133,7 +139,7 @@ func readCommon(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 
 // readStandard is the entryReader of Forwarded (RFC 7239 §4). It skips empty elements (RFC 9110 §5.6.1.2).
 func readStandard(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
-	rest, element := headers.CutLastElement(bytes.TrimRight(list, ", \t"))
+	rest, element := headers.CutLastElement(bytes.TrimRight(list, emptyElements))
 	value, count := headers.Param(element, "for")
 	node, _, _ := strings.Cut(string(value), ":_") // an obfuscated port
 	addr, ok := parseNode(node)

@@ -3,6 +3,7 @@ package accept
 import (
 	"net/http"
 	"net/netip"
+	"strings"
 	"testing"
 )
 
@@ -40,6 +41,19 @@ func TestForwardedClient(t *testing.T) {
 		header := http.Header{"X-Forwarded-For": c.common, "Forwarded": c.standard}
 		if got, _ := ours.client(netip.MustParseAddrPort(c.peer), header.Values); got.String() != c.want {
 			t.Errorf("%s: %v, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestEmptyForwardedForElementsAreIgnored(t *testing.T) {
+	ours, peer := proxies{netip.MustParsePrefix("10.0.0.0/8")}, netip.MustParseAddrPort("10.0.0.1:5555")
+	for lines, want := range map[string]string{
+		"198.51.100.7,": "198.51.100.7", "198.51.100.7, ,, 10.0.0.2 ,": "198.51.100.7", "198.51.100.7\n": "198.51.100.7",
+		", ,10.0.0.2": "10.0.0.2", ",\n": "10.0.0.1",
+	} {
+		header := http.Header{"X-Forwarded-For": strings.Split(lines, "\n")}
+		if got, certain := ours.client(peer, header.Values); got.Addr().String() != want || !certain {
+			t.Errorf("%q: got %v, certain %v; want %s", lines, got, certain, want)
 		}
 	}
 }
