@@ -33,6 +33,12 @@ const (
 	Balancee = "127.0.0.4:21080" // where its redirects lead
 )
 
+// EventPorts is the first of the ports on which load generators are the backend of event streams, one for each server.
+const EventPorts = 21020
+
+// ReplicaPort is the port of 1,000 web servers, from 127.0.1.1 on.
+const ReplicaPort = 21095
+
 // FleetPorts is the first of the 60 ports of the web servers for the rows with many backends.
 const FleetPorts = 21100
 

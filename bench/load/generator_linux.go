@@ -101,6 +101,10 @@ func (g *generator) run() (err error) {
 			return g.h2Pages()
 		}
 		return g.pages()
+	case Browse:
+		return g.browse()
+	case Events:
+		return g.events()
 	case Hold:
 		if err := g.hold(g.o.Conns); err != nil {
 			return err
@@ -117,7 +121,7 @@ func (g *generator) run() (err error) {
 		}
 		return g.end(s, 0)
 	}
-	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, overload, broadcast, hold, stay or page", g.o.Mode)
+	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, overload, broadcast, hold, stay, page, browse or events", g.o.Mode)
 }
 
 // arm prepares what connections need: the poller, the opening handshake and the
@@ -140,6 +144,9 @@ func (g *generator) arm() (err error) {
 	_, _ = rand.Read(random[:])
 	g.key = base64.StdEncoding.EncodeToString(random[:16])
 	g.request = wire.AppendRequest(nil, g.to.host, g.to.path, g.key)
+	if g.o.Browser != nil {
+		g.request = g.o.Browser.upgradeRequest(g.request, g.to.host)
+	}
 	if g.o.Mode == Redirect {
 		g.request = append(follows(g.request, redirectAlways), "\r\n"...)
 	}

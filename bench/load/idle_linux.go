@@ -74,6 +74,9 @@ func (g *generator) hold(n int) error {
 		p := newPoll(g)
 		_, err := g.open(n, p, p.first)
 		return err
+	case "h2":
+		_, err := g.openBrowsers(n)
+		return err
 	case "ws":
 		e := &echoer{g: g, touch: g.o.Touch}
 		if _, err := g.open(n, e, g.request); err != nil {

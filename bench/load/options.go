@@ -22,6 +22,8 @@ const (
 	Hold      Mode = "hold"      // connections are opened and held for Duration
 	Stays     Mode = "stay"      // the same while Conns of them talk at Rate; those that end are counted
 	Page      Mode = "page"      // one page is asked for again and again
+	Browse    Mode = "browse"    // browsers send requests over HTTP/2, in rounds
+	Events    Mode = "events"    // browsers receive events over HTTP/2 from a backend at Publish, in rounds
 	Overload  Mode = "overload"  // as Handshake, but clients arrive at Rate whatever the server does, and give up after Patience
 )
 
@@ -61,6 +63,8 @@ type Options struct {
 	Gzip     bool   `json:"gzip"`     // page: ask for gzip, and accept nothing else
 	Page     string `json:"page"`     // page: file with what the server must answer
 
+	Browser *Browser `json:"browser,omitempty"` // nil: clients send only the headers that they must
+
 	Warmup   time.Duration `json:"warmup"`             // before the measured interval
 	Duration time.Duration `json:"duration"`           // the measured interval; 0 = 5 s
 	Settle   time.Duration `json:"settle"`             // idle: wait before each memory reading
@@ -83,7 +87,7 @@ func (o *Options) hasRounds() bool {
 	if o.Mode == Echo || o.Mode == Page || o.Mode == Hold {
 		return o.Kind == "ws" && !o.Deflate
 	}
-	return (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
+	return o.Mode == Browse || o.Mode == Events || (o.Mode == Redirect || o.Mode == Handshake) && o.Rate == 0
 }
 
 // maxConns is what 16 bits of a message's tag can name; the descriptor limit
@@ -153,10 +157,27 @@ func (o *Options) complete() (target, error) {
 		return t, fmt.Errorf("flood %d: want a number up to %d, TLS and a rate", o.Flood, maxConns-o.Conns-o.Extra)
 	case o.Mode == Stays && o.Kind != "ws" && o.Rate > 0:
 		return t, fmt.Errorf("kind %q, rate %d: only WebSockets talk", o.Kind, o.Rate)
-	case o.Kind == "h2" && (o.Mode != Page || o.Cert == ""):
-		return t, fmt.Errorf("kind %q: only pages over TLS come so", o.Kind)
+	case (o.Mode == Browse || o.Mode == Events) && (o.Kind != "h2" || o.Next == nil || len(t.path) > maxBrowserPath):
+		return t, fmt.Errorf("mode %q: want the kind h2, rounds, and a path of at most %d bytes", o.Mode, maxBrowserPath)
+	case o.Kind == "h2" && (o.Mode != Page && o.Browser == nil || o.Cert == ""):
+		return t, fmt.Errorf("kind %q: only pages and browsers over TLS come so", o.Kind)
 	case o.Depth < 1 || o.Burst < 1 || o.Rate < 0 || o.Extra < 0 || o.Churn < 0:
 		return t, fmt.Errorf("depth %d, burst %d, rate %d, extra %d, churn %d: out of range", o.Depth, o.Burst, o.Rate, o.Extra, o.Churn)
 	}
 	return t, nil
 }
+
+// Browser describes clients that send a browser's headers. All but WebSockets use HTTP/2.
+type Browser struct {
+	Dest       string `json:"dest,omitempty"`       // Sec-Fetch-Dest: document, script or image; anything else is a script's fetch
+	Paths      int    `json:"paths,omitempty"`      // a * in the URL becomes a random number below this
+	Cookies    int    `json:"cookies,omitempty"`    // bytes of each client's cookies
+	Body       int    `json:"body,omitempty"`       // bytes of a POST, at most one frame; 0 sends GET
+	Tokens     string `json:"tokens,omitempty"`     // file of bearer tokens, one per line, which are dealt to the clients
+	Compressed bool   `json:"compressed,omitempty"` // responses must be compressed; otherwise they must not be
+	Prime      int    `json:"prime,omitempty"`      // requests before the warm-up, which fill caches and connection pools
+	Probe      string `json:"probe,omitempty"`      // path of a WebSocket echo: requests come in bursts, each followed by a timed message
+}
+
+// maxBrowserPath keeps the length of an encoded path within one byte.
+const maxBrowserPath = 64

@@ -27,8 +27,15 @@ type Result struct {
 	Calm    *Latency `json:"calm,omitempty"`    // the same before the flood
 	Memory  *Memory  `json:"memory,omitempty"`  // idle only
 	Stay    *Stay    `json:"stay,omitempty"`    // stay only
+	Startup *Startup `json:"startup,omitempty"` // measured by whoever starts the server
 	Failed  int64    `json:"failed"`            // connections that broke in redirect and handshake mode
 	Error   string   `json:"error,omitempty"`   // why the run ended early
+}
+
+// A Startup is what a configuration costs a server without load.
+type Startup struct {
+	Start, Reload time.Duration // until the first response; 0 when not measured
+	Memory        int64         // resident bytes after the start
 }
 
 // A Stay is what became of connections that were there to stay.

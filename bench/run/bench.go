@@ -40,7 +40,8 @@ type Bench struct {
 	Workloads []string  // names; empty: all
 	Log       io.Writer // progress
 
-	HandshakeNginx string // program for the new TLS clients of the headline table; empty: the system's
+	Nginx, HAProxy string // programs; empty: the system's
+	HandshakeNginx string // program for the new TLS clients of the headline table; empty: Nginx
 
 	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
 
@@ -334,6 +335,10 @@ func (b *Bench) loadCommand(ctx context.Context, o load.Options, more ...string)
 		if on {
 			args = append(args, flag)
 		}
+	}
+	if o.Browser != nil {
+		text, _ := json.Marshal(o.Browser) // plain fields
+		args = append(args, "-browser", string(text))
 	}
 	if o.Count != 0 {
 		args = append(args, "-count", strconv.Itoa(o.Count))

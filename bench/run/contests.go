@@ -39,6 +39,8 @@ const (
 	own          = "kzfast"
 	twin         = "kzfast-twin"   // an identical process: the ratio of the two is the method's own error
 	secondLoad   = "kzfast-second" // the process of own, under the contest's second load
+	fewerRoutes  = "kzfast-small"  // with 1,000 routes in place of 5,000
+	betterPeer   = "better"        // in a goal: the peer against which kzfast does worst
 	tunedNginx   = "nginx-tuned"
 	tunedHAProxy = "haproxy-tuned"
 )
@@ -74,7 +76,8 @@ func cpuLine(title string, limit float64, peer string) []headlineLine {
 
 // contests lists all, in the order of the table.
 func contests() []contest {
-	return slices.Concat(messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), checkContests())
+	return slices.Concat(proxiedSiteContests(), staticSiteContests(), siteSizeContests(),
+		messageContests(), calmContests(), httpContests(), fleetContests(), newClientContests(), idleContests(), checkContests())
 }
 
 func messageContests() []contest {

@@ -17,7 +17,7 @@ import (
 )
 
 // headlineServers listen on headlinePort and the ports after it, in this order.
-var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets"}
+var headlineServers = []string{own, otherCheckout, twin, "nginx", tunedNginx, "haproxy", tunedHAProxy, "uwebsockets", fewerRoutes}
 
 const headlinePort = 21040
 
@@ -36,8 +36,10 @@ type entrant struct {
 func (e *entrant) isKzfast() bool { return strings.HasPrefix(e.name, own) || e.name == otherCheckout }
 
 // program is the name of the binary that e runs.
-func (e *entrant) program() string {
-	name, _, _ := strings.Cut(e.name, "-")
+func (e *entrant) program() string { return programOf(e.name) }
+
+func programOf(server string) string {
+	name, _, _ := strings.Cut(server, "-")
 	return name
 }
 
@@ -50,6 +52,8 @@ func (b *Bench) newEntrant(ctx context.Context, name string, s setup) *entrant {
 	case e.leftOut != "":
 	case s == cluster:
 		e.port, e.args = 0, threeMembers(kzfast(own, "", map[Role]string{PublicEcho: "public"})(b, PublicEcho))
+	case e.isKzfast() && s.isSite():
+		e.args, e.leftOut = b.siteKzfast(ctx, e)
 	case e.isKzfast():
 		e.args, e.leftOut = b.mixedKzfast(ctx, e)
 	case e.program() == "nginx":
@@ -117,6 +121,8 @@ func (b *Bench) enter(ctx context.Context, e *entrant) (err error) {
 	switch {
 	case e.setup == cluster:
 		err = e.process.formed(ctx)
+	case e.setup.isSite():
+		err = e.process.awaitPage(ctx, "https://"+front+"/"+e.routes()[0].Name)
 	case e.isKzfast(): // it binds its addresses one by one
 		for _, addr := range []string{conf.FrontTLS, conf.FrontTCP, conf.Balancee} {
 			if err == nil {
@@ -154,11 +160,22 @@ func (e *entrant) kill() {
 // aimedAt completes the options of a load with what depends on the server.
 func (b *Bench) aimedAt(e *entrant, o load.Options) load.Options {
 	o.URL, o.Location = atPort(e.port, o.URL), atPort(e.port, o.Location)
-	if strings.HasPrefix(o.URL, "wss:") {
+	if o.Mode == load.Events {
+		o.Publish = e.eventBackend()
+	}
+	if strings.HasPrefix(o.URL, "wss:") || strings.HasPrefix(o.URL, "https:") {
 		o.Cert = b.store()
 	}
 	if o.Page != "" {
 		o.Page = filepath.Join(b.pages(), o.Page)
+	}
+	if o.Browser != nil {
+		browser := *o.Browser
+		if browser.Tokens != "" {
+			browser.Tokens = filepath.Join(b.pages(), browser.Tokens)
+		}
+		browser.Prime /= max(b.Scale, 1)
+		o.Browser = &browser
 	}
 	if e.process != nil {
 		o.PID = e.process.cmd.Process.Pid

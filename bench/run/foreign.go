@@ -89,7 +89,11 @@ func nginx(b *Bench, r Role) []string {
 // nginxWith writes a configuration around the directives of its http block, and returns the command.
 func (b *Bench) nginxWith(name string, workers int, http string) []string {
 	file := b.write(name+".conf", fmt.Sprintf(nginxFrame, b.Out, workers, http))
-	return []string{"nginx", "-e", filepath.Join(b.Out, "nginx.error.log"), "-p", b.Out, "-c", file}
+	args := []string{b.nginxProgram(), "-e", filepath.Join(b.Out, "nginx.error.log"), "-p", b.Out, "-c", file}
+	if os.Geteuid() == 0 {
+		args = append(args, "-g", "user nobody "+groupOfNobody()+";")
+	}
+	return args
 }
 
 const haproxyDefaults = `defaults
@@ -133,7 +137,7 @@ func haproxy(b *Bench, r Role) []string {
 		return nil
 	}
 	file := b.write("haproxy."+string(r)+".cfg", fmt.Sprintf(haproxyConf, conf.Front, secure, does, servers))
-	return []string{"haproxy", "-db", "-f", file}
+	return []string{b.haproxyProgram(), "-db", "-f", file}
 }
 
 const caddyConf = `{

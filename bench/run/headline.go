@@ -76,7 +76,7 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 	var all []Sample
 	start := time.Now()
 	for first := 0; first < b.Rounds && (first == 0 || b.Limit == 0 || time.Since(start) < b.Limit); first += roundsPerProcess {
-		for s := range setups {
+		for _, s := range b.setups() {
 			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || first >= b.roundsOf(c) })
 			if len(list) == 0 {
 				continue
@@ -89,6 +89,16 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 		}
 	}
 	return all, nil
+}
+
+// setups lists those that the contests need, in the order of the table.
+func (b *Bench) setups() (list []setup) {
+	for _, c := range b.contests() {
+		if !slices.Contains(list, c.setup) {
+			list = append(list, c.setup)
+		}
+	}
+	return list
 }
 
 func (b *Bench) roundsOf(c contest) int {
@@ -165,6 +175,8 @@ func (b *Bench) turnOf(ctx context.Context, e *entrant, o load.Options) (t turn,
 	switch {
 	case e.err != nil:
 		return func(*Sample) error { return e.err }, stop
+	case e.setup == startingSite:
+		return func(s *Sample) error { return b.startup(ctx, e, s) }, stop
 	case o.Mode == load.Overload:
 		return b.inNewProcess(ctx, e, o, b.overload), stop
 	case o.Mode == load.Idle:

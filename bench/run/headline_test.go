@@ -101,7 +101,7 @@ func TestRowsAreSelectedByNameOrFamily(t *testing.T) {
 func TestEveryGoalNamesAPeerOfItsRow(t *testing.T) {
 	for _, c := range contests() {
 		for _, l := range c.lines {
-			if l.goal.peer != "" && !slices.Contains(c.peers, l.goal.peer) {
+			if l.goal.peer != "" && l.goal.peer != betterPeer && !slices.Contains(c.peers, l.goal.peer) {
 				t.Errorf("%s: the goal is relative to %s, which does not take part", c.name, l.goal.peer)
 			}
 		}

@@ -15,7 +15,7 @@ var headlineMarks = marks{"<!-- headline:begin, written by make bench -->", "<!-
 
 // serverTitles are what a reader calls the servers.
 var serverTitles = map[string]string{own: "kzfast", otherCheckout: "base", twin: "an identical kzfast", "uwebsockets": "uWebSockets",
-	"nginx": "nginx", tunedNginx: "tuned nginx", "haproxy": "HAProxy", tunedHAProxy: "tuned HAProxy"}
+	"nginx": "nginx", tunedNginx: "tuned nginx", "haproxy": "HAProxy", tunedHAProxy: "tuned HAProxy", fewerRoutes: "kzfast with 1,000 routes", betterPeer: "the better peer"}
 
 // peerColumns are the servers with a column of their own. The remaining peer of a contest is in the column "other".
 var peerColumns = append([]string{otherCheckout}, allPeers...)
@@ -24,6 +24,8 @@ func (c contest) titleOf(server string) string {
 	switch {
 	case server != secondLoad:
 		return serverTitles[server]
+	case c.setup == site:
+		return "kzfast, precompressed"
 	case c.setup == cluster:
 		return "the member's address"
 	}
@@ -36,7 +38,7 @@ func (c contest) progress(s Sample) string {
 	if figure := c.lines[0].figure; s.Error == "" {
 		text = fmt.Sprintf("%.5g%s", figure.of(s.Result), figure.unit)
 	}
-	return fmt.Sprintf("%-14s round %-2d  %-14s %s", c.name, s.Round, s.Server, text)
+	return fmt.Sprintf("%-18s round %-2d  %-14s %s", c.name, s.Round, s.Server, text)
 }
 
 func formatRatio(f float64) string { return fmt.Sprintf("%.2f", f) }
@@ -76,8 +78,11 @@ func (r *Report) goalCells(c contest, l headlineLine) []string {
 		return []string{"", ""}
 	}
 	s, unit := r.series(c.name, own, l.figure.of), l.figure.unit
-	if l.goal.peer != "" {
-		s, unit = s.over(r.series(c.name, l.goal.peer, l.figure.of)), "× "+c.titleOf(l.goal.peer)
+	if peer := l.goal.peer; peer != "" {
+		if peer == betterPeer {
+			peer, _ = r.bestOf(c, l.figure, c.peers)
+		}
+		s, unit = s.over(r.series(c.name, peer, l.figure.of)), "× "+c.titleOf(l.goal.peer)
 	}
 	text, verdict := fmt.Sprintf("≤ %v%s", l.goal.limit, unit), s.verdict(l.goal.limit, l.figure.kind)
 	switch l.figure.kind {

@@ -48,8 +48,8 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 	for _, name := range tunnelPeers {
 		m.Versions = append(m.Versions, name+": "+b.toolVersion(name))
 	}
-	for _, args := range [][]string{{"nginx", "-v"}, {"haproxy", "-v"}, {"caddy", "version"}} {
-		if v := b.output(ctx, args...); v != "" {
+	for _, args := range [][]string{{"nginx", b.nginxProgram(), "-v"}, {"haproxy", b.haproxyProgram(), "-v"}, {"caddy", "caddy", "version"}} {
+		if v := b.output(ctx, args[1:]...); v != "" {
 			m.Versions = append(m.Versions, args[0]+": "+v)
 		}
 	}

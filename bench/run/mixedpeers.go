@@ -90,9 +90,11 @@ type peerSettings struct {
 	TLS    string
 	Out    string
 	Fleets map[string][]string
+	Pages  string
+	Routes []route
 }
 
-func (b *Bench) peerConfig(e *entrant, t *template.Template, tls string) (text string, loops int) {
+func (b *Bench) peerConfig(e *entrant, mixed, ofSite *template.Template, tls string) (text string, loops int) {
 	s := peerSettings{Tuned: e.name != e.program(), Loops: 1, TLS: fmt.Sprintf(tls, b.store()), Out: b.Out}
 	switch e.setup {
 	case twoLoops:
@@ -104,6 +106,10 @@ func (b *Bench) peerConfig(e *entrant, t *template.Template, tls string) (text s
 	case compression:
 		s.Levels = gzipLevels
 	}
+	t := mixed
+	if e.setup.isSite() {
+		t, s.Pages, s.Routes = ofSite, b.pages(), e.routes()
+	}
 	var out strings.Builder
 	if err := t.Execute(&out, s); err != nil {
 		panic(err) // a template of ours
@@ -112,15 +118,15 @@ func (b *Bench) peerConfig(e *entrant, t *template.Template, tls string) (text s
 }
 
 func (b *Bench) mixedNginx(e *entrant) []string {
-	text, workers := b.peerConfig(e, mixedNginx, nginxTLS)
+	text, workers := b.peerConfig(e, mixedNginx, siteNginx, nginxTLS)
 	args := b.nginxWith(e.name+".mixed", workers, text)
 	if e.setup.hasNewTLSClients() && b.HandshakeNginx != "" {
-		return b.nginxForHandshakes(args)
+		args[0] = b.HandshakeNginx
 	}
 	return args
 }
 
 func (b *Bench) mixedHAProxy(e *entrant) []string {
-	text, _ := b.peerConfig(e, mixedHAProxy, haproxyTLS)
-	return []string{"haproxy", "-db", "-f", b.write(e.name+".mixed.cfg", text)}
+	text, _ := b.peerConfig(e, mixedHAProxy, siteHAProxy, haproxyTLS)
+	return []string{b.haproxyProgram(), "-db", "-f", b.write(e.name+".mixed.cfg", text)}
 }

@@ -40,6 +40,10 @@ var (
 	sameCPUTime = gauge{(*load.Result).PerMillion, " µs", equal, cpuTime.stat}
 	p99         = gauge{func(r *load.Result) float64 { return r.Latency.P99 / 1000 }, " ms", absolute, statUnit{"p99-ns", 1e6}}
 	p99Ratio    = gauge{p99.of, " ms", relative, p99.stat}
+	roundTrip   = gauge{func(r *load.Result) float64 { return r.Latency.P50 / 1000 }, " ms", relative, statUnit{"p50-ns", 1e6}}
+	startTime   = gauge{func(r *load.Result) float64 { return r.Startup.Start.Seconds() }, " s", relative, statUnit{"start-ns", 1e9}}
+	reloadTime  = gauge{func(r *load.Result) float64 { return r.Startup.Reload.Seconds() }, " s", relative, statUnit{"reload-ns", 1e9}}
+	startMemory = gauge{func(r *load.Result) float64 { return float64(r.Startup.Memory) / 1e6 }, " MB", absolute, statUnit{"B", 1e6}}
 	memory      = gauge{(*load.Result).PerConn, " B", absolute, statUnit{"B/conn", 1}}
 	wakeups     = gauge{func(r *load.Result) float64 { return float64(r.Wakeups) / r.Elapsed.Seconds() }, "", absolute, statUnit{"wakeups/s", 1}}
 	stall       = gauge{func(r *load.Result) float64 { return r.Latency.Max / float64(r.Options.Conns+r.Options.Extra) }, " µs", absolute, statUnit{"stall-ns/conn", 1e3}}
@@ -59,6 +63,16 @@ func (r *Report) series(workload, server string, figure func(*load.Result) float
 		}
 	}
 	return s
+}
+
+// bestOf returns the peer against which kzfast does worst, and the median ratio to it. The name is empty if none was measured.
+func (r *Report) bestOf(c contest, figure gauge, peers []string) (best string, ratio float64) {
+	for _, peer := range peers {
+		if s := r.series(c.name, own, figure.of).over(r.series(c.name, peer, figure.of)); len(s) > 0 && median(s.sorted()) > ratio {
+			best, ratio = peer, median(s.sorted())
+		}
+	}
+	return best, ratio
 }
 
 func (s series) sorted() []float64 { return slices.Sorted(maps.Values(s)) }

@@ -28,10 +28,19 @@ const (
 	upgrading    // kzfast runs a copy of its binary, which is replaced
 	fresh        // not aged, because clients that reuse freed memory would seem to need none
 	overloaded   // as handshakes, with RSA; not aged, because a collapsed server needs seconds to recover and is replaced
-	setups       // their number
+
+	// The remaining setups serve browsers, with what kzfast new writes; see site.go.
+	site
+	siteOfRoutes
+	siteOfBackends
+	freshSite    // not aged, as fresh
+	startingSite // with 5,000 routes, started in each round
 )
 
-func (s setup) isAged() bool           { return s != fresh && s != overloaded }
+func (s setup) isAged() bool {
+	return s != fresh && s != overloaded && s != freshSite && s != startingSite
+}
+func (s setup) isSite() bool           { return s >= site }
 func (s setup) hasNewTLSClients() bool { return s == handshakes || s == overloaded }
 
 // A stage is the servers of one setup. They run at once, each on its own port, and last through several contests.
@@ -50,6 +59,11 @@ func (b *Bench) newStage(ctx context.Context, s setup, list []contest) (*stage, 
 	if err := makeStore(); err != nil {
 		return nil, err
 	}
+	if s.isSite() {
+		if err := b.makeSite(list); err != nil {
+			return nil, err
+		}
+	}
 	st := new(stage)
 	for _, c := range list {
 		for _, name := range b.serversOf(c) {
@@ -67,13 +81,18 @@ func (b *Bench) newStage(ctx context.Context, s setup, list []contest) (*stage, 
 			return nil, err
 		}
 	}
+	if s == siteOfBackends {
+		if err := b.startReplicas(ctx, st); err != nil {
+			return nil, err
+		}
+	}
 	st.hybrid = s.hasNewTLSClients() && b.hasHybrid(ctx, st.entrant("nginx"))
 	var ageing sync.WaitGroup
 	for _, e := range st.entrants {
 		if e.leftOut != "" || !s.isAged() {
 			continue
 		}
-		if e.err = b.enter(ctx, e); e.err == nil {
+		if e.err = b.enter(ctx, e); e.err == nil && !s.isSite() { // a site is aged by the requests that prime each load
 			ageing.Go(func() { e.err = b.age(ctx, e) })
 		}
 	}

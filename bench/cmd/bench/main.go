@@ -43,7 +43,9 @@ func command() error {
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
 	flag.BoolVar(&headline, "headline", false, "the table of make bench, with aged servers and tuned peers: 20 minutes")
-	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: conda-forge's, by micromamba")
+	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: as -nginx")
+	flag.StringVar(&b.Nginx, "nginx", "", "nginx `program`; empty: conda-forge's for -headline, by micromamba, or else the system's")
+	flag.StringVar(&b.HAProxy, "haproxy", "", "HAProxy `program`; empty: that of Debian unstable for -headline, or else the system's")
 	flag.BoolVar(&tunnels, "tunnels", false, "reverse connectivity beside frp and chisel, instead of all else: three minutes")
 	flag.BoolVar(&quick, "quick", false, "one round, short cells, a tenth of the idle connections: does it work?")
 	flag.StringVar(&only, "only", "", "`servers` to measure, with commas; empty: all")
@@ -123,7 +125,7 @@ func command() error {
 }
 
 func measureHeadline(ctx context.Context, b *run.Bench, build bool, out, stored string) error {
-	b.FindHandshakeNginx(ctx, build)
+	b.FindCurrentPeers(ctx, build)
 	r := &run.Report{Machine: b.Describe(ctx), Command: "go run ./cmd/bench " + strings.Join(os.Args[1:], " ")}
 	if build {
 		if err := b.BuildHeadline(ctx); err != nil {

@@ -17,7 +17,7 @@ import (
 
 func main() {
 	var o load.Options
-	flag.Func("mode", "echo, idle, redirect, handshake, overload, broadcast, hold, stay or page", func(s string) error { o.Mode = load.Mode(s); return nil })
+	flag.Func("mode", "echo, idle, redirect, handshake, overload, broadcast, hold, stay, page, browse or events", func(s string) error { o.Mode = load.Mode(s); return nil })
 	flag.StringVar(&o.URL, "url", "ws://127.0.0.1:21080/echo", "what to connect to; an address, no name")
 	flag.StringVar(&o.Doors, "doors", "", "`ADDR:PORT`, with commas: connections arrive there in turn, and the URL may have a name")
 	flag.StringVar(&o.Page, "page", "", "page: `file` with what the server must answer")
@@ -51,6 +51,7 @@ func main() {
 	flag.IntVar(&o.Also, "also", 0, "a second process that counts with it, such as the other end of a tunnel")
 	flag.BoolVar(&o.Hybrid, "hybrid", false, "offer the key exchange X25519MLKEM768 before X25519")
 	flag.DurationVar(&o.Patience, "patience", time.Second, "overload: how long a client waits")
+	flag.Func("browser", "send a browser's headers; `JSON` of load.Browser, such as {}", func(s string) error { return json.Unmarshal([]byte(s), &o.Browser) })
 	rounds := flag.Bool("rounds", false, "keep the connections after the warm-up, and measure a round for each line of input; prints each result")
 	flag.Parse()
 	if flag.NArg() > 0 {

@@ -25,6 +25,7 @@ struct conn {
 	uint8_t state;    /* mode specific; 0 after accept */
 	uint8_t used;
 	uint8_t closing;  /* close when out is empty */
+	uint8_t listens;
 };
 
 extern struct conn conns[MAXFD];
@@ -38,7 +39,7 @@ struct mode {
 };
 
 /* loop.c */
-void loop_run(const char *host, int port, const struct mode *m);
+void loop_run(char *hosts, int port, const struct mode *m); /* hosts are separated by commas */
 void loop_source(const char *host, int port, long (*input)(int, uint8_t *, size_t));
 void conn_send(int fd, const void *p, size_t n);
 void conn_finish(int fd); /* close after the queued output */

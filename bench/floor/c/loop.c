@@ -17,7 +17,7 @@
 
 struct conn conns[MAXFD];
 
-static int ep, lfd, source = -1;
+static int ep, source = -1;
 static const struct mode *mode;
 static struct sockaddr_in source_addr;
 static long (*source_input)(int, uint8_t *, size_t);
@@ -165,7 +165,7 @@ static void readable(int fd)
 	}
 }
 
-static void accept_all(void)
+static void accept_all(int lfd)
 {
 	for (int i = 0; i < 64; i++) {
 		int fd = accept4(lfd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -208,7 +208,7 @@ static void listen_on(const char *host, int port)
 {
 	struct sockaddr_in a = address(host, port);
 	int one = 1;
-	lfd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int lfd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (lfd < 0)
 		die("socket");
 	setsockopt(lfd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
@@ -216,6 +216,7 @@ static void listen_on(const char *host, int port)
 		die("bind");
 	if (listen(lfd, 4096) < 0)
 		die("listen");
+	conns[lfd].listens = 1;
 	watch(lfd, EPOLL_CTL_ADD, EPOLLIN);
 }
 
@@ -228,7 +229,7 @@ static void raise_limit(void)
 	}
 }
 
-void loop_run(const char *host, int port, const struct mode *m)
+void loop_run(char *hosts, int port, const struct mode *m)
 {
 	static struct epoll_event events[512];
 	mode = m;
@@ -236,7 +237,8 @@ void loop_run(const char *host, int port, const struct mode *m)
 	ep = epoll_create1(EPOLL_CLOEXEC);
 	if (ep < 0)
 		die("epoll_create1");
-	listen_on(host, port);
+	for (char *host = strtok(hosts, ","); host; host = strtok(NULL, ","))
+		listen_on(host, port);
 	for (;;) {
 		if (source_input && source < 0)
 			dial_source();
@@ -245,8 +247,8 @@ void loop_run(const char *host, int port, const struct mode *m)
 			die("epoll_wait");
 		for (int i = 0; i < n; i++) {
 			int fd = events[i].data.fd;
-			if (fd == lfd) {
-				accept_all();
+			if (conns[fd].listens) {
+				accept_all(fd);
 				continue;
 			}
 			if (events[i].events & EPOLLOUT)

@@ -25,12 +25,27 @@ void page_from(const char *path)
 	answer_len += n;
 }
 
+/* The Content-Length of a POST whose head ends at end. */
+static size_t body_length(char *head, char *end)
+{
+	static const char name[] = "\ncontent-length:";
+	if (*head != 'P')
+		return 0;
+	*end = 0;
+	char *field = strcasestr(head, name);
+	*end = '\r';
+	return field ? strtoul(field + sizeof name - 1, NULL, 10) : 0;
+}
+
 static long page_input(int fd, uint8_t *p, size_t n)
 {
 	size_t used = 0;
 	uint8_t *end;
 	while ((end = memmem(p + used, n - used, "\r\n\r\n", 4))) {
-		used = end + 4 - p;
+		size_t next = end + 4 - p + body_length((char *)p + used, (char *)end);
+		if (next > n)
+			break;
+		used = next;
 		conn_send(fd, answer, answer_len);
 	}
 	return used;

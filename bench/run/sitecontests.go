@@ -1,0 +1,100 @@
+package run
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/bench/conf"
+	"github.com/kzfast/kzfast/bench/load"
+)
+
+// The sizes of the site.
+const (
+	usualCookies = 300 // bytes
+	siteUsers    = 50
+	siteImages   = 30000
+	siteScripts  = 120
+	largeSite    = 1000 // routes or backends
+	hugeSite     = 5000 // routes
+)
+
+// visits are requests for path, whose response is the file page.
+func visits(path, page string, browser load.Browser) load.Options {
+	browser.Cookies = max(browser.Cookies, usualCookies)
+	return load.Options{Mode: load.Browse, Kind: "h2", URL: "https://" + conf.Front + path, Page: page, Conns: siteUsers, Browser: &browser}
+}
+
+// pageVisits are visits that a backend answers.
+func pageVisits(path string, browser load.Browser) load.Options {
+	browser.Paths, browser.Prime = largeSite, 5000
+	return visits(path, smallPage, browser)
+}
+
+// assets are visits with six requests at a time on each connection.
+func assets(path, page string, conns int, browser load.Browser) load.Options {
+	o := visits(path, page, browser)
+	o.Conns, o.Depth = conns, 6
+	return o
+}
+
+func browserMessages(conns int) load.Options {
+	o := messages("wss://"+conf.Front+"/echo", conns, 125)
+	o.Browser = &load.Browser{Cookies: usualCookies}
+	return o
+}
+
+func proxiedSiteContests() []contest {
+	const path = "/app/items/*?tab=reviews"
+	document := load.Browser{Dest: "document"}
+	events := visits("/events", "", load.Browser{})
+	events.Mode, events.Conns = load.Events, 500
+	row := func(name string, s setup, o load.Options, title string, limit float64) contest {
+		return contest{name: name, setup: s, load: o, peers: defaultPeers, lines: cpuLine(title, limit, betterPeer)}
+	}
+	return []contest{
+		row("browser-page", site, pageVisits(path, document), "page over HTTP/2", 0.95),
+		row("browser-cookies", site, pageVisits(path, load.Browser{Dest: "document", Cookies: 4000}), "page with 4 kB of cookies", 1.2),
+		row("browser-post", site, pageVisits(path, load.Browser{Body: 2000}), "POST of 2 kB", 1),
+		row("browser-event", site, events, "event over HTTP/2", 0.75),
+		row("browser-message", site, browserMessages(500), "WebSocket message over TLS", 0.72),
+		{name: "browser-jwt", setup: site, load: pageVisits("/private/items/*", load.Browser{Tokens: tokensFile}), peers: []string{"haproxy"},
+			lines: cpuLine("request with a JWT of 3 kB", 0.9, "haproxy")},
+		row("browser-routes", siteOfRoutes, pageVisits("/route*/items", document), "request among 1,000 routes", 1.1),
+		row("browser-backends", siteOfBackends, pageVisits(path, document), "request among 1,000 backends", 1.3),
+	}
+}
+
+func staticSiteContests() []contest {
+	images := func(n int) load.Options {
+		return assets("/images/*.png", siteImage, 10, load.Browser{Dest: "image", Paths: n, Prime: max(n, 2000)})
+	}
+	bundle := func(path string) load.Options {
+		return assets(path, siteBundle, 2, load.Browser{Dest: "script", Compressed: true, Prime: 24})
+	}
+	deepLink := visits("/orders/*/details", siteIndex, load.Browser{Dest: "document", Paths: 1e6, Prime: 2000})
+	burst := assets("/scripts/*.js", siteScript, siteScripts/6, load.Browser{Dest: "script", Paths: siteScripts, Compressed: true, Prime: 5 * siteScripts, Probe: "/echo"})
+	burst.Duration = 500 * time.Millisecond
+	return []contest{
+		{name: "browser-file", setup: site, load: images(20), peers: nginxPeers, lines: cpuLine("static file over HTTP/2", 0.75, "nginx")},
+		{name: "browser-deep-link", setup: site, load: deepLink, peers: nginxPeers, lines: cpuLine("deep link of a single-page app", 0.8, "nginx")},
+		{name: "browser-script", setup: site, load: bundle("/bundle.js"), second: bundle("/precompressed.js"), peers: []string{secondLoad},
+			lines: cpuLine("compressed script of 900 kB", 1.2, secondLoad)},
+		{name: "browser-latency", setup: site, load: burst, peers: []string{"nginx"},
+			lines: []headlineLine{{"WebSocket round trip beside 120 compressed scripts", roundTrip, goal{0.05, "nginx"}}}},
+		{name: "browser-many-files", setup: site, load: images(siteImages), peers: nginxPeers, lines: cpuLine("one of 30,000 files", 1.3, "nginx")},
+	}
+}
+
+func siteSizeContests() []contest {
+	idle := func(name string, o load.Options, title string, limit float64) contest {
+		o.Mode, o.Conns, o.Touch, o.Brief = load.Idle, 3000, true, true
+		return contest{name: name, setup: freshSite, load: o, peers: defaultPeers, rounds: 1, lines: []headlineLine{{title, memory, goal{limit: limit}}}}
+	}
+	return []contest{
+		idle("browser-idle-h2", pageVisits("/app/items/*", load.Browser{Dest: "document"}), "memory per idle HTTP/2 client", 6900),
+		idle("browser-idle-ws", browserMessages(0), "memory per idle WebSocket over TLS", 3000),
+		{name: "growth", setup: startingSite, peers: []string{"nginx", "haproxy", fewerRoutes}, rounds: 3, lines: []headlineLine{
+			{"time to start with 5,000 routes", startTime, goal{5.5, fewerRoutes}},
+			{"time to reload 5,000 routes", reloadTime, goal{5.5, fewerRoutes}},
+			{"memory with 5,000 routes", startMemory, goal{limit: 150}}}},
+	}
+}
