@@ -18,7 +18,7 @@ var (
 	// Analytics, load balancers and forgery protection change their cookies at any time, and may use a login word.
 	volatilePrefixes = []string{"_ga_", "_gat_", "_gcl_", "_hj", "_uet", "_pk_", "_dd_", "__cf", "__stripe", "ph_", "mp_", "amp_", "ajs_", "intercom-", "awsalb"}
 	volatileNames    = []string{"_ga", "_gat", "_gid", "_fbp", "_clck", "_clsk", "ai_session"}
-	volatileWords    = []string{"csrf", "xsrf"}
+	volatileWords    = []string{"csrf", "xsrf", "gwha-"} // the last is our balancer's
 
 	preferenceWords = []string{"theme", "locale", "lang", "consent", "pref", "sidebar"}
 )

@@ -44,7 +44,9 @@ func digestOf(at place, name, value []byte) (d digest) {
 // eachPart calls fn with every part of a request that could be a credential.
 func eachPart(head *http1.Request, fn func(at place, name, value []byte)) {
 	eachPair := func(at place, list []byte, separator byte) {
-		for pair := range bytes.SplitSeq(list, []byte{separator}) {
+		for len(list) > 0 {
+			var pair []byte
+			pair, list, _ = bytes.Cut(list, []byte{separator})
 			if name, value := splitPair(pair); len(name) > 0 {
 				fn(at, name, value)
 			}

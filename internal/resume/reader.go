@@ -81,8 +81,10 @@ func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
 
 func acceptsEvents(head *http1.Request) (accepts bool) {
 	head.Each("Accept", func(list []byte) bool {
-		for mediaRange := range bytes.SplitSeq(list, []byte{','}) {
-			accepts = accepts || http1.IsMediaType(bytes.TrimSpace(mediaRange), "text/event-stream")
+		for len(list) > 0 && !accepts {
+			var mediaRange []byte
+			mediaRange, list, _ = bytes.Cut(list, []byte{','})
+			accepts = http1.IsMediaType(bytes.TrimSpace(mediaRange), "text/event-stream")
 		}
 		return !accepts
 	})
@@ -119,6 +121,17 @@ func (s *Stream) appendIDField(dst []byte, position uint64) []byte {
 // awaitsReturn reports whether a client that loses its connection now may return here. One that has been sent an ID of the
 // backend's returns to the backend instead.
 func (s *Stream) awaitsReturn() bool { return s.canResume() && !s.parser.BackendID }
+
+// abandon cancels the backend's request for a client that is not awaited. Any history lingers, because the backend's first
+// ID may have been lost in transit.
+func (s *Stream) abandon() {
+	if s.outcome == running {
+		s.outcome = broken
+		s.Worker().Loop.Post(s.releaseSource)
+	}
+	s.Ends(session.ByClient)
+	s.linger()
+}
 
 // Refused follows a return that could not continue the stream. If that shows that the absent client starts over at the
 // backend, the stream ends, because a backend may allow a client only one. So does a finished stream that the

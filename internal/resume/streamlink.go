@@ -46,7 +46,7 @@ func (l *streamLink) Left() {
 		return
 	}
 	if s.dropLink(); !s.awaitsReturn() {
-		s.discard(session.ByClient)
+		s.abandon()
 	}
 	if s.State != session.StateOpen {
 		return
