@@ -65,6 +65,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		}
 		return v.keep(k, end, p)
 	}
+	v.flushEncoding()
 	visitor, ok := v.visitor.(session.Keeper)
 	if !ok || !session.Reads(p, 2) || v.encoding != nil && !session.Reads(p, 3) {
 		return keepUnanswered(v.x, p)

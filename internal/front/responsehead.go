@@ -73,7 +73,7 @@ func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnf
 		out = append(out, "Connection: keep-alive\r\n"...)
 	}
 	v.w.Out = append(out, '\r', '\n')
-	v.x.t.Write(v.w.Out)
+	v.sendHead(v.w.Out)
 	v.limitSilence()
 }
 

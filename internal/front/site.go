@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/resume"
@@ -13,7 +12,7 @@ import (
 
 // serveSite admits a request for a site and passes it on. That includes upgrade requests, which a site proxies as bytes.
 func (x *exchange) serveSite(req *request) outcome {
-	if req.Head.Odd != nil && !req.route.Passes && !req.route.TakesOdd {
+	if req.Head.Odd != nil && !req.route.takesOdd(req.Head) {
 		return x.odd(req.Head)
 	}
 	if holds := x.w.options.Holding; x.w.holding.Load() && holds != nil && holds(x.t) {
@@ -127,7 +126,7 @@ func (x *exchange) beginVisit(req *request) *visit {
 		w.ComesFrom(v, req.Origin)
 	}
 	if route.Compresses {
-		v.offer = compression.Negotiate(head.Headers(), v.http10)
+		v.negotiateCompression(req)
 	}
 	v.Hold(&x.admission.claim)
 	v.startPacing()

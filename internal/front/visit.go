@@ -237,7 +237,7 @@ func (c upgradedClient) IsClosing() bool { return IsClosing(c.exchange) }
 
 func (v *visit) CloseWrite() {
 	v.close = true
-	v.finishEncoding()
+	v.finishBody()
 	v.setUnframed(false)
 	session.CloseWrite(v.x.t)
 }
@@ -259,11 +259,11 @@ func (v *visit) End() {
 		v.call = callEnded
 		return
 	}
-	x, closes, retryLen := v.x, v.mustClose() || v.x.bodyUnread, v.retryLen
-	v.finishEncoding()
-	if v.framing == framedByUs {
-		x.t.Write(lastChunk)
+	if v.postponeEnd() {
+		return
 	}
+	x, closes, retryLen := v.x, v.mustClose() || v.x.bodyUnread, v.retryLen
+	v.finishBody()
 	v.setUnframed(false)
 	x.settled(v.route)
 	if v.isDraining() { // headers from before the drain have promised keep-alive

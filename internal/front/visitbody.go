@@ -90,6 +90,9 @@ func (v *visit) Write(p []byte) {
 	if v.inner.watchesIDs() {
 		v.inner.noteEvents(p)
 	}
+	if e := v.encoding; e != nil && e.head != nil && len(p) > 0 {
+		v.releaseHead(v.beginningOf(p))
+	}
 	switch {
 	case len(p) == 0 || v.framing == bodiless:
 		return
@@ -162,13 +165,17 @@ func (v *visit) Over() bool { return v.Room() == 0 }
 
 // Room implements [session.Visit].
 func (v *visit) Room() int {
+	room := math.MaxInt
+	if v.mustStream() {
+		room = cheapWrite
+	}
 	switch {
 	case v.x.t.Over(), v.encoding != nil && v.encoding.yielding:
 		return 0
 	case v.pacer != nil:
-		return max(v.pacer.tokens, 0)
+		return min(max(v.pacer.tokens, 0), room)
 	}
-	return math.MaxInt
+	return room
 }
 
 // A pacer holds a response to tcp.maximum.outbound.rate. The kernel does the same for a socket, but only on Linux, and

@@ -4,25 +4,64 @@ import (
 	"strconv"
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// This file applies kz:compression to the response of any site. What a site writes is compressed and sent at once, so
-// nothing is ever held back. The visit frames such a body itself, which keeps sendfile and splice away from it.
+// This file applies kz:compression to the response of any site. What a site writes is compressed and sent without waiting
+// for more. The visit frames such a body itself, which keeps sendfile and splice away from it.
 
 // An encoding is the state of a response body that is being compressed.
 type encoding struct {
-	stream   compression.Stream
-	source   http1.Body // the framing of what the site writes
-	spent    int        // bytes that were compressed since the visit last let others have the loop
-	yielding bool       // the site waits for the next turn of the loop
+	stream compression.Stream
+	source http1.Body   // the framing of what the site writes
+	head   *pendingHead // nil once the coding is certain
+
+	yielding bool            // the visit is in the compressor's queue
+	backlog  *buffers.Buffer // what the site has written meanwhile; nil for nothing
+	ended    bool            // the site has called End behind the backlog
 }
 
-// A compressor is a worker's encoder with its scratch memory.
-type compressor struct {
-	compression.Encoder
-	content, out []byte
+// negotiateCompression prepares for a compressed response.
+func (v *visit) negotiateCompression(req *request) {
+	v.offer = compression.Negotiate(req.Head.Headers(), v.http10)
+	if v.offer.AmbiguousRange && (v.IsRetry() || !req.CanRetry()) {
+		v.offer.AskForWhole(req.Head.Headers())
+	}
+}
+
+// RejectsRange reports whether a backend's response is a range that the client must not get. The site then lets go of the
+// backend, and calls RetryWhole.
+func (v *visit) RejectsRange(status int, fields []http1.Field) bool {
+	return v.offer.RejectsRange(status, fields)
+}
+
+// RetryWhole serves the request again, without its range.
+func (v *visit) RetryWhole() {
+	x := v.x
+	if v.retryLen == 0 || x.retries == maxRetries { // an upgrade has removed the port
+		v.Cut()
+		return
+	}
+	v.recycle(session.ByServer)
+	x.visit = nil
+	x.retries++
+	x.serveHeld()
+}
+
+// ReplyCoding returns the coding that a Reply with status 200 and these fields would get. A site that has the body in that
+// coding may send it instead.
+func (v *visit) ReplyCoding(fields []http1.Field, length int64) compression.Coding {
+	if v.w.res.via != httpxe.Plain {
+		return compression.Identity
+	}
+	c := &v.w.compressor
+	c.fields = v.route.SiteResponse.Apply(append(c.fields[:0], fields...), headers.Login{})
+	coding, _ := v.offer.Choose(200, c.fields, length)
+	return coding
 }
 
 // compressReply compresses the complete response in Reply, if it should be.
@@ -39,6 +78,7 @@ func (v *visit) compressReply() {
 		r.Body, r.Length = nil, http1.LengthNone
 	default:
 		c.out = s.AppendEnd(c.Append(c.out[:0], &s, r.Body))
+		v.w.chargeCompression(len(r.Body))
 		r.Body, r.Length = c.out, http1.LengthSorted
 	}
 }
@@ -50,12 +90,16 @@ func (v *visit) compressStream(length int64) int64 {
 		return length
 	}
 	v.beginEncoding(coding, &http1.Response{ContentLength: length})
+	v.yieldIfBusy()
 	return -1
 }
 
 func (v *visit) chooseForReply(length int64) (coding compression.Coding) {
 	if r := &v.w.res; r.via == httpxe.Plain { // else the response is wrapped in another
 		r.Fields, coding = v.offer.Respond(r.Status, r.Fields, length)
+		if _, encoded := http1.Find(r.Fields, "Content-Encoding"); encoded { // the route may have replaced the site's Vary
+			r.Fields = compression.AddVary(r.Fields)
+		}
 	}
 	return coding
 }
@@ -64,11 +108,22 @@ func (v *visit) chooseForReply(length int64) (coding compression.Coding) {
 func (v *visit) compressResponse(status int, fields []http1.Field) []http1.Field {
 	_, chunked := http1.Find(fields, "Transfer-Encoding")
 	length := declaredLength(fields)
+	source := http1.Response{ContentLength: length, Chunked: chunked}
+	if length < 0 && !v.isHead {
+		if coding, _ := v.offer.Choose(status, fields, length); coding != compression.Identity {
+			v.beginEncoding(coding, &source)
+			v.encoding.head = &pendingHead{chunked: chunked}
+			if !chunked {
+				fields = append(fields, chunkedEncoding)
+			}
+			return compression.AddVary(fields)
+		}
+	}
 	fields, coding := v.offer.Respond(status, fields, length)
 	if coding == compression.Identity || v.isHead {
 		return fields
 	}
-	v.beginEncoding(coding, &http1.Response{ContentLength: length, Chunked: chunked})
+	v.beginEncoding(coding, &source)
 	return append(fields, chunkedEncoding)
 }
 
@@ -94,9 +149,16 @@ func (v *visit) beginEncoding(coding compression.Coding, source *http1.Response)
 
 // writeCompressed is Write for a body with an encoding.
 func (v *visit) writeCompressed(p []byte) {
+	if !v.postponeWrite(p) {
+		v.compress(p)
+	}
+}
+
+func (v *visit) compress(p []byte) {
 	e, c := v.encoding, &v.w.compressor
 	c.content, p = e.unframe(c.content[:0], p)
 	c.out = c.Append(c.out[:0], &e.stream, c.content)
+	v.w.chargeCompression(len(c.content))
 	switch {
 	case e.source.Done():
 		v.endEncoding(c.out, lastChunk)
@@ -106,7 +168,9 @@ func (v *visit) writeCompressed(p []byte) {
 	case len(c.out) > 0:
 		v.writeChunk(c.out)
 		v.wrote(len(c.out))
-		v.shareLoop(len(c.content))
+		if len(c.content) > cheapWrite {
+			v.yieldIfBusy()
+		}
 	}
 }
 
@@ -137,31 +201,27 @@ func (v *visit) endEncoding(last, tail []byte) {
 	v.wrote(len(c.out))
 }
 
-// finishEncoding completes a compressed body whose site has announced neither a length nor chunks.
-func (v *visit) finishEncoding() {
-	if v.encoding != nil {
-		v.endEncoding(v.w.compressor.out[:0], lastChunk)
-	}
-}
-
-// shareLoop accounts for n compressed bytes, and has the site wait for the next turn after each piece. Backpressure
-// would not stop it: the client of a body that compresses well is never slow.
-func (v *visit) shareLoop(n int) {
-	e := v.encoding
-	if e.spent += n; e.spent < compression.PieceBytes || e.yielding {
-		return
-	}
-	e.yielding = true
-	v.w.Loop.Post(func() {
-		if e.spent, e.yielding = 0, false; v.encoding == e && !v.Over() {
-			v.drained()
+// flushEncoding sends what waits, out of turn.
+func (v *visit) flushEncoding() {
+	v.releaseHead(compression.Beginning{})
+	if e := v.encoding; e != nil && !e.ended {
+		if v.flushBacklog(); v.encoding == nil { // so the visit has lost its place in the queue
+			v.wakeIn(0)
 		}
-	})
+	}
 }
 
-// IsYielding is for [session.IsYielding].
-func (v *visit) IsYielding() bool {
-	return v.encoding != nil && v.encoding.yielding && !v.x.t.Over() && (v.pacer == nil || v.pacer.tokens > 0)
+// finishBody completes a body whose site has announced neither a length nor chunks.
+func (v *visit) finishBody() {
+	v.releaseHead(compression.Beginning{Complete: true})
+	v.flushBacklog()
+	switch {
+	case v.encoding != nil:
+		v.endEncoding(v.w.compressor.out[:0], lastChunk)
+	case v.framing == framedByUs:
+		v.x.t.Write(lastChunk)
+		v.framing = framedBySite
+	}
 }
 
 // A KeptEncoding is the snapshot of an encoding.

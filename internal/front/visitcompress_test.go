@@ -1,12 +1,20 @@
 package front
 
 import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
 	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // An eagerSite writes zeros whenever its client has room. They compress so well that no client is slow to read them.
@@ -57,4 +65,148 @@ func TestCompressionTakesOnePiecePerTurn(t *testing.T) {
 	turn(5, "the client has caught up")
 	c.handler.Closed(nil)
 	turn(5, "the client has left")
+}
+
+// A manualSite leaves the response to the test.
+type manualSite struct{ visit session.Visit }
+
+func (s *manualSite) Visit(v session.Visit) session.Visitor { s.visit = v; return session.NoVisitor{} }
+
+func askForGzip(w *Worker) (*tape, session.Visit) {
+	site := new(manualSite)
+	route := pageRoute(site, nil)
+	route.Compresses = true
+	c := connect(w, route)
+	c.data(fmt.Appendf(nil, pageHead, "", "Accept-Encoding: gzip\r\n"))
+	return c, site.visit
+}
+
+func respondUnsized(v session.Visit, media string, chunked bool) {
+	fields := []http1.Field{{Name: []byte("Content-Type"), Value: []byte(media)}}
+	if chunked {
+		fields = append(fields, chunkedEncoding)
+	}
+	v.Respond(200, []byte("OK"), fields, !chunked)
+}
+
+// wantDecoded checks the only response on c, and reports whether it is compressed.
+func wantDecoded(t *testing.T, c *tape, want string) bool {
+	t.Helper()
+	in := bufio.NewReader(&c.out)
+	res := testkit.Must(http.ReadResponse(in, nil))
+	body, compressed := testkit.Must(io.ReadAll(res.Body)), res.Header.Get("Content-Encoding") == "gzip"
+	if len(body) > len(want) {
+		t.Errorf("%d bytes have become %d", len(want), len(body))
+	}
+	if compressed {
+		body = testkit.Must(io.ReadAll(testkit.Must(gzip.NewReader(bytes.NewReader(body)))))
+	}
+	if string(body) != want || in.Buffered() > 0 {
+		t.Errorf(integrity.Marker+"got %d bytes and %d behind them, want %d", len(body), in.Buffered(), len(want))
+	}
+	return compressed
+}
+
+func TestCompressionLeavesStreamsOfShortWritesAlone(t *testing.T) {
+	const line = `{"model":"m","created_at":"2026-01-02T03:04:05Z","response":"token","done":false}` + "\n"
+	for _, tt := range []struct {
+		media, first, next string
+		compressed         bool
+	}{
+		{"application/x-ndjson", line, line, false},
+		{"application/x-ndjson", strings.Repeat(line, 50), line, false},
+		{"application/json", "{}", "", false},
+		{"application/json", "[", line, false},
+		{"text/plain", "Once", " upon", false},
+		{"text/html", "Once", " upon", false},
+		{"text/html", "", "", false},
+		{"text/html", "<!DOCTYPE html>", strings.Repeat("<p>", 100), true},
+		{"application/json", strings.Repeat(line, 50), "", true},
+		{"application/x-ndjson", strings.Repeat(line, 300), line, true},
+	} {
+		for _, chunked := range []bool{false, true} {
+			w, loop := newTestWorker()
+			c, v := askForGzip(w)
+			respondUnsized(v, tt.media, chunked)
+			for i, text := 0, tt.first; i <= 300 && text != ""; i, text = i+1, tt.next {
+				if chunked {
+					text = fmt.Sprintf("%x\r\n%s\r\n", len(text), text)
+				}
+				before := c.out.Len()
+				if v.Write([]byte(text)); c.out.Len() == before {
+					t.Fatalf("%s: write %d is held back", tt.media, i)
+				}
+			}
+			if chunked {
+				v.Write(lastChunk)
+			}
+			v.End()
+			loop.advance(maxHeadDelay)
+			if got := wantDecoded(t, c, tt.first+strings.Repeat(tt.next, 300)); got != tt.compressed {
+				t.Errorf("%s that begins with %d bytes, chunked %v: compressed is %v", tt.media, len(tt.first), chunked, got)
+			}
+		}
+	}
+}
+
+func TestPendingHeadLeavesWithoutABody(t *testing.T) {
+	for _, event := range []string{"timer", "cut", "snapshot", "upgrade"} {
+		w, loop := newTestWorker()
+		c, v := askForGzip(w)
+		w.Hold(event == "upgrade")
+		respondUnsized(v, "application/json", true)
+		switch event {
+		case "timer":
+			loop.advance(maxHeadDelay)
+		case "cut":
+			v.Cut()
+		case "snapshot":
+			v.(session.Keeper).Keep(nil)
+		}
+		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200") || strings.Contains(got, "gzip") {
+			t.Errorf("%s: got %q", event, got)
+		}
+	}
+}
+
+// Backends may deliver many complete responses in one turn of the loop.
+func TestCompressedResponsesTakeTurns(t *testing.T) {
+	w, loop := newTestWorker()
+	script := strings.Repeat("f(x);", 10_000)
+	var clients []*tape
+	for i := range 20 {
+		c, v := askForGzip(w)
+		if i > 0 && v.Room() >= len(script) {
+			t.Fatal("a site may put the script into its Reply, which is compressed at once")
+		}
+		respondUnsized(v, "text/javascript", false)
+		v.Write([]byte(script))
+		v.Write([]byte(fmt.Sprint(i)))
+		v.End()
+		if i == 7 {
+			c.handler.Closed(nil)
+		}
+		clients = append(clients, c)
+	}
+	for turn := 1; turn < len(clients); turn++ {
+		complete := 0
+		for _, c := range clients {
+			if bytes.HasSuffix(c.out.Bytes(), lastChunk) {
+				complete++
+			}
+		}
+		if complete != turn {
+			t.Fatalf("%d responses are complete in turn %d", complete, turn)
+		}
+		posts := loop.posts
+		loop.posts = nil
+		for _, fn := range posts {
+			fn()
+		}
+	}
+	for i, c := range clients {
+		if i != 7 && !wantDecoded(t, c, script+fmt.Sprint(i)) {
+			t.Errorf("response %d is not compressed", i)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 // Cut implements [session.Visit].
 func (v *visit) Cut() {
+	v.flushEncoding()
 	x, reset := v.x, v.framing == unframed
 	x.visit = nil
 	v.EndedBy(session.Gateway, nil) // unless the site has named its backend

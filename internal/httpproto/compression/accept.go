@@ -28,8 +28,10 @@ func (c Coding) String() string { return codingNames[c] }
 
 // Field returns the Content-Encoding header of c.
 func (c Coding) Field() http1.Field {
-	return http1.Field{Name: nameContentEncoding, Value: []byte(c.String())}
+	return http1.Field{Name: nameContentEncoding, Value: codingValues[c]}
 }
+
+var codingValues = [...][]byte{Gzip: []byte(Gzip.String()), Zstd: []byte(Zstd.String()), Brotli: []byte(Brotli.String())}
 
 // Accepted lists the codings that a client accepts, the best first. The unused places are Identity.
 type Accepted [3]Coding

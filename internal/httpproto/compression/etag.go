@@ -8,11 +8,7 @@ import (
 // tagEnds are the ends of the entity tags that markTag returns.
 var tagEnds = [...][]byte{Gzip: []byte(`-kz-gzip"`), Zstd: []byte(`-kz-zstd"`)}
 
-var (
-	weakStart = []byte(`W/"`)
-	// neverMatches is an If-Range that gets the whole response (RFC 9110 §13.1.5).
-	neverMatches = []byte(`W/"kz"`)
-)
+var weakStart = []byte(`W/"`)
 
 // markTag returns the entity tag of a compressed response: "x" becomes W/"x-kz-gzip".
 //

@@ -24,6 +24,8 @@ type Offer struct {
 	Enabled     bool
 	Coding      Coding // Identity if the client accepts none that an Encoder has
 	Revalidates bool   // If-None-Match names a response that was compressed with Coding
+
+	AmbiguousRange bool // If-Range may stem from a compressed response: see [Offer.RejectsRange]
 }
 
 // Negotiate returns the offer for a request, and restores the entity tags in its conditions: see [markTag]. A client
@@ -40,8 +42,8 @@ func Negotiate(request []http1.Field, isHTTP10 bool) Offer {
 			f.Value, o.Revalidates = restored, o.Revalidates || len(restored) != len(f.Value)
 		case http1.EqualFold(f.Name, "If-Match"):
 			f.Value = restoreTags(restoreTags(f.Value, Gzip), Zstd)
-		case o.Coding != Identity && http1.EqualFold(f.Name, "If-Range") && !bytes.HasPrefix(f.Value, []byte{'"'}):
-			f.Value = neverMatches // a date or a malformed tag may stem from compressed bytes, which no range continues
+		case o.Coding != Identity && isAmbiguousIfRange(f):
+			o.AmbiguousRange = true
 		}
 	}
 	return o
@@ -51,24 +53,33 @@ func Negotiate(request []http1.Field, isHTTP10 bool) Offer {
 // the body in bytes, or negative if that is unknown. With any coding but Identity the caller has to frame the body: the
 // fields have neither Content-Length nor Transfer-Encoding.
 func (o Offer) Respond(status int, fields []http1.Field, length int64) ([]http1.Field, Coding) {
+	coding, varies := o.Choose(status, fields, length)
+	switch {
+	case !varies:
+		return fields, Identity
+	case coding != Identity:
+		return append(AddVary(o.describe(fields)), coding.Field()), coding
+	case status == 304 && o.Revalidates:
+		fields = o.describe(fields)
+	}
+	return AddVary(fields), Identity
+}
+
+// Choose is the decision of Respond alone. varies reports whether the response depends on Accept-Encoding.
+func (o Offer) Choose(status int, fields []http1.Field, length int64) (coding Coding, varies bool) {
 	switch {
 	case !o.Enabled, status == 204, status == 205, !isTransformable(fields):
-		return fields, Identity
+		return Identity, false
 	case status == 304: // which need not tell the media type
-		if o.Revalidates {
-			fields = o.describe(fields)
-		}
-		return addVary(fields), Identity
-	case !hasCompressibleType(fields):
-		return fields, Identity
+		return Identity, true
+	case !IsCompressible(contentType(fields)):
+		return Identity, false
 	case status == 206: // a range counts uncompressed bytes
-		return addVary(fields), Identity
+		return Identity, true
 	case length >= 0 && length < MinLength:
-		return fields, Identity
-	case o.Coding == Identity:
-		return addVary(fields), Identity
+		return Identity, false
 	}
-	return append(addVary(o.describe(fields)), o.Coding.Field()), o.Coding
+	return o.Coding, true
 }
 
 // describe rewrites the fields that hold only for the uncompressed bytes.
@@ -83,7 +94,8 @@ func (o Offer) describe(fields []http1.Field) []http1.Field {
 	})
 }
 
-func addVary(fields []http1.Field) []http1.Field {
+// AddVary returns fields with a Vary that covers Accept-Encoding.
+func AddVary(fields []http1.Field) []http1.Field {
 	if lists(fields, "Vary", "Accept-Encoding", "*") {
 		return fields
 	}
@@ -103,12 +115,21 @@ func isTransformable(fields []http1.Field) bool {
 	return !forbidsTransform(fields) && !lists(fields, "Trailer", digests...)
 }
 
-// hasCompressibleType reports whether the media type is text, or a binary format without compression of its own. Event
-// streams are left out: pieces as short as most events would grow.
-func hasCompressibleType(fields []http1.Field) bool {
+func contentType(fields []http1.Field) []byte {
 	value, _ := http1.Find(fields, "Content-Type")
-	media, _, _ := bytes.Cut(value, []byte{';'})
-	kind, subtype, _ := bytes.Cut(bytes.TrimSpace(media), []byte{'/'})
+	return value
+}
+
+func splitMedia(contentType []byte) (kind, subtype []byte) {
+	media, _, _ := bytes.Cut(contentType, []byte{';'})
+	kind, subtype, _ = bytes.Cut(bytes.TrimSpace(media), []byte{'/'})
+	return kind, subtype
+}
+
+// IsCompressible reports whether a media type is text, or a binary format without compression of its own. Event
+// streams are left out: pieces as short as most events would grow.
+func IsCompressible(media []byte) bool {
+	kind, subtype := splitMedia(media)
 	suffix := subtype[bytes.LastIndexByte(subtype, '+')+1:]
 	switch {
 	case http1.EqualFold(kind, "text"):

@@ -105,7 +105,7 @@ func TestMediaTypes(t *testing.T) {
 			"application/grpc+json", "multipart/byteranges; boundary=a+json"},
 	} {
 		for _, media := range list {
-			if got := hasCompressibleType(parse("Content-Type: " + media)); got != want {
+			if got := IsCompressible([]byte(media)); got != want {
 				t.Errorf("%q: got %v", media, got)
 			}
 		}
@@ -125,7 +125,9 @@ func TestConditionsGetTheirOriginalTags(t *testing.T) {
 		`If-Range: "x"`:                                     "",
 	} {
 		request := parse(line + "|Accept-Encoding: gzip")
-		Negotiate(request, false)
+		if offer := Negotiate(request, false); offer.AmbiguousRange {
+			offer.AskForWhole(request)
+		}
 		if got := format(request[:1]); got != cmp.Or(want, line) {
 			t.Errorf("%s: got %s", line, got)
 		}

@@ -24,12 +24,12 @@ func entityTag(name string, size int64, mtime time.Time) []byte {
 	return append(hex.AppendEncode([]byte(`W/"`), sum.Sum(nil)), '"')
 }
 
-// conditions are the lines of a request whose effect depends on the file: Range, and all
+// conditions are the lines of a request whose effect depends on the file: Range, Accept-Encoding, and all
 // that begin with If.
 type conditions []http1.Field
 
 func conditional(name []byte) bool {
-	return len(name) > 3 && http1.EqualFold(name[:3], "If-") || http1.EqualFold(name, "Range")
+	return len(name) > 3 && http1.EqualFold(name[:3], "If-") || http1.IsOneOf(name, "Range", "Accept-Encoding")
 }
 
 // conditionsOf appends those among head to c.

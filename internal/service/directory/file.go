@@ -61,7 +61,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 		status = http.StatusOK
 		if h.ranges && f.coding == compression.Identity {
 			head = append(head, acceptRanges)
-			if get {
+			if get && !h.mayResumeCompressed(f, c) {
 				part, status = rangeOf(c, f.size, f.mtime)
 			}
 		}

@@ -49,6 +49,12 @@ func (h *Handler) accepted(request []http1.Field) compression.Accepted {
 	return compression.Accept(request)
 }
 
+// mayResumeCompressed reports whether the client may have the beginning of f in a coding, which no range continues.
+func (h *Handler) mayResumeCompressed(f *file, c conditions) bool {
+	return h.precompressed && c.has("If-Range") && compression.Accept(c) != (compression.Accepted{}) &&
+		(f.varies || f.size >= compression.MinLength && compression.IsCompressible(f.media))
+}
+
 // memoryKey returns the key of the variant for a request. No path has the bytes that it appends.
 func (h *Handler) memoryKey(path []byte, request []http1.Field) []byte {
 	if !h.precompressed {

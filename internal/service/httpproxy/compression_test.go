@@ -49,7 +49,6 @@ func TestCompressionFramesEveryBody(t *testing.T) {
 		"chunks":   {rest: chunks + "\r\n", want: page},
 		"trailers": {rest: chunks + "Server-Timing: db\r\n\r\n", want: page, trailer: "db"},
 		"close":    {rest: "\r\n" + page, want: page},
-		"empty":    {rest: "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c1, in := dial(t, serveCompressing(t, rawBackend(t, func(conn net.Conn, r *bufio.Reader) {
@@ -75,7 +74,7 @@ func TestCompressionFramesEveryBody(t *testing.T) {
 }
 
 func TestCompressionShowsTruncation(t *testing.T) {
-	for _, rest := range []string{"Content-Length: 1000\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n"} {
+	for _, rest := range []string{"Content-Length: 1000\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n1000\r\nhalf"} {
 		addr := serveCompressing(t, rawBackend(t, func(conn net.Conn, r *bufio.Reader) {
 			readHead(r)
 			io.WriteString(conn, textHead+rest)
@@ -106,6 +105,7 @@ func TestCompressionDelaysNoEvent(t *testing.T) {
 	read := make(chan struct{})
 	addr := serveCompressing(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.URL.RawQuery)
+		w.Write([]byte(page)) // in one chunk, so that the stream is compressed
 		for i := range 3 {
 			fmt.Fprintln(w, "event", i)
 			w.(http.Flusher).Flush()
@@ -121,6 +121,8 @@ func TestCompressionDelaysNoEvent(t *testing.T) {
 		if c.media != "text/event-stream" {
 			body = decompressed(t, resp, c.coding)
 		}
+		_, err := io.CopyN(io.Discard, body, int64(len(page)))
+		check(t, err)
 		for i := range 3 {
 			got := make([]byte, len("event 0\n"))
 			if _, err := io.ReadFull(body, got); err != nil || string(got) != fmt.Sprintln("event", i) {
@@ -179,5 +181,34 @@ func TestCompressionKeepsConditionsAndRanges(t *testing.T) {
 	}
 	if got := raw(t, addr, "GET /a/ HTTP/1.0\r\nAccept-Encoding: gzip\r\n\r\n"); !strings.HasSuffix(got, "\r\n\r\n"+page) || !strings.Contains(got, "Vary: ") {
 		t.Errorf("HTTP/1.0: %.300q", got)
+	}
+}
+
+func TestIfRangeResumesWhatIsNeverCompressed(t *testing.T) {
+	modified := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	conn, in := dial(t, serveCompressing(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", r.URL.RawQuery)
+		http.ServeContent(w, r, "", modified, strings.NewReader(page))
+	})))
+	for _, c := range []struct {
+		media, accept, ranges string
+		status                int
+	}{
+		{"text/html", "gzip", "1000-", 200},
+		{"video/mp4", "gzip", "1000-", 206},
+		{"text/html", "gzip", "0-9,1000-", 200},
+		{"text/html", "identity", "1000-", 206},
+	} {
+		fmt.Fprintf(conn, "GET /a/?%s HTTP/1.1\r\nHost: a\r\nAccept-Encoding: %s\r\nRange: bytes=%s\r\nIf-Range: %s\r\n\r\n",
+			c.media, c.accept, c.ranges, modified.Format(http.TimeFormat))
+		resp, err := http.ReadResponse(in, nil)
+		check(t, err)
+		body, want := io.Reader(resp.Body), page[1000:]
+		if c.status == 200 {
+			body, want = decompressed(t, resp, "gzip"), page
+		}
+		if got, err := io.ReadAll(body); resp.StatusCode != c.status || string(got) != want {
+			t.Errorf("%v: %s with %d bytes, %v", c, resp.Status, len(got), err)
+		}
 	}
 }

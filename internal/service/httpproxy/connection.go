@@ -181,7 +181,11 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	if c.duplex = r.Status < 300 && !c.req.expectsContinue; c.duplex {
 		c.v.Duplex()
 	}
-	c.v.Respond(r.Status, r.Reason, c.site.responseFields(c, r), c.isUnframed())
+	fields := c.site.responseFields(c, r)
+	if r.Status == 206 && c.retryWithoutRange(fields) {
+		return
+	}
+	c.v.Respond(r.Status, r.Reason, fields, c.isUnframed())
 	c.forwardBody(in)
 }
 
