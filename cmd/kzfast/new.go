@@ -38,7 +38,8 @@ writes outer.xml (or FILE) for the public gateway, inner.xml for a second gatewa
 the backend, which connects outwards, and reverse.key for both. At a terminal this is an
 extra question; it is not asked when the answers come from a pipe.
 
-FILE defaults to member.xml; - is standard output. For a complete directory with pages,
+FILE defaults to member.xml; - prints what 'kzfast run' uses with the same --defaults.
+For a complete directory with pages,
 users and demos, use 'kzfast init'. To convert a KAAZING Gateway configuration, use
 'kzfast migrate'. To run a gateway from these flags without a file, use 'kzfast run'.`
 
@@ -96,7 +97,8 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 		return err
 	}
 	asked := !f.firewall && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
-	plan := &draft.Plan{Firewall: f.firewall, Defaults: defaults, Portable: true}
+	asRun := file == "-" // which shows what 'kzfast run' uses
+	plan := &draft.Plan{Firewall: f.firewall, Defaults: defaults, Portable: true, KeepForwarded: asRun}
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())
@@ -122,6 +124,9 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 		return err
 	}
 	if isStream(file) {
+		if asRun && !asked && !cmd.Flags().Changed("defaults") && plan.Back().TakesRequests() {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "'kzfast run' uses this only with --defaults %s. To see what it uses without, add --defaults %s here.\n", defaults, conf.Defaults13)
+		}
 		if plan.NeedsKeyFile() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a key beside it: kzfast keys --make %s\n", draft.KeyFile)
 		}

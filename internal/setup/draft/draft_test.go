@@ -116,7 +116,9 @@ func TestCorrections(t *testing.T) {
 		{"", "http://10.0.0.9/shop", "http://10.0.0.9/shop/", func(p *Plan) func(string) error { return p.Behind }},
 		{"", "tcp://10.0.0.9:1/x", "tcp://10.0.0.9:1", func(p *Plan) func(string) error { return p.Behind }},
 		{"ws://localhost:8000/", "ws://127.0.0.1:8000/", "ws://localhost:8001/", func(p *Plan) func(string) error { return p.Front }},
-		{"echo", "ws://0.0.0.0:9000/", "ws://localhost:9000/", func(p *Plan) func(string) error { return p.Front }},
+		{"echo", "0.0.0.0:8080", ":8080", func(p *Plan) func(string) error { return p.Front }},
+		{"echo", "[::]", ":80", func(p *Plan) func(string) error { return p.Front }},
+		{"echo", "ws://0.0.0.0:9000/", "ws://:9000/", func(p *Plan) func(string) error { return p.Front }},
 		{"echo", "www.example.com", "https://www.example.com", func(p *Plan) func(string) error { return p.Pages }},
 		{"echo", "https://a.example.com, https://www.example.com/shop?a=1", "https://a.example.com, https://www.example.com", func(p *Plan) func(string) error { return p.Pages }},
 	} {

@@ -97,7 +97,8 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	if !strings.Contains(full, "://") {
 		full = "//" + full
 	}
-	if p.Wildcard {
+	anyHost := p.Wildcard || strings.Contains(full, "//:")
+	if anyHost {
 		full = strings.Replace(full, "//:", "//0.0.0.0:", 1)
 	}
 	u, err := url.Parse(full)
@@ -116,11 +117,11 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	}
 	switch {
 	case !wildcard(f.Host):
-	case p.Wildcard && f.Secure:
+	case f.Secure:
 		return f, fmt.Errorf("%s: a certificate needs a name; give the one that clients connect to, such as https://gw.example.com/", answer)
-	case !p.Wildcard:
-		return f, correct(strings.Replace(answer, u.Host, strings.TrimSuffix("localhost:"+f.Port, ":"), 1),
-			"%s: clients cannot connect to %s: use this host's public name or address, or use localhost here and put 0.0.0.0, which matches any host, in the file's <accept>", answer, f.Host)
+	case !anyHost:
+		return f, correct(strings.Replace(answer, u.Host, ":"+cmp.Or(f.Port, usualPort(false)), 1),
+			"%s: clients cannot connect to %s: use this host's public name or address, or leave the host out to accept any", answer, f.Host)
 	}
 	if f.Port == "" {
 		f.Port = usualPort(f.Secure)
