@@ -99,7 +99,7 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:trusted.proxies", Networks, "", "Proxies whose `X-Forwarded-For` or `Forwarded` is trusted, such as `10.0.0.0/8,192.0.2.7`. The client IP is the last address outside these networks. Must be the same for all services on a port").unset("none").on(proxiedAccepts),
 	row("kz:proxy.protocol", Switch, "disabled", "Accept the PROXY protocol (version 1 or 2, before TLS) from `kz:trusted.proxies`").on(streamAccepts),
 	row("kz:http.header.max", Size, "64k", "Maximum size of the request headers; larger requests get 431. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
-	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M`; larger requests get 413. 0 is unlimited").on(siteAccepts, notBalancers),
+	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M` or `2G`; larger requests get 413. 0, `off` or `unlimited` is no limit").reading(streamedSizeLimit).on(siteAccepts, notBalancers),
 	oneOf("kz:compression", "off", "Compress responses with zstd or gzip, and serve precompressed files", means("on", true), means("off", false)).on(httpProxies.or(ofType("directory"))).
 		since(Defaults14, "on", condition{"for a `directory`", func(_ *node, s *Service) bool { return s.Type == "directory" }}),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),

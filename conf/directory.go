@@ -26,6 +26,7 @@ type DirectoryProperties struct {
 	FollowLinks    bool       `conf:"kz:symbolic-links"`
 	ServeDotfiles  bool       `conf:"kz:dotfiles"`
 	Fallback       string     `conf:"kz:fallback"` // slash-separated, relative to Directory; "" none
+	BesideFile     bool       `conf:"kz:dot.paths"`
 	Response       HeaderChanges
 }
 
@@ -36,6 +37,8 @@ var directoryType = &serviceType{
 		row("directory", Text, "", "Directory to serve, relative to the web root (empty for the root itself), or an absolute `file:` URI. Popular files of up to 1 MiB are cached, within 64 MiB or a sixteenth of the memory limit. Changes on disk show immediately").times(1, 1).breaking("S-10", ""),
 		row("welcome-file", Name, "", "Index file of a directory, or `none`").breaking("S-10", "").reading(nameOrNone).unset("none").since(Defaults14, "index.html", always),
 		row("error-pages-directory", Name, "", "Directory with `STATUS.html` error pages, relative to the parent of the web root"),
+		oneOf("kz:dot.paths", "web-root", "`configuration` makes a path such as `./dist` or `../dist` in `directory` and `error-pages-directory` relative to the configuration's directory. A bare `.` remains the web root",
+			means("web-root", false), means("configuration", true)).since(Defaults14, "configuration", withDotPaths),
 		oneOf("options", "", "`indexes` lists directories that have no index file", means("indexes", true)),
 		holder("location", locationBlock, "`Cache-Control` by path pattern. The most specific pattern wins").times(0, Many),
 		oneOf("kz:range", "off", "Support `Range` requests", means("on", true), means("off", false)).since(Defaults14, "on", always),
@@ -77,15 +80,15 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 	d := s.Directory
 	d.ErrorPages = filepath.Dir(l.cfg.WebDir)
 	if p.has("directory") {
-		d.Directory = l.webPath(n, p.nodes["directory"], l.cfg.WebDir)
-		if written := p.text("directory"); strings.HasPrefix(written, "/") && d.Directory != l.cfg.WebDir && !holdsCommandCenter(n) {
+		d.Directory = l.webPath(n, p.nodes["directory"], l.cfg.WebDir, d.BesideFile)
+		if written := p.text("directory"); d.Directory != l.cfg.WebDir && !holdsCommandCenter(n) {
 			l.cfg.rootedDirs = append(l.cfg.rootedDirs, writtenPath{s, written, p.pos("directory")})
 		}
 	}
 	l.checkFallback(n, s, p)
 	d.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 	if p.has("error-pages-directory") {
-		d.ErrorPages = l.webPath(n, p.nodes["error-pages-directory"], d.ErrorPages)
+		d.ErrorPages = l.webPath(n, p.nodes["error-pages-directory"], d.ErrorPages, d.BesideFile)
 	}
 	if strings.ContainsAny(d.WelcomeFile, "/\\:;") || d.WelcomeFile == ".." {
 		l.errorf(p.pos("welcome-file"), "S-10", "%s: <welcome-file> %q is not a file name; write the name without a directory, such as index.html", l.service(n), shown(d.WelcomeFile))
@@ -112,15 +115,16 @@ type writtenPath struct {
 	pos     Pos
 }
 
-// CheckDirectories warns of each <directory> that reads like an absolute path, and does not exist where it really leads,
+// CheckDirectories warns of each <directory> that reads like another path, and does not exist where it really leads,
 // and of each <kz:fallback> that an existing directory lacks.
 func (c *Config) CheckDirectories() (found Diagnostics) {
 	for _, d := range c.rootedDirs {
-		resolved := d.service.Directory.Directory
-		if _, err := os.Stat(resolved); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(d.service.Directory.Directory); !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if text := c.missingDirectory(d); text != "" {
 			found = append(found, Diagnostic{Pos: d.pos, Rule: "S-10", Severity: Warning, Text: fmt.Sprintf(
-				"service %q: <directory> %s is relative to the web root, and %s does not exist; for an absolute path write %s",
-				shown(d.service.Name), d.written, resolved, &url.URL{Scheme: "file", Path: d.written})})
+				"service %q: <directory> %s %s", shown(d.service.Name), d.written, text)})
 		}
 	}
 	for _, f := range c.fallbacks {
@@ -149,8 +153,8 @@ func (l *loader) checkFallback(n *node, s *Service, p settings) {
 }
 
 // webPath resolves a directory against base, even with a leading slash; only a
-// file: URI is absolute.
-func (l *loader) webPath(n, c *node, base string) string {
+// file: URI is absolute. besideFile is kz:dot.paths.
+func (l *loader) webPath(n, c *node, base string, besideFile bool) string {
 	text := filepath.FromSlash(c.text)
 	u, err := url.Parse(c.text)
 	switch {
@@ -159,6 +163,8 @@ func (l *loader) webPath(n, c *node, base string) string {
 	case strings.Contains(c.text, "://") || err == nil && u.Scheme == "file":
 		l.errorf(c.pos, "S-10", "%s: <%s> %q is not a file path; write a path below the web root, or file:///absolute/path", l.service(n), c.name, shown(c.text))
 		return ""
+	case besideFile && isDotPath(c.text):
+		return filepath.Join(l.cfg.Dir, text)
 	case escapes(text):
 		l.errorf(c.pos, "S-10", "%s: <%s> %q leaves %s; write a path below it, or file:///absolute/path", l.service(n), c.name, shown(c.text), base)
 		return ""

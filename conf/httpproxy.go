@@ -55,7 +55,7 @@ var httpProxyType = &serviceType{
 			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").since(Defaults14, "inject", firstHop),
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),
-		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it"),
+		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it").reading(timeLimit),
 		oneOf("kz:handover.websockets", "separate", "Whether [WebSockets with handover](../zero-downtime.md#handover-with-httpproxy) share `kz:connect.maximum`, `kz:connect.rate`, `use-forwarded` and the rewriting of responses with requests",
 			means("separate", false), means("shared", true)).on(handingOver).since(Defaults14, "shared", always),
 	).with(headerRows...).with(upstreamRows...).with(handoverRows...).with(resumeRows...).with(eventIDsRow).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),

@@ -30,6 +30,7 @@ var defaults14 = map[string]struct{ kind, accept, connect, properties, want stri
 	"TCP echo":         {"echo", "tcp://a:1", "", "", ""},
 	"broadcast":        {"broadcast", "ws://a/", "tcp://b:1", "", ""},
 	"files":            {"directory", "http://a/", "", "directory=x", "kz:compression=on welcome-file=index.html kz:range=on kz:revalidate=html kz:dotfiles=hide"},
+	"files beside it":  {"directory", "http://a/", "", "directory=./x", "kz:compression=on welcome-file=index.html kz:dot.paths=configuration kz:range=on kz:revalidate=html kz:dotfiles=hide"},
 	"redirect":         {"http.redirect", "http://a/", "", "location=/x", "status-code=302"},
 	"redirect of path": {"http.redirect", "http://a/", "", "location=http://b/ kz:keep.path=on", ""},
 	"site":             {"http.proxy", "http://a/", "http://b.test/", "", "kz:connect.host=public use-forwarded=inject " + clientHeaders + roundRobin},

@@ -68,8 +68,8 @@ var authenticationBlock = blockOf("authentication",
 	row("session-timeout", Interval, "0", "Maximum lifetime of a WebSocket (closed with 1000) or streaming response after login. 0 is unlimited"),
 	holder("login-modules", modulesBlock, "Chain of login modules, in order"),
 	row("kz:subprotocol", Name, "", "WebSocket subprotocol, such as `access_token`, that marks the next one as [the token](../authentication.md#send-a-token-from-a-page)").unset("none"),
-	row("kz:failures.user", Integer, "10", "Failed logins per user and minute, after which the response is 429. Clients that have already logged in as that user are counted separately. 0 is unlimited").within(0, 1<<20),
-	row("kz:failures.client", Integer, "100", "Failed logins per IP address and minute. Raise it if many users share an address. 0 is unlimited").within(0, 1<<20),
+	row("kz:failures.user", Integer, "10", "Failed logins per user and minute, after which the response is 429. Clients that have already logged in as that user are counted separately. 0 is unlimited").reading(countUpTo(1<<20)),
+	row("kz:failures.client", Integer, "100", "Failed logins per IP address and minute. Raise it if many users share an address. 0 is unlimited").reading(countUpTo(1<<20)),
 ).fills(Realm{})
 
 func (l *loader) resolveRealm(n *node) *Realm {
