@@ -18,6 +18,7 @@ type Conn struct {
 	t       session.Transport
 	options *Options
 	remote  netip.AddrPort
+	local   netip.AddrPort // zero until a stream asks
 	fields  http2.Decoder
 	in      *buffers.Buffer // the beginning of a frame; nil without
 

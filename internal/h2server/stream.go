@@ -206,5 +206,13 @@ func (s *Stream) sendTimedOut() {
 // SetHandler implements [session.Transport].
 func (s *Stream) SetHandler(h session.Handler) { s.h = h }
 
+// LocalAddr implements [session.Addresser]. It asks the transport once for all streams, since that takes a system call.
+func (s *Stream) LocalAddr() netip.AddrPort {
+	if !s.c.local.IsValid() {
+		s.c.local = session.LocalAddr(s.c.t)
+	}
+	return s.c.local
+}
+
 // RemoteAddr implements [session.Transport].
 func (s *Stream) RemoteAddr() netip.AddrPort { return s.c.remote }

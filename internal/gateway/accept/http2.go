@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -89,9 +88,6 @@ func (s stream) under() accepted { return s.Under().(accepted) }
 
 // Loop implements [accepted].
 func (s stream) Loop() *engine.Loop { return s.under().Loop() }
-
-// LocalAddr implements [accepted].
-func (s stream) LocalAddr() netip.AddrPort { return s.under().LocalAddr() }
 
 // CheckReset implements [accepted]. The connection of a paused stream is still read, and so notices a reset by itself.
 func (stream) CheckReset() bool { return false }
