@@ -121,7 +121,7 @@ record: ## write what this release writes, for the tests of later ones: make rec
 	@test -n "$(RELEASE)" || { echo "record: say RELEASE=1.0.0"; exit 1; }
 	RECORD=$(RELEASE) $(GO) test ./... -run '^TestRecorded' -count=1
 
-bench: ## the table of BENCHMARKS.md, beside nginx and HAProxy (20 minutes); make bench ROW=file-300k only prints that row (half a minute)
+bench: ## the table of BENCHMARKS.md, beside nginx and HAProxy (18 minutes); make bench ROW=browser-page only prints that row (half a minute)
 	$(GO) -C bench run ./cmd/bench -headline $(if $(ROW)$(filter -workloads% -only% -quick,$(BENCHFLAGS)),,-out ../BENCHMARKS.md) $(ROWFLAGS) $(BENCHFLAGS)
 
 benchall: ## every workload against floors and all peers, into bench/out/benchall.md (an hour; the machine must be quiet)

@@ -17,3 +17,7 @@ func cpuTime(pid int) (time.Duration, error) {
 	}
 	return time.Duration(t.Nano()), nil
 }
+
+// AdoptOrphans makes this process the parent of its orphaned descendants, such as the workers of a killed server,
+// so that [OthersCPU] does not count them.
+func AdoptOrphans() error { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }

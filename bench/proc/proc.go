@@ -21,6 +21,9 @@ const ticksPerSecond = 100
 type Stat struct {
 	Parent int           // process id of the parent
 	CPU    time.Duration // user and system time of all threads, in steps of 10 ms
+
+	ChildrenCPU time.Duration // the same of the children that it has waited for
+	Kernel      bool          // a thread of the kernel
 }
 
 // ParseStat reads the text of /proc/PID/stat. The command name may hold
@@ -31,18 +34,19 @@ func ParseStat(b []byte) (Stat, error) {
 		return Stat{}, fmt.Errorf("stat %q: no command name", b)
 	}
 	f := bytes.Fields(b[i+1:])
-	if len(f) < 13 {
-		return Stat{}, fmt.Errorf("stat %q: %d fields after the name, need 13", b, len(f))
+	if len(f) < 15 {
+		return Stat{}, fmt.Errorf("stat %q: %d fields after the name, need 15", b, len(f))
 	}
-	var n [3]int64
-	for k, at := range []int{1, 11, 12} { // ppid, utime, stime
+	var n [6]int64
+	for k, at := range []int{1, 11, 12, 13, 14, 6} { // ppid, utime, stime, cutime, cstime, flags
 		v, err := strconv.ParseInt(string(f[at]), 10, 64)
 		if err != nil {
 			return Stat{}, fmt.Errorf("stat field %d: %w", at+3, err)
 		}
 		n[k] = v
 	}
-	return Stat{Parent: int(n[0]), CPU: time.Duration(n[1]+n[2]) * (time.Second / ticksPerSecond)}, nil
+	const tick, kernelThread = time.Second / ticksPerSecond, 0x200000
+	return Stat{Parent: int(n[0]), CPU: time.Duration(n[1]+n[2]) * tick, ChildrenCPU: time.Duration(n[3]+n[4]) * tick, Kernel: n[5]&kernelThread != 0}, nil
 }
 
 // A Memory is the resident memory of one or more processes, in bytes.
@@ -89,25 +93,41 @@ func Tree(pid int) ([]int, error) {
 	if _, err := os.Stat(path(pid, "stat")); err != nil {
 		return nil, err
 	}
+	all, err := readAll()
+	if err != nil {
+		return nil, err
+	}
+	return treeOf(all, pid), nil
+}
+
+func readAll() (map[int]Stat, error) {
 	dir, err := os.ReadDir("/proc")
 	if err != nil {
 		return nil, err
 	}
-	children := map[int][]int{}
+	all := map[int]Stat{}
 	for _, e := range dir {
-		child, err := strconv.Atoi(e.Name())
+		pid, err := strconv.Atoi(e.Name())
 		if err != nil {
 			continue
 		}
-		if s, err := read(child); err == nil {
-			children[s.Parent] = append(children[s.Parent], child)
+		if s, err := read(pid); err == nil {
+			all[pid] = s
 		}
+	}
+	return all, nil
+}
+
+func treeOf(all map[int]Stat, pid int) []int {
+	children := map[int][]int{}
+	for child, s := range all {
+		children[s.Parent] = append(children[s.Parent], child)
 	}
 	tree := []int{pid}
 	for i := 0; i < len(tree); i++ {
 		tree = append(tree, children[tree[i]]...)
 	}
-	return tree, nil
+	return tree
 }
 
 // CPU is the time the processes have used since they started.

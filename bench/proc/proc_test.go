@@ -13,7 +13,7 @@ func TestParseStat(t *testing.T) {
 		bad        bool
 	}{
 		{"plain", "42 (server) S 7 42 42 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 1 0", Stat{Parent: 7, CPU: 2 * time.Second}, false},
-		{"brackets in the name", "42 (a) b) c) R 1 2 3 0 -1 0 1 2 3 4 1 0 9 9 20 0", Stat{Parent: 1, CPU: 10 * time.Millisecond}, false},
+		{"brackets in the name", "42 (a) b) c) R 1 2 3 0 -1 0 1 2 3 4 1 0 9 9 20 0", Stat{Parent: 1, CPU: 10 * time.Millisecond, ChildrenCPU: 180 * time.Millisecond}, false},
 		{"no name", "42 S 7", Stat{}, true},
 		{"cut", "42 (x) S 7 42 42", Stat{}, true},
 		{"not a number", "42 (x) S 7 42 42 0 -1 0 1 0 0 0 x 50 0", Stat{}, true},

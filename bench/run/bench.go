@@ -45,11 +45,14 @@ type Bench struct {
 
 	Limit time.Duration // after which no cell is begun but those of the first round; 0 is none
 
-	pin     bool
-	unbuilt map[string]error  // by server
-	asleep  map[Role]*process // on Java, between their turns
-	port    int               // of the next one on Java
-	secret  string            // of the ends of tunnels
+	OtherRounds int // at most, for the headline's rows without browsers; 0 is no limit
+
+	busyBefore float64 // set if AwaitQuiet gave up
+	pin        bool
+	unbuilt    map[string]error  // by server
+	asleep     map[Role]*process // on Java, between their turns
+	port       int               // of the next one on Java
+	secret     string            // of the ends of tunnels
 }
 
 // A Sample is one cell of one round.
@@ -63,6 +66,7 @@ type Sample struct {
 	Back     time.Duration `json:"back,omitempty"`  // from the beginning of a restart until a new client is served
 	Error    string        `json:"error,omitempty"`
 	LeftOut  string        `json:"leftOut,omitempty"` // why the server did not take part
+	Busy     float64       `json:"busy,omitempty"`    // CPU time of other processes during these rounds of the row; see maxBusy
 	Note     string        `json:"note,omitempty"`    // a condition of the measurement, for the reader of the table
 }
 

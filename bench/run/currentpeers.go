@@ -13,9 +13,7 @@ import (
 // With install, a missing one is fetched into the output directory. Where that fails, the system's takes part.
 func (b *Bench) FindCurrentPeers(ctx context.Context, install bool) {
 	find := func(program *string, name, path string, fetch ...string) {
-		needed := slices.ContainsFunc(b.contests(), func(c contest) bool {
-			return slices.ContainsFunc(b.serversOf(c), func(server string) bool { return programOf(server) == name })
-		})
+		needed := slices.ContainsFunc(allPeers, func(server string) bool { return programOf(server) == name && b.wanted(server) })
 		if *program != "" || !needed {
 			return
 		}

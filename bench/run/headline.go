@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/bench/conf"
 	"github.com/kzfast/kzfast/bench/load"
+	"github.com/kzfast/kzfast/bench/proc"
 )
 
 // roundsPerProcess is less than all because a process keeps its luck: with one for 20 rounds, runs differed by 15%.
@@ -59,7 +60,7 @@ func (b *Bench) serversOf(c contest) []string {
 
 // RunHeadline measures what [Report.WriteHeadline] needs. A server that fails has samples with an error; the run goes on.
 func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
-	if err := errors.Join(b.CheckHeadline(), b.setUp(), b.makeFiles()); err != nil {
+	if err := errors.Join(b.CheckHeadline(), b.setUp(), b.makeFiles(), proc.AdoptOrphans()); err != nil {
 		return nil, err
 	}
 	end, err := b.backEnds(ctx)
@@ -72,23 +73,32 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 		return nil, err
 	}
 	defer origin.kill()
+	return b.runStages(ctx), ctx.Err()
+}
 
-	var all []Sample
+// runStages passes through all setups until the rounds are played. A stage that cannot start fails only its own rows.
+func (b *Bench) runStages(ctx context.Context) (all []Sample) {
 	start := time.Now()
-	for first := 0; first < b.Rounds && (first == 0 || b.Limit == 0 || time.Since(start) < b.Limit); first += roundsPerProcess {
+	for first := 0; first < b.Rounds; first += roundsPerProcess {
 		for _, s := range b.setups() {
+			if ctx.Err() != nil || first > 0 && b.Limit > 0 && time.Since(start) > b.Limit {
+				return all
+			}
 			list := slices.DeleteFunc(b.contests(), func(c contest) bool { return c.setup != s || first >= b.roundsOf(c) })
 			if len(list) == 0 {
 				continue
 			}
 			samples, err := b.runStage(ctx, s, list, first)
 			all = append(all, samples...)
-			if err := errors.Join(err, ctx.Err()); err != nil {
-				return all, err
+			if err != nil && ctx.Err() == nil {
+				for _, c := range list {
+					all = append(all, Sample{Workload: c.name, Server: own, Round: first + 1, Error: err.Error()})
+					b.say("%s", c.progress(all[len(all)-1]))
+				}
 			}
 		}
 	}
-	return all, nil
+	return all
 }
 
 // setups lists those that the contests need, in the order of the table.
@@ -104,6 +114,9 @@ func (b *Bench) setups() (list []setup) {
 func (b *Bench) roundsOf(c contest) int {
 	if c.rounds > 0 {
 		return min(c.rounds, b.Rounds)
+	}
+	if b.OtherRounds > 0 && !c.setup.isSite() {
+		return min(b.OtherRounds, b.Rounds)
 	}
 	return b.Rounds
 }
@@ -150,15 +163,23 @@ func (b *Bench) runContest(ctx context.Context, c contest, entrants []*entrant, 
 		turns[i], stop = b.turnOf(ctx, e, options[i])
 		defer stop()
 	}
+	others := watchOthers()
 	for round := first; round < min(first+roundsPerProcess, b.roundsOf(c)) && ctx.Err() == nil; round++ {
 		for _, i := range turnOrder(round, len(entrants)) {
 			s := Sample{Workload: c.name, Server: entrants[i].name, Round: round + 1, Note: note}
 			if err := turns[i](&s); err != nil {
 				s.Error = err.Error()
 			}
+			if ctx.Err() != nil { // an interrupted turn is no failure
+				break
+			}
 			b.say("%s", c.progress(s))
 			all = append(all, s)
 		}
+	}
+	busy := max(others(), b.busyBefore)
+	for i := range all {
+		all[i].Busy = busy
 	}
 	if c.setup == accessLog {
 		b.checkAccessLogs(ctx, entrants, all)

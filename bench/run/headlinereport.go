@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -94,7 +93,8 @@ func (r *Report) goalCells(c contest, l headlineLine) []string {
 			verdict = "load too low"
 		}
 	}
-	if r.cell(c, l.figure, own) == "FAILED" {
+	failed := func(server string) bool { return r.cell(c, l.figure, server) == "FAILED" }
+	if failed(own) || l.goal.peer == betterPeer && slices.ContainsFunc(c.peers, failed) {
 		verdict = "FAILED"
 	}
 	return []string{text, verdict}
@@ -111,7 +111,7 @@ func (r *Report) tableLine(c contest, l headlineLine) []string {
 			other = c.titleOf(server) + ": " + text
 		}
 	}
-	return slices.Concat(cells, []string{other}, r.goalCells(c, l))
+	return slices.Concat(cells, []string{other}, r.goalCells(c, l), []string{fmt.Sprint(len(r.series(c.name, own, l.figure.of)))})
 }
 
 // WriteHeadline writes the table, without the columns that are empty, and the conditions of the run.
@@ -120,12 +120,10 @@ func (r *Report) WriteHeadline(w io.Writer) {
 	for _, server := range peerColumns {
 		head = append(head, serverTitles[server])
 	}
-	lines := [][]string{append(head, "other", "goal", "result")}
-	for _, c := range contests() {
-		if slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Workload == c.name }) {
-			for _, l := range c.lines {
-				lines = append(lines, r.tableLine(c, l))
-			}
+	lines := [][]string{append(head, "other", "goal", "result", "rounds")}
+	for _, c := range r.measured() {
+		for _, l := range c.lines {
+			lines = append(lines, r.tableLine(c, l))
 		}
 	}
 	for column := len(lines[0]) - 1; column > 0; column-- {
@@ -146,6 +144,9 @@ func (r *Report) WriteHeadline(w io.Writer) {
 // conditions is what the run found out about itself: key exchanges, the load reached, absences and failures.
 func (r *Report) conditions() []string {
 	notes := slices.Concat(r.keyExchanges(), r.capacities())
+	if rows, highest := r.busyRows(); len(rows) > 0 {
+		notes = append(notes, fmt.Sprintf("**Busy machine**: other processes used up to %.0f%% of two cores during %s.", 100*highest, strings.Join(rows, ", ")))
+	}
 	for _, s := range r.Samples {
 		note := s.Note
 		switch {
@@ -204,14 +205,7 @@ func (r *Report) capacities() []string {
 func (r *Report) WriteHeadlineMarkdown(path string) error {
 	var s strings.Builder
 	r.WriteHeadline(&s)
-	m, rounds := r.Machine, 0
-	for _, sample := range r.Samples {
-		rounds = max(rounds, sample.Round)
-	}
-	busy, _, _ := strings.Cut(m.Busy, " ")
-	fmt.Fprintf(&s, "\nMeasured %s in %d rounds on %d x %s, Linux %s, commit %s, nginx %s, HAProxy %s. Load average before: %s.\n", m.When.Format("2006-01-02 15:04 MST"),
-		rounds, m.CPUs, m.CPU, m.Kernel, m.Commit, cmp.Or(m.releaseOf("nginx"), "missing"), cmp.Or(m.releaseOf("haproxy"), "missing"), busy)
-	return headlineMarks.write(path, s.String())
+	return headlineMarks.write(path, s.String()+r.provenance())
 }
 
 // WriteHeadlineStat stores the first figure of each sample as [Report.WriteStat] does.

@@ -39,7 +39,7 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 	m.Busy = file("/proc/loadavg")
 	m.GCC = b.output(ctx, "gcc", "--version")
 	m.Commit = b.output(ctx, "git", "rev-parse", "--short=12", "HEAD")
-	if b.output(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!BENCHMARKS.md") != "" { // an earlier run has written it
+	if b.output(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!"+ratiosPage, ":!"+goalsPage, ":!"+readmePage) != "" { // an earlier run has written them
 		m.Commit += ", with uncommitted changes"
 	}
 	for _, p := range peers {

@@ -17,6 +17,7 @@ type Report struct {
 	Command string   `json:"command"` // as it was typed
 	Rows    []Row    `json:"rows"`
 	Samples []Sample `json:"samples"`
+	Reruns  []Rerun  `json:"reruns,omitempty"`
 }
 
 // Marks are the lines around a section of a markdown file that belongs to the benchmarks; what stands

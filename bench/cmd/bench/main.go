@@ -25,6 +25,9 @@ import (
 	"github.com/kzfast/kzfast/bench/run"
 )
 
+// wholeTableLimit leaves the longest stage time to end within 18 minutes.
+const wholeTableLimit = 15 * time.Minute
+
 func main() {
 	if err := command(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -34,7 +37,7 @@ func main() {
 
 func command() error {
 	b := &run.Bench{Log: os.Stderr}
-	var headline, summary, tunnels, quick, list bool
+	var headline, summary, tunnels, quick, list, update bool
 	var only, workloads, out, stored string
 	build := true
 	flag.StringVar(&b.Root, "root", "..", "repository")
@@ -42,7 +45,8 @@ func command() error {
 	flag.StringVar(&out, "out", "", "markdown `file` whose benchmark section is replaced; empty: print only")
 	flag.StringVar(&stored, "json", "", "`file` for all samples; empty: bench/out/results.json")
 	flag.BoolVar(&summary, "summary", false, "the same as -headline")
-	flag.BoolVar(&headline, "headline", false, "the table of make bench, with aged servers and tuned peers: 20 minutes")
+	flag.BoolVar(&headline, "headline", false, "the table of make bench, with aged servers and tuned peers: 18 minutes")
+	flag.BoolVar(&update, "update", false, "with -headline: measure -workloads again, if any, and rewrite the pages with the other rows of the last table")
 	flag.StringVar(&b.HandshakeNginx, "handshake-nginx", "", "nginx `program` with ML-KEM for the headline's new TLS clients; empty: as -nginx")
 	flag.StringVar(&b.Nginx, "nginx", "", "nginx `program`; empty: conda-forge's for -headline, by micromamba, or else the system's")
 	flag.StringVar(&b.HAProxy, "haproxy", "", "HAProxy `program`; empty: that of Debian unstable for -headline, or else the system's")
@@ -77,6 +81,9 @@ func command() error {
 		fmt.Fprintln(os.Stderr, "bench: only the long table of make benchall has these names, so it runs instead")
 		headline, out = false, ""
 	}
+	if update && (!headline || quick || only != "") {
+		return errors.New("-update takes rows of -headline, without -quick and -only")
+	}
 	if quick {
 		b.Scale = 10
 	}
@@ -85,6 +92,9 @@ func command() error {
 	case headline && quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "300ms", "warmup": "100ms", "settle": "300ms"})
 	case headline: // kzfast returns the memory of a burst within three periods of 5 s
+		if !isSet("rounds") && workloads == "" {
+			b.OtherRounds, b.Limit = 6, cmp.Or(b.Limit, wholeTableLimit)
+		}
 		err = preset(map[string]string{"rounds": "18", "duration": "300ms", "warmup": "200ms", "settle": "15s"})
 	case quick:
 		err = preset(map[string]string{"rounds": "1", "duration": "1s", "warmup": "200ms", "settle": "300ms"})
@@ -113,6 +123,9 @@ func command() error {
 	if tunnels {
 		return measureTunnels(ctx, b, build, out, stored)
 	}
+	if update {
+		return updateHeadline(ctx, b, build, out, stored)
+	}
 	if headline {
 		return measureHeadline(ctx, b, build, out, stored)
 	}
@@ -122,27 +135,6 @@ func command() error {
 		}
 	}
 	return measure(ctx, b, out, stored)
-}
-
-func measureHeadline(ctx context.Context, b *run.Bench, build bool, out, stored string) error {
-	b.FindCurrentPeers(ctx, build)
-	r := &run.Report{Machine: b.Describe(ctx), Command: "go run ./cmd/bench " + strings.Join(os.Args[1:], " ")}
-	if build {
-		if err := b.BuildHeadline(ctx); err != nil {
-			return err
-		}
-	}
-	var err error
-	if r.Samples, err = b.RunHeadline(ctx); len(r.Samples) == 0 {
-		return err
-	}
-	fmt.Println()
-	r.WriteHeadline(os.Stdout)
-	stored = cmp.Or(stored, filepath.Join(b.Out, "headline.json"))
-	if err := errors.Join(err, r.WriteJSON(stored), r.WriteHeadlineStat(strings.TrimSuffix(stored, ".json")+".txt")); err != nil || out == "" {
-		return err
-	}
-	return r.WriteHeadlineMarkdown(out)
 }
 
 func measure(ctx context.Context, b *run.Bench, out, stored string) error {
@@ -186,6 +178,11 @@ func measureTunnels(ctx context.Context, b *run.Bench, build bool, out, stored s
 		return err
 	}
 	return r.WriteTunnelsMarkdown(out)
+}
+
+func isSet(name string) (set bool) {
+	flag.Visit(func(f *flag.Flag) { set = set || f.Name == name })
+	return set
 }
 
 // preset sets the flags that were not given on the command line.
