@@ -2,27 +2,11 @@ package directory
 
 import (
 	"bytes"
-	"encoding/binary"
-	"encoding/hex"
-	"hash/fnv"
-	"io"
 	"net/http"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
-
-// entityTag is weak and made of relative path, size and modification time, so
-// that members serving copies of one tree agree (protocol.md §8.1).
-func entityTag(name string, size int64, mtime time.Time) []byte {
-	var b [16]byte
-	binary.BigEndian.PutUint64(b[:8], uint64(size))
-	binary.BigEndian.PutUint64(b[8:], uint64(mtime.UnixNano()))
-	sum := fnv.New64a()
-	io.WriteString(sum, name)
-	sum.Write(b[:])
-	return append(hex.AppendEncode([]byte(`W/"`), sum.Sum(nil)), '"')
-}
 
 // conditions are the lines of a request whose effect depends on the file: Range, Accept-Encoding, and all
 // that begin with If.
@@ -124,7 +108,7 @@ func precondition(c conditions, tag []byte, mtime time.Time) int {
 		}
 		return 0
 	}
-	if since, ok := c.date("If-Modified-Since"); ok && !second.After(since) {
+	if since, ok := c.date("If-Modified-Since"); ok && !second.After(since) && !isPlaceholder(mtime) {
 		return http.StatusNotModified
 	}
 	return 0

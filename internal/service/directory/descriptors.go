@@ -26,6 +26,8 @@ const (
 	// memoryFileAfter is the response to a plain connection with which a file gets a memory file. Making one costs about
 	// as much as it saves in two responses.
 	memoryFileAfter = 4
+	// memoryFileUntil is the last response that tries, so that loops do not go on counting together.
+	memoryFileUntil = 256
 )
 
 func descriptorLimit() int32 {
@@ -78,7 +80,15 @@ func (m *Memory) hold(k *kept, file io.Closer, bytes int64) {
 	m.descriptors.Add(1)
 	m.used.Add(bytes)
 	m.inFiles.Add(bytes)
-	k.descriptor.Store(&descriptor{file, bytes, time.AfterFunc(m.descriptorLife, func() { m.drop(k) })})
+	k.descriptor.Store(&descriptor{file, bytes, time.AfterFunc(m.descriptorLife, func() { m.expire(k) })})
+}
+
+// expire drops k. A compressed copy is costly to make again, and loses only its descriptor.
+func (m *Memory) expire(k *kept) {
+	if k.isCopy() && !k.users.dropped.Load() {
+		m.keepCopy(k.path, k.content)
+	}
+	m.drop(k)
 }
 
 // release closes the descriptor of a file that has no users any more.

@@ -1,8 +1,18 @@
 package directory
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
 	"net/http"
+	"path"
+	"slices"
 	"strings"
+	"time"
+	"unicode"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // fetchDest is the header in which a browser says what it will do with the response.
@@ -12,15 +22,23 @@ const fetchDest = "Sec-Fetch-Dest"
 // application for each of its routes, with links to scripts that a deploy has removed.
 var revalidated = newPolicy([]Directive{{Name: "no-cache"}})
 
-// failOrFallBack responds to a request that has found no file, with status or else with the fallback. That is not kept in
-// memory, where a file that appears at the path would go unnoticed.
+// fallbackKey stands for the path of the fallback in the memory. No request has it.
+const fallbackKey = "\nfallback"
+
+// fallbackVary names the headers by which a route is told from an asset.
+var fallbackVary = http1.Field{Name: []byte("Vary"), Value: []byte(fetchDest + ", Accept")}
+
+// HasFallback tells the server that paths with an escaped slash may be served.
+func (h *Handler) HasFallback() bool { return h.fallback != "" }
+
+// failOrFallBack responds to a request that has found no file, with status or else with the fallback.
 func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t target, status int) {
-	if h.fallback == "" || status != http.StatusNotFound || t.hidden || t.isWellKnown() {
+	if !h.HasFallback() || !t.unnamed && (status != http.StatusNotFound || !h.mayBeRoute(t)) {
 		h.fail(w, r, status)
 		return
 	}
-	w.Header().Add("Vary", fetchDest+", Accept")
-	if !h.isPage(t.name, r.Header) {
+	w.Header().Add("Vary", string(fallbackVary.Value))
+	if !h.isPage(cmp.Or(t.name, r.URL.Path), []byte(r.Header.Get(fetchDest)), []byte(r.Header.Get("Accept"))) {
 		h.fail(w, r, status)
 		return
 	}
@@ -30,26 +48,95 @@ func (h *Handler) failOrFallBack(w http.ResponseWriter, r *http.Request, t targe
 		return
 	}
 	defer opened.Close()
-	if info.IsDir() {
+	if info.isDir() {
 		h.fail(w, r, http.StatusNotFound)
 		return
 	}
-	f := h.describe(h.fallback, info)
+	f := h.newFile(h.fallback, info)
 	if f.policy == nil {
 		f.policy = revalidated
 	}
-	h.serveVariant(w, r, variant{file: f, name: h.fallback, opened: opened})
+	h.serveVariant(w, r, variant{file: f, key: fallbackKey, opened: opened})
+}
+
+// mayBeRoute reports whether a path without a file may be a route. One with a dot name is only where no directory could hold
+// such a file, so the response never tells whether a hidden file exists.
+func (h *Handler) mayBeRoute(t target) bool {
+	if t.name == "" || t.isWellKnown() {
+		return false
+	}
+	parent, _, _ := strings.Cut(t.name, "/.")
+	return !t.hidden || t.name[0] != '.' && !h.has(parent, true)
+}
+
+// isFolderRoute reports whether t, a directory, has no page of its own, and is asked for as one. A redirect would only change the route.
+func (h *Handler) isFolderRoute(t target, request http.Header) bool {
+	return h.HasFallback() && t.depth > 0 && !h.indexes && h.mayBeRoute(t) && !h.has(path.Join(t.name, h.welcome), false) &&
+		h.isPage(t.name, []byte(request.Get(fetchDest)), []byte(request.Get("Accept")))
 }
 
 // isPage reports whether a request is for a route of an application, rather than for a script, an image or another asset.
 // A dot alone does not tell: /users/jane.doe is a route.
-func (h *Handler) isPage(name string, request http.Header) bool {
-	switch request.Get(fetchDest) {
+func (h *Handler) isPage(name string, dest, accept []byte) bool {
+	switch string(dest) {
 	case "document", "iframe", "frame":
 		return true
 	case "", "empty": // no browser, one without TLS, or a script's fetch
 		media := h.mediaType(name)
-		return media == "" || strings.HasPrefix(media, "text/html") || strings.HasPrefix(request.Get("Accept"), "text/html")
+		return media == "" || strings.HasPrefix(media, "text/html") || bytes.HasPrefix(accept, []byte("text/html"))
 	}
 	return false
+}
+
+// cachedFallback returns the fallback if it is in memory, and if the request would get it for want of a file. t is not hidden.
+func (h *Handler) cachedFallback(t target, request []http1.Field) *kept {
+	if !h.HasFallback() || t.isWellKnown() {
+		return nil
+	}
+	dest, _ := http1.Find(request, fetchDest)
+	accept, _ := http1.Find(request, "Accept")
+	if !h.isPage(t.name, dest, accept) {
+		return nil
+	}
+	return h.cached(h.appendKey(make([]byte, 0, 16), []byte(fallbackKey), request))
+}
+
+func (k *kept) isFallback() bool { return strings.HasPrefix(k.path, fallbackKey) }
+
+// maxListed is the most names that a baseListing has.
+const maxListed = 1 << 10
+
+// A baseListing has the names in the base directory, so that a loop can tell most routes from files without looking them up.
+type baseListing struct {
+	names    []string // sorted, and in lower case for file systems that ignore it; nil if they are not known
+	listedAt time.Time
+}
+
+// listBase gives k a listing, and a step that shows when that is out of date.
+func (h *Handler) listBase(k *kept) {
+	k.listedAt = time.Now()
+	dir, version, status := h.open(".")
+	if status != 0 {
+		return
+	}
+	defer dir.Close()
+	if !h.memory.isQuiet(version) {
+		return
+	}
+	names, err := dir.Readdirnames(maxListed)
+	if _, end := dir.Readdirnames(1); err != nil || !errors.Is(end, io.EOF) {
+		return
+	}
+	for i := range names {
+		names[i] = strings.ToLower(names[i])
+	}
+	slices.Sort(names)
+	k.names, k.trail = names, k.trail.with(step{place: h.dir, follows: true, listed: true, state: version})
+}
+
+// lacks reports whether t is certain not to exist. Beyond ASCII, a file system may take several spellings for one name.
+func (l *baseListing) lacks(t target) bool {
+	top, _, _ := strings.Cut(t.name, "/")
+	_, found := slices.BinarySearch(l.names, strings.ToLower(top))
+	return !found && l.names != nil && t.depth > 0 && !strings.ContainsFunc(top, func(r rune) bool { return r > unicode.MaxASCII })
 }

@@ -3,7 +3,6 @@ package directory
 import (
 	"cmp"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
 	"path"
@@ -19,10 +18,13 @@ import (
 // A file is what answers say about a regular file, as it was at one moment. It is safe for
 // any goroutine.
 type file struct {
+	name     string // below the base
+	version  state
+	sum      uint64 // of the content; see validators.go
 	size     int64
 	mtime    time.Time
 	tag      []byte
-	modified []byte // Last-Modified
+	modified []byte // Last-Modified; nil for none
 	media    []byte // Content-Type
 	policy   *policy
 	lifetime atomic.Pointer[lifetime] // of the last answer
@@ -32,11 +34,19 @@ type file struct {
 // unknownMedia keeps browsers from guessing that a file is a page, and running its scripts.
 const unknownMedia = "application/octet-stream"
 
-func (h *Handler) describe(name string, info fs.FileInfo) *file {
-	f := &file{size: info.Size(), mtime: info.ModTime(), media: []byte(cmp.Or(h.mediaType(name), unknownMedia)), policy: h.policy(name)}
-	f.tag = entityTag(name, f.size, f.mtime)
-	f.modified = f.mtime.UTC().AppendFormat(nil, http.TimeFormat)
+// newFile returns a file that is complete after setSum.
+func (h *Handler) newFile(name string, version state) *file {
+	f := &file{name: name, version: version, size: version.size, mtime: time.Unix(0, version.modified), policy: h.policy(name)}
+	f.media = []byte(cmp.Or(h.mediaType(name), unknownMedia))
+	if !isPlaceholder(f.mtime) {
+		f.modified = f.mtime.UTC().AppendFormat(make([]byte, 0, len(http.TimeFormat)), http.TimeFormat)
+	}
 	return f
+}
+
+func (f *file) setSum(sum uint64) {
+	f.sum = sum
+	f.tag = f.entityTag()
 }
 
 var (
@@ -86,7 +96,10 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	if lasts != nil && lasts.expires != nil {
 		head = append(head, http1.Field{Name: expires, Value: lasts.expires})
 	}
-	return status, part, f.appendFields(append(head, http1.Field{Name: lastModified, Value: f.modified}), status)
+	if f.modified != nil {
+		head = append(head, http1.Field{Name: lastModified, Value: f.modified})
+	}
+	return status, part, f.appendFields(head, status)
 }
 
 // lasts is how long f may be cached; nil leaves it to the client.
@@ -105,11 +118,11 @@ func (f *file) lasts(now time.Time) *lifetime {
 // serveFile answers a request for path with the regular file opened. io.CopyN hands the file itself to
 // the response writer, which leaves a long one to the loop; a file that shrinks meanwhile
 // ends the connection, because fewer bytes than announced were written.
-func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, info fs.FileInfo) {
-	h.serveVariant(w, r, variant{h.describe(name, info), path, name, opened})
+func (h *Handler) serveFile(w http.ResponseWriter, r *http.Request, path, name string, opened *os.File, version state) {
+	h.serveVariant(w, r, variant{h.newFile(name, version), path, opened})
 }
 
-// serveVariant sends original, or a precompressed file in its place. An original without a key is not kept in memory.
+// serveVariant sends original, or a precompressed file in its place.
 func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original variant) {
 	v := original
 	if h.precompressed {
@@ -118,9 +131,9 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 		}
 	}
 	f, opened := v.file, v.opened
-	if original.key != "" {
-		h.keep(v.key, f, v.name, opened)
-	}
+	f.setSum(h.memory.checksum(f, opened))
+	h.device.note(f, opened)
+	h.keep(v.key, f, opened)
 	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()
 	head["Content-Type"] = nil

@@ -2,7 +2,8 @@
 // (protocol.md §8.1, config.md §12.1 row "directory").
 //
 // Small files are in a [Memory], from where event loops answer ([Handler.Visit]) once they have looked
-// whether the file on disk is still the same. Whatever may wait for the disk is done by [Handler.ServeHTTP]
+// whether the file on disk is still the same. A loop also reads small files from the page cache, and finds
+// the fallback and compressed copies in memory. Whatever may wait for the disk is done by [Handler.ServeHTTP]
 // in a goroutine, which leaves a long file to the loop again: see the packages httpadapter and download.
 //
 // A handler never writes, never lists a directory unless told to, and with the
@@ -103,6 +104,7 @@ type Handler struct {
 	files      base
 	dir        string // absolute
 	memory     *Memory
+	device     localDevice
 	prefix     []string
 	welcome    string
 	fallback   string
@@ -174,7 +176,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		status = http.StatusNotFound
 	}
 	if status != 0 {
-		h.fail(w, r, status)
+		h.failOrFallBack(w, r, t, status)
 		return
 	}
 	f, info, status := h.open(t.name)
@@ -184,9 +186,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer f.Close()
 	switch {
-	case info.IsDir() && !t.slash:
+	case info.isDir() && !t.slash && h.isFolderRoute(t, r.Header):
+		h.failOrFallBack(w, r, t, http.StatusNotFound)
+	case info.isDir() && !t.slash:
 		h.redirect(w, r, t)
-	case info.IsDir():
+	case info.isDir():
 		h.serveDirectory(w, r, t, f)
 	case t.slash:
 		h.fail(w, r, http.StatusNotFound)
@@ -211,7 +215,7 @@ func (h *Handler) serveDirectory(w http.ResponseWriter, r *http.Request, t targe
 		f, info, status := h.open(name)
 		if status == 0 {
 			defer f.Close()
-			if !info.IsDir() {
+			if !info.isDir() {
 				h.serveFile(w, r, t.sent, name, f, info)
 				return
 			}
@@ -228,19 +232,15 @@ func (h *Handler) serveDirectory(w http.ResponseWriter, r *http.Request, t targe
 }
 
 // open returns a regular file or a directory, or the status that is owed.
-func (h *Handler) open(name string) (*os.File, fs.FileInfo, int) {
+func (h *Handler) open(name string) (*os.File, state, int) {
 	f, err := h.files.Open(name)
 	if err != nil {
-		return nil, nil, statusOf(err)
+		return nil, state{}, statusOf(err)
 	}
-	info, err := f.Stat()
-	if err != nil {
+	info, err := stateIn(f)
+	if err != nil || info.kind != syscall.S_IFREG && !info.isDir() {
 		f.Close()
-		return nil, nil, statusOf(err)
-	}
-	if !info.Mode().IsRegular() && !info.IsDir() {
-		f.Close()
-		return nil, nil, http.StatusNotFound
+		return nil, state{}, statusOf(err)
 	}
 	return f, info, 0
 }

@@ -59,7 +59,7 @@ func (h *Handler) items(name string, dir *os.File) ([]item, error) {
 				continue
 			}
 			f.Close()
-			it.dir, regular = info.IsDir(), true
+			it.dir, regular = info.isDir(), true
 		}
 		if it.dir || regular {
 			items = append(items, it)

@@ -3,6 +3,7 @@ package directory
 import (
 	"hash/maphash"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,10 @@ type Memory struct {
 	sets  [sets]set
 	seen  [places]atomic.Uint64 // hashes of paths that were asked for
 
+	sums         [sets]atomic.Pointer[knownSum] // by inode
+	readers      [maxLoops]*loopReader          // each belongs to its loop
+	compressions compressions
+
 	maxDescriptors int32
 	descriptorLife time.Duration
 	descriptors    atomic.Int32 // see descriptors.go
@@ -35,6 +40,8 @@ const (
 	ways = 8
 	// places is how many paths are remembered that are not kept.
 	places = sets * ways
+	// maxLoops is how many loops may read files themselves.
+	maxLoops = 1 << 10
 )
 
 // A set has the files whose paths have one hash.
@@ -73,37 +80,47 @@ func (m *Memory) find(h *Handler, path []byte) *kept {
 // wants reports whether a file is worth its memory: it was asked for before, not long ago.
 func (m *Memory) wants(h *Handler, path string) bool {
 	sum := maphash.String(m.seed, path)
-	return m.seen[sum%places].Swap(sum) == sum || m.find(h, []byte(path)) != nil
+	seen := &m.seen[sum%places]
+	return seen.Load() == sum || seen.Swap(sum) == sum || m.find(h, []byte(path)) != nil
 }
 
-// keep adds k in place of what there was for its path. opened is its file, which the caller keeps.
+// keep adds k in place of what there was for its path. opened is its file, which the caller keeps. The caller has the lock.
 func (m *Memory) keep(k *kept, opened *os.File) {
-	m.keeps.Lock()
-	defer m.keeps.Unlock()
 	path := []byte(k.path)
 	if former := m.find(k.of, path); former != nil {
 		m.drop(former)
 	}
-	s := m.set(path)
-	place := &s[0]
-	for i := range s {
-		if old := s[i].Load(); old == nil || !old.asked.Swap(false) {
-			place = &s[i]
-			break
-		}
-	}
+	place := m.set(path).victim()
 	m.clear(place)
-	if !m.makeRoom(k.bytes()) || k.isLarge() && !m.share(k, opened) {
+	k.users.counts = make([]paddedCount, min(1+len(k.content)/bytesPerCount, maxCounts, runtime.GOMAXPROCS(0)))
+	if !m.makeRoom(k.bytes()) || k.content == nil && !m.share(k, opened) {
 		return
 	}
 	m.used.Add(k.bytes())
-	k.users.Store(1)
 	place.Store(k)
 }
 
+// victim returns an empty place, or else that of a file that nobody has asked for lately.
+func (s *set) victim() *atomic.Pointer[kept] {
+	for i := range s {
+		if s[i].Load() == nil {
+			return &s[i]
+		}
+	}
+	for i := range s {
+		if k := s[i].Load(); k == nil || !k.asked.Swap(false) {
+			return &s[i]
+		}
+	}
+	return &s[0]
+}
+
+// budget is the most bytes that files may take now.
+func (m *Memory) budget() int64 { return min(m.limit, memory.Share(budgetShare)) }
+
 // makeRoom drops files until so many more bytes fit, and reports whether they do. The caller has the lock.
 func (m *Memory) makeRoom(bytes int64) bool {
-	limit := min(m.limit, memory.Share(budgetShare))
+	limit := m.budget()
 	for range 2 * sets { // by then each has been passed over once
 		if m.used.Load()+bytes <= limit {
 			break
@@ -128,34 +145,13 @@ func (m *Memory) drop(k *kept) {
 	s := m.set([]byte(k.path))
 	for i := range s {
 		if s[i].CompareAndSwap(k, nil) {
-			m.leave(k)
+			m.retire(k)
 		}
 	}
 }
 
 func (m *Memory) clear(place *atomic.Pointer[kept]) {
 	if k := place.Swap(nil); k != nil {
-		m.leave(k)
-	}
-}
-
-// join begins another use of k. It reports false when k has been forgotten.
-func (k *kept) join() bool {
-	for {
-		n := k.users.Load()
-		if n == 0 || k.users.CompareAndSwap(n, n+1) {
-			return n > 0
-		}
-	}
-}
-
-// leave ends one use of k, whose bytes count until the last has ended.
-func (m *Memory) leave(k *kept) {
-	if k.users.Add(-1) > 0 {
-		return
-	}
-	m.used.Add(-k.bytes())
-	if d := k.descriptor.Load(); d != nil {
-		m.release(d)
+		m.retire(k)
 	}
 }

@@ -14,6 +14,7 @@ type target struct {
 	escaped string // the request path, prefix included, without trailing slash, safe in a Location
 	slash   bool   // the request path ended in a slash
 	hidden  bool   // some element of name begins with a dot, other than .well-known as the first
+	unnamed bool   // with status 400: it has an escaped slash or a backslash, as a route may; no other field is set
 	depth   int    // elements of name
 }
 
@@ -28,12 +29,14 @@ func (t target) isWellKnown() bool { return strings.HasPrefix(t.name+"/", wellKn
 // NUL (protocol.md §1.1, §8.1). Empty and "." segments vanish.
 func resolve(prefix []string, escaped string) (t target, status int) {
 	t.sent, t.slash = escaped, escaped == "" || strings.HasSuffix(escaped, "/")
-	var names, raw []string
+	var room [2][8]string
+	names, raw := room[0][:0], room[1][:0]
 	for s := range strings.SplitSeq(escaped, "/") {
 		name, err := url.PathUnescape(s)
-		if err != nil || name == ".." || strings.ContainsAny(name, "/\\\x00") {
+		if err != nil || name == ".." || strings.Contains(name, "\x00") {
 			return target{}, http.StatusBadRequest
 		}
+		t.unnamed = t.unnamed || strings.Contains(name, "/") || strings.Contains(name, `\`)
 		if name == "" || name == "." {
 			continue
 		}
@@ -48,6 +51,9 @@ func resolve(prefix []string, escaped string) (t target, status int) {
 	t.depth = len(names)
 	for i, name := range names {
 		t.hidden = t.hidden || name[0] == '.' && (i > 0 || name != wellKnown)
+	}
+	if t.unnamed {
+		return target{unnamed: len(names) > 0 && names[0][0] != '.'}, http.StatusBadRequest
 	}
 	t.name = "."
 	if len(names) > 0 {

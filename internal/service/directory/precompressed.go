@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
@@ -25,7 +24,6 @@ var codingHeaders = []string{"Accept-Encoding", "Cache-Control", "Range"}
 type variant struct {
 	*file
 	key    string // in the memory
-	name   string
 	opened *os.File
 }
 
@@ -33,7 +31,7 @@ type variant struct {
 type variants struct {
 	coding compression.Coding // of the file itself
 	varies bool               // other clients may get another variant
-	others trail              // the places of all variants, present or not
+	others trail              // shows when a variant comes, changes or goes
 }
 
 // needsHeader reports whether ServeHTTP reads a request header.
@@ -55,13 +53,36 @@ func (h *Handler) mayResumeCompressed(f *file, c conditions) bool {
 		(f.varies || f.size >= compression.MinLength && compression.IsCompressible(f.media))
 }
 
-// memoryKey returns the key of the variant for a request. No path has the bytes that it appends.
-func (h *Handler) memoryKey(path []byte, request []http1.Field) []byte {
-	if !h.precompressed {
-		return path
+// appendKey appends the key of the variant of path for a request. No path has the bytes that it adds.
+func (h *Handler) appendKey(dst, path []byte, request []http1.Field) []byte {
+	if dst = append(dst, path...); !h.precompressed {
+		return dst
 	}
 	a := h.accepted(request)
-	return append(slices.Clip(path), byte(a[0]), byte(a[1]), byte(a[2]))
+	return append(dst, byte(a[0]), byte(a[1]), byte(a[2]))
+}
+
+// mayHaveSiblings is false for the common formats that have a compression of their own.
+func (h *Handler) mayHaveSiblings(f *file) bool {
+	return h.precompressed && !http1.IsOneOf(f.media, "image/png", "image/jpeg", "image/webp", "image/avif", "font/woff2", "video/mp4", "video/webm")
+}
+
+// findSiblings returns which variants of f exist, and notes their places. That precedes opening any, so that a later change shows.
+func (h *Handler) findSiblings(f *file) (exists [len(extensions)]bool) {
+	place := filepath.Join(h.dir, f.name)
+	dir, ok := newStep(filepath.Dir(place), true)
+	if dir.listed = ok && h.memory.isQuiet(dir.state); dir.listed { // then it stands for all that are absent
+		f.others = append(f.others, dir)
+	}
+	f.others = append(f.others, step{place: place, follows: true, state: f.version})
+	for coding := compression.Gzip; int(coding) < len(extensions); coding++ {
+		s, ok := newStep(place+extensions[coding], true)
+		if ok || !dir.listed {
+			f.others = append(f.others, s)
+		}
+		exists[coding], f.varies = ok, f.varies || ok
+	}
+	return exists
 }
 
 // chooseVariant returns the best variant of original for r. If that is another file, the caller has to close it.
@@ -72,14 +93,13 @@ func (h *Handler) chooseVariant(r *http.Request, original variant) variant {
 			request = append(request, http1.Field{Name: []byte(name), Value: []byte(value)})
 		}
 	}
-	original.key = string(h.memoryKey([]byte(original.key), request))
-	for coding, extension := range extensions { // before any is opened, so that a later change shows
-		s, exists := newStep(filepath.Join(h.dir, original.name+extension), true)
-		original.others = append(original.others, s)
-		original.varies = original.varies || exists && compression.Coding(coding) != compression.Identity
+	original.key = string(h.appendKey(nil, []byte(original.key), request))
+	if !h.mayHaveSiblings(original.file) {
+		return original
 	}
+	exists := h.findSiblings(original.file)
 	for _, coding := range h.accepted(request) {
-		if coding == compression.Identity || original.others[coding].kind == 0 {
+		if !exists[coding] {
 			continue
 		}
 		if v, ok := h.openVariant(original, coding); ok {
@@ -95,14 +115,14 @@ func (h *Handler) openVariant(original variant, coding compression.Coding) (v va
 	if status != 0 {
 		return v, false
 	}
-	if info.IsDir() || original.mtime.Sub(info.ModTime()) > staleAfter {
+	if info.isDir() || original.mtime.Sub(time.Unix(0, info.modified)) > staleAfter {
 		_ = opened.Close() // it was only read
 		return v, false
 	}
-	f := h.describe(name, info)
+	f := h.newFile(name, info)
 	f.media, f.policy, f.variants = original.media, original.policy, original.variants
 	f.coding = coding
-	return variant{f, original.key, name, opened}, true
+	return variant{f, original.key, opened}, true
 }
 
 // appendFields appends the headers that tell a variant from the others.

@@ -84,6 +84,7 @@ func TestPrecompressedChangesShowAtOnce(t *testing.T) {
 		{"a link that leads out", "gzip", func() error { return os.Symlink(outside, in("app.js.br")) }},
 		{"stale", "plain", func() error { return os.Chtimes(in("app.js"), time.Time{}, time.Now().Add(time.Hour)) }},
 	} {
+		time.Sleep(10 * time.Millisecond) // a step of the clock for changes
 		check(t, step.change())
 		for range 3 {
 			if _, got := fetch(t, s, "GET", "/app.js", "Accept-Encoding: gzip, zstd, br"); got != step.want {

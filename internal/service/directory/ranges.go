@@ -30,7 +30,7 @@ func rangeOf(c conditions, size int64, mtime time.Time) (span, int) {
 	}
 	if known, _ := http1.Find(c, "If-Range"); len(known) > 0 {
 		date, ok := c.date("If-Range")
-		if !ok || !mtime.Truncate(time.Second).Equal(date) {
+		if !ok || isPlaceholder(mtime) || !mtime.Truncate(time.Second).Equal(date) {
 			return whole, http.StatusOK
 		}
 	}

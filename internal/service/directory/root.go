@@ -21,5 +21,5 @@ func (h *Handler) has(name string, asDir bool) bool {
 		return false
 	}
 	_ = f.Close() // nothing was written
-	return info.IsDir() == asDir
+	return info.isDir() == asDir
 }

@@ -8,8 +8,10 @@ import (
 
 // A sending gives a client a longer file out of memory, in pieces as it reads them.
 type sending struct {
-	k     *kept // nil after an upgrade
-	visit session.Visit
+	k      *kept // nil if content is not in the memory
+	memory *Memory
+	loop   int
+	visit  session.Visit
 	response
 
 	content      []byte   // of the whole file
@@ -27,11 +29,11 @@ func (s *sending) Content([]byte, bool) {
 // memoryFile returns the file to send from, or nil if that does not pay yet or the connection cannot use one.
 func (s *sending) memoryFile() *os.File {
 	k := s.k
-	if _, err := s.visit.SendFile(-1, 0, 0); err != nil || s.left <= maxWhole {
+	if _, err := s.visit.SendFile(-1, 0, 0); err != nil || k == nil || s.left <= maxWhole {
 		return nil
 	}
-	if k.memoryFile() == nil && k.copies.Add(1)%memoryFileAfter == 0 {
-		k.of.memory.addMemoryFile(k)
+	if k.memoryFile() == nil && k.copies.Load() < memoryFileUntil && k.copies.Add(1)%memoryFileAfter == 0 {
+		s.memory.addMemoryFile(k)
 	}
 	return k.memoryFile()
 }
@@ -71,6 +73,6 @@ func (s *sending) HalfClosed() {}
 // Left implements [session.Visitor].
 func (s *sending) Left() {
 	if s.k != nil {
-		s.k.of.memory.leave(s.k)
+		s.memory.leave(s.k, s.loop)
 	}
 }

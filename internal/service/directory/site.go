@@ -1,6 +1,8 @@
 package directory
 
 import (
+	"errors"
+	"io/fs"
 	"net/http"
 	"slices"
 
@@ -17,42 +19,87 @@ const (
 	maxConcurrent = 256
 )
 
-// Visit implements [session.Site]. A file that is in memory, and that has not changed on disk, is served at once. Every
-// other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
+// Visit implements [session.Site]. A file that is in memory, and that has not changed on disk, is served at once, and so is a
+// small one in the page cache. Every other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
 func (h *Handler) Visit(v session.Visit) session.Visitor {
 	r, method := v.Request().Head, string(v.Request().Method)
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
 		return h.disk.VisitWithLayout(v, http1.LayoutCloseLast)
 	}
-	k := h.memory.find(h, h.memoryKey(v.Request().Path, r.Headers()))
-	switch {
-	case k == nil || k.ages():
-		return h.disk.Visit(v)
-	case !k.trail.holds():
-		h.memory.drop(k)
+	key := h.appendKey(make([]byte, 0, 256), v.Request().Path, r.Headers())
+	if k := h.cached(key); k != nil {
+		return h.serve(v, k.file, k.content, k)
+	}
+	t, status := resolve(h.prefix, string(v.Request().Path))
+	if status != 0 || t.hidden || h.memory == nil {
 		return h.disk.Visit(v)
 	}
+	fallback := h.cachedFallback(t, r.Headers())
+	if fallback == nil || !fallback.lacks(t) {
+		f, content, err := h.readOnLoop(v.Worker().Index, t, key)
+		if err == nil {
+			return h.serve(v, f, content, nil)
+		}
+		if fallback == nil || !errors.Is(err, fs.ErrNotExist) || t.slash && h.indexes {
+			return h.disk.Visit(v)
+		}
+	}
+	return h.serve(v, fallback.file, fallback.content, fallback)
+}
+
+// cached returns the file with that key, if it is in memory and has not changed.
+func (h *Handler) cached(key []byte) *kept {
+	switch k := h.memory.find(h, key); {
+	case k == nil:
+	case k.ages():
+		if k.size <= maxWhole { // a loop may serve this request, and then nothing would replace k
+			h.memory.drop(k)
+		}
+	case k.trail.holds():
+		return k
+	default:
+		h.memory.drop(k)
+	}
+	return nil
+}
+
+// serve responds with f. k has its content or descriptor; if k is nil, content is only borrowed.
+func (h *Handler) serve(v session.Visit, f *file, content []byte, k *kept) session.Visitor {
 	var lines [8]http1.Field
-	reply := v.Reply()
-	status, part, head := h.answer(k.file, conditionsOf(lines[:0], r.Headers()), method == http.MethodGet, v.Worker().Loop.Now(), reply.Fields)
-	hasBody := method == http.MethodGet && part.length > 0
+	r, reply, w := v.Request().Head, v.Reply(), v.Worker()
+	head, get := reply.Fields, string(r.Method) == http.MethodGet
+	if k != nil && k.isFallback() {
+		head = append(head, fallbackVary)
+	}
+	status, part, head := h.answer(f, conditionsOf(lines[:0], r.Headers()), get, w.Loop.Now(), head)
+	if get && status == http.StatusOK {
+		var compressed *kept
+		if compressed, head = h.compressedCopy(v, f, head); compressed != nil {
+			k, content, part = compressed, compressed.content, span{0, compressed.size}
+		}
+	}
 	switch {
 	case status >= http.StatusBadRequest:
 		return h.disk.Visit(v)
-	case k.isLarge():
-		if hasBody && part.length > maxWhole {
+	case content == nil:
+		if get && part.length > maxWhole {
 			if d, err := k.shared().Download(part.start, part.length); err == nil {
 				return &starting{d, v, newResponse(status, head, part, httpadapter.DownloadLayout(h.layout))}
 			}
 		}
 		return h.disk.Visit(v)
-	case hasBody && int(part.length) > min(v.Room(), maxWhole):
-		if !k.join() {
+	case get && int(part.length) > min(v.Room(), maxWhole):
+		if k == nil {
+			content = slices.Clone(content)
+		} else if !h.memory.join(k, w.Index) {
 			return h.disk.Visit(v)
 		}
-		return &sending{k: k, visit: v, response: newResponse(status, head, part, h.layout), content: k.content, offset: int(part.start), left: int(part.length)}
+		return &sending{
+			k: k, memory: h.memory, loop: w.Index, visit: v, response: newResponse(status, head, part, h.layout),
+			content: content, offset: int(part.start), left: int(part.length),
+		}
 	}
-	reply.Status, reply.Fields, reply.Length, reply.Body = status, head, http1.LengthSorted, k.content[part.start:][:part.length]
+	reply.Status, reply.Fields, reply.Length, reply.Body = status, head, http1.LengthSorted, content[part.start:][:part.length]
 	reply.Layout = h.layout
 	return nil
 }

@@ -2,6 +2,7 @@ package directory
 
 import (
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,11 +17,11 @@ const maxSteps = 40
 type step struct {
 	place   string
 	follows bool // a link at place counts as what it leads to
+	listed  bool // the names in a directory matter; otherwise only that it is one
 	state
 }
 
-// A state tells a file or link from others, and from itself before a change. Of a directory it has
-// the kind alone: what is in it may change.
+// A state tells a file, link or directory from others, and from itself before a change.
 type state struct {
 	kind              uint32 // S_IFREG, S_IFDIR, S_IFLNK or another
 	device, inode     uint64
@@ -29,12 +30,10 @@ type state struct {
 }
 
 func stateOf(st *unix.Stat_t) state {
-	kind := uint32(st.Mode) & unix.S_IFMT
-	if kind == unix.S_IFDIR {
-		return state{kind: kind}
-	}
-	return state{kind, uint64(st.Dev), st.Ino, st.Size, st.Mtim.Nano(), st.Ctim.Nano()}
+	return state{uint32(st.Mode) & unix.S_IFMT, uint64(st.Dev), st.Ino, st.Size, st.Mtim.Nano(), st.Ctim.Nano()}
 }
+
+func (s state) isDir() bool { return s.kind == unix.S_IFDIR }
 
 func newStep(place string, follows bool) (s step, ok bool) {
 	s = step{place: place, follows: follows}
@@ -58,23 +57,37 @@ func (s *step) now() (state, bool) {
 
 func (t trail) holds() bool {
 	for i := range t {
-		if now, _ := t[i].now(); now != t[i].state { // which is zero where nothing is
+		if now, _ := t[i].now(); !t[i].matches(now) { // which is zero where nothing is
 			return false
 		}
 	}
 	return true
 }
 
+func (s *step) matches(now state) bool {
+	return now == s.state || !s.listed && s.isDir() && now.isDir()
+}
+
+// with adds steps to t, with one system call for those that agree about a place.
+func (t trail) with(steps ...step) trail {
+	for _, s := range steps {
+		if i := slices.IndexFunc(t, func(known step) bool { return known.place == s.place && known.state == s.state }); i >= 0 {
+			t[i].follows, t[i].listed = t[i].follows && s.follows, t[i].listed || s.listed
+		} else {
+			t = append(t, s)
+		}
+	}
+	return t
+}
+
 // end is the file.
 func (t trail) end() *step { return &t[len(t)-1] }
 
 // stateIn is the state of an open file.
-func stateIn(f *os.File) (s state, ok bool) {
+func stateIn(f *os.File) (state, error) {
 	var st unix.Stat_t
-	if inspect(f, func(fd int) error { return unix.Fstat(fd, &st) }) != nil {
-		return s, false
-	}
-	return stateOf(&st), true
+	err := inspect(f, func(fd int) error { return unix.Fstat(fd, &st) })
+	return stateOf(&st), err
 }
 
 // inspect lends fn the descriptor of f.
