@@ -31,7 +31,7 @@
 // # Resumable sessions and streams
 //
 // At a service with kz:client.grace, a lost network connection ends nothing: the [Conn] returns by itself, at any
-// member, and no message is lost or repeated. [Transport] does the same for event streams over net/http
+// member, and no message is lost or repeated. [Transport] does the same for streamed responses over net/http
 // (docs/resumable-streams.md).
 //
 // # A feed without gaps
