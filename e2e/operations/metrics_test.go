@@ -14,10 +14,13 @@ import (
 
 // unmoved are the metrics that stay 0 in TestWithPrometheus, with the reason.
 var unmoved = map[*metrics.Metric]string{
-	metrics.CertificateMissing:      "ACME is not in use; TestMissingCertificateIsReported",
-	metrics.UpgradeGeneration:       "no process is replaced",
-	metrics.ListenerAcceptErrors:    "no descriptor runs out; package engine tests it",
-	metrics.ListenerRejected:        "no raw accept is full or drains; package gateway tests it",
+	metrics.CertificateMissing:   "ACME is not in use; TestMissingCertificateIsReported",
+	metrics.UpgradeGeneration:    "no process is replaced",
+	metrics.ListenerAcceptErrors: "no descriptor runs out; package engine tests it",
+	metrics.ListenerRejected:     "no raw accept is full or drains; package gateway tests it",
+
+	metrics.ListenerDatagramsDropped: "no queue is full; package datagrams tests it",
+
 	metrics.WSEBufferedBytes:        "a downstream request is always there",
 	metrics.SlowConsumers:           "takes megabytes; TestSlowConsumers",
 	metrics.SendTimeouts:            "every client reads; TestSendTimeout",

@@ -278,6 +278,14 @@ func UnthrottledHandler(h Handler) Handler {
 	return h
 }
 
+// IsThrottling reports whether h is a throttle that has paused its connection for the limit.
+func IsThrottling(h Handler) bool {
+	th, ok := h.(interface{ isWaiting() bool })
+	return ok && th.isWaiting()
+}
+
+func (t *Throttle) isWaiting() bool { return t.waiting }
+
 // A KeptThrottle is the snapshot of a [Throttle]. Its meter starts anew: empty if the client is waiting, else full.
 type KeptThrottle struct {
 	Held                 []byte

@@ -12,10 +12,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// maxHeldDatagrams bounds in bytes what a client sends while its service is
-// not ready for it; what is more is lost, as datagrams are.
-const maxHeldDatagrams = 64 << 10
-
 // A Client is one client address of a udp accept as a [session.Transport]. What
 // does not fit the socket at once is lost, so nothing is ever pending. It
 // belongs to its loop.
@@ -32,7 +28,7 @@ type Client struct {
 	paused  bool
 	ended   bool
 
-	inFlight atomic.Int32 // datagrams posted to the loop
+	queued atomic.Int64 // cost of the datagrams that are posted to the loop, or held
 }
 
 func (c *Client) open() {
@@ -74,9 +70,10 @@ func (c *Client) receive(data []byte) {
 	switch {
 	case !c.paused:
 		c.handler.Data(data)
-	case c.size+len(data) <= maxHeldDatagrams:
-		c.held = append(c.held, data)
-		c.size += len(data)
+	case c.exceedsRate(data):
+		c.d.Counts.dropped.Add(1)
+	default:
+		c.hold(data)
 	}
 }
 
@@ -95,6 +92,8 @@ func (c *Client) Send(b []byte) {
 		_ = c.d.raw.Write(func(fd uintptr) bool {
 			if unix.Sendto(int(fd), b[:n], unix.MSG_DONTWAIT, sockaddr(c.addr)) == nil {
 				c.d.Counts.bytesOut.Add(uint64(n))
+			} else {
+				c.d.Counts.dropped.Add(1)
 			}
 			return true
 		})
@@ -128,10 +127,7 @@ func (c *Client) Resume() {
 
 func (c *Client) deliver() {
 	for len(c.held) > 0 && !c.paused && !c.ended {
-		data := c.held[0]
-		c.held = c.held[1:]
-		c.size -= len(data)
-		c.handler.Data(data)
+		c.handler.Data(c.takeHeld())
 	}
 }
 
@@ -140,7 +136,9 @@ func (c *Client) Close() {
 	if c.ended {
 		return
 	}
-	c.ended, c.held = true, nil
+	for c.ended = true; len(c.held) > 0; {
+		c.takeHeld()
+	}
 	c.d.forget(c)
 	c.w.Loop.Post(func() { c.handler.Closed(nil) })
 }

@@ -15,7 +15,7 @@ type KeptSocket struct {
 	Interface string
 	FD        int
 
-	Draining, Full, Accepted, BytesIn, BytesOut uint64
+	Draining, Full, Accepted, BytesIn, BytesOut, Dropped uint64
 }
 
 // A KeptClient is a [Client] in the same way.
@@ -34,7 +34,7 @@ func (d *Socket) Keep() (s KeptSocket, ok bool) {
 	c := d.Counts
 	s = KeptSocket{
 		d.Accept, d.Interface, d.Conn.FD(),
-		c.Draining.Load(), c.Full.Load(), c.accepted.Load(), c.bytesIn.Load(), c.bytesOut.Load(),
+		c.Draining.Load(), c.Full.Load(), c.accepted.Load(), c.bytesIn.Load(), c.bytesOut.Load(), c.dropped.Load(),
 	}
 	return s, s.FD >= 0
 }
@@ -51,6 +51,7 @@ func Inherit(o Options, s *KeptSocket) (*Socket, error) {
 	c.accepted.Add(s.Accepted)
 	c.bytesIn.Add(s.BytesIn)
 	c.bytesOut.Add(s.BytesOut)
+	c.dropped.Add(s.Dropped)
 	return newSocket(o, conn)
 }
 
@@ -67,8 +68,7 @@ func (c *Client) Keep() *KeptClient {
 func (d *Socket) Resume(k *KeptClient, w *session.Worker, open func(session.Transport) session.Handler) {
 	c := &Client{d: d, addr: k.Client, w: w, last: w.Loop.Now().Add(-k.Silent), paused: k.Paused}
 	for _, h := range k.Held {
-		c.held = append(c.held, h.Data)
-		c.size += len(h.Data)
+		c.hold(h.Data)
 	}
 	d.add(c)
 	c.handler = open(c)

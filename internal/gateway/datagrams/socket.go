@@ -19,11 +19,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
-// Bounds of a udp accept.
-const (
-	maxClients  = 8192 // client addresses at once; others are not heard
-	maxInFlight = 64   // datagrams of one client between the socket and its loop
-)
+// maxClients bounds the client addresses of a udp accept; others are not heard.
+const maxClients = 8192
 
 // Options of a udp accept.
 type Options struct {
@@ -50,7 +47,9 @@ type Socket struct {
 	leaving bool // the socket is closed with the last conversation
 	left    bool // it has been
 
-	next int // loop of the next client; reading goroutine only
+	next   int          // loop of the next client; reading goroutine only
+	warned time.Time    // of dropped datagrams; the same
+	queued atomic.Int64 // sum of Client.queued
 }
 
 // Listen opens the socket of a udp accept.
@@ -106,14 +105,18 @@ func (d *Socket) Read() {
 func (d *Socket) received(data []byte, from netip.AddrPort) {
 	d.Counts.bytesIn.Add(uint64(len(data)))
 	p := d.client(from)
-	if p == nil || p.inFlight.Load() >= maxInFlight {
+	if p == nil {
+		return
+	}
+	if !p.hasRoom(data) {
+		d.overflowed(p)
 		return
 	}
 	data = append([]byte(nil), data...)
-	p.inFlight.Add(1)
+	p.charge(costOf(data))
 	p.w.Loop.Post(func() {
-		p.inFlight.Add(-1)
 		p.receive(data)
+		p.charge(-costOf(data))
 	})
 }
 
@@ -190,12 +193,14 @@ type Counts struct {
 	Draining, Full              atomic.Uint64 // clients that were turned away
 	open                        atomic.Int64
 	accepted, bytesIn, bytesOut atomic.Uint64
+	dropped                     atomic.Uint64 // datagrams
 }
 
 // Emit is for a metrics.Source.
 func (c *Counts) Emit(e metrics.Emitter, at string) {
 	e.Value(metrics.ListenerConnections, float64(c.open.Load()), at, "udp")
 	e.Value(metrics.ListenerConnectionsTotal, float64(c.accepted.Load()), at, "udp")
+	e.Value(metrics.ListenerDatagramsDropped, float64(c.dropped.Load()), at)
 	e.Value(metrics.WireBytes, float64(c.bytesIn.Load()), at, "in")
 	e.Value(metrics.WireBytes, float64(c.bytesOut.Load()), at, "out")
 }

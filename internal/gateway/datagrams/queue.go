@@ -1,0 +1,60 @@
+package datagrams
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Bounds in bytes of the datagrams that wait for a busy loop or a paused service.
+const (
+	maxClientQueue = 4 << 20
+	maxSocketQueue = 32 << 20
+	// minClientQueue is what a client gets when others have filled the socket's queue, and all that is held for one above
+	// its rate limit.
+	minClientQueue = 64 << 10
+	// datagramOverhead is what a datagram counts besides its payload.
+	datagramOverhead = 128
+)
+
+func costOf(data []byte) int64 { return int64(len(data) + datagramOverhead) }
+
+// hasRoom reports whether data may be queued. It is safe for any goroutine, as charge is.
+func (c *Client) hasRoom(data []byte) bool {
+	queued, cost := c.queued.Load(), costOf(data)
+	return queued < minClientQueue || queued+cost <= maxClientQueue && c.d.queued.Load()+cost <= maxSocketQueue
+}
+
+func (c *Client) charge(cost int64) {
+	c.queued.Add(cost)
+	c.d.queued.Add(cost)
+}
+
+// exceedsRate reports whether data would wait too long for the client's rate limit.
+func (c *Client) exceedsRate(data []byte) bool {
+	return c.size+len(data) > minClientQueue && session.IsThrottling(c.handler)
+}
+
+func (c *Client) hold(data []byte) {
+	c.held = append(c.held, data)
+	c.size += len(data)
+	c.charge(costOf(data))
+}
+
+func (c *Client) takeHeld() []byte {
+	data := c.held[0]
+	c.held[0], c.held = nil, c.held[1:]
+	c.size -= len(data)
+	c.charge(-costOf(data))
+	return data
+}
+
+// overflowed counts a datagram for which c had no room. Only the reading goroutine calls it.
+func (d *Socket) overflowed(c *Client) {
+	d.Counts.dropped.Add(1)
+	if time.Since(d.warned) >= time.Minute {
+		d.warned = time.Now()
+		d.Log.Warn("datagrams dropped: they arrive faster than the service takes them", "addr", d.Accept.String(),
+			"client", c.RemoteAddr().String(), "client_limit", maxClientQueue, "socket_limit", maxSocketQueue)
+	}
+}
