@@ -142,6 +142,33 @@ func (h *History) DropBefore(n uint64) {
 	}
 }
 
+// KeepLast drops the messages that have none of the last n bytes of payload.
+func (h *History) KeepLast(n uint64) {
+	var behind uint64
+	for f := range h.frames {
+		behind += uint64(len(f.Data))
+	}
+	first := h.first
+	for f := range h.frames {
+		if behind -= uint64(len(f.Data)); behind >= n && f.Last() {
+			first++
+		}
+	}
+	h.DropBefore(first)
+}
+
+func (h *History) frames(yield func(wsproto.Frame) bool) {
+	var f wsproto.Frame
+	for b, more := h.newest, h.newest != nil; more; more = b != h.newest {
+		b = b.next
+		for rest := Records(b.data.B[b.head:]); len(rest) > 0; {
+			if rest = rest.Next(&f); !yield(f) {
+				return
+			}
+		}
+	}
+}
+
 // Trim is [Buffer.Trim].
 func (h *History) Trim(limit int) {
 	for h.Len() > limit && h.first < h.next {

@@ -63,3 +63,16 @@ func TestHistoryReplaysWhatABufferDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepLastCountsMessagesThatSpanBlocks(t *testing.T) {
+	const size = 3 * blockSize
+	for n, want := range map[uint64]uint64{0: 3, 1: 2, size: 2, size + 1: 1, 3 * size: 0, 4 * size: 0} {
+		var h History
+		for range 3 {
+			h.Append(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: size, Data: make([]byte, size)})
+		}
+		if h.KeepLast(n); h.First() != want {
+			t.Errorf("for the last %d bytes, %d messages are dropped, want %d", n, h.First(), want)
+		}
+	}
+}

@@ -241,7 +241,7 @@ func (t *Table) RestoreStream(
 	restoreVisit func(session.Visitor) ClientVisit,
 ) *Stream {
 	s := &Stream{
-		header: unique.Make(k.Header), history: k.History.Restore(), end: k.End, parser: k.Parser,
+		header: unique.Make(k.Header), history: k.History.RestoreHistory(), end: k.End, parser: k.Parser,
 		unit: unit(k.Unit), outcome: outcome(k.Outcome), unacked: k.Unacked,
 	}
 	if k.Acknowledges {

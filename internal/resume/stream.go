@@ -24,9 +24,9 @@ type Stream struct {
 	link    ClientVisit     // nil while the client is absent
 	target  session.Target  // of the first request; empty after an upgrade, when the worker has it
 	header  unique.Handle[string]
-	history replay.Buffer // a message for each event, or for each write if the client counts bytes
-	end     uint64        // the position of a client that has everything so far
-	login   *loginExpiry  // nil if the login does not expire
+	history replay.History // a message for each event, or for each write if the client counts bytes
+	end     uint64         // the position of a client that has everything so far
+	login   *loginExpiry   // nil if the login does not expire
 	parser  eventParser
 
 	unit    unit

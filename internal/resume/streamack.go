@@ -7,7 +7,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/wsproto"
 )
 
 // A client that counts bytes may acknowledge them in requests of their own. A full window then pauses the backend, so no
@@ -55,12 +54,8 @@ func (s *Stream) dropReceived(position uint64) {
 		return
 	}
 	s.unacked = uint32(min(uint64(s.unacked), s.end-position))
-	if missed, _, ok := s.after(position); ok {
-		first := s.history.Count()
-		missed.Each(func(*wsproto.Frame) { first-- })
-		s.history.DropBefore(first)
-		s.charge(s.history.Cap() + s.overhead())
-	}
+	s.history.KeepLast(s.end - position)
+	s.charge(s.history.Cap() + s.overhead())
 }
 
 func (s *Stream) overhead() int {

@@ -97,13 +97,13 @@ func (s *Stream) after(position uint64) (missed replay.Records, skip int, ok boo
 		missed, ok = s.history.After(position)
 		return missed, 0, ok
 	}
-	start := s.end
-	s.history.Records().Each(func(f *wsproto.Frame) { start -= uint64(len(f.Data)) })
+	start, held := s.end, s.history.Records()
+	held.Each(func(f *wsproto.Frame) { start -= uint64(len(f.Data)) })
 	if position < start || position > s.end {
 		return nil, 0, false
 	}
 	var f wsproto.Frame
-	for missed = s.history.Records(); len(missed) > 0; start += uint64(len(f.Data)) {
+	for missed = held; len(missed) > 0; start += uint64(len(f.Data)) {
 		rest := missed.Next(&f)
 		if start+uint64(len(f.Data)) > position {
 			break
