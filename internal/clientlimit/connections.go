@@ -38,6 +38,13 @@ func (c *counts) add(key uint64, most int) (added bool) {
 	return true
 }
 
+func (c *counts) has(key uint64, most int) bool {
+	s := &c[key%shards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return key != 0 && int(s.open[key]) >= most
+}
+
 func (c *counts) remove(key uint64) {
 	if key == 0 {
 		return
@@ -98,6 +105,24 @@ func (l *Limits) Reserve(addr netip.Addr, user string) (_ Claim, exceeded Option
 		return Claim{}, UserConnections
 	}
 	return c, None
+}
+
+// Keys identifies the counts of the address and of the user within this process; 0 stands for no limit. l may be nil.
+func (l *Limits) Keys(addr netip.Addr, user string) [2]uint64 {
+	c := l.claimFor(addr, user)
+	return [2]uint64{c.addr, c.user}
+}
+
+// FullKeys returns those of the [Limits.Keys] that have no room for another connection.
+func (l *Limits) FullKeys(addr netip.Addr, user string) (keys []uint64) {
+	c := l.claimFor(addr, user)
+	if l.tables.connections.has(c.user, l.UserConnections) {
+		keys = append(keys, c.user)
+	}
+	if l.tables.connections.has(c.addr, l.Connections) {
+		keys = append(keys, c.addr)
+	}
+	return keys
 }
 
 // Recount replaces old, the claim of an established connection, by one under l, even if that exceeds a limit. l may be nil.

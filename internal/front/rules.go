@@ -320,10 +320,17 @@ func checkMemory(w *Worker, req *request) verdict {
 }
 
 // checkConnections counts the request as a connection of its client and its user. A balancer holds no connection, except
-// for an extended handshake.
-func checkConnections(_ *Worker, req *request) verdict {
+// for an extended handshake. Absent sessions give way to it, also at the member's limit.
+func checkConnections(w *Worker, req *request) verdict {
 	limits, claim := req.route.Options.Clients, &req.admission.claim
-	if limits == nil || req.purpose == forBalancer && req.form != formOuter {
+	if req.purpose == forBalancer && req.form != formOuter {
+		return admitted
+	}
+	sessions := w.resumable.Registry()
+	if limits == nil {
+		if !req.route.Admin {
+			sessions.MakeRoom()
+		}
 		return admitted
 	}
 	client := req.Client.RemoteAddr().Addr()
@@ -335,7 +342,12 @@ func checkConnections(_ *Worker, req *request) verdict {
 		req.inner.ws.ReleaseLimits() // of the outer handshake, which had no user
 	}
 	var exceeded clientlimit.Option
-	if *claim, exceeded = limits.Reserve(client, req.Principal); exceeded != clientlimit.None {
+	switch *claim, exceeded = limits.Reserve(client, req.Principal); {
+	case exceeded == clientlimit.None:
+		sessions.MakeRoom()
+	case sessions.Displace(limits.FullKeys(client, req.Principal)...):
+		*claim = limits.Recount(*claim, client, req.Principal)
+	default:
 		return req.refuse(Refusal{Reason: AtClientLimit, Option: exceeded})
 	}
 	return admitted

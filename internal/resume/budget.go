@@ -15,6 +15,8 @@ type Budget interface {
 	QueuedBytes() (used, limit int64)
 	// ReserveConns counts n clients without a connection as connections; n may be negative.
 	ReserveConns(n int)
+	// Overbooked reports whether those keep the member above its connection limit.
+	Overbooked() bool
 }
 
 // A pressure is how much of the budget is spent. Resumption gives way before the limit, so that it never costs a

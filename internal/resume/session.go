@@ -47,9 +47,10 @@ type wait struct {
 	kind     waitKind
 	since    time.Time
 	deadline time.Time
-	stop     func() // of the timer
-	index    int    // in Table.evictable; -1 if the session holds no memory
-	user     string // of a session that is not listed any more
+	stop     func()   // of the timer
+	index    int      // in Table.evictable; -1 if the session holds no memory
+	user     string   // of a session that is not listed any more
+	absence  *absence // of the kind absent
 }
 
 // A waitKind says why a session waits.
@@ -109,6 +110,7 @@ func startWait(s Session, kind waitKind, d time.Duration) {
 	})
 	if kind == absent {
 		c.countAbsent(1)
+		c.wait.absence = beginAbsence(s)
 	}
 	c.table.rank(c)
 }
@@ -121,6 +123,7 @@ func (c *core) stopWait() {
 	w.stop()
 	if w.kind == absent {
 		c.countAbsent(-1)
+		w.absence.end()
 	}
 	c.table.unrank(w)
 	c.wait = nil

@@ -32,6 +32,7 @@ type Stats struct {
 	KeptBytes atomic.Int64  // memory of their buffers, and of those of connected clients
 	Expired   atomic.Uint64 // sessions whose client did not return in time
 	Evicted   atomic.Uint64 // sessions that ended because the memory budget was spent
+	Displaced atomic.Uint64 // absent sessions that gave way at a connection limit
 	Returns   [NumResults]atomic.Uint64
 	Gaps      latency.Histogram // from the noticed loss of a connection to the return; see latency.GapScale
 
@@ -41,6 +42,7 @@ type Stats struct {
 // A StatsSnapshot has the counters of [Stats] across an upgrade. Its field names are part of the saved state.
 type StatsSnapshot struct {
 	Expired, Evicted uint64
+	Displaced        uint64
 	Returns          []uint64
 	Gaps             []byte
 	Unresumable      []uint64
@@ -48,7 +50,7 @@ type StatsSnapshot struct {
 
 // Snapshot returns the counters. The gauges follow from the sessions that are restored.
 func (s *Stats) Snapshot() StatsSnapshot {
-	k := StatsSnapshot{Expired: s.Expired.Load(), Evicted: s.Evicted.Load(), Gaps: s.Gaps.Keep()}
+	k := StatsSnapshot{Expired: s.Expired.Load(), Evicted: s.Evicted.Load(), Displaced: s.Displaced.Load(), Gaps: s.Gaps.Keep()}
 	for i := range s.Returns {
 		k.Returns = append(k.Returns, s.Returns[i].Load())
 	}
@@ -62,6 +64,7 @@ func (s *Stats) Snapshot() StatsSnapshot {
 func (s *Stats) Restore(k *StatsSnapshot) {
 	s.Expired.Add(k.Expired)
 	s.Evicted.Add(k.Evicted)
+	s.Displaced.Add(k.Displaced)
 	for i, n := range k.Returns[:min(len(k.Returns), len(s.Returns))] {
 		s.Returns[i].Add(n)
 	}

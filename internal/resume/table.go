@@ -29,6 +29,8 @@ type Registry struct {
 	orphans Stats    // of sessions whose service has lost kz:client.grace in an upgrade
 	shards  sync.Map // *Table by shard. After an upgrade a table also has the shards of the loops that it continues
 	tables  atomic.Pointer[[]*Table]
+
+	absences absenceIndex
 }
 
 // Locate returns the index of the loop that has the session, if any has. It reports false if the ID is not of this

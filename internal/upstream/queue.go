@@ -49,6 +49,8 @@ type waiter struct {
 	since   time.Time
 	element *list.Element // nil once it has left the queue
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
+
+	isPromised bool // see Lease.PromiseSlot
 }
 
 func (w *waiter) deadline() time.Time { return w.lease.retry.deadline }

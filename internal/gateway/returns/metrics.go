@@ -18,6 +18,7 @@ func Measure(routes []*front.Route, e metrics.Emitter) {
 		e.Value(metrics.ResumableKept, float64(s.KeptBytes.Load()), r.Name)
 		e.Value(metrics.ResumableDropped, float64(s.Expired.Load()), r.Name, "grace")
 		e.Value(metrics.ResumableDropped, float64(s.Evicted.Load()), r.Name, "memory")
+		e.Value(metrics.ResumableDropped, float64(s.Displaced.Load()), r.Name, "limit")
 		for result := range resume.NumResults {
 			e.Value(metrics.ResumableReturns, float64(s.Returns[result].Load()), r.Name, result.String())
 		}

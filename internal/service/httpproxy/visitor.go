@@ -75,3 +75,6 @@ func (c visitor) Divert(to session.Visit) {
 	c.v, c.dechunk = to, true
 	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them
 }
+
+// PromiseSlot is that of the lease, for the stream of an absent client.
+func (c visitor) PromiseSlot() bool { return c.lease.PromiseSlot() }

@@ -232,3 +232,6 @@ func (p *pair) isServerFault(status int) bool {
 	}
 	return status >= http.StatusInternalServerError
 }
+
+// PromiseSlot is [upstream.Lease.PromiseSlot], for the session of an absent client.
+func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }
