@@ -65,6 +65,21 @@ var returnRules = map[string]func(*returnCell){
 		c.requireLogin()
 		c.refuses(lost, func(r *roamer) { r.who = c.bystander })
 	},
+	"other-credentials": func(c *returnCell) {
+		c.roamer.credentials = []string{"Cookie: sid=ann; cart=1", "Authorization: Bearer ann"}
+		c.begin()
+		c.roamer.credentials[0] = "Cookie: cart=2; sid=ann"
+		c.wantResumes()
+		for _, other := range [][]string{nil, {"Cookie: sid=bob; cart=1", "Authorization: Bearer ann"}, {"Cookie: sid=ann", "Authorization: Bearer bob"}} {
+			intruder := *c.roamer
+			intruder.credentials = other
+			if got := c.comeBack(&intruder); got != lost {
+				c.t.Errorf("the return with %q got %d", other, got)
+			}
+		}
+		c.backend.push("undisturbed")
+		c.roamer.want("undisturbed")
+	},
 	"other-service": func(c *returnCell) {
 		c.refuses(lost, func(r *roamer) {
 			other := *r.site

@@ -28,12 +28,13 @@ const controlMark = "\uf0ff"
 
 // A roamer is the client of a resumable session. It reads only when the test tells it to.
 type roamer struct {
-	site       *site
-	by         resumption
-	who        identity
-	id, secret string
-	position   int // messages or bytes
-	attempt    int
+	site        *site
+	by          resumption
+	who         identity
+	credentials []string // header lines for the backend
+	id, secret  string
+	position    int // messages or bytes
+	attempt     int
 
 	conn *connection
 	body *bufio.Reader // of a stream
@@ -57,6 +58,7 @@ func (r *roamer) request(address string, lines ...string) *http.Response {
 }
 
 func (r *roamer) requestOnce(address string, lines []string) (*http.Response, error) {
+	lines = append(lines, r.credentials...)
 	s := *r.site
 	s.address = address
 	conn, err := s.dialOnce(r.who)
