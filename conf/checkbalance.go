@@ -20,6 +20,7 @@ func (l *loader) checkBalance() {
 			}
 		}
 	}
+	l.cfg.balanced = make(map[URI][]*Service)
 	clustered := l.cfg.Cluster != nil || l.root.one("cluster") != nil
 	for _, s := range l.cfg.Services {
 		for _, u := range s.Balances {
@@ -32,7 +33,7 @@ func (l *loader) checkBalance() {
 				l.errorf(at, "H-1", "service %q: balance URI: %s does not point to a balancer service's accept URI in the configuration file, unable to launch the Gateway; nothing balances it, add a balancer that accepts %s (balancers accept: %s), or use namespace %s if another member has one", shown(s.Name), u, u, orNone(uris(balancerURIs)), NS201606.URI())
 			}
 			l.checkSame(s, balanced[u], u, at)
-			balanced[u] = s
+			balanced[u], l.cfg.balanced[u] = s, append(l.cfg.balanced[u], s)
 		}
 		l.checkPairs(s)
 		if len(s.Balances) > 0 && !clustered {
@@ -53,6 +54,9 @@ func (l *loader) checkBalance() {
 	l.checkBalancers()
 	l.markUnserved()
 }
+
+// BalancedBy returns the services that have u as a balance URI, in document order.
+func (c *Config) BalancedBy(u URI) []*Service { return c.balanced[u] }
 
 // markUnserved finds balancer URIs of this file that lead to tolerated services only.
 func (l *loader) markUnserved() {

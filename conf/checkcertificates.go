@@ -62,6 +62,9 @@ func (l *loader) checkCertificates(s *Service) {
 // checkCertifiedBalancers finds balancers that serve clients of s without asking for the
 // certificate that s wants.
 func (l *loader) checkCertifiedBalancers(s *Service) {
+	if len(s.Balances) == 0 {
+		return
+	}
 	for _, b := range l.cfg.Services {
 		if b.Balancer == nil || b.Balancer.Mode == RedirectAll {
 			continue
@@ -77,7 +80,7 @@ func (l *loader) checkCertifiedBalancers(s *Service) {
 // checkRelayedCertificates finds accepts that ask for certificates, to which other members relay clients although there is
 // no key by which they could prove that they are members.
 func (l *loader) checkRelayedCertificates(s *Service) {
-	if l.cfg.Cluster == nil || len(l.cfg.Cluster.Keys) > 0 {
+	if l.cfg.Cluster == nil || len(l.cfg.Cluster.Keys) > 0 || len(s.Balances) == 0 || !slices.ContainsFunc(s.Accepts, s.asks) {
 		return
 	}
 	relayed := slices.ContainsFunc(l.cfg.Services, func(b *Service) bool {

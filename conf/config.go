@@ -43,6 +43,8 @@ type Config struct {
 	fallbacks  []writtenPath
 
 	defaultChanges []DefaultChange
+	balanced       map[URI][]*Service
+	hash           string
 	notes          []string
 }
 

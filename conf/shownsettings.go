@@ -177,9 +177,11 @@ func (l *loader) withoutSecrets(found Diagnostics) Diagnostics {
 const minSecret = 4
 
 // Hash is the same for members whose configurations differ in nothing but their hosts.
-func (c *Config) Hash() string {
+func (c *Config) Hash() string { return c.hash }
+
+func hashOf(settings []Setting) string {
 	var lines []string
-	for _, s := range c.Settings {
+	for _, s := range settings {
 		if !s.PerHost {
 			lines = append(lines, s.Path+"="+s.Value)
 		}

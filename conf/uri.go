@@ -55,6 +55,9 @@ func (u URI) Authority() string {
 // Anywhere reports whether the host is 0.0.0.0 or [::]: a member listens on all of its addresses,
 // and answers HTTP clients by whatever name they call it.
 func (u URI) Anywhere() bool {
+	if strings.TrimLeft(u.Host, "0.:") != "" { // parsing a name would allocate an error
+		return false
+	}
 	a, ok := u.Addr()
 	return ok && a.IsUnspecified()
 }

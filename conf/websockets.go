@@ -57,16 +57,13 @@ func (p *HTTPProxyProperties) SeparatesWebSockets() bool {
 // handoverObstacle says why the WebSockets of an http.proxy cannot be handed over, and what to do; "" if they can.
 func (l *loader) handoverObstacle(site *Service) string {
 	name := site.Name + webSocketsSuffix
-	isNamed := func(n *node) bool {
-		other, _ := n.value("name")
-		return other == name
-	}
+	_, isTaken := l.serviceNames[name]
 	switch {
 	case slices.ContainsFunc(site.Connects, site.reverses):
 		return "is not supported for the http.proxy of an outer gateway; move the option to the inner gateway's http.proxy"
 	case slices.ContainsFunc(site.Accepts, l.hasTunneledWebSockets):
 		return "has no effect, because another service accepts them under the same tunnel name; remove that service"
-	case slices.ContainsFunc(l.root.all("service"), isNamed):
+	case isTaken:
 		return "needs the service name " + shown(name) + " for the WebSockets; rename the service that has it"
 	}
 	return ""
@@ -75,11 +72,17 @@ func (l *loader) handoverObstacle(site *Service) string {
 // hasTunneledWebSockets reports whether a is a tunnel name that the file also accepts as a ws or wss URI. Until 1.4 an
 // inner http.proxy needed such a service beside it, so those files must stay valid.
 func (l *loader) hasTunneledWebSockets(a *Accept) bool {
-	isSameName := func(accept *node) bool {
-		u, err := ParseURI(accept.text)
-		return err == nil && strings.HasPrefix(u.Scheme, "ws") && u.reverseName() == a.URI.reverseName()
+	if a.Reversed && l.webSocketNames == nil {
+		l.webSocketNames = make(map[string]bool)
+		for _, n := range l.root.all("service") {
+			for _, accept := range n.all("accept") {
+				if u, err := ParseURI(accept.text); err == nil && strings.HasPrefix(u.Scheme, "ws") {
+					l.webSocketNames[u.reverseName()] = true
+				}
+			}
+		}
 	}
-	return a.Reversed && slices.ContainsFunc(l.root.all("service"), func(n *node) bool { return slices.ContainsFunc(n.all("accept"), isSameName) })
+	return a.Reversed && l.webSocketNames[a.URI.reverseName()]
 }
 
 // asWebSocket turns an http or https URI into ws or wss.

@@ -55,12 +55,10 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 			},
 		},
 		Direct: g.members.Direct(a.URI).String(),
-		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: sibling(c, a),
+		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, Sibling: g.services.accepts.Sibling(c, a),
 		Handshake:    s.handshake,
 		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
 		Hashes:       c.Proxy != nil && c.Proxy.Upstream.Policy == upstream.Hash,
-		Hosts:        accept.HostsOf(c),
-		Mount:        mountOf(c, a),
 		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath,
 		MaxBody:      o.BodyMax,
 		KeepAlive:    o.KeepaliveTimeout,
@@ -74,6 +72,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoCookieAPI:  !o.CookieAPI,
 		NoServer:     !o.ServerHeader,
 	}
+	s.setShared(r, a)
 	returns.Configure(r, c, g.scope)
 	if c.Protected {
 		r.SessionTimeout = c.Realm.SessionTimeout
@@ -95,7 +94,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
 	}
 	if c.Type == "balancer" {
-		r.Balancer, r.Subpaths = g.balancers.NewBalancer(r, c, a), accept.Subpaths(g.cfg, a.URI)
+		r.Balancer, r.Subpaths = g.balancers.NewBalancer(r, c, a), g.services.accepts.Subpaths(a.URI)
 	}
 	r.Origins = accept.NewPolicy(c, a)
 	r.Origins.Bridged = g.cfg.Gateway.BridgeDirectory != ""
@@ -123,6 +122,18 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	return r, nil
 }
 
+// setShared gives r, the route of a, what takes a pass over all URIs of the service. Later routes share that with the first.
+func (s *service) setShared(r *front.Route, a *conf.Accept) {
+	if len(s.routes) == 0 {
+		r.Hosts, r.Aliases, r.Mount = accept.HostsOf(s.conf), returns.AliasesOf(s.conf), mountOf(s.conf, a)
+		return
+	}
+	first := s.routes[0]
+	if r.Hosts, r.Aliases, r.Mount = first.Hosts, first.Aliases, first.Mount; r.Path != first.Path {
+		r.Mount = mountOf(s.conf, a)
+	}
+}
+
 // routesOf returns the routes that have been made for a service.
 func (g builder) routesOf(c *conf.Service) []*front.Route {
 	if s := g.services.byConf[c]; s != nil {
@@ -145,16 +156,4 @@ func mountOf(c *conf.Service, a *conf.Accept) string {
 		roots = append(roots, root)
 	}
 	return strings.Join(roots, " ")
-}
-
-// sibling is the https URL under which a service is also reached by the host
-// and path of its plain accept a; empty when it is not, or when that has no host.
-func sibling(c *conf.Service, a *conf.Accept) string {
-	for _, b := range c.Accepts {
-		if !a.URI.Secure() && b.URI.Secure() && !b.URI.Anywhere() && b.URI.Host == a.URI.Host && b.URI.Path == a.URI.Path &&
-			balance.ClassOf(b.URI.Scheme) == balance.ClassOf(a.URI.Scheme) {
-			return b.URI.HTTP().String()
-		}
-	}
-	return ""
 }

@@ -65,13 +65,20 @@ func (g *Gateway) CutOff(next *Outlook) error {
 	return nil
 }
 
-// successor is the service that would go on with the conversations of an accept, nil if there is none.
-func (o *Outlook) successor(service, accept string) (next *ServiceOutlook) {
+// An acceptOutlook is one accept of a service.
+type acceptOutlook struct {
+	service *ServiceOutlook
+	index   int
+}
+
+// successors returns what would go on with the conversations of an accept, by service name and accept URI. The name ""
+// stands for any other service.
+func (o *Outlook) successors() map[[2]string]acceptOutlook {
+	next := make(map[[2]string]acceptOutlook)
 	for i := range o.Services {
-		if s := &o.Services[i]; slices.Contains(s.Accepts, accept) {
-			if next = s; s.Name == service {
-				break
-			}
+		s := &o.Services[i]
+		for j, uri := range slices.Backward(s.Accepts) {
+			next[[2]string{s.Name, uri}], next[[2]string{"", uri}] = acceptOutlook{s, j}, acceptOutlook{s, j}
 		}
 	}
 	return next
@@ -86,16 +93,17 @@ func forecastReload(ctx context.Context, g *Gateway, next *Outlook, method api.R
 	now := g.Outlook()
 	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
 	number := make(map[string]int) // of services, by name
+	before, after := now.names(), next.names()
 	for _, s := range now.Services {
 		about := api.ServiceForecast{Name: s.Name, Type: s.Type}
-		if !next.has(s.Name) {
+		if !after[s.Name] {
 			about.Change = "removed"
 		}
 		number[s.Name] = len(f.Services)
 		f.Services = append(f.Services, about)
 	}
 	for _, s := range next.Services {
-		if !now.has(s.Name) {
+		if !before[s.Name] {
 			f.Services = append(f.Services, api.ServiceForecast{Name: s.Name, Type: s.Type, Change: "new"})
 		}
 	}
@@ -125,11 +133,13 @@ type prospect struct {
 // prospectsOf returns the prospect of each route of g, whose realms are given.
 func prospectsOf(g *Gateway, next *Outlook, realms map[string]*keptRealm) map[*session.Route]*prospect {
 	prospects, retired := make(map[*session.Route]*prospect), retiredRoutes(g.services.describeRoutes(), realms)
+	successors := next.successors()
 	for _, s := range g.services.list {
 		for _, r := range s.routes {
-			p := &prospect{service: s, from: retired[len(prospects)], migration: next.migration, next: next.successor(s.conf.Name, r.Accept)}
+			at := cmp.Or(successors[[2]string{s.conf.Name, r.Accept}], successors[[2]string{"", r.Accept}])
+			p := &prospect{service: s, from: retired[len(prospects)], migration: next.migration, next: at.service}
 			if to := p.next; to != nil && len(to.Rules) == len(to.Accepts) {
-				p.review = newReview(g.services.rulesOf(r), to.Rules[slices.Index(to.Accepts, r.Accept)], realms, next.Realms)
+				p.review = newReview(g.services.rulesOf(r), to.Rules[at.index], realms, next.Realms)
 			}
 			if p.next != nil {
 				p.networks = clientlimit.NewNetworks(p.next.Allow, p.next.Deny)
@@ -250,8 +260,12 @@ func count(f *api.ServiceForecast, why closeCause, n int) {
 	f.Closed[i].Count += n
 }
 
-func (o *Outlook) has(service string) bool {
-	return slices.ContainsFunc(o.Services, func(s ServiceOutlook) bool { return s.Name == service })
+func (o *Outlook) names() map[string]bool {
+	names := make(map[string]bool)
+	for _, s := range o.Services {
+		names[s.Name] = true
+	}
+	return names
 }
 
 // serviceRemoved is why conversations end whose service is not in the configuration any more.

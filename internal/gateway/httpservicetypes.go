@@ -65,26 +65,9 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	s.run = h
 	s.site = func(a *conf.Accept) (session.Site, error) {
 		u, _ := url.Parse(a.URI.String()) // conf has read it
-		return h.At(u, neighborPaths(g.cfg, a)...), nil
+		return h.At(u, g.services.accepts.Neighbors(a)), nil
 	}
 	return nil
-}
-
-// neighborPaths returns the escaped paths of the other accepts with the host and port of a. The default ports count as one,
-// since backends redirect from http to https.
-func neighborPaths(cfg *conf.Config, a *conf.Accept) (paths []string) {
-	isDefault := func(port int) bool { return port == 80 || port == 443 }
-	for _, s := range cfg.Services {
-		for _, other := range s.Accepts {
-			u, own := other.URI, a.URI
-			sameHost := u.Host == own.Host || u.Anywhere() || own.Anywhere()
-			samePort := u.Port == own.Port || isDefault(u.Port) && isDefault(own.Port)
-			if path, err := url.Parse(u.Path); err == nil && sameHost && samePort && !u.Raw() && u.Path != own.Path {
-				paths = append(paths, path.EscapedPath())
-			}
-		}
-	}
-	return paths
 }
 
 // webServer is a backend of an http.proxy.

@@ -34,6 +34,7 @@ type services struct {
 	acme      *acme.Manager     // nil without
 	files     *directory.Memory // of all directories; nil without one
 
+	accepts  *accept.Index
 	centers  []*center
 	list     []*service
 	byConf   map[*conf.Service]*service
@@ -47,7 +48,7 @@ func newServices(g *Gateway) *services {
 	return &services{
 		shared: g.shared, cfg: g.cfg, log: g.log, members: g.members, listeners: g.listeners, traffic: g.traffic, refusals: g.refusals, tunnels: g.tunnels,
 		byConf: make(map[*conf.Service]*service), byName: make(map[string]*service), renamed: make(map[string]*service),
-		routeOf: make(map[string]*front.Route), accepted: make(map[string]int), relayed: g.relayed,
+		routeOf: make(map[string]*front.Route), accepted: make(map[string]int), relayed: g.relayed, accepts: accept.NewIndex(g.cfg),
 	}
 }
 

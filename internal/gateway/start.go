@@ -161,6 +161,9 @@ func endBy(err error) session.End {
 	return session.ByFault
 }
 
+// maxListings is after how many balancers a start stops repeating the balancer map, which has a line for each of them.
+const maxListings = 16
+
 func (g *Gateway) joinCluster(ctx context.Context) error {
 	var restore func()
 	if g.before != nil {
@@ -174,10 +177,13 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 	if c := g.cfg.Cluster; c != nil && len(c.Keys) > 0 {
 		g.backendDrains.Join(g.members.Joined)
 	}
+	balancers := 0
 	for _, s := range g.services.list {
 		if s.conf.Type == "balancer" {
 			g.report.Say("Finished  HttpBalancerService.init()")
-			g.members.Listing.Print()
+			if balancers++; balancers <= maxListings {
+				g.members.Listing.Print()
+			}
 		}
 	}
 	g.members.Own.FillTable()

@@ -124,12 +124,13 @@ func (l *services) clearPacing(old []keptRoute) {
 // nextRoute returns the route that serves the clients of r now: that of the same service and accept URI, or else any of
 // that URI. It returns nil if there is none.
 func (l *services) nextRoute(r *keptRoute) *front.Route {
-	if s := l.formerly(r.Service); s != nil {
+	first := l.routeOf[r.Accept]
+	if s := l.formerly(r.Service); s != nil && first != nil && (first.Name != s.conf.Name || first.Accept != r.Accept) {
 		if i := slices.IndexFunc(s.routes, func(now *front.Route) bool { return now.Accept == r.Accept }); i >= 0 {
 			return s.routes[i]
 		}
 	}
-	return l.routeOf[r.Accept]
+	return first
 }
 
 func (s *successor) addEnding(f *closeCause, r *front.Route) {

@@ -42,14 +42,16 @@ type Listeners struct {
 	Workers []*front.Worker // by loop index
 	*lineage
 
-	sockets         []*socket
-	anyPortOf       map[*front.Route]*port // one of the ports at which each route is bound
-	both            map[uint16]bool        // ports at which one socket for [::] hears IPv4 too
-	verifiesClients bool                   // a socket asks for client certificates
-	binding         sync.Mutex             // guards what sockets listen with, and closed; loops never take it
-	closed          bool                   // nothing listens any more
-	drained         atomic.Bool            // see ClientPorts
-	holding         atomic.Bool            // see Upgrade.AvoidHTTP2
+	sockets          []*socket
+	socketAt         map[socketKey]*socket
+	filtersAddresses bool                   // any service does
+	anyPortOf        map[*front.Route]*port // one of the ports at which each route is bound
+	both             map[uint16]bool        // ports at which one socket for [::] hears IPv4 too
+	verifiesClients  bool                   // a socket asks for client certificates
+	binding          sync.Mutex             // guards what sockets listen with, and closed; loops never take it
+	closed           bool                   // nothing listens any more
+	drained          atomic.Bool            // see ClientPorts
+	holding          atomic.Bool            // see Upgrade.AvoidHTTP2
 }
 
 // Run gives the listeners the loops on which connections live.

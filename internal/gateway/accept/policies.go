@@ -43,9 +43,18 @@ func newPolicyFiles() policyFiles {
 
 // add puts the path of an accept URI into the file of its authority.
 func (p *policyFiles) add(u conf.URI, a origin.Access, secure bool) {
+	if len(a.Constraints) == 0 {
+		return
+	}
 	for _, name := range slices.Concat(namesOf(u, secure)) {
 		p.access[name] = append(p.access[name], a)
-		if body, maxAge, ok := origin.AppendAccessPolicy(nil, p.access[name]); ok {
+	}
+}
+
+// render writes the files, once all accepts are added.
+func (p *policyFiles) render() {
+	for name, access := range p.access {
+		if body, maxAge, ok := origin.AppendAccessPolicy(nil, access); ok {
 			p.files[name] = front.AccessPolicy{Body: body, MaxAge: maxAge}
 		}
 	}

@@ -1,7 +1,6 @@
 package accept
 
 import (
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -39,27 +38,14 @@ func (b binding) shelter() (p shelter, ok bool) {
 	return p, isProtected(b.route) && p.loosest != ""
 }
 
-// protect keeps the longest path first.
-func (h *host) protect(b binding) {
-	p, ok := b.shelter()
-	if !ok {
-		return
-	}
-	i := 0
-	for i < len(h.protected) && len(h.protected[i].loosest) >= len(p.loosest) {
-		i++
-	}
-	h.protected = slices.Insert(h.protected, i, p)
-}
-
 // Guards implements [front.Router].
 func (t *routes) Guards(authority, path []byte, kind front.Kind) *front.Route {
-	if len(t.protected) == 0 {
+	if t.protected.isEmpty() {
 		return nil
 	}
 	var buf [128]byte
 	loosest := appendLoosest(buf[:0], path)
-	if !t.shelters(loosest) {
+	if !t.protected.covers(loosest) {
 		return nil
 	}
 	h, route, rest := t.find(authority, path, kind)
@@ -67,23 +53,12 @@ func (t *routes) Guards(authority, path []byte, kind front.Kind) *front.Route {
 		return nil
 	}
 	own := path[:len(path)-len(rest)]
-	for i := range h.protected {
-		p := &h.protected[i]
-		if p.route != route && (p.kind == kind || kind == front.KindWebSocket) && below(loosest, p.loosest) && !p.leaves(own, len(rest) == 0) {
-			return p.route
-		}
+	if p := h.protected.find(loosest, func(p *shelter) bool {
+		return p.route != route && (p.kind == kind || kind == front.KindWebSocket) && below(loosest, p.loosest) && !p.leaves(own, len(rest) == 0)
+	}); p != nil {
+		return p.route
 	}
 	return nil
-}
-
-// shelters reports whether a path is that of a protected accept, or lies below one.
-func (t *routes) shelters(loosest []byte) bool {
-	for i := 1; i < len(loosest); i++ {
-		if loosest[i] == '/' && t.protected[string(loosest[:i])] {
-			return true
-		}
-	}
-	return t.protected[string(loosest)]
 }
 
 // below reports whether a path is that of an accept or lies below it.

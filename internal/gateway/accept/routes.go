@@ -1,7 +1,6 @@
 package accept
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
@@ -14,13 +13,13 @@ type routes struct {
 	named     map[string]*host
 	others    map[string]*host // the same for what an authority stands for besides itself, see namesOf
 	inOrder   []*host          // those in named, for clients that name no host
-	protected map[string]bool  // of all hosts, see shelter.loosest
+	protected pathSet          // of all hosts, see shelter.loosest
 }
 
 // A host is what is bound under one authority.
 type host struct {
-	bindings  []binding // longest path first
-	protected []shelter // longest path first
+	bindings  pathTable[binding]
+	protected pathTable[shelter] // by their loosest reading
 }
 
 type binding struct {
@@ -30,7 +29,7 @@ type binding struct {
 }
 
 func newRoutes() *routes {
-	return &routes{named: make(map[string]*host), others: make(map[string]*host), protected: make(map[string]bool)}
+	return &routes{named: make(map[string]*host), others: make(map[string]*host)}
 }
 
 // add binds the path of an accept URI.
@@ -50,7 +49,7 @@ func (t *routes) add(u conf.URI, b binding, secure bool) {
 		t.others[name].insert(b)
 	}
 	if p, ok := b.shelter(); ok {
-		t.protected[p.loosest] = true
+		t.protected.add(p.loosest)
 	}
 }
 
@@ -82,14 +81,10 @@ func spellings(authority string, secure bool) []string {
 }
 
 func (h *host) insert(b binding) {
-	i, _ := slices.BinarySearchFunc(h.bindings, b, func(a, b binding) int {
-		if len(a.path) >= len(b.path) {
-			return -1
-		}
-		return 1
-	})
-	h.bindings = slices.Insert(h.bindings, i, b)
-	h.protect(b)
+	h.bindings.add(b.path, b)
+	if p, ok := b.shelter(); ok {
+		h.protected.add(p.loosest, p)
+	}
 }
 
 // Route implements [front.Router]. An accept that is written with the host of the request comes
@@ -144,10 +139,8 @@ func (h *host) choose(path []byte, kind front.Kind) (*front.Route, []byte) {
 
 // longest is the longest binding of a kind that covers path.
 func (h *host) longest(path []byte, kind front.Kind) (route *front.Route, rest []byte) {
-	for i := range h.bindings {
-		if b := &h.bindings[i]; b.kind == kind && b.covers(path) {
-			return b.route, path[len(b.path):]
-		}
+	if b := h.bindings.find(path, func(b *binding) bool { return b.kind == kind && b.covers(path) }); b != nil {
+		return b.route, path[len(b.path):]
 	}
 	return nil, nil
 }

@@ -35,12 +35,12 @@ func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site session.Si
 // BalancerServesRoot is [ServesRoot] for a balancer URI. This member's service stands for all that the URI leads to.
 // routesOf is called for each request, since that service may get its routes after the balancer.
 func BalancerServesRoot(cfg *conf.Config, balancer conf.URI, routesOf func(*conf.Service) []*front.Route) func(method []byte) bool {
-	i := slices.IndexFunc(cfg.Services, func(c *conf.Service) bool { return slices.Contains(c.Balances, balancer) })
-	if i < 0 {
+	services := cfg.BalancedBy(balancer)
+	if len(services) == 0 {
 		return nil
 	}
 	return func(method []byte) bool {
-		return !slices.ContainsFunc(routesOf(cfg.Services[i]), func(r *front.Route) bool {
+		return !slices.ContainsFunc(routesOf(services[0]), func(r *front.Route) bool {
 			return r.Balancer == nil && r.ServesRoot != nil && !r.ServesRoot(method)
 		})
 	}

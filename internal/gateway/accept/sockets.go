@@ -76,6 +76,7 @@ type port struct {
 	policies policyFiles
 	http2    *h2server.Options
 	placed   []placed
+	isPlaced map[placed]bool
 	keep     time.Duration // the longest http.keepalive.timeout of its HTTP services
 }
 
@@ -111,7 +112,7 @@ func (x spot) width() int {
 }
 
 func (ls *Listeners) newPort(secure bool) *port {
-	p := &port{routes: newRoutes(), policies: newPolicyFiles(), vouchers: ls.Vouchers, log: ls.Log}
+	p := &port{isPlaced: make(map[placed]bool), routes: newRoutes(), policies: newPolicyFiles(), vouchers: ls.Vouchers, log: ls.Log}
 	p.Secure = secure
 	routes := &front.Routes{Router: p.routes, Policies: p.policies.files, Bridge: ls.Bridge}
 	if ls.ACME != nil {
@@ -124,7 +125,8 @@ func (ls *Listeners) newPort(secure bool) *port {
 // Plan groups the accepts of all services by socket. Wildcard addresses come
 // first, the one of IPv6 before all, because they hear what comes to others.
 func (ls *Listeners) Plan() error {
-	ls.anyPortOf = make(map[*front.Route]*port)
+	ls.anyPortOf, ls.socketAt = make(map[*front.Route]*port), make(map[socketKey]*socket)
+	ls.filtersAddresses = filtersAddresses(ls.Config)
 	var all, below []spot
 	names := conf.Remembered(conf.SystemResolver{})
 	for _, s := range ls.Config.Services {
@@ -163,6 +165,11 @@ func (ls *Listeners) Plan() error {
 	if err := ls.spread(); err != nil {
 		return err
 	}
+	for _, k := range ls.sockets {
+		for _, p := range k.ports {
+			p.policies.render()
+		}
+	}
 	return ls.planTLS()
 }
 
@@ -184,7 +191,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 		ipv6Only := addr.Addr() == netip.IPv6Unspecified() && !udp && !ls.both[addr.Port()]
 		sock = &socket{addr: addr, ipv6Only: ipv6Only, udp: udp, ports: make(map[netip.Addr]*port), owner: s, accept: a}
 		sock.counts = registry.Lookup[socketCounts](ls.Scope, socketKey{addr, udp})
-		ls.sockets = append(ls.sockets, sock)
+		ls.sockets, ls.socketAt[socketKey{addr, udp}] = append(ls.sockets, sock), sock
 	}
 	sock.reusePort, sock.asks = sock.reusePort || s.AcceptOptions.ReusePort, sock.asks || a.Asks
 	sock.required = sock.required || udp || !s.AcceptOptions.OptionalBind
@@ -204,7 +211,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	if p == nil {
 		p = ls.newPort(a.URI.Secure())
 		p.Faults = &sock.counts.faults
-		p.tls, p.filtersAddresses = a.TLS, len(s.AcceptOptions.TrustedProxies) > 0 && filtersAddresses(ls.Config)
+		p.tls, p.filtersAddresses = a.TLS, len(s.AcceptOptions.TrustedProxies) > 0 && ls.filtersAddresses
 		if p.proxies = s.AcceptOptions.TrustedProxies; p.proxies != nil || ls.Config.Cluster != nil || a.TLS && s.Protected {
 			p.Forwarded, p.Public = p.clientOf, p.publicOf
 		}
@@ -224,10 +231,10 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 }
 
 func (ls *Listeners) bindTo(p *port, x placed) error {
-	if slices.Contains(p.placed, x) {
+	if p.isPlaced[x] {
 		return nil
 	}
-	p.placed = append(p.placed, x)
+	p.placed, p.isPlaced[x] = append(p.placed, x), true
 	return ls.bindAccept(p, x.service, x.accept)
 }
 
@@ -258,9 +265,9 @@ func (k *socket) taken(x placed) error {
 // socketFor finds the socket that addr belongs to and the local address its
 // routes are kept under.
 func (ls *Listeners) socketFor(addr netip.AddrPort, udp bool) (*socket, netip.Addr) {
-	for _, k := range ls.sockets {
-		switch {
-		case k.udp != udp:
+	for _, at := range [...]netip.Addr{netip.IPv6Unspecified(), netip.IPv4Unspecified(), addr.Addr()} {
+		switch k := ls.socketAt[socketKey{netip.AddrPortFrom(at, addr.Port()), udp}]; {
+		case k == nil:
 		case k.addr == addr, k.covers(addr) && addr.Addr().IsUnspecified():
 			return k, netip.Addr{}
 		case k.covers(addr):

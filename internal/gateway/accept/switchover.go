@@ -41,7 +41,7 @@ func (s *Switchover) Obstacle() string {
 			return old.udp && old.addr.Port() == k.addr.Port() &&
 				(old.addr == k.addr || old.addr.Addr().IsUnspecified() || k.addr.Addr().IsUnspecified())
 		}
-		if k.udp && !slices.ContainsFunc(s.From.sockets, k.isLike) && slices.ContainsFunc(s.From.sockets, overlaps) {
+		if old := s.From.socketAt[socketKey{k.addr, k.udp}]; k.udp && (old == nil || !k.isLike(old)) && slices.ContainsFunc(s.From.sockets, overlaps) {
 			return fmt.Sprintf("the address or interface of UDP port %d has changed", k.addr.Port())
 		}
 	}
@@ -69,10 +69,9 @@ func (s *Switchover) Bind() error {
 	s.kept = make(map[*socket]*socket)
 	var replaced []*engine.Listener
 	for _, old := range from.sockets {
-		i := slices.IndexFunc(to.sockets, func(k *socket) bool { return k.isLike(old) })
-		switch {
-		case i >= 0 && (old.listener != nil || old.datagrams != nil && old.datagrams.Stay()):
-			s.kept[to.sockets[i]] = old
+		switch k := to.socketAt[socketKey{old.addr, old.udp}]; {
+		case k != nil && k.isLike(old) && (old.listener != nil || old.datagrams != nil && old.datagrams.Stay()):
+			s.kept[k] = old
 		case old.listener != nil:
 			replaced = append(replaced, old.listener)
 		}

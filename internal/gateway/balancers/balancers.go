@@ -100,8 +100,8 @@ func (l *Balancers) NewBalancer(r *front.Route, s *conf.Service, a *conf.Accept)
 // keepsSessions reports whether clients of a balancer may have to come back to their member: a
 // back end of theirs is on its host, and may know them.
 func (l *Balancers) keepsSessions(uri conf.URI) bool {
-	return slices.ContainsFunc(l.Config.Services, func(s *conf.Service) bool {
-		return s.Type != "broadcast" && slices.Contains(s.Balances, uri) && slices.ContainsFunc(s.Connects, ownHost)
+	return slices.ContainsFunc(l.Config.BalancedBy(uri), func(s *conf.Service) bool {
+		return s.Type != "broadcast" && slices.ContainsFunc(s.Connects, ownHost)
 	})
 }
 

@@ -20,11 +20,13 @@ var standings = map[balance.Standing]string{
 func (l *Balancers) Balancers() []api.BalancerURI {
 	uris, prospects := l.Table.Survey()
 	list := make([]api.BalancerURI, 0, len(uris))
+	own := make(map[string]bool)
 	for _, b := range l.list {
+		own[b.uri] = true
 		list = append(list, api.BalancerURI{URI: b.uri, Policy: conf.Word(b.conf.Policy), Affinity: conf.Word(b.conf.Affinity)})
 	}
 	for _, uri := range uris {
-		if !slices.ContainsFunc(list, func(b api.BalancerURI) bool { return b.URI == uri }) {
+		if !own[uri] {
 			list = append(list, api.BalancerURI{URI: uri}) // a balancer of other members only
 		}
 	}
@@ -60,8 +62,9 @@ func (l *Balancers) ailing(uri string) string {
 // unstarted says why the service behind a balancer URI does not run here, if it is of a kind
 // that never does.
 func (l *Balancers) unstarted(uri string) string {
-	for _, s := range l.Config.Services {
-		if s.Tolerated != "" && slices.ContainsFunc(s.Balances, func(u conf.URI) bool { return u.String() == uri }) {
+	u, _ := conf.ParseURI(uri) // one that is invalid has no services
+	for _, s := range l.Config.BalancedBy(u) {
+		if s.Tolerated != "" {
 			return fmt.Sprintf("service %s of type %s is not started: %s", s.Name, s.Type, s.Tolerated)
 		}
 	}

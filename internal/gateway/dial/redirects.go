@@ -86,11 +86,11 @@ func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, red
 // PageElsewhere finds how to reach where an http.proxy's back end redirects us. Our certificate is for
 // the back end alone.
 func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, func([]netip.AddrPort, session.TLS, error)) {
-	own := *c
-	own.ConnectOptions.Transports = nil // they lead to the back end
 	return func(w *session.Worker, to *url.URL, then func([]netip.AddrPort, session.TLS, error)) {
 		at := to.String()
 		d.Tasks.Go(func() {
+			own := *c
+			own.ConnectOptions.Transports = nil // they lead to the back end
 			var addrs []netip.AddrPort
 			var over session.TLS
 			u, err := conf.ParseURI(at)

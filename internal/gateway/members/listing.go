@@ -131,15 +131,15 @@ func (p *listing) offer(before, now *balance.Advert) {
 	if !p.log.Enabled(p.tasks.Ctx, slog.LevelDebug) {
 		return
 	}
-	was, is := offered(before), offered(now)
+	was, is, targets := offered(before), offered(now), p.targets()
 	for _, uri := range slices.Sorted(maps.Keys(is)) {
 		if added := report.Without(is[uri], was[uri]); len(added) > 0 {
-			p.report.Detail("Added balance URIs %s, new global list is %s", uriList(added), p.targetsOf(uri))
+			p.report.Detail("Added balance URIs %s, new global list is %s", uriList(added), uriList(targets[uri]))
 		}
 	}
 	for _, uri := range slices.Sorted(maps.Keys(was)) {
 		if removed := report.Without(was[uri], is[uri]); len(removed) > 0 {
-			p.report.Detail("Removed balance URIs %s, new global list is %s", uriList(removed), p.targetsOf(uri))
+			p.report.Detail("Removed balance URIs %s, new global list is %s", uriList(removed), uriList(targets[uri]))
 		}
 	}
 }
@@ -148,8 +148,9 @@ func (p *listing) offer(before, now *balance.Advert) {
 // what it offered, nil for nothing.
 func (p *listing) cleanup(id string, last *balance.Advert) {
 	p.report.Detail("Cleaning up balancer cluster state for member %s", id)
+	targets := p.targets()
 	for _, uri := range slices.Sorted(maps.Keys(offered(last))) {
-		p.report.Detail("Removed balanced URIs for cluster member %s, new global list: %s", id, p.targetsOf(uri))
+		p.report.Detail("Removed balanced URIs for cluster member %s, new global list: %s", id, uriList(targets[uri]))
 	}
 }
 
@@ -165,17 +166,15 @@ func offered(a *balance.Advert) map[string][]string {
 	return m
 }
 
-// targetsOf lists every member's targets under a balance URI.
-func (p *listing) targetsOf(uri string) string {
-	var list []string
+// targets lists every member's targets by balance URI.
+func (p *listing) targets() map[string][]string {
+	all := make(map[string][]string)
 	for _, m := range p.table.Snapshot() {
-		if m.Balancer == uri {
-			for _, t := range m.Targets {
-				list = append(list, t.URI)
-			}
+		for _, t := range m.Targets {
+			all[m.Balancer] = append(all[m.Balancer], t.URI)
 		}
 	}
-	return uriList(list)
+	return all
 }
 
 func uriList(uris []string) string { return "[" + strings.Join(uris, ", ") + "]" }

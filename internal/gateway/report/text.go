@@ -79,5 +79,9 @@ func Number(is bool) float64 {
 
 // Without gives what of list is not in others.
 func Without(list, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
+	unwanted := make(map[string]bool, len(others))
+	for _, s := range others {
+		unwanted[s] = true
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return unwanted[s] })
 }

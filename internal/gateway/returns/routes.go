@@ -11,7 +11,6 @@ import (
 
 // Configure gives r, a route of s, what resumption needs of the configuration.
 func Configure(r *front.Route, s *conf.Service, scope *registry.Scope) {
-	r.Aliases = aliasesOf(s)
 	if o := s.ResumeOptions(); o.Grace > 0 {
 		r.Resumption = &resume.Options{Grace: o.Grace, Window: int(o.Window), Credentials: o.Credentials, Stats: registry.Lookup[resume.Stats](scope, r.State)}
 		if s.HTTPProxy != nil {
@@ -21,7 +20,8 @@ func Configure(r *front.Route, s *conf.Service, scope *registry.Scope) {
 	}
 }
 
-func aliasesOf(s *conf.Service) (aliases []front.Alias) {
+// AliasesOf returns [front.Route].Aliases for the routes of s.
+func AliasesOf(s *conf.Service) (aliases []front.Alias) {
 	if s.Name != "" {
 		aliases = append(aliases, front.AliasOf("service "+s.Name))
 	}

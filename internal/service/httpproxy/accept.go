@@ -15,15 +15,15 @@ type accept struct {
 	path      string // escaped, ends in a slash
 	root      string // path as configured, which may lack that slash
 
-	neighbors  []string     // escaped paths of the other accepts with this host and port
-	isMapped   bool         // a connect URI has another path
-	dropsSlash *atomic.Bool // the backend redirects path to its twin; shared by all loops
+	neighbors  func(path string) []string // see Handler.At
+	isMapped   bool                       // a connect URI has another path
+	dropsSlash *atomic.Bool               // the backend redirects path to its twin; shared by all loops
 }
 
-func newAccept(u *url.URL, neighbors ...string) accept {
+func newAccept(u *url.URL) accept {
 	return accept{
 		uri: withSlash(u.String()), scheme: u.Scheme, authority: authority(u.Scheme, u.Host),
-		host: strings.ToLower(u.Hostname()), path: withSlash(u.EscapedPath()), root: u.EscapedPath(), neighbors: neighbors,
+		host: strings.ToLower(u.Hostname()), path: withSlash(u.EscapedPath()), root: u.EscapedPath(),
 		dropsSlash: new(atomic.Bool),
 	}
 }

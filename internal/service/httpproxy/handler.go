@@ -14,7 +14,7 @@
 //	h := httpproxy.New(httpproxy.Options{
 //		Targets: []httpproxy.Target{{Connect: connect, Addrs: addrs}}, // http://localhost:8080/
 //	})
-//	route.Site = h.At(accept) // http://localhost:8110/
+//	route.Site = h.At(accept, nil) // http://localhost:8110/
 package httpproxy
 
 import (

@@ -96,7 +96,7 @@ func (rw *rewriter) mapPublicLocation(location string, a *accept, public string,
 		return location
 	}
 	mapped, ok := rw.replacePath(path, a.root, a.path)
-	leadsToNeighbor := slices.ContainsFunc(a.neighbors, func(neighbor string) bool {
+	leadsToNeighbor := a.neighbors != nil && slices.ContainsFunc(a.neighbors(path), func(neighbor string) bool {
 		return len(neighbor) >= len(rw.root) && isAtOrBelow(path, neighbor)
 	})
 	if !ok || leadsToNeighbor || rw.hasAcceptPrefix(path, a) || rw.sendsFixedPrefix(a) || !rw.isBackendPath(path, true, a, hints) {

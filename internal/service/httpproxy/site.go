@@ -18,11 +18,12 @@ type site struct {
 	accept accept
 }
 
-// At returns the site of an accept URI, http or https. neighbors are the escaped paths of the
-// gateway's other accepts with the same host and port, to which a backend may redirect. It must be called before h
-// serves a client.
-func (h *Handler) At(u *url.URL, neighbors ...string) session.Site {
-	a := newAccept(u, neighbors...)
+// At returns the site of an accept URI, http or https. neighbors, which may be nil, returns the escaped paths of the
+// gateway's other accepts with the same host and port that may cover a path, to which a backend redirects. At must be called
+// before h serves a client.
+func (h *Handler) At(u *url.URL, neighbors func(path string) []string) session.Site {
+	a := newAccept(u)
+	a.neighbors = neighbors
 	for i := range h.backends {
 		a.isMapped = a.isMapped || h.backends[i].base != a.path
 	}

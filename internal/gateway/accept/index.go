@@ -1,0 +1,135 @@
+package accept
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/conf"
+)
+
+// An Index tells how an accept relates to the others of its configuration, without a pass over them all. It is immutable.
+type Index struct {
+	cfg       *conf.Config
+	neighbors map[site]*pathTable[neighbor]
+	secure    map[siblingKey]*conf.Accept
+	byLoosest []looseAccept // sorted
+}
+
+// A site is a host and a port. The default ports count as one, since backends redirect from http to https.
+type site struct {
+	host string // or one of the constants below
+	port int
+}
+
+const (
+	wildcardHost = ""  // 0.0.0.0 and [::]
+	everyHost    = "*" // the union of all
+)
+
+func siteOf(u conf.URI) site {
+	if u.Anywhere() {
+		u.Host = wildcardHost
+	}
+	if u.Port == 443 {
+		u.Port = 80
+	}
+	return site{u.Host, u.Port}
+}
+
+type neighbor struct{ written, escaped string }
+
+type siblingKey struct {
+	service    *conf.Service
+	host, path string
+	class      balance.Class
+}
+
+func siblingKeyOf(s *conf.Service, u conf.URI) siblingKey {
+	return siblingKey{s, u.Host, u.Path, balance.ClassOf(u.Scheme)}
+}
+
+type looseAccept struct {
+	*conf.Accept
+	path string // see appendLoosest
+}
+
+// NewIndex indexes the accepts of cfg.
+func NewIndex(cfg *conf.Config) *Index {
+	x := &Index{cfg: cfg, neighbors: make(map[site]*pathTable[neighbor]), secure: make(map[siblingKey]*conf.Accept)}
+	for _, s := range cfg.Services {
+		for _, a := range slices.Backward(s.Accepts) { // the first sibling wins
+			x.addNeighbor(a.URI)
+			x.byLoosest = append(x.byLoosest, looseAccept{a, string(appendLoosest(nil, []byte(a.URI.Path)))})
+			if len(s.Accepts) > 1 && a.URI.Secure() && !a.URI.Anywhere() {
+				x.secure[siblingKeyOf(s, a.URI)] = a
+			}
+		}
+	}
+	slices.SortFunc(x.byLoosest, func(a, b looseAccept) int { return strings.Compare(a.path, b.path) })
+	return x
+}
+
+func (x *Index) addNeighbor(u conf.URI) {
+	parsed, err := url.Parse(u.Path)
+	if err != nil || u.Raw() {
+		return
+	}
+	n, own := neighbor{u.Path, parsed.EscapedPath()}, siteOf(u)
+	for _, at := range []site{own, {everyHost, own.port}} {
+		if x.neighbors[at] == nil {
+			x.neighbors[at] = new(pathTable[neighbor])
+		}
+		if t, prefix := x.neighbors[at], strings.TrimSuffix(n.escaped, "/"); !slices.Contains(t.byPath[prefix], n) {
+			t.add(prefix, n)
+		}
+	}
+}
+
+// Neighbors returns a function that lists the other accepts with the host and port of a that may cover a path. All paths
+// are escaped.
+func (x *Index) Neighbors(a *conf.Accept) func(path string) []string {
+	own := siteOf(a.URI)
+	tables := []*pathTable[neighbor]{x.neighbors[own], x.neighbors[site{wildcardHost, own.port}]}
+	if own.host == wildcardHost {
+		tables = []*pathTable[neighbor]{x.neighbors[site{everyHost, own.port}]}
+	}
+	tables = slices.DeleteFunc(tables, func(t *pathTable[neighbor]) bool { return t == nil })
+	return func(path string) (paths []string) {
+		for _, t := range tables {
+			t.find([]byte(path), func(n *neighbor) bool {
+				if n.written != a.URI.Path {
+					paths = append(paths, n.escaped)
+				}
+				return false
+			})
+		}
+		return paths
+	}
+}
+
+// Sibling returns the https URL under which s is also reached by the host and path of its plain accept a. It is empty if
+// there is none, or if that has no host.
+func (x *Index) Sibling(s *conf.Service, a *conf.Accept) string {
+	if b := x.secure[siblingKeyOf(s, a.URI)]; b != nil && !a.URI.Secure() {
+		return b.URI.HTTP().String()
+	}
+	return ""
+}
+
+// pathsBelow returns the paths of the accepts that lie below u, relative to it and in their loosest reading.
+func (x *Index) pathsBelow(u conf.URI) (paths []string) {
+	own := string(appendLoosest(nil, []byte(u.Path)))
+	prefix := own + "/"
+	first, _ := slices.BinarySearchFunc(x.byLoosest, prefix, func(a looseAccept, path string) int { return strings.Compare(a.path, path) })
+	for _, a := range x.byLoosest[first:] {
+		if !strings.HasPrefix(a.path, prefix) {
+			break
+		}
+		if a.URI.Port == u.Port && (a.URI.Host == u.Host || a.URI.Anywhere() || u.Anywhere()) {
+			paths = append(paths, a.path[len(own):])
+		}
+	}
+	return paths
+}

@@ -1,0 +1,127 @@
+package accept
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpproto/origin"
+)
+
+func oneOf[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
+
+// randomPath draws from so few pieces that paths are often prefixes of each other.
+func randomPath(rng *rand.Rand, pieces int) string {
+	path := "/"
+	for range rng.IntN(pieces + 1) {
+		path += oneOf(rng, "a", "a", "A", "b/", "a/", "a;", "b&", "a.")
+	}
+	return path
+}
+
+func TestPathLookupAgreesWithAScan(t *testing.T) {
+	for seed := range uint64(100) {
+		rng, r := rand.New(rand.NewPCG(seed, 0)), newRoutes()
+		var bindings []binding
+		var shelters []shelter
+		for range 1 + rng.IntN(60) {
+			route := &front.Route{Passes: oneOf(rng, false, true), Origins: &origin.Policy{Constraints: make([]origin.Constraint, rng.IntN(2))}}
+			b := binding{randomPath(rng, 3), oneOf(rng, front.KindHTTP, front.KindWebSocket), route}
+			r.add(conf.URI{Host: "h", Port: 80}, b, false)
+			bindings = append(bindings, b)
+			if p, ok := b.shelter(); ok {
+				shelters = append(shelters, p)
+			}
+		}
+		slices.SortStableFunc(bindings, func(a, b binding) int { return len(b.path) - len(a.path) })
+		slices.SortStableFunc(shelters, func(a, b shelter) int { return len(b.loosest) - len(a.loosest) })
+		for range 300 {
+			path, kind := []byte(randomPath(rng, 4)+oneOf(rng, "", "/", "?a", "#", `\a`)), oneOf(rng, front.KindHTTP, front.KindWebSocket)
+			var want, guard *front.Route
+			if i := slices.IndexFunc(bindings, func(b binding) bool { return b.kind == kind && b.covers(path) }); i >= 0 {
+				want = bindings[i].route
+			}
+			if got, _ := r.named["h"].longest(path, kind); got != want {
+				t.Fatalf("seed %d: %s finds another route than a scan", seed, path)
+			}
+			route, rest := r.Route([]byte("h"), path, kind)
+			if i := slices.IndexFunc(shelters, func(p shelter) bool {
+				return p.route != route && (p.kind == kind || kind == front.KindWebSocket) &&
+					below(appendLoosest(nil, path), p.loosest) && !p.leaves(path[:len(path)-len(rest)], len(rest) == 0)
+			}); i >= 0 && route != nil {
+				guard = shelters[i].route
+			}
+			if r.Guards([]byte("h"), path, kind) != guard {
+				t.Fatalf("seed %d: %s finds another guard than a scan", seed, path)
+			}
+		}
+	}
+}
+
+func TestLookupAmongTenTimesThePaths(t *testing.T) {
+	for _, n := range []int{1000, 10000} {
+		accepts := []string{"http/"}
+		for i := range n {
+			accepts = append(accepts, fmt.Sprintf("http!/a-path-of-more-than-thirty-two-bytes/%d", i))
+		}
+		r, _ := bound(accepts...)
+		host, path := []byte("h"), []byte("/a-path-of-more-than-thirty-two-bytes/7/page")
+		steps := 0
+		r.named["h"].bindings.find(path, func(*binding) bool { steps++; return false })
+		if steps != 2 {
+			t.Errorf("%d paths: %d are compared, want the two that cover the request", n, steps)
+		}
+		if allocs := testing.AllocsPerRun(10, func() {
+			r.Route(host, path, front.KindWebSocket)
+			r.Guards(host, path, front.KindHTTP)
+		}); allocs > 0 {
+			t.Errorf("%d paths: a lookup takes %v allocations", n, allocs)
+		}
+	}
+}
+
+func TestIndexAgreesWithAScan(t *testing.T) {
+	sameSet := func(a, b []string) bool {
+		slices.Sort(a)
+		slices.Sort(b)
+		return slices.Equal(slices.Compact(a), slices.Compact(b))
+	}
+	for seed := range uint64(100) {
+		rng, s := rand.New(rand.NewPCG(seed, 0)), new(conf.Service)
+		for range 50 {
+			u := conf.URI{Scheme: "http", Host: oneOf(rng, "a", "b", "0.0.0.0", "::"), Port: oneOf(rng, 80, 443, 8000), Path: randomPath(rng, 3)}
+			s.Accepts = append(s.Accepts, &conf.Accept{URI: u})
+		}
+		x := NewIndex(&conf.Config{Services: []*conf.Service{s}})
+		for _, a := range s.Accepts {
+			location, own := randomPath(rng, 4)+oneOf(rng, "", "?a", "#a"), string(appendLoosest(nil, []byte(a.URI.Path)))
+			misses := func(path string) bool {
+				rest, ok := strings.CutPrefix(location, strings.TrimSuffix(path, "/"))
+				return !ok || rest != "" && !strings.ContainsAny(rest[:1], "/?#")
+			}
+			var neighbors, nested []string
+			for _, other := range s.Accepts {
+				u := other.URI
+				if u.Host != a.URI.Host && !u.Anywhere() && !a.URI.Anywhere() {
+					continue
+				}
+				if (u.Port == 8000) == (a.URI.Port == 8000) && u.Path != a.URI.Path && !misses(u.Path) {
+					neighbors = append(neighbors, u.Path)
+				}
+				if path := appendLoosest(nil, []byte(u.Path)); u.Port == a.URI.Port && len(path) > len(own) && below(path, own) {
+					nested = append(nested, string(path[len(own):]))
+				}
+			}
+			if got := slices.DeleteFunc(x.Neighbors(a)(location), misses); !sameSet(got, neighbors) {
+				t.Fatalf("seed %d: neighbors of %v at %s: %q, want %q", seed, a.URI, location, got, neighbors)
+			}
+			if got := x.pathsBelow(a.URI); !sameSet(got, nested) {
+				t.Fatalf("seed %d: paths below %v: %q, want %q", seed, a.URI, got, nested)
+			}
+		}
+	}
+}
