@@ -5,6 +5,7 @@ package resume
 import (
 	"bytes"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 
@@ -21,6 +22,7 @@ type network struct {
 	conns  []net.Conn // both sides
 	losing bool       // bytes from the member no longer arrive
 	lost   int        // reads that did not arrive whole since then
+	silent []net.Conn // nothing from the member arrives on these
 }
 
 func newNetwork(t *testing.T, ip string) *network {
@@ -52,6 +54,13 @@ func (n *network) cut() {
 	n.reset()
 }
 
+// silence loses all that the member sends on the present connections, and tells nobody. New connections work.
+func (n *network) silence() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.silent = slices.Clone(n.conns)
+}
+
 func (n *network) reset() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -73,7 +82,7 @@ func (n *network) carry(client net.Conn) {
 	}
 	var requests sync.WaitGroup
 	requests.Go(func() { pass(member, client, func(b []byte) []byte { return b }) })
-	pass(client, member, n.arriving)
+	pass(client, member, func(b []byte) []byte { return n.arriving(client, b) })
 	requests.Wait()
 }
 
@@ -93,9 +102,12 @@ func (n *network) connect(client net.Conn) net.Conn {
 }
 
 // arriving returns the part of b that reaches the client.
-func (n *network) arriving(b []byte) []byte {
+func (n *network) arriving(client net.Conn, b []byte) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if slices.Contains(n.silent, client) {
+		return nil
+	}
 	if !n.losing {
 		return b
 	}

@@ -144,6 +144,7 @@ func (r *roamer) post(ctx context.Context, via http.RoundTripper, lastID string)
 		if err != nil {
 			return nil, err
 		}
+		req.Header.Set("Accept", "text/event-stream")
 		if lastID != "" {
 			req.Header.Set("Last-Event-ID", lastID)
 		}
@@ -211,14 +212,16 @@ func (r *roamer) readByEventID(ctx context.Context) error {
 	var lastID string
 	retry := time.NewTicker(r.cluster.pace)
 	defer retry.Stop()
-	for failures := 0; ; failures++ {
-		before := lastID
-		err := r.readOnce(ctx, &lastID, r.silence()<<min(failures, 3))
+	for timeout := r.silence(); ; {
+		before, began := lastID, time.Now()
+		err := r.readOnce(ctx, &lastID, timeout)
 		if !errors.Is(err, errCut) || lastID == "" || ctx.Err() != nil {
 			return err
 		}
 		if lastID != before {
-			failures = -1
+			timeout = r.silence()
+		} else if time.Since(began) >= timeout { // unlike a reset, that may be a slow machine
+			timeout = min(2*timeout, 8*r.silence())
 		}
 		<-retry.C
 	}

@@ -49,8 +49,6 @@ type roamSpec struct {
 	program string
 	env     []string
 	profile string // "wan" by default, since the others declare members of a busy machine dead
-
-	eventProperties []string // of the service for event streams, as names and values
 }
 
 func newRoamCluster(t *testing.T, spec roamSpec) *roamCluster {
@@ -80,7 +78,7 @@ func newRoamCluster(t *testing.T, spec roamSpec) *roamCluster {
 		c.service("proxy-handover", "proxy", "ws://"+sockets, "kz:ws.compression", "kz:handover", "resume") +
 		c.service("upgrade", "http.proxy", "http://"+sockets, "") +
 		c.service("upgrade-handover", "http.proxy", "http://"+sockets, "", "kz:handover", "resume") +
-		c.service("events", "http.proxy", events.URL, "", spec.eventProperties...))
+		c.service("events", "http.proxy", events.URL, ""))
 	c.SeeOneAnother()
 	return c
 }

@@ -90,9 +90,7 @@ func isClosed(c <-chan struct{}) bool {
 // roam has clients return to three members through all faults, while the first two reload and upgrade. The third owns no
 // session, and is killed.
 func roam(t *testing.T, r *report, clients, rounds int, pace time.Duration) {
-	// A stream is lost, as documented, if more than its window is sent into a silent connection. The default holds as little
-	// as 9 s of events, which a few silent cuts in a row exceed.
-	w := &roamCrowd{roamCluster: newRoamCluster(t, roamSpec{members: 3, eventProperties: []string{"kz:client.window", "4M"}})}
+	w := &roamCrowd{roamCluster: newRoamCluster(t, roamSpec{members: 3})}
 	w.pace = pace
 	owners, relay := w.Members[:2], w.Members[2]
 	var faults roamFaults
