@@ -17,7 +17,10 @@ const (
 	smallBody = 4 << 10
 )
 
-var errAckRefused = errors.New("acknowledgement refused")
+var (
+	errAckRefused = errors.New("acknowledgement refused")
+	errAckStray   = errors.New("acknowledgement reached a backend") // through a gateway without resumption
+)
 
 // An acknowledger tells the gateway how much of a stream has been read. From the first acknowledgement on, the gateway
 // pauses the backend rather than drop bytes that may not have arrived.
@@ -48,7 +51,7 @@ func (s *stream) acknowledge() {
 		if errors.Is(err, context.DeadlineExceeded) && offset == s.offset.Load() && offset-acked >= s.acks.step {
 			s.interrupt() // the network is gone, or Base has no connection to spare; a return acknowledges too
 		}
-		if failures++; failures == maxAckFailures {
+		if failures++; failures == maxAckFailures || errors.Is(err, errAckStray) {
 			failures = 0
 			s.await(s.acks.returned)
 		}
@@ -81,10 +84,13 @@ func (s *stream) notify(ctx context.Context, what string, isRetry bool) error {
 		return err
 	}
 	defer res.Body.Close()
-	if res.StatusCode != http.StatusNoContent {
-		return errAckRefused
+	switch res.StatusCode {
+	case http.StatusNoContent:
+		return nil
+	case http.StatusOK:
+		return errAckStray
 	}
-	return nil
+	return errAckRefused
 }
 
 // release tells the gateway that the stream is over. It would otherwise keep a complete body, or let the backend go on,

@@ -1268,6 +1268,7 @@ class Download {
         break;
       }
       attempt.abort();
+      if (status === 200) this.#ackFailures = MAX_ACK_FAILURES; // it has reached a backend, through a gateway without resumption
       // The network is gone, or the browser has no connection to spare. A return acknowledges too.
       if (status === null && offset === this.#offset && this.#owesAck()) this.#interruptRead();
       if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);

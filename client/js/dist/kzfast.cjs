@@ -1240,6 +1240,7 @@ class Download {
         break;
       }
       attempt.abort();
+      if (status === 200) this.#ackFailures = MAX_ACK_FAILURES;
       if (status === null && offset === this.#offset && this.#owesAck()) this.#interruptRead();
       if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
     }
