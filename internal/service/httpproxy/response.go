@@ -34,7 +34,11 @@ func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 		switch len(f.Name) {
 		case len("Location"):
 			if c.backend.location && http1.EqualFold(f.Name, "Location") {
-				f.Value = []byte(s.h.mapLocation(c.backend, string(f.Value), s.accept.calledBy(string(c.host)), string(c.public), c.req.hints))
+				f.Value = []byte(s.mapURL(c, string(f.Value)))
+			}
+		case len("Content-Location"):
+			if c.backend.location && http1.EqualFold(f.Name, "Content-Location") {
+				f.Value = []byte(s.hideBackend(c, string(f.Value)))
 			}
 		case len("Set-Cookie"):
 			if !http1.EqualFold(f.Name, "Set-Cookie") {
@@ -47,6 +51,9 @@ func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 				fields = append(fields, http1.Field{Name: f.Name, Value: affinity})
 			}
 		case len("Upgrade"):
+			if c.backend.location && http1.EqualFold(f.Name, "Refresh") {
+				f.Value = []byte(mapRefresh(string(f.Value), func(to string) string { return s.mapURL(c, to) }))
+			}
 			if http1.EqualFold(f.Name, "Upgrade") {
 				if r.Status != 426 && r.Status != 101 {
 					continue
@@ -79,6 +86,19 @@ func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 		s.watchRoot(c, r.Status, c.pool.fields)
 	}
 	return c.pool.fields
+}
+
+// mapURL maps the target of a redirect in the response on c.
+func (s *site) mapURL(c *connection, to string) string {
+	return s.h.mapLocation(c.backend, to, s.accept.calledBy(string(c.host)), string(c.public), c.req.hints)
+}
+
+// hideBackend is mapURL for a URL that names a backend. Any other stays.
+func (s *site) hideBackend(c *connection, to string) string {
+	if isPathAbsolute(to) {
+		return to
+	}
+	return s.h.mapLocation(c.backend, to, s.accept.calledBy(string(c.host)), "", c.req.hints)
 }
 
 // idleTimeoutOf returns how long the connection of r may stay idle. If the backend has announced a timeout of its own,

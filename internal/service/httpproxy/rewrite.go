@@ -131,15 +131,15 @@ func (rw *rewriter) applyMappings(location string) (string, bool) {
 }
 
 // splitLocation parses an http or https URL without user information. path is all that follows the authority, as the
-// backend wrote it, and begins with a slash.
+// backend wrote it, and begins with a slash. It is not parsed, since browsers take more than net/url does, such as a bare %.
 func splitLocation(location string) (u *url.URL, path string, ok bool) {
-	u, err := url.Parse(location)
+	scheme, rest, _ := strings.Cut(location, "://")
+	end := strings.IndexAny(rest+"/", "/?#")
+	u, err := url.Parse(scheme + "://" + rest[:end])
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 		return nil, "", false
 	}
-	_, path, _ = strings.Cut(location, "://")
-	end := strings.IndexAny(path+"/", "/?#")
-	return u, "/" + strings.TrimPrefix(path[end:], "/"), true
+	return u, "/" + strings.TrimPrefix(rest[end:], "/"), true
 }
 
 // hasAcceptPrefix reports whether a path of the backend begins with the prefix that the gateway has replaced, as the paths
