@@ -65,7 +65,12 @@ groups:
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayrecordlate
 
       - alert: GatewayCertificateExpires
-        expr: min by (job, alias) (gateway_tls_certificate_expiry_timestamp_seconds{store="keystore"}) - time() < 14 * 86400
+        # Not before the last quarter of its lifetime, because ACME clients renew at a third. Members before 1.4.0 report no lifetime.
+        expr: |
+          min by (job, alias) (
+            gateway_tls_certificate_expiry_timestamp_seconds{store="keystore"} - time() < 14 * 86400
+            unless gateway_tls_certificate_expiry_timestamp_seconds - time() > gateway_tls_certificate_lifetime_seconds / 4
+          )
         labels: {severity: warning}
         annotations:
           summary: The certificate for {{ $labels.alias }} expires in {{ humanizeDuration $value }}

@@ -128,6 +128,24 @@ tests:
               summary: 'The certificate for h expires in 10d 0h 0m 0s'
               description: 'Once it has expired, clients refuse to connect.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificateexpires
+  - name: GatewayCertificateExpires by lifetime
+    interval: 30s
+    input_series:
+      - {series: 'gateway_tls_certificate_expiry_timestamp_seconds{job="kzfast", instance="a", store="keystore", alias="due"}', values: '172860x20'}
+      - {series: 'gateway_tls_certificate_lifetime_seconds{job="kzfast", instance="a", store="keystore", alias="due"}', values: '518400x20'}
+      - {series: 'gateway_tls_certificate_expiry_timestamp_seconds{job="kzfast", instance="a", store="keystore", alias="overdue"}', values: '86460x20'}
+      - {series: 'gateway_tls_certificate_lifetime_seconds{job="kzfast", instance="a", store="keystore", alias="overdue"}', values: '518400x20'}
+      - {series: 'gateway_tls_certificate_expiry_timestamp_seconds{job="kzfast", instance="a", store="keystore", alias="yearly"}', values: '1296060x20'}
+      - {series: 'gateway_tls_certificate_lifetime_seconds{job="kzfast", instance="a", store="keystore", alias="yearly"}', values: '31536000x20'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: GatewayCertificateExpires
+        exp_alerts:
+          - exp_labels: {job: kzfast, alias: overdue, severity: warning}
+            exp_annotations:
+              summary: 'The certificate for overdue expires in 1d 0h 0m 0s'
+              description: 'Once it has expired, clients refuse to connect.'
+              runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaycertificateexpires
   - name: GatewayCertificateMissing
     interval: 30s
     input_series:

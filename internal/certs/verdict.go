@@ -23,15 +23,16 @@ type Verdict struct {
 	State State
 	Of    *x509.Certificate // the certificate in that state
 	Until time.Time         // the earliest expiry in the chain
+	From  time.Time         // when the certificate with that expiry became valid
 	leaf  *x509.Certificate
 }
 
 // Evaluate returns the verdict on a chain, which must not be empty. All validity checks go through it.
 func Evaluate(chain []*x509.Certificate, now time.Time) Verdict {
-	v := Verdict{Of: chain[0], Until: chain[0].NotAfter, leaf: chain[0]}
+	v := Verdict{Of: chain[0], Until: chain[0].NotAfter, From: chain[0].NotBefore, leaf: chain[0]}
 	for _, c := range chain {
 		if c.NotAfter.Before(v.Until) {
-			v.Until = c.NotAfter
+			v.From, v.Until = c.NotBefore, c.NotAfter
 		}
 		if st := stateOf(c, now); st > v.State {
 			v.State, v.Of = st, c

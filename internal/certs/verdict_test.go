@@ -147,6 +147,21 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
+func TestShortLivedCertificateIsJudgedByItsLifetime(t *testing.T) {
+	above := issue(t, "between", -900*day, 900*day, nil, nil)
+	leaf := issue(t, "gw.example.com", 0, 6*day, above, nil)
+	for left, want := range map[time.Duration]State{5 * day: Good, 2 * day: Good, day: Month, day / 4: Week} {
+		v := Evaluate([]*x509.Certificate{leaf.Certificate, above.Certificate}, leaf.NotAfter.Add(-left))
+		if v.State != want || !v.From.Equal(leaf.NotBefore) {
+			t.Errorf("%v left: state %d from %v, want %d from %v", left, v.State, v.From, want, leaf.NotBefore)
+		}
+	}
+	old := issue(t, "between", -900*day, 3*day, nil, nil)
+	if v := Evaluate([]*x509.Certificate{leaf.Certificate, old.Certificate}, time.Now()); !v.From.Equal(old.NotBefore) {
+		t.Errorf("from %v, want that of the intermediate, which expires first", v.From)
+	}
+}
+
 // followed opens a store that is looked at when the test wants it.
 func followed(t *testing.T, files ...string) (*follower, *Store) {
 	t.Helper()

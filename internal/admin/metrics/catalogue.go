@@ -35,6 +35,7 @@ var (
 	TLSResumed               = counter("tls_resumed_total", "TLS handshakes that resumed an earlier session.", "listener")
 	CertificateMissing       = gauge("tls_certificate_missing", "1 while this member has no certificate for a host that gets one by ACME, otherwise 0.", "host")
 	CertificateExpiry        = gauge("tls_certificate_expiry_timestamp_seconds", "Earliest expiry in a certificate's chain, as a Unix timestamp. store: keystore, truststore. alias is the certificate's first name.", "store", "alias")
+	CertificateLifetime      = gauge("tls_certificate_lifetime_seconds", "Whole validity period of the certificate that expires first in a chain.", "store", "alias")
 )
 
 // HTTP.

@@ -74,10 +74,11 @@ func storeName(st *conf.Store) string {
 func (st *Stores) Measure(e metrics.Emitter) {
 	st.measureObtained(e)
 	told, now := make(map[[2]string]bool), time.Now()
-	tell := func(store, alias string, until time.Time) {
+	tell := func(store, alias string, from, until time.Time) {
 		if k := [2]string{store, alias}; !told[k] {
 			told[k] = true
 			e.Value(metrics.CertificateExpiry, float64(until.Unix()), store, alias)
+			e.Value(metrics.CertificateLifetime, float64(until.Unix()-from.Unix()), store, alias)
 		}
 	}
 	if st.Keys != nil {
@@ -86,12 +87,13 @@ func (st *Stores) Measure(e metrics.Emitter) {
 			if names := certs.Names(c.Leaf); len(names) > 0 {
 				alias = names[0]
 			}
-			tell("keystore", alias, st.Keys.Evaluate(c, now).Until)
+			v := st.Keys.Evaluate(c, now)
+			tell("keystore", alias, v.From, v.Until)
 		}
 	}
 	if s := st.Authorities.Load(); s != nil {
 		for _, c := range s.Trusted() {
-			tell("truststore", c.Subject.String(), c.NotAfter)
+			tell("truststore", c.Subject.String(), c.NotBefore, c.NotAfter)
 		}
 	}
 }

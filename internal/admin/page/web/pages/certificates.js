@@ -23,7 +23,7 @@ export function Certificates({ route }) {
       if (!shown.length) return html`<${Empty}>${kind.length ? 'No certificate matches.' : authorities ? 'No truststore is configured: system CAs are trusted.' : 'No service uses TLS.'}<//>`;
       return html`<${Table} label="Certificates" test="certificates" first="Expires" rows=${shown} keyOf=${(c) => `${c.store} ${c.alias} ${c.until}`} columns=${[
         { name: 'Names', by: (c) => c.alias, kind: 'title', show: (c) => html`<b>${c.names?.length ? list(c.names) : c.subject}</b><br /><small>${c.alias} in ${c.store}</small>` },
-        { name: 'Expires', by: (c) => Date.parse(c.until), show: (c) => html`<${Left} until=${c.until} /><br /><small title=${exactly(c.until)}>${onDay(c.until)}</small>${c.fault && html`<br /><small>${c.fault}</small>`}` },
+        { name: 'Expires', by: (c) => Date.parse(c.until), show: (c) => html`<${Left} from=${c.from} until=${c.until} /><br /><small title=${exactly(c.until)}>${onDay(c.until)}</small>${c.fault && html`<br /><small>${c.fault}</small>`}` },
         { name: 'Valid from', by: (c) => Date.parse(c.from), show: (c) => onDay(c.from) },
         { name: 'Issuer', by: (c) => c.issuer, show: (c) => (c.issuer === c.subject ? 'self-signed' : c.issuer) },
         { name: 'Members', show: (c) => c.members.map((m) => html`<span key=${m}><${Member} id=${m} /> </span>`) },
@@ -42,8 +42,10 @@ function merge(list) {
   return [...all.values()];
 }
 
-function Left({ until }) {
-  const days = Math.floor((Date.parse(until) - Date.now()) / DAY);
-  const tone = days < 0 ? 'bad' : days < 7 ? 'bad' : days < 30 ? 'warn' : 'good';
+// Left has the thresholds of the alarm certificate_expires, which are lower for a short-lived certificate.
+function Left({ from, until }) {
+  const left = Date.parse(until) - Date.now(), lifetime = Date.parse(until) - Date.parse(from);
+  const days = Math.floor(left / DAY);
+  const tone = left <= Math.min(7 * DAY, lifetime / 12) ? 'bad' : left <= Math.min(30 * DAY, lifetime / 4) ? 'warn' : 'good';
   return html`<span class=${`state ${tone}`} data-days=${days}>${days < 0 ? 'expired' : days === 0 ? 'expires today' : `${days} days left`}</span>`;
 }
