@@ -32,7 +32,7 @@ func TestProxiedPageWithAccessLogAllocatesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			at := localAddr(t)
-			g, err := New(load(t, serviceXML("site", "http.proxy", "http://"+at+"/", "<connect>http://"+fixedPage(t)+"/</connect>")), Options{Access: access})
+			g, err := New(load(t, serviceXML("site", "http.proxy", "http://"+at+"/", "<connect>http://"+fixedPage(t)+"/</connect><properties><use-forwarded>inject</use-forwarded></properties>")), Options{Access: access})
 			if err == nil {
 				err = g.Start(t.Context())
 			}
