@@ -29,6 +29,7 @@ type member struct {
 	log       testkit.Log // JSON
 	accessLog testkit.Log // JSON
 	report    api.Reload  // of the last reload
+	settings  string      // further children of kz:gateway, for the next reload
 }
 
 // startMember runs a gateway until the test ends. body is what the root element of its configuration contains.
@@ -66,7 +67,7 @@ func (m *member) loggers() (log *slog.Logger, access *logs.AccessLog) {
 func (m *member) load(body string) *conf.Config {
 	m.t.Helper()
 	settings := element("kz:gateway", element("kz:loops", "2"), element("kz:admin.socket", m.socket()),
-		element("kz:drain.linger", "1 ms"), element("kz:balance.port-mapping", "allowed"))
+		element("kz:drain.linger", "1 ms"), element("kz:balance.port-mapping", "allowed"), m.settings)
 	text := `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">` + settings + body + "</gateway-config>"
 	cfg, faults := check.Load(writeFile(m.t, m.dir, "member.xml", text), conf.Options{})
 	if cfg == nil {
