@@ -44,7 +44,10 @@ type AcceptOptions struct {
 
 var (
 	// A proxy also sizes its buffers by the largest message.
-	messageLimited = webSocketAccepts.or(handoverSites, scope{name: "any `proxy`", includes: func(s *Service) bool { return s.Proxy != nil && sessionAccepts.includes(s) }})
+	messageLimited = webSocketAccepts.or(framingSites, scope{name: "any `proxy`", includes: func(s *Service) bool { return s.Proxy != nil && sessionAccepts.includes(s) }})
+	framingSites   = scope{name: "`http.proxy` with `kz:handover` or `kz:client.grace`", includes: func(s *Service) bool {
+		return handoverSites.includes(s) || s.HTTPProxy != nil && s.HTTPProxy.Resume.Grace > 0
+	}}
 
 	// A broadcast would queue one client's message for all others, and exceed their send queues.
 	largeMessagesFit = condition{"for WebSocket accepts, except those of a `broadcast`", func(_ *node, s *Service) bool {
@@ -80,7 +83,7 @@ var acceptBlock = blockOf("accept-options",
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
 	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
-		except("32M", "for an `http.proxy` with `kz:handover`").since(Defaults14, "32M", largeMessagesFit).zeroIsDefault().on(messageLimited, notBalancers),
+		except("32M", "for an `http.proxy`").since(Defaults14, "32M", largeMessagesFit).zeroIsDefault().on(messageLimited, notBalancers),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it").needs(NewProcessForTunnels).on(inactivityWatched),
 	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
