@@ -35,6 +35,7 @@ type admission struct {
 	waitedAt     *Route            // the last route whose guard or backend has kept the request waiting
 	ownerRefused bool              // it is a return, and the host of its owner has refused the connection
 	returnFailed bool              // it has been counted as a return, and goes on as an ordinary request
+	madeRoom     bool              // see makeRoom
 	asked        time.Time         // is when a backend was first asked for its handshake, in this process or the one before
 	claim        clientlimit.Claim // its place among its client's connections, until a conversation holds that
 }
@@ -83,6 +84,14 @@ func (w *Worker) apply(req *request, set ruleSet) verdict {
 		}
 	}
 	return admitted
+}
+
+// makeRoom has an absent session give way at the member's connection limit, once for each request.
+func (w *Worker) makeRoom(req *request) {
+	if !req.admission.madeRoom && !req.route.Admin {
+		req.admission.madeRoom = true
+		w.resumable.Registry().MakeRoom()
+	}
 }
 
 // admit is [Worker.admit] for a request on an HTTP connection. Unless it reports true, the response is ready or the

@@ -326,11 +326,8 @@ func checkConnections(w *Worker, req *request) verdict {
 	if req.purpose == forBalancer && req.form != formOuter {
 		return admitted
 	}
-	sessions := w.resumable.Registry()
 	if limits == nil {
-		if !req.route.Admin {
-			sessions.MakeRoom()
-		}
+		w.makeRoom(req)
 		return admitted
 	}
 	client := req.Client.RemoteAddr().Addr()
@@ -344,8 +341,8 @@ func checkConnections(w *Worker, req *request) verdict {
 	var exceeded clientlimit.Option
 	switch *claim, exceeded = limits.Reserve(client, req.Principal); {
 	case exceeded == clientlimit.None:
-		sessions.MakeRoom()
-	case sessions.Displace(limits.FullKeys(client, req.Principal)...):
+		w.makeRoom(req)
+	case w.resumable.Registry().Displace(limits.FullKeys(client, req.Principal)...):
 		*claim = limits.Recount(*claim, client, req.Principal)
 	default:
 		return req.refuse(Refusal{Reason: AtClientLimit, Option: exceeded})

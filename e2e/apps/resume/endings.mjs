@@ -4,7 +4,7 @@ import WebSocket from 'ws';
 import { ReconnectingWebSocket } from '../../../client/js/kzfast.js';
 
 async function run(act) {
-  const socket = new ReconnectingWebSocket(`ws://${process.argv[2]}/`, { WebSocket, retry: false, connectTimeout: 30000 });
+  const socket = new ReconnectingWebSocket(`ws://${process.argv[2]}/`, { WebSocket, retry: false, heartbeat: 0, connectTimeout: 30000 });
   socket.onopen = () => act(socket);
   socket.onmessage = (e) => console.log(e.data);
   socket.oninterrupted = () => console.log('interrupted');

@@ -109,10 +109,11 @@ var returnRules = map[string]func(*returnCell){
 		c.acceptOptions = element("kz:client.connections", "1")
 		c.begin()
 		c.leave()
+		c.wantResumes()
 		second := &roamer{site: c.site, by: c.roamer.by, who: c.subject}
 		res := second.request(c.behind, "Kz-Session: word")
 		if res.Body.Close(); res.StatusCode != http.StatusTooManyRequests {
-			c.t.Errorf("beside an absent session, a new one got %s", res.Status)
+			c.t.Errorf("beside a resumed session, a new one got %s", res.Status)
 		}
 		c.wantResumes()
 	},
