@@ -39,6 +39,27 @@ type Accepted [3]Coding
 // Accept reads the Accept-Encoding headers of a request (RFC 9110 §12.5.3). A coding that the client likes less than
 // identity is left out, and so is every coding if the request says no-transform.
 func Accept(request []http1.Field) Accepted {
+	var value []byte
+	lines := 0
+	for i := range request {
+		if f := &request[i]; http1.EqualFold(f.Name, "Accept-Encoding") {
+			value, lines = f.Value, lines+1
+		} else if http1.EqualFold(f.Name, "Cache-Control") && forbidsTransform(request[i:i+1]) {
+			return Accepted{}
+		}
+	}
+	switch { // what browsers send needs no parsing
+	case lines == 0:
+		return Accepted{}
+	case lines == 1 && string(value) == "gzip, deflate, br, zstd":
+		return Accepted{Brotli, Zstd, Gzip}
+	case lines == 1 && string(value) == "gzip, deflate, br":
+		return Accepted{Brotli, Gzip}
+	}
+	return weigh(request)
+}
+
+func weigh(request []http1.Field) Accepted {
 	var weights [len(codingNames)]float64
 	var named [len(codingNames)]bool
 	wildcard := 0.0
@@ -49,9 +70,6 @@ func Accept(request []http1.Field) Accepted {
 		} else if string(name) == "*" {
 			wildcard = weight
 		}
-	}
-	if forbidsTransform(request) {
-		return Accepted{}
 	}
 	var list Accepted
 	n := 0

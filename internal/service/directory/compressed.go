@@ -35,7 +35,7 @@ type compressingVisit interface {
 func (h *Handler) compressedCopy(v session.Visit, f *file, head []http1.Field) (*kept, []http1.Field) {
 	m := h.memory
 	server, ok := v.(compressingVisit)
-	if !ok || !h.precompressed || f.size > maxSummed || !f.needsSum() {
+	if !ok || !h.precompressed || f.size < compression.MinLength || f.size > maxSummed || !f.needsSum() {
 		return nil, head
 	}
 	coding := server.ReplyCoding(head, f.size)

@@ -89,7 +89,8 @@ func (h *Handler) isPage(name string, dest, accept []byte) bool {
 }
 
 // cachedFallback returns the fallback if it is in memory, and if the request would get it for want of a file. t is not hidden.
-func (h *Handler) cachedFallback(t target, request []http1.Field) *kept {
+// codings is the end of its key.
+func (h *Handler) cachedFallback(t target, request []http1.Field, codings []byte) *kept {
 	if !h.HasFallback() || t.isWellKnown() {
 		return nil
 	}
@@ -98,7 +99,7 @@ func (h *Handler) cachedFallback(t target, request []http1.Field) *kept {
 	if !h.isPage(t.name, dest, accept) {
 		return nil
 	}
-	return h.cached(h.appendKey(make([]byte, 0, 16), []byte(fallbackKey), request))
+	return h.cached(append([]byte(fallbackKey), codings...))
 }
 
 func (k *kept) isFallback() bool { return strings.HasPrefix(k.path, fallbackKey) }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -92,6 +93,18 @@ func TestLoopReadsFilesThatTheMemoryLacks(t *testing.T) {
 		_, _ = os.Stat(base + path) // so that the kernel knows the name
 		if got, ok := onLoop(t, h, path); ok {
 			t.Errorf("%s: got %q", path, got)
+		}
+	}
+}
+
+func TestBothLookupsOfAStepAgree(t *testing.T) {
+	t.Parallel()
+	base := attackTree(t)
+	for _, name := range []string{"plain.txt", "in", "rel.txt", "dangling", "loop", "none", "plain.txt/x", strings.Repeat("in/../", 60) + "plain.txt"} {
+		for _, follows := range []bool{false, true} {
+			if s, _ := newStep(base+"/"+name, follows); s.again() != s.state {
+				t.Errorf("%s, following %v: %v, and then %v", name, follows, s.state, s.again())
+			}
 		}
 	}
 }

@@ -9,3 +9,8 @@ func (*loopReader) read(h *Handler, _ string) (state, error) {
 }
 
 func (*loopReader) lacksSiblings(*Handler, string) bool { return false }
+
+func (s *step) again() state {
+	now, _ := s.now()
+	return now
+}

@@ -11,16 +11,15 @@ const resolveCached = 0x20
 
 // read reads a regular file of up to maxWhole bytes into r.content.
 func (r *loopReader) read(h *Handler, name string) (state, error) {
-	fd, err := openCached(h.dir, name)
+	fd, err := openCached(h.dir, name, "")
 	if err != nil {
 		return state{}, h.device.noteError(err)
 	}
-	defer unix.Close(fd)
-	var st unix.Stat_t
-	if err := unix.Fstat(fd, &st); err != nil {
-		return state{}, err
+	defer rawClose(fd)
+	version, err := rawState(fd, "", unix.AT_EMPTY_PATH)
+	if err != nil {
+		return state{}, h.device.noteError(err)
 	}
-	version := stateOf(&st)
 	if version.kind != unix.S_IFREG || version.size > maxWhole {
 		return state{}, errMayBlock
 	}
@@ -28,7 +27,7 @@ func (r *loopReader) read(h *Handler, name string) (state, error) {
 		h.device.number.Store(0)
 		return state{}, errMayBlock
 	}
-	n, err := unix.Preadv2(fd, [][]byte{r.content[:version.size]}, 0, unix.RWF_NOWAIT)
+	n, err := rawRead(fd, r.content[:version.size])
 	if err == nil && int64(n) < version.size {
 		err = errMayBlock
 	}
@@ -38,9 +37,9 @@ func (r *loopReader) read(h *Handler, name string) (state, error) {
 // lacksSiblings reports whether the kernel knows that name has no precompressed files.
 func (*loopReader) lacksSiblings(h *Handler, name string) bool {
 	for _, extension := range extensions[1:] {
-		fd, err := openCached(h.dir, name+extension)
+		fd, err := openCached(h.dir, name, extension)
 		if err == nil {
-			_ = unix.Close(fd) // nothing was written
+			rawClose(fd)
 		}
 		if !errors.Is(err, unix.ENOENT) {
 			return false
@@ -50,13 +49,13 @@ func (*loopReader) lacksSiblings(h *Handler, name string) bool {
 }
 
 // openCached opens name, unless that takes the disk, or leads out of dir or its file system.
-func openCached(dir, name string) (int, error) {
-	base, err := unix.Openat2(unix.AT_FDCWD, dir, &unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: resolveCached})
+func openCached(dir, name, suffix string) (int, error) {
+	base, err := rawOpen(unix.AT_FDCWD, dir, "", unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: resolveCached})
 	if err != nil {
 		return -1, err
 	}
-	defer unix.Close(base)
-	return unix.Openat2(base, name, &unix.OpenHow{
+	defer rawClose(base)
+	return rawOpen(base, name, suffix, unix.OpenHow{
 		Flags: uint64(openFlags | unix.O_CLOEXEC), Resolve: resolveCached | unix.RESOLVE_BENEATH | unix.RESOLVE_NO_XDEV,
 	})
 }

@@ -23,12 +23,31 @@ const wellKnown = ".well-known"
 
 func (t target) isWellKnown() bool { return strings.HasPrefix(t.name+"/", wellKnown+"/") }
 
+// isPlain reports whether path is a slash and then a name as it stands: no element is empty, escaped or hidden.
+func isPlain(path string) bool {
+	for i := range len(path) {
+		switch path[i] {
+		case '%', '\\', 0:
+			return false
+		case '/':
+			if i+1 == len(path) || path[i+1] == '/' || path[i+1] == '.' {
+				return false
+			}
+		}
+	}
+	return strings.HasPrefix(path, "/")
+}
+
 // resolve maps an escaped request path below prefix. Status is 0, 404 for a
 // path outside the prefix, or 400 for one that cannot name a file: a ".."
 // segment in any spelling, or a segment that decodes to a slash, backslash or
 // NUL (protocol.md §1.1, §8.1). Empty and "." segments vanish.
 func resolve(prefix []string, escaped string) (t target, status int) {
 	t.sent, t.slash = escaped, escaped == "" || strings.HasSuffix(escaped, "/")
+	if len(prefix) == 0 && isPlain(escaped) {
+		t.name, t.escaped, t.depth = escaped[1:], escaped, strings.Count(escaped, "/")
+		return t, 0
+	}
 	var room [2][8]string
 	names, raw := room[0][:0], room[1][:0]
 	for s := range strings.SplitSeq(escaped, "/") {

@@ -34,7 +34,7 @@ func (h *Handler) Visit(v session.Visit) session.Visitor {
 	if status != 0 || t.hidden || h.memory == nil {
 		return h.disk.Visit(v)
 	}
-	fallback := h.cachedFallback(t, r.Headers())
+	fallback := h.cachedFallback(t, r.Headers(), key[len(t.sent):])
 	if fallback == nil || !fallback.lacks(t) {
 		f, content, err := h.readOnLoop(v.Worker().Index, t, key)
 		if err == nil {

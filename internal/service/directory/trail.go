@@ -57,7 +57,7 @@ func (s *step) now() (state, bool) {
 
 func (t trail) holds() bool {
 	for i := range t {
-		if now, _ := t[i].now(); !t[i].matches(now) { // which is zero where nothing is
+		if !t[i].matches(t[i].again()) { // which is zero where nothing is
 			return false
 		}
 	}
