@@ -1,9 +1,6 @@
 package conf
 
-import (
-	"reflect"
-	"strings"
-)
+import "reflect"
 
 // A ReloadClass says when a change of an option needs a new process. The zero value is for an option that a reload always
 // applies in place. An option can be in several classes.
@@ -17,30 +14,8 @@ const (
 	NewProcessForUDP                               // a UDP socket, since two cannot share a port
 )
 
-// reloadConditions complete "A change needs a new process" in the manual.
-var reloadConditions = []struct {
-	class ReloadClass
-	text  string
-}{
-	{NewProcess, ""},
-	{NewProcessForAdmission, "if it alters who may join the cluster"},
-	{NewProcessForTunnels, "if it alters or removes an existing tunnel endpoint or its names"},
-	{NewProcessForUDP, "if it alters the address or interface of a UDP port that stays open"},
-}
-
 // needs marks a row whose change a running process cannot apply.
 func (e Entry) needs(class ReloadClass) Entry { e.Reload = class; return e }
-
-// sentence describes the classes of a row for the reference.
-func (c ReloadClass) sentence() string {
-	var conditions []string
-	for _, x := range reloadConditions {
-		if c&x.class != 0 {
-			conditions = append(conditions, x.text)
-		}
-	}
-	return strings.TrimSpace("A change needs a [new process](../zero-downtime.md#settings-that-need-a-new-process) " + strings.Join(conditions, ", or "))
-}
 
 // reloadClasses has the classes of each option's name.
 var reloadClasses = func() map[string]ReloadClass {

@@ -8,6 +8,17 @@ import (
 	"testing"
 )
 
+// reloadConditions introduce the items of the manual's list.
+var reloadConditions = []struct {
+	class ReloadClass
+	text  string
+}{
+	{NewProcess, ""},
+	{NewProcessForAdmission, "if it alters who may join the cluster"},
+	{NewProcessForTunnels, "if it alters or removes an existing tunnel endpoint or its names"},
+	{NewProcessForUDP, "if it alters the address or interface of a UDP port that stays open"},
+}
+
 // newProcessList returns the manual's list of the options that need a new process.
 func newProcessList() string {
 	var list strings.Builder

@@ -132,7 +132,7 @@ func (e *Entry) description() string {
 		sentences = append(sentences, "0 selects the default")
 	}
 	if e.Reload != 0 {
-		sentences = append(sentences, e.Reload.sentence())
+		sentences = append(sentences, "†") // explained in the introduction
 	}
 	return strings.Join(sentences, ". ")
 }
