@@ -4,7 +4,8 @@ import (
 	"crypto/sha256"
 	"net/netip"
 	"strings"
-	"sync"
+	"sync/atomic"
+	"time"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
@@ -18,8 +19,18 @@ import (
 type Failures struct {
 	OfUser, OfClient int // a minute; 0 is no limit
 
-	mu     sync.Mutex
-	tokens map[tally]*rate.Limiter // each takes one token per failure
+	tokens boundedMap[allowance] // by tally
+}
+
+// An allowance loses one token per failure.
+type allowance struct {
+	*rate.Limiter
+	charged atomic.Bool // until then it is full, and its lock need not be taken
+}
+
+func (a *allowance) charge(now time.Time, failures int) {
+	a.charged.Store(true)
+	a.ReserveN(now, failures)
 }
 
 // A tally is the hash of whose failures are counted: names are as long as clients like.
@@ -31,7 +42,7 @@ const maxTallies = 16384
 // tallies lists where a failure counts, with the limits.
 func (f *Failures) tallies(name string, client netip.Addr) map[tally]int {
 	own := tallyOf(name, client)
-	if f.tokens[own] != nil {
+	if f.tokens.get(own) != nil {
 		return map[tally]int{own: f.OfUser}
 	}
 	return map[tally]int{tallyOf(name, netip.Addr{}): f.OfUser, sha256.Sum256([]byte(client.String())): f.OfClient}
@@ -55,10 +66,8 @@ func folded(name string) string {
 
 // exceeded reports whether the client has to wait before it may log in as name.
 func (f *Failures) exceeded(name string, client netip.Addr) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for key, limit := range f.tallies(name, client) {
-		if t := f.tokens[key]; limit > 0 && t != nil && t.Tokens() < 1 {
+		if t := f.tokens.get(key); limit > 0 && t != nil && t.charged.Load() && t.Tokens() < 1 {
 			return true
 		}
 	}
@@ -66,11 +75,9 @@ func (f *Failures) exceeded(name string, client netip.Addr) bool {
 }
 
 func (f *Failures) failed(name string, client netip.Addr) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for key, limit := range f.tallies(name, client) {
 		if limit > 0 {
-			f.limiter(key, limit).Reserve() // also of logins at the same time, beyond the limit: they are paid for later
+			f.limiter(key, limit).charge(time.Now(), 1) // also of logins at the same time, beyond the limit: they are paid for later
 		}
 	}
 }
@@ -79,26 +86,12 @@ func (f *Failures) passed(name string, client netip.Addr) {
 	if f.OfUser == 0 {
 		return
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.limiter(tallyOf(name, client), f.OfUser)
 }
 
-func (f *Failures) limiter(key tally, limit int) *rate.Limiter {
-	if t := f.tokens[key]; t != nil {
+func (f *Failures) limiter(key tally, limit int) *allowance {
+	if t := f.tokens.get(key); t != nil {
 		return t
 	}
-	if f.tokens == nil {
-		f.tokens = make(map[tally]*rate.Limiter)
-	}
-	if len(f.tokens) >= maxTallies {
-		for k := range f.tokens {
-			if delete(f.tokens, k); len(f.tokens) <= maxTallies*7/8 {
-				break
-			}
-		}
-	}
-	t := rate.NewLimiter(rate.Limit(limit)/60, limit)
-	f.tokens[key] = t
-	return t
+	return f.tokens.add(key, &allowance{Limiter: rate.NewLimiter(rate.Limit(limit)/60, limit)}, 1, maxTallies)
 }

@@ -79,14 +79,14 @@ func TestFailuresAreBounded(t *testing.T) {
 	for i := range 2 * maxTallies {
 		f.failed(fmt.Sprint(i), netip.Addr{})
 	}
-	if len(f.tokens) > maxTallies {
-		t.Errorf("%d tallies, want at most %d", len(f.tokens), maxTallies)
+	if len(f.Keep()) > maxTallies {
+		t.Errorf("%d tallies, want at most %d", len(f.Keep()), maxTallies)
 	}
 	var none Failures
 	for range 100 {
 		none.failed("joe", netip.Addr{})
 	}
-	if none.passed("joe", netip.Addr{}); none.exceeded("joe", netip.Addr{}) || len(none.tokens) > 0 {
+	if none.passed("joe", netip.Addr{}); none.exceeded("joe", netip.Addr{}) || len(none.Keep()) > 0 {
 		t.Error("the zero value has limits")
 	}
 }

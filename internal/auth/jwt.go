@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -34,12 +35,25 @@ type JWT struct {
 	Logger *slog.Logger // nil discards
 
 	flight  singleflight.Group
-	mu      sync.Mutex // guards what follows
-	set     *keySet    // nil before the first success
-	got     time.Time  // when set was fetched
-	asked   time.Time  // the latest attempt
-	said    map[string]bool
+	fetched atomic.Pointer[keyState] // stored only within flight
 	missing missingKeys
+
+	mu   sync.Mutex // guards said
+	said map[string]bool
+}
+
+// A keyState is the outcome of the fetches so far.
+type keyState struct {
+	set   *keySet   // nil before the first success
+	got   time.Time // when set was fetched
+	asked time.Time // the latest attempt
+}
+
+func (j *JWT) state() keyState {
+	if s := j.fetched.Load(); s != nil {
+		return *s
+	}
+	return keyState{}
 }
 
 const (
@@ -54,21 +68,18 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	if c.Scheme.basic() {
 		return nil, ErrRefused
 	}
+	hash := sha256.Sum256([]byte(c.Token))
 	set, current := j.held()
 	if current {
-		if claims, ok := set.recall(sha256.Sum256([]byte(c.Token))); ok {
-			return j.admit(c, claims, time.Now())
+		if g := set.known.get(hash); g != nil {
+			return g.admit(c, time.Now())
 		}
 	}
 	token, ok := parseToken(c.Token)
 	if !ok {
 		return nil, MalformedToken
 	}
-	var claims map[string]any
-	proven := false
-	if current {
-		claims, proven = set.prove(c.Token, &token)
-	}
+	proven := current && set.verifies(&token)
 	if !proven && !(current && set.has(token.kid)) {
 		key := keyNameOf(token.kid, c.Token)
 		if set == nil || !set.has(token.kid) {
@@ -82,7 +93,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, err)
 		}
 		if latest != set || !current {
-			claims, proven = latest.prove(c.Token, &token)
+			proven = latest.verifies(&token)
 		}
 		if !proven && !latest.has(token.kid) && !j.missing.isConfirmedBy(key, latest) {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, cmp.Or(err, errKeyPending))
@@ -91,39 +102,13 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	}
 	switch {
 	case proven:
-		return j.admit(c, claims, time.Now())
+		return set.remember(hash, j.grantOf(readObject(token.claims))).admit(c, time.Now())
 	case !slices.ContainsFunc(set.verifiers, func(v verifier) bool { return slices.Contains(v.algs, token.alg) }):
 		return nil, UnsupportedAlgorithm
 	case token.kid == "" || set.has(token.kid):
 		return nil, BadSignature
 	}
 	return nil, UnknownKey
-}
-
-// admit judges the claims of a token that the issuer has signed (RFC 7519 §4.1).
-func (j *JWT) admit(c *Credentials, claims map[string]any, now time.Time) ([]string, error) {
-	end := moment(claims["exp"])
-	user := userName(claim(claims, j.User))
-	audiences, _ := claims["aud"].([]any)
-	issuer, _ := claims["iss"].(string)
-	switch {
-	case bare(issuer) != bare(j.Issuer):
-		j.say("token of another issuer refused", "iss", claims["iss"], "wanted", j.Issuer)
-		return nil, WrongIssuer
-	case claims["aud"] != j.Audience && !slices.Contains(audiences, any(j.Audience)):
-		j.say("token for another audience refused", "aud", claims["aud"], "wanted", j.Audience)
-		return nil, WrongAudience
-	case user == "":
-		return nil, NoUserClaim
-	case end.IsZero():
-		return nil, NoExpiry
-	case moment(claims["nbf"]).After(now.Add(clockSkew)), moment(claims["iat"]).After(now.Add(clockSkew)):
-		return nil, NotYetValid
-	case !now.Before(end.Add(clockSkew)):
-		return nil, TokenExpired
-	}
-	c.endBy(end)
-	return append([]string{user}, words(claim(claims, j.Roles))...), nil
 }
 
 // bare is an issuer without what some write and others do not, the same issuer in tokens and in his documents.
@@ -133,19 +118,15 @@ func bare(issuer string) string {
 
 // held is what has been fetched last. It is current unless it is time to fetch again.
 func (j *JWT) held() (set *keySet, current bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.set, j.set != nil && (time.Since(j.got) < keysAge || time.Since(j.asked) < keysPause)
+	s := j.state()
+	return s.set, s.set != nil && (time.Since(s.got) < keysAge || time.Since(s.asked) < keysPause)
 }
 
 // keys gives the issuer's keys as they are now, or were a moment ago. When a fetch fails, it gives
 // the error and the keys from before, if any: what the issuer said last holds.
 func (j *JWT) keys(ctx context.Context) (*keySet, error) {
-	j.mu.Lock()
-	set, asked := j.set, j.asked
-	j.mu.Unlock()
-	if set != nil && time.Since(asked) < keysPause {
-		return set, nil
+	if s := j.state(); s.set != nil && time.Since(s.asked) < keysPause {
+		return s.set, nil
 	}
 	if err := mayAsk(ctx); err != nil {
 		return nil, err
@@ -159,18 +140,16 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 		if err == nil && len(set.skipped) > 0 {
 			j.say("keys of login server skipped", "issuer", j.Issuer, "used", len(set.verifiers), "skipped", len(set.skipped), "reason", set.skipReasons())
 		}
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.asked = time.Now()
+		s := j.state()
+		s.asked = time.Now()
 		if err == nil {
-			j.missing.addWithdrawn(j.set, set)
-			j.set, j.got = set, j.asked
+			j.missing.addWithdrawn(s.set, set)
+			s.set, s.got = set, s.asked
 		}
+		j.fetched.Store(&s)
 		return nil, err
 	})
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.set, err
+	return j.state().set, err
 }
 
 // fetch reads the key set at a URL, or that which the OpenID configuration there names.

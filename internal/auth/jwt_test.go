@@ -169,7 +169,7 @@ func TestJWTKeysRotate(t *testing.T) {
 		_, err := m.Login(t.Context(), c)
 		return err == nil
 	}
-	pass := func(d time.Duration) { m.got, m.asked = m.got.Add(-d), m.asked.Add(-d) }
+	pass := func(d time.Duration) { m.age(d, d) }
 	for range 2 {
 		if !enters(old) || i.fetches.Load() != 1 {
 			t.Fatalf("a good token is refused, or %d fetches for one key", i.fetches.Load())
@@ -254,8 +254,8 @@ func BenchmarkJWT(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for n := 0; b.Loop(); n++ {
-				if !again && m.set != nil {
-					clear(m.set.known)
+				if set := m.state().set; !again && set != nil {
+					set.known = boundedMap[grant]{}
 				}
 				if _, err := m.Login(b.Context(), tokens[n%len(tokens)]); err != nil {
 					b.Fatal(err)
@@ -329,17 +329,18 @@ func TestKnownTokenEnds(t *testing.T) {
 	i.rotate(t, "one")
 	m := i.module()
 	c := i.sign(t, map[string]any{"exp": time.Now().Add(time.Second - clockSkew)})
-	if _, err := m.Login(t.Context(), c); err != nil || len(m.set.known) != 1 {
-		t.Fatalf("%v, %d known", err, len(m.set.known))
+	if _, err := m.Login(t.Context(), c); err != nil {
+		t.Fatal(err)
 	}
-	if _, err := m.admit(c, m.set.known[sha256.Sum256([]byte(c.Token))], time.Now().Add(2*time.Second)); !errors.Is(err, TokenExpired) {
+	set := m.state().set
+	if _, err := set.known.get(sha256.Sum256([]byte(c.Token))).admit(c, time.Now().Add(2*time.Second)); !errors.Is(err, TokenExpired) {
 		t.Errorf("after its end: %v", err)
 	}
-	for n := range maxKnown + 10 {
-		m.set.known[tokenHash{byte(n), byte(n >> 8)}] = nil
+	for n := range maxGrantBytes/minGrantBytes + 10 {
+		set.remember(digest{byte(n), byte(n >> 8)}, new(grant))
 	}
-	if _, err := m.Login(t.Context(), i.sign(t, nil)); err != nil || len(m.set.known) > maxKnown {
-		t.Errorf("%v, %d known", err, len(m.set.known))
+	if _, err := m.Login(t.Context(), i.sign(t, nil)); err != nil || set.known.weight > maxGrantBytes {
+		t.Errorf("%v, %d bytes known", err, set.known.weight)
 	}
 }
 

@@ -18,9 +18,7 @@ func (f *Failures) Keep() (list []KeptFailures) {
 	if f == nil {
 		return nil
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for of, t := range f.tokens {
+	for of, t := range f.tokens.all {
 		list = append(list, KeptFailures{of, t.Burst(), t.Tokens()})
 	}
 	return list
@@ -31,16 +29,14 @@ func (f *Failures) Resume(list []KeptFailures) {
 	if f == nil || f.OfUser+f.OfClient == 0 {
 		return
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	now := time.Now()
 	for _, k := range list {
-		if k.Limit <= 0 || f.tokens[k.Of] != nil {
+		if k.Limit <= 0 || f.tokens.get(k.Of) != nil {
 			continue
 		}
 		t := f.limiter(k.Of, k.Limit)
 		for used := int(math.Ceil(float64(k.Limit) - k.Left)); used > 0; used -= k.Limit {
-			t.ReserveN(now, min(used, k.Limit))
+			t.charge(now, min(used, k.Limit))
 		}
 	}
 }

@@ -4,9 +4,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
-	"crypto/sha256"
 	"slices"
-	"sync"
 
 	"github.com/lestrrat-go/jwx/v3/jws/jwsbb"
 )
@@ -19,51 +17,21 @@ type keySet struct {
 	verifiers []verifier // immutable, as is skipped
 	skipped   []string   // why other keys are not used
 
-	mu    sync.Mutex
-	known map[tokenHash]map[string]any // claims, which are never changed
+	known boundedMap[grant] // by the hash of the token
 }
-
-type tokenHash [sha256.Size]byte
-
-// Of tokens up to maxKnownBytes the last maxKnown are remembered. Beyond that an eighth is forgotten.
-const (
-	maxKnown      = 4096
-	maxKnownBytes = 2048
-)
 
 // has reports whether the set has a key of that name, so that no newer set is needed.
 func (s *keySet) has(kid string) bool {
 	return kid != "" && slices.ContainsFunc(s.verifiers, func(v verifier) bool { return v.kid == kid })
 }
 
-// recall gives the claims of a token that was proven before.
-func (s *keySet) recall(token tokenHash) (claims map[string]any, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	claims, ok = s.known[token]
-	return claims, ok
+// verifies reports whether one of the keys has signed t.
+func (s *keySet) verifies(t *signedToken) bool {
+	return slices.ContainsFunc(s.verifiers, func(v verifier) bool { return v.verifies(t) })
 }
 
-// prove gives the claims of a token if one of the keys has signed it.
-func (s *keySet) prove(text string, t *signedToken) (claims map[string]any, ok bool) {
-	if !slices.ContainsFunc(s.verifiers, func(v verifier) bool { return v.verifies(t) }) {
-		return nil, false
-	}
-	claims = readObject(t.claims)
-	if len(text) > maxKnownBytes {
-		return claims, true
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.known) >= maxKnown {
-		for k := range s.known {
-			if delete(s.known, k); len(s.known) <= maxKnown*7/8 {
-				break
-			}
-		}
-	}
-	s.known[sha256.Sum256([]byte(text))] = claims
-	return claims, true
+func (s *keySet) remember(token digest, g *grant) *grant {
+	return s.known.add(token, g, g.size(), maxGrantBytes)
 }
 
 // A verifier checks signatures with one key of an issuer.

@@ -32,7 +32,7 @@ func (r *keyRig) want(what string, c *Credentials, status Status, fetches int32)
 	return res
 }
 
-func (r *keyRig) endPause() { r.module.asked = r.module.asked.Add(-keysPause) }
+func (r *keyRig) endPause() { r.module.age(0, keysPause) }
 
 func TestNewKeyIsUnavailableUntilKeysAreFetchedAgain(t *testing.T) {
 	r := newKeyRig(t)

@@ -37,7 +37,7 @@ func readKeys(text []byte) (*keySet, error) {
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return nil, fmt.Errorf("the response is not a key set: %w", err)
 	}
-	s := &keySet{known: make(map[tokenHash]map[string]any)}
+	s := new(keySet)
 	list, err := keysIn(fields)
 	if err != nil {
 		return nil, err

@@ -108,7 +108,7 @@ func TestSkippedKeysAreSaid(t *testing.T) {
 		if _, err := m.Login(t.Context(), i.sign(t, nil)); err != nil {
 			t.Fatal(err)
 		}
-		m.got, m.asked = m.got.Add(-keysAge), m.asked.Add(-keysAge)
+		m.age(keysAge, keysAge)
 	}
 	text := said.String()
 	if n := strings.Count(text, "\n"); n != 1 || !strings.Contains(text, "skipped=2") || !strings.Contains(text, `key pq: its type \"AKP\" is not supported; key 2: it is for \"enc\"`) {
@@ -194,7 +194,7 @@ func TestUnnamedKeysRotate(t *testing.T) {
 		if !named {
 			i.key.Remove(jwk.KeyIDKey)
 		}
-		m.asked = m.asked.Add(-keysPause)
+		m.age(0, keysPause)
 		if _, err := m.Login(t.Context(), i.sign(t, nil)); err != nil {
 			t.Errorf("token with a name %v: %v", named, err)
 		}
@@ -221,7 +221,7 @@ func FuzzReadKeys(f *testing.F) {
 			t.Fatalf("%+v, %v", s, err)
 		}
 		if s != nil {
-			s.prove("", &token)
+			s.verifies(&token)
 		}
 	})
 }

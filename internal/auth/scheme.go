@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/base64"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -83,7 +84,7 @@ func (s Scheme) parse(authorization []byte) (c *Credentials, ours, ok bool) {
 		return nil, false, false
 	}
 	c = &Credentials{Scheme: s, Token: string(bytes.Trim(token, " \t"))}
-	if strings.ContainsFunc(c.Token, func(r rune) bool { return r < ' ' || r == 0x7f }) {
+	if slices.ContainsFunc([]byte(c.Token), func(r byte) bool { return r < ' ' || r == 0x7f }) {
 		return c, true, false
 	}
 	if s.basic() {

@@ -115,7 +115,11 @@ func (g *guard) Native() bool { return !g.realm.Scheme.Application() }
 
 // Find implements [front.Finder].
 func (g *guard) Find(r *http1.Request) []byte {
-	if g.tokenMarker != "" && r.Count("Authorization") == 0 {
+	n := r.Count("Authorization")
+	if value, _ := r.Header("Authorization"); n == 1 && len(value) > 0 { // a token of kilobytes is not copied
+		return value
+	}
+	if g.tokenMarker != "" && n == 0 {
 		if _, token, found := headers.CutToken(headers.Offered(r), g.tokenMarker); found {
 			return g.value(token)
 		}

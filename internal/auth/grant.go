@@ -1,0 +1,67 @@
+package auth
+
+import (
+	"slices"
+	"time"
+)
+
+// A grant is all that a login needs of a token with a good signature. It is immutable, and usually far smaller than the token.
+type grant struct {
+	denial     Denial    // 0 unless the token is refused at any time
+	principals []string  // the user, then the roles
+	start, end time.Time // of its validity
+}
+
+// The grants of a key set take at most maxGrantBytes. Each counts as minGrantBytes at least, which allows 16,384.
+const (
+	maxGrantBytes = 16 << 20
+	minGrantBytes = 1 << 10
+)
+
+// grantOf judges the claims of a token that the issuer has signed (RFC 7519 §4.1).
+func (j *JWT) grantOf(claims map[string]any) *grant {
+	start, end := moment(claims["nbf"]), moment(claims["exp"])
+	if issued := moment(claims["iat"]); issued.After(start) {
+		start = issued
+	}
+	user := userName(claim(claims, j.User))
+	audiences, _ := claims["aud"].([]any)
+	issuer, _ := claims["iss"].(string)
+	switch {
+	case bare(issuer) != bare(j.Issuer):
+		j.say("token of another issuer refused", "iss", claims["iss"], "wanted", j.Issuer)
+		return &grant{denial: WrongIssuer}
+	case claims["aud"] != j.Audience && !slices.Contains(audiences, any(j.Audience)):
+		j.say("token for another audience refused", "aud", claims["aud"], "wanted", j.Audience)
+		return &grant{denial: WrongAudience}
+	case user == "":
+		return &grant{denial: NoUserClaim}
+	case end.IsZero():
+		return &grant{denial: NoExpiry}
+	}
+	return &grant{principals: append([]string{user}, words(claim(claims, j.Roles))...), start: start, end: end}
+}
+
+// admit decides about a login at the time now.
+func (g *grant) admit(c *Credentials, now time.Time) ([]string, error) {
+	switch {
+	case g.denial != 0:
+		return nil, g.denial
+	case g.start.After(now.Add(clockSkew)):
+		return nil, NotYetValid
+	case !now.Before(g.end.Add(clockSkew)):
+		return nil, TokenExpired
+	}
+	c.endBy(g.end)
+	return g.principals, nil
+}
+
+// size estimates the memory of g in a cache.
+func (g *grant) size() int {
+	const entryBytes, stringBytes = 256, 32
+	n := entryBytes
+	for _, name := range g.principals {
+		n += stringBytes + len(name)
+	}
+	return max(n, minGrantBytes)
+}
