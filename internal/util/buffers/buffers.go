@@ -2,7 +2,7 @@
 //
 // A single bytebufferpool.Pool would not do. It calibrates itself to the sizes that it sees most, and from then on
 // discards every larger buffer, so each large message among many small ones would be allocated. Until then, it hands
-// large buffers to connections that hold a few bytes.
+// large buffers to connections that hold a few bytes. Nor would one for each size: every Put adds to a counter that all loops share.
 //
 // Ask for the size that you expect, and add to a buffer with [Append] or after [Grow]. The built-in append is safe
 // too, but it allocates whenever it outgrows the buffer.
@@ -19,6 +19,7 @@ package buffers
 import (
 	"math/bits"
 	"slices"
+	"sync"
 
 	"github.com/valyala/bytebufferpool"
 )
@@ -36,7 +37,7 @@ const (
 )
 
 // pools[i] has buffers with a capacity of minSize<<i bytes.
-var pools [maxShift - minShift + 1]bytebufferpool.Pool
+var pools [maxShift - minShift + 1]sync.Pool
 
 // Get returns an empty buffer with room for at least size bytes. Above 64 bytes, it has less than twice as many.
 func Get(size int) *Buffer {
@@ -44,11 +45,10 @@ func Get(size int) *Buffer {
 		return &Buffer{B: make([]byte, 0, size)}
 	}
 	class := bits.Len(uint(max(size, minSize)-1)) - minShift
-	b := pools[class].Get()
-	if cap(b.B) != minSize<<class { // the pool was empty, and has guessed a size
-		b.B = make([]byte, 0, minSize<<class)
+	if b, ok := pools[class].Get().(*Buffer); ok {
+		return b
 	}
-	return b
+	return &Buffer{B: make([]byte, 0, minSize<<class)}
 }
 
 // Put gives b back, unless it is nil. Neither b nor its bytes may be used afterwards. It need not have come from [Get].
@@ -57,9 +57,7 @@ func Put(b *Buffer) {
 		return
 	}
 	class := bits.Len(uint(cap(b.B))) - 1 - minShift
-	// A pool calibrates itself by lengths, and discards by capacities. With both equal to its size, it keeps every buffer.
-	size := minSize << class
-	b.B = b.B[:size:size]
+	b.B = b.B[: 0 : minSize<<class]
 	pools[class].Put(b)
 }
 
