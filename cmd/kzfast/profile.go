@@ -15,7 +15,10 @@ func newProfile() *cobra.Command {
 profile's URL or file; the flags are those of 'go tool pprof':
 
   kzfast profile -top -seconds=10 http://127.0.0.1:6060/debug/pprof/profile
-  kzfast profile -http=127.0.0.1:6061 http://127.0.0.1:6060/debug/pprof/heap`,
+  kzfast profile -http=127.0.0.1:6061 http://127.0.0.1:6060/debug/pprof/heap
+  kzfast profile -top -seconds=10 http://127.0.0.1:6060/debug/pprof/mutex
+
+The profiles mutex and block need -seconds: the gateway records waits only during that time.`,
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || args[len(args)-1] == "--help" || args[len(args)-1] == "-h" {

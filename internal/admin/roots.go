@@ -3,10 +3,10 @@ package admin
 import (
 	"fmt"
 	"net/http"
-	"net/http/pprof"
 	"strconv"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/util/profiles"
 )
 
 // A Readiness is the answer of /ready?verbose.
@@ -51,13 +51,5 @@ func (s *Server) profile(r *http.Request) (any, error) {
 			return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("seconds must be a number up to %d", maxProfileSeconds)}
 		}
 	}
-	switch r.URL.Path {
-	case "/debug/pprof/profile":
-		return http.HandlerFunc(pprof.Profile), nil
-	case "/debug/pprof/trace":
-		return http.HandlerFunc(pprof.Trace), nil
-	case "/debug/pprof/symbol":
-		return http.HandlerFunc(pprof.Symbol), nil
-	}
-	return http.HandlerFunc(pprof.Index), nil // without the command line, which may have secrets
+	return http.HandlerFunc(profiles.Serve), nil
 }

@@ -5,9 +5,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/pprof"
 	"strings"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/profiles"
 )
 
 // serveProfiles serves /debug/pprof/ on addr: a loopback host:port, or
@@ -24,10 +25,7 @@ func serveProfiles(addr string, log *slog.Logger) (close func(), err error) {
 		return nil, fmt.Errorf("--pprof: %w", err)
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("/debug/pprof/", pprof.Index)
-	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	mux.HandleFunc(profiles.Prefix, profiles.Serve)
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	go s.Serve(l)
 	log.Info("profiles served", "addr", l.Addr().String())
