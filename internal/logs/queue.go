@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
 // A queue stands between those who log, event loops among them, and an
@@ -19,6 +20,7 @@ type queue struct {
 	notice func(dropped int) []byte // the line that tells of dropped ones
 	wake   chan struct{}            // closed by Close
 	delay  *time.Timer              // runs while a batch waits
+	stages *stages
 	ended  chan struct{}
 	gone   atomic.Uint64 // lines dropped, or not taken by the output
 
@@ -42,7 +44,7 @@ const (
 )
 
 func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
-	q := &queue{out: out, notice: notice, wake: make(chan struct{}, 1), delay: time.NewTimer(batchDelay), ended: make(chan struct{})}
+	q := &queue{out: out, notice: notice, wake: make(chan struct{}, 1), delay: time.NewTimer(batchDelay), stages: newStages(), ended: make(chan struct{})}
 	q.delay.Stop()
 	go q.run()
 	return q
@@ -51,6 +53,8 @@ func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
 // Write takes p, which holds whole lines, or drops it. It neither blocks nor
 // fails. It is safe for any goroutine.
 func (q *queue) Write(p []byte) (int, error) {
+	q.lock()
+	defer q.mu.Unlock()
 	q.add(p, true)
 	return len(p), nil
 }
@@ -64,15 +68,35 @@ const (
 	batchBytes = 32 << 10
 )
 
+// Write waits for the queue's lock only if others have held it for a whole batch of its own lines.
 func (b batched) Write(p []byte) (int, error) {
-	b.add(p, false)
+	if !b.stages.inUse.Load() && b.mu.TryLock() {
+		defer b.mu.Unlock()
+		b.add(p, false)
+		return len(p), nil
+	}
+	switch staged := b.stages.add(striped.Index(), p); {
+	case staged >= stageBytes+batchBytes:
+		b.hurry()
+	case staged >= stageBytes && b.mu.TryLock():
+		defer b.mu.Unlock()
+		b.unstage()
+	}
 	return len(p), nil
 }
 
+// lock takes q.mu, for a caller that must see all earlier lines.
+func (q *queue) lock() {
+	q.mu.Lock()
+	q.unstage()
+}
+
+// unstage makes the staged lines due. The caller holds q.mu.
+func (q *queue) unstage() { q.stages.drain(func(p []byte) { q.add(p, true) }) }
+
+// add queues or drops p. The caller holds q.mu.
 func (q *queue) add(p []byte, urgent bool) {
 	n := countLines(p)
-	q.mu.Lock()
-	defer q.mu.Unlock()
 	switch {
 	case q.closed:
 	case q.dropped > 0 || q.lines+n > maxLines || q.bytes+len(p) > maxBytes:
@@ -106,7 +130,7 @@ func (q *queue) makeDue() {
 
 // hurry is makeDue for a caller that does not hold q.mu.
 func (q *queue) hurry() {
-	q.mu.Lock()
+	q.lock()
 	defer q.mu.Unlock()
 	q.makeDue()
 }
@@ -114,7 +138,7 @@ func (q *queue) hurry() {
 // Close writes what waits, for as long as patience at most. What is written
 // to the queue afterwards is lost.
 func (q *queue) Close(patience time.Duration) {
-	q.mu.Lock()
+	q.lock()
 	if !q.closed {
 		q.closed, q.due = true, true
 		close(q.wake)
@@ -137,7 +161,7 @@ func (q *queue) Flush(patience time.Duration) {
 }
 
 func (q *queue) busy() bool {
-	q.mu.Lock()
+	q.lock()
 	defer q.mu.Unlock()
 	return q.lines+q.dropped > 0
 }
@@ -149,6 +173,8 @@ func (q *queue) run() {
 	for open := true; open; {
 		select {
 		case _, open = <-q.wake:
+		case <-q.stages.overdue.C:
+			q.hurry()
 		case <-q.delay.C:
 			q.hurry()
 		}

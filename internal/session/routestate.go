@@ -3,6 +3,8 @@ package session
 import (
 	"cmp"
 	"sync/atomic"
+
+	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
 // A reload builds new routes beside the old ones. It activates the new ones, retires the old ones, and then moves their
@@ -13,7 +15,7 @@ import (
 // but its own.
 type RouteState struct {
 	latest   atomic.Pointer[Route]
-	sessions atomic.Int64
+	sessions striped.Counter[int64]
 }
 
 // state returns nil if r is nil.

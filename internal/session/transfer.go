@@ -44,8 +44,8 @@ func Reassign(c Conversation, r *Route) {
 	e := c.entry()
 	w := e.Worker()
 	if from, to := e.Route().state(), r.state(); from != to {
-		from.sessions.Add(-1)
-		to.sessions.Add(1)
+		from.sessions.AddOn(w.Index, -1)
+		to.sessions.AddOn(w.Index, 1)
 	}
 	e.recount(r)
 	if _, known := w.clients[e]; w.Ended == nil {

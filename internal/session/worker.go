@@ -93,7 +93,7 @@ func (w *Worker) Add(c Conversation, r *Route, by Carrier) {
 	e.Tally, e.id, e.began = w.Tally(r, by), NewID(), w.moment()
 	w.conversations.add(c)
 	e.Tally.Opened++
-	r.state().sessions.Add(1)
+	r.state().sessions.AddOn(w.Index, 1)
 	if r.isRetired() && w.Stale != nil {
 		w.Stale(c)
 	}
@@ -111,7 +111,7 @@ func (w *Worker) Remove(c Conversation) {
 		return
 	}
 	w.conversations.remove(e, &w.origins)
-	e.Route().state().sessions.Add(-1)
+	e.Route().state().sessions.AddOn(w.Index, -1)
 	e.ReleaseLimits()
 	if len(w.users) > 0 {
 		delete(w.users, e)

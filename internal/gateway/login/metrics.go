@@ -1,12 +1,12 @@
 package login
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/util/latency"
+	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
 // loginResults are the values of the label result.
@@ -23,7 +23,7 @@ type failuresKey struct {
 
 // loginCounts are the logins of a realm. Any goroutine adds to them.
 type loginCounts struct {
-	results [len(loginResults)]atomic.Uint64
+	results [len(loginResults)]striped.Counter[uint64]
 	took    latency.Histogram
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/latency"
+	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
 // A Result is how a try to connect a back end ended.
@@ -49,9 +50,10 @@ type counts struct {
 	last     atomic.Pointer[failure]
 	took     latency.Histogram
 
-	worked, failed, lost atomic.Uint64 // see Trials
-	timed, late, errors  atomic.Uint64 // see Spell
-	abandoned            atomic.Uint64
+	worked, timed striped.Counter[uint64] // with every response; see Trials and Spell
+	failed, lost  atomic.Uint64           // see Trials
+	late, errors  atomic.Uint64           // see Spell
+	abandoned     atomic.Uint64
 }
 
 type failure struct {

@@ -2,15 +2,16 @@ package latency
 
 import (
 	"encoding/binary"
-	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
 // A Histogram counts durations by bucket, as [Times] does. The zero value is ready, and safe for any
 // goroutine; adding to it takes no lock.
 type Histogram struct {
-	counts [len(Bounds) + 1]atomic.Uint64
-	sum    atomic.Int64 // nanoseconds
+	counts [len(Bounds) + 1]striped.Counter[uint64]
+	sum    striped.Counter[int64] // nanoseconds
 }
 
 // Add counts one duration.
