@@ -3,7 +3,7 @@
 // partitioned, starved and restarted, and the clients that people use.
 //
 // Each subject has a package of tests: browser, clients, cluster, compatibility, docs, httpproxy,
-// operations, proxy, reload, resume, reverse, security and soak. What they share is in harness and below it.
+// operations, proxy, reload, resume, reverse, security, soak and transparency. What they share is in harness and below it.
 // All tests run in this directory, so their paths are relative to it. To run one:
 //
 //	go -C e2e test -count=1 -run TestKillOneOfThree ./cluster

@@ -1,0 +1,16 @@
+//go:build linux
+
+// Package transparency checks that turning an option on breaks no application.
+//
+// Each application runs against its backend directly, and then through a gateway with each of the [setups], on each of the
+// [routes]. What the client and the backend see goes into a transcript. The transcripts must be equal, apart from the
+// differences in [allowed].
+package transparency
+
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m.Run) }
