@@ -136,16 +136,17 @@ func (b *Bench) enter(ctx context.Context, e *entrant) (err error) {
 	return err
 }
 
-// awaitFree waits up to two seconds for the workers of a killed server to release addr.
-func awaitFree(addr string) {
+// awaitFree waits up to two seconds for the workers of a killed server to release addr, and reports whether it is free.
+func awaitFree(addr string) bool {
 	for range 100 {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
-			return
+			return true
 		}
 		_ = conn.Close()
 		time.Sleep(20 * time.Millisecond)
 	}
+	return false
 }
 
 // kill ends e without the seconds of a graceful shutdown.

@@ -17,7 +17,9 @@ import (
 func (b *Bench) startup(ctx context.Context, e *entrant, s *Sample) (err error) {
 	front, routes := atPort(e.port, conf.Front), e.routes()
 	last := "/" + routes[len(routes)-1].Name
-	awaitFree(front)
+	if !awaitFree(front) {
+		return fmt.Errorf("something else serves %s already", front)
+	}
 	began := time.Now()
 	if e.process, err = b.launch(e.name+".mixed", b.ServerCPU, e.args, false); err != nil {
 		return err

@@ -92,6 +92,8 @@ type peerSettings struct {
 	Fleets map[string][]string
 	Pages  string
 	Routes []route
+
+	OneUpstream bool // for all routes, with which nginx starts much faster
 }
 
 func (b *Bench) peerConfig(e *entrant, mixed, ofSite *template.Template, tls string) (text string, loops int) {
@@ -109,6 +111,7 @@ func (b *Bench) peerConfig(e *entrant, mixed, ofSite *template.Template, tls str
 	t := mixed
 	if e.setup.isSite() {
 		t, s.Pages, s.Routes = ofSite, b.pages(), e.routes()
+		s.OneUpstream = e.setup == startingSite
 	}
 	var out strings.Builder
 	if err := t.Execute(&out, s); err != nil {

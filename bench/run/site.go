@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/bench/conf"
 )
 
-// A route sends the requests below /Name to its backends. In every server, it has a connection pool of its own.
+// A route sends the requests below /Name to its backends. Under load, it has a connection pool of its own in every server.
 type route struct {
 	Name     string
 	Backends []string
@@ -109,13 +109,13 @@ var siteNginx = template.Must(template.New("nginx").Parse(`	access_log off;
 	proxy_set_header X-Forwarded-For $remote_addr;
 	proxy_set_header X-Forwarded-Proto https;
 	proxy_set_header X-Forwarded-Host $http_host;
-{{- range .Routes}}
+{{- range $i, $_ := .Routes}}{{if and $i $.OneUpstream}}{{break}}{{end}}
 	upstream {{.Name}} { {{range .Backends}}server {{.}}; {{end}}keepalive {{if gt (len .Backends) 1}}2000{{else}}64{{end}}; keepalive_requests 1000000000; }
 {{- end}}
 	server {
 		listen ` + conf.Front + ` backlog=4096 http2{{.TLS}};
 {{- range .Routes}}
-		location /{{.Name}} { proxy_pass http://{{.Name}};{{if eq .Name "events"}} proxy_buffering off;{{end}} }
+		location /{{.Name}} { proxy_pass http://{{if $.OneUpstream}}route0{{else}}{{.Name}}{{end}};{{if eq .Name "events"}} proxy_buffering off;{{end}} }
 {{- end}}
 		location / {
 			root {{.Pages}}/` + siteRoot + `;
