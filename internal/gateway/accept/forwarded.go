@@ -39,6 +39,9 @@ func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
 
 var _ front.Proxied = forwarded{}
 
+// CloseWithReset implements [session.Resetter].
+func (f forwarded) CloseWithReset() { session.Layer{Transport: f.accepted}.CloseWithReset() }
+
 // Proxy implements [front.Proxied].
 func (f forwarded) Proxy() session.Transport {
 	if !f.byProxy {

@@ -175,7 +175,7 @@ func (e *memberEnd) Closed(err error) {
 	if e.link.state != spliced {
 		err = cmp.Or(err, io.ErrUnexpectedEOF) // aborts a dial
 	}
-	e.End.Closed(err)
+	e.ClosedAfterData(err)
 	e.link.release()
 }
 
@@ -202,6 +202,6 @@ func (e *backendEnd) Closed(err error) {
 		k.lease.Fail(cmp.Or(err, io.ErrUnexpectedEOF))
 		k.relays.wake()
 	}
-	e.End.Closed(err)
+	e.ClosedAfterData(err)
 	e.link.release()
 }

@@ -23,6 +23,9 @@ type Conn interface {
 // A closeWriter is a [Conn] that can half-close.
 type closeWriter interface{ CloseWrite() }
 
+// A resetter is a [Conn] that can reset behind what is queued.
+type resetter interface{ CloseWithReset() }
+
 // An End is one side of a splice.
 type End struct {
 	// Conn is nil once it has closed.
@@ -103,6 +106,15 @@ func (e *End) Closed(err error) {
 	default:
 		to.Conn.Close()
 	}
+}
+
+// ClosedAfterData is [End.Closed], but delivers what is queued before it passes on a reset.
+func (e *End) ClosedAfterData(err error) {
+	if to, ok := e.peer.Conn.(resetter); ok && err != nil && !e.SawEOF {
+		to.CloseWithReset()
+		err = nil
+	}
+	e.Closed(err)
 }
 
 // Close closes both sides behind what is queued.
