@@ -9,7 +9,11 @@ import (
 // the backend sends before its own Close frame.
 func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 	s.Ends(session.ByClient)
-	s.acknowledge()
+	if s.is(opening) {
+		s.taken-- // it was a Close frame, which the client does not count
+	} else {
+		s.acknowledge()
+	}
 	service, ok := session.Served(s).(session.CloseForwarder)
 	if ok && s.State == session.StateOpen && s.link != nil && service.ForwardClose(code, reason) {
 		s.code = code
@@ -28,8 +32,11 @@ func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
 	for s.unsent > 0 && s.link != nil && s.State == session.StateOpen {
 		s.transmitNext()
 	}
-	s.end(code, reason)
-	if s.link != nil {
+	switch s.end(code, reason); {
+	case s.link == nil:
+	case s.is(opening):
+		s.link.AnswerClose(code, reason)
+	default:
 		s.link.Close(frameCode(code), string(reason))
 	}
 }

@@ -33,6 +33,22 @@ func TestLastRepliesPrecedeTheCloseFrame(t *testing.T) {
 	o.wantNothingLeft()
 }
 
+func TestLastRepliesFollowACloseBeforeTheGreeting(t *testing.T) {
+	o := newOwner(t)
+	p, large := o.open(), strings.Repeat("x", testWindow)
+	p.socket.recv = forwarder{o.service}
+	p.send("request")
+	p.Handler.Data(wsproto.AppendMaskedClose(nil, 4000, nil, [4]byte{}))
+	o.service.say(large, "beyond the window")
+	o.loop.Advance(ackDelay)
+	p.want(large, "beyond the window", "~A$ 1")
+	p.socket.Close(wsproto.CodeNormal, "")
+	if p.want(); p.closeCode != 4000 || !p.Closed || o.Len() != 0 {
+		t.Errorf("close code %d, closed %v, %d sessions", p.closeCode, p.Closed, o.Len())
+	}
+	o.wantNothingLeft()
+}
+
 func TestClientThatHasClosedIsNotWaitedFor(t *testing.T) {
 	o := newOwner(t)
 	p := o.beginAndClose()

@@ -54,19 +54,27 @@ func (l *socketLink) Drained(session.Channel) {
 	s.flush()
 }
 
-// Closed implements [session.LinkReceiver]. A Close frame ends no session, because proxies invent them, unless the client
-// may not know yet that it has a session.
-func (l *socketLink) Closed(_ session.Channel, code wsproto.Code, reason []byte) {
+// DeferClose implements [session.CloseDeferrer]. The Close frame of a client that may not know yet that it has a session
+// stands for its E.
+func (l *socketLink) DeferClose(code wsproto.Code, reason []byte) bool {
 	s := (*Socket)(l)
-	s.dropLink()
-	switch {
-	case s.State == session.StateEnded: // the client has confirmed the end
+	if !s.is(opening) || s.State != session.StateOpen {
+		return false
+	}
+	if s.in != nil {
+		s.cutInbox(s.in.whole)
+	}
+	end := textFrame(append(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, ""), reason...))
+	s.receive(&end, true)
+	return true
+}
+
+// Closed implements [session.LinkReceiver]. Any other Close frame ends no session, because proxies invent them.
+func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
+	s := (*Socket)(l)
+	if s.dropLink(); s.State == session.StateEnded { // the client has confirmed the end
 		s.forget()
-	case s.is(opening) && s.State == session.StateOpen:
-		end := textFrame(append(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, ""), reason...))
-		s.awaitClient()
-		s.receive(&end, true)
-	default:
+	} else {
 		s.awaitClient()
 	}
 }

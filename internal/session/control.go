@@ -135,6 +135,13 @@ func (s *WebSocket) onClose(payload []byte) {
 		s.Fail(err)
 		return
 	}
+	if r, ok := s.recv.(CloseDeferrer); !ok || s.State != StateOpen || !r.DeferClose(code, reason) {
+		s.AnswerClose(code, reason)
+	}
+}
+
+// AnswerClose completes the closing handshake after the peer's Close frame.
+func (s *WebSocket) AnswerClose(code wsproto.Code, reason []byte) {
 	if s.State == StateOpen {
 		if s.Ends(ByClient); len(reason) > 0 {
 			s.note(Ending{Reason: string(reason)})
