@@ -12,8 +12,8 @@ func (s *Service) RelaysBackends() bool {
 	return s.Site == nil && (s.Proxy != nil && s.Proxy.Upstream.Relay || s.HTTPProxy != nil && s.HTTPProxy.Upstream.Relay)
 }
 
-var relayableInCluster = condition{"in a cluster, unless all backends use UDP, a tunnel or a pipe", func(n *node, s *Service) bool {
-	return n.parent.one("cluster") != nil && slices.ContainsFunc(s.Connects, s.CanRelay)
+var relayableInCluster = condition{"in a cluster, unless all backends use UDP, a tunnel or a pipe", func(_ *node, s *Service) bool {
+	return s.inCluster && slices.ContainsFunc(s.Connects, s.CanRelay)
 }}
 
 // checkRelay warns of a written kz:connect.relay that has no effect.

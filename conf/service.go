@@ -41,6 +41,8 @@ type Service struct {
 	MIME      map[string]string // extension in lower case to type; directory only
 
 	Properties
+
+	inCluster bool
 }
 
 // An Accept is one accept URI with the socket it is served on.
@@ -132,7 +134,7 @@ func (l *loader) resolveService(n *node) *Service {
 	if t == nil {
 		return nil
 	}
-	s := &Service{Type: t.name, Pos: n.pos}
+	s := &Service{Type: t.name, Pos: n.pos, inCluster: l.cfg.Cluster != nil}
 	if t.state != Served {
 		s.Tolerated = strings.TrimSuffix(t.note, "; remove the service")
 	}

@@ -94,8 +94,10 @@ func (v leaf) secret(parameters map[string]bool) bool {
 	if v.entry != nil && v.entry.Type == Path {
 		return false
 	}
-	if property, ok := v.parent.value("name"); ok && v.tag() == "value" && (parameters[property] || secretName.MatchString(property)) {
-		return true
+	if v.tag() == "value" {
+		if property, ok := v.parent.value("name"); ok && (parameters[property] || secretName.MatchString(property)) {
+			return true
+		}
 	}
 	return secretName.MatchString(v.tag()) || setsSecretHeader(v.node) || slices.ContainsFunc(references(rawText(v.node)), func(name string) bool { return parameters[name] })
 }
@@ -119,6 +121,9 @@ func (l *loader) secretParameters() map[string]bool {
 	for _, v := range l.leaves {
 		text := rawText(v.node)
 		names := references(text)
+		if len(names) == 0 {
+			continue
+		}
 		for _, name := range names {
 			if secretName.MatchString(name) {
 				add([]string{name})

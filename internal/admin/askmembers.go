@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
@@ -23,6 +24,7 @@ import (
 // wants to know, and how it is once a second while somebody looks on.
 type others struct {
 	o           *Options
+	id          atomic.Pointer[string] // see ownID
 	audit       *record.Audit
 	news        *record.News
 	hearLogouts func(*access.Logouts)

@@ -43,6 +43,12 @@ func (c *current) measure(e metrics.Emitter) {
 	o.removed.Measure(e)
 }
 
+func (c *current) measureGossip(e metrics.Emitter) {
+	if source := c.Load().Gossip; source != nil {
+		source(e)
+	}
+}
+
 func (c *current) Self() api.Member     { return c.Load().Members.Self() }
 func (c *current) Others() []api.Member { return c.Load().Members.Others() }
 func (c *current) Cluster() string      { return c.Load().Members.Cluster() }

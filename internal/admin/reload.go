@@ -51,7 +51,7 @@ func askMember(s steering, r *http.Request, body any, own func() (api.Reload, er
 	}
 	if self {
 		v, err := own()
-		v.Member = s.o.Members.Self().ID
+		v.Member = s.ownID()
 		return v, err
 	}
 	a := ask[api.Reload](r.Context(), s.others, others, asked(r, body))[0]

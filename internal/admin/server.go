@@ -46,7 +46,7 @@ func New(o Options) *Server {
 	})
 	s.alarms = alarms.New(alarms.Options{
 		Cluster: o.Members.Cluster, Balancers: func() []api.BalancerURI { return o.Balancer.Balancers() }, Certificates: o.Settings.Certificates,
-		Troubles: o.Troubles.Troubles, Metrics: o.Metrics, History: s.history, Journal: o.Journal,
+		Troubles: o.Troubles.Troubles, Metrics: []metrics.Source{latest.measureGossip}, History: s.history, Journal: o.Journal,
 	}, alarms.Kept{Alarms: o.Before.Alarms, Plenty: o.Before.Plenty})
 	o.Metrics = append(slices.Clip(o.Metrics), s.alarms.Emit, audit.Emit)
 	if len(o.Before.Series) > 0 {

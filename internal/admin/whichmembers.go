@@ -29,9 +29,17 @@ func (s *others) scope(r *http.Request, fallback string) (self bool, others []ap
 	return true, others, nil
 }
 
+// ownID returns the ID of this member. Members.Self visits every service, which is too slow for a command that polls.
+func (s *others) ownID() string {
+	if s.id.Load() == nil {
+		s.id.Store(new(s.o.Members.Self().ID))
+	}
+	return *s.id.Load()
+}
+
 // find looks for one member.
 func (s *others) find(r *http.Request, which string) (self bool, other []api.Member, err error) {
-	if which == "self" || access.Operator(r.Context()).Via == api.ViaMember || s.o.Members.Self().Is(which) {
+	if which == "self" || access.Operator(r.Context()).Via == api.ViaMember || which == s.ownID() || s.o.Members.Self().Is(which) {
 		return true, nil, nil
 	}
 	for _, m := range s.o.Members.Others() {

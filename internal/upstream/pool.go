@@ -121,13 +121,13 @@ func (p *Pool) Endpoints() []*Endpoint { return p.current().endpoints }
 func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	b := p.backendAt(uri)
 	if b == nil {
-		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.removed, pool: p}, addr, &p.unlisted)
+		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.removed, pool: p}, addr, p.unlisted())
 	}
 	if e := p.current().listedAt(b, addr); e != nil {
 		return e
 	}
 	if !addr.IsValid() {
-		return newEndpoint(b, addr, &p.unlisted)
+		return newEndpoint(b, addr, p.unlisted())
 	}
 	return p.adopt(b, addr)
 }
@@ -144,7 +144,7 @@ func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 		return e
 	}
 	if len(r.retired) >= maxAdopted {
-		return newEndpoint(b, addr, &p.unlisted)
+		return newEndpoint(b, addr, p.unlisted())
 	}
 	e := b.endpointAt(addr, nil)
 	e.adopted = time.Now()

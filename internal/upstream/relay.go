@@ -179,7 +179,7 @@ func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
 		return
 	}
 	p := l.pool
-	e := newEndpoint(p.Lookup(uri, netip.AddrPort{}).Backend, relayedTo, &p.unlisted)
+	e := newEndpoint(p.Lookup(uri, netip.AddrPort{}).Backend, relayedTo, p.unlisted())
 	e.relay = &relayState{Route: Route{Via: peer}}
 	e.relay.retired.Store(true)
 	p.relays.inherited.LoadOrStore(peer, nil)

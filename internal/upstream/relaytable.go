@@ -151,7 +151,7 @@ func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now 
 		key := routeKey{b.BackendState, r.Addr, r.Member}
 		e := previous[key]
 		if e == nil {
-			e = newEndpoint(b, r.Addr, &b.pool.unlisted)
+			e = newEndpoint(b, r.Addr, b.pool.unlisted())
 			e.relay = &relayState{Route: r}
 		} else if e.Backend != b {
 			e = &Endpoint{Backend: b, Addr: r.Addr, endpointState: e.endpointState}

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -23,13 +24,13 @@ type State struct {
 	routingChanged atomic.Int64 // in Unix nanoseconds; see Pool.RoutingChanged
 
 	removed  *BackendState // of all backends that a reload has removed while they had clients
-	unlisted meter         // of all endpoints that the pool does not list; nobody reads it
+	unlisted func() *meter // of all endpoints that the pool does not list; nobody reads it
 }
 
 // NewState returns the state of a service that has no backends yet.
 func NewState() *State {
 	s := &State{removed: NewBackendState(nil, "a former backend")}
-	s.unlisted.stats = s.removed.At(netip.AddrPort{})
+	s.unlisted = sync.OnceValue(func() *meter { return &meter{stats: s.removed.At(netip.AddrPort{})} })
 	s.queue.state, s.health.state = s, s
 	return s
 }

@@ -106,10 +106,10 @@ func (p *Plan) socketHosts() []string {
 	return append(p.frontHosts(), p.hostsOf(func(f front) bool { return f.Port == p.front.Port })...)
 }
 
-// uniqueSuffix returns suffix, with a number if one of the services has it already.
-func uniqueSuffix(services []*Plan, suffix string) string {
+// uniqueSuffix returns suffix, with a number if it is taken.
+func uniqueSuffix(taken map[string]bool, suffix string) string {
 	unique := suffix
-	for n := 2; slices.ContainsFunc(services, func(s *Plan) bool { return s.back.Suffix == unique }); n++ {
+	for n := 2; taken[unique]; n++ {
 		unique = suffix + "-" + strconv.Itoa(n)
 	}
 	return unique

@@ -6,7 +6,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -29,12 +28,11 @@ func (p *Plan) setRoutes(routes []backEnd) error {
 	if p.Firewall && !fitsTunnel(routes) {
 		return errOneTunnel
 	}
+	taken := make(map[string]bool)
 	for i := range routes {
 		name := strings.ReplaceAll(strings.TrimSuffix(routes[i].Route, "/"), "/", "-")
-		routes[i].Suffix = name
-		for n := 2; name != "" && slices.ContainsFunc(routes[:i], func(b backEnd) bool { return b.Suffix == routes[i].Suffix }); n++ {
-			routes[i].Suffix = name + "-" + strconv.Itoa(n)
-		}
+		routes[i].Suffix = uniqueSuffix(taken, name)
+		taken[routes[i].Suffix] = name != ""
 	}
 	// The scheme of pages stands for the whole front: http.bind covers ws too.
 	p.routes, p.back = routes, routes[max(0, slices.IndexFunc(routes, backEnd.HTTP))]
@@ -49,13 +47,14 @@ func fitsTunnel(routes []backEnd) bool {
 
 // Services returns a plan for each route of each group of fronts, which has only that backend and its part of the front.
 func (p *Plan) Services() (list []*Plan) {
+	taken := make(map[string]bool)
 	for i, g := range p.groups() {
 		for _, b := range p.routes {
 			s := *g
 			if s.back, s.front = b, g.front.below(b.Route); i > 0 {
-				s.back.Suffix = uniqueSuffix(list, b.Suffix)
+				s.back.Suffix = uniqueSuffix(taken, b.Suffix)
 			}
-			list = append(list, &s)
+			list, taken[s.back.Suffix] = append(list, &s), true
 		}
 	}
 	return list

@@ -1,0 +1,107 @@
+package gateway
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
+
+// numbered repeats text n times, with # replaced by the number of each copy.
+func numbered(n int, text string) string {
+	var b strings.Builder
+	for i := range n {
+		b.WriteString(strings.ReplaceAll(text, "#", fmt.Sprint(i)))
+	}
+	return b.String()
+}
+
+func bytesAllocatedBy(f func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+// allocationsByJob returns the bytes that a gateway with these services allocates for each of its jobs.
+func allocationsByJob(t *testing.T, services string) map[string]uint64 {
+	g, cost := &reloading{t: t}, make(map[string]uint64)
+	cost["start"] = bytesAllocatedBy(func() {
+		g.Gateway = testkit.Must(New(load(t, services), Options{Logger: slog.New(slog.DiscardHandler)}))
+		if err := g.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	})
+	defer func() { stopGateway(t, g.Gateway) }()
+	cost["reload"] = bytesAllocatedBy(func() { g.reload(services) })
+	cost["status"] = bytesAllocatedBy(func() {
+		g.self()
+		g.services.Services()
+		g.balancers.Balancers()
+		g.failingBackEnds(time.Now())
+		metrics.Read(g.sources()...)
+		testkit.Must(g.Forecast(t.Context(), g.Outlook()))
+	})
+	return cost
+}
+
+func TestAllocationsAtTenTimesTheSize(t *testing.T) { // not parallel: it counts for the whole process
+	const small = 60
+	port, backend := freeport.New(t), localAddr(t)
+	at, connect := hostPort("127.0.0.1", port), "<connect>http://"+backend+"/</connect>"
+	bind := "<service-defaults><accept-options><http.bind>" + at + "</http.bind></accept-options></service-defaults>"
+	for name, services := range map[string]func(n int) string{
+		"paths": func(n int) string { return numbered(n, serviceXML("s#", "http.proxy", "http://"+at+"/#/", connect)) },
+		"hosts": func(n int) string {
+			return bind + numbered(n, serviceXML("s#", "http.proxy", "http://h#.test/", connect))
+		},
+		"origins": func(n int) string {
+			return numbered(n, "<service><name>s#</name><accept>ws://"+at+"/#</accept><type>echo</type>"+
+				"<cross-site-constraint><allow-origin>*</allow-origin></cross-site-constraint></service>")
+		},
+		"accepts": func(n int) string {
+			return bind + serviceXML("s", "http.proxy", "http://h.test/", numbered(n, "<accept>http://h#.test/</accept>")+connect)
+		},
+		"backends": func(n int) string {
+			return serviceXML("s", "http.proxy", "http://"+at+"/", numbered(n, "<connect>http://"+backend+"/#/</connect>"))
+		},
+		"balancers": func(n int) string { return numbered(n, balanced("127.0.0.1", port, "p#")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			few := allocationsByJob(t, services(small))
+			for job, many := range allocationsByJob(t, services(10*small)) {
+				t.Logf("%s: %d and %d bytes", job, few[job], many)
+				if many > 20*few[job] { // maps and slices grow in steps, and the samplers allocate too
+					t.Errorf("%s allocates %d times as much at ten times the size", job, many/few[job])
+				}
+			}
+		})
+	}
+}
+
+func TestReloadWithTheMostServices(t *testing.T) { // not parallel: it needs the CPUs
+	at, backend := localAddr(t), localAddr(t)
+	serve(t, backend, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.URL.Path) }))
+	services := func(version string) string {
+		return numbered(10000, serviceXML("s#", "http.proxy", "http://"+at+"/#/", "<connect>http://"+backend+"/"+version+"/#/</connect>"))
+	}
+	g := startReloading(t, services("old"))
+	g.reload(services("new"))
+	client := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
+	for _, path := range []string{"/0/", "/5000/page", "/9999/"} {
+		res := testkit.Must(client.Get("http://" + at + path))
+		if body := testkit.Must(io.ReadAll(res.Body)); string(body) != "/new"+path {
+			t.Errorf("%s has reached %q", path, body)
+		}
+		_ = res.Body.Close()
+	}
+}
