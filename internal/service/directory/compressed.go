@@ -22,7 +22,7 @@ const compressedShare = 4
 
 // compressions are the copies that are being made.
 type compressions struct {
-	pending [64]atomic.Bool // by the hash of the key
+	pending [256]atomic.Bool // by the hash of the key
 	running sync.Mutex      // lets one run at a time; never taken for a request
 }
 

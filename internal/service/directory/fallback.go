@@ -72,7 +72,7 @@ func (h *Handler) mayBeRoute(t target) bool {
 // isFolderRoute reports whether t, a directory, has no page of its own, and is asked for as one. A redirect would only change the route.
 func (h *Handler) isFolderRoute(t target, request http.Header) bool {
 	return h.HasFallback() && t.depth > 0 && !h.indexes && h.mayBeRoute(t) && !h.has(path.Join(t.name, h.welcome), false) &&
-		h.isPage(t.name, []byte(request.Get(fetchDest)), []byte(request.Get("Accept")))
+		h.has(h.fallback, false) && h.isPage(t.name, []byte(request.Get(fetchDest)), []byte(request.Get("Accept")))
 }
 
 // isPage reports whether a request is for a route of an application, rather than for a script, an image or another asset.

@@ -2,6 +2,7 @@ package directory
 
 import (
 	"hash/maphash"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"sync"
@@ -81,8 +82,11 @@ func (m *Memory) find(h *Handler, path []byte) *kept {
 func (m *Memory) wants(h *Handler, path string) bool {
 	sum := maphash.String(m.seed, path)
 	seen := &m.seen[sum%places]
-	return seen.Load() == sum || seen.Swap(sum) == sum || m.find(h, []byte(path)) != nil
+	return seen.Load() == sum || seen.Swap(sum) == sum || m.find(h, []byte(path)) != nil || isLucky()
 }
+
+// isLucky admits a few files by chance. Two popular ones whose hashes share a place would otherwise displace each other for good.
+func isLucky() bool { return rand.N(128) == 0 }
 
 // keep adds k in place of what there was for its path. opened is its file, which the caller keeps. The caller has the lock.
 func (m *Memory) keep(k *kept, opened *os.File) {

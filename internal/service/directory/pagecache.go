@@ -51,7 +51,7 @@ func (h *Handler) readOnLoop(loop int, t target, key []byte) (*file, []byte, err
 	}
 	r, hash := m.readers[loop], maphash.Bytes(m.seed, key)
 	recent := &r.recent[hash%uint64(len(r.recent))]
-	isPopular := *recent == hash
+	isPopular := *recent == hash || isLucky()
 	if *recent = hash; h.device.number.Load() == 0 {
 		return nil, nil, errMayBlock
 	}
