@@ -34,6 +34,10 @@ var corrections = map[string][]correction{
 			reason: "browsers follow no redirect of a WebSocket handshake",
 		},
 	},
+	"static files":                       folderRoute(site, "/spa/assets"),
+	"a file that the release wrote":      folderRoute(site, "/assets"),
+	"single-page app with a certificate": folderRoute("https://example.com", "/assets"),
+	"two host names with a certificate":  folderRoute("https://example.com", "/assets"),
 	"two ports": {
 		{"start", "exit status 255", "", startedIn120},
 		{"ports", "", "tcp 0.0.0.0:8080 | tcp 0.0.0.0:9090 | tcp [::]:8080 | tcp [::]:9090", startedIn120},
