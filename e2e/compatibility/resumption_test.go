@@ -83,24 +83,29 @@ func (c *graceCluster) url(scheme, service string) string {
 
 // A lossyPath leads a client to one member after the other.
 type lossyPath struct {
-	mu   sync.Mutex
-	to   *harness.Member
-	conn net.Conn
+	mu    sync.Mutex
+	to    *harness.Member
+	conns []net.Conn // a stream has another one for its acknowledgements
 }
 
-func (p *lossyPath) dial(ctx context.Context, network, _ string) (_ net.Conn, err error) {
+func (p *lossyPath) dial(ctx context.Context, network, _ string) (net.Conn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.conn, err = new(net.Dialer).DialContext(ctx, network, p.to.Addr())
-	return p.conn, err
+	conn, err := new(net.Dialer).DialContext(ctx, network, p.to.Addr())
+	if err == nil {
+		p.conns = append(p.conns, conn)
+	}
+	return conn, err
 }
 
-// cut closes the connection, and leads the next one to m.
+// cut closes the connections, and leads the next one to m.
 func (p *lossyPath) cut(m *harness.Member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.to = m
-	p.conn.Close()
+	for _, conn := range p.conns {
+		conn.Close()
+	}
 }
 
 // chat opens a WebSocket at m, and verifies an echo.
