@@ -21,6 +21,13 @@ var correctedTags = strings.NewReplacer(
 	"ecd524623691a422", "66a6576164f6e41b",
 	"faa0eb3ffda1e0b0", "6cf77701815a3777",
 	"fd27b01ed8c1c139", "51560a813e3bafa6",
+	"3e28d2fbca7f4803", "0177138362672fe4",
+	"4457abf4aa1f9d2b", "41a253b11b74e831",
+	"6f9788c8693c459b", "b225c217ad2f8bde",
+	"7341d836804086a7", "9c070301d1986f3e",
+	"c209d8b00453f9a6", "cc0cdacf5ac3295f",
+	"edb7668e36e59163", "bd7d3fba8536aa2c",
+	"fe03c23f5cc5e18f", "7b918f996de36513",
 )
 
 func withCorrectedTags(was results) results {
