@@ -323,6 +323,7 @@ func (g *generator) subjects() (*state, *background) {
 	counts.Refusals[0].Route, counts.Refusals[0].ByWhy = g.routeOf("ws"), slices.Repeat(counts.Refusals[0].ByWhy, int(front.NumReasons))
 	for _, returns := range counts.Returns {
 		returns.Returns, returns.Gaps = slices.Repeat(returns.Returns, int(resume.NumResults)), g.histogram()
+		returns.Unresumable = slices.Repeat(returns.Unresumable, int(resume.NumObstacles))
 		counts.Returns = map[int]resume.StatsSnapshot{g.routeOf("ws"): returns}
 	}
 	counts.SentOn = map[string]uint64{g.balancer: g.Uint64N(100) + 1}
