@@ -82,8 +82,8 @@ var acceptBlock = blockOf("accept-options",
 	row("https.bind", BindValue, "", "Listen address for `https` accepts").unset("`ssl.bind`"),
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
-	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009").
-		except("32M", "for an `http.proxy`").since(Defaults14, "32M", largeMessagesFit).zeroIsDefault().on(messageLimited, notBalancers),
+	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009. The resumable WebSockets of an `http.proxy` have the default of `kz:handover`").
+		except("32M", "for an `http.proxy` with `kz:handover`").since(Defaults14, "32M", largeMessagesFit).zeroIsDefault().on(messageLimited, notBalancers),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it").needs(NewProcessForTunnels).on(inactivityWatched),
 	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
