@@ -32,7 +32,6 @@ type Options struct {
 	Log      Log
 	Journal  *record.Journal
 	Metrics  []metrics.Source
-	Gossip   metrics.Source // the one among Metrics that alarms read; may be nil
 	Logger   *slog.Logger
 	Panics   *panics.Catcher // of the gateway; nil: the server has one of its own
 

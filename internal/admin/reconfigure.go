@@ -43,9 +43,12 @@ func (c *current) measure(e metrics.Emitter) {
 	o.removed.Measure(e)
 }
 
+// A GossipMeter is a [Members] with metrics of the gossip. Alarms read these, and not those of every service.
+type GossipMeter interface{ Measure(metrics.Emitter) }
+
 func (c *current) measureGossip(e metrics.Emitter) {
-	if source := c.Load().Gossip; source != nil {
-		source(e)
+	if members, ok := c.Load().Members.(GossipMeter); ok {
+		members.Measure(e)
 	}
 }
 

@@ -46,7 +46,7 @@ func (g *Gateway) views() admin.Options {
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: knownHosts(g.cfg), Profiles: o.Profiles,
 		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics), Listeners: &g.management.listeners,
-		Changes: g.management.changes.RLocker(), Gossip: g.members.Measure,
+		Changes: g.management.changes.RLocker(),
 	}
 }
 
@@ -146,6 +146,8 @@ type view struct {
 	*members.Members
 	self func() api.Member
 }
+
+var _ admin.GossipMeter = view{}
 
 // Self implements [admin.Members].
 func (v view) Self() api.Member { return v.self() }
