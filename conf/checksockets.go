@@ -16,8 +16,9 @@ type claim struct {
 // claims are those of one port or pipe. To find out whether another one clashes, it is enough to look at those that
 // differ, and at those for the same requests.
 type claims struct {
-	kinds []claim // the first of those that are alike but for their requests
-	byKey map[requests][]claim
+	kinds    []claim            // the first of those that are alike but for their requests
+	bySocket map[string][]claim // the same; "" has those of all wildcard addresses
+	byKey    map[requests][]claim
 }
 
 // requests are the matching key of §6.3: kind, authority, and path up to a trailing slash.
@@ -35,11 +36,16 @@ func requestsOf(u URI) requests {
 // add takes a claim, and gives those before it that it may clash with.
 func (p *claims) add(c claim) (rivals []claim) {
 	key := requestsOf(c.a.URI)
-	rivals = slices.Concat(p.kinds, p.byKey[key])
+	socket := c.socket
+	if c.a.Bind.Any() {
+		socket, rivals = "", slices.Concat(p.kinds, p.byKey[key])
+	} else {
+		rivals = slices.Concat(p.bySocket[socket], p.bySocket[""], p.byKey[key])
+	}
 	p.byKey[key] = append(p.byKey[key], c)
 	slices.SortFunc(rivals, func(a, b claim) int { return a.number - b.number })
-	if !slices.ContainsFunc(p.kinds, c.like) {
-		p.kinds = append(p.kinds, c)
+	if !slices.ContainsFunc(p.bySocket[socket], c.like) {
+		p.kinds, p.bySocket[socket] = append(p.kinds, c), append(p.bySocket[socket], c)
 	}
 	return rivals
 }
@@ -65,7 +71,7 @@ func (l *loader) checkSockets() {
 			c := claim{number, s, a, a.Bind.Socket()}
 			port := Bind{Port: a.Bind.Port, Pipe: a.Bind.Pipe}
 			if byPort[port] == nil {
-				byPort[port] = &claims{byKey: make(map[requests][]claim)}
+				byPort[port] = &claims{bySocket: make(map[string][]claim), byKey: make(map[requests][]claim)}
 			}
 			for _, other := range byPort[port].add(c) {
 				if overlap(other, c) && l.clash(other, c) {

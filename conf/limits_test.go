@@ -34,7 +34,7 @@ func TestLimits(t *testing.T) {
 		services, users int
 		fault           string
 	}{
-		{3000, 10000, ""},
+		{serviceCount.max, userCount.max, ""},
 		{serviceCount.max + 1, 1, `the limit "services" of 10000`},
 		{1, userCount.max + 1, `the limit "users" of 50000`},
 	} {

@@ -45,7 +45,7 @@ type Pool struct {
 	view      View // zero without one
 	log       *slog.Logger
 	backends  []*Backend
-	byURI     map[string]*Backend // also by the URIs of the view
+	byURI     map[string]*Backend // also by the URIs of the view; nil for a single backend
 	created   time.Time
 	peers     Peers       // nil without relays
 	monitored atomic.Bool // see Monitor
@@ -63,10 +63,13 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	if o.State == nil {
 		o.State = NewState()
 	}
-	p := &Pool{State: o.State, o: o, log: log, backends: backends, byURI: make(map[string]*Backend), created: time.Now()}
+	p := &Pool{State: o.State, o: o, log: log, backends: backends, created: time.Now()}
+	if len(backends) > 1 {
+		p.byURI = make(map[string]*Backend)
+	}
 	for i, b := range backends {
 		b.pool, b.Index, b.weight = p, i, 1
-		p.byURI[b.URI] = cmp.Or(p.byURI[b.URI], b)
+		p.indexBackend(b.URI, b)
 		if o.Weights != nil {
 			b.weight = float64(o.Weights[i])
 		}
@@ -90,7 +93,8 @@ func (p *Pool) Stop() {
 	unused := p.backends
 	if active := p.active.Load(); active == p {
 		p.health.stop()
-		p.removed.Close()
+		p.stopped.Store(true)
+		p.updateStrays()
 	} else {
 		unused = p.backendsNotIn(active)
 	}
@@ -108,7 +112,18 @@ func (p *Pool) backendsNotIn(other *Pool) []*Backend {
 }
 
 // backendAt returns the backend that the pool or its view knows by that URI, or nil.
-func (p *Pool) backendAt(uri string) *Backend { return p.byURI[uri] }
+func (p *Pool) backendAt(uri string) *Backend {
+	if len(p.backends) == 1 && (p.backends[0].URI == uri || p.hasView() && p.backends[0].viewURI == uri) {
+		return p.backends[0]
+	}
+	return p.byURI[uri]
+}
+
+func (p *Pool) indexBackend(uri string, b *Backend) {
+	if p.byURI != nil && p.byURI[uri] == nil {
+		p.byURI[uri] = b
+	}
+}
 
 // Backends returns the backends in the order of the configuration.
 func (p *Pool) Backends() []*Backend { return p.backends }
@@ -121,7 +136,7 @@ func (p *Pool) Endpoints() []*Endpoint { return p.current().endpoints }
 func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	b := p.backendAt(uri)
 	if b == nil {
-		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.removed, pool: p}, addr, p.unlisted())
+		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.ensureStrays().removed, pool: p}, addr, p.unlisted())
 	}
 	if e := p.current().listedAt(b, addr); e != nil {
 		return e

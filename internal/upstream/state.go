@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -23,14 +22,13 @@ type State struct {
 
 	routingChanged atomic.Int64 // in Unix nanoseconds; see Pool.RoutingChanged
 
-	removed  *BackendState // of all backends that a reload has removed while they had clients
-	unlisted func() *meter // of all endpoints that the pool does not list; nobody reads it
+	strays  atomic.Pointer[strays]
+	stopped atomic.Bool
 }
 
 // NewState returns the state of a service that has no backends yet.
 func NewState() *State {
-	s := &State{removed: NewBackendState(nil, "a former backend")}
-	s.unlisted = sync.OnceValue(func() *meter { return &meter{stats: s.removed.At(netip.AddrPort{})} })
+	s := new(State)
 	s.queue.state, s.health.state = s, s
 	return s
 }
@@ -61,8 +59,8 @@ func (p *Pool) activate() {
 		hasNewBackend = len(p.backendsNotIn(previous)) > 0
 	}
 	p.renew(known)
-	p.removed.SetLogger(p.log)
 	p.active.Store(p)
+	p.updateStrays()
 	p.relays.onReload(p.peers != nil)
 	p.noteRoutingChange()
 	if !p.o.ActiveChecks {

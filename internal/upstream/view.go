@@ -22,7 +22,7 @@ func (p *Pool) SetView(v View) {
 	p.view = v
 	for i, b := range p.backends {
 		b.viewURI = v.URIs[i]
-		p.byURI[b.viewURI] = cmp.Or(p.byURI[b.viewURI], b)
+		p.indexBackend(b.viewURI, b)
 		stats := outage.New(slog.New(slog.DiscardHandler), b.viewURI)
 		stats.Close() // the backend's own statistics log its outages
 		b.viewStats.CompareAndSwap(nil, stats)

@@ -250,12 +250,16 @@ func peerOf(p *reverse.PeerStatus) api.TunnelPeer {
 
 // ShowServices marks the inner services that lack a tunnel. An outer service reports that through its backends.
 func (v *View) ShowServices(to []api.Service) {
+	byName := make(map[string]*api.Service)
+	for i := range to {
+		byName[to[i].Name] = &to[i]
+	}
 	for _, t := range v.Tunnels() {
 		if t.End != api.Inner || !t.Lacks() {
 			continue
 		}
-		for i := range to {
-			if s := &to[i]; slices.Contains(t.Services, s.Name) {
+		for _, name := range t.Services {
+			if s := byName[name]; s != nil {
 				s.Troubles = append(s.Troubles, fmt.Sprintf("%s has no tunnel to %s: %s; %s", t.Name, t.Place, t.Reason, t.Remedy))
 				s.Health = cmp.Or(s.Health, api.Impaired)
 				if len(s.Accepts) == 1 {
@@ -273,26 +277,29 @@ const advertiseDelay = 2 * time.Second
 func (v *View) ShowBalancers(to []api.BalancerURI) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	lacking := v.unadvertised(time.Now())
 	for i := range to {
-		if b := &to[i]; b.Reason == "" && b.Usable() == 0 {
-			b.Reason = v.whyUnadvertised(b.URI, time.Now())
+		if b := &to[i]; b.Reason == "" && b.Usable() == 0 && lacking[b.URI] != nil {
+			b.Reason = fmt.Sprintf("service %s has no tunnel to an inner gateway; see 'kzfast tunnels'", lacking[b.URI].Name)
 		}
 	}
 }
 
-// whyUnadvertised names a service of the balancer that lacks a tunnel, or returns "". The caller holds mu.
-func (v *View) whyUnadvertised(balancer string, now time.Time) string {
+// unadvertised returns, by balancer URI, the first service that lacks a tunnel. The caller holds mu.
+func (v *View) unadvertised(now time.Time) map[string]*conf.Service {
+	lacking := make(map[string]*conf.Service)
 	for _, p := range v.list {
 		for i, r := range p.conf.Names {
 			for _, s := range r.Services {
-				behind := p.isOuter() && slices.ContainsFunc(s.Balances, func(u conf.URI) bool { return u.String() == balancer })
-				if behind && (!v.hasBackEnd(s) || now.Sub(p.lastMissing[i]) < advertiseDelay) {
-					return fmt.Sprintf("service %s has no tunnel to an inner gateway; see 'kzfast tunnels'", s.Name)
+				for _, u := range s.Balances {
+					if p.isOuter() && (!v.hasBackEnd(s) || now.Sub(p.lastMissing[i]) < advertiseDelay) {
+						lacking[u.String()] = cmp.Or(lacking[u.String()], s)
+					}
 				}
 			}
 		}
 	}
-	return ""
+	return lacking
 }
 
 // hasBackEnd reports whether a service has a connect with a tunnel, or one that needs none.
