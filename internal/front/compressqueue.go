@@ -69,16 +69,25 @@ func (w *Worker) compressQueued() {
 
 // yieldIfBusy makes v Over until its turn, if the loop has spent its budget.
 func (v *visit) yieldIfBusy() {
-	if e, c := v.encoding, &v.w.compressor; e != nil && !e.yielding && c.isBusy() {
+	if v.encoding != nil && v.w.compressor.isBusy() {
+		v.yield()
+	}
+}
+
+func (v *visit) yield() {
+	if e, c := v.encoding, &v.w.compressor; !e.yielding {
 		e.yielding, c.queue = true, append(c.queue, queuedVisit{v, e})
+		v.w.scheduleCompression()
 	}
 }
 
 func (v *visit) takeTurn() {
 	e := v.encoding
 	e.yielding = false
-	v.flushBacklog()
+	v.compressBacklog()
 	switch {
+	case e.backlog != nil:
+		v.yield()
 	case e.ended:
 		v.End()
 	case !v.Over():
@@ -92,9 +101,11 @@ func (v *visit) postponeWrite(p []byte) bool {
 	switch e := v.encoding; {
 	case e.backlog != nil:
 		e.backlog = buffers.Append(e.backlog, p)
-	case len(p) > cheapWrite && v.w.compressor.isBusy() && !v.w.holding.Load():
+	case v.w.holding.Load():
+		return false
+	case len(p) > compression.PieceBytes, len(p) > cheapWrite && v.w.compressor.isBusy():
 		e.backlog = buffers.Clone(p)
-		v.yieldIfBusy()
+		v.yield()
 	default:
 		return false
 	}
@@ -110,12 +121,27 @@ func (v *visit) postponeEnd() bool {
 	return true
 }
 
+// compressBacklog sends the next piece of the backlog, if there is one.
+func (v *visit) compressBacklog() {
+	e := v.encoding
+	if e.backlog == nil {
+		return
+	}
+	rest := e.backlog.B[e.taken:]
+	n := min(len(rest), compression.PieceBytes)
+	e.taken += n
+	if v.compress(rest[:n]); v.encoding == nil {
+		v.Write(rest[n:]) // of the trailers
+	} else if n < len(rest) {
+		return
+	}
+	buffers.Put(e.backlog)
+	e.backlog, e.taken = nil, 0
+}
+
 func (v *visit) flushBacklog() {
-	if e := v.encoding; e != nil && e.backlog != nil {
-		backlog := e.backlog
-		e.backlog = nil
-		v.compress(backlog.B)
-		buffers.Put(backlog)
+	for v.encoding != nil && v.encoding.backlog != nil {
+		v.compressBacklog()
 	}
 }
 

@@ -22,6 +22,7 @@ type encoding struct {
 
 	yielding bool            // the visit is in the compressor's queue
 	backlog  *buffers.Buffer // what the site has written meanwhile; nil for nothing
+	taken    int             // bytes of the backlog that have been compressed
 	ended    bool            // the site has called End behind the backlog
 }
 

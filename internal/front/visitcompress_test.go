@@ -210,3 +210,24 @@ func TestCompressedResponsesTakeTurns(t *testing.T) {
 		}
 	}
 }
+
+// The replay for a returning client is one write of up to its whole window.
+func TestLongWriteIsCompressedOverSeveralTurns(t *testing.T) {
+	for short := range 24 { // a piece ends at each byte of the last chunk and the trailers
+		w, loop := newTestWorker()
+		c, v := askForGzip(w)
+		text := strings.Repeat("a", 3*compression.PieceBytes-short)
+		respondUnsized(v, "text/plain", true)
+		v.Write(fmt.Appendf(nil, "%x\r\n%s\r\n0\r\nA: b\r\n\r\n", len(text), text))
+		v.End()
+		turns := 0
+		for ; !strings.HasSuffix(c.text(), "\r\n0\r\nA: b\r\n\r\n") && len(loop.posts) > 0; turns++ {
+			next := loop.posts[0]
+			loop.posts = loop.posts[1:]
+			next()
+		}
+		if !wantDecoded(t, c, text) || turns < 3 {
+			t.Errorf("%d bytes took %d turns, or are not compressed", len(text), turns)
+		}
+	}
+}
