@@ -22,6 +22,13 @@ const (
 	worthBytes = 2 << 20         // allocated since the last time at least, and an eighth of what lives
 )
 
+// limitGarbage applies gcPercent before the gateway is built. A large one would otherwise need more memory to start than to run.
+func limitGarbage() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
+}
+
 // tendHeap decides when the collector runs, unless GOGC does. At rest it gives back to
 // the system what a burst of connections has left behind: nothing is allocated then, so
 // Go alone would keep it for minutes. end stops that.

@@ -112,6 +112,9 @@ func serve(ctx context.Context, o Options, all *logs.Log) error {
 		log.Warn("configuration checked", "note", note)
 	}
 	limitMemory(log)
+	if before == nil {
+		limitGarbage()
+	}
 	r := newReloader(all, o, signals)
 	g, err := start(ctx, cfg, all, before, r, o.Version)
 	if err != nil && before != nil && before.State != nil {
