@@ -211,3 +211,11 @@ func TestOnlyEndpointIsProbedWhenDNSAddsAnother(t *testing.T) {
 		}
 	})
 }
+
+// Steady garbage would keep an idle process from returning memory to the system.
+func TestEvaluationOfAnIdleBackendDoesNotAllocate(t *testing.T) {
+	p := largePool(t, 100, 2, Options{})
+	if n := testing.AllocsPerRun(100, func() { p.Backends()[50].Evaluate(time.Now()) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}

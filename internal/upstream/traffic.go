@@ -72,7 +72,7 @@ func (m *meter) LastMinute() Traffic {
 }
 
 func (m *meter) totals() Traffic {
-	counts, sum := m.Latency()
+	counts, sum := m.latency.Snapshot()
 	t := Traffic{Abandoned: m.stats.Totals(true).Abandoned, Waited: sum + float64(m.abandonedWait.Load())/1e6}
 	for _, n := range counts {
 		t.Served += n

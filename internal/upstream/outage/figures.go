@@ -131,7 +131,7 @@ func (b *BackEnd) Totals(http bool) Totals {
 		n.Timed, n.Late, n.Errors = b.timed.Load()+n.Abandoned, b.late.Load()+n.Abandoned, b.errors.Load()
 		return n
 	}
-	counts, _ := b.Took()
+	counts, _ := b.took.Snapshot()
 	for i, count := range counts {
 		n.Timed += count
 		if i > 0 && latency.Bounds[i-1] >= LateTime {

@@ -23,7 +23,12 @@ func (h *Histogram) Add(d time.Duration) {
 // Read gives the number in each bucket, with those above the last bound at the end, and
 // the sum of all in seconds.
 func (h *Histogram) Read() (counts []uint64, sum float64) {
-	counts = make([]uint64, len(h.counts))
+	all, sum := h.Snapshot()
+	return all[:], sum
+}
+
+// Snapshot is Read without an allocation.
+func (h *Histogram) Snapshot() (counts [len(Bounds) + 1]uint64, sum float64) {
 	for i := range h.counts {
 		counts[i] = h.counts[i].Load()
 	}
