@@ -2,7 +2,7 @@
 //
 // A single bytebufferpool.Pool would not do. It calibrates itself to the sizes that it sees most, and from then on
 // discards every larger buffer, so each large message among many small ones would be allocated. Until then, it hands
-// large buffers to connections that hold a few bytes. Nor would one for each size: every Put adds to a counter that all loops share.
+// large buffers to connections that hold a few bytes.
 //
 // Ask for the size that you expect, and add to a buffer with [Append] or after [Grow]. The built-in append is safe
 // too, but it allocates whenever it outgrows the buffer.
@@ -19,9 +19,10 @@ package buffers
 import (
 	"math/bits"
 	"slices"
-	"sync"
 
 	"github.com/valyala/bytebufferpool"
+
+	"github.com/kzfast/kzfast/internal/util/striped"
 )
 
 // A Buffer has its bytes in the field B.
@@ -36,8 +37,19 @@ const (
 	maxSize = 1 << maxShift
 )
 
-// pools[i] has buffers with a capacity of minSize<<i bytes.
-var pools [maxShift - minShift + 1]sync.Pool
+// processorsPerPool is how many processors share a pool, and with it the counter to which every Put adds.
+const processorsPerPool = 4
+
+// pools has a pool of each class for each group of processors.
+var pools = make([][maxShift - minShift + 1]bytebufferpool.Pool, max(striped.Count/processorsPerPool, 1))
+
+// poolOf returns the caller's pool of buffers with a capacity of minSize<<class bytes.
+func poolOf(class int) *bytebufferpool.Pool {
+	if len(pools) == 1 {
+		return &pools[0][class]
+	}
+	return &pools[striped.Index()%len(pools)][class]
+}
 
 // Get returns an empty buffer with room for at least size bytes. Above 64 bytes, it has less than twice as many.
 func Get(size int) *Buffer {
@@ -45,10 +57,11 @@ func Get(size int) *Buffer {
 		return &Buffer{B: make([]byte, 0, size)}
 	}
 	class := bits.Len(uint(max(size, minSize)-1)) - minShift
-	if b, ok := pools[class].Get().(*Buffer); ok {
-		return b
+	b := poolOf(class).Get()
+	if cap(b.B) != minSize<<class { // the pool was empty, and has guessed a size
+		b.B = make([]byte, 0, minSize<<class)
 	}
-	return &Buffer{B: make([]byte, 0, minSize<<class)}
+	return b
 }
 
 // Put gives b back, unless it is nil. Neither b nor its bytes may be used afterwards. It need not have come from [Get].
@@ -57,8 +70,10 @@ func Put(b *Buffer) {
 		return
 	}
 	class := bits.Len(uint(cap(b.B))) - 1 - minShift
-	b.B = b.B[: 0 : minSize<<class]
-	pools[class].Put(b)
+	// A pool calibrates itself by lengths, and discards by capacities. With both equal to its size, it keeps every buffer.
+	size := minSize << class
+	b.B = b.B[:size:size]
+	poolOf(class).Put(b)
 }
 
 // Grow makes room for n more bytes in b and returns it, or a new buffer if b is nil. If the bytes have to move, their

@@ -4,7 +4,7 @@ package buffers
 
 import "testing"
 
-// A bytebufferpool.Pool would calibrate itself after 42,000 uses, by the lengths of the buffers that come back.
+// A pool calibrates itself after 42,000 uses, by the lengths of the buffers that come back.
 func TestMostlyEmptyBuffersAreStillReusedAfterCalibration(t *testing.T) {
 	use := func() { Put(Append(Get(64<<10), []byte("a few bytes"))) }
 	for range 100_000 {
