@@ -71,7 +71,7 @@ func (x *exchange) content(req *request, limit int) (content []byte, then outcom
 			x.proceed(r)
 		}
 		x.keepBytes(p)
-		x.wait, x.state = await{body: b, seen: len(p), room: limit - size}, stateReadingBody
+		x.wait, x.state = &await{body: b, seen: len(p), room: limit - size}, stateReadingBody
 		x.t.SetTimeout(contentTimeout)
 		return nil, waits
 	}

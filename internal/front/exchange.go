@@ -44,7 +44,7 @@ type exchange struct {
 	next         int       // is where the next request begins in the bytes at hand
 	admission    admission
 	handshake    *backendHandshake // asks its backend; nil for most
-	wait         await             // tracks its body in stateReadingBody
+	wait         *await            // tracks its body in stateReadingBody
 	tried        []string          // are the members to which it was relayed in vain
 	retries      uint8             // counts how often a site has had it served again
 	bodyUnread   bool              // its body has not been read to the end; see [exchange.answer]
