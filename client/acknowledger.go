@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,14 +14,13 @@ const (
 	// firstAckDelay spares a response that arrives at once its acknowledgement.
 	firstAckDelay = 20 * time.Millisecond
 	// maxAckFailures is the number of failures in a row after which acknowledgements stop until the next return.
-	maxAckFailures = 8
+	maxAckFailures = 30
+	// minAckWait is how long the gateway waits for an acknowledgement, unless the grace period is longer.
+	minAckWait = 30 * time.Second
+	// maxOvershoot is the most that the gateway sends beyond its window of four steps.
+	maxOvershoot = 64 << 10
 	// smallBody is the size up to which the gateway's copy of a complete body is not worth a request.
 	smallBody = 4 << 10
-)
-
-var (
-	errAckRefused = errors.New("acknowledgement refused")
-	errAckStray   = errors.New("acknowledgement reached a backend") // through a gateway without resumption
 )
 
 // An acknowledger tells the gateway how much of a stream has been read. From the first acknowledgement on, the gateway
@@ -28,6 +29,10 @@ type acknowledger struct {
 	step     int64         // bytes between two acknowledgements; 0 if the gateway takes none
 	progress chan struct{} // signaled when the offset has grown
 	returned chan struct{} // signaled after a return
+
+	acked      atomic.Int64 // the offset that the gateway knows of
+	hasArrived atomic.Bool  // the gateway has taken an acknowledgement
+	isRefused  atomic.Bool  // the latest one got a response, but was not taken
 }
 
 func newAcknowledger(h http.Header) acknowledger {
@@ -38,25 +43,46 @@ func newAcknowledger(h http.Header) acknowledger {
 // acknowledge sends the acknowledgements of s until the stream ends.
 func (s *stream) acknowledge() {
 	sleep(s.ctx, firstAckDelay)
-	for acked, failures := int64(0), 0; s.ctx.Err() == nil; {
+	for failures := 0; s.ctx.Err() == nil; {
 		offset := s.offset.Load()
-		err := s.notify(s.ctx, "ack "+strconv.FormatInt(offset, 10), failures > 0)
-		if err == nil {
-			acked, failures = offset, 0
-			for s.offset.Load()-acked < s.acks.step && s.ctx.Err() == nil {
+		status, err := s.notify(s.ctx, "ack "+strconv.FormatInt(offset, 10), failures > 0)
+		s.acks.isRefused.Store(err == nil && status != http.StatusNoContent)
+		if status == http.StatusNoContent {
+			s.acks.acked.Store(offset)
+			s.acks.hasArrived.Store(true)
+			for failures = 0; s.offset.Load()-offset < s.acks.step && s.ctx.Err() == nil; {
 				s.await(s.acks.progress)
 			}
 			continue
 		}
-		if errors.Is(err, context.DeadlineExceeded) && offset == s.offset.Load() && offset-acked >= s.acks.step {
+		if errors.Is(err, context.DeadlineExceeded) && offset == s.offset.Load() && s.mayBePaused() {
 			s.interrupt() // the network is gone, or Base has no connection to spare; a return acknowledges too
 		}
-		if failures++; failures == maxAckFailures || errors.Is(err, errAckStray) {
+		// It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
+		isStray := status == http.StatusOK || status == http.StatusGone && !s.acks.hasArrived.Load()
+		if failures++; failures == maxAckFailures || isStray {
 			failures = 0
 			s.await(s.acks.returned)
 		}
 		sleep(s.ctx, returnDelay(failures))
 	}
+}
+
+// mayBePaused reports whether the gateway may be waiting for an acknowledgement.
+func (s *stream) mayBePaused() bool {
+	owed := s.offset.Load() - s.acks.acked.Load()
+	return s.acks.hasArrived.Load() && owed >= s.acks.step && owed <= 4*s.acks.step+maxOvershoot
+}
+
+// onSilence closes the body on which a read has waited too long. While refused acknowledgements explain the silence, it
+// waits for the gateway to go on without them, because a return would be refused too.
+func (s *stream) onSilence(body io.Closer, offset int64) {
+	for deadline := time.Now().Add(max(s.grace, minAckWait) + returnTimeout); s.acks.isRefused.Load() && s.mayBePaused() && time.Now().Before(deadline); {
+		if !sleep(s.ctx, s.silence) || s.offset.Load() != offset {
+			return
+		}
+	}
+	body.Close()
 }
 
 func (s *stream) await(signal <-chan struct{}) {
@@ -74,23 +100,17 @@ func trySignal(c chan<- struct{}) {
 }
 
 // notify sends a request that has no response body. isRetry keeps later requests off its connection, which may be silent.
-func (s *stream) notify(ctx context.Context, what string, isRetry bool) error {
+func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 	defer cancel()
 	req := s.requestFor(ctx, what)
 	req.Close = req.Close || isRetry
 	res, err := s.base.RoundTrip(req)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer res.Body.Close()
-	switch res.StatusCode {
-	case http.StatusNoContent:
-		return nil
-	case http.StatusOK:
-		return errAckStray
-	}
-	return errAckRefused
+	return res.StatusCode, nil
 }
 
 // release tells the gateway that the stream is over. It would otherwise keep a complete body, or let the backend go on,
@@ -98,8 +118,8 @@ func (s *stream) notify(ctx context.Context, what string, isRetry bool) error {
 func (s *stream) release() {
 	switch {
 	case !s.isComplete.Load():
-		_ = s.notify(context.Background(), "cancel", false)
+		_, _ = s.notify(context.Background(), "cancel", false)
 	case s.acks.step > 0 && s.offset.Load() > smallBody:
-		_ = s.notify(context.Background(), "ack end", false)
+		_, _ = s.notify(context.Background(), "ack end", false)
 	}
 }

@@ -125,8 +125,8 @@ func (s *stream) Read(p []byte) (n int, err error) {
 
 func (s *stream) readBody(p []byte) (int, error) {
 	if s.silence > 0 {
-		body := s.body
-		defer time.AfterFunc(s.silence, func() { body.Close() }).Stop()
+		body, offset := s.body, s.offset.Load()
+		defer time.AfterFunc(s.silence, func() { s.onSilence(body, offset) }).Stop()
 	}
 	return s.body.Read(p)
 }
@@ -153,6 +153,7 @@ func (s *stream) comeBack() error {
 		isFinal, err := s.tryReturn(returnTimeout << min(failures, 3))
 		switch {
 		case err == nil:
+			s.acks.acked.Store(s.offset.Load())
 			trySignal(s.acks.returned)
 			return nil
 		case s.ctx.Err() == nil && (isFinal || time.Now().After(deadline)):

@@ -80,7 +80,9 @@ const REPLY_TIME = 2000; // a server that is silent for so long after a return m
 const RETURN_DELAY = 100; // the first backoff between two returns; it doubles up to MAX_RETURN_DELAY
 const MAX_RETURN_DELAY = 2000;
 const FIRST_ACK_DELAY = 20; // spares a response that arrives at once its acknowledgement
-const MAX_ACK_FAILURES = 8; // in a row; a response is then not acknowledged until its next return
+const MAX_ACK_FAILURES = 30; // in a row; a response is then not acknowledged until its next return
+const MIN_ACK_WAIT = 30000; // of the gateway for an acknowledgement, unless the grace period is longer
+const MAX_OVERSHOOT = 65536; // bytes that the gateway may send beyond its window of four steps
 const SMALL_BODY = 4096; // bytes up to which the gateway's copy of a complete response is not worth a request
 const READ_AHEAD = 65536; // bytes; a short response completes even if nobody reads it
 const GZIP_SUFFIX = '; kz-coding=gzip'; // of Content-Type: the gateway has left the decoding to us
@@ -1182,6 +1184,8 @@ class Download {
   #acked = 0;
   #ackFailures = 0;
   #isAcking = false;
+  #hasAckArrived = false;
+  #isAckRefused = false; // the latest one got a response, but was not taken
   #interruptRead = () => {};
   #ended = new AbortController(); // the body is complete, has failed, or is not wanted any more
   #signal;
@@ -1219,7 +1223,10 @@ class Download {
         this.#interruptRead = reject;
         this.#reader.read().then(resolve, reject);
       });
-      const result = await this.#within(this.#o.silence, reading).catch(() => null);
+      // Where acknowledgements are refused, a return would be too. The gateway goes on without them in the end.
+      const deadline = Date.now() + Math.max(this.#grace, MIN_ACK_WAIT) + this.#o.connectTimeout;
+      const waitsOn = () => this.#isAckRefused && this.#mayBePaused() && Date.now() < deadline;
+      const result = await this.#within(this.#o.silence, reading, waitsOn).catch(() => null);
       if (this.#ended.signal.aborted) return;
       if (result?.done) {
         this.#ended.abort();
@@ -1254,6 +1261,8 @@ class Download {
 
   #owesAck() { return this.#offset - this.#acked >= this.#ackStep; }
 
+  #mayBePaused() { return this.#hasAckArrived && this.#owesAck() && this.#offset - this.#acked <= 4 * this.#ackStep + MAX_OVERSHOOT; }
+
   // From the first acknowledgement on, the gateway pauses the backend rather than drop bytes that may not have arrived.
   async #acknowledge() {
     if (this.#isAcking || !this.#ackStep) return;
@@ -1262,15 +1271,17 @@ class Download {
       const [offset, attempt] = [this.#offset, new AbortController()];
       const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).then((response) => response.status, () => 0);
       const status = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      this.#isAckRefused = Boolean(status) && status !== 204;
       if (status === 204) {
-        [this.#acked, this.#ackFailures] = [offset, 0];
+        [this.#acked, this.#ackFailures, this.#hasAckArrived] = [offset, 0, true];
         if (this.#owesAck()) continue;
         break;
       }
       attempt.abort();
-      if (status === 200) this.#ackFailures = MAX_ACK_FAILURES; // it has reached a backend, through a gateway without resumption
+      // It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
+      if (status === 200 || (status === 410 && !this.#hasAckArrived)) this.#ackFailures = MAX_ACK_FAILURES;
       // The network is gone, or the browser has no connection to spare. A return acknowledges too.
-      if (status === null && offset === this.#offset && this.#owesAck()) this.#interruptRead();
+      if (status === null && offset === this.#offset && this.#mayBePaused()) this.#interruptRead();
       if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
     }
     this.#isAcking = false;
@@ -1284,7 +1295,7 @@ class Download {
       const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
       if (response?.status === 200 && response.headers.get('Kz-Session') === String(this.#offset) && !this.#ended.signal.aborted) {
         this.#reader = response.body.getReader();
-        this.#ackFailures = 0;
+        [this.#acked, this.#ackFailures] = [this.#offset, 0];
         return;
       }
       attempt.abort();
@@ -1309,19 +1320,19 @@ class Download {
   }
 
   /**
-   * Waits for promise, but fails after ms unless that is 0, when the browser gets a network, and at the end.
-   * @template T @param {number} ms @param {Promise<T>} promise @returns {Promise<T>}
+   * Waits for promise, but fails after ms unless that is 0, when the browser gets a network, and at the end. waitsOn may grant another ms.
+   * @template T @param {number} ms @param {Promise<T>} promise @param {() => boolean} waitsOn @returns {Promise<T>}
    */
-  #within(ms, promise) {
+  #within(ms, promise, waitsOn = () => false) {
     const over = new AbortController();
     let timer;
     return new Promise((resolve, reject) => {
       promise.then(resolve, reject);
-      if (ms > 0) timer = setTimeout(reject, ms);
+      if (ms > 0) timer = setInterval(() => waitsOn() || reject(), ms);
       globalThis.addEventListener?.('online', reject, { signal: over.signal });
       this.#ended.signal.addEventListener('abort', reject, { signal: over.signal });
     }).finally(() => {
-      clearTimeout(timer);
+      clearInterval(timer);
       over.abort();
     });
   }

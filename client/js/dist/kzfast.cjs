@@ -78,7 +78,9 @@ const REPLY_TIME = 2e3;
 const RETURN_DELAY = 100;
 const MAX_RETURN_DELAY = 2e3;
 const FIRST_ACK_DELAY = 20;
-const MAX_ACK_FAILURES = 8;
+const MAX_ACK_FAILURES = 30;
+const MIN_ACK_WAIT = 3e4;
+const MAX_OVERSHOOT = 65536;
 const SMALL_BODY = 4096;
 const READ_AHEAD = 65536;
 const GZIP_SUFFIX = "; kz-coding=gzip";
@@ -1154,6 +1156,9 @@ class Download {
   #acked = 0;
   #ackFailures = 0;
   #isAcking = false;
+  #hasAckArrived = false;
+  #isAckRefused = false;
+  // the latest one got a response, but was not taken
   #interruptRead = () => {
   };
   #ended = new AbortController();
@@ -1190,7 +1195,9 @@ class Download {
         this.#interruptRead = reject;
         this.#reader.read().then(resolve, reject);
       });
-      const result = await this.#within(this.#o.silence, reading).catch(() => null);
+      const deadline = Date.now() + Math.max(this.#grace, MIN_ACK_WAIT) + this.#o.connectTimeout;
+      const waitsOn = () => this.#isAckRefused && this.#mayBePaused() && Date.now() < deadline;
+      const result = await this.#within(this.#o.silence, reading, waitsOn).catch(() => null);
       if (this.#ended.signal.aborted) return;
       if (result?.done) {
         this.#ended.abort();
@@ -1226,6 +1233,9 @@ class Download {
   #owesAck() {
     return this.#offset - this.#acked >= this.#ackStep;
   }
+  #mayBePaused() {
+    return this.#hasAckArrived && this.#owesAck() && this.#offset - this.#acked <= 4 * this.#ackStep + MAX_OVERSHOOT;
+  }
   // From the first acknowledgement on, the gateway pauses the backend rather than drop bytes that may not have arrived.
   async #acknowledge() {
     if (this.#isAcking || !this.#ackStep) return;
@@ -1234,14 +1244,15 @@ class Download {
       const [offset, attempt] = [this.#offset, new AbortController()];
       const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).then((response) => response.status, () => 0);
       const status = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      this.#isAckRefused = Boolean(status) && status !== 204;
       if (status === 204) {
-        [this.#acked, this.#ackFailures] = [offset, 0];
+        [this.#acked, this.#ackFailures, this.#hasAckArrived] = [offset, 0, true];
         if (this.#owesAck()) continue;
         break;
       }
       attempt.abort();
-      if (status === 200) this.#ackFailures = MAX_ACK_FAILURES;
-      if (status === null && offset === this.#offset && this.#owesAck()) this.#interruptRead();
+      if (status === 200 || status === 410 && !this.#hasAckArrived) this.#ackFailures = MAX_ACK_FAILURES;
+      if (status === null && offset === this.#offset && this.#mayBePaused()) this.#interruptRead();
       if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
     }
     this.#isAcking = false;
@@ -1254,7 +1265,7 @@ class Download {
       const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
       if (response?.status === 200 && response.headers.get("Kz-Session") === String(this.#offset) && !this.#ended.signal.aborted) {
         this.#reader = response.body.getReader();
-        this.#ackFailures = 0;
+        [this.#acked, this.#ackFailures] = [this.#offset, 0];
         return;
       }
       attempt.abort();
@@ -1281,19 +1292,19 @@ class Download {
     return send(this.#url, { ...this.#init, headers, ...init });
   }
   /**
-   * Waits for promise, but fails after ms unless that is 0, when the browser gets a network, and at the end.
-   * @template T @param {number} ms @param {Promise<T>} promise @returns {Promise<T>}
+   * Waits for promise, but fails after ms unless that is 0, when the browser gets a network, and at the end. waitsOn may grant another ms.
+   * @template T @param {number} ms @param {Promise<T>} promise @param {() => boolean} waitsOn @returns {Promise<T>}
    */
-  #within(ms, promise) {
+  #within(ms, promise, waitsOn = () => false) {
     const over = new AbortController();
     let timer;
     return new Promise((resolve, reject) => {
       promise.then(resolve, reject);
-      if (ms > 0) timer = setTimeout(reject, ms);
+      if (ms > 0) timer = setInterval(() => waitsOn() || reject(), ms);
       globalThis.addEventListener?.("online", reject, { signal: over.signal });
       this.#ended.signal.addEventListener("abort", reject, { signal: over.signal });
     }).finally(() => {
-      clearTimeout(timer);
+      clearInterval(timer);
       over.abort();
     });
   }

@@ -118,10 +118,37 @@ test('a stream is acknowledged at its start, after each step and at its end', as
   assert.deepEqual(requests.slice(1).map((r) => r.split('SECRET ')[1]), ['ack 0', 'ack 5000', 'ack 5000', 'ack end']);
 });
 
-test('a stream whose acknowledgements get no connection returns instead', async (t) => {
-  const { url } = await serve(t, (r) => r.writeHead(200, { ...STREAM, 'Kz-Ack': 1 }).write('a'), ...Array(5).fill(continues(1, 'b')));
-  const send = (input, init) => (init.headers.get('Kz-Session').includes(' ack ') ? new Promise(() => {}) : globalThis.fetch(input, init));
-  assert.equal(await (await createFetch({ fetch: send, silence: 0, connectTimeout: 300 })(url)).text(), 'ab');
+// withAcks plays a gateway without a network, whose responses to acknowledgements have these statuses; null is none at all.
+// The body is 'a' after the first acknowledgement, and ends with 'b' after the last, or with 'returned' after a return.
+async function withAcks(options, ...statuses) {
+  let body;
+  let acks = 0;
+  const send = async (_, { headers }) => {
+    const what = headers.get('Kz-Session');
+    if (what === 'stream') return new Response(new ReadableStream({ start(c) { body = c; } }), { headers: { ...STREAM, 'Kz-Ack': 1 } });
+    if (!what.includes(' ack ')) return new Response('returned', { headers: { 'Kz-Session': 1 } });
+    const code = statuses[acks++];
+    if (acks === 1) body.enqueue(Buffer.from('a'));
+    if (acks === statuses.length) {
+      body.enqueue(Buffer.from('b'));
+      body.close();
+    }
+    return code ? new Response(null, { status: code }) : new Promise(() => {});
+  };
+  return (await createFetch({ fetch: send, ...options })('http://127.0.0.1/')).text();
+}
+
+test('a stream whose acknowledgements get no connection returns instead', async () => {
+  assert.equal(await withAcks({ silence: 0, connectTimeout: 50 }, 204, null, null, null), 'areturned');
+});
+
+test('a stream keeps its connection if no acknowledgement has ever had one', async () => {
+  assert.equal(await withAcks({ silence: 0, connectTimeout: 50 }, null, null, null), 'ab');
+});
+
+test('a stream keeps its connection while refused acknowledgements explain its silence', async (t) => {
+  t.mock.method(Math, 'random', () => 0.5);
+  assert.equal(await withAcks({ silence: 100 }, 204, 403, 410, 204), 'ab');
 });
 
 const GZIP = { 'Content-Type': 'text/plain; kz-coding=gzip' };
