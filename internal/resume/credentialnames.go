@@ -20,7 +20,8 @@ var (
 	volatileNames    = []string{"_ga", "_gat", "_gid", "_fbp", "_clck", "_clsk", "ai_session"}
 	volatileWords    = []string{"csrf", "xsrf", "gwha-"} // the last is our balancer's
 
-	preferenceWords = []string{"theme", "locale", "lang", "consent", "pref", "sidebar"}
+	preferenceWords   = []string{"theme", "locale", "language", "consent", "prefer", "sidebar"}
+	preferenceEndings = []string{"lang", "pref", "prefs"} // elsewhere they may be a part of a product's name
 )
 
 // A cookieClass is how likely a cookie is to hold a login, going by its name.
@@ -37,12 +38,13 @@ func classOf(cookie []byte) cookieClass {
 	name := appendLower(buf[:0], cookie)
 	contains := func(word string) bool { return bytes.Contains(name, []byte(word)) }
 	beginsWith := func(word string) bool { return bytes.HasPrefix(name, []byte(word)) }
+	endsIn := func(word string) bool { return bytes.HasSuffix(name, []byte(word)) }
 	switch {
 	case slices.ContainsFunc(volatilePrefixes, beginsWith), slices.ContainsFunc(volatileWords, contains), http1.IsOneOf(name, volatileNames...):
 		return unrelatedCookie
-	case slices.ContainsFunc(loginWords, contains), bytes.HasSuffix(name, []byte("sid")), http1.IsOneOf(name, loginNames...):
+	case slices.ContainsFunc(loginWords, contains), endsIn("sid"), http1.IsOneOf(name, loginNames...):
 		return loginCookie
-	case slices.ContainsFunc(preferenceWords, contains):
+	case slices.ContainsFunc(preferenceWords, contains), slices.ContainsFunc(preferenceEndings, endsIn):
 		return unrelatedCookie
 	}
 	return unknownCookie

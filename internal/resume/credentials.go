@@ -3,7 +3,9 @@ package resume
 import (
 	"bytes"
 	"crypto/sha256"
+	"net/http"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/mode"
@@ -13,6 +15,9 @@ import (
 // must repeat each name with one of its values. That takes no configuration, so a reload cannot change what a session
 // demands. The digests are part of the upgrade snapshot.
 type Credentials []byte
+
+// alternative separates two sets of digests, of which a return must repeat one.
+var alternative = Credentials("or alternatively")
 
 // A digest has the hash of a credential's place and name, and then that of its value.
 type digest [digestLen]byte
@@ -83,19 +88,46 @@ func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credent
 	return c
 }
 
-// WithCookiesOf adds the values that the first response gives to bound cookies, as it does for a rolling session.
+// WithCookiesOf follows what the first response does to bound cookies. A new value counts beside the old one. A deleted
+// cookie cannot be repeated, so the login cookies that the response sets may take its place. Without any, it is a logout.
 func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
+	var deleted, logins Credentials
 	for _, f := range response {
 		if len(c) == 0 || !http1.EqualFold(f.Name, "Set-Cookie") {
 			continue
 		}
-		pair, _, _ := bytes.Cut(f.Value, []byte{';'})
+		pair, attributes, _ := bytes.Cut(f.Value, []byte{';'})
 		name, value := splitPair(pair)
-		if d := digestOf(inCookie, name, value); c.has(d[:nameHashLen]) {
+		d := digestOf(inCookie, name, value)
+		isBound := c.has(d[:nameHashLen])
+		if len(value) == 0 || hasExpired(attributes) {
+			if isBound {
+				deleted = append(deleted, d[:]...)
+			}
+			continue
+		}
+		if isBound {
 			c = append(c, d[:]...)
 		}
+		if classOf(name) == loginCookie {
+			logins = append(logins, d[:]...)
+		}
 	}
-	return c
+	if len(deleted) == 0 || len(logins) == 0 {
+		return c
+	}
+	for d := range slices.Chunk(c, digestLen) {
+		if name := d[:nameHashLen]; !deleted.has(name) || logins.has(name) {
+			logins = append(logins, d...)
+		}
+	}
+	return slices.Concat(c, alternative, logins)
+}
+
+// hasExpired reports whether the attributes of a Set-Cookie delete the cookie.
+func hasExpired(attributes []byte) bool {
+	c, err := http.ParseSetCookie("a=b;" + string(attributes)) // net/http rejects some names and values that browsers take
+	return err == nil && (c.MaxAge < 0 || c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now()))
 }
 
 // has reports whether a digest begins with prefix.
@@ -109,6 +141,9 @@ func (c Credentials) has(prefix []byte) bool {
 }
 
 func (c Credentials) areIn(head *http1.Request) bool {
+	if first, second, ok := bytes.Cut(c, alternative); ok {
+		return Credentials(first).areIn(head) || Credentials(second).areIn(head)
+	}
 	var repeated Credentials
 	eachPart(head, func(at place, name, value []byte) {
 		if d := digestOf(at, name, value); c.has(d[:]) && !repeated.has(d[:]) {

@@ -43,6 +43,17 @@ func TestWhatAReturnMustRepeat(t *testing.T) {
 			admitted: list{"Cookie: who=ann; theme=light; more=1"},
 			refused:  list{"Cookie: who=bob; theme=dark; _ga=1; csrftoken=1; __Host-gwha-aSessXyz=1"},
 		},
+		"names that only resemble a preference": {
+			first:    "Cookie: langfuse=1; prefect=1; golang_app=1; ui-lang=1; prefs=1; django_language=1",
+			admitted: list{"Cookie: langfuse=1; prefect=1; golang_app=1"},
+			refused:  list{"Cookie: prefect=1; golang_app=1", "Cookie: langfuse=1; golang_app=1", "Cookie: langfuse=1; prefect=1"},
+		},
+		"a renamed cookie": {
+			first: "Cookie: sid=1; jwt=ann", setCookie: "sid=; Max-Age=0|session.0=2|session.1=3|cart=1",
+			admitted: list{"Cookie: session.0=2; session.1=3; jwt=ann"},
+			refused:  list{"Cookie: jwt=ann", "Cookie: session.0=2; session.1=4; jwt=ann", "Cookie: session.0=2; session.1=3; jwt=bob"},
+		},
+		"a logout":          {first: "Cookie: sid=1", setCookie: "sid=deleted; expires=Thu, 01-Jan-1970 00:00:01 GMT|cart=1", refused: list{"Cookie: cart=1", "Cookie: sid=deleted"}},
 		"a rolling session": {first: "Cookie: sid=1", setCookie: "sid=2; Path=/", admitted: list{"Cookie: sid=1", "Cookie: sid=2"}, refused: list{"Cookie: sid=3"}},
 		"a new cookie":      {first: "Cookie: sid=1", setCookie: "auth=2", admitted: list{"Cookie: sid=1"}, refused: list{"Cookie: auth=2"}},
 		"a token":           {first: "Authorization: Bearer 1|Cookie: cart=1", admitted: list{"authorization: Bearer 1"}, refused: list{"Cookie: cart=1", "Authorization: Bearer 2"}},
@@ -52,7 +63,8 @@ func TestWhatAReturnMustRepeat(t *testing.T) {
 		"a list":            {rule: listed, user: "ann", first: "X-User: 1|Cookie: sid=1; theme=1", admitted: list{"X-User: 1|Cookie: theme=1"}, refused: list{"X-User: 1", "Cookie: theme=1"}},
 		"a listed query":    {rule: listed, first: "?a=1&key=1", admitted: list{"?key=1&a=2"}, refused: list{"?a=1&key=2"}},
 	} {
-		bound := Credentials{}.Append(headWith(t, c.first), c.user, &c.rule).WithCookiesOf([]http1.Field{{Name: []byte("set-cookie"), Value: []byte(c.setCookie)}})
+		response := parseHeader("set-cookie:" + strings.ReplaceAll(c.setCookie, "|", "\nset-cookie:") + "\n")
+		bound := Credentials{}.Append(headWith(t, c.first), c.user, &c.rule).WithCookiesOf(response)
 		for want, returns := range map[bool]list{true: append(c.admitted, c.first), false: c.refused} {
 			for _, text := range returns {
 				if got := bound.areIn(headWith(t, text)); got != want {
