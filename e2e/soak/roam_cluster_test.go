@@ -29,6 +29,7 @@ type roamCluster struct {
 	pace       time.Duration     // between two messages of a client or backend
 
 	ending chan struct{} // closed when the event streams are to end
+	pacers sync.Map      // *roamer by name, of the clients that a backend must not outrun
 
 	mu       sync.Mutex
 	requests map[string]int // that the backends have seen, by client
@@ -192,6 +193,15 @@ func (c *roamCluster) echoNumbered(_ *http.Request, ws *harness.WSConn) {
 
 const lastEvent = "end"
 
+// maxLead is the number of events, about a quarter of the default window, by which a backend may be ahead of a client whose
+// network fails. Faults are random, so without a bound some run of them would outlast any window.
+const maxLead = 100
+
+func (c *roamCluster) isTooFarAhead(name string, sent int) bool {
+	r, ok := c.pacers.Load(name)
+	return ok && int64(sent)-r.(*roamer).received.Load() >= maxLead
+}
+
 // sendEvents sends numbered events until c.ending. With "flood" in the query it does not pause between them.
 func (c *roamCluster) sendEvents(w http.ResponseWriter, req *http.Request) {
 	name := req.URL.Query().Get("client")
@@ -211,13 +221,15 @@ func (c *roamCluster) sendEvents(w http.ResponseWriter, req *http.Request) {
 		if errors.Join(err, http.NewResponseController(w).Flush()) != nil {
 			return
 		}
-		select {
-		case <-tick.C:
-		case <-req.Context().Done():
-			return
-		case <-c.ending:
-			fmt.Fprintf(w, "data: %s %d\n\n", lastEvent, n+1)
-			return
+		for waits := true; waits; waits = c.isTooFarAhead(name, n) {
+			select {
+			case <-tick.C:
+			case <-req.Context().Done():
+				return
+			case <-c.ending:
+				fmt.Fprintf(w, "data: %s %d\n\n", lastEvent, n+1)
+				return
+			}
 		}
 	}
 }

@@ -27,6 +27,9 @@ func (w *roamCrowd) add(kind roamKind, owner *harness.Member, faults *roamFaults
 	r := &roamer{roamKind: kind, cluster: w.roamCluster, network: w.networkTo(owner, faults)}
 	r.name = fmt.Sprintf("%d-%s-%s", len(w.roamers), kind.scheme, kind.service)
 	w.roamers = append(w.roamers, r)
+	if faults != nil {
+		w.pacers.Store(r.name, r)
+	}
 	ctx, cancel := context.WithCancel(w.Ctx)
 	w.T.Cleanup(cancel)
 	w.T.Cleanup(r.network.heal)
