@@ -11,6 +11,20 @@ const edgeTriggered = true
 // readsPerTurn bounds the reads of one event.
 const readsPerTurn = 4
 
+// A ReadSizer is a [Handler] that must keep what it is given, and may have little room.
+// TLS still delivers whole records, and a carried conn ignores the size.
+type ReadSizer interface {
+	// ReadSize returns the size of the next read, from 1 to most.
+	ReadSize(most int) int
+}
+
+func readSize(h Handler, most int) int {
+	if s, ok := h.(ReadSizer); ok {
+		return s.ReadSize(most)
+	}
+	return most
+}
+
 // read empties the socket. Events are edge-triggered, so it must: what is left
 // behind is not reported again. A read that does not fill the buffer has emptied
 // it, and whatever comes after is a new event, except a FIN that came with the
@@ -20,7 +34,8 @@ func (l *Loop) read(c *Conn, ended bool) {
 		if c.flags&flagBulk != 0 && l.offerSplice(c, i == 0) {
 			continue
 		}
-		if n := l.readOnce(c); n == 0 || n < len(l.buf) && !ended {
+		size := readSize(c.topHandler(), len(l.buf))
+		if n := l.readUpTo(c, size); n == 0 || n < size && !ended {
 			return
 		}
 	}
@@ -52,11 +67,13 @@ func (l *Loop) readDeferred(c *Conn) {
 
 // readOnce reads, delivers, and returns the number of bytes; 0 means that there is
 // no more to read now.
-func (l *Loop) readOnce(c *Conn) int {
+func (l *Loop) readOnce(c *Conn) int { return l.readUpTo(c, len(l.buf)) }
+
+func (l *Loop) readUpTo(c *Conn, size int) int {
 	if c.flags&flagNoRead != 0 {
 		return 0
 	}
-	n, errno := sysRecv(int(c.fd), l.buf)
+	n, errno := sysRecv(int(c.fd), l.buf[:size])
 	switch {
 	case n > 0:
 		l.portOf(c).bytesIn += int64(n)

@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"bytes"
 	"runtime"
 	"strings"
 	"testing"
@@ -53,11 +54,12 @@ func TestStreamHoldsItsWindowPlus16kB(t *testing.T) {
 			}
 			check("connected", c.window+16_000)
 			for _, s := range o.streams {
-				for (*streamLink)(s).Left(); !s.isOver(); {
-					s.write(event)
+				(*streamLink)(s).Left()
+				for isPaused := false; !isPaused; isPaused = s.isOver() {
+					s.write(bytes.Repeat([]byte("data\n\n"), 11_000)[:streamBody{stream: s}.ReadSize(64<<10)])
 				}
 			}
-			check("absent", c.window+16_000+len(event)) // the write that pauses the backend
+			check("absent", c.window+16_000)
 			o.wantNothingLeft()
 		})
 	}

@@ -41,7 +41,7 @@ type streamFlags uint8
 const (
 	sweepScheduled  streamFlags = 1 << iota
 	missedLineStart             // the client has returned in the middle of a keep-alive comment
-	acknowledges                // the client has sent an acknowledgement
+	acknowledges                // the client's acknowledgements get through
 	pauseWatched
 )
 
@@ -120,6 +120,22 @@ func (b streamBody) Cut()                    { b.stream.finish(broken) }
 
 // EndedBy is for [session.BackendEnded].
 func (b streamBody) EndedBy(who session.Party, err error) { b.stream.EndedBy(who, err) }
+
+// minRead is the size of the reads that fill the last of a window.
+const minRead = 128
+
+// maxGrowth is the history that one byte from the backend can cost. The shortest event gains an ID and the head of a
+// record, and the shortest chunk only the head.
+var maxGrowth = [...]int{inEvents: 16, inBytes: 4}
+
+// ReadSize implements [session.ReadSizer]. While no history may be dropped, a read has to fit the window.
+func (b streamBody) ReadSize(most int) int {
+	s := b.stream
+	if s.link != nil && !s.getsAcks() {
+		return most
+	}
+	return min(most, max(minRead, (s.options.Window-s.history.Len())/maxGrowth[s.unit]))
+}
 
 func (s *Stream) write(p []byte) {
 	if s.State != session.StateOpen || len(p) == 0 {

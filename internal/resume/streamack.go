@@ -65,10 +65,13 @@ func (s *Stream) overhead() int {
 	return 0
 }
 
-// expectsAck reports whether the client owes an acknowledgement. None may reach a member that is leaving, or a
+// expectsAck reports whether the client owes an acknowledgement.
+func (s *Stream) expectsAck() bool { return int(s.unacked) >= s.ackStep() && s.getsAcks() }
+
+// getsAcks reports whether acknowledgements can be relied on. They may not reach a member that is leaving, or a
 // service that has been removed.
-func (s *Stream) expectsAck() bool {
-	if !s.is(acknowledges) || int(s.unacked) < s.ackStep() {
+func (s *Stream) getsAcks() bool {
+	if !s.is(acknowledges) {
 		return false
 	}
 	route := s.Route().Latest()
@@ -81,13 +84,26 @@ func (s *Stream) awaitsAck() bool {
 	return s.history.Len() >= s.options.Window-s.ackStep() && s.expectsAck()
 }
 
-// watchPause ends a pause whose reason has gone without an acknowledgement: by a drain, or by the age of the history.
+// watchPause makes sure that a pause ends even without an acknowledgement.
 func (s *Stream) watchPause() {
-	if s.is(pauseWatched) || !s.awaitsAck() {
-		return
+	if !s.is(pauseWatched) && s.awaitsAck() {
+		s.flags |= pauseWatched
+		s.pollPause(max(s.options.Grace, noticeTime))
 	}
-	s.flags |= pauseWatched
+}
+
+// pollPause stops relying on acknowledgements if none arrives in the time left. The client of a silent connection would
+// have returned by then, so something on the way must be rejecting them.
+func (s *Stream) pollPause(left time.Duration) {
+	end, unacked := s.end, s.unacked
 	s.Worker().Loop.After(ackPoll, func() {
+		if s.awaitsAck() && s.end == end && s.unacked == unacked {
+			if left > ackPoll {
+				s.pollPause(left - ackPoll)
+				return
+			}
+			s.flags &^= acknowledges
+		}
 		s.flags &^= pauseWatched
 		s.resumeSource()
 	})

@@ -112,6 +112,23 @@ func TestPauseEndsWhenAcksCannotArrive(t *testing.T) {
 	}
 }
 
+func TestMissingAcksPauseTheBackendOnlyOnce(t *testing.T) {
+	d := newDownload(t)
+	d.ack(0)
+	sent := d.fill(100)
+	var paused time.Duration
+	for ; d.src.isPaused && paused < time.Hour; paused += ackPoll {
+		d.loop.Advance(ackPoll)
+	}
+	if sent += d.fill(100); paused != testGrace || d.src.isPaused {
+		t.Fatalf("paused for %v, and again: %v", paused, d.src.isPaused)
+	}
+	d.ack(sent)
+	if d.fill(100); !d.src.isPaused {
+		t.Error("a later acknowledgement does not protect the stream again")
+	}
+}
+
 func TestFinishedStreamIsFreedOnceItHasArrived(t *testing.T) {
 	d := newDownload(t)
 	d.fill(100)

@@ -76,5 +76,13 @@ func (c visitor) Divert(to session.Visit) {
 	c.host, c.public, c.requestHead = nil, nil, nil // only the response head needs them
 }
 
+// ReadSize tells the transport how much a diverted response has room for.
+func (c *connection) ReadSize(most int) int {
+	if v, ok := c.v.(session.ReadSizer); ok {
+		return v.ReadSize(most)
+	}
+	return most
+}
+
 // PromiseSlot is that of the lease, for the stream of an absent client.
 func (c visitor) PromiseSlot() bool { return c.lease.PromiseSlot() }
