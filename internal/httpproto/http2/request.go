@@ -143,6 +143,7 @@ func (r *Request) End(ended bool) error {
 	}
 	if len(r.cookie) > 0 {
 		r.Text = append(append(append(r.Text, "Cookie: "...), r.cookie...), "\r\n"...)
+		r.cookie = r.cookie[:0] // or full would count it twice
 	}
 	switch {
 	case r.fault != "":
