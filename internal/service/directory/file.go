@@ -132,7 +132,7 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 	}
 	f, opened := v.file, v.opened
 	f.setSum(h.memory.checksum(f, opened))
-	h.device.note(f, opened)
+	h.noteDevice(f, opened)
 	h.keep(v.key, f, opened)
 	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()

@@ -30,10 +30,20 @@ type localDevice struct {
 	refused atomic.Bool   // the kernel or the file system lacks those system calls
 }
 
-func (d *localDevice) note(f *file, opened *os.File) {
-	if !d.refused.Load() && d.number.Load() != f.version.device && download.IsLocal(opened) {
+// noteDevice lets loops open files if both f and the base are local: a link or a mount may lie between them.
+func (h *Handler) noteDevice(f *file, opened *os.File) {
+	d := &h.device
+	if d.refused.Load() || d.number.Load() == f.version.device || !download.IsLocal(opened) {
+		return
+	}
+	base, err := h.files.Open(".")
+	if err != nil {
+		return
+	}
+	if download.IsLocal(base) {
 		d.number.Store(f.version.device)
 	}
+	_ = base.Close() // nothing was written
 }
 
 // readOnLoop returns the file of t for one response: its content lasts until the next call. It leaves a popular file to the

@@ -51,7 +51,16 @@ type knownSum struct {
 	at      time.Time
 }
 
-// checksum returns that of opened, which f describes. m may be nil.
+// sumLifetime is how long the checksum of an unchanged version is trusted. Large media are never copied, so only their tag
+// depends on it, and a player's every range must not read the whole file.
+func (f *file) sumLifetime() time.Duration {
+	if f.isLarge() && !compression.IsCompressible(f.media) {
+		return time.Hour
+	}
+	return maxAge
+}
+
+// checksum returns the checksum of opened, which f describes. m may be nil.
 func (m *Memory) checksum(f *file, opened *os.File) uint64 {
 	switch {
 	case !f.needsSum():
@@ -61,7 +70,7 @@ func (m *Memory) checksum(f *file, opened *os.File) uint64 {
 	}
 	place := &m.sums[f.version.inode%uint64(len(m.sums))]
 	known := place.Load()
-	if known == nil || known.version != f.version || time.Since(known.at) > maxAge {
+	if known == nil || known.version != f.version || time.Since(known.at) > f.sumLifetime() {
 		known = &knownSum{at: time.Now(), version: f.version, sum: readSum(opened, f.size)}
 		place.Store(known)
 	}
