@@ -268,6 +268,9 @@ func (n *snapshot) pick(list []*tls.Certificate, h *tls.ClientHelloInfo) *tls.Ce
 		if n.judge(c, now).Usable() {
 			merit++
 		}
+		if merit == 3 { // none can be better, and for an unknown host the list is the whole store
+			return c
+		}
 		if merit > most {
 			best, most = c, merit
 		}

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -461,5 +462,34 @@ func BenchmarkManyCertificates(b *testing.B) {
 			}
 			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*n), "µs/certificate")
 		})
+	}
+}
+
+// A countingKey counts how often a certificate is matched against a client.
+type countingKey struct {
+	crypto.Signer
+	uses *int
+}
+
+func (k countingKey) Public() crypto.PublicKey {
+	*k.uses++
+	return k.Signer.Public()
+}
+
+func TestUnknownHostDoesNotScanTheStore(t *testing.T) {
+	pem := made(t, time.Now().Add(time.Hour), "a.test")
+	first, err := tls.X509KeyPair(pem, pem)
+	if err != nil {
+		t.Fatal(err)
+	}
+	second, uses := first, 0
+	second.PrivateKey = countingKey{first.PrivateKey.(crypto.Signer), &uses}
+	var s Store
+	s.now.Store(&snapshot{list: []*tls.Certificate{&first, &second}})
+	got, _ := s.GetCertificate(&tls.ClientHelloInfo{
+		ServerName: "unknown.test", SupportedVersions: []uint16{tls.VersionTLS13}, SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
+	})
+	if got != &first || uses > 0 {
+		t.Errorf("got the first certificate: %v; the second was examined %d times", got == &first, uses)
 	}
 }
