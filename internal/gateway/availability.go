@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/gateway/accept"
@@ -14,49 +13,67 @@ type serviceState struct {
 	halted    atomic.Bool // by an operator
 	withdrawn atomic.Bool // it is neither advertised nor takes clients, because it is halted or its backends are down
 	presence  presence
+
+	pendingUp atomic.Pointer[bool] // the argument of a call of backendsChanged that waits for the lock
 }
 
 // backendsChanged is told when the last backend of a service has gone down, and when the first has come up again.
+// Thousands of services may share a backend, so the caller that gets the lock also handles those that wait for it.
 func (s *shared) backendsChanged(state *serviceState, up bool) {
+	state.pendingUp.Store(&up)
 	s.availability.Lock()
 	defer s.availability.Unlock()
-	l := s.current.Load().services
-	if i := slices.IndexFunc(l.list, func(v *service) bool { return v.serviceState == state }); i >= 0 {
-		l.log.Warn("back end changed", "service", l.list[i].conf.Name, "up", up)
-		l.reconsider(l.list[i], byUpstream)
-	}
-}
-
-// reconsider withdraws a service if there is a reason, or brings it back when none is left. The other members are told
-// before its accepts are closed. Held lock: availability.
-func (l *services) reconsider(s *service, why cause) {
-	down := s.halted.Load() || s.lacksBackends()
-	if down == s.withdrawn.Load() {
+	if state.pendingUp.Load() == nil {
 		return
 	}
-	state := "unbound"
-	if !down {
-		state = "bound"
-		s.unbind(false)
-		l.listeners.ListenAgain(s.routes)
+	l := s.current.Load().services
+	var changed []*service
+	for _, v := range l.list {
+		if v.pendingUp.Load() != nil {
+			l.log.Warn("back end changed", "service", v.conf.Name, "up", *v.pendingUp.Swap(nil))
+			changed = append(changed, v)
+		}
 	}
-	s.withdrawn.Store(down)
-	s.takes(why)
-	l.members.Own.Republish()
-	if down {
-		s.unbind(true)
-		l.listeners.Shut(s.routes)
+	state.pendingUp.CompareAndSwap(&up, nil) // its service is not running
+	l.reconsider(byUpstream, changed...)
+}
+
+// reconsider withdraws each service if there is a reason, or brings it back when none is left. The other members are told
+// once, before any accept is closed. Held lock: availability.
+func (l *services) reconsider(why cause, list ...*service) {
+	var changed []*service
+	for _, s := range list {
+		down := s.halted.Load() || s.lacksBackends()
+		if down == s.withdrawn.Load() {
+			continue
+		}
+		if !down {
+			s.unbind(false)
+			l.listeners.ListenAgain(s.routes)
+		}
+		s.withdrawn.Store(down)
+		s.takes(why)
+		changed = append(changed, s)
 	}
-	l.report.Bound(l.members.ID, s.conf, state)
+	if len(changed) > 0 {
+		l.members.Own.Republish()
+	}
+	for _, s := range changed {
+		state := "bound"
+		if s.withdrawn.Load() {
+			state = "unbound"
+			s.unbind(true)
+			l.listeners.Shut(s.routes)
+		}
+		l.report.Bound(l.members.ID, s.conf, state)
+	}
 }
 
 // reconsiderAll is for after a reload, which may have given a withdrawn service new backends.
 func (l *services) reconsiderAll() {
 	l.availability.Lock()
 	defer l.availability.Unlock()
-	for _, s := range l.list {
-		l.reconsider(s, byUpstream)
-	}
+	l.reconsider(byUpstream, l.list...)
 }
 
 // lacksBackends reports whether the service is one that withdraws while its backends are down, and they are.
@@ -84,7 +101,7 @@ func (l *services) halt(name string, halted bool) error {
 	}
 	l.availability.Lock()
 	was := s.halted.Swap(halted)
-	l.reconsider(s, byAdmin)
+	l.reconsider(byAdmin, s)
 	l.availability.Unlock()
 	if was == halted {
 		return fmt.Errorf("service %q is already %s", name, map[bool]string{true: "stopped", false: "started"}[halted])

@@ -6,7 +6,9 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -103,5 +105,39 @@ func TestReloadWithTheMostServices(t *testing.T) { // not parallel: it needs the
 			t.Errorf("%s has reached %q", path, body)
 		}
 		_ = res.Body.Close()
+	}
+}
+
+func TestWithdrawalOfTenTimesTheServices(t *testing.T) { // not parallel: it counts for the whole process
+	cost := func(n int) uint64 {
+		services := numbered(n, balanced("127.0.0.1", freeport.New(t), "p#"))
+		g := testkit.Must(New(load(t, services), Options{Logger: slog.New(slog.DiscardHandler)}))
+		if err := g.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		defer stopGateway(t, g)
+		var calls sync.WaitGroup
+		unlock := sync.OnceFunc(g.availability.Unlock)
+		g.availability.Lock()
+		defer unlock()
+		for _, s := range g.services.list {
+			s.halted.Store(true)
+			calls.Go(func() { g.backendsChanged(s.serviceState, false) })
+		}
+		testkit.Eventually(t, "all calls to wait for the lock", func() bool {
+			return !slices.ContainsFunc(g.services.list, func(s *service) bool { return s.pendingUp.Load() == nil })
+		})
+		bytes := bytesAllocatedBy(func() {
+			unlock()
+			calls.Wait()
+		})
+		if slices.ContainsFunc(g.services.list, func(s *service) bool { return !s.withdrawn.Load() }) {
+			t.Error("a service has not been withdrawn")
+		}
+		return bytes
+	}
+	const samplers = 16 << 20
+	if few, many := cost(60), cost(600); many > 20*few+samplers {
+		t.Errorf("%d bytes, and %d at ten times the size", few, many)
 	}
 }

@@ -177,7 +177,7 @@ func TestWithdrawnUDP(t *testing.T) {
 		g.availability.Lock()
 		defer g.availability.Unlock()
 		s.halted.Store(withdrawn)
-		g.services.reconsider(s, byAdmin)
+		g.services.reconsider(byAdmin, s)
 	}
 	free := func() bool {
 		c, err := net.ListenPacket("udp", at)
