@@ -8,7 +8,7 @@ func (h *Handler) CloseIdle() {
 		return
 	}
 	for _, w := range h.o.Workers() {
-		w.Loop.Post(h.pools[w.Index].closeDrained)
+		w.Loop.Post(func() { h.poolOf(w).closeDrained() })
 	}
 }
 

@@ -128,7 +128,7 @@ type Options struct {
 type Handler struct {
 	o          Options
 	via        string
-	pools      []pool
+	pools      []*pool      // see poolOf
 	idleBudget *idle.Budget // nil without Options.KeepAliveConnections
 	backends   []backend    // by target
 	sites      []*site      // by accept
@@ -143,7 +143,7 @@ func New(o Options) *Handler {
 	}
 	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid()}
 	h.addBackends(&o)
-	h.pools, h.idleBudget = make([]pool, max(o.Loops, 1)), newServiceBudget(&h.o)
+	h.pools, h.idleBudget = make([]*pool, max(o.Loops, 1)), newServiceBudget(&h.o)
 	return h
 }
 
@@ -162,7 +162,7 @@ func (h *Handler) Start() { h.upstreams.Start() }
 func (h *Handler) Stop() {
 	if h.o.Workers != nil {
 		for _, w := range h.o.Workers() {
-			w.Loop.Post(func() { h.pools[w.Index].empty() })
+			w.Loop.Post(func() { h.poolOf(w).empty() })
 		}
 	}
 	h.upstreams.Stop()

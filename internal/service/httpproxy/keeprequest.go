@@ -118,7 +118,7 @@ func (k *KeptRequest) restore(s *site, v session.Visit) (*connection, error) {
 		return nil, err
 	}
 	c := &connection{
-		h: h, pool: &h.pools[w.Index], w: w, backend: backend, v: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head,
+		h: h, pool: h.poolOf(w), w: w, backend: backend, v: v, site: s, host: k.Host, public: k.Public, requestHead: k.Head,
 		lease:  h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession}),
 		reused: k.Reused, own: k.Own && backend.upstream.Index >= 0, requestSent: k.Sent, stalled: k.Stalled,
 		req: requestInfo{

@@ -22,7 +22,7 @@ func (c *connection) followLease() error {
 	if to == from {
 		return nil
 	}
-	c.h, c.pool, c.site = to, &to.pools[c.w.Index], &site{to, c.site.accept}
+	c.h, c.pool, c.site = to, to.poolOf(c.w), &site{to, c.site.accept}
 	return c.rewriteHead(func(r *http1.Request) []byte {
 		host := c.backend.Connect.Host
 		switch {

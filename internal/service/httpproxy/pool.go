@@ -29,6 +29,14 @@ type pool struct {
 	fields   []http1.Field
 }
 
+// poolOf returns the pool of the calling loop. It is made on first use: with 64 loops, the pools would be 10 kB of each service.
+func (h *Handler) poolOf(w *session.Worker) *pool {
+	if h.pools[w.Index] == nil {
+		h.pools[w.Index] = new(pool)
+	}
+	return h.pools[w.Index]
+}
+
 // An idleKey is equal for connections that can carry the same requests.
 type idleKey struct {
 	endpoint *upstream.Endpoint
@@ -74,7 +82,7 @@ func newServiceBudget(o *Options) *idle.Budget {
 // one, or has yet to be dialed.
 func (s *site) take(v session.Visit) (c *connection, err error) {
 	h, w, lease := s.h, v.Worker(), s.newLease(v)
-	p := &h.pools[w.Index]
+	p := h.poolOf(w)
 	own, attached := v.Attached().(*connection)
 	attached = attached && own.h == h
 	if attached && own.connected && own.v == nil {

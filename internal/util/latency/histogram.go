@@ -1,7 +1,10 @@
 package latency
 
 import (
+	"cmp"
 	"encoding/binary"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/striped"
@@ -10,14 +13,31 @@ import (
 // A Histogram counts durations by bucket, as [Times] does. The zero value is ready, and safe for any
 // goroutine; adding to it takes no lock.
 type Histogram struct {
+	buckets atomic.Pointer[buckets] // nil while it is empty, as most of a large configuration's are
+}
+
+type buckets struct {
 	counts [len(Bounds) + 1]striped.Counter[uint64]
 	sum    striped.Counter[int64] // nanoseconds
 }
 
+// noBuckets is what an empty Histogram reads.
+var noBuckets buckets
+
+func (h *Histogram) readable() *buckets { return cmp.Or(h.buckets.Load(), &noBuckets) }
+
+func (h *Histogram) writable() *buckets {
+	if h.buckets.Load() == nil {
+		h.buckets.CompareAndSwap(nil, new(buckets))
+	}
+	return h.buckets.Load()
+}
+
 // Add counts one duration.
 func (h *Histogram) Add(d time.Duration) {
-	h.counts[bucket(d)].Add(1)
-	h.sum.Add(int64(d))
+	all := h.writable()
+	all.counts[bucket(d)].Add(1)
+	all.sum.Add(int64(d))
 }
 
 // Read gives the number in each bucket, with those above the last bound at the end, and
@@ -29,18 +49,20 @@ func (h *Histogram) Read() (counts []uint64, sum float64) {
 
 // Snapshot is Read without an allocation.
 func (h *Histogram) Snapshot() (counts [len(Bounds) + 1]uint64, sum float64) {
-	for i := range h.counts {
-		counts[i] = h.counts[i].Load()
+	all := h.readable()
+	for i := range all.counts {
+		counts[i] = all.counts[i].Load()
 	}
-	return counts, time.Duration(h.sum.Load()).Seconds()
+	return counts, time.Duration(all.sum.Load()).Seconds()
 }
 
 // Keep describes h for the new process: the sum in nanoseconds, then the number in
 // each bucket.
 func (h *Histogram) Keep() (b []byte) {
-	b = binary.AppendVarint(nil, h.sum.Load())
-	for i := range h.counts {
-		b = binary.AppendUvarint(b, h.counts[i].Load())
+	all := h.readable()
+	b = binary.AppendVarint(nil, all.sum.Load())
+	for i := range all.counts {
+		b = binary.AppendUvarint(b, all.counts[i].Load())
 	}
 	return b
 }
@@ -48,16 +70,17 @@ func (h *Histogram) Keep() (b []byte) {
 // Continue adds what Keep has described.
 func (h *Histogram) Continue(b []byte) {
 	sum, n := binary.Varint(b)
-	if n <= 0 {
+	if n <= 0 || slices.Max(b) == 0 { // an empty one needs no buckets
 		return
 	}
-	h.sum.Add(sum)
-	for i := range h.counts {
+	all := h.writable()
+	all.sum.Add(sum)
+	for i := range all.counts {
 		b = b[n:]
 		var count uint64
 		if count, n = binary.Uvarint(b); n <= 0 {
 			return
 		}
-		h.counts[i].Add(count)
+		all.counts[i].Add(count)
 	}
 }
