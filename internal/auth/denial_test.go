@@ -55,3 +55,16 @@ func TestEveryDenialHasAText(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsupportedAlgorithmDoesNotWaitForKeys(t *testing.T) {
+	own := newIssuer(t)
+	own.rotate(t, "one")
+	r := Realm{Scheme: Bearer, Modules: []Module{{Sufficient, own.module()}}}
+	// Only the first token may cause a fetch.
+	for _, header := range []string{`{"alg":"HS256"}`, `{"alg":"HS256","kid":"two"}`, `{"alg":"HS512"}`, `{"alg":"none"}`} {
+		got := r.Check(t.Context(), Client{}, []byte("Bearer "+encoding.EncodeToString([]byte(header))+".e30.c2ln"), nil)
+		if got.Status != Challenge || got.Denial != UnsupportedAlgorithm {
+			t.Errorf("%s: got status %d and %q", header, got.Status, got.Denial)
+		}
+	}
+}

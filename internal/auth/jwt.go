@@ -10,7 +10,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -95,7 +94,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 		if latest != set || !current {
 			proven = latest.verifies(&token)
 		}
-		if !proven && !latest.has(token.kid) && !j.missing.isConfirmedBy(key, latest) {
+		if !proven && !latest.has(token.kid) && latest.mayRotateTo(token.alg) && !j.missing.isConfirmedBy(key, latest) {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, cmp.Or(err, errKeyPending))
 		}
 		set = latest
@@ -103,7 +102,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	switch {
 	case proven:
 		return set.remember(hash, j.grantOf(readObject(token.claims))).admit(c, time.Now())
-	case !slices.ContainsFunc(set.verifiers, func(v verifier) bool { return slices.Contains(v.algs, token.alg) }):
+	case !set.supports(token.alg):
 		return nil, UnsupportedAlgorithm
 	case token.kid == "" || set.has(token.kid):
 		return nil, BadSignature

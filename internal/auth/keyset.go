@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rsa"
 	"slices"
+	"strings"
 
 	"github.com/lestrrat-go/jwx/v3/jws/jwsbb"
 )
@@ -23,6 +24,16 @@ type keySet struct {
 // has reports whether the set has a key of that name, so that no newer set is needed.
 func (s *keySet) has(kid string) bool {
 	return kid != "" && slices.ContainsFunc(s.verifiers, func(v verifier) bool { return v.kid == kid })
+}
+
+// supports reports whether one of the keys is for that algorithm.
+func (s *keySet) supports(alg string) bool {
+	return slices.ContainsFunc(s.verifiers, func(v verifier) bool { return slices.Contains(v.algs, alg) })
+}
+
+// mayRotateTo reports whether the next set is worth waiting for. An issuer of public keys does not begin to publish secrets.
+func (s *keySet) mayRotateTo(alg string) bool {
+	return s.supports(alg) || alg != "none" && !strings.HasPrefix(alg, "HS")
 }
 
 // verifies reports whether one of the keys has signed t.
