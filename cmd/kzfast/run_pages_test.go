@@ -119,3 +119,29 @@ func TestAllowMethodsLimitsOnlyOtherSites(t *testing.T) {
 	s.mustGet(403, "PUT", "/", "https://friend.test")
 	p.waitFor("add the method, or *, to <allow-methods>")
 }
+
+func TestBrowserVouchesForAnOwnPage(t *testing.T) {
+	t.Parallel()
+	s := runNamedSite(t, "--files . --behind /api=BACKEND --pages https://friend.test")
+	for site, status := range map[string]int{"same-origin": 200, "same-site": 403, "cross-site": 403, "": 403} {
+		// A proxy has replaced Host.
+		s.mustGet(status, "GET", "/index.html", "http://app.localhost:3000", "Sec-Fetch-Site", site)
+		s.mustGet(status, "PUT", "/api/x", "http://localhost:3000", "Sec-Fetch-Site", site)
+		// A form on a page with Referrer-Policy: no-referrer.
+		s.mustGet(status, "POST", "/api/x", "null", "Sec-Fetch-Site", site)
+		s.mustGet(403, "POST", "/api/x", "null", "Sec-Fetch-Site", site, "X-Origin", "https://other.test")
+	}
+}
+
+// Many proxies pass on a client's X-Forwarded-Host, which allow-headers may let a page send.
+func TestForwardedHostDoesNotLiftAllowMethods(t *testing.T) {
+	t.Parallel()
+	s := namedSite{newBareSite(t), strconv.Itoa(freeport.New(t))}
+	s.start(`<gateway-config><service><name>api</name><accept>http://0.0.0.0:`+s.port+`/</accept><connect>`+s.backend+`/</connect><type>http.proxy</type>
+<accept-options><kz:trusted.proxies>127.0.0.1</kz:trusted.proxies></accept-options>
+<cross-site-constraint><allow-origin>*</allow-origin><allow-methods>GET</allow-methods><allow-headers>*</allow-headers></cross-site-constraint>
+</service></gateway-config>`, "run", "--config", "-")
+	for site, status := range map[string]int{"same-origin": 200, "same-site": 403, "cross-site": 403} {
+		s.mustGet(status, "POST", "/", "https://other.test", "X-Forwarded-Proto", "https", "X-Forwarded-Host", "other.test", "Sec-Fetch-Site", site)
+	}
+}

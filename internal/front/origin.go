@@ -19,7 +19,9 @@ func (req *request) isOwnPage(listed bool) bool {
 	site, _ := head.Header("Sec-Fetch-Site")
 	e := origin.Evidence{
 		Listed: listed, SameOrigin: string(site) == "same-origin",
-		Read: req.form == formSite && req.purpose != forSession && req.isGetOrHead(),
+		// No page can add headers to a handshake.
+		CrossOrigin: http1.IsOneOf(site, "same-site", "cross-site") && !req.isHandshake(),
+		Read:        req.form == formSite && req.purpose != forSession && req.isGetOrHead(),
 	}
 	if req.port.Public != nil {
 		host, scheme := req.port.Public(req.Client, req.route, head)

@@ -8,6 +8,8 @@ type Evidence struct {
 	ProxyHost  []byte // the public host according to a trusted proxy; nil if none has named it
 	ProxyTLS   bool   // a trusted proxy says that its client uses https
 	SameOrigin bool   // the request has Sec-Fetch-Site: same-origin, which no page can forge
+	// CrossOrigin says that Sec-Fetch-Site denies it. That outweighs ProxyHost, which a proxy may have copied from the page.
+	CrossOrigin bool
 	// Read marks a GET or HEAD that is no upgrade. A page can send those to its own host without an Origin,
 	// so refusing them would not stop DNS rebinding.
 	Read bool
@@ -17,11 +19,15 @@ type Evidence struct {
 
 // IsOwnPage reports whether r comes from a page of the site that it is for, and DNS rebinding gains nothing by it.
 // Rebinding cannot produce an https page, for which the site would need a certificate with the attacker's name.
+// Nor can it produce Sec-Fetch-Site, which browsers send only to https and loopback URLs.
 func (r *Request) IsOwnPage(e Evidence) bool {
+	if e.CrossOrigin || r.speaksForAnother() {
+		return false
+	}
 	var buf [maxOrigin + 8]byte
 	page, ok := appendCanonical(buf[:0], r.Origin)
-	if !ok || r.speaksForAnother() {
-		return false
+	if !ok { // a form hides its origin under Referrer-Policy: no-referrer; a sandboxed page is never same-origin
+		return e.SameOrigin && string(r.Origin) == null
 	}
 	host := r.Host
 	if e.ProxyHost != nil {
@@ -31,6 +37,9 @@ func (r *Request) IsOwnPage(e Evidence) bool {
 		return e.SameOrigin || (e.ProxyTLS || e.Read || e.Listed) && isAuthorityOf(authority, host, "443")
 	}
 	authority, isPlain := bytes.CutPrefix(page, []byte("http://"))
+	if isPlain && e.SameOrigin && (e.Read || !foreign(authority)) {
+		return true
+	}
 	return isPlain && !r.Secure && !e.ProxyTLS && (e.Read || e.Listed) && isAuthorityOf(authority, host, "80")
 }
 
