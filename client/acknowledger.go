@@ -17,8 +17,6 @@ const (
 	maxAckFailures = 30
 	// minAckWait is how long the gateway waits for an acknowledgement, unless the grace period is longer.
 	minAckWait = 30 * time.Second
-	// maxOvershoot is the most that the gateway sends beyond its window of four steps.
-	maxOvershoot = 64 << 10
 	// smallBody is the size up to which the gateway's copy of a complete body is not worth a request.
 	smallBody = 4 << 10
 )
@@ -55,7 +53,7 @@ func (s *stream) acknowledge() {
 			}
 			continue
 		}
-		if errors.Is(err, context.DeadlineExceeded) && offset == s.offset.Load() && s.mayBePaused() {
+		if errors.Is(err, context.DeadlineExceeded) && offset == s.offset.Load() && s.owesAck() && s.acks.hasArrived.Load() {
 			s.interrupt() // the network is gone, or Base has no connection to spare; a return acknowledges too
 		}
 		// It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
@@ -68,16 +66,12 @@ func (s *stream) acknowledge() {
 	}
 }
 
-// mayBePaused reports whether the gateway may be waiting for an acknowledgement.
-func (s *stream) mayBePaused() bool {
-	owed := s.offset.Load() - s.acks.acked.Load()
-	return s.acks.hasArrived.Load() && owed >= s.acks.step && owed <= 4*s.acks.step+maxOvershoot
-}
+func (s *stream) owesAck() bool { return s.offset.Load()-s.acks.acked.Load() >= s.acks.step }
 
 // onSilence closes the body on which a read has waited too long. While refused acknowledgements explain the silence, it
 // waits for the gateway to go on without them, because a return would be refused too.
 func (s *stream) onSilence(body io.Closer, offset int64) {
-	for deadline := time.Now().Add(max(s.grace, minAckWait) + returnTimeout); s.acks.isRefused.Load() && s.mayBePaused() && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(max(s.grace, minAckWait) + returnTimeout); s.acks.isRefused.Load() && s.owesAck() && time.Now().Before(deadline); {
 		if !sleep(s.ctx, s.silence) || s.offset.Load() != offset {
 			return
 		}
