@@ -65,11 +65,11 @@ func (c *Client) opened(conn *Conn, moved bool) {
 	}
 }
 
-// takeUnsent removes the messages that no link has carried, if the session has ended or is without a link.
+// takeUnsent removes the messages that no link has carried, if the session is ending, has ended or is without a link.
 func (s *resumable) takeUnsent() []Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing != nil || !s.isAway.Load() && !s.conn.over() {
+	if s.closing != nil || !s.isAway.Load() && !s.isEnding && !s.conn.over() {
 		return nil
 	}
 	unsent := slices.Clone(s.outbox[s.sent:])

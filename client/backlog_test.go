@@ -13,17 +13,23 @@ import (
 )
 
 func TestUnsentMessagesGoToTheNextConnection(t *testing.T) {
-	for _, end := range []string{"grace ends", "owner dies", "Reconnect"} {
+	for _, end := range []string{"grace ends", "owner dies", "backend closes", "Reconnect"} {
 		t.Run(end, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				var hasBegun, isOwnerDead atomic.Bool
+				var hasBegun, isOwnerDead, hasBackendClosed atomic.Bool
 				w.host("gateway", func(p *peer) {
 					token, _ := p.req.Header(sessionHeader)
 					switch word, _, isReturn := strings.Cut(string(token), "."); {
 					case isReturn && isOwnerDead.Load():
 						p.accept(sessionHeader + ": " + word)
 						p.frame(wsproto.OpText, markSign+"X"+word+" 1006 ")
+					case isReturn && hasBackendClosed.Load():
+						p.accept(sessionHeader + ": " + word)
+						p.frame(wsproto.OpText, markSign+"Csecret 01")
+						p.next()                // the acknowledgement
+						time.Sleep(time.Second) // in which the client could send its messages
+						p.frame(wsproto.OpText, markSign+"Esecret 1001 ")
 					case isReturn:
 						p.status("503 Service Unavailable")
 					case hasBegun.Swap(true):
@@ -56,6 +62,7 @@ func TestUnsentMessagesGoToTheNextConnection(t *testing.T) {
 				for _, text := range []string{"a", "b", "c"} {
 					send(text)
 				}
+				hasBackendClosed.Store(end == "backend closes")
 				if isOwnerDead.Store(end == "owner dies"); end == "Reconnect" {
 					c.Reconnect()
 				}

@@ -41,6 +41,7 @@ type resumable struct {
 	acknowledged uint64      // the number of messages before those
 	sent         int         // how many of outbox the present link has been given
 	closing      *CloseError // after Close; the last message of outbox is then the end
+	isEnding     bool        // the service has closed while we were away, and takes no more messages
 	blocked      bool        // a Write waits for room in the window
 	asks         bool        // the gateway is yet to be told so
 	received     tally

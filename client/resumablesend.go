@@ -137,7 +137,7 @@ func (s *resumable) next(isAckDue bool) (m Message, ok bool) {
 	case untold >= uint64(s.window/4), untold > 0 && isAckDue:
 		s.told = taken
 		return s.control('A', "%d", taken.messages), true
-	case s.sent < len(s.outbox):
+	case s.sent < len(s.outbox) && (!s.isEnding || s.closing != nil):
 		s.sent++
 		return s.outbox[s.sent-1], true
 	case s.asks:

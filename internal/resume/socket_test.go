@@ -128,7 +128,7 @@ func TestBackendsCloseFollowsItsLastMessage(t *testing.T) {
 	p.socket.Close(4002, "done")
 	p = p.back()
 	p.send("~C$ 1 0")
-	p.want("~C$ 0", "last", "~E$ 4002 done")
+	p.want("~C$ 00", "last", "~E$ 4002 done")
 	p.send("~A$ 2")
 	if p.want(); p.closeCode != 4002 || o.Len() != 0 {
 		t.Errorf("close code %d, %d sessions", p.closeCode, o.Len())

@@ -3,6 +3,7 @@ package resume
 import (
 	"errors"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -204,6 +205,16 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.Worker().SetMover(s, c.mover)
 	noteReturn(s, s.link.RemoteAddr())
 	s.awaitClient()
-	s.sendControl(appendNumber(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), s.taken))
+	s.sendContinue()
 	s.onAck(count)
+}
+
+// sendContinue accepts a return. A leading zero in the count says that the service has closed, so that the client keeps its
+// messages for the next session. The Go client of release 1.3.0 would refuse a further field.
+func (s *Socket) sendContinue() {
+	text := append(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), ' ')
+	if s.State == session.StateClosing {
+		text = append(text, '0')
+	}
+	s.sendControl(strconv.AppendUint(text, s.taken, 10))
 }
