@@ -85,6 +85,7 @@ const MIN_ACK_WAIT = 30000; // of the gateway for an acknowledgement, unless the
 const MAX_OVERSHOOT = 65536; // bytes that the gateway may send beyond its window of four steps
 const SMALL_BODY = 4096; // bytes up to which the gateway's copy of a complete response is not worth a request
 const READ_AHEAD = 65536; // bytes; a short response completes even if nobody reads it
+const EMPTY_BLOCK = [0, 0, 0, 0xff, 0xff]; // of deflate, with which a compressor flushes
 const GZIP_SUFFIX = '; kz-coding=gzip'; // of Content-Type: the gateway has left the decoding to us
 
 const CLOCK = {
@@ -811,6 +812,7 @@ class Session {
   #outbox = new Outbox();
   #earlyBytes = EARLY_BYTES;
   #blocked = false; // the gateway has been told that a message waits for the window
+  #isEnding = false; // the service has closed while we were away, and takes no more messages
   #received = 0; // messages
   #unacknowledged = 0; // the cost of the latest
   /** @type {{ code: number, reason: string } | null} */
@@ -870,7 +872,7 @@ class Session {
   }
 
   /** @returns {any[]} the messages that the gateway cannot have, unless a connection is there to carry them */
-  takeUnsent() { return this.#closing || this.#state === 'connected' ? [] : this.#outbox.takeUnsent(); }
+  takeUnsent() { return this.#closing || (this.#state === 'connected' && !this.#isEnding) ? [] : this.#outbox.takeUnsent(); }
 
   /** @param {any} data */
   send(data) {
@@ -968,7 +970,7 @@ class Session {
   }
 
   #flush() {
-    if (this.#state !== 'connected' || this.#ws.readyState !== 1) return;
+    if (this.#state !== 'connected' || this.#ws.readyState !== 1 || (this.#isEnding && !this.#closing)) return;
     const before = this.#outbox.unsent;
     const isAllSent = this.#outbox.flush(this.#ws, this.#window);
     const sent = before - this.#outbox.unsent;
@@ -1027,6 +1029,7 @@ class Session {
     if (letter !== 'C' || !this.#outbox.rewind(Number(number))) return this.#finish(1006, 'session lost');
     this.#stop('attempt', 'grace');
     this.#state = 'connected';
+    this.#isEnding = /^0\d/.test(number);
     this.#silent = this.#unread = this.#unacknowledged = 0;
     this.#blocked = false;
     this.#watch();
@@ -1111,12 +1114,18 @@ export function createFetch({ fetch: send = (...args) => globalThis.fetch(...arg
     resumable.headers.delete('Kz-Session');
     resumable.headers.delete('Kz-Ack');
     if (isGzip) resumable.headers.set('Content-Type', type.slice(0, -GZIP_SUFFIX.length));
-    return Object.defineProperties(resumable, { url: { value: withResume(from, '') }, redirected: { value: response.redirected }, type: { value: response.type } });
+    return withProperties(resumable, { url: { value: withResume(from, '') }, redirected: { value: response.redirected }, type: { value: response.type } });
   };
 }
 
 /** The result of createFetch with the default options. */
 export const fetch = /* @__PURE__ */ createFetch();
+
+/** @param {Response} response @param {PropertyDescriptorMap} properties for it and its clones @returns {Response} */
+function withProperties(response, properties) {
+  const clone = () => withProperties(Response.prototype.clone.call(response), properties);
+  return Object.defineProperties(response, { ...properties, clone: { value: clone, writable: true, configurable: true } });
+}
 
 /** @param {Request} request @returns {Promise<RequestInit>} what makes the same request for another URL */
 async function contentsOf(request) {
@@ -1141,33 +1150,38 @@ function gunzip(body) {
   const source = body.getReader();
   const { readable, writable } = new DecompressionStream('gzip');
   const [input, output] = [writable.getWriter(), readable.getReader()];
-  let isWanted = true; // Node's decoder has no backpressure to speak of
+  let isUnfinished = false;
   let wake = () => {};
-  const feed = async () => {
+  const feed = async (controller) => {
+    let tail = [];
     for (let next = await source.read(); !next.done; next = await source.read()) {
+      tail = [...tail, ...next.value.slice(-4)].slice(-4);
       await input.write(next.value);
-      if (!isWanted) await new Promise((resolve) => { wake = () => resolve(null); });
+      if (controller.desiredSize <= 0) await new Promise((resolve) => { wake = () => resolve(null); });
     }
+    // The standard fetch accepts a body that is empty or ends after a flush. The decoder fails, and may drop the output of
+    // its last chunk, so we add one that has none.
+    const isFlushed = String(tail) === String(EMPTY_BLOCK.slice(-4));
+    if (isFlushed) await input.write(new Uint8Array(EMPTY_BLOCK));
+    isUnfinished = isFlushed || tail.length === 0;
     await input.close();
+  };
+  const drain = async (controller) => {
+    for (let next = await output.read(); !next.done; next = await output.read()) controller.enqueue(next.value);
   };
   const cancel = () => { for (const reader of [source, output]) reader.cancel().catch(() => {}); };
   return new ReadableStream({
     start(controller) {
-      feed().catch((e) => {
+      // Node may report corrupt data only after the last write.
+      const tasks = [feed, drain].map((task) => task(controller).catch((e) => { if (!isUnfinished || e?.code === 'Z_DATA_ERROR') throw e; }));
+      Promise.all(tasks).then(() => controller.close()).catch((e) => {
         controller.error(e);
         cancel();
       });
     },
-    async pull(controller) {
-      isWanted = true;
-      wake();
-      const { done, value } = await output.read();
-      isWanted = false;
-      if (done) controller.close();
-      else controller.enqueue(value);
-    },
+    pull: () => wake(),
     cancel,
-  }, { highWaterMark: 0 });
+  });
 }
 
 /** A Download is the source of a response body that asks the gateway for the rest whenever its connection is lost. */

@@ -83,6 +83,7 @@ const MIN_ACK_WAIT = 3e4;
 const MAX_OVERSHOOT = 65536;
 const SMALL_BODY = 4096;
 const READ_AHEAD = 65536;
+const EMPTY_BLOCK = [0, 0, 0, 255, 255];
 const GZIP_SUFFIX = "; kz-coding=gzip";
 const CLOCK = {
   setTimeout: (fn, ms) => setTimeout(fn, ms),
@@ -803,6 +804,8 @@ class Session {
   #earlyBytes = EARLY_BYTES;
   #blocked = false;
   // the gateway has been told that a message waits for the window
+  #isEnding = false;
+  // the service has closed while we were away, and takes no more messages
   #received = 0;
   // messages
   #unacknowledged = 0;
@@ -871,7 +874,7 @@ class Session {
   }
   /** @returns {any[]} the messages that the gateway cannot have, unless a connection is there to carry them */
   takeUnsent() {
-    return this.#closing || this.#state === "connected" ? [] : this.#outbox.takeUnsent();
+    return this.#closing || this.#state === "connected" && !this.#isEnding ? [] : this.#outbox.takeUnsent();
   }
   /** @param {any} data */
   send(data) {
@@ -960,7 +963,7 @@ class Session {
     this.#flush();
   }
   #flush() {
-    if (this.#state !== "connected" || this.#ws.readyState !== 1) return;
+    if (this.#state !== "connected" || this.#ws.readyState !== 1 || this.#isEnding && !this.#closing) return;
     const before = this.#outbox.unsent;
     const isAllSent = this.#outbox.flush(this.#ws, this.#window);
     const sent = before - this.#outbox.unsent;
@@ -1017,6 +1020,7 @@ class Session {
     if (letter !== "C" || !this.#outbox.rewind(Number(number))) return this.#finish(1006, "session lost");
     this.#stop("attempt", "grace");
     this.#state = "connected";
+    this.#isEnding = /^0\d/.test(number);
     this.#silent = this.#unread = this.#unacknowledged = 0;
     this.#blocked = false;
     this.#watch();
@@ -1089,10 +1093,14 @@ function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), sil
     resumable.headers.delete("Kz-Session");
     resumable.headers.delete("Kz-Ack");
     if (isGzip) resumable.headers.set("Content-Type", type.slice(0, -GZIP_SUFFIX.length));
-    return Object.defineProperties(resumable, { url: { value: withResume(from, "") }, redirected: { value: response.redirected }, type: { value: response.type } });
+    return withProperties(resumable, { url: { value: withResume(from, "") }, redirected: { value: response.redirected }, type: { value: response.type } });
   };
 }
 const fetch = /* @__PURE__ */ createFetch();
+function withProperties(response, properties) {
+  const clone = () => withProperties(Response.prototype.clone.call(response), properties);
+  return Object.defineProperties(response, { ...properties, clone: { value: clone, writable: true, configurable: true } });
+}
 async function contentsOf(request) {
   const { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal } = request;
   const body = method === "GET" || method === "HEAD" ? void 0 : await request.blob();
@@ -1108,17 +1116,25 @@ function gunzip(body) {
   const source = body.getReader();
   const { readable, writable } = new DecompressionStream("gzip");
   const [input, output] = [writable.getWriter(), readable.getReader()];
-  let isWanted = true;
+  let isUnfinished = false;
   let wake = () => {
   };
-  const feed = async () => {
+  const feed = async (controller) => {
+    let tail = [];
     for (let next = await source.read(); !next.done; next = await source.read()) {
+      tail = [...tail, ...next.value.slice(-4)].slice(-4);
       await input.write(next.value);
-      if (!isWanted) await new Promise((resolve) => {
+      if (controller.desiredSize <= 0) await new Promise((resolve) => {
         wake = () => resolve(null);
       });
     }
+    const isFlushed = String(tail) === String(EMPTY_BLOCK.slice(-4));
+    if (isFlushed) await input.write(new Uint8Array(EMPTY_BLOCK));
+    isUnfinished = isFlushed || tail.length === 0;
     await input.close();
+  };
+  const drain = async (controller) => {
+    for (let next = await output.read(); !next.done; next = await output.read()) controller.enqueue(next.value);
   };
   const cancel = () => {
     for (const reader of [source, output]) reader.cancel().catch(() => {
@@ -1126,21 +1142,17 @@ function gunzip(body) {
   };
   return new ReadableStream({
     start(controller) {
-      feed().catch((e) => {
+      const tasks = [feed, drain].map((task) => task(controller).catch((e) => {
+        if (!isUnfinished || e?.code === "Z_DATA_ERROR") throw e;
+      }));
+      Promise.all(tasks).then(() => controller.close()).catch((e) => {
         controller.error(e);
         cancel();
       });
     },
-    async pull(controller) {
-      isWanted = true;
-      wake();
-      const { done, value } = await output.read();
-      isWanted = false;
-      if (done) controller.close();
-      else controller.enqueue(value);
-    },
+    pull: () => wake(),
     cancel
-  }, { highWaterMark: 0 });
+  });
 }
 class Download {
   /** @type {ReadableStreamDefaultReader<Uint8Array>} */

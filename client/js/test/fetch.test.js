@@ -160,6 +160,30 @@ test('gzip is decoded even if a proxy hides the session', async (t) => {
   assert.deepEqual([response.headers.get('Content-Type'), (await response.text()).length], ['text/plain', 1e6]);
 });
 
+const flushed = (text) => gzipSync(text, { finishFlush: constants.Z_SYNC_FLUSH });
+
+for (const length of [0, 1, 1e6]) {
+  test(`gzip without a trailer gives a slow reader all ${length} bytes`, async (t) => {
+    const { url } = await serve(t, (r) => r.writeHead(200, { ...STREAM, ...GZIP }).end(length ? flushed('a'.repeat(length)) : ''));
+    let got = 0;
+    for await (const bytes of (await fetch(url)).body) got += await new Promise((resolve) => setTimeout(resolve, 1, bytes.length));
+    assert.equal(got, length);
+  });
+}
+
+for (const [name, body] of Object.entries({ truncated: gzipSync('abcdef').subarray(0, 14), corrupt: flushed('abcdef').fill(0xff, 10, 12) })) {
+  test(`${name} gzip fails`, async (t) => {
+    const { url } = await serve(t, (r) => r.writeHead(200, GZIP).end(body));
+    await assert.rejects((await fetch(url)).text());
+  });
+}
+
+test('a clone of a resumable response has its URL and body', async (t) => {
+  const { url } = await serve(t, (r) => r.writeHead(200, STREAM).end('a'));
+  const clone = (await fetch(url)).clone().clone();
+  assert.deepEqual([clone.url, await clone.text()], [url, 'a']);
+});
+
 test('a compressed stream that is lost fails with the reason', async (t) => {
   let first;
   const { url } = await serve(t, (r) => beginsGzip(first = r), status(410), status(204));

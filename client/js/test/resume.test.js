@@ -144,6 +144,7 @@ test('returns go on for the whole grace period, each with a fresh URL', async ()
 for (const [name, lose] of Object.entries({
   'the grace period ends': ({ clock }) => clock.advance(30000),
   'the owner dies': ({ answer }) => answer(`\uf0ffX${WORD} 1006 `),
+  'the backend has closed': ({ answer }) => answer(`\uf0ffR${WORD}`, control('C', '01'), control('E', 1001, '')),
   'the application reconnects': ({ client }) => client.reconnect(),
 })) {
   test(`unsent messages go to the next session when ${name}`, async () => {
