@@ -4,20 +4,15 @@ import (
 	"bytes"
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
-	"github.com/kzfast/kzfast/internal/session"
 )
 
 // Whether a body without a Content-Length is compressed depends on how it begins: see [compression.Beginning]. So its head waits
-// for the first write, which mostly follows in the same turn.
-
-// maxHeadDelay bounds that wait, because a client may need the head before the backend has anything to say.
-const maxHeadDelay = session.Tick
+// for the first write, but only within this turn of the loop: a client may need the head before the backend has more to say.
 
 // A pendingHead is the head of such a response.
 type pendingHead struct {
 	text    []byte // as it is sent without compression
 	chunked bool   // the site writes chunks
-	stop    func() // the timer
 }
 
 // sendHead sends a response head, or holds it back until its coding is known.
@@ -28,14 +23,11 @@ func (v *visit) sendHead(head []byte) {
 		return
 	}
 	e.head.text = bytes.Clone(head)
-	e.head.stop = v.w.Loop.After(maxHeadDelay, func() {
+	v.w.Loop.Post(func() {
 		if v.encoding == e {
 			v.releaseHead(compression.Beginning{})
 		}
 	})
-	if v.w.holding.Load() { // a snapshot has no place for it
-		v.releaseHead(compression.Beginning{})
-	}
 }
 
 // beginningOf decodes the first write without consuming it.
@@ -57,9 +49,9 @@ func (v *visit) releaseHead(b compression.Beginning) {
 	}
 	head, r := e.head, &c.head
 	e.head = nil
-	head.stop()
-	if _, err := r.ParseLoose(head.text); err == nil && b.IsWorthCompressing(r.Headers()) {
-		if fields, coding := v.offer.Respond(r.Status, r.Headers(), -1); coding != compression.Identity {
+	if _, err := r.ParseLoose(head.text); err == nil {
+		if fields, coding := v.offer.RespondUnsized(r.Headers(), b); coding != compression.Identity {
+			e.stream.Coding = coding
 			c.out = append(appendHead(c.out[:0], r.Status, r.Reason, append(fields, chunkedEncoding)), '\r', '\n')
 			v.x.t.Write(c.out)
 			return

@@ -16,9 +16,10 @@ import (
 
 // An encoding is the state of a response body that is being compressed.
 type encoding struct {
-	stream compression.Stream
-	source http1.Body   // the framing of what the site writes
-	head   *pendingHead // nil once the coding is certain
+	stream  compression.Stream
+	history compression.History
+	source  http1.Body   // the framing of what the site writes
+	head    *pendingHead // nil once the coding is certain
 
 	yielding bool            // the visit is in the compressor's queue
 	backlog  *buffers.Buffer // what the site has written meanwhile; nil for nothing
@@ -158,7 +159,7 @@ func (v *visit) writeCompressed(p []byte) {
 func (v *visit) compress(p []byte) {
 	e, c := v.encoding, &v.w.compressor
 	c.content, p = e.unframe(c.content[:0], p)
-	c.out = c.Append(c.out[:0], &e.stream, c.content)
+	c.out = c.AppendNext(c.out[:0], &e.stream, &e.history, c.content)
 	v.w.chargeCompression(len(c.content))
 	switch {
 	case e.source.Done():

@@ -107,16 +107,22 @@ func wantDecoded(t *testing.T, c *tape, want string) bool {
 	return compressed
 }
 
-func TestCompressionLeavesStreamsOfShortWritesAlone(t *testing.T) {
+func TestCompressionEnlargesNoStream(t *testing.T) {
 	const line = `{"model":"m","created_at":"2026-01-02T03:04:05Z","response":"token","done":false}` + "\n"
 	for _, tt := range []struct {
 		media, first, next string
 		compressed         bool
 	}{
-		{"application/x-ndjson", line, line, false},
-		{"application/x-ndjson", strings.Repeat(line, 50), line, false},
+		{"application/x-ndjson", line, line, true},
+		{"application/x-ndjson", "1\n", "2\n", false},
+		{"application/x-ndjson", strings.Repeat(line, 50), line, true},
+		{"text/plain", strings.Repeat(line, 30), "a line of a log\n", true},
+		{"application/x-ndjson", strings.Repeat(`{"token":"word"}`+"\n", 5), "", false},
 		{"application/json", "{}", "", false},
-		{"application/json", "[", line, false},
+		{"application/json", "[", line, true},
+		{"application/geo+json", `{"features":[`, strings.Repeat(line, 10), true},
+		{"application/json", "Once", " upon", false},
+		{"text/csv", "a,b\n", strings.Repeat("1,2\n", 20), true},
 		{"text/plain", "Once", " upon", false},
 		{"text/html", "Once", " upon", false},
 		{"text/html", "", "", false},
@@ -141,7 +147,7 @@ func TestCompressionLeavesStreamsOfShortWritesAlone(t *testing.T) {
 				v.Write(lastChunk)
 			}
 			v.End()
-			loop.advance(maxHeadDelay)
+			loop.settle()
 			if got := wantDecoded(t, c, tt.first+strings.Repeat(tt.next, 300)); got != tt.compressed {
 				t.Errorf("%s that begins with %d bytes, chunked %v: compressed is %v", tt.media, len(tt.first), chunked, got)
 			}
@@ -150,20 +156,20 @@ func TestCompressionLeavesStreamsOfShortWritesAlone(t *testing.T) {
 }
 
 func TestPendingHeadLeavesWithoutABody(t *testing.T) {
-	for _, event := range []string{"timer", "cut", "snapshot", "upgrade"} {
+	for _, event := range []string{"turn", "cut", "snapshot", "upgrade"} {
 		w, loop := newTestWorker()
 		c, v := askForGzip(w)
 		w.Hold(event == "upgrade")
 		respondUnsized(v, "application/json", true)
 		switch event {
-		case "timer":
-			loop.advance(maxHeadDelay)
+		case "turn", "upgrade":
+			loop.settle()
 		case "cut":
 			v.Cut()
 		case "snapshot":
 			v.(session.Keeper).Keep(nil)
 		}
-		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200") || strings.Contains(got, "gzip") {
+		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200") || !strings.Contains(got, "gzip") {
 			t.Errorf("%s: got %q", event, got)
 		}
 	}

@@ -152,11 +152,7 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\ndata: %s\n\n\r\n", len(text)+8, text) }})()
 		io.Copy(io.Discard, in)
 	case strings.HasSuffix(req.URL.Path, "/stream"):
-		first := "hi"
-		if req.Header.Get("Accept-Encoding") == "gzip" { // a stream that begins with a short write is not compressed
-			first += pageText + pageText
-		}
-		fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\n%sContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", session, len(first), first)
+		io.WriteString(conn, "HTTP/1.1 200 OK\r\n"+session+"Content-Type: text/csv\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\n%s\r\n", len(text), text) }})()
 		io.Copy(io.Discard, in)
 	case req.URL.Path == "/text.txt":

@@ -50,11 +50,12 @@ func (s *Stream) AppendEnd(dst []byte) []byte {
 }
 
 // An Encoder compresses the pieces of any number of streams. It belongs to one goroutine. The zero value is ready, and
-// allocates about 1 MB for each coding at its first use.
+// allocates about 1 MB for each of its compressors at first use.
 type Encoder struct {
-	flate *flate.Writer
-	out   appender // of flate
-	zstd  *zstd.Encoder
+	flate      *flate.Writer
+	shortFlate *flate.Writer // for pieces with a History
+	out        appender      // of both
+	zstd       *zstd.Encoder
 }
 
 // Append appends the next content of s, compressed so that a client can decode all of it at once.
@@ -64,20 +65,21 @@ func (e *Encoder) Append(dst []byte, s *Stream, content []byte) []byte {
 			dst = e.appendZstd(dst, piece)
 			continue
 		}
-		s.CRC, s.Size = crc32.Update(s.CRC, crc32.IEEETable, piece), s.Size+uint32(len(piece))
-		dst = e.appendDeflate(dst, piece)
+		if e.flate == nil {
+			e.flate = must(flate.NewWriter(nil, gzipLevel))
+		}
+		dst = e.appendDeflate(dst, s, e.flate, nil, piece)
 	}
 	return dst
 }
 
-func (e *Encoder) appendDeflate(dst, piece []byte) []byte {
-	if e.flate == nil {
-		e.flate = must(flate.NewWriter(nil, gzipLevel))
-	}
+// appendDeflate has w compress piece, which may refer to the content right before it.
+func (e *Encoder) appendDeflate(dst []byte, s *Stream, w *flate.Writer, before, piece []byte) []byte {
+	s.CRC, s.Size = crc32.Update(s.CRC, crc32.IEEETable, piece), s.Size+uint32(len(piece))
 	e.out = dst
-	e.flate.Reset(&e.out)
-	_, _ = e.flate.Write(piece) // an appender never fails
-	_ = e.flate.Flush()
+	w.ResetDict(&e.out, before)
+	_, _ = w.Write(piece) // an appender never fails
+	_ = w.Flush()
 	dst, e.out = e.out, nil
 	return dst
 }

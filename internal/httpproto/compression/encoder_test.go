@@ -47,9 +47,10 @@ func decode(c Coding, body []byte) ([]byte, error) {
 // encodeInPieces has e compress pieces of all sizes.
 func encodeInPieces(e *Encoder, s *Stream, seed uint64) (content, body []byte) {
 	random := rand.New(rand.NewPCG(seed, 0))
+	var h History
 	for range random.IntN(12) {
 		piece := sample(random, random.IntN(1<<random.IntN(19)))
-		content, body = append(content, piece...), e.Append(body, s, piece)
+		content, body = append(content, piece...), e.AppendNext(body, s, &h, piece)
 		e.Append(nil, &Stream{Coding: s.Coding}, []byte("a secret of another response, which shares the encoder"))
 	}
 	return content, body
@@ -72,6 +73,33 @@ func TestPiecesFormOneStream(t *testing.T) {
 				t.Fatalf("seed %d: %d frames", seed, frames)
 			}
 		}
+	}
+}
+
+func TestHistoryIsPrivateAndMayBeDropped(t *testing.T) {
+	var shared, private Encoder
+	var histories [3]History
+	var content, body, alone []byte
+	streams := [3]Stream{{Coding: Gzip}, {Coding: Gzip}, {Coding: Gzip}}
+	random := rand.New(rand.NewPCG(1, 0))
+	for i := range 1000 {
+		if i%97 == 0 { // as by an upgrade
+			clear(histories[:])
+		}
+		piece := sample(random, random.IntN(1<<random.IntN(12)))
+		content = append(content, piece...)
+		shared.AppendNext(nil, &streams[0], &histories[0], piece) // another response guesses the piece
+		body = shared.AppendNext(body, &streams[1], &histories[1], piece)
+		alone = private.AppendNext(alone, &streams[2], &histories[2], piece)
+		if n := cap(histories[1].recent); n > historyBytes {
+			t.Fatalf("the history takes %d bytes", n)
+		}
+	}
+	if !bytes.Equal(body, alone) {
+		t.Error("the body depends on another response")
+	}
+	if got, err := decode(Gzip, streams[1].AppendEnd(body)); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("%d of %d bytes, %v", len(got), len(content), err)
 	}
 }
 

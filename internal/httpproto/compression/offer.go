@@ -26,6 +26,8 @@ type Offer struct {
 	Revalidates bool   // If-None-Match names a response that was compressed with Coding
 
 	AmbiguousRange bool // If-Range may stem from a compressed response: see [Offer.RejectsRange]
+
+	acceptsGzip bool // snapshots leave it out, since Coding is always acceptable
 }
 
 // Negotiate returns the offer for a request, and restores the entity tags in its conditions: see [markTag]. A client
@@ -33,7 +35,8 @@ type Offer struct {
 func Negotiate(request []http1.Field, isHTTP10 bool) Offer {
 	o := Offer{Enabled: true}
 	if !isHTTP10 {
-		o.Coding = Accept(request).encodable()
+		accepted := Accept(request)
+		o.Coding, o.acceptsGzip = accepted.encodable(), slices.Contains(accepted[:], Gzip)
 	}
 	for i := range request {
 		switch f := &request[i]; {
@@ -126,11 +129,12 @@ func splitMedia(contentType []byte) (kind, subtype []byte) {
 	return kind, subtype
 }
 
+func suffixOf(subtype []byte) []byte { return subtype[bytes.LastIndexByte(subtype, '+')+1:] }
+
 // IsCompressible reports whether a media type is text, or a binary format without compression of its own. Event
-// streams are left out: pieces as short as most events would grow.
+// streams are left out: they may carry bare tokens, which would grow.
 func IsCompressible(media []byte) bool {
 	kind, subtype := splitMedia(media)
-	suffix := subtype[bytes.LastIndexByte(subtype, '+')+1:]
 	switch {
 	case http1.EqualFold(kind, "text"):
 		return !http1.EqualFold(subtype, "event-stream")
@@ -141,6 +145,6 @@ func IsCompressible(media []byte) bool {
 	case len(subtype) >= len("grpc") && http1.EqualFold(subtype[:len("grpc")], "grpc"): // it has its own compression
 		return false
 	}
-	return http1.IsOneOf(suffix, "json", "xml", "yaml", "x-yaml", "toml", "javascript", "x-javascript", "ecmascript",
+	return http1.IsOneOf(suffixOf(subtype), "json", "xml", "yaml", "x-yaml", "toml", "javascript", "x-javascript", "ecmascript",
 		"ndjson", "x-ndjson", "jsonl", "json-seq", "wasm", "vnd.ms-fontobject", "x-font-ttf", "vnd.apple.mpegurl", "x-mpegurl")
 }

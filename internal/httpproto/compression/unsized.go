@@ -2,37 +2,59 @@ package compression
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A piece costs up to 10 bytes, and a short one saves none. So a body that is still being written is compressed only if it
-// begins with this many bytes at once.
+// Flushing a piece costs about 6 bytes. A record saves more than that by its [History], but a bare token does not.
 const (
-	bulkBytes       = 2 << 10
-	recordBulkBytes = 16 << 10 // for the media types of feeds, which often begin with a snapshot
+	minRecordBytes = 64      // two such records also pay for the header and trailer of gzip
+	bulkBytes      = 2 << 10 // a first write of this size is not a token
 )
 
-// A Beginning is what has arrived first of a body without a Content-Length.
+// A Beginning is what has arrived together with the head of a body without a Content-Length.
 type Beginning struct {
 	Content  []byte
 	Pending  int64 // the bytes that its last chunk still lacks
 	Complete bool  // there is no more
 }
 
-// IsWorthCompressing tells a document from a stream of tokens or records, which would grow. fields are the response's.
-func (b Beginning) IsWorthCompressing(fields []http1.Field) bool {
-	size := int64(len(b.Content)) + min(b.Pending, recordBulkBytes)
-	_, subtype := splitMedia(contentType(fields))
+// RespondUnsized is Respond for a body that begins with b, and for which Choose has returned a coding. An unfinished body gets
+// gzip if possible, because any may go on in short writes. Its entity tag is still marked with o.Coding, which is what
+// Negotiate restores.
+func (o Offer) RespondUnsized(fields []http1.Field, b Beginning) ([]http1.Field, Coding) {
+	coding := o.Coding
+	if !b.Complete && o.acceptsGzip {
+		coding = Gzip
+	}
+	if !b.isWorthCompressing(contentType(fields), coding) {
+		return fields, Identity
+	}
+	return append(AddVary(o.describe(fields)), coding.Field()), coding
+}
+
+// isWorthCompressing is false for what looks like a tiny body or a stream of tokens.
+func (b Beginning) isWorthCompressing(media []byte, c Coding) bool {
+	size := int64(len(b.Content)) + min(b.Pending, bulkBytes)
+	_, subtype := splitMedia(media)
+	text := bytes.TrimLeft(b.Content, "\ufeff \t\r\n")
 	switch {
 	case b.Complete:
 		return size >= MinLength
 	case http1.IsOneOf(subtype, "ndjson", "x-ndjson", "jsonl", "json-seq", "stream+json"):
-		return size >= recordBulkBytes
+		record, _, _ := bytes.Cut(text, []byte{'\n'})
+		return c == Gzip && (size >= MinLength || len(record) >= minRecordBytes)
 	case size >= bulkBytes:
 		return true
+	case http1.IsOneOf(subtype, "plain", "markdown"):
+		return false
+	case len(text) == 0:
+		return true
+	case http1.EqualFold(subtype, "html"): // the type that some frameworks give to any stream
+		return text[0] == '<'
+	case http1.EqualFold(suffixOf(subtype), "json"): // behind a whole value, mostly just the last chunk is missing
+		return size >= MinLength || (text[0] == '[' || text[0] == '{') && !json.Valid(text)
 	}
-	// A page is often flushed early. But text/html is also the type that some frameworks give to any stream.
-	text := bytes.TrimLeft(b.Content, "\ufeff \t\r\n")
-	return http1.EqualFold(subtype, "html") && (len(text) == 0 || text[0] == '<')
+	return true
 }

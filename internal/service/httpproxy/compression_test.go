@@ -16,7 +16,7 @@ import (
 
 var page = strings.Repeat("<p>A line of a page.</p>\n", 8000)
 
-const textHead = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n"
+const textHead = "HTTP/1.1 200 OK\r\nContent-Type: text/css\r\n"
 
 func serveCompressing(t *testing.T, back string) string {
 	t.Helper()
@@ -74,7 +74,7 @@ func TestCompressionFramesEveryBody(t *testing.T) {
 }
 
 func TestCompressionShowsTruncation(t *testing.T) {
-	for _, rest := range []string{"Content-Length: 1000\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n1000\r\nhalf"} {
+	for _, rest := range []string{"Content-Length: 1000\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n"} {
 		addr := serveCompressing(t, rawBackend(t, func(conn net.Conn, r *bufio.Reader) {
 			readHead(r)
 			io.WriteString(conn, textHead+rest)
@@ -105,7 +105,6 @@ func TestCompressionDelaysNoEvent(t *testing.T) {
 	read := make(chan struct{})
 	addr := serveCompressing(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.URL.RawQuery)
-		w.Write([]byte(page)) // in one chunk, so that the stream is compressed
 		for i := range 3 {
 			fmt.Fprintln(w, "event", i)
 			w.(http.Flusher).Flush()
@@ -115,14 +114,12 @@ func TestCompressionDelaysNoEvent(t *testing.T) {
 			}
 		}
 	}))
-	for _, c := range []struct{ media, coding string }{{"application/x-ndjson", "gzip"}, {"application/x-ndjson", "zstd"}, {"text/event-stream", "gzip"}} {
+	for _, c := range []struct{ media, coding string }{{"text/csv", "gzip"}, {"text/csv", "zstd"}, {"text/event-stream", "gzip"}} {
 		resp := get(t, addr, "/a/?"+c.media, "Accept-Encoding: "+c.coding)
 		var body io.Reader = resp.Body
 		if c.media != "text/event-stream" {
 			body = decompressed(t, resp, c.coding)
 		}
-		_, err := io.CopyN(io.Discard, body, int64(len(page)))
-		check(t, err)
 		for i := range 3 {
 			got := make([]byte, len("event 0\n"))
 			if _, err := io.ReadFull(body, got); err != nil || string(got) != fmt.Sprintln("event", i) {
@@ -130,6 +127,48 @@ func TestCompressionDelaysNoEvent(t *testing.T) {
 			}
 			read <- struct{}{}
 		}
+	}
+}
+
+// The backend sends each record only when the client has the head and all earlier records.
+func TestTricklingRecordsShrinkForABrowser(t *testing.T) {
+	const accept = "Accept-Encoding: gzip, deflate, br, zstd"
+	records := make(chan string, 1)
+	defer close(records)
+	addr := serveCompressing(t, startBackend(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("ETag", `"v1"`)
+		if r.Header.Get("If-None-Match") != "" {
+			http.ServeContent(w, r, "", time.Time{}, strings.NewReader(""))
+			return
+		}
+		w.(http.Flusher).Flush()
+		for record := range records {
+			io.WriteString(w, record)
+			w.(http.Flusher).Flush()
+		}
+	}))
+	resp := get(t, addr, "/a/", accept)
+	var wire strings.Builder
+	resp.Body = io.NopCloser(io.TeeReader(resp.Body, &wire))
+	var body io.Reader
+	plain := 0
+	for i := range 300 {
+		want := fmt.Sprintf(`{"model":"m","created_at":"2026-01-02T03:04:05.%dZ","message":{"role":"assistant","content":"%x"},"done":false}`+"\n", i*20, i*i)
+		if records <- want; body == nil {
+			body = decompressed(t, resp, "gzip")
+		}
+		got := make([]byte, len(want))
+		if _, err := io.ReadFull(body, got); err != nil || string(got) != want {
+			t.Fatalf("record %d: got %q, %v", i, got, err)
+		}
+		plain += len(want)
+	}
+	if t.Logf("%d bytes have become %d", plain, wire.Len()); wire.Len() > plain/4 {
+		t.Error("want at most a quarter")
+	}
+	if again := get(t, addr, "/a/", accept, "If-None-Match: "+resp.Header.Get("ETag")); again.StatusCode != http.StatusNotModified {
+		t.Errorf("revalidation: %s", again.Status)
 	}
 }
 
