@@ -23,7 +23,7 @@ const compressedShare = 4
 // compressions are the copies that are being made.
 type compressions struct {
 	pending [256]atomic.Bool // by the hash of the key
-	running sync.Mutex      // lets one run at a time; never taken for a request
+	running sync.Mutex       // lets one run at a time; never taken for a request
 }
 
 // A compressingVisit tells the coding in which the server would send a response.
@@ -35,7 +35,7 @@ type compressingVisit interface {
 func (h *Handler) compressedCopy(v session.Visit, f *file, head []http1.Field) (*kept, []http1.Field) {
 	m := h.memory
 	server, ok := v.(compressingVisit)
-	if !ok || !h.precompressed || f.size < compression.MinLength || f.size > maxSummed || !f.needsSum() {
+	if !ok || !h.precompressed || f.size < compression.MinLength || f.size > maxSummed || !f.needsSum() || isStrong(f.tag) {
 		return nil, head
 	}
 	coding := server.ReplyCoding(head, f.size)

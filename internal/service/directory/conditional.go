@@ -59,6 +59,7 @@ func (c conditions) only(name string) (value []byte, ok bool) {
 }
 
 // lists reports whether item is literally an item of the comma-separated lists.
+// In If-None-Match, a strong tag also counts after a proxy has weakened it.
 func (c conditions) lists(name string, item []byte) bool {
 	for _, f := range c {
 		if !http1.EqualFold(f.Name, name) {
@@ -67,7 +68,10 @@ func (c conditions) lists(name string, item []byte) bool {
 		for list, more := f.Value, true; more; {
 			var next []byte
 			next, list, more = bytes.Cut(list, []byte{','})
-			if bytes.Equal(bytes.TrimSpace(next), item) {
+			if next = bytes.TrimSpace(next); isStrong(item) && name == "If-None-Match" {
+				next = bytes.TrimPrefix(next, weakPrefix)
+			}
+			if bytes.Equal(next, item) {
 				return true
 			}
 		}
@@ -88,15 +92,14 @@ func (c conditions) date(name string) (time.Time, bool) {
 var star = []byte{'*'}
 
 // precondition evaluates the conditional headers in the order of RFC 9110
-// §13.2.2 and returns 412, 304 or 0. Our tags are weak, so by the strong
-// comparison of If-Match only "*" ever matches.
+// §13.2.2 and returns 412, 304 or 0. A weak tag never matches in If-Match.
 func precondition(c conditions, tag []byte, mtime time.Time) int {
 	if len(c) == 0 {
 		return 0
 	}
 	second := mtime.Truncate(time.Second)
 	if c.has("If-Match") {
-		if !c.lists("If-Match", star) {
+		if !c.lists("If-Match", star) && (!isStrong(tag) || !c.lists("If-Match", tag)) {
 			return http.StatusPreconditionFailed
 		}
 	} else if since, ok := c.date("If-Unmodified-Since"); ok && second.After(since) {

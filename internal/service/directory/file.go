@@ -44,9 +44,12 @@ func (h *Handler) newFile(name string, version state) *file {
 	return f
 }
 
-func (f *file) setSum(sum uint64) {
+func (h *Handler) setSum(f *file, sum uint64) {
 	f.sum = sum
 	f.tag = f.entityTag()
+	if f.modified == nil && h.ranges && !h.maySendCompressed(f) { // without a date, only a strong tag resumes a download
+		f.tag = f.tag[len(weakPrefix):]
+	}
 }
 
 var (
@@ -72,7 +75,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 		if h.ranges && f.coding == compression.Identity {
 			head = append(head, acceptRanges)
 			if get && !h.mayResumeCompressed(f, c) {
-				part, status = rangeOf(c, f.size, f.mtime)
+				part, status = rangeOf(c, f.size, f.tag, f.mtime)
 			}
 		}
 	}
@@ -131,7 +134,7 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 		}
 	}
 	f, opened := v.file, v.opened
-	f.setSum(h.memory.checksum(f, opened))
+	h.setSum(f, h.memory.checksum(f, opened))
 	h.noteDevice(f, opened)
 	h.keep(v.key, f, opened)
 	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)

@@ -77,6 +77,6 @@ func (h *Handler) readOnLoop(loop int, t target, key []byte) (*file, []byte, err
 	if h.mayHaveSiblings(f) && !r.lacksSiblings(h, name) {
 		return nil, nil, errMayBlock
 	}
-	f.setSum(xxhash.Sum64(content))
+	h.setSum(f, xxhash.Sum64(content))
 	return f, content, nil
 }

@@ -49,8 +49,11 @@ func (h *Handler) accepted(request []http1.Field) compression.Accepted {
 
 // mayResumeCompressed reports whether the client may have the beginning of f in a coding, which no range continues.
 func (h *Handler) mayResumeCompressed(f *file, c conditions) bool {
-	return h.precompressed && c.has("If-Range") && compression.Accept(c) != (compression.Accepted{}) &&
-		(f.varies || f.size >= compression.MinLength && compression.IsCompressible(f.media))
+	return c.has("If-Range") && compression.Accept(c) != (compression.Accepted{}) && h.maySendCompressed(f)
+}
+
+func (h *Handler) maySendCompressed(f *file) bool {
+	return h.precompressed && (f.varies || f.size >= compression.MinLength && compression.IsCompressible(f.media))
 }
 
 // appendKey appends the key of the variant of path for a request. No path has the bytes that it adds.

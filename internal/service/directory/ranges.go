@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -20,15 +21,14 @@ func (s span) contentRange(size int64) string {
 // rangeOf returns what a GET asks for: 206 and the span of a single byte range,
 // 416 when it lies behind the end, else 200 and the whole file (RFC 9110 §14.2).
 // Several ranges, other units and malformed ones are ignored. If-Range counts
-// only with the exact Last-Modified date: our entity tags are weak and may not
-// be used for ranges (§13.1.5).
-func rangeOf(c conditions, size int64, mtime time.Time) (span, int) {
+// only with the exact Last-Modified date, or a strong entity tag (§13.1.5).
+func rangeOf(c conditions, size int64, tag []byte, mtime time.Time) (span, int) {
 	whole := span{0, size}
 	value, ok := c.only("Range")
 	if !ok {
 		return whole, http.StatusOK
 	}
-	if known, _ := http1.Find(c, "If-Range"); len(known) > 0 {
+	if known, _ := http1.Find(c, "If-Range"); len(known) > 0 && (!isStrong(tag) || !bytes.Equal(known, tag)) {
 		date, ok := c.date("If-Range")
 		if !ok || isPlaceholder(mtime) || !mtime.Truncate(time.Second).Equal(date) {
 			return whole, http.StatusOK

@@ -17,7 +17,7 @@ func FuzzRange(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, value string, n uint8) {
 		size := int64(n)
-		part, status := rangeOf(conditions{{Name: []byte("Range"), Value: []byte(value)}}, size, time.Time{})
+		part, status := rangeOf(conditions{{Name: []byte("Range"), Value: []byte(value)}}, size, nil, time.Time{})
 		if part.start < 0 || part.length < 0 || part.start+part.length > size || status == http.StatusPartialContent && part.length == 0 {
 			t.Fatalf("%q of %d bytes: %+v, %d", value, size, part, status)
 		}

@@ -32,6 +32,10 @@ func (f *file) entityTag() []byte {
 	return append(hex.AppendEncode(tag, binary.BigEndian.AppendUint64(b[:0], hash.Sum64()^f.sum)), '"')
 }
 
+var weakPrefix = []byte("W/")
+
+func isStrong(tag []byte) bool { return len(tag) > 0 && tag[0] == '"' }
+
 // isPlaceholder reports whether t is a time that tools put in place of the real one: 1970 for Nix, 1980 for buildpacks, 1985
 // for npm, and the first second of 2000 for Bazel. From such a Last-Modified, a browser would infer years of freshness.
 func isPlaceholder(t time.Time) bool {

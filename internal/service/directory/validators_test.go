@@ -1,56 +1,42 @@
 package directory
 
 import (
-	"encoding/binary"
-	"fmt"
-	"hash/fnv"
-	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// A weak tag matches neither If-Match nor If-Range, in any release. So an earlier tag costs at most one full response.
-func TestValidatorsOfRelease13(t *testing.T) {
+func TestDownloadWithoutADateResumesByItsTag(t *testing.T) {
 	t.Parallel()
-	content := build(1, 5000)
-	hash := fnv.New64a()
-	testkit.Must(hash.Write(testkit.Must(binary.Append([]byte("app.js"), binary.BigEndian, []int64{int64(len(content)), testMtime.UnixNano()}))))
-	old := fmt.Sprintf(`W/"%x"`, hash.Sum(nil))
-	_, s := serveCompressing(t, tree(t, map[string]string{"app.js": content}))
-	for _, tt := range []struct {
-		lines  []string
-		status int
-		body   string
-	}{
-		{[]string{"If-None-Match: " + old, "If-Modified-Since: " + mtimeText}, 200, content},
-		{[]string{"If-Range: " + old, "Range: bytes=100-"}, 200, content},
-		{[]string{"If-Range: " + mtimeText, "Range: bytes=100-"}, 206, content[100:]},
-		{[]string{"If-Unmodified-Since: " + mtimeText, "Range: bytes=100-"}, 206, content[100:]},
-		{[]string{"If-Modified-Since: " + mtimeText}, 304, ""},
-		{[]string{"If-Match: *"}, 200, content},
-	} {
-		if res, body := fetch(t, s, "GET", "/app.js", append(tt.lines, "Accept-Encoding: identity")...); res.StatusCode != tt.status || body != tt.body {
-			t.Errorf("%q: %s with %d bytes", tt.lines, res.Status, len(body))
+	for _, size := range []int{5000, maxKept + 100} {
+		dir, nixTime := t.TempDir(), time.Unix(1, 0)
+		for _, name := range []string{"film.mp4", "app.js", "game.data", "game.data.br"} {
+			writeAt(t, filepath.Join(dir, name), build(1, size), nixTime)
 		}
-	}
-}
-
-func TestLargeMediaAreNotReadAgainForEachRange(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	h := newHandler(t, Options{Dir: dir})
-	for name, wantRead := range map[string]bool{"song.mp3": false, "app.js": true} {
-		writeAt(t, filepath.Join(dir, name), build(1, maxKept+100), testMtime.Truncate(time.Second))
-		opened := testkit.Must(os.Open(filepath.Join(dir, name)))
-		f := h.newFile(name, testkit.Must(stateIn(opened)))
-		sum := h.memory.checksum(f, opened)
-		check(t, opened.Close()) // so another read gives another sum
-		h.memory.sums[f.version.inode%sets].Load().at = time.Now().Add(-time.Minute)
-		if isRead := h.memory.checksum(f, opened) != sum; isRead != wantRead {
-			t.Errorf("%s is read again after a minute: %v", name, isRead)
+		a := newApp(t, dir, 1<<20)
+		resume := func(condition string, want int) {
+			t.Helper()
+			res, body, _ := a.get(t, "/film.mp4", "gzip", "Range: bytes=100-", condition)
+			if res.StatusCode != want || want == 206 && body != build(1, size)[100:] {
+				t.Errorf("%d bytes, %s: %s with %d bytes, want %d", size, condition, res.Status, len(body), want)
+			}
+		}
+		first, _, _ := a.get(t, "/film.mp4", "gzip")
+		tag := first.Header.Get("ETag")
+		resume("If-Range: "+tag, 206)
+		resume("If-Match: "+tag, 206)
+		resume("If-None-Match: "+tag, 304)
+		resume("If-Range: W/"+tag, 200)
+		resume("If-Match: W/"+tag, 412)
+		resume("If-None-Match: W/"+tag, 304)
+		writeAt(t, filepath.Join(dir, "film.mp4"), build(2, size), nixTime)
+		resume("If-Range: "+tag, 200)
+		resume("If-Match: "+tag, 412)
+		for _, path := range []string{"/app.js", "/game.data"} {
+			if tag := tagOf(t, a.Handler, path); !strings.HasPrefix(tag, "W/") {
+				t.Errorf("%s may be sent compressed, but has the strong tag %s", path, tag)
+			}
 		}
 	}
 }
