@@ -82,7 +82,6 @@ const MAX_RETURN_DELAY = 2000;
 const FIRST_ACK_DELAY = 20; // spares a response that arrives at once its acknowledgement
 const MAX_ACK_FAILURES = 30; // in a row; a response is then not acknowledged until its next return
 const MIN_ACK_WAIT = 30000; // of the gateway for an acknowledgement, unless the grace period is longer
-const MAX_OVERSHOOT = 65536; // bytes that the gateway may send beyond its window of four steps
 const SMALL_BODY = 4096; // bytes up to which the gateway's copy of a complete response is not worth a request
 const READ_AHEAD = 65536; // bytes; a short response completes even if nobody reads it
 const EMPTY_BLOCK = [0, 0, 0, 0xff, 0xff]; // of deflate, with which a compressor flushes
@@ -1239,7 +1238,7 @@ class Download {
       });
       // Where acknowledgements are refused, a return would be too. The gateway goes on without them in the end.
       const deadline = Date.now() + Math.max(this.#grace, MIN_ACK_WAIT) + this.#o.connectTimeout;
-      const waitsOn = () => this.#isAckRefused && this.#mayBePaused() && Date.now() < deadline;
+      const waitsOn = () => this.#isAckRefused && this.#owesAck() && Date.now() < deadline;
       const result = await this.#within(this.#o.silence, reading, waitsOn).catch(() => null);
       if (this.#ended.signal.aborted) return;
       if (result?.done) {
@@ -1275,8 +1274,6 @@ class Download {
 
   #owesAck() { return this.#offset - this.#acked >= this.#ackStep; }
 
-  #mayBePaused() { return this.#hasAckArrived && this.#owesAck() && this.#offset - this.#acked <= 4 * this.#ackStep + MAX_OVERSHOOT; }
-
   // From the first acknowledgement on, the gateway pauses the backend rather than drop bytes that may not have arrived.
   async #acknowledge() {
     if (this.#isAcking || !this.#ackStep) return;
@@ -1295,7 +1292,7 @@ class Download {
       // It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
       if (status === 200 || (status === 410 && !this.#hasAckArrived)) this.#ackFailures = MAX_ACK_FAILURES;
       // The network is gone, or the browser has no connection to spare. A return acknowledges too.
-      if (status === null && offset === this.#offset && this.#mayBePaused()) this.#interruptRead();
+      if (status === null && offset === this.#offset && this.#owesAck() && this.#hasAckArrived) this.#interruptRead();
       if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
     }
     this.#isAcking = false;

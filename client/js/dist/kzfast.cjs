@@ -80,7 +80,6 @@ const MAX_RETURN_DELAY = 2e3;
 const FIRST_ACK_DELAY = 20;
 const MAX_ACK_FAILURES = 30;
 const MIN_ACK_WAIT = 3e4;
-const MAX_OVERSHOOT = 65536;
 const SMALL_BODY = 4096;
 const READ_AHEAD = 65536;
 const EMPTY_BLOCK = [0, 0, 0, 255, 255];
@@ -1208,7 +1207,7 @@ class Download {
         this.#reader.read().then(resolve, reject);
       });
       const deadline = Date.now() + Math.max(this.#grace, MIN_ACK_WAIT) + this.#o.connectTimeout;
-      const waitsOn = () => this.#isAckRefused && this.#mayBePaused() && Date.now() < deadline;
+      const waitsOn = () => this.#isAckRefused && this.#owesAck() && Date.now() < deadline;
       const result = await this.#within(this.#o.silence, reading, waitsOn).catch(() => null);
       if (this.#ended.signal.aborted) return;
       if (result?.done) {
@@ -1245,9 +1244,6 @@ class Download {
   #owesAck() {
     return this.#offset - this.#acked >= this.#ackStep;
   }
-  #mayBePaused() {
-    return this.#hasAckArrived && this.#owesAck() && this.#offset - this.#acked <= 4 * this.#ackStep + MAX_OVERSHOOT;
-  }
   // From the first acknowledgement on, the gateway pauses the backend rather than drop bytes that may not have arrived.
   async #acknowledge() {
     if (this.#isAcking || !this.#ackStep) return;
@@ -1264,7 +1260,7 @@ class Download {
       }
       attempt.abort();
       if (status === 200 || status === 410 && !this.#hasAckArrived) this.#ackFailures = MAX_ACK_FAILURES;
-      if (status === null && offset === this.#offset && this.#mayBePaused()) this.#interruptRead();
+      if (status === null && offset === this.#offset && this.#owesAck() && this.#hasAckArrived) this.#interruptRead();
       if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
     }
     this.#isAcking = false;
