@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"io/fs"
 	"sync"
@@ -122,7 +123,7 @@ func (f *follower) load(now time.Time) error {
 // load reports whether the file holds something new, or is wrong in a new way.
 func (x *file) load() (news bool) {
 	h := sha256.New()
-	c, err := x.o.read(h)
+	c, err := x.read(h)
 	if x.err = err; err == nil {
 		x.holds = c
 	} else {
@@ -165,8 +166,10 @@ func (o Options) describe(p *part) string {
 	return o.place(at+p.at) + ": " + p.err.Error()
 }
 
-// read reads the files of o. All that they hold is written to seen.
-func (o Options) read(seen io.Writer) (contents, error) {
+// read reads the files of x. All that they hold is written to seen. It is parsed only if it has changed, because any
+// event in a folder has all files read, and a key can take milliseconds to decrypt and check.
+func (x *file) read(seen hash.Hash) (contents, error) {
+	o := x.o
 	fail := func(file string, err error) (contents, error) {
 		var pe *fs.PathError
 		if errors.As(err, &pe) {
@@ -193,6 +196,9 @@ func (o Options) read(seen io.Writer) (contents, error) {
 		}
 		fmt.Fprintf(seen, "%d\n", len(data[i]))
 		_, _ = seen.Write(data[i])
+	}
+	if x.err == nil && [sha256.Size]byte(seen.Sum(nil)) == x.last {
+		return x.holds, nil
 	}
 	password := o.Password
 	if o.PasswordFile != "" {

@@ -1,0 +1,34 @@
+package certs
+
+import (
+	"testing"
+	"time"
+)
+
+func TestOnlyChangedFilesAreParsedAgain(t *testing.T) {
+	x := &file{o: Options{File: t.TempDir() + "/tls.pem"}}
+	until := time.Now().AddDate(1, 0, 0)
+	first := made(t, until, "first.example.com")
+	load := func(data []byte, wantNews, wantErr bool) {
+		t.Helper()
+		put(t, x.o.File, data)
+		if news := x.load(); news != wantNews || (x.err != nil) != wantErr {
+			t.Fatalf("got news %v and error %v, want %v and %v", news, x.err, wantNews, wantErr)
+		}
+	}
+	load(first, true, false)
+	leaf := x.holds.pairs[0].leaf
+	load(first, false, false)
+	if x.holds.pairs[0].leaf != leaf {
+		t.Error("an unchanged file was parsed again")
+	}
+
+	damaged := []byte("-----BEGIN damaged")
+	load(damaged, true, true)
+	load(damaged, false, true)
+	load(first, true, false)
+	load(made(t, until, "second.example.com"), true, false)
+	if got := name(x.holds.pairs[0].leaf); got != "second.example.com" {
+		t.Errorf("after a change, the certificate is for %s", got)
+	}
+}
