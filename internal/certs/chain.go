@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"time"
@@ -13,11 +14,21 @@ const maxChain = 10
 // authorities is a pool of possible intermediate certificates.
 type authorities struct {
 	bySubject map[string][]*x509.Certificate
+	seen      map[[sha256.Size]byte]bool
 	roots     *x509.CertPool // the roots that clients trust; nil means the system's
 }
 
+// add skips duplicates, because thousands of files may hold the same intermediate.
 func (a *authorities) add(list []*x509.Certificate) {
+	if a.seen == nil {
+		a.seen = make(map[[sha256.Size]byte]bool)
+	}
 	for _, c := range list {
+		sum := sha256.Sum256(c.Raw)
+		if a.seen[sum] {
+			continue
+		}
+		a.seen[sum] = true
 		a.bySubject[string(c.RawSubject)] = append(a.bySubject[string(c.RawSubject)], c)
 	}
 }
