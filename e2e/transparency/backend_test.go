@@ -145,7 +145,7 @@ func (d *deployment) echoSocket(w http.ResponseWriter, r *http.Request) {
 		d.seen.add("backend", stepOf(r), fmt.Sprint("message ", i), fmt.Sprintf("%d %s", op, data))
 		if string(data) == "bye" {
 			wsutil.WriteServerMessage(conn, ws.OpClose, ws.NewCloseFrameBody(4001, "see you"))
-			ws.ReadFrame(conn)
+			wsutil.ReadClientMessage(conn, nil)
 			return
 		}
 		wsutil.WriteServerMessage(conn, op, data)
