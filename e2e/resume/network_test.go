@@ -4,6 +4,8 @@ package resume
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -80,6 +82,8 @@ func (n *network) carry(client net.Conn) {
 		_ = client.Close()
 		return
 	}
+	defer client.Close()
+	defer member.Close()
 	var requests sync.WaitGroup
 	requests.Go(func() { pass(member, client, func(b []byte) []byte { return b }) })
 	pass(client, member, func(b []byte) []byte { return n.arriving(client, b) })
@@ -117,15 +121,20 @@ func (n *network) arriving(client net.Conn, b []byte) []byte {
 	return bytes.TrimRight(b[:len(b)/2], "\n") // fetch-event-source loses an event that is cut between its last two bytes
 }
 
+// pass copies one direction. A FIN stays a FIN: closing would reset a peer that is still sending, before it has read the rest.
 func pass(to, from net.Conn, arriving func([]byte) []byte) {
-	defer to.Close()
 	buffer := make([]byte, 32<<10)
 	for {
 		size, err := from.Read(buffer)
-		if err != nil {
+		if errors.Is(err, io.EOF) {
+			_ = to.(*net.TCPConn).CloseWrite()
 			return
 		}
-		if _, err := to.Write(arriving(buffer[:size])); err != nil {
+		if err == nil {
+			_, err = to.Write(arriving(buffer[:size]))
+		}
+		if err != nil {
+			_, _ = to.Close(), from.Close()
 			return
 		}
 	}
