@@ -1,11 +1,13 @@
 package gateway
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -182,6 +184,9 @@ func TestBackEndDropsConnections(t *testing.T) {
 func listen(t *testing.T, at string) {
 	t.Helper()
 	c, err := net.DialTimeout("tcp", at, patience)
+	if errors.Is(err, syscall.ECONNRESET) {
+		return // the gateway passed the backend's reset on before the dial had returned
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
