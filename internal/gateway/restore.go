@@ -23,7 +23,7 @@ func (g *Gateway) restoreConnections() {
 	g.given.Commit()
 	g.committed = true
 	inherit.Close(unknownFiles...)
-	session.SetLastID(s.LastID)
+	session.ReserveIDs(s.LastID)
 	g.listeners.Inherit(s.Datagrams)
 	loops := make([]restoredLoop, len(s.loops))
 	each := func(fn func(*engine.Loop, *restoredLoop)) func(*engine.Loop) {

@@ -221,6 +221,13 @@ func (w *Worker) Uptime() time.Duration { return w.Loop.Now().Sub(w.began) }
 // SetUptime sets it back, before anything is continued.
 func (w *Worker) SetUptime(d time.Duration) { w.began = w.Loop.Now().Add(-max(d, w.Uptime())) }
 
-// LastID is that of the latest conversation, and SetLastID that of the old process.
-func LastID() uint32      { return ids.Load() }
-func SetLastID(id uint32) { ids.Store(id) }
+// LastID is that of the latest conversation.
+func LastID() uint32 { return ids.Load() }
+
+// ReserveIDs skips the IDs up to last, which the old process has issued. It never rewinds the counter, because all
+// gateways of a process share it.
+func ReserveIDs(last uint32) {
+	for issued := ids.Load(); issued < last && !ids.CompareAndSwap(issued, last); {
+		issued = ids.Load()
+	}
+}
