@@ -36,7 +36,7 @@ func TestRecorded(t *testing.T) {
 
 // lists are the fields of l that are no tables.
 func (l *loopState) lists() any {
-	return []any{l.Uptime, l.Requests, l.Arrivals, l.Endings, l.Tallies}
+	return []any{l.Uptime, l.Requests, l.Arrivals, l.Endings, l.Tallies, l.RelayLinks, l.Poller}
 }
 
 // fullState has every field set, and each type that may stand in a conversation.
