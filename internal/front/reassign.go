@@ -91,7 +91,7 @@ func Reassign(c session.Conversation, r *Route, site session.ClaimHolder) bool {
 		c.throttle(&c.near, session.Unframed, nil)
 		c.watchSilence()
 		if c.claim != nil && site != nil {
-			c.claim = site.MigrateClaim(c.claim)
+			site.MigrateClaim(c.claim)
 		}
 	case *relay:
 		if c.asks() {
@@ -126,7 +126,7 @@ func (v *visit) reassign(r *Route, site session.ClaimHolder) {
 	v.throttle(upgradedClient{v.x}, session.Unframed, nil) // where its messages begin is known only to a throttle that it has had from the start
 	v.watchSilence()
 	if claim, ok := v.visitor.(session.Claim); ok && site != nil {
-		v.visitor = site.MigrateClaim(claim)
+		site.MigrateClaim(claim)
 	}
 	v.route = r
 	if p := v.x.port.Current(v.x.t); p != nil {

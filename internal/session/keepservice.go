@@ -81,6 +81,6 @@ type Placement struct {
 type ClaimHolder interface {
 	// RestoreClaim counts a connection of the previous process, whose remote address is peer.
 	RestoreClaim(p Placement, peer netip.AddrPort) Claim
-	// MigrateClaim takes over a claim after a reload, and returns the one that replaces it.
-	MigrateClaim(Claim) Claim
+	// MigrateClaim takes over a claim after a reload.
+	MigrateClaim(Claim)
 }

@@ -38,8 +38,8 @@ func (c *connection) followLease() error {
 	})
 }
 
-// An upgradeClaim counts an upgraded connection with its backend after a reload or an upgrade. Unlike a visitor, it keeps no
-// earlier handler in memory.
+// An upgradeClaim counts an upgraded connection with its backend. It replaces the visitor, so that the state of the request,
+// and after a reload its handler, can be freed.
 type upgradeClaim struct{ lease upstream.Lease }
 
 // RestoreClaim implements [session.ClaimHolder].
@@ -50,33 +50,21 @@ func (h *Handler) RestoreClaim(p session.Placement, peer netip.AddrPort) session
 }
 
 // MigrateClaim implements [session.ClaimHolder].
-func (h *Handler) MigrateClaim(claim session.Claim) session.Claim {
-	t, ok := claim.(*upgradeClaim)
-	if v, isVisitor := claim.(visitor); isVisitor {
-		t, ok = &upgradeClaim{v.lease}, true
-		v.lease, v.v = v.h.upstreams.NewLease(upstream.Request{}), nil
+func (h *Handler) MigrateClaim(claim session.Claim) {
+	if t, ok := claim.(*upgradeClaim); ok {
+		t.lease.Migrate(h.upstreams)
 	}
-	if !ok {
-		return claim
-	}
-	t.lease.Migrate(h.upstreams)
-	return t
-}
-
-func placementOf(uri string, l *upstream.Lease) session.Placement {
-	r := l.Request()
-	if r.NewSession { // its pin is that of an earlier session
-		r.Pin = 0
-	}
-	return session.Placement{Backend: uri, HashKey: r.Key, Pin: r.Pin, RelayedTo: l.RelayedTo()}
 }
 
 // Placement implements [session.Claim], as the following methods do.
-func (c visitor) Placement() session.Placement {
-	return placementOf(c.backend.Connect.String(), &c.lease)
+func (t *upgradeClaim) Placement() session.Placement {
+	r := t.lease.Request()
+	if r.NewSession { // its pin is that of an earlier session
+		r.Pin = 0
+	}
+	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
-func (t *upgradeClaim) Placement() session.Placement { return placementOf(t.lease.URI(), &t.lease) }
-func (t *upgradeClaim) Left()                        { t.lease.Release() }
-func (t *upgradeClaim) Content([]byte, bool)         {}
-func (t *upgradeClaim) Drained()                     {}
+func (t *upgradeClaim) Left()                { t.lease.Release() }
+func (t *upgradeClaim) Content([]byte, bool) {}
+func (t *upgradeClaim) Drained()             {}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -63,8 +64,10 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 	}
 	c.logAttempt(nil)
 	c.lease.Endpoint().Answered(r.Status, c.waited())
-	server := c.t
+	v, server, fields := c.v, c.t, c.site.responseFields(c, r)
 	server.SetTimeout(0)
-	c.t = nil // the visit has it from now on; Left releases the rest
-	c.v.Switch(r.Reason, c.site.responseFields(c, r), server, in)
+	v.SetVisitor(&upgradeClaim{c.lease})
+	c.v, c.t, c.lease = nil, nil, upstream.Lease{}
+	c.release()
+	v.Switch(r.Reason, fields, server, in)
 }

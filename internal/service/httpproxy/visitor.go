@@ -29,7 +29,7 @@ func (c visitor) Left() {
 
 // Abandoned implements [session.Abandonable].
 func (c visitor) Abandoned() {
-	if c.t == nil || c.v == nil || c.responding { // queued, upgraded or answered
+	if c.t == nil || c.v == nil || c.responding { // queued or answered
 		return
 	}
 	c.logAttempt(nil)
