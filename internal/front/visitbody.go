@@ -168,6 +168,8 @@ func (v *visit) Room() int {
 	room := math.MaxInt
 	if v.mustStream() {
 		room = cheapWrite
+	} else if t, ok := v.x.t.(session.WriteSizer); ok {
+		room = t.WriteSize()
 	}
 	switch {
 	case v.x.t.Over(), v.encoding != nil && v.encoding.yielding:

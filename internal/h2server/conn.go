@@ -165,11 +165,15 @@ func (c *Conn) Drained() {
 func (c *Conn) fail(err error) {
 	broken := http2.Error{Code: http2.InternalError}
 	errors.As(err, &broken)
+	c.report(err)
+	c.goAway(c.last, broken.Code)
+	c.end(err)
+}
+
+func (c *Conn) report(err error) {
 	if c.options.Broken != nil {
 		c.options.Broken(c.t, err)
 	}
-	c.goAway(c.last, broken.Code)
-	c.end(err)
 }
 
 // end closes the connection behind what has been written. All streams end with err.

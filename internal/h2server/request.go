@@ -14,8 +14,6 @@ const (
 	maxStreamWindow = 512 << 10
 	// maxGrowth is by how much the windows of all streams together may exceed their first size.
 	maxGrowth = 2 << 20
-	// maxQueued is how much may wait for a client in all streams while it opens new ones.
-	maxQueued = 4 << 20
 )
 
 func (c *Conn) headers(h http2.Header, p []byte) error {
@@ -70,13 +68,15 @@ func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
 		return c.refuse(h.Stream, http2.StreamClosed)
 	}
 	c.last = h.Stream
-	if c.parting == gone || c.active >= maxStreams || len(c.streams) >= 2*maxStreams || c.queued > maxQueued {
+	if c.parting == gone || c.active >= maxStreams || len(c.streams) >= 2*maxStreams {
+		return c.refuse(h.Stream, http2.RefusedStream)
+	}
+	if c.queued > maxQueued {
+		c.report(errQueueFull)
 		return c.refuse(h.Stream, http2.RefusedStream)
 	}
 	if err = r.End(h.Has(http2.EndStream)); err != nil {
-		if c.options.Broken != nil {
-			c.options.Broken(c.t, err)
-		}
+		c.report(err)
 		return c.refuse(h.Stream, http2.ProtocolError)
 	}
 	c.open(h, r)

@@ -155,7 +155,7 @@ func (s *Stream) sendBody(p []byte, end bool) {
 	if s.sendDeadline.IsZero() {
 		s.restartSendTimeout()
 	}
-	if s.out.len() > cmp.Or(s.highWater, defaultHighWater) {
+	if s.out.len() > s.highWaterMark() {
 		s.backlog = backlogOver
 	}
 	s.schedule()
@@ -233,7 +233,7 @@ func (c *Conn) send() {
 		s.out.consume(n)
 		c.queued -= n
 		s.restartSendTimeout()
-		if s.backlog == backlogOver && s.out.len() <= cmp.Or(s.highWater, defaultHighWater)/2 {
+		if s.backlog == backlogOver && s.out.len() <= s.highWaterMark()/2 {
 			s.backlog = backlogDrained
 			c.touch(s)
 		}

@@ -61,7 +61,7 @@ type Stream struct {
 	out queue
 	// sendWindow is the number of bytes that the client accepts. A SETTINGS frame can make it negative.
 	sendWindow int64
-	// highWater is the length of out above which Over reports true. Zero means defaultHighWater.
+	// highWater is the handler's own high-water mark, or zero; see highWaterMark.
 	highWater int
 	// limit is the length of out above which the stream is reset. Zero means defaultLimit.
 	limit int

@@ -21,7 +21,7 @@ type Options struct {
 	SendTimeout time.Duration
 	// OnSendTimeout is called before such a stream is reset; it may be nil.
 	OnSendTimeout func(client session.Transport)
-	// Broken is told of a client that breaks the protocol, and why.
+	// Broken is told of a client that breaks the protocol or exceeds maxQueued, and why.
 	Broken func(client session.Transport, err error)
 }
 

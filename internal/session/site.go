@@ -84,7 +84,8 @@ type Visit interface {
 	CloseWrite()
 	// Over reports that the client is slow to read: Drained follows.
 	Over() bool
-	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate.
+	// Room is the most bytes that should be written now: 0 while Over, and few if the route has a rate or the
+	// HTTP/2 connection is congested.
 	Room() int
 	// Pause and Resume hold back the content of the request.
 	Pause()

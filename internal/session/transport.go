@@ -119,3 +119,9 @@ type Loop interface {
 	// handler may have a Connected method. A failure ends in Closed.
 	Dial(addr netip.AddrPort, timeout time.Duration, open func(Transport) Handler)
 }
+
+// A WriteSizer is a [Transport] that shares its send queue with others.
+type WriteSizer interface {
+	// WriteSize is the most bytes that a handler should write at once, if it can choose.
+	WriteSize() int
+}

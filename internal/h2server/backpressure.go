@@ -1,0 +1,42 @@
+package h2server
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A page load can have hundreds of large responses in flight. Once they fill the connection's budget, each queues about one
+// frame, so that further requests can still be served.
+const (
+	// queueBudget is the number of bytes that all streams of a connection queue before it is congested.
+	queueBudget = 2 << 20
+	// maxQueued is the number of queued bytes above which new streams are refused. Handlers that obey Over stay below it,
+	// unless they set their own high-water mark.
+	maxQueued = 24 << 20
+)
+
+var errQueueFull = fmt.Errorf("the HTTP/2 connection has more than %d MiB of unread responses", maxQueued>>20)
+
+var _ session.WriteSizer = (*Stream)(nil)
+
+func (c *Conn) isCongested() bool { return c.queued > queueBudget }
+
+// highWaterMark is the length of the queue above which Over reports true. A handler's own mark always applies, since it
+// may drop messages there.
+func (s *Stream) highWaterMark() int {
+	if s.c.isCongested() {
+		return cmp.Or(s.highWater, mostContent/2)
+	}
+	return cmp.Or(s.highWater, defaultHighWater)
+}
+
+// WriteSize implements [session.WriteSizer].
+func (s *Stream) WriteSize() int {
+	if s.c.isCongested() {
+		return mostContent
+	}
+	return math.MaxInt
+}
