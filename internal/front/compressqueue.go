@@ -11,8 +11,9 @@ import (
 // not see to that: the client of a body that compresses well is never slow.
 
 const (
-	// compressionBudget is the number of bytes after which a loop compresses no more in this turn.
-	compressionBudget = 32 << 10
+	// compressionBudget is the number of bytes after which a loop compresses no more in this turn: about 1 ms. With a
+	// single response in each turn, the extra polls and unbatched sends add a tenth to the CPU time.
+	compressionBudget = 2 * compression.PieceBytes
 	// cheapWrite is the size in bytes of the longest write that never waits. It costs no more than the rest of a request.
 	cheapWrite = 2 << 10
 )

@@ -38,7 +38,7 @@ func (s *eagerSite) Drained() {
 
 func (*eagerSite) Left() {}
 
-func TestCompressionTakesOnePiecePerTurn(t *testing.T) {
+func TestCompressionTakesTwoPiecesPerTurn(t *testing.T) {
 	w, loop := newTestWorker()
 	site := new(eagerSite)
 	route := pageRoute(site, nil)
@@ -56,15 +56,15 @@ func TestCompressionTakesOnePiecePerTurn(t *testing.T) {
 		}
 	}
 	c.data(fmt.Appendf(nil, pageHead, "", "Accept-Encoding: zstd\r\n"))
-	turn(2, "second turn")
-	turn(3, "third turn")
+	turn(4, "second turn")
+	turn(6, "third turn")
 	c.over = true
-	turn(3, "slow client")
+	turn(6, "slow client")
 	c.over = false
 	c.handler.Drained()
-	turn(5, "the client has caught up")
+	turn(10, "the client has caught up")
 	c.handler.Closed(nil)
-	turn(5, "the client has left")
+	turn(10, "the client has left")
 }
 
 // A manualSite leaves the response to the test.
@@ -179,10 +179,11 @@ func TestPendingHeadLeavesWithoutABody(t *testing.T) {
 func TestCompressedResponsesTakeTurns(t *testing.T) {
 	w, loop := newTestWorker()
 	script := strings.Repeat("f(x);", 10_000)
+	perTurn := compressionBudget/len(script) + 1
 	var clients []*tape
 	for i := range 20 {
 		c, v := askForGzip(w)
-		if i > 0 && v.Room() >= len(script) {
+		if i >= perTurn && v.Room() >= len(script) {
 			t.Fatal("a site may put the script into its Reply, which is compressed at once")
 		}
 		respondUnsized(v, "text/javascript", false)
@@ -194,14 +195,14 @@ func TestCompressedResponsesTakeTurns(t *testing.T) {
 		}
 		clients = append(clients, c)
 	}
-	for turn := 1; turn < len(clients); turn++ {
+	for turn := 1; turn*perTurn < len(clients); turn++ {
 		complete := 0
 		for _, c := range clients {
 			if bytes.HasSuffix(c.out.Bytes(), lastChunk) {
 				complete++
 			}
 		}
-		if complete != turn {
+		if complete != turn*perTurn {
 			t.Fatalf("%d responses are complete in turn %d", complete, turn)
 		}
 		posts := loop.posts
@@ -222,7 +223,7 @@ func TestLongWriteIsCompressedOverSeveralTurns(t *testing.T) {
 	for short := range 24 { // a piece ends at each byte of the last chunk and the trailers
 		w, loop := newTestWorker()
 		c, v := askForGzip(w)
-		text := strings.Repeat("a", 3*compression.PieceBytes-short)
+		text := strings.Repeat("a", 3*compressionBudget-short)
 		respondUnsized(v, "text/plain", true)
 		v.Write(fmt.Appendf(nil, "%x\r\n%s\r\n0\r\nA: b\r\n\r\n", len(text), text))
 		v.End()
