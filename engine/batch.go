@@ -18,7 +18,7 @@ const (
 	// maxBatch is the number of conns, or of events, at which a batch leaves without waiting for the end of the poll.
 	maxBatch = 128
 	// maxBatchedCopy is the most bytes that [Conn.Send] copies for the sake of a batch.
-	maxBatchedCopy = 2 << 10
+	maxBatchedCopy = maxSpareChunk
 )
 
 // A batch is the output that a loop holds back until the end of the poll, and its estimate of the load.

@@ -146,7 +146,7 @@ func TestOwnLimit(t *testing.T) {
 // block fills what the kernel takes, with a peer that does not read, until one byte
 // is queued or more.
 func block(c *Conn) {
-	for c.Pending() == 0 {
+	for c.flags&(flagBlocked|flagNoWrite) == 0 {
 		c.Send(make([]byte, 4<<10))
 	}
 }
