@@ -42,6 +42,7 @@ type Config struct {
 	rootedDirs []writtenPath
 	fallbacks  []writtenPath
 
+	defaults       DefaultsVersion
 	defaultChanges []DefaultChange
 	balanced       map[URI][]*Service
 	hash           string

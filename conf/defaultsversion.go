@@ -11,15 +11,16 @@ import (
 // applies unless a configuration asks for another. A released version never changes.
 type DefaultsVersion int
 
-// The versions, oldest first.
+// The versions, oldest first. Each includes the changes of the earlier ones.
 const (
 	Defaults13 DefaultsVersion = iota
 	Defaults14
+	Defaults15
 
-	LatestDefaults = Defaults14
+	LatestDefaults = Defaults15
 )
 
-var defaultsVersions = []string{Defaults13: "1.3", Defaults14: "1.4"}
+var defaultsVersions = []string{Defaults13: "1.3", Defaults14: "1.4", Defaults15: "1.5"}
 
 // defaultsAttribute selects the version in a file.
 const defaultsAttribute = "kz:defaults"
@@ -69,10 +70,14 @@ func (l *loader) selectDefaults() {
 	if l.o.forceDefaults {
 		l.version = l.o.Defaults
 	}
+	l.cfg.defaults = l.version
 	if l.version != Defaults13 { // so that members with different versions are seen to differ
 		l.cfg.Settings = append(l.cfg.Settings, Setting{Path: defaultsAttribute, Value: l.version.String(), Line: l.root.pos.Line})
 	}
 }
+
+// Defaults returns the version of the defaults that the configuration was loaded with.
+func (c *Config) Defaults() DefaultsVersion { return c.defaults }
 
 // resemblesDefaults reports whether an unknown element or attribute is probably meant to select a version.
 func resemblesDefaults(name string) bool {

@@ -112,6 +112,18 @@ func TestNewDefaultsEqualWrittenOptions(t *testing.T) {
 	}
 }
 
+func TestDefaults15IncludeThoseOf14(t *testing.T) {
+	for name, tt := range defaults14 {
+		body := serviceOf(tt.kind, tt.accept, tt.connect, blockWith("properties", strings.Fields(tt.properties)...))
+		later := parseWith(t, Defaults15, body).DefaultChanges()
+		for _, c := range parseWith(t, Defaults14, body).DefaultChanges() {
+			if !slices.Contains(later, c) {
+				t.Errorf("%s: version 1.5 lacks %s", name, c)
+			}
+		}
+	}
+}
+
 func TestServiceDefaultsWinOverNewDefaults(t *testing.T) {
 	inherited := element("service-defaults", blockWith("accept-options", "ws.maximum.message.size=1k")+blockWith("connect-options", "kz:connect.host=back-end"))
 	s := parseWith(t, Defaults14, inherited+serviceOf("proxy", "ws://a/", "ws://b/", "")).Services[0]
@@ -174,10 +186,12 @@ func TestSelectDefaults(t *testing.T) {
 		{body: include, want: Defaults14},
 		{attributes: `kz:defaults="1.4"`, body: include, want: Defaults14},
 		{attributes: `kz:defaults="1.3"`, body: include, finding: "new.xml:1:1: [KZ-26] error: kz:defaults is 1.4 here and 1.3 at line 1 of"},
-		{attributes: `kz:defaults="1.5"`, finding: `m.xml:1:1: [KZ-26] error: kz:defaults "1.5" is not a version of the defaults that this release knows; use one of: 1.3, 1.4`},
+		{attributes: `kz:defaults="1.5"`, want: Defaults15},
+		{flag: Defaults15, want: Defaults15},
+		{attributes: `kz:defaults="1.6"`, finding: `m.xml:1:1: [KZ-26] error: kz:defaults "1.6" is not a version of the defaults that this release knows; use one of: 1.3, 1.4, 1.5`},
 		{attributes: `kz:defaults=""`, finding: "use one of: 1.3, 1.4"},
-		{attributes: `defaults="1.4"`, want: Defaults13, finding: `is ignored; to select a version of the defaults, write <gateway-config kz:defaults="1.4">`},
-		{body: element("kz:defaults", "1.4"), finding: `write <gateway-config kz:defaults="1.4">`},
+		{attributes: `defaults="1.4"`, want: Defaults13, finding: `is ignored; to select a version of the defaults, write <gateway-config kz:defaults="1.5">`},
+		{body: element("kz:defaults", "1.4"), finding: `write <gateway-config kz:defaults="1.5">`},
 	} {
 		text := "<gateway-config " + tt.attributes + ">" + tt.body + serviceOf("echo", "ws://a/", "", "") + "</gateway-config>"
 		c, ds := Parse(filepath.Join(dir, "m.xml"), []byte(text), Options{Defaults: tt.flag})

@@ -77,6 +77,8 @@ func TestFileFlagAndVariableSelectTheDefaults(t *testing.T) {
 		{"", "", "run --config site.xml", withDefaults13},
 		{`kz:defaults="1.4"`, "", "-config site.xml", withDefaults14},
 		{"", "1.4", "-config site.xml", withDefaults14},
+		{"", "1.5", "-config site.xml", withDefaults14},
+		{"", "", "run --config site.xml --defaults 1.5", withDefaults14},
 		{"", "", "run --config site.xml --defaults 1.4", withDefaults14},
 		{"", "1.4", "-config site.xml -defaults 1.3", withDefaults13},
 		{`kz:defaults="1.3"`, "1.4", "run --config site.xml --defaults 1.4", withDefaults13},
@@ -114,6 +116,13 @@ func TestCheckShowsWhatAVersionChanges(t *testing.T) {
 			t.Errorf("without the flag: %s", got)
 		}
 	}
+}
+
+func TestNewWritesDefaults15OnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.expect(0, `kz:defaults="1.4"`, "new", "-", "--behind", "echo")
+	s.expect(0, `kz:defaults="1.5"`, "new", "-", "--behind", "echo", "--defaults", "1.5")
 }
 
 func TestUnknownVersionNamesTheKnownOnes(t *testing.T) {

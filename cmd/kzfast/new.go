@@ -68,7 +68,8 @@ func newNew() *cobra.Command {
 		},
 	}
 	f.add(cmd)
-	cmd.Flags().StringVar(&version, "defaults", conf.LatestDefaults.String(), "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
+	// Not the latest version: scripts rely on the meaning of the file, and release 1.4.0 would refuse it.
+	cmd.Flags().StringVar(&version, "defaults", conf.Defaults14.String(), "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
 	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing configuration")
 	return cmd
 }

@@ -31,7 +31,7 @@ point for further settings.
 with paths in front, /api,/ws=URI, gets only those and their subpaths. They reach it
 unchanged, unless the URI has a path of its own: /api=http://localhost:3000/ strips /api.
 
---defaults 1.4 selects the recommended defaults, which 'kzfast new' uses too. Without it,
+--defaults 1.5 selects the latest defaults, and 1.4 those that 'kzfast new' uses. Without it,
 flags and files mean what they meant in release 1.3.0.
 
 With TLS on port 443, port 80 redirects there, unless you add --no-redirect.

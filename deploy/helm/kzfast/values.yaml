@@ -24,7 +24,8 @@ files: {}
 # A complete configuration that replaces the generated one: --set-file config=member.xml. See docs/kubernetes.md.
 config: ""
 
-# The version of the defaults, in quotes: "1.4" is recommended. Empty keeps those of 1.3. A change replaces the pods.
+# The version of the defaults, in quotes: "1.4", or "1.5", which needs an image of 1.5.0 or later.
+# Empty keeps those of 1.3. A change replaces the pods.
 defaults: ""
 
 # Accept options for all services, such as ws.inactivity.timeout or kz:trusted.proxies.

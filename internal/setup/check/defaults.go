@@ -33,5 +33,5 @@ func Rollback(file string, o conf.Options, release string) error {
 	}
 	changes := cfg.DefaultChanges()
 	return fmt.Errorf("release %s ignores kz:defaults, on which %d option(s) depend, such as %s; set those that this release's 'kzfast check --defaults %s' lists, and write kz:defaults=%q",
-		release, len(changes), changes[len(changes)-1], conf.LatestDefaults, conf.Defaults13)
+		release, len(changes), changes[len(changes)-1], cfg.Defaults(), conf.Defaults13)
 }
