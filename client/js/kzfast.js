@@ -34,6 +34,7 @@ const PLANNED = new Set([1001, 1012, 1013]);
 
 /** How often in a row that is believed: a back end that is full also says something and goes. */
 const MAX_BRIEF = 5;
+const MAX_QUEUED = 1000; // messages kept without a session, unless maxQueued is set
 
 const DEFAULTS = {
   WebSocket: undefined, // the one of the page or of Node
@@ -41,7 +42,7 @@ const DEFAULTS = {
   protocols: [],
   retry: true, // whether to connect again, or a function that decides it after each loss
   kzfast: true, // false for any other server
-  maxQueued: 1000, // messages kept while there is no connection
+  maxQueued: undefined, // messages kept while there is no connection
   maxQueuedBytes: 16 << 20, // and their size
   maxRedirects: 5,
   baseDelay: 500, // ms; the wait before retry n is random(0, min(maxDelay, baseDelay * 2**n))
@@ -216,12 +217,12 @@ export class ReconnectingWebSocket extends EventTarget {
       this.#sent += bytes;
       return true;
     }
-    return this.#enqueue(data);
+    return this.#enqueue(data, this.#o.maxQueued ?? MAX_QUEUED);
   }
 
-  #enqueue(data) {
+  #enqueue(data, maxCount) {
     const bytes = size(data);
-    if (this.#state === 'closed' || this.#queue.length >= this.#o.maxQueued || this.#queued + bytes > this.#o.maxQueuedBytes) return false;
+    if (this.#state === 'closed' || this.#queue.length >= maxCount || this.#queued + bytes > this.#o.maxQueuedBytes) return false;
     this.#queue.push(copy(data));
     this.#queued += bytes;
     return true;
@@ -233,7 +234,7 @@ export class ReconnectingWebSocket extends EventTarget {
     const all = [...this.#socket.takeUnsent(), ...this.#queue];
     this.#queue = [];
     this.#queued = 0;
-    for (const data of all) if (!this.#enqueue(data)) break;
+    for (const data of all) if (!this.#enqueue(data, this.#o.maxQueued ?? Infinity)) break;
   }
 
   // writable is false already when the server's close frame is here, and the close event is not.
@@ -275,7 +276,7 @@ export class ReconnectingWebSocket extends EventTarget {
   reconnect(code = 1000, reason = '') {
     checkClose(code, reason);
     this.#place.skip();
-    if (this.#o.maxQueued > 0) this.#reclaim(); // else the old session is their only way
+    if (this.#o.maxQueued !== 0) this.#reclaim(); // else the old session is their only way
     if (this.#state === 'open') this.#socket.close(code, reason);
     const wasOpen = this.#state === 'open'; // still, but for a mock
     this.#farewell?.();
@@ -501,7 +502,7 @@ export class ReconnectingWebSocket extends EventTarget {
     const watched = next.#timer !== null;
     const further = next.#next; // the member that we move to leaves as well
     const old = this.#socket;
-    if (this.#o.maxQueued > 0) this.#reclaim();
+    if (this.#o.maxQueued !== 0) this.#reclaim();
     this.#clock.clearTimeout(this.#moveTimer);
     this.#cancel();
     this.#retire(old, this.#marks);
@@ -829,7 +830,7 @@ class Session {
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, connectTimeout: number, maxQueued: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
+   * @param {{ heartbeat: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
    * @param {(id: string) => Promise<() => any>} reconnect
    */
   constructor(ws, word, o, reconnect) {
@@ -863,7 +864,8 @@ class Session {
   admits(bytes) {
     if (this.#timers.has('overflow')) return false;
     if (this.#state !== 'away') return true;
-    const most = this.#o.maxQueued || DEFAULTS.maxQueued; // 0 only keeps messages from the next session
+    // A maxQueued of 0 only keeps messages from the next session. The limit in bytes bounds empty messages too.
+    const most = this.#o.maxQueued || this.#o.maxQueuedBytes;
     if (this.#outbox.unsentCount < most && this.#outbox.unsent + bytes <= this.#o.maxQueuedBytes) return true;
     // A library that takes us for a standard WebSocket ignores the result of send(), and must not go on behind a gap.
     if (this.#o.retry === false) this.#after('overflow', 0, () => this.#finish(1006, 'send queue full'));

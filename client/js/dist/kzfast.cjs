@@ -27,6 +27,7 @@ const MARK = String.fromCharCode(...new Uint16Array([61695]));
 const RETRY = /* @__PURE__ */ new Set([1001, 1005, 1006, 1011, 1012, 1013, 1014]);
 const PLANNED = /* @__PURE__ */ new Set([1001, 1012, 1013]);
 const MAX_BRIEF = 5;
+const MAX_QUEUED = 1e3;
 const DEFAULTS = {
   WebSocket: void 0,
   // the one of the page or of Node
@@ -36,7 +37,7 @@ const DEFAULTS = {
   // whether to connect again, or a function that decides it after each loss
   kzfast: true,
   // false for any other server
-  maxQueued: 1e3,
+  maxQueued: void 0,
   // messages kept while there is no connection
   maxQueuedBytes: 16 << 20,
   // and their size
@@ -240,11 +241,11 @@ class ReconnectingWebSocket extends EventTarget {
       this.#sent += bytes;
       return true;
     }
-    return this.#enqueue(data);
+    return this.#enqueue(data, this.#o.maxQueued ?? MAX_QUEUED);
   }
-  #enqueue(data) {
+  #enqueue(data, maxCount) {
     const bytes = size(data);
-    if (this.#state === "closed" || this.#queue.length >= this.#o.maxQueued || this.#queued + bytes > this.#o.maxQueuedBytes) return false;
+    if (this.#state === "closed" || this.#queue.length >= maxCount || this.#queued + bytes > this.#o.maxQueuedBytes) return false;
     this.#queue.push(copy(data));
     this.#queued += bytes;
     return true;
@@ -255,7 +256,7 @@ class ReconnectingWebSocket extends EventTarget {
     const all = [...this.#socket.takeUnsent(), ...this.#queue];
     this.#queue = [];
     this.#queued = 0;
-    for (const data of all) if (!this.#enqueue(data)) break;
+    for (const data of all) if (!this.#enqueue(data, this.#o.maxQueued ?? Infinity)) break;
   }
   // writable is false already when the server's close frame is here, and the close event is not.
   #writable() {
@@ -295,7 +296,7 @@ class ReconnectingWebSocket extends EventTarget {
   reconnect(code = 1e3, reason = "") {
     checkClose(code, reason);
     this.#place.skip();
-    if (this.#o.maxQueued > 0) this.#reclaim();
+    if (this.#o.maxQueued !== 0) this.#reclaim();
     if (this.#state === "open") this.#socket.close(code, reason);
     const wasOpen = this.#state === "open";
     this.#farewell?.();
@@ -512,7 +513,7 @@ class ReconnectingWebSocket extends EventTarget {
     const watched = next.#timer !== null;
     const further = next.#next;
     const old = this.#socket;
-    if (this.#o.maxQueued > 0) this.#reclaim();
+    if (this.#o.maxQueued !== 0) this.#reclaim();
     this.#clock.clearTimeout(this.#moveTimer);
     this.#cancel();
     this.#retire(old, this.#marks);
@@ -829,7 +830,7 @@ class Session {
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, connectTimeout: number, maxQueued: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
+   * @param {{ heartbeat: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
    * @param {(id: string) => Promise<() => any>} reconnect
    */
   constructor(ws, word2, o, reconnect) {
@@ -866,7 +867,7 @@ class Session {
   admits(bytes) {
     if (this.#timers.has("overflow")) return false;
     if (this.#state !== "away") return true;
-    const most = this.#o.maxQueued || DEFAULTS.maxQueued;
+    const most = this.#o.maxQueued || this.#o.maxQueuedBytes;
     if (this.#outbox.unsentCount < most && this.#outbox.unsent + bytes <= this.#o.maxQueuedBytes) return true;
     if (this.#o.retry === false) this.#after("overflow", 0, () => this.#finish(1006, "send queue full"));
     return false;

@@ -18,8 +18,8 @@ export interface Options {
   /** Constructor to use; default globalThis.WebSocket. On Node 20 pass the one of package 'ws'. */
   WebSocket?: new (url: string, protocols?: string | string[]) => any;
   /**
-   * How many messages send() keeps while there is no connection, also while a resumable session is interrupted; default 1000.
-   * With 0, such a session keeps 1000 for itself, and none for the next one.
+   * How many messages send() keeps while there is no connection. The default is 1000, except that an interrupted resumable
+   * session keeps all that fit maxQueuedBytes. With 0, such a session does so too, but leaves none to the next one.
    */
   maxQueued?: number;
   /** How many bytes these may have; default 16 MiB. */

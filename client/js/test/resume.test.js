@@ -170,6 +170,36 @@ for (const option of ['maxQueued', 'maxQueuedBytes']) {
   });
 }
 
+const many = Array.from({ length: 1500 }, (_, i) => String(i));
+
+for (const options of [{}, { retry: false }, { maxQueued: 0 }]) {
+  test(`only bytes bound what waits for a return with ${JSON.stringify(options)}`, async () => {
+    const { client, first, accept } = start(options, 1 << 20);
+    cut(first);
+    assert.ok(many.every((data) => client.send(data)));
+    assert.deepEqual(messagesOf(await accept(0)), many);
+  });
+}
+
+test('the next session gets every message that a lost one has accepted', () => {
+  const { client, clock, first, open } = start({}, 1 << 20);
+  cut(first);
+  assert.ok(many.every((data) => client.send(data)));
+  clock.advance(31000);
+  assert.deepEqual(messagesOf(open()), many);
+});
+
+test('without a session, 1000 messages wait for a connection', () => {
+  const { client } = quiet();
+  assert.equal(many.filter((data) => client.send(data)).length, 1000);
+});
+
+test('empty messages cannot wait for a return without bound', () => {
+  const { client, first } = start({ maxQueuedBytes: 2 });
+  cut(first);
+  assert.deepEqual(['', '', ''].map((data) => client.send(data)), [true, true, false]);
+});
+
 test('with maxQueued 0, messages wait for their own session only', async () => {
   const { client, clock, first, accept, open } = start({ maxQueued: 0 });
   cut(first);
