@@ -27,7 +27,13 @@ type HTTPProxyProperties struct {
 	EventIDs            mode.EventIDs `conf:"kz:client.event.ids"`
 	Headers             HeaderOptions
 	Upstream            Upstream
+
+	describesResumableClients bool
 }
+
+// DescribesResumableClients reports whether the handshakes of resumable WebSockets get X-Forwarded-* headers although
+// requests do not. They did in release 1.3.0, so they do with its defaults unless use-forwarded is written.
+func (p *HTTPProxyProperties) DescribesResumableClients() bool { return p.describesResumableClients }
 
 // InjectsForwarded reports whether backends get Forwarded and X-Forwarded-* headers from this gateway.
 func (p *HTTPProxyProperties) InjectsForwarded() bool { return p.UseForwarded == mode.Inject }
@@ -51,7 +57,7 @@ var httpProxyType = &serviceType{
 		oneOf("kz:location.paths", "auto", "Whose path an [ambiguous absolute `Location`](redirects.md#redirects-of-a-backend) has: `back-end` adds the stripped prefix, `public` does not, `auto` decides by the request",
 			means("auto", mode.AutoPaths), means("back-end", mode.BackendPaths), means("public", mode.PublicPaths)).
 			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
-		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them",
+		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them. Unless it is written, [resumable WebSockets](protocol.md#forwarding-headers-of-resumable-websockets) get `X-Forwarded-*` with defaults 1.3 too",
 			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").since(Defaults14, "inject", firstHop),
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend").zeroIsDefault(),

@@ -25,6 +25,9 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 		l.warnf(p.pos("kz:client.grace"), "KZ-16", "%s: <kz:client.grace> applies only to event streams here; for WebSockets it %s", l.service(n), obstacle)
 		return nil
 	}
+	// Behind a tunnel, the outer gateway has described the client.
+	site.HTTPProxy.describesResumableClients = !handsOver && l.version == Defaults13 && !p.has("use-forwarded") &&
+		!slices.ContainsFunc(site.Accepts, func(a *Accept) bool { return a.Reversed })
 	s := *site
 	s.Site, s.OnlyResumable = site, !handsOver
 	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = site.Name+webSocketsSuffix, "proxy", nil, nil, nil

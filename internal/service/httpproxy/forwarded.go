@@ -42,3 +42,9 @@ func (s *site) appendForwarded(dst []byte, v session.Visit, c headers.Client) []
 	c.Addr, c.Local = v.RemoteAddr().Addr(), v.LocalAddr().Addr()
 	return headers.Injected.AppendLines(dst, &c)
 }
+
+// isFromTrustedProxy reports whether a trusted proxy has named the client in a header.
+func isFromTrustedProxy(client session.Transport) bool {
+	t, ok := client.(interface{ Proxy() session.Transport })
+	return ok && t.Proxy() != nil
+}

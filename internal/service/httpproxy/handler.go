@@ -53,6 +53,8 @@ type Options struct {
 	// called by the name in its Connect.
 	PublicHost bool
 	Forwarded  mode.Forwarded
+	// DescribesWebSockets has [Handler.RequestFields] add X-Forwarded-For, -Host and -Proto although Forwarded is Ignore.
+	DescribesWebSockets bool
 	// Hosts are the forwarded hosts that a backend may be told of. They are checked if Forwarded is Inject, if BehindProxies
 	// says that the service has trusted proxies, and in a request from another member.
 	Hosts         headers.Hosts

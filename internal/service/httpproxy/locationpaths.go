@@ -42,11 +42,10 @@ func (s *site) hintsOf(req *session.Request, r *http1.Request) (hints LocationHi
 // them changes only its own redirect.
 func (s *site) cameThroughProxy(client session.Transport, r *http1.Request) bool {
 	relayed := s.relayed(r)
-	t, ok := client.(interface{ Proxy() session.Transport })
 	switch {
 	case relayed && s.h.o.BehindProxies: // the relaying member has replaced the proxy's headers
 		return true
-	case !relayed && ok && t.Proxy() != nil:
+	case !relayed && isFromTrustedProxy(client):
 		return true
 	case r.Minor == 0: // a bare proxy_pass of nginx adds no header, but speaks HTTP/1.0
 		return true
