@@ -98,12 +98,12 @@ func (s *service) handovers() *proxy.HandoverStats {
 	return p.Handovers()
 }
 
-// waiting returns the number of clients in the wait queue that count against the limits of s.
+// waiting returns the number of clients of s in the wait queue, which an http.proxy shares with its view.
 func (s *service) waiting(pool *upstream.Pool) int {
-	switch site := s.conf.HTTPProxy; {
+	switch {
 	case s.conf.Site != nil:
 		return pool.WaitingFramed()
-	case site != nil && site.SeparatesWebSockets():
+	case s.conf.HTTPProxy != nil:
 		return max(pool.Waiting()-pool.WaitingFramed(), 0)
 	}
 	return pool.Waiting()

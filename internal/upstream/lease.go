@@ -163,7 +163,7 @@ func (l *Lease) AcquireAt(e *Endpoint) {
 
 // Connected records that the endpoint was reached, and how long that took.
 func (l *Lease) Connected(elapsed time.Duration) {
-	l.endpoint.connected(elapsed)
+	l.endpoint.connected(elapsed, l.isInView())
 	l.countInView(func(s *Stats) { s.Connected(elapsed) })
 	if l.lastResort && !l.endpoint.IsRelayed() {
 		l.pool.onLastResort(l.endpoint)
@@ -199,7 +199,7 @@ func (l *Lease) Fail(err error) {
 		l.failRelay(err)
 		return
 	}
-	l.endpoint.Refused(err)
+	l.endpoint.refused(err, l.isInView())
 	l.countInView(func(s *Stats) { s.Refused(err) })
 	r := l.retryState()
 	switch exhausted := outage.Exhausted(err); {

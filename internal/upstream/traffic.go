@@ -99,14 +99,20 @@ func (m *meter) sample(now time.Time) {
 	}
 }
 
-func (e *Endpoint) connected(elapsed time.Duration) {
+// connected counts a new connection. The backend leaves the connects of a [View] to its [BackendState.ViewStats].
+func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {
 	if e.IsRelayed() { // the statistics describe the direct path, whose outage goes on
 		e.opened()
 		e.Backend.pool.onRelayed()
 		return
 	}
 	e.stats.Connected(elapsed)
-	e.Backend.Connected(elapsed)
+	if isInView {
+		e.Backend.Opened()
+		e.Backend.Works()
+	} else {
+		e.Backend.Connected(elapsed)
+	}
 	if !e.Backend.HTTP {
 		e.latency.Add(elapsed)
 	}
@@ -159,10 +165,14 @@ func (e *Endpoint) Unanswered(err error) {
 func (e *Endpoint) Dropped() { e.errors[LostError].Add(1) }
 
 // Refused counts a failed connection attempt. It does not mark the endpoint down, as [Lease.Fail] does.
-func (e *Endpoint) Refused(err error) {
+func (e *Endpoint) Refused(err error) { e.refused(err, false) }
+
+func (e *Endpoint) refused(err error, isInView bool) {
 	e.errors[ConnectError].Add(1)
 	e.stats.CountRefused(err)
-	e.Backend.CountRefused(err)
+	if !isInView {
+		e.Backend.CountRefused(err)
+	}
 	e.recordFailure(err, 0, true)
 }
 

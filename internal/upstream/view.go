@@ -32,12 +32,33 @@ func (p *Pool) SetView(v View) {
 func (p *Pool) hasView() bool { return p.view.Owner != nil }
 
 // ViewStats returns the share of the pool's [View] in the connections of the backend, or nil if it has never had a view.
+// The backend's own statistics include the view's open connections, but not its connects.
 func (b *BackendState) ViewStats() *Stats { return b.viewStats.Load() }
 
 // ViewFigures is [Backend.Figures] with the URI and the connections of the pool's [View].
 func (b *Backend) ViewFigures() outage.Figures {
 	f, share := b.Figures(), b.ViewStats().Figures()
 	f.URI, f.Connections, f.Connects = share.URI, share.Connections, share.Connects
+	return f
+}
+
+// OwnFigures is [Backend.Figures] without the connections of the pool's [View].
+func (b *Backend) OwnFigures() outage.Figures {
+	f := b.Figures()
+	if share := b.ViewStats(); share != nil {
+		f.Connections = max(f.Connections-share.Figures().Connections, 0)
+	}
+	return f
+}
+
+// TotalFigures is [Backend.Figures] with the connects of the pool's [View].
+func (b *Backend) TotalFigures() outage.Figures {
+	f := b.Figures()
+	if share := b.ViewStats(); share != nil {
+		for result, n := range share.Figures().Connects {
+			f.Connects[result] += n
+		}
+	}
 	return f
 }
 

@@ -17,7 +17,7 @@ func (b *BackEnd) figures() outage.Figures {
 	if b.service.isView() {
 		return b.ViewFigures()
 	}
-	return b.Figures()
+	return b.TotalFigures()
 }
 
 // ListedAs returns the URI by which operators know b.

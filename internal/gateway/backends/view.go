@@ -57,10 +57,12 @@ func (s *Service) Measure(e metrics.Emitter) {
 	}
 }
 
+// measureBackEnd counts each connection in either a service or its view, so that sums over all series are right.
 func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
-	f := b.figures()
-	if p := b.service.Config.HTTPProxy; p != nil && p.SeparatesWebSockets() { // those have a series of their own
-		f.Connections = max(f.Connections-b.ViewFigures().Connections, 0)
+	f, stats := b.OwnFigures(), b.Stats
+	if b.service.isView() {
+		f, stats = b.ViewFigures(), b.ViewStats()
+		clear(f.Probes[:]) // the service makes them
 	}
 	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
 	e.Value(metrics.UpstreamConnections, float64(f.Connections), service, f.URI)
@@ -69,6 +71,6 @@ func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
 	}
 	e.Value(metrics.UpstreamHeartbeats, float64(f.Probes[0]), service, f.URI, "failed")
 	e.Value(metrics.UpstreamHeartbeats, float64(f.Probes[1]), service, f.URI, "ok")
-	counts, sum := b.Took()
+	counts, sum := stats.Took()
 	e.Histogram(metrics.UpstreamConnectDuration, counts, sum, service)
 }

@@ -178,11 +178,7 @@ func (c *poolCell) awaitConnections(uri string, want int) {
 
 func (c *poolCell) awaitWaiting(want float64) {
 	c.t.Helper()
-	service := `"app"`
-	if c.mode.isSeparate {
-		service = `"app`
-	}
-	await(c.t, fmt.Sprint(want, " clients wait"), func() bool { return c.metric("gateway_upstream_waiting", service) == want })
+	await(c.t, fmt.Sprint(want, " clients wait"), func() bool { return c.metric("gateway_upstream_waiting") == want })
 }
 
 func (c *poolCell) wantAt(client *poolClient, replica string) {

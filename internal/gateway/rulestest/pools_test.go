@@ -58,8 +58,8 @@ func drainsByView(c *poolCell) {
 		return
 	}
 	inView, inSite := c.metric("gateway_upstream_connections{", `"app-websockets"`, "ws://"), c.metric("gateway_upstream_connections{", `"app"`)
-	if want := map[bool]float64{true: 1, false: 2}[c.mode.isSeparate]; inView != 1 || inSite != want {
-		c.t.Errorf("the view has %v connections and the service %v, want 1 and %v", inView, inSite, want)
+	if inView != 1 || inSite != 1 {
+		c.t.Errorf("the view has %v connections and the service %v, want 1 each", inView, inSite)
 	}
 	c.steer("drain", "ws://"+drained, "0s")
 	c.wantAllAt(c.other(drained))
