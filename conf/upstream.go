@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -23,7 +24,8 @@ type Upstream struct {
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
 
-	DrainKeepsSessions bool `conf:"kz:connect.drain.sessions"`
+	DrainKeepsSessions bool          `conf:"kz:connect.drain.sessions"`
+	DNSRetention       time.Duration `conf:"kz:connect.dns.retention"` // 0: sessions follow each DNS answer
 
 	Relay bool `conf:"kz:connect.relay"`
 }
@@ -40,9 +42,23 @@ var upstreamRows = []Entry{
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
 	oneOf("kz:connect.drain.sessions", "move", "Sessions that a cookie or a session header pins to a drained backend: `keep` them there [until the deadline](backends.md#sticky-sessions-in-a-drain), or `move` them at once",
 		means("keep", true), means("move", false)).since(Defaults14, "keep", pinnedSessions),
+	row("kz:connect.dns.retention", Interval, "10 min", "How long sticky sessions stay on an address that [DNS no longer lists](dns.md#an-address-that-an-answer-omits), up to `10 min`. With 0 they follow each answer").
+		reading(dnsRetention).on(hashingClients),
 	oneOf("kz:connect.rehome", "off", "Close clients with 1012 when their `hash` key leads to another healthy backend, which reunites a [split room](../load-balancing.md#same-room-same-backend)", means("on", true), means("off", false)),
 	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members",
 		means("on", true), means("off", false)).since(Defaults14, "on", relayableInCluster),
+}
+
+var dnsRetention = &syntax{forms: "write a duration from 0 to 10 min", parse: func(text string) (any, bool) {
+	d, ok := parseInterval(text)
+	return d, ok && d <= upstream.MaxDNSRetention
+}}
+
+var hashingClients = scope{
+	name: "services with the policy `hash`", warning: " without <kz:connect.policy> hash; add that, or remove it",
+	includes: func(s *Service) bool {
+		return s.Proxy != nil && s.Proxy.Upstream.Policy == upstream.Hash || s.HTTPProxy != nil && s.HTTPProxy.Upstream.Policy == upstream.Hash
+	},
 }
 
 // Several connects may be a primary and its standbys, but the addresses of one name have no order.

@@ -9,10 +9,13 @@ import (
 )
 
 // A DNS answer may list only some addresses of a name, so an address that it omits can still have sticky sessions. Such
-// an endpoint is retired, but remains a candidate for them until it fails or the resolver forgets it. It is probed
+// an endpoint is retired, but remains a candidate for them until it fails or Options.DNSRetention is over. It is probed
 // meanwhile, so that a server that has stopped is dropped before another one gets its address.
 //
 // A pin proves that a session exists. A hashed key may be a new client's, so it counts only while the answers seem partial.
+
+// MaxDNSRetention is how long the resolver remembers an omitted address.
+const MaxDNSRetention = 10 * time.Minute
 
 // deadTime is how long a failed address is reported as down while partial answers omit it. After several answers
 // without it, it has more likely been removed.
@@ -26,7 +29,13 @@ func (p *Pool) addresses(b *Backend) ([]netip.AddrPort, []resolver.Omitted) {
 	host := p.o.Hosts[b.Index]
 	before := p.o.Resolver.Omitted(host) // a lookup may end between the calls, and no address must be missed
 	listed := b.Addrs()
-	return listed, slices.Concat(p.o.Resolver.Omitted(host), before)
+	return listed, slices.DeleteFunc(slices.Concat(p.o.Resolver.Omitted(host), before), p.hasForgotten)
+}
+
+// hasForgotten leaves the longest retention to the resolver, which drops an address only on a new answer.
+func (p *Pool) hasForgotten(o resolver.Omitted) bool {
+	d := p.o.DNSRetention
+	return 0 < d && d < MaxDNSRetention && time.Since(o.Since) >= d
 }
 
 // addOmitted adds the endpoints of b that its DNS answer omits. It adds those that it retires to placed.

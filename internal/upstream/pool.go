@@ -32,9 +32,11 @@ type Options struct {
 
 	Resolver *resolver.Resolver // is told of endpoints that fail; may be nil
 	Hosts    []string           // by backend: the name that Resolver has for it; see omitted.go
-	State    *State             // of the service; nil is a new one
-	Accepts  []string           // URIs of the service; waiting clients follow a reload to a pool that has all of them
-	Owner    any                // the service that dials the backends; see Lease.Owner
+	// DNSRetention is how long an address that DNS omits is remembered, up to [MaxDNSRetention], which 0 stands for.
+	DNSRetention time.Duration
+	State        *State   // of the service; nil is a new one
+	Accepts      []string // URIs of the service; waiting clients follow a reload to a pool that has all of them
+	Owner        any      // the service that dials the backends; see Lease.Owner
 }
 
 // A Pool holds the backends of one service in one configuration. Its methods are safe for any goroutine, and only Stop
