@@ -53,11 +53,16 @@ type Conn struct {
 	strain   int // see strained
 	strainAt time.Time
 
+	pacer      pacer
+	deferred   int   // streams that wait for the pacer
+	reportedAt int64 // the Unix time of the latest call of OnPaced
+
 	greeted bool // the preface has come
 	spoken  bool // and a request
 	noTable bool // the next header block begins with [http2.NoTable]
 	parting parting
 	full    bool // nothing is read until the client has taken what was written
+	yielded bool // nothing is read until the next turn of the loop
 	ended   bool // no frame is read or written any more
 }
 
@@ -76,6 +81,8 @@ func (c *Conn) Data(p []byte) {
 	case err != nil:
 		c.fail(err)
 	case c.ended:
+	case n == 0 && c.in != nil:
+		return
 	case len(rest) > 0:
 		c.in = buffers.Set(c.in, rest)
 		return
@@ -102,7 +109,11 @@ func (c *Conn) read(p []byte) (n int, err error) {
 		}
 		c.greeted, n, c.idle = true, most, time.Time{}
 	}
-	for !c.ended && len(p)-n >= http2.HeaderLen {
+	for c.w.work = 0; !c.ended && !c.yielded && len(p)-n >= http2.HeaderLen; {
+		if c.w.work > workPerTurn {
+			c.yield()
+			break
+		}
 		h := http2.ParseHeader(p[n:])
 		if h.Length > http2.MinFrame {
 			return n, http2.Error{Code: http2.FrameSizeError, Text: "a frame that is too long"}
@@ -156,7 +167,7 @@ func (c *Conn) Drained() {
 	defer c.settle()
 	if c.full {
 		c.full = false
-		c.t.Resume()
+		c.resumeReading()
 	}
 	c.send()
 }
@@ -211,6 +222,7 @@ func (c *Conn) buffer() []byte {
 const gathered = 32 << 10
 
 func (c *Conn) wrote(frames []byte) {
+	c.w.work += frameWork
 	if c.w.busy != c {
 		c.w.alone = frames
 		c.t.Write(frames)
@@ -256,13 +268,18 @@ func (c *Conn) settle() {
 			c.t.Pause()
 		}
 	}()
+	c.notifyStreams()
+	if len(c.streams) == 0 && !c.ended {
+		c.rest()
+	}
+}
+
+// notifyStreams tells the touched streams what they are owed. No handler may be running.
+func (c *Conn) notifyStreams() {
 	for len(c.touched) > 0 {
 		s := c.touched[0]
 		c.touched = slices.Delete(c.touched, 0, 1)
 		s.isTouched = false
 		s.notify()
-	}
-	if len(c.streams) == 0 && !c.ended {
-		c.rest()
 	}
 }

@@ -16,8 +16,12 @@
 //
 // # Misuse
 //
-// A connection whose client keeps us busy with what leads to no answer is closed with
-// ENHANCE_YOUR_CALM: resets, empty frames, pings, settings. See [Conn.strained].
+// Three rules bound what a client can cost:
+//
+//   - A client that abandons too many requests, in whatever way, has its next ones delayed. See [pacer].
+//   - A connection that has caused too much work in one read waits for the next turn of the loop. See [Conn.yield].
+//   - A connection is closed with ENHANCE_YOUR_CALM after too many frames that no request accounts for: empty frames,
+//     pings, settings, resets of closed streams. See [Conn.strained].
 //
 // Nothing here starts a goroutine or blocks.
 package h2server

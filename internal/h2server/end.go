@@ -34,6 +34,7 @@ func (s *Stream) end(err error) {
 	if s.state == streamClosing {
 		s.c.w.unfinished.Add(-1)
 	}
+	s.stopDeferring()
 	s.state, s.closeErr = streamEnded, err
 	s.timeoutAt, s.sendDeadline = time.Time{}, time.Time{}
 	s.markSent()

@@ -43,10 +43,13 @@ func (c *Conn) frame(h http2.Header, frame []byte) error {
 const (
 	maxStrain   = 1000
 	strainReset = 10 * time.Second
+	// framesPerRequest is how many such frames a request makes up for: its priorities, its reset, and the ping with which
+	// some clients follow a reset. The pacer limits requests that are reset.
+	framesPerRequest = 4
 )
 
 // strained counts n frames that lead to no answer. More than maxStrain of them within strainReset
-// end the connection. Answers make up for some.
+// end the connection. Requests and responses make up for some.
 func (c *Conn) strained(n int) error {
 	now := c.w.loop.Now()
 	if now.Sub(c.strainAt) > strainReset {
@@ -124,6 +127,7 @@ func (c *Conn) settings(h http2.Header, p []byte) error {
 	if h.Has(http2.Ack) {
 		return c.short(h, p, 0, true)
 	}
+	window, largest := c.first, c.first
 	for len(p) > 0 {
 		s, rest, err := http2.NextSetting(p)
 		if err != nil {
@@ -133,19 +137,32 @@ func (c *Conn) settings(h http2.Header, p []byte) error {
 		case http2.HeaderTableSize:
 			c.noTable = true
 		case http2.InitialWindowSize:
-			more := int64(s.Value) - c.first
-			c.first += more
-			for _, s := range c.streams {
-				if s.sendWindow += more; s.sendWindow > http2.MaxWindow {
-					return http2.Error{Code: http2.FlowControlError, Text: "a window out of its range"}
-				}
-				s.schedule()
-			}
+			window = int64(s.Value)
+			largest = max(largest, window)
 		}
+	}
+	if err := c.setInitialWindow(window, largest); err != nil {
+		return err
 	}
 	c.wrote(http2.Header{Type: http2.Settings, Flags: http2.Ack}.Append(c.buffer()))
 	c.send()
 	return c.strained(1)
+}
+
+// setInitialWindow applies the last of the window sizes in a SETTINGS frame to all streams, once, although the frame may
+// hold thousands. Even the largest must not overflow a window (RFC 9113 §6.9.2).
+func (c *Conn) setInitialWindow(window, largest int64) error {
+	old := c.first
+	c.first = window
+	c.w.work += len(c.streams) * frameWork
+	for _, s := range c.streams {
+		if s.sendWindow+largest-old > http2.MaxWindow {
+			return http2.Error{Code: http2.FlowControlError, Text: "a window out of its range"}
+		}
+		s.sendWindow += window - old
+		s.schedule()
+	}
+	return nil
 }
 
 func (c *Conn) ping(h http2.Header, p []byte) error {

@@ -23,6 +23,9 @@ func (c *Conn) evict() {
 	c.w.busy = c
 	defer c.settle()
 	for _, s := range c.streams {
+		if s.isDeferred() {
+			s.reset(http2.RefusedStream) // which tells the client that it can repeat the request
+		}
 		s.Abort()
 	}
 	c.resetLingering(c.after(lingerTime))

@@ -49,12 +49,16 @@ func (c *Conn) continuation(h http2.Header, p []byte) error {
 // fieldBlock serves a request, or ends one by its trailers. Whatever becomes of the stream, the
 // block has to be read: later ones refer to it.
 func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
+	if len(c.streams) >= 2*maxStreams {
+		c.notifyStreams() // frees those that this read has ended
+	}
 	r, s := &c.w.request, c.stream(h.Stream)
 	r.Begin(c.options.Head)
 	if s != nil {
 		r.BeginTrailers(c.options.Head)
 	}
 	err := c.fields.Decode(r, block)
+	c.w.work += requestWork + r.Work()
 	switch {
 	case err != nil:
 		return err
@@ -102,11 +106,21 @@ func (c *Conn) open(h http2.Header, r *http2.Request) {
 	c.active++
 	c.idle = time.Time{}
 	c.speaks()
-	if s.h = c.options.Open(s); s.h == nil {
-		s.reset(http2.RefusedStream)
-		return
+	c.strain = max(c.strain-framesPerRequest, 0)
+	if c.deferred > 0 || !c.pacer.take(c.w.loop.Now()) {
+		c.deferRequest(s, r.Text)
+	} else {
+		s.start(r.Text)
 	}
-	s.deliver(r.Text, 0)
+}
+
+// start opens the handler of the stream and gives it the head of the request, or refuses the stream.
+func (s *Stream) start(head []byte) {
+	if s.h = s.c.options.Open(s); s.h == nil {
+		s.reset(http2.RefusedStream)
+	} else if s.isOpen() {
+		s.h.Data(head)
+	}
 }
 
 // content takes a frame of Data.
@@ -218,19 +232,32 @@ func (s *Stream) receiveTrailers(h http2.Header, r *http2.Request) error {
 	return nil
 }
 
-// deliver gives p to the handler, or keeps a copy while that has paused. It took cost bytes of the
-// window.
+// smallData is the length below which copying the payload of a DATA frame is cheaper than a call of the handler.
+const smallData = 1 << 10
+
+// deliver gives a part of the body to the handler, or keeps a copy while that has paused. It took cost bytes of the
+// window. Of the small parts in one read, all but the first are delivered together at its end.
 func (s *Stream) deliver(p []byte, cost int) {
 	if !s.isOpen() {
 		return
 	}
-	if s.state == streamPaused || len(s.held) > 0 {
+	isSmall := len(p) < smallData && s.request == requestOpen
+	if s.state == streamPaused || len(s.held) > 0 || isSmall && s.isTouched {
 		s.held = append(s.held, p...)
 		s.heldCost += cost
 		return
 	}
+	if isSmall {
+		s.c.touch(s)
+	}
+	s.handleBody(p, cost)
+}
+
+func (s *Stream) handleBody(p []byte, cost int) {
 	if len(p) > 0 {
+		s.isInBody = true
 		s.h.Data(p)
+		s.isInBody = false
 	}
 	s.consume(cost)
 }
@@ -242,10 +269,7 @@ func (s *Stream) deliverHeld() {
 	}
 	p, owed := s.held, s.heldCost
 	s.held, s.heldCost = nil, 0
-	if len(p) > 0 {
-		s.h.Data(p)
-	}
-	s.consume(owed)
+	s.handleBody(p, owed)
 }
 
 // consume notes that the handler has taken cost bytes of the receive window. Once that is half used, it is opened again,

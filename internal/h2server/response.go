@@ -47,6 +47,9 @@ func (s *Stream) writeResponse(p []byte) {
 func (s *Stream) sendHead(r *http1.Response) {
 	if r.Status >= 200 {
 		s.response = responseStreaming
+		if rejectsBody := s.isInBody && r.Status >= 400; !rejectsBody {
+			s.c.pacer.refund()
+		}
 		if !s.isHead {
 			s.body = r.Body()
 		}

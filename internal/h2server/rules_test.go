@@ -204,24 +204,6 @@ func TestTrailersOfAResetStream(t *testing.T) {
 
 func repeated(frame []byte) []byte { return slices.Repeat(frame, maxStrain+1) }
 
-// Requests that are taken back at once cost the client its connection (CVE-2023-44487).
-func TestRapidReset(t *testing.T) {
-	r := newRig(t, func(*served) {})
-	for i := range uint32(maxStrain + 100) {
-		r.ask(2*i+1, true, get("/")...)
-		_ = r.framer.WriteRSTStream(2*i+1, xhttp2.ErrCodeCancel)
-	}
-	r.say()
-	if len(r.away) != 1 || r.away[0].ErrCode != xhttp2.ErrCodeEnhanceYourCalm || len(r.opened) > maxStrain+1 {
-		t.Errorf("got %v after %d requests", r.away, len(r.opened))
-	}
-	for _, h := range r.opened {
-		if h.closed != 1 || h.err == nil {
-			t.Fatalf("stream %d: told %d times, %v", h.id, h.closed, h.err)
-		}
-	}
-}
-
 // Ordinary clients may take back a few, and read as much as they like.
 func TestPatience(t *testing.T) {
 	r := newRig(t, text(repeat(1000)))

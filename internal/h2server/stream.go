@@ -25,6 +25,11 @@ type Stream struct {
 
 	isScheduled bool // The stream is in Conn.waiting, and has a turn to send coming.
 	isTouched   bool // The stream is in Conn.touched, and its handler is about to be notified.
+	isInBody    bool // The handler is being given a part of the request body.
+
+	// deferredHead is the length of the head at the front of held while the request waits for the pacer, and otherwise 0.
+	// Such a stream is paused, and has no handler yet.
+	deferredHead int32
 
 	// timeoutAt is when the handler's timer fires. It is zero if the timer is not set.
 	timeoutAt time.Time
@@ -33,7 +38,7 @@ type Stream struct {
 	// closeErr is the error that the handler's Closed gets.
 	closeErr error
 
-	// held is the part of the request body that has arrived while the handler was paused.
+	// held is the part of the request body that the handler has yet to get.
 	held []byte
 	// heldCost is the number of bytes of the receive window that held has used, padding included.
 	heldCost int

@@ -53,6 +53,7 @@ func (c *Conn) Timeout() {
 	if past(c.goodbye, now) {
 		c.part()
 	}
+	c.startDeferred(now)
 	for _, s := range c.streams {
 		if past(s.timeoutAt, now) {
 			s.timeoutAt = time.Time{}

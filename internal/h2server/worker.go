@@ -21,6 +21,8 @@ type Options struct {
 	SendTimeout time.Duration
 	// OnSendTimeout is called before such a stream is reset; it may be nil.
 	OnSendTimeout func(client session.Transport)
+	// OnPaced is called, at most once a second, while requests wait because their client abandons too many; it may be nil.
+	OnPaced func(client session.Transport)
 	// Broken is told of a client that breaks the protocol or exceeds maxQueued, and why.
 	Broken func(client session.Transport, err error)
 }
@@ -42,6 +44,7 @@ type Worker struct {
 	busy     *Conn  // whose event is being handled
 	frames   []byte // that it has gathered
 	alone    []byte // one that belongs to no event
+	work     int    // that the current read has caused; see workPerTurn
 }
 
 // NewWorker makes the worker of l.

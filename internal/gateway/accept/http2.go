@@ -63,9 +63,21 @@ func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 		},
 		SendTimeout:   ls.Engine.SendTimeout(),
 		OnSendTimeout: func(c session.Transport) { c.(accepted).Loop().ReportSendTimeout(c.RemoteAddr()) },
+		OnPaced:       ls.reportPaced,
 		Broken: func(c session.Transport, err error) {
 			ls.Refused(&front.Refusal{Reason: front.BadRequest, Client: c, Err: err})
 		},
+	}
+}
+
+// reportPaced logs that the requests of a client are delayed, for up to ten clients a minute.
+func (ls *Listeners) reportPaced(c session.Transport) {
+	addr, now := c.RemoteAddr(), time.Now()
+	if !ls.pacedClients.First(addr.String(), now) {
+		return
+	}
+	if suppressed, ok := ls.pacedLines.Allow("", 10, time.Minute, now); ok {
+		ls.Log.Warn("client slowed", "addr", addr, "reason", "it abandons too many HTTP/2 requests before their response", "suppressed", suppressed)
 	}
 }
 

@@ -8,6 +8,7 @@ var (
 	errIndex     error = Error{CompressionError, "invalid index into the header table"}
 	errHuffman   error = Error{CompressionError, "invalid Huffman code"}
 	errTableSize error = Error{CompressionError, "invalid update of the header table size"}
+	errExpansion error = Error{EnhanceYourCalm, "a header block repeats long names far beyond the size limit of a request"}
 )
 
 // The first bits of a representation, besides indexed (RFC 7541 §6), and of a string.
@@ -20,14 +21,27 @@ const (
 // A Decoder reads the header blocks of one connection (RFC 7541). The zero value is ready to use.
 type Decoder struct{ table dynamicTable }
 
+// maxExpansion bounds the bytes that the literals of a block may decode to, beyond the size limit of the request, for each
+// byte of the block. Huffman coding reaches 1.6. Two bytes can also stand for a name of 4 kB, which has to be copied into the
+// table even if the request is refused.
+const maxExpansion = 4
+
 // Decode adds the fields of a complete header block to r. An error ends the connection.
 func (d *Decoder) Decode(r *Request, block []byte) error {
+	allowed := r.limit + maxExpansion*len(block)
 	block, err := d.readSizeUpdates(block)
 	for err == nil && len(block) > 0 {
 		var f field
-		if f, block, err = d.readField(block, &r.scratch); err == nil {
-			r.add(f)
+		isLiteral := block[0]&indexed == 0
+		if f, block, err = d.readField(block, &r.scratch); err != nil {
+			break
 		}
+		if isLiteral {
+			if r.literals += len(f.line); r.literals > allowed {
+				return errExpansion
+			}
+		}
+		r.add(f)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func decodeFields(d *Decoder, block []byte) (fields []hpack.HeaderField, err err
 	for err == nil && len(block) > 0 {
 		var f field
 		if f, block, err = d.readField(block, &scratch); err == nil {
-			fields = append(fields, hpack.HeaderField{Name: f.name(), Value: string(f.value())})
+			fields = append(fields, hpack.HeaderField{Name: string(f.name()), Value: string(f.value())})
 		}
 	}
 	return fields, err

@@ -31,7 +31,7 @@ type field struct {
 	invalidValue bool
 }
 
-func (f field) name() string  { return string(f.line[:f.nameLen]) }
+func (f field) name() []byte  { return f.line[:f.nameLen] }
 func (f field) value() []byte { return f.line[f.nameLen+2 : len(f.line)-2] }
 
 // newField begins a field in the buffer that holds its name. The value and a call of end follow.

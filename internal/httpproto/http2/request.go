@@ -2,6 +2,8 @@ package http2
 
 import (
 	"bytes"
+	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -21,6 +23,9 @@ type Request struct {
 	has    uint8     // bits of pseudo
 	began  bool      // the request line is written
 	cookie []byte    // all of them, joined
+
+	omitted  int // bytes of fields that count against the limit without being written
+	literals int // bytes that the literal fields have decoded to
 
 	values, scratch []byte
 }
@@ -45,7 +50,15 @@ func (r *Request) fail(why string) {
 	}
 }
 
-func (r *Request) full() bool { return len(r.Text)+len(r.cookie) >= r.limit }
+func (r *Request) size() int  { return len(r.Text) + len(r.cookie) + r.omitted }
+func (r *Request) full() bool { return r.size() >= r.limit }
+
+// Work returns the number of bytes that decoding has copied or compared, which can be thousands of times the length of
+// the header block.
+func (r *Request) Work() int { return r.size() + r.literals }
+
+// quote returns the beginning of a client's text, for an error message.
+func quote(text []byte) string { return fmt.Sprintf("%q", text[:min(len(text), 64)]) }
 
 // add takes the next field.
 func (r *Request) add(f field) {
@@ -62,7 +75,7 @@ func (r *Request) add(f field) {
 
 func (r *Request) addPseudo(f field) {
 	if f.kind == unknownPseudo || r.has&(1<<f.kind) != 0 || r.began {
-		r.fail("the pseudo header " + strconv.Quote(f.name()) + " out of place")
+		r.fail("the pseudo header " + quote(f.name()) + " out of place")
 		return
 	}
 	r.has |= 1 << f.kind
@@ -105,18 +118,19 @@ func (r *Request) requestLine() bool {
 func (r *Request) addField(f field) {
 	switch f.kind {
 	case invalidName:
-		r.fail("the header name " + strconv.Quote(f.name()))
+		r.fail("the header name " + quote(f.name()))
 	case connectionSpecific:
-		r.fail("the header " + f.name())
+		r.fail("the header " + string(f.name()))
 	case te:
 		if string(f.value()) != "trailers" {
-			r.fail("the header te: " + strconv.Quote(string(f.value())))
+			r.fail("the header te: " + quote(f.value()))
 		}
 	case host:
 		if len(r.pseudo[authority]) > 0 {
 			if !bytes.EqualFold(r.pseudo[authority], f.value()) {
 				r.fail("the header host is not :authority")
 			}
+			r.omitted += len(f.line)
 			return
 		}
 	case cookie:
@@ -128,7 +142,7 @@ func (r *Request) addField(f field) {
 	case contentLength:
 		n, err := strconv.ParseUint(string(f.value()), 10, 63)
 		if err != nil || r.Length >= 0 {
-			r.fail("the header content-length: " + strconv.Quote(string(f.value())))
+			r.fail("the header content-length: " + quote(f.value()))
 		}
 		r.Length = int64(n)
 	}
@@ -151,6 +165,7 @@ func (r *Request) End(ended bool) error {
 	case ended && r.Length > 0:
 		return Error{ProtocolError, "less content than content-length says"}
 	case r.full():
+		r.pad()
 		return nil
 	case !ended && r.Length < 0:
 		r.Text = append(r.Text, "Transfer-Encoding: chunked\r\n"...)
@@ -159,6 +174,17 @@ func (r *Request) End(ended bool) error {
 	}
 	r.Text = append(r.Text, "Connection: close\r\n\r\n"...)
 	return nil
+}
+
+// pad fills the head up to the limit in place of the omitted fields, so that its reader responds with 431.
+func (r *Request) pad() {
+	const name = "Omitted: "
+	if missing := r.limit - len(r.Text); missing > 0 {
+		r.Text = append(slices.Grow(r.Text, len(name)+missing), name...)
+		for len(r.Text) < r.limit {
+			r.Text = append(r.Text, "................................................................"...)
+		}
+	}
 }
 
 // EndTrailers ends the trailers, whose blank line belongs to chunked content.
