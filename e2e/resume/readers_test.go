@@ -191,6 +191,7 @@ func TestOnlyReadersThatMayReturnGetIDs(t *testing.T) {
 	s.wantUntouched("POST", "Accept: */*")
 	s.wantUntouched("POST", "Accept: application/json")
 	s.wantUntouched("GET", acceptEvents, "Mcp-Session-Id: s", "Mcp-Protocol-Version: 2025-11-25")
+	s.wantUntouched("GET", acceptEvents, "Mcp-Session-Id: s", "Mcp-Protocol-Version: 2025-06-18")
 	lost := "Last-Event-ID: kz." + strings.Repeat(strings.Repeat("A", 22)+".", 2) + "1"
 	for _, sign := range []string{acceptEvents, "Accept: text/plain, Text/Event-Stream;q=0.9", lost} {
 		r, b := s.open("POST", sign)
@@ -206,7 +207,7 @@ func TestMCPClientsThatDoNotReturnAreLeftAlone(t *testing.T) {
 		s := newScriptedSite(t, defaults)
 		s.wantUntouched("POST", acceptMCP, "Mcp-Protocol-Version: 2026-07-28")
 		s.wantUntouched("POST", acceptMCP, "Mcp-Protocol-Version: 2027-01-01")
-		s.wantUntouched("GET", acceptEvents, "Mcp-Session-Id: s", "Mcp-Protocol-Version: 2025-06-18")
+		s.wantUntouched("GET", acceptEvents, "Mcp-Session-Id: s", "Mcp-Protocol-Version: 2026-07-28")
 	}
 }
 

@@ -30,14 +30,15 @@ const (
 // An admission is what a request has been granted so far. A request that waits passes [Worker.admit] again, and must not
 // pay or log in twice.
 type admission struct {
-	charged      charges
-	logins       []routeLogin
-	waitedAt     *Route            // the last route whose guard or backend has kept the request waiting
-	ownerRefused bool              // it is a return, and the host of its owner has refused the connection
-	returnFailed bool              // it has been counted as a return, and goes on as an ordinary request
-	madeRoom     bool              // see makeRoom
-	asked        time.Time         // is when a backend was first asked for its handshake, in this process or the one before
-	claim        clientlimit.Claim // its place among its client's connections, until a conversation holds that
+	charged           charges
+	logins            []routeLogin
+	waitedAt          *Route            // the last route whose guard or backend has kept the request waiting
+	ownerRefused      bool              // it is a return, and the host of its owner has refused the connection
+	returnFailed      bool              // it has been counted as a return, and goes on as an ordinary request
+	displacedListener bool              // see displaceListener
+	madeRoom          bool              // see makeRoom
+	asked             time.Time         // is when a backend was first asked for its handshake, in this process or the one before
+	claim             clientlimit.Claim // its place among its client's connections, until a conversation holds that
 }
 
 // charges name the services whose handshake rate a request has met: a balancer, its own and an enclosing route's.

@@ -19,6 +19,9 @@ type Owners interface {
 	Find(instance uint64) OwnerState
 	// Reach fills in the fields of a for a relay of req to that member. It reports false if the member is not online.
 	Reach(instance uint64, req *session.Request, a *Answer) bool
+	// DisplaceListener has the other members call [resume.Registry.DisplaceListener]. Unless it reports false, done is
+	// called within a few seconds, on any goroutine.
+	DisplaceListener(s resume.MCPSession, done func(hasEnded bool)) bool
 }
 
 // An OwnerState is what a member knows of the owner of a session.
@@ -91,6 +94,9 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 func (x *exchange) serveRelayedReturn(req *request) outcome {
 	w, head := x.w, req.Head
 	req.close = true
+	if list, ok := head.Header(DisplacedListeners); ok && head.Count(relayedReturn) == 0 { // else a client has sent it
+		return x.serveDisplacedListeners(list)
+	}
 	if req.upgrade = head.IsUpgrade(); req.upgrade {
 		req.form, req.carrier, req.resume = formHandshake, session.WebSockets, resume.ParseHandshake(head)
 	} else {

@@ -37,6 +37,9 @@ func (x *exchange) serveSite(req *request) outcome {
 		return then
 	}
 	if req.route.Resumption != nil {
+		if x.displaceListener(req) {
+			return waits
+		}
 		req.hideResumption()
 	}
 	return x.startVisit(req)

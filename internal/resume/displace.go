@@ -32,14 +32,17 @@ type absenceIndex struct {
 	byKey map[uint64]*list.List
 }
 
+// absenceKeys are AnyClient, and the keys of the address, the user and the [MCPSession]; 0 for none.
+type absenceKeys [4]uint64
+
 // An absence is one session in the index.
 type absence struct {
 	session    Session
 	stopReview func()
 
 	// Guarded by absenceIndex.mu, except that the session's loop, which alone writes keys, may read them.
-	keys        [3]uint64 // AnyClient, and those of the address and the user; 0 for none
-	elements    [3]*list.Element
+	keys        absenceKeys
+	elements    [len(absenceKeys{})]*list.Element
 	isDisplaced bool
 }
 
@@ -53,7 +56,7 @@ func beginAbsence(s Session) *absence {
 func (a *absence) refresh() {
 	c := a.session.common()
 	client := c.Route().Options.Clients.Keys(c.RemoteAddr().Addr(), userOf(a.session))
-	if keys := [3]uint64{AnyClient, client[0], client[1]}; keys != a.keys {
+	if keys := (absenceKeys{AnyClient, client[0], client[1], uint64(c.table.mcpSessions[c.key])}); keys != a.keys {
 		c.table.registry.absences.setKeys(a, keys)
 	}
 	a.stopReview = c.Worker().Loop.After(reviewInterval, a.review)
@@ -68,7 +71,7 @@ func (a *absence) review() {
 
 func (a *absence) end() {
 	a.stopReview()
-	a.session.common().table.registry.absences.setKeys(a, [3]uint64{})
+	a.session.common().table.registry.absences.setKeys(a, absenceKeys{})
 }
 
 var errDisplaced = errors.New("absent, and another client needed its place at a connection limit")
@@ -117,7 +120,7 @@ func (x *absenceIndex) take(keys []uint64) (taken []*absence) {
 	return taken
 }
 
-func (x *absenceIndex) setKeys(a *absence, keys [3]uint64) {
+func (x *absenceIndex) setKeys(a *absence, keys absenceKeys) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.unlist(a)

@@ -13,12 +13,15 @@ import (
 type Reader uint8
 
 const (
-	standardReader  Reader = iota // returns with the last ID that it has seen, as EventSource does
-	passiveReader                 // gets no IDs
-	mcpCaller                     // awaits the response to a POST, and returns by GET
-	primedMCPCaller               // the same, and accepts an event without data
-	mcpListener                   // reads the only GET stream of its MCP session, and accepts an event without data
+	standardReader    Reader = iota // returns with the last ID that it has seen, as EventSource does
+	passiveReader                   // gets no IDs
+	mcpCaller                       // awaits the response to a POST, and returns by GET
+	primedMCPCaller                 // the same, and accepts an event without data
+	primedMCPListener               // reads the only GET stream of its MCP session, and accepts an event without data
+	mcpListener                     // the same, but fails on an event without data. Release 1.4.0 takes it for a standardReader
 )
+
+func (r Reader) isMCPListener() bool { return r == mcpListener || r == primedMCPListener }
 
 func (r Reader) isMCPCaller() bool { return r == mcpCaller || r == primedMCPCaller }
 
@@ -34,20 +37,24 @@ type Terms struct {
 	Reader      Reader
 	Credentials Credentials
 	DecodesGzip bool // see [Request]
+	MCPSession  MCPSession
 }
 
 // Read sets the terms for a request by user, and reuses their memory. o is nil at a service without resumption.
 func (t *Terms) Read(head *http1.Request, intent Intent, user string, o *Options) {
-	if t.Reader, t.Credentials = passiveReader, t.Credentials[:0]; o == nil {
+	if t.Reader, t.Credentials, t.MCPSession = passiveReader, t.Credentials[:0], 0; o == nil {
 		return
 	}
+	t.MCPSession = MCPSessionOf(head, intent, o)
 	if t.Reader = readerOf(head, intent, o.EventIDs); t.GetsIDs() || intent == BeginBytes {
 		t.Credentials = t.Credentials.Append(head, user, &o.Credentials)
 	}
 }
 
 // Clone returns a copy with memory of its own.
-func (t *Terms) Clone() Terms { return Terms{t.Reader, bytes.Clone(t.Credentials), t.DecodesGzip} }
+func (t *Terms) Clone() Terms {
+	return Terms{t.Reader, bytes.Clone(t.Credentials), t.DecodesGzip, t.MCPSession}
+}
 
 // GetsIDs reports whether the events of the response are to get IDs of ours.
 func (t *Terms) GetsIDs() bool { return t.Reader != passiveReader }
@@ -73,10 +80,12 @@ func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
 		return mcpCaller
 	case !hasSession:
 		return standardReader
-	case canPrime && policy == mode.IDsForAll:
-		return mcpListener
+	case policy != mode.IDsForAll:
+		return passiveReader
+	case canPrime:
+		return primedMCPListener
 	}
-	return passiveReader // while we hold its stream, the backend refuses a client that returns without our ID
+	return mcpListener
 }
 
 func acceptsEvents(head *http1.Request) (accepts bool) {
@@ -96,6 +105,7 @@ func acceptsEvents(head *http1.Request) (accepts bool) {
 func (t *Terms) Apply(link session.Visitor) {
 	s := (*Stream)(link.(*streamLink))
 	s.Bind(t.Credentials)
+	s.bindMCPSession(t.MCPSession)
 	t.Credentials = nil
 	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller { // whose first event may be its result
 		s.prime(0)
@@ -105,7 +115,7 @@ func (t *Terms) Apply(link session.Visitor) {
 // prime gives an MCP client the ID of its position in an event without data. A return needs that too, because the
 // TypeScript SDK forgets its last ID with each new connection.
 func (s *Stream) prime(position uint64) {
-	if r := s.parser.Reader; r != primedMCPCaller && r != mcpListener {
+	if r := s.parser.Reader; r != primedMCPCaller && r != primedMCPListener {
 		return
 	}
 	event := append(s.appendIDField(s.table.scratch[:0], position), "\ndata: \n\n"...)
@@ -137,7 +147,7 @@ func (s *Stream) abandon() {
 // backend, the stream ends, because a backend may allow a client only one. So does a finished stream that the
 // client has shown to have received.
 func (s *Stream) Refused(r *Request, why Result) {
-	startsOver := why == TooOld || s.parser.Reader == mcpListener
+	startsOver := why == TooOld || s.parser.Reader.isMCPListener()
 	isNeedless := startsOver && s.isWaiting(absent) || why == Unknown && s.isWaiting(lingering)
 	if isNeedless && r.Intent == ResumeEvents && r.secret.equal(&s.secret) {
 		s.discard(session.ByClient)

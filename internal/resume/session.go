@@ -156,4 +156,5 @@ func (c *core) forget() {
 	delete(c.table.sockets, c.key)
 	delete(c.table.streams, c.key)
 	delete(c.table.credentials, c.key)
+	delete(c.table.mcpSessions, c.key)
 }

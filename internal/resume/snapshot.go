@@ -173,6 +173,7 @@ type StreamSnapshot struct {
 	MissedLineStart bool
 	Acknowledges    bool
 	Unacked         uint32
+	MCPSession      MCPSession // release 1.4.0 has none
 }
 
 // Keep implements [session.Keeper].
@@ -202,6 +203,7 @@ func (s *Stream) snapshotAlone() *StreamSnapshot {
 	k := &StreamSnapshot{
 		Core: s.snapshot(), Header: s.header.Value(), History: s.history.Snapshot(), End: s.end, Parser: s.parser,
 		Unit: uint8(s.unit), Outcome: uint8(s.outcome), Acknowledges: s.is(acknowledges), Unacked: s.unacked,
+		MCPSession: s.table.mcpSessions[s.key],
 	}
 	if s.login != nil {
 		k.LoginLeft = max(time.Until(s.login.at), 1)
@@ -248,6 +250,7 @@ func (t *Table) RestoreStream(
 		s.flags |= acknowledges
 	}
 	t.restore(s, &k.Core, current)
+	s.bindMCPSession(k.MCPSession)
 	if about.State == session.StateEnded {
 		s.Entry = t.w.Unlisted(r)
 		s.State = session.StateEnded

@@ -54,6 +54,7 @@ type Table struct {
 	streams map[uint64]*Stream
 
 	credentials map[uint64]Credentials // of the sessions that have any
+	mcpSessions map[uint64]MCPSession  // of the GET streams of MCP sessions
 
 	owingAcks  []*Socket // whose client is owed an acknowledgement when ackDelay is over
 	scratch    []byte
@@ -68,7 +69,7 @@ type Table struct {
 // NewTable returns the table of the loop of w.
 func (r *Registry) NewTable(w *session.Worker) *Table {
 	t := &Table{registry: r, w: w, sockets: make(map[uint64]*Socket), streams: make(map[uint64]*Stream)}
-	t.credentials = make(map[uint64]Credentials)
+	t.credentials, t.mcpSessions = make(map[uint64]Credentials), make(map[uint64]MCPSession)
 	t.oldest.Store(noRank)
 	for taken := true; taken; {
 		t.shard = w.Rand.Uint32()

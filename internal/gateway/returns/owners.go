@@ -24,14 +24,15 @@ const silenceTolerance = 10 * time.Second
 type Owners struct{ membership atomic.Pointer[membership] }
 
 type membership struct {
-	cluster  *cluster.Cluster
-	vouchers login.Vouchers
-	settled  time.Time // when this member knows all the others
+	cluster   *cluster.Cluster
+	vouchers  login.Vouchers
+	settled   time.Time // when this member knows all the others
+	questions chan question
 }
 
 // Start gives o the cluster. isNew is false after an upgrade, which keeps the list of members.
 func (o *Owners) Start(c *cluster.Cluster, vouchers login.Vouchers, isNew bool) {
-	m := &membership{cluster: c, vouchers: vouchers}
+	m := &membership{cluster: c, vouchers: vouchers, questions: make(chan question, maxQuestions)}
 	if isNew {
 		m.settled = time.Now().Add(joinTime)
 	}
