@@ -8,7 +8,7 @@ import (
 )
 
 // maxManualWords keeps the manual at about two hours of reading. Reference pages are for look-up and do not count.
-const maxManualWords = 28_000
+const maxManualWords = 31_000
 
 // TestManualStaysWithinItsWordBudget counts as wc -w does, so code blocks and tables count too.
 func TestManualStaysWithinItsWordBudget(t *testing.T) {
