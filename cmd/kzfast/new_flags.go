@@ -16,6 +16,8 @@ type newFlags struct {
 	behind, files, fronts, certificates, pages, hosts, proxies []string
 	handover, grace                                            string
 	probeListen, accessLog, accessLogFormat, healthCheck       string
+	credentials, pageMethods                                   []string
+	locationPaths, dnsRetention                                string
 	acme                                                       draft.ACME
 	firewall, sticky, noRedirect, compression, force           bool
 	named                                                      bool // FILE is given
@@ -25,7 +27,10 @@ var (
 	// basicFlags choose a gateway from flags over one from a file.
 	basicFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect"}
 	// extraFlags came after 1.3.0, so an existing file may use their variables as parameters. New flags belong here.
-	extraFlags = []string{"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file"}
+	extraFlags = []string{
+		"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file",
+		"grace-credentials", "pages-methods", "location-paths", "dns-retention",
+	}
 	// planFlags are the names of all flags that describe a gateway.
 	planFlags = slices.Concat(basicFlags, extraFlags)
 )
@@ -50,6 +55,10 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringVar(&f.accessLogFormat, "access-log-format", "", "`format` of the access log: text or json")
 	p.StringVar(&f.healthCheck, "health-check", "", "send clients to the backends that respond with 2xx at this `path`, such as /health")
 	p.BoolVar(&f.compression, "compression", false, "compress the responses of HTTP backends with zstd or gzip")
+	p.StringArrayVar(&f.credentials, "grace-credentials", nil, "`credentials` that a client must repeat to resume: auto, none, or a list such as cookie:sid,header:Authorization (default auto)")
+	p.StringArrayVar(&f.pageMethods, "pages-methods", nil, "`methods` that the origins of --pages may use, such as GET,POST (default: all)")
+	p.StringVar(&f.locationPaths, "location-paths", "", "`mode` for an ambiguous redirect of an HTTP backend: back-end adds the stripped prefix, public does not, auto decides by the request")
+	p.StringVar(&f.dnsRetention, "dns-retention", "", "keep --sticky clients on an address that partial DNS answers omit for this `duration`, from 0 to 10m (default 10m)")
 	p.StringVar(&f.acme.Directory, "acme-directory", "", "`URL` of the ACME directory for automatic certificates (default: Let's Encrypt)")
 	p.StringVar(&f.acme.Email, "acme-email", "", "contact `address` for the certificate authority")
 	p.StringVar(&f.acme.CAFile, "acme-ca-file", "", "PEM `file` of the CAs to trust for a private ACME server")
@@ -100,9 +109,13 @@ func (f *newFlags) complete(p *draft.Plan) error {
 	}
 	return setAll([]flagValue{
 		{"pages", strings.Join(f.pages, ","), p.Pages},
+		{"pages-methods", strings.Join(f.pageMethods, ","), p.SetPageMethods},
 		{"hosts", strings.Join(f.hosts, ","), p.Hosts},
 		{"handover", f.handover, p.Handover},
 		{"grace", f.grace, p.Grace},
+		{"grace-credentials", strings.Join(f.credentials, ","), p.SetCredentials},
+		{"location-paths", f.locationPaths, p.SetLocationPaths},
+		{"dns-retention", f.dnsRetention, p.SetDNSRetention},
 		{"trusted-proxies", strings.Join(f.proxies, ","), p.TrustProxies},
 		{"health-check", f.healthCheck, p.SetHealthCheck},
 		{"probe-listen", f.probeListen, p.SetProbeListen},

@@ -64,7 +64,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 		}
 	}
 	text, err := p.Text()
-	o.Text, o.TrustPages = []byte(text), !p.Versioned()
+	o.Text, o.TrustPages = []byte(text), p.PageMethods() == ""
 	return fmt.Sprintf("flags-%s-%s", cmp.Or(member, p.Host()), p.Port()), err
 }
 

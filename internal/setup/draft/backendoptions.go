@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kzfast/kzfast/conf"
 )
@@ -36,3 +37,47 @@ func (p *Plan) SetCompression(on bool) error {
 
 // Compresses reports whether kz:compression is written for a backend.
 func (p *Plan) Compresses() bool { return p.compression && p.back.HTTP() }
+
+// SetLocationPaths takes the value of kz:location.paths for all HTTP backends, or nothing.
+func (p *Plan) SetLocationPaths(value string) error {
+	if value != "" && !slices.ContainsFunc(p.routes, backEnd.isHTTPProxy) {
+		return errors.New("only the redirects of an HTTP backend are mapped; name an http:// backend with --behind")
+	}
+	return setOption(&p.locationPaths, "kz:location.paths", value)
+}
+
+func (b backEnd) isHTTPProxy() bool { return b.Type == "http.proxy" }
+
+// LocationPaths returns the value of kz:location.paths for a backend, or "" for the default.
+func (p *Plan) LocationPaths() string {
+	switch {
+	case p.locationPaths != "" && p.back.isHTTPProxy():
+		return p.locationPaths
+	case p.back.NeedsBackendPaths() && (p.Versioned() || !p.Portable):
+		return "back-end"
+	}
+	return ""
+}
+
+// SetDNSRetention takes the value of kz:connect.dns.retention, or nothing.
+func (p *Plan) SetDNSRetention(value string) error {
+	if value != "" && !p.Sticky {
+		return errors.New("only sticky sessions stay on an address that DNS no longer lists; add --sticky")
+	}
+	return setOption(&p.dnsRetention, "kz:connect.dns.retention", value)
+}
+
+// DNSRetention returns the value of kz:connect.dns.retention, or "" for the default.
+func (p *Plan) DNSRetention() string { return p.dnsRetention }
+
+// setOption stores a value that the named option takes. It ignores an empty one.
+func setOption(to *string, name, value string) error {
+	if value = strings.TrimSpace(value); value == "" {
+		return nil
+	}
+	if err := conf.CheckOption(name, value); err != nil {
+		return err
+	}
+	*to = value
+	return nil
+}

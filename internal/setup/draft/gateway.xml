@@ -135,9 +135,11 @@
       <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
       <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
 {{- end}}
-{{- if and .Back.NeedsBackendPaths (or .Versioned (not .Portable))}}
+{{- with .LocationPaths}}
+{{- if eq . "back-end"}}
       <!-- Adds that prefix to the backend's redirects, also behind another proxy: reference/redirects.md -->
-      <kz:location.paths>back-end</kz:location.paths>
+{{- end}}
+      <kz:location.paths>{{x .}}</kz:location.paths>
 {{- end}}
 {{- with .HealthCheck}}
       <!-- A backend gets clients while it responds at this path with 2xx: load-balancing.md -->
@@ -151,6 +153,10 @@
       <!-- Keeps each client IP address on one server, the same at every member. For cookies and other keys: load-balancing.md -->
       <kz:connect.policy>hash</kz:connect.policy>
       <kz:connect.hash>address</kz:connect.hash>
+{{- with .DNSRetention}}
+      <!-- How long clients stay on an address that DNS no longer lists: reference/dns.md -->
+      <kz:connect.dns.retention>{{x .}}</kz:connect.dns.retention>
+{{- end}}
 {{- else if .ConnectPolicy}}
       <!-- Spreads clients over the servers. For sticky sessions and health checks: load-balancing.md -->
       <kz:connect.policy>{{.ConnectPolicy}}</kz:connect.policy>

@@ -37,3 +37,14 @@ func (p *Plan) ClientGrace() string {
 	}
 	return p.grace
 }
+
+// SetCredentials takes the value of kz:client.credentials, or nothing. It follows Grace.
+func (p *Plan) SetCredentials(value string) error {
+	if value != "" && p.grace == "" {
+		return errors.New("only a client that resumes has to repeat credentials; add --grace")
+	}
+	return setOption(&p.credentials, "kz:client.credentials", value)
+}
+
+// Credentials returns the value of kz:client.credentials, or "" for the default.
+func (p *Plan) Credentials() string { return p.credentials }

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -30,6 +31,24 @@ func (p *Plan) Pages(answer string) error {
 		}
 	}
 	return nil
+}
+
+// SetPageMethods takes the methods that those origins may use, or nothing for all. It follows Pages.
+func (p *Plan) SetPageMethods(list string) error {
+	if list != "" && (len(p.Origins) == 0 || !slices.ContainsFunc(p.Services(), (*Plan).servesRequests)) {
+		return errors.New("it limits the HTTP requests of other origins; add --pages, and --files or an http:// backend")
+	}
+	return setOption(&p.pageMethods, "allow-methods", strings.ToUpper(strings.Join(words(list), ",")))
+}
+
+func (p *Plan) servesRequests() bool { return p.back.HTTP() || p.back.Directory != "" }
+
+// PageMethods returns the value of allow-methods, or "" if it is not written: release 1.3.0 refuses the wildcard.
+func (p *Plan) PageMethods() string {
+	if p.pageMethods == "" && p.Versioned() {
+		return "*"
+	}
+	return p.pageMethods
 }
 
 // siteOf finds the web site in what somebody has copied from a browser, or remembers.

@@ -47,6 +47,12 @@ type Plan struct {
 	monitoring  monitoring
 	healthCheck string // value of kz:connect.probe; "" none
 	compression bool
+
+	// Values of options; "" leaves each to its default.
+	credentials   string // kz:client.credentials
+	pageMethods   string // allow-methods
+	locationPaths string // kz:location.paths
+	dnsRetention  string // kz:connect.dns.retention
 }
 
 // KeyFile is the cluster key's name, beside the configuration of several hosts.

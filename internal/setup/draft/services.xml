@@ -73,6 +73,10 @@
 {{- with .ClientGrace}}
       <!-- A client that loses its connection can continue its event stream or WebSocket for this long: resumable-streams.md -->
       <kz:client.grace>{{x .}}</kz:client.grace>
+{{- with $.Credentials}}
+      <!-- What it has to repeat when it returns: reference/event-streams.md -->
+      <kz:client.credentials>{{literal .}}</kz:client.credentials>
+{{- end}}
 {{- end}}
     </properties>
 {{- end}}
@@ -163,8 +167,8 @@
 {{- end}}
 
 {{- define "requests"}}
-{{- if .Versioned}}
-      <allow-methods>*</allow-methods>
+{{- with .PageMethods}}
+      <allow-methods>{{x .}}</allow-methods>
       <allow-headers>*</allow-headers>
 {{- end}}
 {{- end}}
