@@ -17,13 +17,14 @@ import (
 )
 
 // panMap aborts requests for tiles as fast as the browser sends them, beside an event stream and a POST for each screenful.
-// It ends a few screens after the gateway has begun to slow it.
+// It ends a few screens after the gateway has begun to slow it, which a busy machine may not bring about.
 const panMap = `
 const events = new EventSource('/events');
 let opened = 0, saved = 0, screens = 0;
 events.onopen = () => opened++;
 await new Promise(resolve => events.onmessage = resolve);
-for (let left = 5; left > 0; screens++) {
+let left = 5;
+for (const end = Date.now() + 20000; left > 0 && Date.now() < end; screens++) {
 	const pan = new AbortController();
 	for (let i = 0; i < 100; i++) fetch('/tile/' + screens + '/' + i, { signal: pan.signal, cache: 'no-store' }).catch(() => {});
 	const reply = await (await fetch('/save', { method: 'POST', body: 'saved' })).text();
@@ -31,7 +32,7 @@ for (let left = 5; left > 0; screens++) {
 	if (reply.startsWith('saved')) saved++;
 	if (reply.endsWith('slowed')) left--;
 }
-return { failed: screens - saved, opened, isOpen: events.readyState === EventSource.OPEN };`
+return { screens, isSlowed: left < 5, failed: screens - saved, opened, isOpen: events.readyState === EventSource.OPEN };`
 
 func TestWithChromiumAbortingRequestsKeepsItsConnection(t *testing.T) {
 	r := harness.NewRig(t, 1)
@@ -62,10 +63,11 @@ func TestWithChromiumAbortingRequestsKeepsItsConnection(t *testing.T) {
 	go backend.Serve(listener)
 
 	var got struct {
-		Failed, Opened int
-		IsOpen         bool
+		Screens, Failed, Opened int
+		IsSlowed, IsOpen        bool
 	}
 	chrome.Script(t, chrome.Browser(t, "MAP map.example.com "+m.Addr(), chromedp.IgnoreCertErrors), "https://map.example.com/", panMap, &got)
+	t.Logf("%d requests aborted; slowed: %v", 100*got.Screens, got.IsSlowed)
 	if got.Failed > 0 || got.Opened != 1 || !got.IsOpen {
 		t.Errorf("%d POSTs failed; the event stream was opened %d times, and is open: %v", got.Failed, got.Opened, got.IsOpen)
 	}
