@@ -3,8 +3,10 @@
 package resume
 
 import (
+	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -86,14 +88,16 @@ func TestNewMCPListenerDisplacesOneFromBeforeAnUpgrade(t *testing.T) {
 
 func TestNewMCPListenerDisplacesOneAtAnotherMember(t *testing.T) {
 	t.Parallel()
-	owner, other := newScriptedCluster(t)
-	lines := mcpListeners["2025-06-18"]
-	other.wantDisplacement(owner, owner.openAndLeave(lines...), lines...)
+	for _, key := range []string{"", base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32)))} {
+		owner, other := newScriptedCluster(t, key)
+		lines := mcpListeners["2025-06-18"]
+		other.wantDisplacement(owner, owner.openAndLeave(lines...), lines...)
+	}
 }
 
 func TestMCPListenerWithANewTokenFreesAnotherMember(t *testing.T) {
 	t.Parallel()
-	owner, other := newScriptedCluster(t)
+	owner, other := newScriptedCluster(t, "")
 	r, absent := owner.open("GET", mcpSession, "Authorization: Bearer old")
 	absent.send <- "data: a\n\n"
 	id := r.want("data: a\nid: ID\n\n")
@@ -104,8 +108,8 @@ func TestMCPListenerWithANewTokenFreesAnotherMember(t *testing.T) {
 	r.want("data: b\nid: ID\n\n")
 }
 
-// newScriptedCluster returns two members before one backend.
-func newScriptedCluster(t *testing.T) (first, second *scriptedSite) {
+// newScriptedCluster returns two members before one backend. Their cluster key may be empty.
+func newScriptedCluster(t *testing.T, key string) (first, second *scriptedSite) {
 	r, requests := harness.NewRig(t, 2), make(chan *backendRequest, 8)
 	first, second = &scriptedSite{r.Members[0], t, requests}, &scriptedSite{r.Members[1], t, requests}
 	backend := httptest.NewServer(first)
@@ -113,6 +117,10 @@ func newScriptedCluster(t *testing.T) (first, second *scriptedSite) {
 		backend.CloseClientConnections()
 		backend.Close()
 	})
+	for _, m := range r.Members {
+		m.Env = append(m.Env, "KZFAST_CLUSTER_KEY="+key)
+	}
 	r.RunCluster(harness.Svc("app", "http.proxy", "http", "/", harness.Elements("connect", backend.URL+"/"), harness.Props("kz:client.grace", "10 minutes")))
+	harness.Eventually(t, harness.Patience, func() bool { return second.gauge("gateway_cluster_members") == 2 }, "the members have not met")
 	return first, second
 }
