@@ -1,6 +1,7 @@
 package wsproto
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -71,17 +72,19 @@ const (
 // grows with the content, never to what a header claims. Text is still to be
 // checked. It is safe for any goroutine.
 func Inflate(dst, src []byte, maxOut int64) ([]byte, error) {
-	return InflateGrowing(dst, src, maxOut, slices.Grow)
+	return InflateGrowing(dst, src, maxOut, slices.Grow, nil)
 }
 
-// InflateGrowing is [Inflate] for a caller who pools its memory. grow is called with the content so far whenever that
-// fills its capacity, and does what [slices.Grow] does.
-func InflateGrowing(dst, src []byte, maxOut int64, grow func(b []byte, n int) []byte) ([]byte, error) {
+// InflateGrowing is [Inflate] for a caller who pools its memory or shares its goroutine. grow is called with the content
+// so far whenever that fills its capacity, and does what [slices.Grow] does.
+func InflateGrowing(dst, src []byte, maxOut int64, grow func(b []byte, n int) []byte, pause Pause) ([]byte, error) {
 	limit := inflateLimit(len(src), maxOut)
 	in := inflaters.Get().(*inflater)
 	in.buf = append(append(in.buf[:0], src...), inflateTail...)
 	in.src.Reset(in.buf)
-	out, err := in.inflate(dst, int(limit), grow)
+	out, err := in.inflate(dst, in.source(pause), int(limit), grow)
+	in.paced.Reset(nil)
+	in.pacer.pause = nil
 	if cap(in.buf) > keepBuffer {
 		in.buf = nil
 	}
@@ -105,6 +108,8 @@ func inflateLimit(n int, maxOut int64) int64 {
 type inflater struct {
 	r     io.ReadCloser
 	src   bytes.Reader
+	paced *bufio.Reader // reads src in slices, for a caller with a Pause
+	pacer pacedReader
 	buf   []byte
 	extra [1]byte // for the byte that would pass the limit
 }
@@ -114,7 +119,19 @@ const (
 	keepBuffer  = 1 << 20 // bytes an idle inflater may hold, until the collector empties the pool
 )
 
-var inflaters = sync.Pool{New: func() any { return &inflater{r: flate.NewReader(bytes.NewReader(nil))} }}
+var inflaters = sync.Pool{New: func() any {
+	return &inflater{r: flate.NewReader(bytes.NewReader(nil)), paced: bufio.NewReaderSize(nil, PaceBytes)}
+}}
+
+// source returns what flate is to read.
+func (in *inflater) source(pause Pause) io.Reader {
+	if pause == nil {
+		return &in.src
+	}
+	in.pacer = pacedReader{&in.src, pause}
+	in.paced.Reset(&in.pacer)
+	return in.paced
+}
 
 // maxStreams bounds how often a message may end a deflate stream and begin
 // another behind it, which RFC 7692 §7.2.3.5 allows once.
@@ -124,18 +141,18 @@ var errStreams = errors.New("message of many deflate streams")
 
 const window = 32 << 10
 
-func (in *inflater) inflate(dst []byte, limit int, grow func([]byte, int) []byte) ([]byte, error) {
+func (in *inflater) inflate(dst []byte, src io.Reader, limit int, grow func([]byte, int) []byte) ([]byte, error) {
 	base := len(dst)
 	for range maxStreams {
 		dict := dst[max(base, len(dst)-window):]
-		if err := in.r.(flate.Resetter).Reset(&in.src, dict); err != nil {
+		if err := in.r.(flate.Resetter).Reset(src, dict); err != nil {
 			return dst, &CloseError{CodeInvalidPayload, err}
 		}
 		var err error
 		if dst, err = in.stream(dst, base, base+limit, grow); err != nil {
 			return dst, err
 		}
-		if in.src.Len() <= len(inflateTail) {
+		if in.src.Len()+in.paced.Buffered() <= len(inflateTail) {
 			return dst, nil
 		}
 	}

@@ -10,15 +10,21 @@ import (
 // maxOut bytes, as [Inflate] has it, and whether they are ASCII. It costs a fraction of that, because no content
 // is made: a part that repeats an earlier one has its length alone. ok is false where only [Inflate] can tell.
 // It is safe for any goroutine.
-func Measure(src []byte, maxOut int64) (ascii, ok bool) {
+func Measure(src []byte, maxOut int64) (ascii, ok bool) { return MeasurePaced(src, maxOut, nil) }
+
+// MeasurePaced is [Measure] for a caller who shares its goroutine.
+func MeasurePaced(src []byte, maxOut int64, pause Pause) (ascii, ok bool) {
 	m := measures.Get().(*measure)
 	m.buf = append(append(append(m.buf[:0], src...), flushTail...), make([]byte, 2*8)...)
 	m.end = len(src) + len(flushTail)
 	m.at, m.bits, m.n, m.size, m.high, m.limit = 0, 0, 0, 0, 0, inflateLimit(len(src), maxOut)
+	if m.pause, m.last = pause, len(m.buf)-8; pause != nil {
+		m.last = min(m.last, PaceBytes)
+	}
 	for m.block() {
 	}
 	ascii, ok = m.high == 0, m.whole
-	m.whole = false
+	m.whole, m.pause = false, nil
 	if cap(m.buf) > keepBuffer {
 		m.buf = nil
 	}
@@ -37,6 +43,8 @@ type measure struct {
 	limit int64
 	high  uint32 // not 0: a byte is not ASCII
 	whole bool   // the stream ends where the message does
+	last  int    // from behind here, eight bytes are read only after advance
+	pause Pause
 
 	lengths          [maxLiterals + maxDistances]uint8
 	literals         codes
@@ -162,6 +170,9 @@ func (m *measure) over() bool { return m.at-int(m.n>>3) > m.end }
 
 // block reads a block and reports whether another one follows.
 func (m *measure) block() bool {
+	if m.at > m.last && m.at <= len(m.buf)-8 && !m.advance(m.at) {
+		return false
+	}
 	m.fill()
 	if final := m.take(1); final == 1 || m.over() {
 		return false
@@ -202,10 +213,9 @@ func (m *measure) stored() bool {
 // content counts what a compressed block stands for. It is most of the work, and keeps what it needs at hand.
 func (m *measure) content(literals, distances *codes) bool {
 	bits, n, at, size, buf := m.bits, m.n, m.at, m.size, m.buf
-	last := len(buf) - 8
 	for size <= m.limit {
 		if n < 48 {
-			if at > last || at-int(n>>3) > m.end {
+			if at > m.last && !m.advance(at) || at-int(n>>3) > m.end {
 				return false
 			}
 			bits |= binary.LittleEndian.Uint64(buf[at:]) << (n & 63)

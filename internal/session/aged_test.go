@@ -79,6 +79,7 @@ func TestLargeMessagesAllocateNothingAfterManySmallOnes(t *testing.T) {
 				service.assemble = new(Assembler)
 			}
 			client := accept(w, route, &Upgrade{Request: Request{Deflate: tt.deflate}})
+			defer func() { client.handler.Closed(nil) }()
 			out := client
 			if tt.dialed {
 				service.to, out = dialAgreed(w, l)
@@ -91,6 +92,8 @@ func TestLargeMessagesAllocateNothingAfterManySmallOnes(t *testing.T) {
 					copy(read, wire) // which is unmasked in place
 					for at := 0; at < len(read); at += piece {
 						client.data(read[at:min(at+piece, len(read))])
+					}
+					for l.runTurn() { // a long compressed message takes several
 					}
 					if out.out.Len() == 0 || client.closed || client.aborted {
 						t.Fatalf("a message of %d bytes has not passed", size)

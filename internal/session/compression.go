@@ -10,6 +10,7 @@ import (
 type compression struct {
 	limits  wsproto.Limits  // the route's, with RSV1 allowed
 	message *buffers.Buffer // a compressed message that is not complete
+	job     *inflation      // nil until a long one has been complete
 	op      wsproto.Opcode
 	out     deflating
 	passes  bool // the receiver takes compressed messages
@@ -28,49 +29,79 @@ func (c *compression) receive(s *WebSocket, f *wsproto.Frame) {
 		s.recv.Frame(s, f)
 		return
 	}
-	op, deflated := f.Op, f.Data
-	if c.message != nil || !f.Last() {
-		if c.message == nil {
-			c.op = f.Op
-		}
-		c.message = appendChunk(c.message, f)
-		if !f.Last() {
-			return
-		}
-		op, deflated = c.op, c.message.B
-		defer c.release()
-	}
-	_, reads := s.recv.(*heartbeat)
-	passes := c.passes && !reads
-	if passes && c.harmless(op, deflated) {
-		*f = wsproto.Frame{Op: op, Fin: true, RSV1: true, Len: int64(len(deflated)), Data: deflated}
-		s.recv.Frame(s, f)
+	if c.message == nil && f.Last() && len(f.Data) <= wsproto.PaceBytes {
+		c.inflateNow(s, f, f.Op, f.Data)
 		return
 	}
-	out, err := c.inflate(deflated)
-	defer buffers.Put(out)
+	if c.message == nil {
+		c.op = f.Op
+	}
+	c.message = appendChunk(c.message, f)
+	switch {
+	case !f.Last():
+	case len(c.message.B) > wsproto.PaceBytes:
+		s.inflateLater(c.op, c.message)
+		c.message = nil
+	default:
+		c.inflateNow(s, f, c.op, c.message.B)
+		c.release()
+	}
+}
+
+// inflateNow decodes and delivers a short message during the read that has completed it.
+func (c *compression) inflateNow(s *WebSocket, f *wsproto.Frame, op wsproto.Opcode, deflated []byte) {
+	content, err := c.decode(s, op, deflated, nil)
+	c.deliver(s, f, op, deflated, content, err)
+	if content != nil {
+		s.Worker().reply.inflated += len(content.B)
+		buffers.Put(content)
+	}
+}
+
+// mayPass reports whether the receiver of s takes compressed messages.
+func (c *compression) mayPass(s *WebSocket) bool {
+	_, reads := s.recv.(*heartbeat)
+	return c.passes && !reads
+}
+
+// decode checks a message, and returns its content in a buffer, which the caller gives back even after an error. That is
+// nil for a message that may pass without being inflated.
+func (c *compression) decode(s *WebSocket, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
+	if c.mayPass(s) && c.harmless(op, deflated, pause) && c.mayPass(s) { // the receiver may change during a pause
+		return nil, nil
+	}
+	out, err := c.inflate(deflated, pause)
 	if err == nil && op == wsproto.OpText && !c.limits.NoUTF8 && !wsproto.ValidText(out.B) {
 		err = &wsproto.CloseError{Code: wsproto.CodeInvalidPayload}
 	}
+	return out, err
+}
+
+// deliver gives the receiver a message in f, according to the results of decode.
+func (c *compression) deliver(s *WebSocket, f *wsproto.Frame, op wsproto.Opcode, deflated []byte, content *buffers.Buffer, err error) {
 	if err != nil {
 		s.Fail(err)
 		return
 	}
-	data := out.B
-	if passes {
-		data = deflated
+	data, passes := deflated, c.mayPass(s)
+	if !passes {
+		data = content.B
 	}
 	*f = wsproto.Frame{Op: op, Fin: true, RSV1: passes, Len: int64(len(data)), Data: data}
 	s.recv.Frame(s, f)
 }
 
 // inflate returns the content of a message in a buffer, which the caller gives back even after an error.
-func (c *compression) inflate(deflated []byte) (*buffers.Buffer, error) {
-	out := buffers.Get(3 * len(deflated)) // the usual ratio
+func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
+	size := 3 * len(deflated) // the usual ratio
+	if limit := c.limits.MaxMessage; limit > 0 {
+		size = int(min(int64(size), limit))
+	}
+	out := buffers.Get(size)
 	content, err := wsproto.InflateGrowing(out.B, deflated, c.limits.MaxMessage, func(content []byte, n int) []byte {
 		out.B = content
 		return buffers.Grow(out, n).B
-	})
+	}, pause)
 	if err == nil {
 		out.B = content
 	}
@@ -78,8 +109,8 @@ func (c *compression) inflate(deflated []byte) (*buffers.Buffer, error) {
 }
 
 // harmless reports whether a compressed message may pass, as far as that can be told without inflating it.
-func (c *compression) harmless(op wsproto.Opcode, deflated []byte) bool {
-	ascii, ok := wsproto.Measure(deflated, c.limits.MaxMessage)
+func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
+	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
 	return ok && (ascii || op != wsproto.OpText || c.limits.NoUTF8)
 }
 

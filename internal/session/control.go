@@ -234,6 +234,9 @@ func (s *WebSocket) Closed(err error) {
 		if x.deflate != nil {
 			x.deflate.release()
 			x.deflate.out.release()
+			if x.deflate.job != nil {
+				s.Worker().inflations.cancel(x.deflate.job)
+			}
 		}
 	}
 	s.Worker().Remove(s)

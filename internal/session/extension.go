@@ -36,8 +36,8 @@ func (e *extension) quiet(w *Worker) time.Duration {
 
 // receive takes pings, pongs and escapes out of f and delivers what is left of it.
 func (e *extension) receive(s *WebSocket, f *wsproto.Frame) {
-	var out [2]wsproto.Frame
-	n, signal, err := e.in.Next(f, &out)
+	out := &s.Worker().chunks
+	n, signal, err := e.in.Next(f, out)
 	if err != nil {
 		s.Fail(err)
 		return

@@ -104,6 +104,9 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 	if k.Throttle, ok = KeepThrottle(s.t, p); !ok {
 		return nil, false
 	}
+	if job := s.pendingInflation(); job != nil && k.Throttle != nil {
+		k.Throttle.Held = append(job.frame(), k.Throttle.Held...)
+	}
 	k.Transport, ok = p.Keep(Unthrottled(s.t))
 	return k, ok
 }

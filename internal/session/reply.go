@@ -21,6 +21,7 @@ type reply struct {
 	payload    int  // where frame.Data lies in buf
 	header     int  // bytes of the frame's header directly before it
 	more       bool // the read has bytes behind the frame
+	inflated   int  // bytes that its compressed messages have inflated to
 	run
 }
 
@@ -122,5 +123,5 @@ func (r *reply) flush() {
 func (r *reply) done() {
 	r.flush()
 	r.settle()
-	r.ws, r.buf, r.frame, r.more = nil, nil, nil, false
+	r.ws, r.buf, r.frame, r.more, r.inflated = nil, nil, nil, false, 0
 }

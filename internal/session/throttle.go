@@ -10,7 +10,8 @@ import (
 )
 
 // A Throttle limits the messages and bytes that a client sends. It stands between a connection and its handler, as the
-// transport of the one and the handler of the other, and only where a route has such a limit.
+// transport of the one and the handler of the other, and only where a route has such a limit, or a WebSocket has had more
+// to inflate than fits into one turn of the loop.
 //
 //	connection ──Data──▶ Throttle ──Data──▶ handler
 //	           ◀─Pause──          ◀─Pause──
@@ -29,6 +30,7 @@ type Throttle struct {
 	meter   clientlimit.Meter
 
 	held    []byte // at most one read
+	unread  int    // bytes at the end of what is being passed that the WebSocket has left for later
 	stop    func() // of the timer; nil without
 	waiting bool   // the connection is paused for the limit
 	paused  bool   // by the handler
@@ -81,7 +83,12 @@ type finishingThrottle struct{ *Throttle }
 func (finishingThrottle) ReadsToEnd() {}
 
 // HasBacklog keeps a failed write from ending the connection while bytes are held.
-func (t finishingThrottle) HasBacklog() bool { return len(t.held) > 0 }
+func (t finishingThrottle) HasBacklog() bool { return t.hasBacklog() }
+
+func (t *Throttle) hasBacklog() bool { return len(t.held) > 0 || t.isInflating() }
+
+// isInflating reports whether the WebSocket is still busy with a message that has passed.
+func (t *Throttle) isInflating() bool { return t.ws != nil && t.ws.pendingInflation() != nil }
 
 func (t *Throttle) handler() Handler {
 	if _, ok := t.Handler.(interface{ ReadsToEnd() }); ok {
@@ -106,18 +113,24 @@ func (t *Throttle) Data(p []byte) {
 		return
 	}
 	rest := t.pass(p)
-	if t.waiting || t.closed || len(rest) == 0 && t.framing != reads {
+	isDone := len(rest) == 0 && !t.isInflating()
+	if t.waiting || t.closed || isDone && t.framing != reads {
 		return
 	}
 	wait, option := t.meter.Wait()
-	if len(rest) == 0 && option == clientlimit.None {
+	if isDone && option == clientlimit.None {
 		return
 	}
-	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.wakeIn(wait)
-	t.Transport.Pause()
+	t.hold(rest, wait)
 	if option != clientlimit.None {
 		t.route.Options.Limited(t.RemoteAddr(), option, Paused)
 	}
+}
+
+// hold keeps rest, and pauses the connection for at least wait.
+func (t *Throttle) hold(rest []byte, wait time.Duration) {
+	t.held, t.waiting, t.stop = slices.Clone(rest), true, t.wakeIn(wait)
+	t.Transport.Pause()
 }
 
 // pass gives the handler as much of p as the limits allow, and returns the rest.
@@ -139,6 +152,11 @@ func (t *Throttle) pass(p []byte) (rest []byte) {
 	if n > 0 {
 		t.Handler.Data(p[:n])
 	}
+	if t.unread > 0 { // it begins at a frame, and is charged when it passes
+		_, count = new(wsproto.Cursor).SkipMessages(p[n-t.unread:n], count)
+		t.meter.Charge(-count, -t.unread)
+		n, t.unread = n-t.unread, 0
+	}
 	return p[n:]
 }
 
@@ -148,7 +166,7 @@ func (t *Throttle) isLifted() bool { return t.ws != nil && t.ws.State != StateOp
 // wake passes on what has become due, and reads again once nothing is held. It may be called at any time.
 func (t *Throttle) wake() {
 	t.disarm()
-	if !t.waiting || t.paused || CheckReset(t.Transport) {
+	if !t.waiting || t.paused || t.isInflating() || t.route.traffic() != nil && CheckReset(t.Transport) {
 		return
 	}
 	rest := t.pass(t.held)
@@ -157,7 +175,7 @@ func (t *Throttle) wake() {
 	}
 	t.held = rest
 	wait, option := t.meter.Wait()
-	if len(t.held) > 0 || t.framing == reads && option != clientlimit.None {
+	if t.hasBacklog() || t.framing == reads && option != clientlimit.None {
 		t.stop = t.wakeIn(wait)
 		return
 	}
@@ -174,8 +192,21 @@ func (t *Throttle) wake() {
 // resetPoll is how long a throttled client's reset may go unnoticed.
 const resetPoll = time.Second
 
+// wakeIn arranges for wake to be called; for a wait of 0, in the loop's next turn. An inflation calls it at its end.
 func (t *Throttle) wakeIn(wait time.Duration) (stop func()) {
-	return t.w.Loop.After(min(wait, resetPoll), t.wake)
+	if t.isInflating() {
+		return nil
+	}
+	if wait > 0 {
+		return t.w.Loop.After(min(wait, resetPoll), t.wake)
+	}
+	isStopped := false
+	t.w.Loop.Post(func() {
+		if !isStopped {
+			t.wake()
+		}
+	})
+	return func() { isStopped = true }
 }
 
 func (t *Throttle) disarm() {

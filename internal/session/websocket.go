@@ -157,7 +157,10 @@ func (s *WebSocket) Data(p []byte) {
 			w.reply.change(&w.frame)
 		}
 		w.reply.in++
-		s.frame(&w.frame)
+		if s.frame(&w.frame); w.reply.inflated >= maxInflatedPerRead {
+			s.postpone(p[at:])
+			break
+		}
 	}
 	w.reply.done()
 }

@@ -54,8 +54,11 @@ type Worker struct {
 
 	CloseTimeout time.Duration // for the peer's Close frame
 
-	frame wsproto.Frame
-	reply reply
+	frame  wsproto.Frame
+	chunks [2]wsproto.Frame // what an extension makes of frame
+	reply  reply
+
+	inflations inflationQueue
 }
 
 // DialTimeout is for each address of a back end.
