@@ -34,6 +34,8 @@ type keys struct {
 type newcomers struct {
 	keys [newcomerKeys]*keys
 	next int32
+
+	floodLog time.Time // when logFlood last wrote a line
 }
 
 // welcome gives t, whose handshake has just ended, the place of the oldest newcomer. If that conn is still busy, it
@@ -96,7 +98,7 @@ func (l *Loop) sweepKeys() {
 			switch {
 			case k == nil:
 			case k.used:
-				k.used = false
+				k.used, k.rx.updates = false, 0
 				l.sweepLater()
 			default:
 				l.dropKeys(k.t)

@@ -29,6 +29,7 @@ type memConn struct {
 	conn *tls.Conn
 	next func(*TLS) Handler // until it has been called
 	in   []byte             // ciphertext that crypto/tls has not read
+	lent bool               // in may lie in the loop's buffer
 	eof  bool               // no more ciphertext will come
 	meet *meeting
 
@@ -189,7 +190,7 @@ func (m *memConn) Write(p []byte) (int, error) {
 
 // add lends p to crypto/tls, behind what it has not read yet.
 func (m *memConn) add(p []byte) {
-	if len(m.in) > 0 {
+	if m.lent = m.lent || len(m.in) == 0; len(m.in) > 0 {
 		p = append(m.in, p...)
 	}
 	m.in = p
@@ -197,11 +198,13 @@ func (m *memConn) add(p []byte) {
 
 // own copies what the loop has lent, so that it outlives the call.
 func (m *memConn) own() {
-	if len(m.in) == 0 {
+	switch {
+	case len(m.in) == 0:
 		m.in = nil
-		return
+	case m.lent: // only once, however often the handler pauses
+		m.in = append([]byte(nil), m.in...)
 	}
-	m.in = append([]byte(nil), m.in...)
+	m.lent = false
 }
 
 // Close implements net.Conn; on the loop the conn is closed by its TLS.

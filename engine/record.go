@@ -19,8 +19,12 @@ const (
 	sealCost   = recordHead + 1 + sealTag    // what a record adds to what it carries
 	sealTag    = 16                          // of every suite
 	secretSize = sha256.Size
-	maxUpdates = 16      // KeyUpdates with no data between them
-	maxSealed  = 1 << 24 // records under one key: 2^24.5 are safe with AES-GCM (§5.5)
+	maxUpdates = 16 // KeyUpdates with no data between them
+	// A KeyUpdate of 27 bytes costs as much as a hundred small records. So a peer may send maxUpdateBurst of them between
+	// two sweeps of the keys, and one more for each record with updateCredit bytes of data.
+	maxUpdateBurst = 1000
+	updateCredit   = 1 << 10
+	maxSealed      = 1 << 24 // records under one key: 2^24.5 are safe with AES-GCM (§5.5)
 
 	recordAlert     = 21
 	recordHandshake = 22
@@ -90,6 +94,9 @@ func (r *records) open(k *key, p []byte) (plain, rest []byte, err error) {
 		case kind == recordData:
 			if len(content) > 0 {
 				r.updates = 0
+			}
+			if k.updates > 0 && len(content) >= updateCredit {
+				k.updates--
 			}
 			if len(plain) == 0 {
 				plain = content
@@ -202,8 +209,9 @@ func (r *records) handshake(k *key, p []byte) error {
 func (r *records) keyUpdate(k *key, p []byte) error {
 	r.headLen = 0
 	r.updates++
+	k.updates++
 	switch {
-	case len(p) > 1 || r.updates > maxUpdates:
+	case len(p) > 1 || r.isFlooded(k):
 		return alertUnexpectedMessage
 	case p[0] > 1:
 		return alertIllegalParameter
@@ -213,6 +221,9 @@ func (r *records) keyUpdate(k *key, p []byte) error {
 	k.update(r, &r.rx)
 	return nil
 }
+
+// isFlooded reports whether the peer, whose key is k, has sent too many KeyUpdates or warnings.
+func (r *records) isFlooded(k *key) bool { return r.updates > maxUpdates || k.updates > maxUpdateBurst }
 
 // seal appends p to dst in as many records as it needs. A KeyUpdate goes first when
 // the peer asked for one or the key has been used enough.

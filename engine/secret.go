@@ -113,6 +113,8 @@ type key struct {
 	iv    [chacha20poly1305.NonceSize]byte
 	nonce [chacha20poly1305.NonceSize]byte // of the record at hand
 	extra [8 + recordHead]byte             // its additional data in TLS 1.2
+
+	updates uint16 // recent KeyUpdates of the peer; see maxUpdateBurst
 }
 
 // ready makes the key of d, a direction of r, if there is none.
@@ -156,7 +158,7 @@ func (k *key) update(r *records, d *direction) {
 	expand(hmac.New(s.hash.New, secret), "traffic upd", secret)
 	r.setSecrets(rx, tx)
 	d.seq = 0
-	*k = key{}
+	*k = key{updates: k.updates}
 }
 
 // trafficSecrets takes the secrets from crypto/tls, which tells them as lines for a

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"time"
 )
 
 // A TLS is a conn with TLS between socket and handler: a Handler to the [Conn] below,
@@ -61,8 +62,11 @@ func (t *TLS) open(p []byte) {
 	if t.lib != nil && t.lib.tickets && !t.lib.learn(l, &t.records, p) {
 		t.lib = nil
 	}
-	plain, rest, err := t.records.open(&l.keysOf(t).rx, p)
+	k := &l.keysOf(t).rx
+	plain, rest, err := t.records.open(k, p)
 	switch {
+	case err != nil && t.isFlooded(k):
+		t.logFlood()
 	case err == io.EOF:
 		t.flags |= endOwed
 	case err == nil && len(rest) > 0:
@@ -73,6 +77,16 @@ func (t *TLS) open(p []byte) {
 	}
 	if err != nil {
 		t.end(err)
+	}
+}
+
+// logFlood logs that t is closed for its KeyUpdates or warnings, at most once a second for each loop.
+func (t *TLS) logFlood() {
+	l := t.c.Loop()
+	if now := l.Now(); now.Sub(l.newcomers.floodLog) >= time.Second {
+		l.newcomers.floodLog = now
+		l.engine.opts.Logger.Warn("connection closed at a limit", "component", "engine",
+			"reason", "the peer sent too many TLS key updates or warnings", "client", t.RemoteAddr().String())
 	}
 }
 
@@ -143,13 +157,13 @@ func (t *TLS) pump() {
 		if n > 0 {
 			t.up.Data(plain[:n])
 		}
-		if errors.As(err, new(wouldBlock)) {
-			break
+		if err == nil {
+			continue
 		}
-		if err != nil {
+		if !errors.As(err, new(wouldBlock)) {
 			t.end(err)
-			break
 		}
+		break
 	}
 	if t.c.flags&flagDead == 0 { // else it may be another's
 		t.lib.own()
