@@ -1,7 +1,7 @@
 package wsproto
 
 import (
-	"fmt"
+	"errors"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -51,6 +51,8 @@ type deflateTerms struct {
 	clientBits               int // 0 = not named, -1 = named without a value
 }
 
+var errDeflateParam = errors.New("bad parameter of " + deflateName)
+
 func deflateParams(params []byte) (p deflateTerms, err error) {
 	for len(params) > 0 {
 		var name, value []byte
@@ -73,7 +75,7 @@ func deflateParams(params []byte) (p deflateTerms, err error) {
 			good = good && p.clientBits != 0
 		}
 		if !good {
-			return p, fmt.Errorf("parameter %.64q=%.64q of %s", name, value, deflateName)
+			return p, errDeflateParam
 		}
 	}
 	return p, nil

@@ -24,6 +24,8 @@ type inner struct {
 	route      *Route
 	outer      outerRequest
 	held       *buffers.Buffer // an unfinished request
+	capitals   int             // bytes at the front of held that are known to be capitals
+	searched   int             // bytes of held that are known not to end a head
 	target     []byte          // where a balancer sends the client; nil without a member
 	challenges int             // 401s that are out
 	frames     int             // so far
@@ -145,7 +147,7 @@ func (i *inner) Frame(_ session.Channel, f *wsproto.Frame) {
 	case i.asks && (f.Len == 0 || len(i.held.B) > wsx.MaxRequest): // an empty frame leaves no trace in held
 		i.fail(errEarlyData)
 	case i.asks:
-	case !likeRequest(i.held.B):
+	case !i.likeRequest():
 		i.fail(errEarlyData)
 	case f.Last():
 		i.requests()
@@ -155,8 +157,12 @@ func (i *inner) Frame(_ session.Channel, f *wsproto.Frame) {
 // requests answers the inner requests collected so far.
 func (i *inner) requests() {
 	for len(i.held.B) > 0 {
-		if !likeRequest(i.held.B) {
+		if !i.likeRequest() {
 			i.fail(errEarlyData)
+			return
+		}
+		if !wsx.IsComplete(i.held.B, i.searched) {
+			i.searched = len(i.held.B)
 			return
 		}
 		var r wsx.Request
@@ -168,6 +174,7 @@ func (i *inner) requests() {
 			err = r.CheckPath(i.outer.path, true)
 		}
 		if err != nil {
+			i.w.refused(BadRequest, i.route, i.t, nil, err)
 			i.refuse(err)
 			return
 		}
@@ -186,19 +193,17 @@ func (i *inner) requests() {
 			return
 		}
 		i.held.B = append(i.held.B[:0], i.held.B[n:]...)
+		i.capitals, i.searched = 0, 0
 	}
 	i.release()
 }
 
-// likeRequest reports whether b may be the beginning of an HTTP request: a
+// likeRequest reports whether what is held may be the beginning of an HTTP request: a
 // method in capitals and a blank.
-func likeRequest(b []byte) bool {
-	for i, c := range b {
-		if c == ' ' {
-			return i > 0
-		}
-		if c < 'A' || c > 'Z' {
-			return false
+func (i *inner) likeRequest() bool {
+	for b := i.held.B; i.capitals < len(b); i.capitals++ {
+		if c := b[i.capitals]; c < 'A' || c > 'Z' {
+			return c == ' ' && i.capitals > 0
 		}
 	}
 	return true
@@ -302,6 +307,7 @@ func (i *inner) Closed(session.Channel, wsproto.Code, []byte) { i.release() }
 
 func (i *inner) release() {
 	i.admission.end()
+	i.capitals, i.searched = 0, 0
 	if i.held != nil {
 		buffers.Put(i.held)
 		i.held = nil

@@ -1,7 +1,9 @@
 package front
 
 import (
+	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -22,15 +24,23 @@ type Subprotocols struct {
 // subprotocols come first, in the service's order (protocol.md §1.7).
 func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
 	offered, _, _ = headers.CutToken(offered, s.TokenMarker)
-	for _, own := range s.Own {
-		if own == "" {
-			return s.pass(offered), true
-		}
-		if first(offered, func(name string) bool { return name == own }) != "" {
-			return own, true
-		}
+	others := slices.Index(s.Own, "")
+	preferred := s.Own // to any that has been found
+	if others >= 0 {
+		preferred = s.Own[:others]
 	}
-	return s.pass(offered), len(s.Own) == 0
+	if len(preferred) > 0 {
+		eachProtocol(offered, func(name string) bool {
+			if i := slices.Index(preferred, name); i >= 0 {
+				protocol, preferred = preferred[i], preferred[:i]
+			}
+			return len(preferred) > 0
+		})
+	}
+	if protocol != "" {
+		return protocol, true
+	}
+	return s.pass(offered), others >= 0 || len(s.Own) == 0
 }
 
 // offer gives the subprotocols that a back end may choose from, in the order of preference.
@@ -40,9 +50,10 @@ func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
 	if chosen == "" || slices.Contains(s.Own, chosen) {
 		return listOf(chosen), ok
 	}
-	wsx.EachProtocol(offered, func(name []byte) bool {
-		if s.Passed == nil || slices.Contains(s.Passed, string(name)) {
-			protocols = append(protocols, string(name))
+	protocols = make([]string, 0, min(bytes.Count(offered, []byte{','}), len(offered)/2)+1)
+	eachProtocol(offered, func(name string) bool {
+		if s.Passed == nil || slices.Contains(s.Passed, name) {
+			protocols = append(protocols, name)
 		}
 		return true
 	})
@@ -77,11 +88,20 @@ func (s *Subprotocols) pass(offered []byte) string {
 
 // first is the first subprotocol of a list that fits, empty for none.
 func first(offered []byte, fits func(name string) bool) (found string) {
-	wsx.EachProtocol(offered, func(name []byte) bool {
-		if fits(string(name)) {
-			found = string(name)
+	eachProtocol(offered, func(name string) bool {
+		if fits(name) {
+			found = strings.Clone(name) // a session keeps it
 		}
 		return found == ""
 	})
 	return found
+}
+
+// eachProtocol is [wsx.EachProtocol] with strings, which share one allocation.
+func eachProtocol(offered []byte, fn func(name string) bool) {
+	text := string(offered)
+	wsx.EachProtocol(offered, func(name []byte) bool {
+		start := cap(offered) - cap(name)
+		return fn(text[start : start+len(name)])
+	})
 }

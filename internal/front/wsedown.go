@@ -104,7 +104,7 @@ func (x *exchange) stream(s *emulated, req *request) outcome {
 	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
 	var t session.Transport = x.t
 	if p.BlockPadding > 0 && req.via == httpxe.Plain {
-		z := &padded{Layer: session.Layer{Transport: x.t}, block: p.BlockPadding}
+		z := &padded{Layer: session.Layer{Transport: x.t}, outlet: &s.outlet, block: p.BlockPadding}
 		r.Add([]byte("Content-Encoding"), []byte("gzip"))
 		w.render()
 		x.t.Write(z.gzip.AppendHead(w.Out))
@@ -189,7 +189,15 @@ type padded struct {
 	session.Layer
 	gzip  wse.Gzip
 	block int // bytes of padding
+
+	outlet *outlet // writes to it
+	burst  int     // bytes of padding since the last call of catchUp
+	isOwed bool    // catchUp is posted
 }
+
+// maxPaddingBurst is the number of bytes of padding from which the writes of one turn of the loop share a block.
+// Otherwise each echo of a message of two bytes would cost as much padding as its client has asked for.
+const maxPaddingBurst = 64 << 10
 
 var _ session.Accepted = (*padded)(nil)
 
@@ -209,8 +217,25 @@ func (t *padded) Close() {
 }
 
 func (t *padded) pass(p []byte, write func([]byte)) {
-	b := buffers.Get(2*len(p) + t.block) // ample room for the headers of the blocks
-	b.B = t.gzip.Append(b.B, p, t.block)
+	block := 0
+	switch {
+	case t.burst < maxPaddingBurst:
+		block = t.block
+		t.burst += block
+	case !t.isOwed:
+		t.isOwed = true
+		t.outlet.w.Loop.Post(t.catchUp)
+	}
+	b := buffers.Get(2*len(p) + block + 8) // ample room for the headers of the blocks
+	b.B = t.gzip.Append(b.B, p, block)
 	write(b.B)
 	buffers.Put(b)
+}
+
+// catchUp sends one block for all the writes that have had none.
+func (t *padded) catchUp() {
+	t.burst, t.isOwed = 0, false
+	if t.outlet.t == session.Transport(t) {
+		t.Write(nil)
+	}
 }

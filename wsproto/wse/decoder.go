@@ -1,6 +1,7 @@
 package wse
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -139,6 +140,12 @@ func (d *Decoder) Next(p []byte, o *Options, f *Frame) (n int, ok bool, err erro
 			}
 			continue
 		}
+		if d.state == inDelimited {
+			if n, ok, err = d.delimited(p, n, o, f); ok || err != nil || d.state == inDelimited {
+				return n, ok, err
+			}
+			continue
+		}
 		c, next, got, err := d.one(p, n, o.Layers)
 		n = next
 		if !got || err != nil {
@@ -149,10 +156,6 @@ func (d *Decoder) Next(p []byte, o *Options, f *Frame) (n int, ok bool, err erro
 			err = d.begin(c, o)
 		case atLength:
 			err = d.length(c, o)
-		case inDelimited:
-			if ok, err = d.delimited(c, o, f); ok {
-				return n, true, nil
-			}
 		case atCode, inCode:
 			err = d.command(c)
 		}
@@ -250,23 +253,30 @@ func (d *Decoder) yield(n int, data []byte, o *Options, f *Frame) (int, bool, er
 	return n, true, nil
 }
 
-func (d *Decoder) delimited(c byte, o *Options, f *Frame) (bool, error) {
-	if c == 0xFF {
+// delimited is payload for a frame that ends with FF.
+func (d *Decoder) delimited(p []byte, n int, o *Options, f *Frame) (int, bool, error) {
+	end := n + d.throughDelimiter(p[n:], o.Layers)
+	got, err := d.undo(p[n:end], o.Layers)
+	if err != nil {
+		return end, false, err
+	}
+	got, isWhole := bytes.CutSuffix(got, []byte{0xFF})
+	if isWhole {
 		d.state = atType
-		if d.closed {
-			return false, nil
-		}
-		_, ok, err := d.yield(0, d.buf, o, f)
-		return ok, err
 	}
-	if d.closed {
-		return false, nil
+	switch {
+	case d.closed:
+		return end, false, nil
+	case o.MaxMessage > 0 && int64(len(d.buf)+len(got)) > o.MaxMessage:
+		return end, false, tooBig(o.MaxMessage+1, o)
+	case !isWhole || len(d.buf) > 0:
+		d.buf = append(d.buf, got...)
+		got = d.buf
 	}
-	if o.MaxMessage > 0 && int64(len(d.buf)) == o.MaxMessage {
-		return false, tooBig(o.MaxMessage+1, o)
+	if !isWhole {
+		return end, false, nil
 	}
-	d.buf = append(d.buf, c)
-	return false, nil
+	return d.yield(end, got, o, f)
 }
 
 // command reads the codes of a command frame; they take effect at its end.

@@ -1,5 +1,7 @@
 package wse
 
+import "slices"
+
 const (
 	typeDelimited = 0x00
 	typeCommand   = 0x01
@@ -88,11 +90,20 @@ func AppendPadding(dst []byte, written, total int) []byte {
 	if k <= 0 {
 		return dst
 	}
-	dst = append(dst, typeCommand)
-	for range k {
-		dst = append(dst, '0', '0')
+	return append(AppendRepeated(append(dst, typeCommand), "00", k), 0xFF)
+}
+
+// AppendRepeated appends unit n times, at the speed of a copy. Clients choose how much padding they get.
+func AppendRepeated(dst []byte, unit string, n int) []byte {
+	if n <= 0 {
+		return dst
 	}
-	return append(dst, 0xFF)
+	start, size := len(dst), n*len(unit)
+	dst = append(slices.Grow(dst, size), unit...)
+	for done := len(unit); done < size; done = len(dst) - start {
+		dst = append(dst, dst[start:][:min(done, size-done)]...)
+	}
+	return dst
 }
 
 func appendEscaped(dst, p []byte) []byte {

@@ -69,13 +69,17 @@ func plainUTF8(v []byte) bool {
 	if !bytes.EqualFold(bytes.TrimSpace(t), []byte("text/plain")) {
 		return false
 	}
-	for len(params) > 0 {
-		var p []byte
-		p, params, _ = bytes.Cut(params, []byte{';'})
-		name, value, _ := bytes.Cut(p, []byte{'='})
-		if bytes.EqualFold(bytes.TrimSpace(name), []byte("charset")) {
-			return bytes.EqualFold(bytes.Trim(bytes.TrimSpace(value), `"`), []byte("utf-8"))
+	for start, end := 0, 0; end <= len(params); end++ { // byte by byte, since a call costs as much as a short parameter
+		if end < len(params) && params[end] != ';' {
+			continue
 		}
+		if end-start >= len("charset") {
+			name, value, _ := bytes.Cut(params[start:end], []byte{'='})
+			if bytes.EqualFold(bytes.TrimSpace(name), []byte("charset")) {
+				return bytes.EqualFold(bytes.Trim(bytes.TrimSpace(value), `"`), []byte("utf-8"))
+			}
+		}
+		start = end + 1
 	}
 	return false
 }

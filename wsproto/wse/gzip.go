@@ -10,10 +10,9 @@ import (
 // clients (protocol.md §6.5, ".kbp").
 type Gzip struct{ sum, size uint32 }
 
-var (
-	gzipHead    = []byte{0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF}
-	emptyStored = []byte{0, 0, 0, 0xFF, 0xFF}
-)
+var gzipHead = []byte{0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF}
+
+const emptyStored = "\x00\x00\x00\xFF\xFF"
 
 const maxStored = 1<<16 - 1
 
@@ -32,10 +31,7 @@ func (g *Gzip) Append(dst, p []byte, padding int) []byte {
 		dst = append(dst, p[:n]...)
 		p = p[n:]
 	}
-	for n := 0; n < padding; n += len(emptyStored) {
-		dst = append(dst, emptyStored...)
-	}
-	return dst
+	return AppendRepeated(dst, emptyStored, (padding+len(emptyStored)-1)/len(emptyStored))
 }
 
 // AppendEnd ends the stream.

@@ -45,6 +45,24 @@ func (d *Decoder) take(p []byte, n int, want int64, l Layers) (next, end int, er
 	return n, end, nil
 }
 
+// throughDelimiter returns the length of p up to and including the first byte that decodes to FF, or all of it.
+func (d *Decoder) throughDelimiter(p []byte, l Layers) int {
+	if l&LayerUTF8 == 0 {
+		if i := bytes.IndexByte(p, 0xFF); i >= 0 {
+			return i + 1
+		}
+		return len(p)
+	}
+	lead := d.lead
+	for i, c := range p {
+		if c == 0xBF && lead&3 == 3 {
+			return i + 1
+		}
+		lead = c
+	}
+	return len(p)
+}
+
 // undo passes bytes of the body through the layers, in place. The first half of something at
 // their end is remembered.
 func (d *Decoder) undo(p []byte, l Layers) ([]byte, error) {

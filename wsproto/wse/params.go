@@ -52,8 +52,7 @@ type Params struct {
 func (p *Params) Parse(query []byte) error {
 	for len(query) > 0 {
 		var pair []byte
-		pair, query, _ = bytes.Cut(query, []byte{'&'})
-		if len(pair) < 3 || pair[0] != '.' || pair[1] != 'k' {
+		if pair, query = cutPair(query); !isReserved(pair) {
 			continue
 		}
 		name, value, _ := bytes.Cut(pair, []byte{'='})
@@ -65,6 +64,24 @@ func (p *Params) Parse(query []byte) error {
 	}
 	return nil
 }
+
+// cutPair returns the first parameter of a query that is not empty. It goes through a short one byte by byte, since a
+// call would cost more.
+func cutPair(query []byte) (pair, rest []byte) {
+	const short = 8
+	for len(query) > 0 && query[0] == '&' {
+		query = query[1:]
+	}
+	for i, c := range query[:min(len(query), short)] {
+		if c == '&' {
+			return query[:i], query[i+1:]
+		}
+	}
+	pair, rest, _ = bytes.Cut(query, []byte{'&'})
+	return pair, rest
+}
+
+func isReserved(pair []byte) bool { return len(pair) >= 3 && pair[0] == '.' && pair[1] == 'k' }
 
 func (p *Params) set(name, v []byte) (err error) {
 	switch string(name) {
@@ -224,9 +241,7 @@ func AppendQuery(dst, query []byte) []byte {
 	sep := byte('?')
 	for len(query) > 0 {
 		var pair []byte
-		pair, query, _ = bytes.Cut(query, []byte{'&'})
-		name, _, _ := bytes.Cut(pair, []byte{'='})
-		if len(pair) == 0 || ofRequest(name) {
+		if pair, query = cutPair(query); len(pair) == 0 || isReserved(pair) && ofRequest(pair) {
 			continue
 		}
 		dst = append(append(dst, sep), pair...)
@@ -237,8 +252,8 @@ func AppendQuery(dst, query []byte) []byte {
 
 // ofRequest reports whether a token is about one request: a cache buster, or what
 // stands in for a header.
-func ofRequest(name []byte) bool {
-	switch string(name) {
+func ofRequest(pair []byte) bool {
+	switch name, _, _ := bytes.Cut(pair, []byte{'='}); string(name) {
 	case ".kn", ".krn", ".ksn", ".kct", ".ko", ".knp":
 		return true
 	}

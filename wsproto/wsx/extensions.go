@@ -15,8 +15,9 @@ type Extensions struct {
 }
 
 const (
-	pingPongName = "x-kaazing-ping-pong"
-	idleName     = "x-kaazing-idle-timeout"
+	namePrefix   = "x-kaazing-"
+	pingPongName = namePrefix + "ping-pong" // the shorter name
+	idleName     = namePrefix + "idle-timeout"
 
 	// controlDigits are the control bytes of the ping-pong extension in hex.
 	controlDigits = "01010102"
@@ -34,17 +35,22 @@ func Negotiate(r *http1.Request, config Extensions) (granted Extensions) {
 // Grant adds to e what one offer header value asks for and config has. Order,
 // parameters, duplicates and unknown names do not matter.
 func (e *Extensions) Grant(config Extensions, offer []byte) {
-	for len(offer) > 0 {
-		var item []byte
-		item, offer, _ = bytes.Cut(offer, []byte{','})
+	if !bytes.Contains(offer, []byte(namePrefix)) {
+		return
+	}
+	EachProtocol(offer, func(item []byte) bool {
+		if len(item) < len(pingPongName) {
+			return true
+		}
 		name, _, _ := bytes.Cut(item, []byte{';'})
-		switch string(bytes.Trim(name, " \t")) {
+		switch string(bytes.TrimRight(name, " \t")) {
 		case pingPongName:
 			e.PingPong = config.PingPong
 		case idleName:
 			e.Idle = config.Idle
 		}
-	}
+		return true
+	})
 }
 
 // ms is the timeout as the wire has it; less than a millisecond is none.

@@ -29,8 +29,8 @@ var (
 // n == 0 with a nil error means that more bytes are needed. The error is a
 // [*http1.StatusError] 400, to be answered with its page and Close 1000.
 func (r *Request) Parse(b []byte) (n int, err error) {
-	if len(b) < MaxRequest && !bytes.Contains(b, []byte("\n\r\n")) && !bytes.Contains(b, []byte("\n\n")) {
-		return 0, nil // a head that comes in many messages is read once
+	if !IsComplete(b, 0) {
+		return 0, nil
 	}
 	n, err = r.Request.Parse(b, http1.Limits{MaxBytes: MaxRequest, MaxTarget: MaxRequest, Inner: true})
 	switch {
@@ -48,6 +48,13 @@ func (r *Request) Parse(b []byte) (n int, err error) {
 	}
 	r.Authorization, _ = r.Header("Authorization")
 	return n, nil
+}
+
+// IsComplete reports whether b holds the end of a head, or more than one may have. The first seen bytes are known to hold
+// none, so that a head that comes in many messages is searched once.
+func IsComplete(b []byte, seen int) bool {
+	fresh := b[max(seen-len("\n\r"), 0):]
+	return len(b) >= MaxRequest || bytes.Contains(fresh, []byte("\n\r\n")) || bytes.Contains(fresh, []byte("\n\n"))
 }
 
 // CheckPath compares the inner path with the outer one, decoded as routing saw
@@ -104,16 +111,24 @@ func (r *Request) Protocols(outer []byte, fn func(name []byte) bool) {
 // EachProtocol calls fn with each subprotocol of a comma-separated list but
 // [Subprotocol], until fn returns false. It reports whether fn never did.
 func EachProtocol(list []byte, fn func(name []byte) bool) bool {
-	for len(list) > 0 {
-		var item []byte
-		item, list, _ = bytes.Cut(list, []byte{','})
-		item = bytes.Trim(item, " \t")
-		if len(item) > 0 && string(item) != Subprotocol && !fn(item) {
+	for at := 0; at < len(list); at++ { // byte by byte, since a call costs as much as a short item
+		if list[at] == ',' || isBlank(list[at]) {
+			continue
+		}
+		start, end := at, at
+		for ; at < len(list) && list[at] != ','; at++ {
+			if !isBlank(list[at]) {
+				end = at + 1
+			}
+		}
+		if item := list[start:end]; string(item) != Subprotocol && !fn(item) {
 			return false
 		}
 	}
 	return true
 }
+
+func isBlank(c byte) bool { return c == ' ' || c == '\t' }
 
 // Extensions grants what the inner request offers and config has. Offers of the
 // outer request do not count (protocol.md §3.3).

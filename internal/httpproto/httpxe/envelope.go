@@ -42,6 +42,7 @@ func (e *Envelope) Parse(body, target []byte, minor int) (n int, err error) {
 		for _, f := range e.Headers() {
 			if forbidden(f.Name) {
 				err = fmt.Errorf("enveloped header %.40q", f.Name)
+				break
 			}
 		}
 	}
@@ -49,6 +50,22 @@ func (e *Envelope) Parse(body, target []byte, minor int) (n int, err error) {
 		return 0, http1.NewStatusError(400, err)
 	}
 	return n, nil
+}
+
+// Merge returns the header of an enveloped request: its own lines, and those of the outer request that it inherits and
+// does not override.
+func Merge(inner, outer []http1.Field) []http1.Field {
+	own := make(map[string]bool, len(inner))
+	for _, f := range inner {
+		own[string(bytes.ToLower(f.Name))] = true
+	}
+	all := slices.Clone(inner)
+	for _, f := range outer {
+		if Inherits(f.Name) && !own[string(bytes.ToLower(f.Name))] {
+			all = append(all, f)
+		}
+	}
+	return all
 }
 
 // Inherits reports whether a header of the outer request is part of the inner

@@ -3,6 +3,8 @@ package sse
 import (
 	"bytes"
 	"strconv"
+
+	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // AppendData appends one message as an event. The bytes are what every subscriber
@@ -97,9 +99,6 @@ func AppendPadding(dst []byte, written, total int) []byte {
 }
 
 func appendComment(dst []byte, n int) []byte {
-	dst = append(dst, ':')
-	for range n - len(":\n\n") {
-		dst = append(dst, ' ')
-	}
+	dst = wse.AppendRepeated(append(dst, ':'), " ", n-len(":\n\n"))
 	return append(dst, '\n', '\n')
 }
