@@ -37,6 +37,8 @@ type admission struct {
 	returnFailed      bool              // it has been counted as a return, and goes on as an ordinary request
 	displacedListener bool              // see displaceListener
 	madeRoom          bool              // see makeRoom
+	mayHalfClose      bool              // in stateAwaitingLogin, a FIN does not mean that its client has left
+	retries           uint8             // counts how often a site has had it served again
 	asked             time.Time         // is when a backend was first asked for its handshake, in this process or the one before
 	claim             clientlimit.Claim // its place among its client's connections, until a conversation holds that
 }
@@ -107,7 +109,7 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 		req.describeTarget()
 		return answered, true
 	case pending:
-		x.state, x.mayHalfClose = stateAwaitingLogin, req.purpose == forResponse
+		x.state, x.admission.mayHalfClose = stateAwaitingLogin, req.purpose == forResponse
 		x.t.SetTimeout(loginTimeout)
 		return waits, false
 	case preflight:

@@ -132,7 +132,7 @@ func (x *exchange) answer() bool {
 func (x *exchange) settled(route *Route) {
 	x.cancelBackendHandshake()
 	x.admission.end()
-	x.tried, x.retries = nil, 0
+	x.tried = nil
 	if route != nil {
 		x.keep = route.KeepAlive
 	}

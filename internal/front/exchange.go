@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
@@ -20,14 +21,16 @@ type exchange struct {
 
 	halfClosed   bool // the client sends no more, and may wait for its response
 	lastEmulated bool // the last response belonged to an emulated WebSocket
+	bodyUnread   bool // the body of the current request has not been read to the end; see [exchange.answer]
 
 	gen    uint32         // counts the connections that this exchange was used for
 	client netip.AddrPort // see [exchange.remoteAddr]
 	local  netip.AddrPort // see [exchange.localAddr]
 
-	held *buffers.Buffer // has the bytes that are not served yet; nil when there are none
-	seen int             // is how many of them have been parsed without finding a whole head
-	keep time.Duration   // is the http.keepalive.timeout of the last route; 0 is that of the port
+	held      *buffers.Buffer // ends with the bytes that are not served yet; nil when there are none. See held.go
+	heldStart int32           // is where they begin
+	progress  http1.Progress  // of the incomplete head among them
+	keep      time.Duration   // is the http.keepalive.timeout of the last route; 0 is that of the port
 
 	respondedAt time.Time // when a site last finished a response; see [reuseGrace]
 
@@ -39,16 +42,13 @@ type exchange struct {
 	poll  *emulated // is the emulated WebSocket whose long poll waits here
 
 	// The current request.
-	since        time.Time // is when its head was complete
-	record       *Served   // is its line of the access log; nil without a log
-	next         int       // is where the next request begins in the bytes at hand
-	admission    admission
-	handshake    *backendHandshake // asks its backend; nil for most
-	wait         *await            // tracks its body in stateReadingBody
-	tried        []string          // are the members to which it was relayed in vain
-	retries      uint8             // counts how often a site has had it served again
-	bodyUnread   bool              // its body has not been read to the end; see [exchange.answer]
-	mayHalfClose bool              // in stateAwaitingLogin, a FIN does not mean that its client has left
+	since     time.Time // is when its head was complete
+	record    *Served   // is its line of the access log; nil without a log
+	next      int       // is where the next request begins in the bytes at hand
+	admission admission
+	handshake *backendHandshake // asks its backend; nil for most
+	wait      *await            // tracks its body in stateReadingBody
+	tried     []string          // are the members to which it was relayed in vain
 }
 
 // An exchangeState is what an exchange waits for. In the states that wait with a request, that stands at the front of
@@ -128,7 +128,7 @@ func (x *exchange) Data(p []byte) {
 		return
 	}
 	if x.held != nil {
-		p = buffers.Append(x.held, p).B
+		p = buffers.Append(x.held, p).B[x.heldStart:]
 	}
 	if x.state == stateReadingBody {
 		if !x.wait.reached(p) {
@@ -147,7 +147,8 @@ func (x *exchange) serveRequests(p []byte) {
 		if x.port.Retired.Load() && !x.followReloads() {
 			return
 		}
-		n, err := w.req.ParseFrom(p, x.seen, x.port.head(&w.options.Head))
+		isNewHead := !x.progress.IsStarted()
+		n, err := w.req.ParseFrom(p, &x.progress, x.port.head(&w.options.Head))
 		switch {
 		case err != nil:
 			w.res.begin(delivery{})
@@ -158,17 +159,20 @@ func (x *exchange) serveRequests(p []byte) {
 			x.answer()
 			return
 		case n == 0 && x.state != stateNew && string(p) == "\r\n": // belongs to the content before, for old clients
-			p, x.seen = nil, 0
+			p, x.progress = nil, http1.Progress{}
 			continue
 		case n == 0 && x.halfClosed:
 			x.end()
 			return
 		case n == 0:
-			x.holdPartialHead(p)
+			if isNewHead { // its timeout starts with its first byte
+				x.t.SetTimeout(w.options.HeadTimeout)
+			}
+			x.hold(p)
 			return
 		}
 		x.setState(stateReady)
-		x.next, x.seen, x.bodyUnread = n, 0, w.req.HasBody()
+		x.next, x.bodyUnread = n, w.req.HasBody()
 		x.findClient(&w.req)
 		x.asked(&w.req)
 		switch x.serve(x.begin(&w.req, p, n)) {
@@ -178,7 +182,7 @@ func (x *exchange) serveRequests(p []byte) {
 			if x.poll != nil {
 				x.park(p[x.next:])
 			} else if x.state == stateAwaitingLogin || x.state == stateAwaitingBackend {
-				x.keepBytes(p)
+				x.park(p)
 			}
 			return
 		}
@@ -226,36 +230,6 @@ func (x *exchange) idleTimeout() time.Duration {
 	return cmp.Or(x.keep, x.port.Idle, x.w.options.IdleTimeout)
 }
 
-// holdPartialHead keeps an unfinished head. Its timeout starts with its first byte.
-func (x *exchange) holdPartialHead(p []byte) {
-	if x.seen == 0 {
-		x.t.SetTimeout(x.w.options.HeadTimeout)
-	}
-	x.keepBytes(p)
-	x.seen = len(p)
-}
-
-// park replaces held by p, the bytes to be served after the pending response. parking appends to them.
-func (x *exchange) park(p []byte) {
-	if len(p) == 0 {
-		x.releaseHeld()
-		return
-	}
-	x.keepBytes(p)
-}
-
-// keepBytes makes p, which may be the end of what is held, all that is held.
-func (x *exchange) keepBytes(p []byte) {
-	x.held = buffers.Set(x.held, p)
-}
-
-func (x *exchange) releaseHeld() {
-	if x.held != nil {
-		buffers.Put(x.held)
-		x.held = nil
-	}
-}
-
 // end closes the connection after what is queued.
 func (x *exchange) end() {
 	x.setState(stateDone)
@@ -268,7 +242,7 @@ func (x *exchange) EOF() {
 	switch {
 	case x.visit != nil:
 		x.visit.eof()
-	case x.state == stateAwaitingLogin && x.mayHalfClose && time.Since(x.since) < halfCloseWindow:
+	case x.state == stateAwaitingLogin && x.admission.mayHalfClose && time.Since(x.since) < halfCloseWindow:
 		x.halfClosed = true
 	default:
 		x.abandon()
@@ -326,14 +300,6 @@ func (x *exchange) resume() {
 		return
 	}
 	x.serveHeld()
-}
-
-// serveHeld serves the requests in held.
-func (x *exchange) serveHeld() {
-	rest := x.held
-	x.held = nil
-	x.serveRequests(rest.B)
-	buffers.Put(rest)
 }
 
 // Timeout implements [session.Handler]: no request came, or it took too long, or the

@@ -60,7 +60,7 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 			return nil, nil, false
 		}
 		if h.held != nil {
-			read = slices.Clone(h.held.B)
+			read = slices.Clone(h.heldBytes())
 		}
 		return h.t, read, true
 	case *relayEnd:

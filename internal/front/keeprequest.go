@@ -34,7 +34,7 @@ func (x *exchange) describe(d *delivery, p session.Passage) (k KeptRequest, ok b
 		Took: time.Since(x.since),
 	}
 	if x.held != nil {
-		k.Held = slices.Clone(x.held.B)
+		k.Held = slices.Clone(x.heldBytes())
 	}
 	if r := x.record; r != nil {
 		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, string(r.Method), string(r.Path), string(r.Agent), r.User

@@ -71,7 +71,7 @@ func (v *visit) Keep(p session.Passage) (any, bool) {
 		return keepUnanswered(v.x, p)
 	}
 	k := &KeptVisit{
-		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.retries,
+		Body: v.body.Keep(), Size: v.bodySize, Status: v.status, Head: v.retryLen, Retries: v.x.admission.retries,
 		HTTP10: v.http10, HalfClosed: v.x.halfClosed, Paused: v.paused, Duplex: v.duplex, Unframed: v.framing == unframed,
 		EventSource: v.source, Relayed: v.relayed, Varies: v.varies, Chunked: v.framing == framedByUs, CountsBytes: v.countsBytes,
 		Offer: v.offer, Encoding: v.encoding.keep(), Signals: v.frames.signals.snapshot(), Inner: v.inner,
@@ -135,10 +135,10 @@ func (k *KeptVisit) restore(w *Worker, t session.Transport, port *Port, r *Route
 	}
 	v.offer, v.frames.signals, v.inner = k.Offer, k.Signals, k.Inner
 	k.Encoding.restore(v)
-	x.visit, x.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
+	x.visit, x.admission.retries, x.halfClosed, x.bodyUnread = v, k.Retries, k.HalfClosed, !v.bodyDone
 	v.startPacing()
 	if port == nil { // there are no routes for a retry or another request
-		x.port, x.retries, v.close = new(Port), maxRetries, true
+		x.port, x.admission.retries, v.close = new(Port), maxRetries, true
 	}
 	if r.Options.Tune != nil {
 		r.Tune(t)

@@ -51,7 +51,7 @@ func (x *exchange) displaceListener(req *request) (mustWait bool) {
 	default:
 		return false
 	}
-	x.state, x.mayHalfClose = stateAwaitingLogin, true
+	x.state, x.admission.mayHalfClose = stateAwaitingLogin, true
 	x.t.SetTimeout(loginTimeout)
 	return true
 }

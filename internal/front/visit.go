@@ -182,7 +182,7 @@ func (v *visit) isDraining() bool { return v.Route().Leaving.Load() || v.Route()
 // mustClose reports whether the client expects the connection to end with this response.
 func (v *visit) mustClose() bool {
 	x := v.x
-	pipelined := v.hasEarlyBytes || x.held != nil && len(x.held.B) > v.retryLen
+	pipelined := v.hasEarlyBytes || len(x.heldBytes()) > v.retryLen
 	return v.close || x.halfClosed && !pipelined
 }
 
@@ -200,7 +200,7 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	}
 	v.frames.signals = v.frames.signals.negotiate(fields, first, v.w.options.Heartbeats && !v.w.noHeartbeats.Load())
 	v.expiry.arm(v, &v.Entry, 0)
-	x, early := v.x, v.x.held
+	x := v.x
 	v.w.Out = appendHead(v.w.Out[:0], 101, reason, fields)
 	x.t.Write(append(v.w.Out, '\r', '\n'))
 	x.t.SetTimeout(0)
@@ -213,10 +213,10 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	if len(first) > 0 {
 		v.fromServer(first)
 	}
-	if early != nil {
-		x.held = nil
+	if p := x.heldBytes(); p != nil {
+		early := x.takeHeld()
 		x.t.Resume()
-		if p := early.B[v.retryLen:]; len(p) > 0 { // the client has been quick
+		if p = p[v.retryLen:]; len(p) > 0 { // the client has been quick
 			client.Data(p)
 		}
 		buffers.Put(early)
@@ -250,7 +250,9 @@ func (v *visit) Pause() {
 
 func (v *visit) Resume() {
 	v.paused = false
-	v.x.t.Resume()
+	if !v.x.hasFullPipeline() {
+		v.x.t.Resume()
+	}
 	v.restartBodyTimer()
 }
 
@@ -287,18 +289,18 @@ const maxRetries = 2
 // Retry is for a request that nobody has answered, and that may be sent twice.
 func (v *visit) Retry() bool {
 	x := v.x
-	if v.retryLen == 0 || v.status != 0 || x.retries == maxRetries {
+	if v.retryLen == 0 || v.status != 0 || x.admission.retries == maxRetries {
 		return false
 	}
 	v.recycle(session.ByServer)
 	x.visit = nil
-	x.retries++
+	x.admission.retries++
 	x.logBackend(session.BackendUse{Errors: 1, Error: "lost"})
-	x.serveHeld()
+	x.resume()
 	return true
 }
 
-func (v *visit) IsRetry() bool { return v.x.retries > 0 }
+func (v *visit) IsRetry() bool { return v.x.admission.retries > 0 }
 
 // logAccess writes the request's line of the access log.
 func (v *visit) logAccess() {
@@ -322,11 +324,8 @@ func (v *visit) Attached() session.Companion { return v.x.companion }
 // nextRequest continues the connection after a visit. It drops the first answered bytes of held, which are the request if
 // that was kept for a retry, and serves pipelined requests.
 func (x *exchange) nextRequest(answered int) {
-	x.retries = 0
-	if x.held != nil && len(x.held.B) == answered {
-		x.releaseHeld()
-	} else if x.held != nil {
-		x.keepBytes(x.held.B[answered:])
+	if x.held != nil {
+		x.hold(x.heldBytes()[answered:])
 	}
 	if x.t.Over() {
 		x.block()

@@ -44,14 +44,14 @@ func (v *visit) RejectsRange(status int, fields []http1.Field) bool {
 // RetryWhole serves the request again, without its range.
 func (v *visit) RetryWhole() {
 	x := v.x
-	if v.retryLen == 0 || x.retries == maxRetries { // an upgrade has removed the port
+	if v.retryLen == 0 || x.admission.retries == maxRetries { // an upgrade has removed the port
 		v.Cut()
 		return
 	}
 	v.recycle(session.ByServer)
 	x.visit = nil
-	x.retries++
-	x.serveHeld()
+	x.admission.retries++
+	x.resume()
 }
 
 // ReplyCoding returns the coding that a Reply with status 200 and these fields would get. A site that has the body in that

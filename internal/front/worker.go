@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -100,6 +101,7 @@ type Worker struct {
 	visits  []*visit                  // the same for requests at sites
 	records []*Served                 // and for the access log
 
+	serving *buffers.Buffer // see exchange.serveHeld
 	request request
 	stream  streamScratch
 	res     response

@@ -44,7 +44,7 @@ func (h *Hop) Ends(name, listed []byte) bool {
 	if isAboutConnection(name) || http1.IsOneOf(name, h.ending...) {
 		return true
 	}
-	return len(listed) > 0 && http1.ListHas(listed, string(name)) && !h.protects(name)
+	return len(listed) > 0 && http1.HasOption(listed, name) && !h.protects(name)
 }
 
 func (h *Hop) protects(name []byte) bool {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-func trimBlanks(b []byte) []byte {
+// TrimBlanks removes the spaces and tabs around b.
+func TrimBlanks(b []byte) []byte {
 	for len(b) > 0 && (b[0] == ' ' || b[0] == '\t') {
 		b = b[1:]
 	}

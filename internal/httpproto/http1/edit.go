@@ -16,8 +16,7 @@ func (r *Request) DeleteHeader(name string) {
 func (r *Request) DeleteToken(name, token string) {
 	for i := range r.list {
 		if f := &r.list[i]; EqualFold(f.Name, name) {
-			others := slices.DeleteFunc(bytes.Split(f.Value, []byte{','}), func(e []byte) bool { return EqualFold(bytes.TrimSpace(e), token) })
-			f.Value = bytes.TrimSpace(bytes.Join(others, []byte{','}))
+			f.Value = bytes.TrimSpace(without(f.Value, ',', func(e []byte) bool { return len(e) >= len(token) && EqualFold(bytes.TrimSpace(e), token) }))
 		}
 	}
 	r.list = slices.DeleteFunc(r.list, func(f Field) bool { return len(f.Value) == 0 && EqualFold(f.Name, name) })
@@ -28,14 +27,14 @@ func (r *Request) DeleteParam(name string) {
 	if _, ok := r.QueryParam(name); !ok {
 		return
 	}
-	var others [][]byte
+	others := make([]byte, 0, len(r.RawQuery)+1)
 	r.eachParam(func(pair, n, _ []byte) bool {
 		if string(n) != name {
-			others = append(others, pair)
+			others = append(append(others, '&'), pair...)
 		}
 		return true
 	})
-	r.RawQuery = bytes.Join(others, []byte{'&'})
+	r.RawQuery = others[min(len(others), 1):]
 	if r.Target, _, _ = bytes.Cut(r.Target, []byte{'?'}); len(others) > 0 {
 		r.Target = slices.Concat(r.Target, []byte{'?'}, r.RawQuery)
 	}

@@ -15,9 +15,9 @@ func (h *fields) EachExtension(header string, fn func(name, params []byte) bool)
 			var item []byte
 			var more bool
 			item, rest, more = cutUnquoted(rest, ',')
-			if item = trimBlanks(item); len(item) > 0 {
+			if item = TrimBlanks(item); len(item) > 0 {
 				name, params, _ := cutUnquoted(item, ';')
-				if name = trimBlanks(name); !IsToken(name) || !goodParams(params) {
+				if name = TrimBlanks(name); !IsToken(name) || !goodParams(params) {
 					return fmt.Errorf("extension %.64q", item)
 				}
 				if !fn(name, params) {
@@ -38,11 +38,11 @@ func (h *fields) EachExtension(header string, fn func(name, params []byte) bool)
 func NextParam(params []byte) (name, value, rest []byte) {
 	item, rest, _ := cutUnquoted(params, ';')
 	name, value, has := cutUnquoted(item, '=')
-	name = trimBlanks(name)
+	name = TrimBlanks(name)
 	if !has {
 		return name, nil, rest
 	}
-	value = trimBlanks(value)
+	value = TrimBlanks(value)
 	if n := len(value); n >= 2 && value[0] == '"' && value[n-1] == '"' {
 		value = value[1 : len(value)-1]
 	}

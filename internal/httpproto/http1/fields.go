@@ -37,11 +37,14 @@ func (l Limits) withDefaults() Limits {
 // fields are the header lines of the head parsed last. The array and the bytes
 // of joined values are reused by the next parse.
 type fields struct {
-	list   []Field
-	joined []byte
+	list    []Field
+	joined  []byte
+	skipped int // fields before list, while the rest of an incomplete head is checked
 }
 
-func (h *fields) reset() { h.list, h.joined = h.list[:0], h.joined[:0] }
+func (h *fields) reset() { h.list, h.joined, h.skipped = h.list[:0], h.joined[:0], 0 }
+
+func (h *fields) count() int { return h.skipped + len(h.list) }
 
 // Headers returns all header lines in the order of the head. The slice and what
 // it holds are valid until the next Parse or until the parsed bytes change.
@@ -107,7 +110,7 @@ func (h *fields) parse(b []byte, lim *Limits) (n int, err *StatusError) {
 		if b[at] == ' ' || b[at] == '\t' {
 			n, err = h.fold(b[at:], lim)
 		} else {
-			n, err = h.line(b[at:], 0, lim)
+			n, err = h.line(b[at:], lim)
 		}
 		if n == 0 || err != nil {
 			return 0, err
@@ -117,15 +120,12 @@ func (h *fields) parse(b []byte, lim *Limits) (n int, err *StatusError) {
 }
 
 // line reads one header line, as far as it is there: n is 0 when its end is
-// not. The first done bytes have been judged before; then only n is of use.
-func (h *fields) line(b []byte, done int, lim *Limits) (n int, err *StatusError) {
-	if len(h.list) >= lim.MaxHeaders {
+// not.
+func (h *fields) line(b []byte, lim *Limits) (n int, err *StatusError) {
+	if h.count() >= lim.MaxHeaders {
 		return 0, tooLarge("more than %d header lines", lim.MaxHeaders)
 	}
-	colon := done
-	if i := bytes.IndexByte(b[:done], ':'); i >= 0 {
-		colon = i
-	}
+	colon := 0
 	for colon < len(b) && class[b[colon]]&tokenByte != 0 {
 		colon++
 	}
@@ -138,7 +138,7 @@ func (h *fields) line(b []byte, done int, lim *Limits) (n int, err *StatusError)
 	if b[colon] != ':' || colon == 0 {
 		return 0, badRequest("%q in the header name after %.64q", b[colon], b[:colon])
 	}
-	value, n, err := lineRest(b, max(colon+1, done-1))
+	value, n, err := lineRest(b, colon+1)
 	if n > 0 {
 		h.list = append(h.list, Field{b[:colon:colon], value})
 	}
@@ -147,17 +147,17 @@ func (h *fields) line(b []byte, done int, lim *Limits) (n int, err *StatusError)
 
 // fold reads a continuation line and joins it to the value before it.
 func (h *fields) fold(b []byte, lim *Limits) (n int, err *StatusError) {
-	if !lim.ObsFold || len(h.list) == 0 {
+	if !lim.ObsFold || h.count() == 0 {
 		return 0, errFold
 	}
 	value, n, err := lineRest(b, 0)
 	if n == 0 || err != nil {
 		return 0, err
 	}
-	last := &h.list[len(h.list)-1]
-	if len(value) == 0 {
+	if len(value) == 0 || len(h.list) == 0 {
 		return n, nil
 	}
+	last := &h.list[len(h.list)-1]
 	if len(last.Value) == 0 {
 		last.Value = value
 		return n, nil
@@ -189,7 +189,7 @@ func lineRest(b []byte, at int) (value []byte, n int, err *StatusError) {
 	case b[i+1] != '\n':
 		return nil, 0, errBareCR
 	}
-	return trimBlanks(b[at:i]), i + 2, nil
+	return TrimBlanks(b[at:i]), i + 2, nil
 }
 
 // textEnd returns the index of the first byte from i on that may not stand in

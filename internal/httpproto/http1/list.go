@@ -1,40 +1,112 @@
 package http1
 
-import "bytes"
+import (
+	"bytes"
+	"iter"
+	"slices"
+)
 
 // ListHas reports whether a comma-separated list has token, without case.
 func ListHas(list []byte, token string) bool {
-	for item, rest := nextItem(list); ; item, rest = nextItem(rest) {
+	for item := range Items(list, ',') {
 		if EqualFold(item, token) {
 			return true
 		}
-		if rest == nil {
-			return false
+	}
+	return false
+}
+
+// Items yields the elements of a list without their surrounding blanks. It skips empty ones (RFC 9110 §5.6.1.2).
+func Items(list []byte, separator byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for i := 0; i < len(list); i++ {
+			if c := list[i]; c == separator || c == ' ' || c == '\t' {
+				continue
+			}
+			start := i
+			if i = indexFrom(list, i+1, separator); !yield(TrimBlanks(list[start:i])) {
+				return
+			}
 		}
 	}
 }
 
-// ConnectionOptions lists what h names in Connection, the headers for one hop among it (RFC 9110 §7.6.1);
-// nil when that is only whether the connection lasts, as in nearly all messages.
-func ConnectionOptions(h []Field) (list []byte) {
-	for i := range h {
-		if !EqualFold(h[i].Name, "Connection") || IsOneOf(h[i].Value, "", "keep-alive", "close") {
-			continue
+// indexFrom returns the index of the first c in b from i on, or len(b). For the first few bytes, a loop is faster than a call.
+func indexFrom(b []byte, i int, c byte) int {
+	for near := min(i+4, len(b)); i < near; i++ {
+		if b[i] == c {
+			return i
 		}
-		if list == nil {
-			list = h[i].Value
-		} else {
-			list = bytes.Join([][]byte{list, h[i].Value}, []byte{','})
+	}
+	if n := bytes.IndexByte(b[i:], c); n >= 0 {
+		return i + n
+	}
+	return len(b)
+}
+
+// JoinLines returns the values of a list header as one list. It allocates only if the header has several lines.
+func JoinLines(h []Field, name string) (list []byte) {
+	for i := range h {
+		if EqualFold(h[i].Name, name) {
+			list = appendLine(list, h[i].Value)
 		}
 	}
 	return list
 }
 
-// nextItem cuts the first element off a comma-separated list; rest is nil
-// after the last one.
-func nextItem(list []byte) (item, rest []byte) {
-	if i := bytes.IndexByte(list, ','); i >= 0 {
-		return trimBlanks(list[:i]), list[i+1:]
+// appendLine adds a header line to a list. The first line is not copied, and never overwritten.
+func appendLine(list, line []byte) []byte {
+	if len(list) == 0 {
+		return slices.Clip(line)
 	}
-	return trimBlanks(list), nil
+	return append(append(list, ','), line...)
+}
+
+// Listed returns those of tokens that a comma-separated list has, without case and in their own order. It takes one pass over
+// each, where [ListHas] would take a pass over the list for every token.
+func Listed(list []byte, tokens [][]byte) (listed [][]byte) {
+	found := make(map[string]bool, len(tokens))
+	var key []byte
+	for _, token := range tokens {
+		key = AppendLower(key[:0], token)
+		found[string(key)] = false
+	}
+	for item := range Items(AppendLower(make([]byte, 0, len(list)), list), ',') {
+		if seen, wanted := found[string(item)]; wanted && !seen {
+			found[string(item)] = true
+		}
+	}
+	for _, token := range tokens {
+		if key = AppendLower(key[:0], token); found[string(key)] {
+			listed = append(listed, token)
+		}
+	}
+	return listed
+}
+
+// without returns list less the elements that drops selects, with all others as they are. It copies only if it removes one.
+// Empty elements always stay.
+func without(list []byte, separator byte, drops func(element []byte) bool) []byte {
+	var kept []byte
+	copied := 0
+	for start := 0; start < len(list); start++ {
+		if list[start] == separator {
+			continue
+		}
+		end := indexFrom(list, start+1, separator)
+		if drops(list[start:end]) {
+			if kept == nil {
+				kept = make([]byte, 0, len(list))
+			}
+			kept, copied = append(kept, list[copied:start]...), end+1
+		}
+		start = end
+	}
+	switch {
+	case kept == nil:
+		return list
+	case copied > len(list): // the last element takes the separator before it along
+		return kept[:max(len(kept)-1, 0)]
+	}
+	return append(kept, list[copied:]...)
 }

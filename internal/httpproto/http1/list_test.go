@@ -1,6 +1,10 @@
 package http1
 
-import "testing"
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+)
 
 func TestConnectionOptions(t *testing.T) {
 	for _, c := range []struct {
@@ -19,6 +23,27 @@ func TestConnectionOptions(t *testing.T) {
 		}
 		if got := ConnectionOptions(h); string(got) != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// A long list of options is reduced and sorted. That must not change which fields it names.
+func TestHasOptionAgreesWithListHas(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	name := func() string {
+		return strings.Repeat("x", random.IntN(4)*random.IntN(20)) + string("aAbB0"[random.IntN(5)])
+	}
+	for range 2000 {
+		var h []Field
+		var list []byte
+		for range random.IntN(40) {
+			h, list = append(h, Field{Name: []byte(name())}), append(list, name()+", "...)
+		}
+		options := ConnectionOptions(append(h, Field{[]byte("Connection"), list}))
+		for _, f := range h {
+			if got := HasOption(options, f.Name); got != ListHas(list, string(f.Name)) {
+				t.Fatalf("%q in %q: got %v from %q", f.Name, list, got, options)
+			}
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (r *Response) ParseLoose(b []byte) (n int, err error) {
 		if colon <= 0 || !IsToken(line[:colon]) || bytes.IndexByte(line, 0) >= 0 {
 			return 0, fmt.Errorf("response head: line %.64q", line)
 		}
-		r.list = append(r.list, Field{line[:colon:colon], trimBlanks(printable(line[colon+1:]))})
+		r.list = append(r.list, Field{line[:colon:colon], TrimBlanks(printable(line[colon+1:]))})
 	}
 	return end, r.looseFraming()
 }
@@ -93,7 +93,7 @@ func (r *Response) continues(line []byte) error {
 		return errors.New("response head: it begins with a blank")
 	}
 	last := &r.list[len(r.list)-1]
-	last.Value = trimBlanks(bytes.Join([][]byte{last.Value, trimBlanks(printable(line))}, []byte{' '}))
+	last.Value = TrimBlanks(bytes.Join([][]byte{last.Value, TrimBlanks(printable(line))}, []byte{' '}))
 	return nil
 }
 

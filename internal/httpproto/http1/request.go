@@ -1,9 +1,6 @@
 package http1
 
-import (
-	"bytes"
-	"errors"
-)
+import "errors"
 
 // A Request is a parsed HTTP/1.x request head (protocol.md §1.1). One Request
 // serves any number of heads one after the other and then allocates nothing:
@@ -64,39 +61,38 @@ const (
 // err is a *StatusError whose connection must be closed. It comes with the
 // first byte that settles it, and is the same however the bytes arrive.
 func (r *Request) Parse(b []byte, lim Limits) (n int, err error) {
-	return r.ParseFrom(b, 0, lim)
+	return r.ParseFrom(b, new(Progress), lim)
 }
 
-// ParseFrom is Parse for a head that grows: seen tells how many bytes of b an
-// earlier call has answered with 0, nil. They are not examined again until the
-// blank line has come, which keeps a head that is sent byte by byte cheap.
-func (r *Request) ParseFrom(b []byte, seen int, lim Limits) (n int, err error) {
+// ParseFrom is Parse for a head that grows. p belongs to that head: each call that returns 0, nil updates it, so that the
+// next one checks only the new bytes, and a complete head resets it.
+func (r *Request) ParseFrom(b []byte, p *Progress, lim Limits) (n int, err error) {
 	lim = lim.withDefaults()
 	full := len(b) >= lim.MaxBytes
 	if full {
 		b = b[:lim.MaxBytes]
+		*p = Progress{} // a reload may have lowered the limit
 	}
-	empty := 0
+	if p.IsStarted() && p.extends(b, &lim) {
+		p.checked = int32(len(b))
+		return 0, nil
+	}
+	start := 0
 	if !lim.Inner {
-		empty = emptyLines(b)
+		start = emptyLines(b)
 	}
-	b, seen = b[empty:], max(seen-empty, 0)
-	var e *StatusError
-	if seen > 0 && seen <= len(b) && !lim.ObsFold && !blankLineAfter(b, seen) {
-		e = r.examine(b, seen, &lim)
-	} else {
-		n, e = r.parse(b, &lim)
-	}
+	n, e := r.parseRest(b, start, p, &lim)
 	switch {
 	case e != nil:
 		return 0, e
-	case n == 0 && full:
+	case n > 0:
+		*p = Progress{}
+		return start + n, nil
+	case full:
 		return 0, tooLarge("request head of more than %d bytes", lim.MaxBytes)
 	}
-	if n > 0 {
-		n += empty
-	}
-	return n, nil
+	p.advance(b, start, r.count())
+	return 0, nil
 }
 
 // maxEmptyLines is how many empty lines before a request are skipped (RFC 9112 §2.2). Old clients
@@ -109,48 +105,6 @@ func emptyLines(b []byte) (n int) {
 		n += 2
 	}
 	return n
-}
-
-// blankLineAfter reports whether a blank line ends at or behind seen.
-func blankLineAfter(b []byte, seen int) bool {
-	return bytes.Contains(b[max(0, seen-3):], []byte("\n\r\n"))
-}
-
-// examine looks for faults behind seen. Lines before it are only counted, and
-// of the line it lies in only the end is read.
-func (r *Request) examine(b []byte, seen int, lim *Limits) (err *StatusError) {
-	r.reset()
-	at := lastNewline(b[:seen]) + 1
-	if at == 0 {
-		if at, err = r.requestLine(b, lim); at == 0 || err != nil {
-			return err
-		}
-	} else {
-		for range bytes.Count(b[:at], []byte{'\n'}) - 1 {
-			r.list = append(r.list, Field{})
-		}
-		if at < seen && b[at] != '\r' {
-			n, err := r.line(b[at:], seen-at, lim)
-			if n == 0 || err != nil {
-				return err
-			}
-			at += n
-		}
-	}
-	_, err = r.fields.parse(b[at:], lim)
-	return err
-}
-
-// lastNewline is bytes.LastIndexByte for bytes whose last line may be long.
-func lastNewline(b []byte) int {
-	for end := len(b); end > 0; {
-		start := max(0, end-512)
-		if bytes.IndexByte(b[start:end], '\n') >= 0 {
-			return start + bytes.LastIndexByte(b[start:end], '\n')
-		}
-		end = start
-	}
-	return -1
 }
 
 func (r *Request) parse(b []byte, lim *Limits) (n int, err *StatusError) {

@@ -53,12 +53,12 @@ func parseEverySplit(t testing.TB, in string, lim Limits) (r *Request, n, status
 	var g Request
 	grow := func(hint bool) {
 		t.Helper()
+		var p Progress
 		for i := 0; i <= len(b); i++ {
-			seen := 0
-			if hint && i > 0 {
-				seen = i - 1
+			if !hint {
+				p = Progress{}
 			}
-			m, err := g.ParseFrom(b[:i:i], seen, lim)
+			m, err := g.ParseFrom(b[:i:i], &p, lim)
 			if s := statusOf(t, err); s != 0 || m != 0 {
 				if s != status || m != n {
 					t.Fatalf("hint %v, %d bytes: n %d status %d, whole gives n %d status %d (%v)", hint, i, m, s, n, status, err)
@@ -76,13 +76,14 @@ func parseEverySplit(t testing.TB, in string, lim Limits) (r *Request, n, status
 	}
 	grow(true)
 	for i := 1; i < len(b); i += max(1, len(b)/200) {
-		m, err := g.Parse(b[:i:i], lim)
+		var p Progress
+		m, err := g.ParseFrom(b[:i:i], &p, lim)
 		if s := statusOf(t, err); (s != 0 || m != 0) && (s != status || m != n) {
 			t.Fatalf("prefix of %d: n %d status %d, whole gives n %d status %d", i, m, s, n, status)
 		} else if s != 0 || m != 0 {
 			continue
 		}
-		m, err = g.ParseFrom(b, i, lim)
+		m, err = g.ParseFrom(b, &p, lim)
 		if s := statusOf(t, err); (m != n || s != status) && !(s == 0 && m == 0 && status != 0) {
 			t.Fatalf("rest after %d: n %d status %d, whole gives n %d status %d", i, m, s, n, status)
 		}

@@ -1,0 +1,68 @@
+package http1
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// maxUnsortedOptions is the length in bytes up to which a list of connection options is searched from its start.
+const maxUnsortedOptions = 64
+
+// ConnectionOptions lists what h names in Connection, the headers for one hop among it (RFC 9110 §7.6.1);
+// nil when that is only whether the connection lasts, as in nearly all messages.
+//
+// Every field is looked up in the result, so a long list is reduced to the names that h has, and sorted for [HasOption].
+func ConnectionOptions(h []Field) (list []byte) {
+	for i := range h {
+		if EqualFold(h[i].Name, "Connection") && !IsOneOf(h[i].Value, "", "keep-alive", "close") {
+			list = appendLine(list, h[i].Value)
+		}
+	}
+	if len(list) <= maxUnsortedOptions {
+		return list
+	}
+	names := make([][]byte, len(h))
+	for i := range h {
+		names[i] = h[i].Name
+	}
+	names = Listed(list, names)
+	slices.SortFunc(names, compareOptions)
+	return bytes.Join(names, []byte{','})
+}
+
+// HasOption reports whether a result of [ConnectionOptions] has name.
+func HasOption(options, name []byte) bool {
+	if len(options) <= maxUnsortedOptions {
+		for option := range Items(options, ',') {
+			if EqualFold(option, name) {
+				return true
+			}
+		}
+		return false
+	}
+	for len(options) > 0 {
+		// A binary search, which reads no more of an option than it takes to see that it is longer than name.
+		middle := len(options) / 2
+		from, to := max(middle-len(name)-1, 0), min(middle+len(name)+1, len(options))
+		start, end := from+bytes.LastIndexByte(options[from:middle], ',')+1, indexFrom(options[:to], middle, ',')
+		switch order := compareOptions(options[start:end], name); {
+		case order == 0:
+			return true
+		case order < 0:
+			options = options[min(end+1, len(options)):]
+		case start == from && from > 0: // its start is out of sight; what stays of it is still longer than name
+			options = options[:middle]
+		default:
+			options = options[:max(start-1, 0)]
+		}
+	}
+	return false
+}
+
+func compareOptions(a, b []byte) int {
+	if len(a) != len(b) {
+		return cmp.Compare(len(a), len(b))
+	}
+	return compareFold(a, b)
+}
