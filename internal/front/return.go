@@ -154,6 +154,9 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 		o.Stats.Returns[why].Add(1)
 	}
 	x.admission.returnFailed = true
+	if req.resume.Intent == resume.Acknowledge && why != resume.OwnerSilent && !x.w.chargeRate(req) {
+		return x.respondToRefusal(req), true
+	}
 	switch {
 	case why == resume.OwnerSilent:
 		req.letPageRead()
@@ -170,6 +173,17 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 	}
 	req.letPageRead()
 	return x.fail(http.StatusGone, ""), true
+}
+
+// chargeRate counts an invalid acknowledgement toward kz:client.handshake.rate, and reports whether the client is within
+// that. Valid ones are exempt, because a stream stalls without them.
+func (w *Worker) chargeRate(req *request) bool {
+	if checkRate(w, req) == admitted {
+		return true
+	}
+	req.letPageRead()
+	w.tell(req.refusal, req.Head)
+	return false
 }
 
 // sayLost tells a WebSocket client inside the WebSocket that its session is lost, because a page sees no status.
