@@ -27,6 +27,7 @@ const (
 	digestLen      = nameHashLen + 12
 	maxCredentials = 64  // of one request
 	maxNameLen     = 256 // that is looked at
+	maxCookies     = 512 // of one request that are looked at; browsers keep at most 180 for a site
 )
 
 // A place is where a request has a credential.
@@ -39,30 +40,38 @@ const (
 )
 
 func digestOf(at place, name, value []byte) (d digest) {
-	var buf [maxNameLen]byte
-	nameSum, valueSum := sha256.Sum256(appendLower(append(buf[:0], byte(at)), name)), sha256.Sum256(value)
+	nameSum, valueSum := hashName(at, name), sha256.Sum256(value)
 	copy(d[:nameHashLen], nameSum[:])
 	copy(d[nameHashLen:], valueSum[:])
 	return d
 }
 
+func hashName(at place, name []byte) [nameHashLen]byte {
+	var buf [maxNameLen]byte
+	sum := sha256.Sum256(appendLower(append(buf[:0], byte(at)), name))
+	return [nameHashLen]byte(sum[:])
+}
+
 // eachPart calls fn with every part of a request that could be a credential.
 func eachPart(head *http1.Request, fn func(at place, name, value []byte)) {
-	eachPair := func(at place, list []byte, separator byte) {
-		for len(list) > 0 {
-			var pair []byte
-			pair, list, _ = bytes.Cut(list, []byte{separator})
-			if name, value := splitPair(pair); len(name) > 0 {
-				fn(at, name, value)
-			}
-		}
-	}
 	for _, f := range head.Headers() {
 		fn(inHeader, f.Name, f.Value)
 	}
-	eachPair(inParam, head.RawQuery, '&')
+	for pair := range http1.Items(head.RawQuery, '&') {
+		if name, value := splitPair(pair); len(name) > 0 {
+			fn(inParam, name, value)
+		}
+	}
+	cookies := 0
 	head.Each("Cookie", func(list []byte) bool {
-		eachPair(inCookie, list, ';')
+		for pair := range http1.Items(list, ';') {
+			if cookies++; cookies > maxCookies {
+				return false
+			}
+			if name, value := splitPair(pair); len(name) > 0 {
+				fn(inCookie, name, value)
+			}
+		}
 		return true
 	})
 }
@@ -141,15 +150,39 @@ func (c Credentials) has(prefix []byte) bool {
 }
 
 func (c Credentials) areIn(head *http1.Request) bool {
-	if first, second, ok := bytes.Cut(c, alternative); ok {
-		return Credentials(first).areIn(head) || Credentials(second).areIn(head)
+	names := make(map[[nameHashLen]byte]bool)
+	missing := make(map[digest]bool)
+	for d := range slices.Chunk(c, digestLen) {
+		if len(d) == digestLen {
+			names[[nameHashLen]byte(d)], missing[digest(d)] = true, true
+		}
 	}
-	var repeated Credentials
+	var found Credentials
 	eachPart(head, func(at place, name, value []byte) {
-		if d := digestOf(at, name, value); c.has(d[:]) && !repeated.has(d[:]) {
-			repeated = append(repeated, d[:]...)
+		if !names[hashName(at, name)] {
+			return
+		}
+		if d := digestOf(at, name, value); missing[d] {
+			delete(missing, d)
+			found = append(found, d[:]...)
 		}
 	})
+	for set := range bytes.SplitSeq(c, alternative) {
+		if Credentials(set).areAmong(found) {
+			return true
+		}
+	}
+	return false
+}
+
+// areAmong reports whether found has each name of c with one of its values in c.
+func (c Credentials) areAmong(found Credentials) bool {
+	var repeated Credentials
+	for d := range slices.Chunk(found, digestLen) {
+		if c.has(d) {
+			repeated = append(repeated, d...)
+		}
+	}
 	for d := range slices.Chunk(c, digestLen) {
 		if !repeated.has(d[:min(len(d), nameHashLen)]) {
 			return false

@@ -43,9 +43,24 @@ func (t *Table) Acknowledge(r *Request) bool {
 		return false
 	}
 	s.flags |= acknowledges
-	s.dropReceived(r.position)
+	if s.isWorthDropping(r.position) {
+		s.dropReceived(r.position)
+	} else {
+		s.noteReceived(r.position)
+	}
 	s.resumeSource()
 	return true
+}
+
+// isWorthDropping reports whether an acknowledgement has come far enough to pay for a pass over the history: to its end, or
+// into another quarter of a step. Otherwise a client could have that pass made for every byte.
+func (s *Stream) isWorthDropping(position uint64) bool {
+	quarter := uint64(max(s.ackStep()/4, 1))
+	return position == s.end || position/quarter > (s.end-uint64(s.unacked))/quarter
+}
+
+func (s *Stream) noteReceived(position uint64) {
+	s.unacked = uint32(min(uint64(s.unacked), s.end-position))
 }
 
 // dropReceived frees the writes before position, if the client acknowledges.
@@ -53,7 +68,7 @@ func (s *Stream) dropReceived(position uint64) {
 	if !s.is(acknowledges) {
 		return
 	}
-	s.unacked = uint32(min(uint64(s.unacked), s.end-position))
+	s.noteReceived(position)
 	s.history.KeepLast(s.end - position)
 	s.charge(s.history.Cap() + s.overhead())
 }
