@@ -108,6 +108,9 @@ func (a *Affinity) Read(c *Cookie, header []byte, secure bool, now time.Time) {
 	for len(header) > 0 && c.seen < maxCookies {
 		var pair []byte
 		pair, header, _ = bytes.Cut(header, []byte{';'})
+		if len(pair) <= len(name) {
+			continue
+		}
 		k, v, ok := bytes.Cut(pair, []byte{'='})
 		if !ok || string(bytes.Trim(k, " \t")) != name {
 			continue

@@ -126,7 +126,7 @@ func parseHex(digits []byte) uint64 {
 // parameter returns the decoded value of the first query parameter with that name, or nil.
 func parameter(query, name string) []byte {
 	for pair := range strings.SplitSeq(query, "&") {
-		if n, v, _ := strings.Cut(pair, "="); decoded(n, url.QueryUnescape) == name {
+		if n, v, _ := strings.Cut(pair, "="); len(n) >= len(name) && decoded(n, url.QueryUnescape) == name {
 			return []byte(decoded(v, url.QueryUnescape))
 		}
 	}
@@ -147,7 +147,10 @@ func cookie(fields []http1.Field, name, suffix string) []byte {
 		if !http1.EqualFold(f.Name, "Cookie") {
 			continue
 		}
-		for pair := range bytes.SplitSeq(f.Value, []byte(";")) {
+		for pair := range http1.Items(f.Value, ';') {
+			if len(pair) < len(name)+len(suffix) {
+				continue
+			}
 			n, v, _ := bytes.Cut(pair, []byte("="))
 			n, found := bytes.CutSuffix(bytes.TrimSpace(n), []byte(suffix))
 			if found && string(n) == name {

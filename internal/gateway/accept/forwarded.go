@@ -114,11 +114,14 @@ func (n proxies) client(peer netip.AddrPort, header func(name string) []string) 
 // An entryReader cuts the last entry off a list, and reads its address.
 type entryReader func(list []byte) (rest []byte, addr netip.AddrPort, f finding)
 
+// maxHops bounds the chain of trusted proxies that is followed. The last of them then counts as the client.
+const maxHops = 256
+
 // follow goes back from proxy to proxy as long as they are ours. Each has added at the
 // end of the list where its request came from. It stops at an entry without an address.
 func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (netip.AddrPort, finding) {
 	list := []byte(strings.Join(lines, ","))
-	for len(list) > 0 && n.trust(from.Addr()) {
+	for hops := 0; hops < maxHops && len(list) > 0 && n.trust(from.Addr()); hops++ {
 		rest, before, f := read(list)
 		if f != named {
 			return from, f

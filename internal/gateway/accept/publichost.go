@@ -68,11 +68,12 @@ func (p *port) publicOf(t session.Transport, route *front.Route, r *http1.Reques
 
 // clientElement returns the element of Forwarded that the first of the proxies has written, or nil.
 func (n proxies) clientElement(fields []http1.Field) (element []byte) {
+	hops := 0
 	for _, f := range slices.Backward(fields) {
 		for list := f.Value; http1.EqualFold(f.Name, headers.Forwarded) && len(list) > 0; {
 			_, element = headers.CutLastElement(bytes.TrimRight(list, ", \t"))
 			rest, from, found := readStandard(list)
-			if found != named || !n.trust(from.Addr()) {
+			if hops++; hops == maxHops || found != named || !n.trust(from.Addr()) {
 				return element
 			}
 			list = rest
@@ -83,10 +84,13 @@ func (n proxies) clientElement(fields []http1.Field) (element []byte) {
 
 // orParam returns value, or without one a parameter of an element of Forwarded.
 func orParam(value, element []byte, name string) []byte {
-	if param, count := headers.Param(element, name); value == nil && count == 1 {
+	if value != nil {
+		return value
+	}
+	if param, count := headers.Param(element, name); count == 1 {
 		return param
 	}
-	return value
+	return nil
 }
 
 // logIgnoredHost logs once a minute for each service, since any client of the proxy may be the cause.

@@ -60,16 +60,25 @@ func Accept(request []http1.Field) Accepted {
 }
 
 func weigh(request []http1.Field) Accepted {
+	var last [len(codingNames)][]byte // the item that counts for each coding
+	var wildcard []byte
+	for item := range items(request, "Accept-Encoding") {
+		switch name := nameOf(item); {
+		case string(name) == "*":
+			wildcard = item
+		case len(name) > 1:
+			if c, ok := codingOf(name); ok {
+				last[c] = item
+			}
+		}
+	}
 	var weights [len(codingNames)]float64
 	var named [len(codingNames)]bool
-	wildcard := 0.0
-	for item := range items(request, "Accept-Encoding") {
-		name, weight := cutWeight(item)
-		if c, ok := codingOf(name); ok {
-			weights[c], named[c] = weight, true
-		} else if string(name) == "*" {
-			wildcard = weight
+	for c, item := range last {
+		if named[c] = item != nil; !named[c] {
+			item = wildcard
 		}
+		weights[c] = weightOf(item)
 	}
 	var list Accepted
 	n := 0
@@ -77,11 +86,6 @@ func weigh(request []http1.Field) Accepted {
 		if weights[c] > 0 && weights[c] >= weights[Identity] {
 			list[n] = c
 			n++
-		}
-	}
-	for c := range weights {
-		if !named[c] {
-			weights[c] = wildcard
 		}
 	}
 	for c := Brotli; c > Identity; c-- {
@@ -114,18 +118,36 @@ func codingOf(name []byte) (Coding, bool) {
 	return Coding(i), i >= 0
 }
 
-// cutWeight splits "gzip;q=0.5". A malformed weight is 0, since an uncompressed response is never wrong.
-func cutWeight(item []byte) (name []byte, weight float64) {
-	name, parameter, found := bytes.Cut(item, []byte{';'})
-	if name = bytes.TrimSpace(name); !found {
-		return name, 1
+// nameOf returns the coding in "gzip;q=0.5".
+func nameOf(item []byte) []byte {
+	for i, c := range item {
+		if c == ';' {
+			return http1.TrimBlanks(item[:i])
+		}
+	}
+	return item
+}
+
+// maxWeightLen is how many characters of a weight are read. RFC 9110 §12.4.2 allows five.
+const maxWeightLen = 16
+
+// weightOf returns the weight in "gzip;q=0.5". That of no item or a malformed one is 0, since an uncompressed response is
+// never wrong. An exponent is malformed: the extreme ones take thousands of steps to round.
+func weightOf(item []byte) float64 {
+	_, parameter, found := bytes.Cut(item, []byte{';'})
+	if !found && item != nil {
+		return 1
 	}
 	key, value, _ := bytes.Cut(parameter, []byte{'='})
-	weight, err := strconv.ParseFloat(string(bytes.TrimSpace(value)), 64)
-	if err == nil && weight >= 0 && weight <= 1 && http1.EqualFold(bytes.TrimSpace(key), "q") {
-		return name, weight
+	if !http1.EqualFold(http1.TrimBlanks(key), "q") || bytes.IndexByte(value, 'e') >= 0 || bytes.IndexByte(value, 'E') >= 0 {
+		return 0
 	}
-	return name, 0
+	value = http1.TrimBlanks(value)
+	weight, err := strconv.ParseFloat(string(value[:min(len(value), maxWeightLen)]), 64)
+	if err == nil && weight >= 0 && weight <= 1 {
+		return weight
+	}
+	return 0
 }
 
 // items yields the elements of a comma-separated header, over all its lines.
@@ -135,8 +157,8 @@ func items(fields []http1.Field, name string) iter.Seq[[]byte] {
 			if !http1.EqualFold(f.Name, name) {
 				continue
 			}
-			for item := range bytes.SplitSeq(f.Value, []byte{','}) {
-				if !yield(bytes.TrimSpace(item)) {
+			for item := range http1.Items(f.Value, ',') {
+				if !yield(item) {
 					return
 				}
 			}

@@ -42,11 +42,7 @@ func Answer(r *http1.Reply, op Op, from *Sender, contentType, body []byte) {
 		return
 	}
 	r.Status = 200
-	for _, line := range lines {
-		if from.maySet(line) {
-			r.Cookies = append(r.Cookies, line)
-		}
-	}
+	r.Cookies = append(r.Cookies, from.permitted(lines)...)
 }
 
 // values returns the Set-Cookie values for the lines of a [Set] or [Delete]

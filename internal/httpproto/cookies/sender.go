@@ -2,6 +2,7 @@ package cookies
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -30,26 +31,47 @@ func InBrowser(r *http1.Request) bool {
 	return bytes.Contains(encodings, []byte("deflate")) // clients for Android send gzip alone
 }
 
-// maySet decides about a Set-Cookie value. One that would replace a cookie is refused, as that may be
+// permitted returns the Set-Cookie values that s may set. One that would replace a cookie is refused, as that may be
 // HttpOnly. The request shows those of its own path and above, and so no others may be set.
-func (s *Sender) maySet(value []byte) bool {
+func (s *Sender) permitted(values [][]byte) [][]byte {
 	if !s.Page {
-		return true
+		return values
 	}
-	pair, attributes, _ := bytes.Cut(value, []byte{';'})
-	name, _, _ := bytes.Cut(pair, []byte{'='})
-	return !s.Foreign && !s.has(bytes.TrimSpace(name)) && s.covers(attributes)
+	if s.Foreign {
+		return nil
+	}
+	held := s.held(values)
+	return slices.DeleteFunc(values, func(value []byte) bool {
+		_, attributes, _ := bytes.Cut(value, []byte{';'})
+		return held[string(nameOf(value))] || !s.covers(attributes)
+	})
 }
 
-func (s *Sender) has(name []byte) bool {
+// held reports for the name of each value whether the request has a cookie of that name.
+func (s *Sender) held(values [][]byte) map[string]bool {
+	held := make(map[string]bool, len(values))
+	for _, value := range values {
+		held[string(nameOf(value))] = false
+	}
 	for _, line := range s.Cookies {
-		for pair := range bytes.SplitSeq(line, []byte{';'}) {
-			if held, _, _ := bytes.Cut(pair, []byte{'='}); bytes.Equal(bytes.TrimSpace(held), name) {
-				return true
+		for pair := range http1.Items(line, ';') {
+			name := nameOf(pair)
+			if seen, wanted := held[string(name)]; wanted && !seen {
+				held[string(name)] = true
 			}
 		}
 	}
-	return false
+	return held
+}
+
+// nameOf returns the name of the cookie at the front of text.
+func nameOf(text []byte) []byte {
+	for i, c := range text {
+		if c == '=' || c == ';' {
+			return bytes.TrimSpace(text[:i])
+		}
+	}
+	return bytes.TrimSpace(text)
 }
 
 // covers reports whether cookies with each Path among the attributes come with requests for s.Path

@@ -14,7 +14,7 @@ func FuzzSender(f *testing.F) {
 	f.Fuzz(func(t *testing.T, held, value, path string) {
 		s := Sender{Page: true, Path: []byte(path), Cookies: [][]byte{[]byte(held)}}
 		set, err := http.ParseSetCookie(value)
-		if err != nil || !s.maySet([]byte(value)) {
+		if err != nil || len(s.permitted([][]byte{[]byte(value)})) == 0 {
 			return
 		}
 		for _, c := range (&http.Request{Header: http.Header{"Cookie": {held}}}).Cookies() {

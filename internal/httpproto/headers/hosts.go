@@ -33,8 +33,12 @@ func (h *Hosts) Accepts(authority []byte) bool {
 
 // Filter returns fields without the forwarded hosts that h does not accept, in X-Forwarded-Host and in Forwarded, and one of
 // the hosts that it has removed. public, the host that is known to be the client's, is accepted too. Filter does not modify
-// fields, and allocates only if it removes something.
+// fields, and allocates only if it removes something. It also removes what precedes the last [maxEntries] entries.
 func (h *Hosts) Filter(fields []http1.Field, public []byte) (kept []http1.Field, removed []byte) {
+	if h.Any {
+		return fields, nil
+	}
+	fields, unread := lastEntries(fields)
 	check := hostCheck{h, public}
 	for i, f := range fields {
 		value, foreign := check.filter(f)
@@ -46,8 +50,48 @@ func (h *Hosts) Filter(fields []http1.Field, public []byte) (kept []http1.Field,
 		}
 	}
 	if removed == nil {
+		return fields, unread
+	}
+	return kept, removed
+}
+
+// maxEntries is how many elements and parameters of X-Forwarded-Host and Forwarded are checked in one request. A proxy
+// adds about five, and only the client can have written more.
+const maxEntries = 256
+
+// lastEntries returns fields with at most maxEntries entries in the lists that may name a host, and a part of what it has
+// removed; nil for nothing. It keeps the last entries, which are those of the proxies.
+func lastEntries(fields []http1.Field) (kept []http1.Field, removed []byte) {
+	count := func(list []byte) int { return 1 + bytes.Count(list, []byte{','}) + bytes.Count(list, []byte{';'}) }
+	total := 0
+	for i := range fields {
+		if MayNameHost(fields[i].Name) {
+			total += count(fields[i].Value)
+		}
+	}
+	if total <= maxEntries {
 		return fields, nil
 	}
+	left := maxEntries
+	for _, f := range slices.Backward(fields) {
+		if MayNameHost(f.Name) {
+			unread := f.Value
+			for len(unread) > 0 && left >= 0 {
+				rest, element := CutLastElement(unread)
+				if left -= count(element); left >= 0 {
+					unread = rest
+				}
+			}
+			if f.Value = bytes.TrimLeft(f.Value[len(unread):], ","+blanks); len(unread) > 0 {
+				removed = unread
+			}
+			if len(f.Value) == 0 {
+				continue
+			}
+		}
+		kept = append(kept, f)
+	}
+	slices.Reverse(kept)
 	return kept, removed
 }
 
@@ -62,7 +106,7 @@ type hostCheck struct {
 
 // filter returns the value of f without foreign hosts, and one of these; nil if there is none.
 func (c hostCheck) filter(f http1.Field) (value, foreign []byte) {
-	if c.hosts.Any || !MayNameHost(f.Name) {
+	if !MayNameHost(f.Name) {
 		return f.Value, nil
 	}
 	for list := f.Value; len(list) > 0 && foreign == nil; {
@@ -128,8 +172,8 @@ func hostIn(param []byte) []byte {
 
 // hidesHost reports whether a backend that searches Forwarded for "host=", instead of parsing it, finds a host in param.
 func hidesHost(param []byte) bool {
-	for i := range param {
-		if http1.HasPrefix(param[i:], "host") && bytes.HasPrefix(bytes.TrimLeft(param[i+len("host"):], blanks), []byte{'='}) {
+	for i, c := range param {
+		if c|0x20 == 'h' && http1.HasPrefix(param[i:], "host") && bytes.HasPrefix(bytes.TrimLeft(param[i+len("host"):], blanks), []byte{'='}) {
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package headers
 
 import (
 	"math/rand/v2"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -91,4 +92,18 @@ func FuzzFilterHosts(f *testing.F) {
 			checkNoForeignHostIsLeft(t, value)
 		}
 	})
+}
+
+// However much a client writes in front of them, the entries of the proxies stay the last.
+func TestFilterKeepsTheLastEntries(t *testing.T) {
+	for name, element := range map[string]string{ForwardedHost: "app.test", Forwarded: "for=192.0.2.1"} {
+		full := name + ": " + strings.Repeat(element+", ", maxEntries-1) + element
+		if _, removed := ourHosts.Filter(parse(full), nil); removed != nil {
+			t.Errorf("%s: %.40q is removed within the limit", name, removed)
+		}
+		kept, removed := ourHosts.Filter(parse(name+": first|A: b|"+strings.Replace(full, ": ", ": second, ", 1)), nil)
+		if want := parse("A: b|" + full); removed == nil || !reflect.DeepEqual(kept, want) {
+			t.Errorf("%s: kept %.40q, removed %q", name, kept, removed)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"net/netip"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -59,20 +60,29 @@ func CutLastElement(list []byte) (rest, element []byte) {
 		case list[i] == '"' && !(quoted && isEscaped(list, i)):
 			quoted = !quoted
 		case list[i] == ',' && !quoted:
-			return list[:i], bytes.Trim(list[i+1:], blanks)
+			return list[:i], http1.TrimBlanks(list[i+1:])
 		}
 	}
-	return nil, bytes.Trim(list, blanks)
+	return nil, http1.TrimBlanks(list)
+}
+
+// trimEmptyElements cuts commas and blanks off the end of a list.
+func trimEmptyElements(list []byte) []byte {
+	n := len(list)
+	for n > 0 && (list[n-1] == ',' || list[n-1] == ' ' || list[n-1] == '\t') {
+		n--
+	}
+	return list[:n]
 }
 
 // wellFormedEnd returns the elements of Forwarded behind the last malformed one, whose open quote would swallow ours.
 func wellFormedEnd(list []byte) []byte {
-	for unread := list; len(unread) > 0; {
+	for unread := trimEmptyElements(list); len(unread) > 0; {
 		rest, element := CutLastElement(unread)
 		if !isWellFormed(element) {
 			return bytes.TrimLeft(list[len(unread):], ","+blanks)
 		}
-		unread = rest
+		unread = trimEmptyElements(rest)
 	}
 	return list
 }
@@ -80,13 +90,15 @@ func wellFormedEnd(list []byte) []byte {
 // isWellFormed reports whether each parameter of an element has a name, and a value that is quoted whole or not at all.
 func isWellFormed(element []byte) bool {
 	for param := range params(element) {
-		name, value, found := bytes.Cut(param, []byte{'='})
-		if !found || !http1.IsToken(name) || bytes.ContainsAny(value, `"\,`) && !isQuoted(value) {
+		equals := slices.Index(param, '=')
+		if equals < 0 || !http1.IsToken(param[:equals]) || slices.ContainsFunc(param[equals:], needsQuotes) && !isQuoted(param[equals+1:]) {
 			return false
 		}
 	}
 	return true
 }
+
+func needsQuotes(c byte) bool { return c == '"' || c == '\\' || c == ',' }
 
 // isQuoted reports whether text is one quoted string (RFC 9110 §5.6.4).
 func isQuoted(text []byte) bool {
@@ -112,7 +124,11 @@ func isEscaped(text []byte, i int) bool {
 // Param returns the value of a parameter in an element of Forwarded, and how often the element has it: at most once,
 // if it is valid.
 func Param(element []byte, name string) (value []byte, count int) {
-	for param := range params(element) {
+	for rest := element; len(rest) > 0; {
+		var param []byte
+		if param, rest = cutParam(rest, len(name)); !http1.HasPrefix(param, name) {
+			continue
+		}
 		if n, v := splitParam(param); http1.EqualFold(n, name) {
 			value = v
 			count++
@@ -125,36 +141,38 @@ func Param(element []byte, name string) (value []byte, count int) {
 func params(element []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for rest := element; len(rest) > 0; {
-			end := paramEnd(rest)
-			if param := bytes.Trim(rest[:end], blanks); len(param) > 0 && !yield(param) {
+			var param []byte
+			if param, rest = cutParam(rest, 1); len(param) > 0 && !yield(param) {
 				return
 			}
-			rest = rest[min(end+1, len(rest)):]
 		}
 	}
 }
 
-// paramEnd is the offset of the first semicolon outside quoted strings, or the length of element.
-func paramEnd(element []byte) int {
-	quoted := false
+// cutParam cuts the first parameter off an element, at a semicolon outside quoted strings. It skips those of fewer than
+// shortest bytes, blanks included.
+func cutParam(element []byte, shortest int) (param, rest []byte) {
+	start, quoted := 0, false
 	for i := 0; i < len(element); i++ {
 		switch c := element[i]; {
+		case c == ';' && !quoted && i-start < shortest:
+			start = i + 1
+		case c == ';' && !quoted:
+			return http1.TrimBlanks(element[start:i]), element[i+1:]
 		case c == '\\' && quoted:
 			i++
 		case c == '"':
 			quoted = !quoted
-		case c == ';' && !quoted:
-			return i
 		}
 	}
-	return len(element)
+	return http1.TrimBlanks(element[start:]), nil
 }
 
 // splitParam returns the name of a parameter, and its value without quotes and escapes. A value need not be a token, since
 // proxies are often configured to write host=example.com:8443 without quotes.
 func splitParam(param []byte) (name, value []byte) {
 	name, value, _ = bytes.Cut(param, []byte{'='})
-	name, value = bytes.Trim(name, blanks), bytes.Trim(value, blanks)
+	name, value = http1.TrimBlanks(name), http1.TrimBlanks(value)
 	if len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' {
 		return name, value
 	}
@@ -162,7 +180,7 @@ func splitParam(param []byte) (name, value []byte) {
 	if bytes.IndexByte(quoted, '\\') < 0 {
 		return name, quoted
 	}
-	value = nil
+	value = make([]byte, 0, len(quoted))
 	for i := 0; i < len(quoted); i++ {
 		if quoted[i] == '\\' && i+1 < len(quoted) {
 			i++

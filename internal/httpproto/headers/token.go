@@ -10,15 +10,7 @@ import (
 const Protocol = "Sec-WebSocket-Protocol"
 
 // Offered returns the subprotocols of a request as one list, over all its lines (RFC 6455 §11.3.4).
-func Offered(r *http1.Request) []byte {
-	if r.Count(Protocol) < 2 {
-		line, _ := r.Header(Protocol)
-		return line
-	}
-	var lines [][]byte
-	r.Each(Protocol, func(line []byte) bool { lines = append(lines, line); return true })
-	return bytes.Join(lines, []byte{','})
-}
+func Offered(r *http1.Request) []byte { return http1.JoinLines(r.Headers(), Protocol) }
 
 // CutToken takes each marker, and the token that follows it, out of a list of subprotocols:
 //
@@ -29,21 +21,20 @@ func CutToken(list []byte, marker string) (rest, token []byte, found bool) {
 	if marker == "" || !bytes.Contains(list, []byte(marker)) {
 		return list, nil, false
 	}
-	var others [][]byte
+	rest = make([]byte, 0, len(list)*3/2)
 	markers, isToken := 0, false
-	for item := range bytes.SplitSeq(list, []byte{','}) {
-		switch item = bytes.Trim(item, " \t"); {
-		case len(item) == 0:
+	for item := range http1.Items(list, ',') {
+		switch {
 		case string(item) == marker:
 			markers, isToken = markers+1, true
 		case isToken:
 			token, isToken = item, false
 		default:
-			others = append(others, item)
+			rest = append(append(rest, separator...), item...)
 		}
 	}
 	if markers != 1 {
 		token = nil
 	}
-	return bytes.Join(others, []byte(", ")), token, markers > 0
+	return bytes.TrimPrefix(rest, []byte(separator)), token, markers > 0
 }

@@ -1,7 +1,6 @@
 package origin
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,8 +59,11 @@ func allowed(configured []string, asked []byte) []byte {
 	if !slices.Contains(configured, wildcard) {
 		return list
 	}
-	for name := range bytes.SplitSeq(asked, []byte(",")) {
-		if name = bytes.TrimSpace(name); http1.IsToken(name) && !http1.EqualFold(name, "X-Origin") && len(list) < maxAllowedBytes {
+	for name := range http1.Items(asked, ',') {
+		if len(list) >= maxAllowedBytes {
+			break
+		}
+		if http1.IsToken(name) && !http1.EqualFold(name, "X-Origin") {
 			list = append(append(list, ','), name...)
 		}
 	}

@@ -2,6 +2,7 @@ package origin
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -42,21 +43,8 @@ func speaks(fields []http1.Field) bool {
 }
 
 // Varies reports whether an answer says that it depends on the page.
-func Varies(fields []http1.Field) bool { return lists(fields, "Vary", []byte("Origin")) }
-
-// lists reports whether an element of a list header is item.
-func lists(fields []http1.Field, name string, item []byte) bool {
-	for _, f := range fields {
-		if !http1.EqualFold(f.Name, name) {
-			continue
-		}
-		for v := range bytes.SplitSeq(f.Value, []byte(",")) {
-			if http1.EqualFold(bytes.TrimSpace(v), item) {
-				return true
-			}
-		}
-	}
-	return false
+func Varies(fields []http1.Field) bool {
+	return slices.ContainsFunc(fields, func(f http1.Field) bool { return http1.EqualFold(f.Name, "Vary") && http1.ListHas(f.Value, "Origin") })
 }
 
 // both is the answer to a preflight about which the back end has a say too.
@@ -74,21 +62,12 @@ func both(fields, cors []http1.Field) []http1.Field {
 		answer = append(answer, http1.Field{Name: hCredentials, Value: vTrue})
 	}
 	for _, name := range [][]byte{hMethods, hHeaders} {
-		// An asterisk is a name like others for a page that may send credentials.
-		all := !trusted && lists(fields, string(name), []byte("*"))
-		var list []byte
-		for _, f := range cors {
-			if !bytes.Equal(f.Name, name) {
-				continue
-			}
-			for v := range bytes.SplitSeq(f.Value, []byte(",")) {
-				if all || lists(fields, string(name), v) {
-					list = append(append(list, v...), ',')
-				}
-			}
+		ours, theirs := slices.Collect(http1.Items(http1.JoinLines(cors, string(name)), ',')), http1.JoinLines(fields, string(name))
+		if trusted || !http1.ListHas(theirs, "*") { // an asterisk is a name like others for a page that may send credentials
+			ours = http1.Listed(theirs, ours)
 		}
-		if len(list) > 0 {
-			answer = append(answer, http1.Field{Name: name, Value: list[:len(list)-1]})
+		if len(ours) > 0 {
+			answer = append(answer, http1.Field{Name: name, Value: bytes.Join(ours, []byte{','})})
 		}
 	}
 	if age := min(seconds(fields), seconds(cors)); age > 0 {

@@ -88,10 +88,15 @@ func (s *site) refuses(v session.Visit, r *http1.Request) int {
 
 // named reports whether a Via line has our name: the request has been here before.
 func (h *Handler) named(line []byte) bool {
-	for hop := range bytes.SplitSeq(line, []byte{','}) {
-		fields := bytes.Fields(hop)
-		if len(fields) > 1 && http1.EqualFold(fields[1], h.via) {
-			return true
+	for hop := range http1.Items(line, ',') {
+		if len(hop) <= len(h.via) {
+			continue
+		}
+		if blank := bytes.IndexAny(hop, " \t"); blank >= 0 { // the protocol stands before the name
+			name := http1.TrimBlanks(hop[blank:])
+			if http1.HasPrefix(name, h.via) && (len(name) == len(h.via) || name[len(h.via)] <= ' ') {
+				return true
+			}
 		}
 	}
 	return false

@@ -22,7 +22,8 @@ type trailers struct {
 // pass returns what of p, the next bytes of the content with their frame, is for the back end. It may
 // change p.
 func (t *trailers) pass(p []byte) []byte {
-	kept := p[:0]
+	n := t.takeChunks(p)
+	kept, p := p[:n], p[n:]
 	for len(p) > 0 {
 		end := min(t.body.Ahead(), len(p))
 		if end == 0 {
@@ -41,7 +42,7 @@ func (t *trailers) pass(p []byte) []byte {
 		if t.line = append(t.line, part...); part[len(part)-1] != '\n' {
 			continue
 		}
-		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.keeps(bytes.TrimRight(name, " \t")) {
+		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.keeps(http1.TrimBlanks(name)) {
 			if len(t.line) > len(part) { // it began in what came before, whose place is taken
 				kept = append(bytes.Clone(kept), t.line...)
 			} else {
@@ -51,6 +52,19 @@ func (t *trailers) pass(p []byte) []byte {
 		t.line = t.line[:0]
 	}
 	return kept
+}
+
+// takeChunks has the body see p up to the end of its last content, where no trailer can be, and returns that length.
+func (t *trailers) takeChunks(p []byte) (n int) {
+	for {
+		before := t.body
+		data, m, _ := t.body.Next(p[n:])
+		if len(data) == 0 {
+			t.body = before
+			return n
+		}
+		n += m
+	}
 }
 
 // keeps reports whether a trailer is for the backend. None may route or frame the request (RFC 9110 §6.5.1).

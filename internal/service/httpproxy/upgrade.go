@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -18,9 +19,13 @@ func offeredProtocols(r *http1.Request) string {
 	var scratch [64]byte
 	list := scratch[:0]
 	r.Each("Upgrade", func(line []byte) bool {
-		for protocol := range bytes.SplitSeq(line, []byte{','}) {
-			protocol = bytes.TrimSpace(protocol)
-			if name, _, _ := bytes.Cut(protocol, []byte{'/'}); http1.IsToken(name) && !http1.EqualFold(name, "h2c") {
+		list = slices.Grow(list, len(line)*3/2+len(", "))
+		for protocol := range http1.Items(line, ',') {
+			name := protocol
+			if slash := slices.Index(protocol, '/'); slash >= 0 {
+				name = protocol[:slash]
+			}
+			if http1.IsToken(name) && !http1.EqualFold(name, "h2c") {
 				list = append(append(list, ", "...), protocol...)
 			}
 		}
@@ -31,17 +36,16 @@ func offeredProtocols(r *http1.Request) string {
 
 // switchesToOffered reports whether a 101 names a protocol, and none but those of the list offered. It names several if
 // they are layered.
-func switchesToOffered(r *http1.Response, offered string) (ok bool) {
-	r.Each("Upgrade", func(line []byte) bool {
-		for protocol := range bytes.SplitSeq(line, []byte{','}) {
-			protocol = bytes.TrimSpace(protocol)
-			if ok = len(protocol) > 0 && http1.ListHas([]byte(offered), string(protocol)); !ok {
-				break
-			}
-		}
-		return ok
-	})
-	return ok && r.HasToken("Connection", "upgrade")
+func switchesToOffered(r *http1.Response, offered string) bool {
+	named := http1.JoinLines(r.Headers(), "Upgrade")
+	if len(named) == 0 || !r.HasToken("Connection", "upgrade") {
+		return false
+	}
+	if http1.EqualFold(named, offered) {
+		return true
+	}
+	protocols := slices.Collect(http1.Items(named, ','))
+	return len(protocols) > 0 && len(http1.Listed([]byte(offered), protocols)) == len(protocols)
 }
 
 // switchProtocols completes the upgrade that the client has requested. A 101 that nobody asked for, that switches
