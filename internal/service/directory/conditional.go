@@ -65,10 +65,8 @@ func (c conditions) lists(name string, item []byte) bool {
 		if !http1.EqualFold(f.Name, name) {
 			continue
 		}
-		for list, more := f.Value, true; more; {
-			var next []byte
-			next, list, more = bytes.Cut(list, []byte{','})
-			if next = bytes.TrimSpace(next); isStrong(item) && name == "If-None-Match" {
+		for next := range http1.Items(f.Value, ',') {
+			if len(next) > len(item) && isStrong(item) && name == "If-None-Match" {
 				next = bytes.TrimPrefix(next, weakPrefix)
 			}
 			if bytes.Equal(next, item) {

@@ -32,8 +32,13 @@ func (d restricted) Open(name string) (*os.File, error) {
 		return nil, err
 	}
 	defer root.Close()
+	if top, isDeep := cutDeepPath(name); isDeep { // os.Root would split all of it before it finds the first element missing
+		if _, err := root.Stat(top); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			return nil, err
+		}
+	}
 	f, err := root.OpenFile(name, openFlags, 0)
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
+	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENAMETOOLONG) {
 		return f, err
 	}
 	// An absolute link is refused by os.Root even when it stays inside. Its
@@ -45,6 +50,17 @@ func (d restricted) Open(name string) (*os.File, error) {
 		}
 	}
 	return nil, err
+}
+
+// cutDeepPath returns the first 32 elements of a path that has more.
+func cutDeepPath(name string) (top string, isDeep bool) {
+	rest := name
+	for range 32 {
+		if _, rest, isDeep = strings.Cut(rest, "/"); !isDeep {
+			return name, false
+		}
+	}
+	return name[:len(name)-len(rest)-1], true
 }
 
 // Trail has every element and every link on the way, none of which leads out.

@@ -1,9 +1,9 @@
 package directory
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -48,35 +48,36 @@ func resolve(prefix []string, escaped string) (t target, status int) {
 		t.name, t.escaped, t.depth = escaped[1:], escaped, strings.Count(escaped, "/")
 		return t, 0
 	}
-	var room [2][8]string
-	names, raw := room[0][:0], room[1][:0]
+	raw, names := make([]byte, 0, 128), make([]byte, 0, 128) // with a slash before each segment
+	matched, isOutside := 0, false
 	for s := range strings.SplitSeq(escaped, "/") {
 		name, err := url.PathUnescape(s)
 		if err != nil || name == ".." || strings.Contains(name, "\x00") {
 			return target{}, http.StatusBadRequest
 		}
-		t.unnamed = t.unnamed || strings.Contains(name, "/") || strings.Contains(name, `\`)
 		if name == "" || name == "." {
 			continue
 		}
-		names = append(names, name)
-		raw = append(raw, s)
+		t.unnamed = t.unnamed || strings.Contains(name, "/") || strings.Contains(name, `\`)
+		raw = append(append(raw, '/'), s...)
+		if matched < len(prefix) {
+			isOutside = isOutside || name != prefix[matched]
+			matched++
+			continue
+		}
+		t.hidden = t.hidden || name[0] == '.' && (t.depth > 0 || name != wellKnown)
+		names = append(append(names, '/'), name...)
+		t.depth++
 	}
-	if len(names) < len(prefix) || !slices.Equal(names[:len(prefix)], prefix) {
+	switch {
+	case isOutside || matched < len(prefix):
 		return target{}, http.StatusNotFound
+	case t.unnamed:
+		return target{unnamed: t.depth > 0 && names[1] != '.'}, http.StatusBadRequest
 	}
-	t.escaped = "/" + strings.Join(raw, "/")
-	names = names[len(prefix):]
-	t.depth = len(names)
-	for i, name := range names {
-		t.hidden = t.hidden || name[0] == '.' && (i > 0 || name != wellKnown)
-	}
-	if t.unnamed {
-		return target{unnamed: len(names) > 0 && names[0][0] != '.'}, http.StatusBadRequest
-	}
-	t.name = "."
-	if len(names) > 0 {
-		t.name = strings.Join(names, "/")
+	t.escaped, t.name = cmp.Or(string(raw), "/"), "."
+	if t.depth > 0 {
+		t.name = string(names[1:])
 	}
 	return t, 0
 }
