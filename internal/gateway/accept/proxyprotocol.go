@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A proxyClient is a client whose connection a load balancer has opened, and has said so
@@ -46,7 +47,7 @@ func (ls *Listeners) behindProxies(k *socket) func(*engine.Conn) engine.Handler 
 // A beforeProxied is a new connection from a load balancer, whose head may come in pieces.
 type beforeProxied struct {
 	refused func(*front.Refusal)
-	c       *engine.Conn
+	c       session.Transport
 	open    func(client netip.AddrPort) engine.Handler
 	held    []byte
 }
@@ -75,9 +76,16 @@ func (b *beforeProxied) Data(p []byte) {
 	}
 }
 
-// EOF, Timeout, Drained and Closed implement [engine.Handler].
+// Timeout implements [engine.Handler]. A connection that has sent nothing is a health check, and no refusal.
+func (b *beforeProxied) Timeout() {
+	if len(b.held) > 0 {
+		b.refused(&front.Refusal{Reason: front.Late, Client: b.c})
+	}
+	b.c.Close()
+}
+
+// EOF, Drained and Closed implement [engine.Handler].
 func (b *beforeProxied) EOF()         { b.c.Close() }
-func (b *beforeProxied) Timeout()     { b.c.Close() }
 func (b *beforeProxied) Drained()     {}
 func (b *beforeProxied) Closed(error) {}
 
