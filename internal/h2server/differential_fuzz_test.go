@@ -178,6 +178,7 @@ func throughXNet(t *testing.T, sent sentRequest) *seenRequest {
 	client, server := net.Pipe()
 	defer client.Close()
 	seen := make(chan *seenRequest, 1)
+	//lint:ignore SA1019 it is the reference, and net/http cannot serve a single connection
 	go new(xhttp2.Server).ServeConn(server, &xhttp2.ServeConnOpts{
 		BaseConfig: &http.Server{ErrorLog: log.New(io.Discard, "", 0)},
 		Handler:    http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { seen <- see(r) }),
