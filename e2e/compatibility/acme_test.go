@@ -14,7 +14,7 @@ import (
 func TestReleasesShareACMECertificates(t *testing.T) {
 	t.Parallel()
 	const host = "gw.example.com"
-	release, tree := harness.Latest.Program(t), harness.Kzfast(t)
+	release, tree := harness.Release130.Program(t), harness.Kzfast(t)
 	c := harness.NewACMECluster(t, 0, host)
 	old, others := c.Members[0], c.Members[1:]
 	old.Install(release)

@@ -15,7 +15,7 @@ func TestBackendRelayLeavesOldMembersAlone(t *testing.T) {
 	t.Parallel()
 	r := harness.NewRig(t, 3)
 	cutOff, old, peer := r.Members[0], r.Members[1], r.Members[2]
-	old.Program = harness.Latest.Program(t)
+	old.Program = harness.Release130.Program(t)
 	r.Settings = harness.Elements("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
 	var ports []*harness.Server
 	for _, m := range r.Members {
@@ -50,7 +50,7 @@ func TestBackendRelayLeavesOldMembersAlone(t *testing.T) {
 
 func TestRollbackWhileRelaying(t *testing.T) {
 	t.Parallel()
-	old, now, r := harness.Latest.Program(t), harness.Kzfast(t), harness.NewRig(t, 2)
+	old, now, r := harness.Release130.Program(t), harness.Kzfast(t), harness.NewRig(t, 2)
 	cutOff, peer := r.Members[0], r.Members[1]
 	r.Settings = harness.Elements("kz:profile", "wan", "kz:key-file", harness.ClusterKey(t))
 	var ports []*harness.Server

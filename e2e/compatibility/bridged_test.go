@@ -49,11 +49,11 @@ func wantTalking(t *testing.T, clients []*harness.Process, event string, moves i
 	}
 }
 
-// The connections outlast a reload and an upgrade. The latest release echoes no heartbeats there, so before a rollback the
+// The connections outlast a reload and an upgrade. Release 1.3.0 echoes no heartbeats there, so before a rollback the
 // clients move to connections without one.
 func TestReleasesNpmClientsThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	old, now := harness.Release130.Program(t), harness.Kzfast(t)
 	m, clients, removeOption := bridgedClients(t, since110...)
 	m.Reload()
 	wantTalking(t, clients, "heartbeat", 0)
@@ -69,7 +69,7 @@ func TestReleasesNpmClientsThroughHTTPProxy(t *testing.T) {
 
 func TestReleasesNpmClientsNoticeASilentHTTPProxy(t *testing.T) {
 	t.Parallel()
-	m, clients, _ := bridgedClients(t, harness.Latest)
+	m, clients, _ := bridgedClients(t, since130...)
 	m.Signal(syscall.SIGSTOP)
 	defer m.Signal(syscall.SIGCONT)
 	for _, c := range clients {

@@ -15,7 +15,7 @@ import (
 // Release 1.3.0 ignores the version of the defaults, and would silently apply its own.
 func TestReleasesRollbackCannotChangeDefaults(t *testing.T) {
 	t.Parallel()
-	old, r := harness.Latest.Program(t), harness.NewRig(t, 1)
+	old, r := harness.Release130.Program(t), harness.NewRig(t, 1)
 	m := r.Members[0]
 	m.Install(harness.Kzfast(t))
 	m.Env = append(m.Env, "KZFAST_DEFAULTS=1.4")
@@ -41,7 +41,7 @@ func TestReleasesRunWhatNewWritesWithOldDefaults(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "member.xml")
 	harness.Output(t, exec.Command(harness.Kzfast(t), "new", file, "--defaults", "1.3", "--files", t.TempDir(), "--behind", "/api/=http://localhost:3000/,/ws=ws://localhost:4000"))
-	if said := harness.Output(t, exec.Command(harness.Latest.Program(t), "check", file)); strings.Contains(said, "ignored") {
+	if said := harness.Output(t, exec.Command(harness.Release130.Program(t), "check", file)); strings.Contains(said, "ignored") {
 		t.Error(said)
 	}
 }

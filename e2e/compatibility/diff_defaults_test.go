@@ -38,7 +38,7 @@ func compareDefaults(t *testing.T, program string) (failures []string) {
 var (
 	optionRow = regexp.MustCompile("^\\| `([^`]+)` \\| .*? \\| (.*?) \\| .* \\|$")
 	// versionedDefault matches a default that applies only with a version of kz:defaults that the latest release lacks.
-	versionedDefault = regexp.MustCompile(`(^|; )[^;]* with defaults 1\.4$`)
+	versionedDefault = regexp.MustCompile(`(^|; )[^;]* with defaults 1\.5$`)
 )
 
 // defaultsOf returns the default of each option. 'kzfast types' prints them from the rows that the loader applies.

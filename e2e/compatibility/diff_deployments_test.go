@@ -137,11 +137,11 @@ var deployments = []deployment{
 		commands: []string{"run --front :8080 --pages https://other.example --behind " + wsApp + "/"}, probes: socketProbes(site, "/"),
 	},
 	{
-		name: "two ports", refused: true, commands: []string{"run --front :8080 --front :9090"},
+		name: "two ports", commands: []string{"run --front :8080 --front :9090"},
 		probes: []probe{{method: handshake, url: site + "/", statusOnly: true}, {method: handshake, url: "http://example.com:9090/", statusOnly: true}},
 	},
 	{
-		name: "overlapping hosts", refused: true, env: []string{clusterKey},
+		name: "overlapping hosts", env: []string{clusterKey},
 		commands: []string{"run --front ws://localhost:8080/ --hosts 127.0.0.1,127.0.0.2 --hosts 127.0.0.1,127.0.0.3 --member 127.0.0.1"},
 		probes:   []probe{{method: handshake, url: "http://localhost:8080/", statusOnly: true}},
 	},

@@ -72,7 +72,7 @@ func (d deployment) compare(t *testing.T, program string) (failures []string) {
 	if has("=> exit status") != d.refused || !d.refused && (!serves || len(d.backends) > 0 && !has("| backend ")) {
 		t.Fatalf("the release does not run the deployment as intended:\n%s", &text)
 	}
-	return compareResults(withCorrectedTags(was), d.observe(t, program), corrections[d.name])
+	return compareResults(was, d.observe(t, program), corrections[d.name])
 }
 
 // A host runs one deployment with one program. Its network namespace has no route out, so any port is free, and

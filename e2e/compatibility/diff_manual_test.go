@@ -19,6 +19,7 @@ const (
 	patternsPage    = "docs/patterns.md"
 	commandLinePage = "docs/reference/command-line.md"
 	singlePageApp   = "run --front https://example.com/ --files /srv/app --behind /api,/ws=http://localhost:3000"
+	singlePageApp14 = "run --defaults 1.4 --front https://example.com/ --files /srv/app --behind /api,/ws=http://localhost:3000"
 	makeCertificate = "certs --make example.com www.example.com"
 )
 
@@ -42,10 +43,21 @@ var manualDeployments = []deployment{
 			probes("GET", "http://127.0.0.1:9001", "/ /health")...),
 	},
 	{
+		name: "probes by a flag", page: "docs/monitoring.md", commands: []string{"run --probe-listen 127.0.0.1:9001"},
+		probes: append([]probe{{method: "GET", url: "http://127.0.0.1:9001/ready", awaited: true}, {method: "GET", url: "http://127.0.0.1:9001/metrics", statusOnly: true}},
+			probes("GET WS", defaultFront, "/echo")...),
+	},
+	{
 		name: "files and echo", page: patternsPage, commands: []string{"run --front :3000 --files backend --behind /ws=echo"},
 		probes: slices.Concat(probes("GET", app, "/ /api /api/users"), socketProbes(app, "/ws")),
 	},
-	{name: "single-page app", page: patternsPage, commands: []string{singlePageApp}, probes: port80("example.com")},
+	{name: "single-page app", commands: []string{singlePageApp}, probes: port80("example.com")},
+	{name: "single-page app with defaults 1.4", page: patternsPage, commands: []string{singlePageApp14}, probes: port80("example.com")},
+	{
+		name: "single-page app with a certificate and defaults 1.4", backends: []int{3000}, prepare: []string{makeCertificate},
+		env: []string{"KZFAST_CERTIFICATE=example.com.pem"}, commands: []string{singlePageApp14},
+		probes: slices.Concat(port80("example.com"), fileProbes("https://example.com"), appProbes("https://example.com")),
+	},
 	{
 		name: "single-page app with a certificate", backends: []int{3000}, prepare: []string{makeCertificate},
 		env: []string{"KZFAST_CERTIFICATE=example.com.pem"}, commands: []string{singlePageApp},
@@ -86,8 +98,12 @@ var manualDeployments = []deployment{
 		env: []string{"KZFAST_BEHIND=http://app:3000", "KZFAST_FRONT=:8080", "KZFAST_HOSTS=members.example.test", clusterKey}, probes: appProbes(site),
 	},
 	{
-		name: "resumable streams", page: "docs/resumable-streams.md", backends: []int{9000},
+		name: "resumable streams", backends: []int{9000},
 		commands: []string{"run --behind http://localhost:9000 --grace 30s"}, probes: appProbes(defaultFront),
+	},
+	{
+		name: "resumable streams with defaults 1.4", page: "docs/resumable-streams.md", backends: []int{9000},
+		commands: []string{"run --behind http://localhost:9000 --grace 30s --defaults 1.4"}, probes: appProbes(defaultFront),
 	},
 	{
 		name: "reverse proxy", page: "docs/reverse-proxy.md", backends: []int{9000},
@@ -112,7 +128,7 @@ var (
 	// runCommand matches 'kzfast run' with arguments, or at the end of a line.
 	runCommand = regexp.MustCompile("(?m)kzfast (run(?: -[^`&>#;\n]*|$))")
 	// incompleteCommand matches a command that lacks its only value, or has a placeholder for it.
-	incompleteCommand = regexp.MustCompile(`^run --\w+( [A-Z]+)?$`)
+	incompleteCommand = regexp.MustCompile(`^run --[\w-]+( [A-Z]+)?$`)
 	titledBlock       = regexp.MustCompile("(?s)```\\w+ title=\"([^\"]+)\"\n(.*?)```")
 )
 

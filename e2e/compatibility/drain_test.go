@@ -11,7 +11,11 @@ import (
 
 func TestReleasesTakeTheClientsOfADrainWithoutABalancer(t *testing.T) {
 	t.Parallel()
-	old, r := harness.Latest.Program(t), harness.NewRig(t, 2)
+	besideEach(t, since130, takeClientsWithoutABalancer)
+}
+
+func takeClientsWithoutABalancer(t *testing.T, old string) {
+	r := harness.NewRig(t, 2)
 	m := r.Members[0]
 	m.Install(harness.Kzfast(t))
 	r.Members[1].Install(old)

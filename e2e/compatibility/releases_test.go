@@ -15,6 +15,8 @@ var (
 	since110 = harness.Releases[3:]
 	// since120 are the releases whose upgrade keeps requests in flight.
 	since120 = harness.Releases[4:]
+	// since130 are the releases that have kz:client.grace.
+	since130 = harness.Releases[5:]
 )
 
 // besideEach runs a test with the program of each release.

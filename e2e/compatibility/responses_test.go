@@ -51,7 +51,7 @@ func compareResponses(t *testing.T, q httpRequest, old, now *harness.Member) {
 			continue
 		}
 		head := q.line + " " + v.version + "\r\n" + v.header + q.header
-		was, is := correctedTags.Replace(transcript(t, old, head, q)), transcript(t, now, head, q)
+		was, is := transcript(t, old, head, q), transcript(t, now, head, q)
 		if i == 0 && !strings.HasPrefix(was, "HTTP/1.1 "+harness.Itoa(q.status)) {
 			t.Errorf("%s\nis meant to get status %d, and gets\n%s", head, q.status, was)
 		}

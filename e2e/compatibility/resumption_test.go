@@ -191,11 +191,14 @@ func TestReleasesResumptionInOneCluster(t *testing.T) {
 	}
 }
 
-// A resumable WebSocket outlasts a rollback to the latest release and the upgrade from it, and resumes after each.
+// A resumable WebSocket outlasts a rollback to an earlier release and the upgrade from it, and resumes after each.
 func TestReleasesUpgradeKeepsResumableSessions(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Latest.Program(t), harness.Kzfast(t)
-	c := newGraceCluster(t)
+	besideEach(t, since130, keepsResumableSession)
+}
+
+func keepsResumableSession(t *testing.T, old string) {
+	now, c := harness.Kzfast(t), newGraceCluster(t)
 	conn, path := c.chat(c.now, client.Options{})
 	for _, way := range []struct{ from, to string }{{now, old}, {old, now}} {
 		c.now.Upgrade(way.from, way.to)

@@ -15,7 +15,7 @@ func TestReleasesShareBackendDrains(t *testing.T) {
 	r := harness.NewRig(t, 3)
 	r.Settings = harness.Elements("kz:key-file", harness.ClusterKey(t))
 	first, second, old := r.Members[0], r.Members[1], r.Members[2]
-	old.Program = harness.Latest.Program(t)
+	old.Program = harness.Release130.Program(t)
 	one, two := harness.NewServer(t, "127.0.0.1", harness.TCPEcho), harness.NewServer(t, r.Network+".241", harness.TCPEcho)
 	_, port, _ := net.SplitHostPort(one.Addr)
 	name := "tcp://localhost:" + port

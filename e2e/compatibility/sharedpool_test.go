@@ -49,7 +49,7 @@ func newPoolBackend(t *testing.T, name string) *poolBackend {
 	return b
 }
 
-// The latest release has a second pool for the WebSockets of an http.proxy. Clients, health and drains pass from its two
+// Release 1.3.0 has a second pool for the WebSockets of an http.proxy. Clients, health and drains pass from its two
 // pools to our one, and back.
 func TestReleasesUpgradeKeepsTheSharedPool(t *testing.T) {
 	t.Parallel()
@@ -62,7 +62,7 @@ func TestReleasesUpgradeKeepsTheSharedPool(t *testing.T) {
 }
 
 func keepsSharedPool(t *testing.T, properties string) {
-	old, now, r := harness.Latest.Program(t), harness.Kzfast(t), harness.NewRig(t, 1)
+	old, now, r := harness.Release130.Program(t), harness.Kzfast(t), harness.NewRig(t, 1)
 	m, connects, backends := r.Members[0], "", make(map[string]*poolBackend)
 	for _, name := range []string{"ws-drained", "http-drained", "sick", "good"} { // a client gets the first that is available
 		backends[name] = newPoolBackend(t, name)

@@ -27,7 +27,9 @@ type Release struct {
 var (
 	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
 	// release names its commit here.
-	Latest = Release130
+	Latest = Release140
+	// Release140 is 1.4.0, the first with a version of the defaults.
+	Release140 = newRelease("9a5b1b86")
 	// Release130 is 1.3.0, in which grace, compression and allowed origins break some applications.
 	Release130 = newRelease("1bf454f8")
 	// Release120 is 1.2.0, which has no resumable sessions, no compression of responses and no splice.
@@ -37,7 +39,7 @@ var (
 	// Release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
 	Release100 = newRelease("4add6fd7")
 	// Releases are all: programs that were written for any of them go on.
-	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Latest}
+	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Release130, Release140}
 	// Operated are those that have more than a gateway and its client: an API, metrics, and commands
 	// that write configurations.
 	Operated = Releases[1:]
