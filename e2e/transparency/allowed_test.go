@@ -6,53 +6,50 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness/webapp"
 )
 
 // allowed lists every difference that the gateway may cause.
 var allowed = []allowance{
 	// Any reverse proxy names the client, and manages its own connections.
-	{none, keys("backend", ".*", "X-Forwarded-For"), becomes(`127.0.0.1(, 127.0.0.1)?`)},
-	{none, keys("backend", ".*", "X-Real-Ip|X-Forwarded-Server"), adds(`127.0.0.1`)},
-	{none, keys("backend", ".*", "X-Forwarded-Host"), adds(`ap[pi].example.test:PORT`)},
-	{none, keys("backend", ".*", "X-Forwarded-Proto"), func(d difference) bool { return d.gateway == schemeOf(d.route) }},
-	{none, keys("backend", ".*", "Forwarded"), adds(`for=127.0.0.1;.*`)},
-	{none, keys("backend", ".*", "Connection"), becomes(``)},
+	{webapp.None, keys("backend", ".*", "X-Forwarded-For"), becomes(`127.0.0.1(, 127.0.0.1)?`)},
+	{webapp.None, keys("backend", ".*", "X-Real-Ip|X-Forwarded-Server"), adds(`127.0.0.1`)},
+	{webapp.None, keys("backend", ".*", "X-Forwarded-Host"), adds(`ap[pi].example.test:PORT`)},
+	{webapp.None, keys("backend", ".*", "X-Forwarded-Proto"), func(d difference) bool { return d.gateway == d.route.Scheme() }},
+	{webapp.None, keys("backend", ".*", "Forwarded"), adds(`for=127.0.0.1;.*`)},
+	{webapp.None, keys("backend", ".*", "Connection"), becomes(``)},
 
 	// The gateway serves the static files, with its own validators, caching and compression.
-	{none, keys("client", "file .*", "Date|Server|Etag|Cache-Control|Vary|Accept-Ranges|Content-Encoding|Content-Length"), becomes(`.*`)},
-	{none, keys("client", "file .*", "Content-Type"), func(d difference) bool { return d.gateway+"; charset=utf-8" == d.direct }},
+	{webapp.None, keys("client", "file .*", "Date|Server|Etag|Cache-Control|Vary|Accept-Ranges|Content-Encoding|Content-Length"), becomes(`.*`)},
+	{webapp.None, keys("client", "file .*", "Content-Type"), func(d difference) bool { return d.gateway+"; charset=utf-8" == d.direct }},
 
 	// A compressed response is another representation. Bodies are compared after decoding.
-	{compression, keys("client", ".*", "Content-Encoding"), adds(`gzip`)},
-	{compression, keys("client", ".*", "Vary"), addsTokens("Accept-Encoding")},
-	{compression, keys("client", `.*/application.json(\?update)?`, "Content-Length|Accept-Ranges"), becomes(``)},
-	{compression, keys("client", `.*/application.json(\?update|\?validate)?`, "Etag"), becomes(`W/"v1-kz-gzip"`)},
+	{webapp.Compression, keys("client", ".*", "Content-Encoding"), adds(`gzip`)},
+	{webapp.Compression, keys("client", ".*", "Vary"), addsTokens("Accept-Encoding")},
+	{webapp.Compression, keys("client", `.*/application.json(\?update)?`, "Content-Length|Accept-Ranges"), becomes(``)},
+	{webapp.Compression, keys("client", `.*/application.json(\?update|\?validate)?`, "Etag"), becomes(`W/"v1-kz-gzip"`)},
 
 	// A client that asks for an event stream gets IDs to resume it by.
-	{grace, keys("client", ".*accepts-events", "body"), differsInEventIDs},
-	{grace, keys("client", "EventSource .*", "ids"), func(d difference) bool { return eventID.ReplaceAllString(d.gateway, "") == d.direct }},
+	{webapp.Grace, keys("client", ".*accepts-events", "body"), differsInEventIDs},
+	{webapp.Grace, keys("client", "EventSource .*", "ids"), func(d difference) bool { return eventID.ReplaceAllString(d.gateway, "") == d.direct }},
 
 	// What kzfast.js says to the gateway ends there, as does the compression of its WebSocket. Its fetch can resume only gzip.
-	{grace, keys("backend", "POST .*kzfast.*", "Accept-Encoding"), becomes(`gzip`)},
-	{grace, keys("backend", ".*kzfast.*", "Kz-Session|Kz-Decodes|Sec-Websocket-Extensions"), becomes(``)},
-	{grace, keys("client", "our fetch cross-origin", "url"), func(d difference) bool { return ownParameters.ReplaceAllString(d.direct, "") == d.gateway }},
+	{webapp.Grace, keys("backend", "POST .*kzfast.*", "Accept-Encoding"), becomes(`gzip`)},
+	{webapp.Grace, keys("backend", ".*kzfast.*", "Kz-Session|Kz-Decodes|Sec-Websocket-Extensions"), becomes(``)},
+	{webapp.Grace, keys("client", "our fetch cross-origin", "url"), func(d difference) bool { return webapp.OwnParameters.ReplaceAllString(d.direct, "") == d.gateway }},
 
 	// The gateway applies CORS to the listed origins, and responds to their preflights.
-	{pages, keys("client", ".*", "Access-Control-Allow-Origin"), adds(`https?://app.example.test:PORT`)},
-	{pages, keys("client", ".*", "Access-Control-Allow-(Credentials|Headers)"), adds(`.*`)},
-	{pages, keys("client", ".*", "Vary"), addsTokens("Origin")},
-	{pages | compression, keys("client", ".*", "Vary"), addsTokens("Origin", "Accept-Encoding")},
-	{pages, keys("backend", "preflight .*", ".*"), becomes(``)},
+	{webapp.Pages, keys("client", ".*", "Access-Control-Allow-Origin"), adds(`https?://app.example.test:PORT`)},
+	{webapp.Pages, keys("client", ".*", "Access-Control-Allow-(Credentials|Headers)"), adds(`.*`)},
+	{webapp.Pages, keys("client", ".*", "Vary"), addsTokens("Origin")},
+	{webapp.Pages | webapp.Compression, keys("client", ".*", "Vary"), addsTokens("Origin", "Accept-Encoding")},
+	{webapp.Pages, keys("backend", "preflight .*", ".*"), becomes(``)},
 }
-
-// halfCloseWindow is an allowed difference in timing, which the client waits out. An HTTP/1.1 client that closes this soon
-// after its request may only have half-closed, so a quiet backend learns of it 5 s later. No option changes that.
-const halfCloseWindow = 250 * time.Millisecond
 
 // An allowance is a difference that the gateway may cause.
 type allowance struct {
-	with option         // the options that must be on
+	with webapp.Option  // the options that must be on
 	key  *regexp.Regexp // see [keys]
 	ok   func(difference) bool
 }

@@ -2,8 +2,8 @@
 
 // Package transparency checks that turning an option on breaks no application.
 //
-// Each application runs against its backend directly, and then through a gateway with each of the [setups], on each of the
-// [routes]. What the client and the backend see goes into a transcript. The transcripts must be equal, apart from the
+// Each application of package webapp runs against its backend directly, and then through a gateway with each setup, on each
+// route. What the client and the backend see goes into a transcript. The transcripts must be equal, apart from the
 // differences in [allowed].
 package transparency
 

@@ -1,6 +1,6 @@
 //go:build linux
 
-package transparency
+package webapp
 
 import (
 	"fmt"

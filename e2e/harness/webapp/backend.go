@@ -1,6 +1,6 @@
 //go:build linux
 
-package transparency
+package webapp
 
 import (
 	"compress/gzip"
@@ -23,17 +23,24 @@ import (
 var document = `[` + strings.Repeat(`{"name":"Zoë","role":"reader"},`, 1000) + `null]`
 
 // backend returns one replica. It serves the static files too, which a gateway does in its place.
-func (d *deployment) backend(app application, replica int) http.Handler {
+func (d *deployment) backend(app Application, replica int) http.Handler {
 	api := http.NewServeMux()
 	addREST(api)
 	d.addStreams(api)
 	api.HandleFunc("/api/socket", d.echoSocket)
+	api.HandleFunc("/api/rooms/{name}", d.serveRoomSocket)
+	api.HandleFunc("/api/feeds/{name}", d.serveRoomStream)
+	api.HandleFunc("/api/redirect", redirect)
+	api.HandleFunc("/api/replica", reportReplica(replica))
 	if app.node != nil {
-		api.Handle("/api/mcp", proxyTo(app.node[replica]))
-		api.Handle("/api/socket.io/", proxyTo(app.node[replica]))
+		api.Handle("/api/mcp", d.proxyTo(app.node[replica]))
+		api.Handle("/api/socket.io/", d.proxyTo(app.node[replica]))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", "Thu, 01 Jan 2026 00:00:00 GMT")
+		if d.stripsPrefix {
+			r.URL.Path, r.URL.RawPath = "/api"+r.URL.Path, ""
+		}
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/api/"):
 			d.record(r)
@@ -50,7 +57,11 @@ func (d *deployment) backend(app application, replica int) http.Handler {
 
 // record adds a request to the transcript.
 func (d *deployment) record(r *http.Request) {
-	if r.URL.Query().Has("sid") { // timing decides how often Socket.IO polls, so its server reports the events instead
+	// Timing decides how often a client polls. The server of Socket.IO reports the events instead.
+	if query := r.URL.Query(); query.Has("sid") || query.Has("poll") {
+		return
+	}
+	if r.UserAgent() == "kzfast" { // a health check, which may come at any time
 		return
 	}
 	step, body := stepOf(r), bufferBody(r)
@@ -64,14 +75,14 @@ func (d *deployment) record(r *http.Request) {
 	d.seen.add("backend", step, "body", body)
 }
 
-// ownParameters are those that kzfast.js adds for the gateway. Some have random values.
-var ownParameters = regexp.MustCompile(`[?&]\.k\w+=[^&"]*`)
+// OwnParameters are those that kzfast.js adds for the gateway. Some have random values.
+var OwnParameters = regexp.MustCompile(`[?&]\.k\w+=[^&"]*`)
 
 func stepOf(r *http.Request) string {
 	if isPreflight(r) {
 		return "preflight " + r.RequestURI
 	}
-	return r.Method + " " + ownParameters.ReplaceAllString(r.RequestURI, "")
+	return r.Method + " " + OwnParameters.ReplaceAllString(r.RequestURI, "")
 }
 
 func isPreflight(r *http.Request) bool {
@@ -103,6 +114,9 @@ func addREST(mux *http.ServeMux) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("X-Revision", fmt.Sprint(revision.Add(1)))
 		fmt.Fprintf(w, `{"method":%q,"body":%q}`, r.Method, bufferBody(r))
+	})
+	mux.HandleFunc("/api/once", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Connection", "close")
 	})
 	mux.HandleFunc("/api/documents/{name}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", strings.Replace(r.PathValue("name"), ".", "/", 1))

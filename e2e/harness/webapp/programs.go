@@ -1,6 +1,6 @@
 //go:build linux
 
-package transparency
+package webapp
 
 import (
 	"context"
@@ -28,9 +28,9 @@ func (r results) addTo(tr *transcript) {
 	}
 }
 
-// The streaming SDKs of OpenAI, Anthropic and Google, MCP, Socket.IO and hand-written stream readers, in Node.
-func TestWithSDKsTransparency(t *testing.T) {
-	t.Parallel()
+// SDKs has the streaming SDKs of OpenAI, Anthropic and Google, MCP, Socket.IO and hand-written stream readers. They run in
+// Node until the test ends.
+func SDKs(t *testing.T) Application {
 	harness.Need(t, harness.AppModules)
 	_, authority := certificate(t)
 	control, first, second := freePort(), freePort(), freePort()
@@ -38,8 +38,7 @@ func TestWithSDKsTransparency(t *testing.T) {
 	harness.Start(t, harness.TestFolder(t), "node", nil, "env", "-i", "NODE_EXTRA_CA_CERTS="+authority, harness.Installed(t, "node", "nodejs"),
 		harness.Absolute(t, "apps/transparency/main.mjs"), control, first, second).WaitFor("listening", 0, harness.Patience)
 
-	app := application{
-		dist: folderWith(t, map[string]string{"index.html": ""}),
+	app := Application{
 		node: []string{"127.0.0.1:" + first, "127.0.0.1:" + second},
 		run: func(t *testing.T, d *deployment) {
 			response, err := http.Get("http://127.0.0.1:" + control + "/" + url.PathEscape(d.origin(appHost)))
@@ -65,26 +64,19 @@ func TestWithSDKsTransparency(t *testing.T) {
 	} {
 		app.want["client | "+step+" | text"] = sentence
 	}
-	app.checkTransparency(t)
-	t.Run("fails-on-1.3.0", func(t *testing.T) {
-		app.checkFindsFaults(t,
-			knownFault{grace, "client | Google GenAI | error", "JSON"},
-			knownFault{grace, "client | Google Generative AI | error", "parse"},
-			knownFault{grace, "client | block reader | error", "JSON"},
-		)
-	})
+	return app
 }
 
-// A Vite build, opened by a deep link, that uses its API from the same origin and from another.
-func TestWithChromiumTransparency(t *testing.T) {
-	t.Parallel()
+// Browser is a Vite build, opened by a deep link, that uses its API from the same origin and from another. Chromium runs
+// until the test ends.
+func Browser(t *testing.T) Application {
 	harness.Need(t, harness.NodeModules)
 	browser := chrome.Browser(t, "MAP *.example.test 127.0.0.1, MAP * ~NOTFOUND", chromedp.IgnoreCertErrors)
 	dist := harness.TestFolder(t)
 	harness.Output(t, exec.Command("node/node_modules/.bin/vite", "build", "apps/transparency/site", "--outDir", dist, "--assetsInlineLimit", "0"))
 
 	var oneTab sync.Mutex
-	app := application{
+	return Application{
 		dist: dist,
 		run: func(t *testing.T, d *deployment) {
 			oneTab.Lock() // tabs share cookies
@@ -103,14 +95,6 @@ func TestWithChromiumTransparency(t *testing.T) {
 			"client | kzfast.js | messages":         "hello",
 		},
 	}
-	app.checkTransparency(t)
-	t.Run("fails-on-1.3.0", func(t *testing.T) {
-		app.checkFindsFaults(t,
-			knownFault{none, "client | page | text", "blank"},
-			knownFault{pages, "client | DELETE own | status", "403"},
-			knownFault{pages | grace, "client | block reader | error", "JSON"},
-		)
-	})
 }
 
 func visit(t *testing.T, browser context.Context, d *deployment) {
