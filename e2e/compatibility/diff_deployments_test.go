@@ -137,6 +137,14 @@ var deployments = []deployment{
 		commands: []string{"run --front :8080 --pages https://other.example --behind " + wsApp + "/"}, probes: socketProbes(site, "/"),
 	},
 	{
+		name: "another origin, by flags", backends: []int{3000},
+		commands: []string{"run --front :8080 --pages https://other.example --behind " + app}, probes: crossOriginProbes(site),
+	},
+	{
+		name: "another origin, by flags with defaults 1.4", backends: []int{3000},
+		commands: []string{"run --defaults 1.4 --front :8080 --pages https://other.example --behind " + app}, probes: crossOriginProbes(site),
+	},
+	{
 		name: "two ports", commands: []string{"run --front :8080 --front :9090"},
 		probes: []probe{{method: handshake, url: site + "/", statusOnly: true}, {method: handshake, url: "http://example.com:9090/", statusOnly: true}},
 	},

@@ -19,7 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-var logResults = flag.Bool("results", false, "log the latest release's results in TestReleasesBehaveAlike")
+var logResults = flag.Bool("results", false, "log the results that the comparison with the latest release has for each input")
 
 // A deployment is one way in which users run kzfast, and the requests to compare there.
 type deployment struct {
@@ -58,7 +58,7 @@ const (
 // compare runs d with the latest release and with program.
 func (d deployment) compare(t *testing.T, program string) (failures []string) {
 	t.Helper()
-	was := d.observe(t, harness.Latest.Program(t))
+	was := d.observeRelease(t, harness.Latest)
 	var text strings.Builder
 	for _, input := range slices.Sorted(maps.Keys(was)) {
 		fmt.Fprintf(&text, "%s => %s\n", input, strings.Join(was[input], " | "))
@@ -83,6 +83,19 @@ type host struct {
 	dir     string
 	env     []string
 	backend *recordingBackend
+}
+
+type releasedDeployment struct {
+	name    string
+	release *harness.Release
+}
+
+var releasedDeployments memo[releasedDeployment, results]
+
+// observeRelease is observe for a release, which runs only once.
+func (d deployment) observeRelease(t *testing.T, r *harness.Release) results {
+	t.Helper()
+	return releasedDeployments.get(releasedDeployment{d.name, r}, func() results { return d.observe(t, r.Program(t)) })
 }
 
 // observe runs d with program on a new host.

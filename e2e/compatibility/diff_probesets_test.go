@@ -34,6 +34,16 @@ func appProbes(base string) []probe {
 		backendRedirects(base, "/api/users"), forwardedProbes(base, "/api/users"), socketProbes(base, "/ws"))
 }
 
+// crossOriginProbes come from a page of https://other.example, with each method and its preflight.
+func crossOriginProbes(base string) []probe {
+	const methods, origin = "GET POST PUT PATCH DELETE", "Origin: https://other.example"
+	list := probes(methods, base, "/api/users", origin)
+	for method := range strings.FieldsSeq(methods) {
+		list = append(list, probes("OPTIONS", base, "/api/users", origin, "Access-Control-Request-Method: "+method, "Access-Control-Request-Headers: x-trace")...)
+	}
+	return list
+}
+
 // socketProbes are for a WebSocket service at path.
 func socketProbes(base, path string) []probe {
 	return slices.Concat(

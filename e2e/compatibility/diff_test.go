@@ -43,24 +43,50 @@ type correction struct {
 	reason  string
 }
 
-// compareResults returns a failure for each difference that is not accepted, and for each correction that matches none.
-func compareResults(was, is results, accepted []correction) (failures []string) {
-	unused, all := slices.Clone(accepted), maps.Clone(was)
+func (c correction) accepts(d difference) bool {
+	return c.reason != "" && d == difference{c.input, c.was, c.is}
+}
+
+func (c correction) String() string { return c.input }
+
+// A difference has the lines that only one of two programs produced for an input, as a [correction] does.
+type difference struct{ input, was, is string }
+
+func (d difference) String() string {
+	return fmt.Sprintf("input: %#q,\nwas: %#q,\nis: %#q,", d.input, d.was, d.is)
+}
+
+func differences(was, is results) (list []difference) {
+	all := maps.Clone(was)
 	maps.Copy(all, is)
 	for _, input := range slices.Sorted(maps.Keys(all)) {
-		if slices.Equal(was[input], is[input]) {
-			continue
-		}
-		lost, gained := subtract(was[input], is[input]), subtract(is[input], was[input])
-		matches := func(c correction) bool { return c.input == input && c.was == lost && c.is == gained && c.reason != "" }
-		if i := slices.IndexFunc(unused, matches); i >= 0 {
-			unused = slices.Delete(unused, i, i+1)
-		} else {
-			failures = append(failures, fmt.Sprintf("differs from %s:\ninput: %#q,\nwas: %#q,\nis: %#q,", harness.Latest.Commit, input, lost, gained))
+		if !slices.Equal(was[input], is[input]) {
+			list = append(list, difference{input, subtract(was[input], is[input]), subtract(is[input], was[input])})
 		}
 	}
-	for _, c := range unused {
-		failures = append(failures, fmt.Sprintf("the correction for %#q matches no difference, or gives no reason", c.input))
+	return list
+}
+
+// An acceptor is a [correction] or a [scenarioCorrection].
+type acceptor interface {
+	accepts(difference) bool
+	fmt.Stringer
+}
+
+// compareResults returns a failure for each difference that is not accepted, and for each correction that matches none.
+func compareResults[A acceptor](was, is results, accepted []A) (failures []string) {
+	isUsed := make([]bool, len(accepted))
+	for _, d := range differences(was, is) {
+		if i := slices.IndexFunc(accepted, func(a A) bool { return a.accepts(d) }); i >= 0 {
+			isUsed[i] = true
+		} else {
+			failures = append(failures, fmt.Sprintf("differs from %s:\n%v", harness.Latest.Commit, d))
+		}
+	}
+	for i, a := range accepted {
+		if !isUsed[i] {
+			failures = append(failures, fmt.Sprintf("the correction for %#q matches no difference, or gives no reason", a))
+		}
 	}
 	return failures
 }
