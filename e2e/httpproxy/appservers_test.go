@@ -75,7 +75,7 @@ func TestWithVite(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.NodeModules)
 	a := backend.NewApp(t)
-	ctx := a.Browse()
+	ctx := browse(t)
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(a.Dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -107,7 +107,7 @@ func TestWithDjango(t *testing.T) {
 		t.Skip(err)
 	}
 	a := backend.NewApp(t)
-	ctx := a.Browse()
+	ctx := browse(t)
 	a.Serve([]string{"PYTHONPATH=" + packages}, "python3", backend.AppFile(t, "django_site.py"), a.Host, a.Port, a.Public)
 	address := a.Behind("http", "https")
 	chrome.Do(t, ctx, "open the site", chromedp.Navigate(address))
@@ -123,11 +123,19 @@ func TestWithExpress(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.AppModules)
 	a := backend.NewApp(t)
-	ctx := a.Browse()
+	ctx := browse(t)
 	a.Serve(nil, "node", backend.AppFile(t, "express.mjs"), a.Host, a.Port)
 	address := a.Behind("http", "https")
 	chrome.Do(t, ctx, "open the site", chromedp.Navigate(address))
 	chrome.See(t, ctx, `document.getElementById('seen').textContent`, strings.TrimSuffix(address, "/")+" 127.0.0.1")
 	chrome.Do(t, ctx, "say a name", chromedp.SendKeys("[name=name]", "Joe"), chromedp.Click("button"))
 	becomes(t, ctx, "Joe")
+}
+
+// browse opens pages of an https gateway with a certificate for development.
+func browse(t *testing.T) context.Context {
+	t.Helper()
+	return chrome.NewBrowserBy(t, func(argv ...string) []string {
+		return append(argv[:1:1], append([]string{"--ignore-certificate-errors"}, argv[1:]...)...)
+	})
 }

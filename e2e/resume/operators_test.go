@@ -3,11 +3,8 @@
 package resume
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
-	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -15,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/e2e/harness/backend"
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
@@ -26,60 +24,15 @@ func (s *site) sessions(filter string) []api.Session {
 	return page.Items
 }
 
-// twoEvents starts a backend whose responses stay open behind two events, and returns its URL.
-func twoEvents(t *testing.T, ip string) string {
-	return "http://" + harness.NewServer(t, ip, func(c net.Conn) {
-		requests := bufio.NewReader(c)
-		if _, err := http.ReadRequest(requests); err == nil {
-			_, _ = fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\ndata: one\n\ndata: two\n\n")
-			_, _ = requests.ReadByte() // until the gateway closes the connection
-		}
-	}).Addr + "/"
-}
-
-// A reply is the beginning of a response whose connection has been closed.
-type reply struct {
-	status   int
-	header   http.Header
-	data, id string // of its first event
-}
-
-// firstEvent makes a request with a header, if name is not "", and leaves after the first event.
-func firstEvent(t *testing.T, target, name, value string) (r reply) {
-	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, target, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if name != "" {
-		req.Header.Set(name, value)
-	}
-	res, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: harness.Patience}).Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	r.status, r.header = res.StatusCode, res.Header
-	for lines := bufio.NewScanner(res.Body); lines.Scan() && lines.Text() != ""; {
-		switch field, text, _ := strings.Cut(lines.Text(), ": "); field {
-		case "data":
-			r.data = text
-		case "id":
-			r.id = text
-		}
-	}
-	return r
-}
-
 func TestOperatorsSeeWhoIsAbsent(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.start("http.proxy", "http", twoEvents(t, s.Network+".201"), "", "")
+	s.start("http.proxy", "http", backend.TwoEvents(t, s.Network+".201"), "", "")
 	if table, _ := s.Members[0].Operates("sessions"); strings.Contains(table, "ABSENT") {
 		t.Errorf("the table has changed although nobody is absent:\n%s", table)
 	}
 	target := "http://" + s.network.addr + "/"
-	first := firstEvent(t, target, "", "")
+	first := backend.FirstEvent(t, target, "", "")
 	if !harness.Holds(harness.Patience, func() bool { return len(s.sessions("absent?")) == 1 }) {
 		t.Fatalf("the API lists no absent client among %+v", s.sessions("id?"))
 	}
@@ -92,7 +45,7 @@ func TestOperatorsSeeWhoIsAbsent(t *testing.T) {
 		t.Errorf("the metrics have %v absent sessions with %v bytes", absent, kept)
 	}
 
-	if next := firstEvent(t, target, "Last-Event-ID", first.id); next.data != "two" {
+	if next := backend.FirstEvent(t, target, "Last-Event-ID", first.ID); next.Data != "two" {
 		t.Errorf("the return got %+v", next)
 	}
 	harness.Eventually(t, harness.Patience, func() bool {
@@ -105,7 +58,7 @@ func TestNoSecretReachesALogOrTheAPI(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		t.Run(format, func(t *testing.T) {
 			s := newSite(t)
-			s.start("http.proxy", "http", twoEvents(t, s.Network+".201"), "",
+			s.start("http.proxy", "http", backend.TwoEvents(t, s.Network+".201"), "",
 				"<kz:gateway>"+harness.Elements("kz:access.log", filepath.Join(s.Dir, "access-{ip}.log"), "kz:access.log.format", format)+"</kz:gateway>")
 			for _, m := range s.Members {
 				if said, status := m.Operates("loglevel", "debug"); status != 0 {
@@ -142,9 +95,9 @@ func TestNoSecretReachesALogOrTheAPI(t *testing.T) {
 // returnInEveryWay resumes streams at both members, ends with a request for /last at each, and returns the secrets.
 func (s *site) returnInEveryWay() []string {
 	target := "http://" + s.network.addr + "/"
-	eventID := firstEvent(s.t, target, "", "").id
-	byEvents := strings.Split(eventID, ".")                                                             // kz.ID.SECRET.COUNT
-	byBytes := strings.Fields(firstEvent(s.t, target, "Kz-Session", "stream").header.Get("Kz-Session")) // ID SECRET GRACE
+	eventID := backend.FirstEvent(s.t, target, "", "").ID
+	byEvents := strings.Split(eventID, ".")                                                                     // kz.ID.SECRET.COUNT
+	byBytes := strings.Fields(backend.FirstEvent(s.t, target, "Kz-Session", "stream").Header.Get("Kz-Session")) // ID SECRET GRACE
 	if len(byEvents) != 4 || len(byBytes) != 3 {
 		s.t.Fatalf("the streams are not resumable: %q, %q", byEvents, byBytes)
 	}
@@ -159,7 +112,7 @@ func (s *site) returnInEveryWay() []string {
 			{rest: "?lastEventId=" + unknown, want: "one"},
 			{rest: "last", want: "one"},
 		} {
-			if got := firstEvent(s.t, target+c.rest, c.name, c.value); got.data != cmp.Or(c.want, "two") {
+			if got := backend.FirstEvent(s.t, target+c.rest, c.name, c.value); got.Data != cmp.Or(c.want, "two") {
 				s.t.Errorf("%s, %+v: got %+v", m.Name, c, got)
 			}
 		}
@@ -168,15 +121,4 @@ func (s *site) returnInEveryWay() []string {
 		m.Operates("kick", "--yes", "service=app")
 	}
 	return []string{byEvents[2], byBytes[1]}
-}
-
-func TestRunTakesAGracePeriod(t *testing.T) {
-	t.Parallel()
-	network := harness.FreeNetwork(t)
-	front := fmt.Sprintf("http://%s.1:%d/", network, harness.FreePort())
-	harness.Start(t, harness.TestFolder(t), "gateway", nil, harness.Kzfast(t), "run", "--grace", "5m", "--front", front, "--behind", twoEvents(t, network+".2")).
-		WaitFor(harness.Started, 0, harness.Patience)
-	if next := firstEvent(t, front, "Last-Event-ID", firstEvent(t, front, "", "").id); next.data != "two" {
-		t.Errorf("the return got %+v", next)
-	}
 }

@@ -12,21 +12,22 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/e2e/harness/backend"
 )
 
 // beginStream opens a stream at the first member and leaves it. The result returns to it at the second, and gives the status.
 func beginStream(t *testing.T) (s *site, comeBack func() int) {
 	s = newSite(t)
-	s.start("http.proxy", "http", twoEvents(t, s.Network+".201"), "", "")
+	s.start("http.proxy", "http", backend.TwoEvents(t, s.Network+".201"), "", "")
 	target := "http://" + s.network.addr + "/"
-	session := strings.Fields(firstEvent(t, target, "Kz-Session", "stream").header.Get("Kz-Session"))
+	session := strings.Fields(backend.FirstEvent(t, target, "Kz-Session", "stream").Header.Get("Kz-Session"))
 	s.network.leadTo(s.Members[1])
 	return s, func() int {
-		r := firstEvent(t, target+"?.kresume="+session[0], "Kz-Session", fmt.Sprint(session[1], " ", len("data: one\n\n")))
-		if r.status == http.StatusOK && r.data != "two" {
-			t.Errorf("the stream went on with %q, want two", r.data)
+		r := backend.FirstEvent(t, target+"?.kresume="+session[0], "Kz-Session", fmt.Sprint(session[1], " ", len("data: one\n\n")))
+		if r.Status == http.StatusOK && r.Data != "two" {
+			t.Errorf("the stream went on with %q, want two", r.Data)
 		}
-		return r.status
+		return r.Status
 	}
 }
 

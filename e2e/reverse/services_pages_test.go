@@ -183,7 +183,7 @@ func testReversePassThrough(t *testing.T) {
 	u.Add(backend.OverWebSocket("a client with a certificate", c), c)
 	for i := range 6 {
 		o := vendorclient.Options{Kind: harness.VendorKinds[i%2], NoNative: true, NoKeepAlive: i%3 == 0, TLS: config(0)}
-		u.AddSparing(overVendor(fmt.Sprint("emulated client ", i), g.Vendor(t, "wss://"+at+"/echo", o)))
+		u.AddSparing(backend.OverVendor(fmt.Sprint("emulated client ", i), g.Vendor(t, "wss://"+at+"/echo", o)))
 	}
 	u.GoOn("at first")
 	for _, m := range []*harness.Member{g.Inner, g.Outer, g.Inner} {

@@ -3,7 +3,6 @@
 package backend
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/e2e/harness/chrome"
 )
 
 // An App is such a server.
@@ -92,13 +90,6 @@ func (a *App) Client(want string, argv ...string) {
 	if !harness.Holds(harness.Patience, p.Ended) || p.Text(0) != want {
 		a.t.Errorf("%s:\n%s\nwant\n%s", strings.Join(argv[1:], " "), p.Text(0), want)
 	}
-}
-
-// Browse opens pages of an https gateway with a certificate for development.
-func (a *App) Browse() context.Context {
-	return chrome.NewBrowserBy(a.t, func(argv ...string) []string {
-		return append(argv[:1:1], append([]string{"--ignore-certificate-errors"}, argv[1:]...)...)
-	})
 }
 
 func AppFile(t *testing.T, name string) string {

@@ -3,6 +3,7 @@
 package backend
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
 
 // numberSize is the length of a number in a stream of them.
@@ -124,4 +126,14 @@ func UDPEcho(t *testing.T, ip string) string {
 		}
 	}()
 	return c.LocalAddr().String()
+}
+
+// OverVendor makes an echoer of a client of KAAZING Gateway.
+func OverVendor(name string, c *vendorclient.Conn) *Echoer {
+	return &Echoer{Name: name, Send: func(p []byte) error { return c.Send(vendorclient.Binary(p)) }, Next: func() ([]byte, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
+		defer cancel()
+		m, err := c.Receive(ctx)
+		return m.Data, err
+	}}
 }

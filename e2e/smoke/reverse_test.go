@@ -1,9 +1,8 @@
 //go:build linux
 
-package reverse
+package smoke
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,16 +12,6 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness/perimeter"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 )
-
-// overVendor makes an echoer of a client of KAAZING Gateway.
-func overVendor(name string, c *vendorclient.Conn) *backend.Echoer {
-	return &backend.Echoer{Name: name, Send: func(p []byte) error { return c.Send(vendorclient.Binary(p)) }, Next: func() ([]byte, error) {
-		ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
-		defer cancel()
-		m, err := c.Receive(ctx)
-		return m.Data, err
-	}}
-}
 
 // Conversations of every kind run through tunnels, to every kind of back end, while both gateways are reloaded.
 func TestReverseConversations(t *testing.T) {
@@ -81,8 +70,8 @@ func TestReverseConversations(t *testing.T) {
 		}
 	}
 	for _, kind := range harness.VendorKinds {
-		u.AddSparing(overVendor(fmt.Sprint(kind, ", emulated"), g.Vendor(t, "ws://"+g.Outer.Addr()+"/1", vendorclient.Options{Kind: kind, NoNative: true})))
-		u.AddSparing(overVendor(fmt.Sprint(kind, " through http.proxy"), g.Vendor(t, "ws://"+passed+"/chat", vendorclient.Options{Kind: kind})))
+		u.AddSparing(backend.OverVendor(fmt.Sprint(kind, ", emulated"), g.Vendor(t, "ws://"+g.Outer.Addr()+"/1", vendorclient.Options{Kind: kind, NoNative: true})))
+		u.AddSparing(backend.OverVendor(fmt.Sprint(kind, " through http.proxy"), g.Vendor(t, "ws://"+passed+"/chat", vendorclient.Options{Kind: kind})))
 	}
 	c, err := harness.Open(harness.Plain, passed, "ws://"+passed+"/chat")
 	if err != nil {

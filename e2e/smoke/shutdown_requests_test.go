@@ -1,6 +1,6 @@
 //go:build linux
 
-package httpproxy
+package smoke
 
 import (
 	"crypto/tls"

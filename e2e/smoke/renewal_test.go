@@ -1,6 +1,6 @@
 //go:build linux
 
-package security
+package smoke
 
 import (
 	"testing"

@@ -1,6 +1,6 @@
 //go:build linux
 
-package reload
+package smoke
 
 import (
 	"crypto/tls"
