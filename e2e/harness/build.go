@@ -27,8 +27,8 @@ func GoBuild(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// To builds the program and copies it to path, where no later build replaces it. All packages and runs share
-// the file in bin/built, so Go links the program only when its source has changed.
+// To builds the program without debug information, as a release is built, and copies it to path, where no later build
+// replaces it. All packages and runs share the file in bin/built, so Go links the program only when its source has changed.
 func (b Build) To(path string) error {
 	shared, err := filepath.Abs(filepath.Join("../bin/built", b.Name, "program"))
 	if err != nil {
@@ -39,7 +39,7 @@ func (b Build) To(path string) error {
 		return err
 	}
 	defer lock.Close()
-	build := GoBuild(slices.Concat([]string{"-o", shared}, b.Args)...)
+	build := GoBuild(slices.Concat([]string{"-o", shared, "-ldflags=-s -w"}, b.Args)...)
 	build.Dir, build.Env = b.Dir, append(build.Env, b.Env...)
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("build of %s: %w\n%s", b.Name, err, out)
@@ -51,14 +51,20 @@ func (b Build) To(path string) error {
 	return nil
 }
 
-// BuildTool builds a package that .ci/tools.mod lists, without the network. The program is in [Scratch] under the last element of pkg.
+// BuildTool builds a package that .ci/tools.mod lists, without the network. If that fails, as it does before make deps,
+// it takes the program from the PATH. The program is in [Scratch] under the last element of pkg.
 func BuildTool(pkg string) error {
 	name := filepath.Base(pkg)
-	tool := Build{Name: name, Dir: "..", Args: []string{"-modfile=.ci/tools.mod", pkg}, Env: []string{"GOPROXY=off"}}
-	if err := tool.To(filepath.Join(Scratch, name)); err != nil {
-		return fmt.Errorf("%s is not installed: make deps\n%w", name, err)
+	path := filepath.Join(Scratch, name)
+	buildErr := Build{Name: name, Dir: "..", Args: []string{"-modfile=.ci/tools.mod", pkg}, Env: []string{"GOPROXY=off"}}.To(path)
+	if buildErr == nil {
+		return nil
 	}
-	return nil
+	installed, err := exec.LookPath(name)
+	if err != nil {
+		return fmt.Errorf("%s is not installed: make deps\n%w", name, buildErr)
+	}
+	return os.Symlink(installed, path)
 }
 
 // lockBuild creates the directory of program and waits until no other process builds there. Closing the result unlocks it.

@@ -3,8 +3,10 @@
 package harness
 
 import (
+	"bytes"
 	"errors"
 	"flag"
+	"os/exec"
 	"path/filepath"
 	"sync"
 )
@@ -20,7 +22,15 @@ var Counter = sync.OnceValues(func() (string, error) {
 // Pebble builds Let's Encrypt's ACME server for tests, and the name server that it asks.
 var Pebble = sync.OnceValue(func() error {
 	const commands = "github.com/letsencrypt/pebble/v2/cmd/"
-	return errors.Join(BuildTool(commands+"pebble"), BuildTool(commands+"pebble-challtestsrv"))
+	if err := errors.Join(BuildTool(commands+"pebble"), BuildTool(commands+"pebble-challtestsrv")); err != nil {
+		return err
+	}
+	// Debian 12 has version 2.4, which lacks this flag and certificate profiles.
+	usage, _ := exec.Command(filepath.Join(Scratch, "pebble-challtestsrv"), "-h").CombinedOutput()
+	if !bytes.Contains(usage, []byte("-dnsserver")) {
+		return errors.New("the pebble on the PATH is too old: make deps")
+	}
+	return nil
 })
 
 // buildPrograms runs before the tests, so that their timeouts do not compete with the compiler. A test that needs a
