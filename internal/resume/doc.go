@@ -4,8 +4,8 @@
 //
 // The member that holds the backend connection is the session's owner. A [Socket] is a WebSocket whose client
 // acknowledges messages; a [Stream] is a streamed response. Both are listed as conversations, so that
-// limits, reloads, drains and operators reach them while the client is away, and both keep what they have sent in a
-// [replay.Buffer].
+// limits, reloads, drains and operators reach them while the client is away. A Socket keeps its unacknowledged messages
+// in a [replay.Buffer], and a Stream its recent past in a [replay.History].
 //
 // A return passes the admission in package front like any request. Then
 //
