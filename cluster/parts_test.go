@@ -19,6 +19,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -277,6 +278,7 @@ func TestGreetingWithoutKey(t *testing.T) {
 
 // A healer alone, in virtual time: who is tried, how often, for how long.
 func TestHealerPace(t *testing.T) {
+	testkit.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		var tries atomic.Int64
 		dead := netip.MustParseAddrPort("10.0.0.9:1")

@@ -49,6 +49,7 @@ func TestMemberOutlivesAnAnnouncedPause(t *testing.T) {
 }
 
 func TestMemberThatDoesNotReturnFromItsPauseIsDead(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	a, b := linkedPair(t)
 	const pause = 3 * time.Second

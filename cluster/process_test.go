@@ -88,9 +88,7 @@ func TestKilledProcess(t *testing.T) {
 
 // A stopped process is alive for the kernel, not for its links.
 func TestStoppedProcess(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds until a silent process is given up")
-	}
+	testkit.Slow(t)
 	t.Parallel()
 	a := begin(t, "127.0.0.4:0", keyed("0123456789abcdef"), func(o *Options) { o.Name = "processes" })
 	cmd, addr := spawn(t, freeport.Loopback("127.0.0.5")+":0", a)

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // All times below are virtual: they do not depend on the machine.
@@ -55,8 +57,8 @@ func TestPartitionHeals(t *testing.T) {
 		{3, time.Hour, []int{2}},
 	} {
 		t.Run(fmt.Sprintf("%v of %d for %v", tt.side, tt.members, tt.apart), func(t *testing.T) {
-			if testing.Short() && tt.apart > 2*time.Minute {
-				t.Skip("a long simulation")
+			if tt.apart > 2*time.Minute {
+				testkit.Slow(t)
 			}
 			simulate(t, 2, func(s *sim) {
 				s.startAll(tt.members)
@@ -98,6 +100,7 @@ func TestPartitionHeals(t *testing.T) {
 }
 
 func TestSilentDeath(t *testing.T) {
+	testkit.Slow(t)
 	for _, members := range []int{2, 3, 9} {
 		var all []time.Duration
 		for seed := range uint64(5) {
@@ -387,6 +390,7 @@ func TestBadPairDoesNotFlap(t *testing.T) {
 // Packets blocked everywhere, streams fine: the cluster forms, stays
 // formed, takes newcomers, and says so once a minute per pair at most.
 func TestUDPBlocked(t *testing.T) {
+	testkit.Slow(t)
 	simulate(t, 17, func(s *sim) {
 		s.net.BlockUDP(true)
 		var log logBuffer
@@ -413,6 +417,7 @@ func TestUDPBlocked(t *testing.T) {
 }
 
 func TestManyMembers(t *testing.T) {
+	testkit.Slow(t)
 	simulate(t, 18, func(s *sim) {
 		const many = 20
 		for i := 1; i <= many; i++ {
@@ -428,6 +433,7 @@ func TestManyMembers(t *testing.T) {
 }
 
 func TestLossyNetwork(t *testing.T) {
+	testkit.Slow(t)
 	simulate(t, 14, func(s *sim) {
 		s.startAll(9)
 		s.net.SetLoss(0.2)
@@ -466,11 +472,9 @@ const agreement = 5 * time.Second
 // Schedules on which it is hard to agree: members are restarted together while
 // others hold their earlier lives.
 func TestFoundSchedules(t *testing.T) {
+	testkit.Slow(t)
 	for _, seed := range []uint64{13086999694675521258, 10745570392913063064} {
-		for round := range 3 { // memberlist has random numbers of its own
-			if testing.Short() && round > 0 {
-				break
-			}
+		for range 3 { // memberlist has random numbers of its own
 			simulate(t, seed, func(s *sim) { t.Logf("seed %d: agreement after %v", seed, s.storm(seed)) })
 		}
 	}
@@ -479,10 +483,8 @@ func TestFoundSchedules(t *testing.T) {
 // Random schedules of kills, restarts, leaves, partitions, pauses and loss;
 // after the last one the network is good and all must agree.
 func TestRandomSchedules(t *testing.T) {
+	testkit.Slow(t)
 	schedules := *scheduleCount
-	if testing.Short() {
-		schedules = min(schedules, 2)
-	}
 	if os.Getenv("KZFAST_SOAK") == "1" {
 		schedules = max(schedules, 2000)
 	}
@@ -575,10 +577,8 @@ func TestPartitionStaysWithoutHealLoop(t *testing.T) {
 // All members but one are killed and started again at once, as by a power
 // failure. The one that lived holds their earlier lives with high incarnations.
 func TestRestartTogether(t *testing.T) {
+	testkit.Slow(t)
 	for members, seeds := range map[int]uint64{5: 5, 12: 1} {
-		if testing.Short() {
-			seeds = 1
-		}
 		var longest time.Duration
 		for seed := range seeds {
 			simulate(t, 20+seed, func(s *sim) {

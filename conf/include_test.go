@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const includingHead = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:xi="http://www.w3.org/2001/XInclude">`
@@ -25,6 +27,7 @@ func writeFiles(t testing.TB, files map[string]string) string {
 
 // Files that include one another cannot keep the loader busy or fill the memory.
 func TestIncludesAreBounded(t *testing.T) {
+	testkit.Slow(t)
 	files := map[string]string{
 		"wide.xml":  includingHead + strings.Repeat(`<xi:include href="wide0.xml"/>`, 300) + `</gateway-config>`,
 		"large.xml": includingHead + strings.Repeat(`<xi:include href="big.xml"/>`, 3) + `</gateway-config>`,

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // crowd writes a configuration with so many services, and its users beside it.
@@ -30,6 +32,7 @@ func crowd(t testing.TB, services, users int) (file string) {
 
 // What people bring is loaded; what is more is refused by the limit's name.
 func TestLimits(t *testing.T) {
+	testkit.Slow(t)
 	for _, c := range []struct {
 		services, users int
 		fault           string

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // outerService connects to a name, echoNamed accepts one. Their options are written as tag=value.
@@ -147,6 +149,7 @@ func TestSocketOfAMeetingPlace(t *testing.T) {
 }
 
 func TestReverseFindings(t *testing.T) {
+	testkit.Slow(t)
 	dir := reverseFolder(t)
 	const plain, secure, local = "kz:reverse=ws://edge.test/t", "kz:reverse=wss://edge.test/t", "kz:reverse=ws://localhost/t"
 	var more strings.Builder // so many that a check of all pairs would take minutes

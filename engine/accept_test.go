@@ -68,9 +68,7 @@ func flood(t *testing.T, addr netip.AddrPort, n int) (served []*net.TCPConn, ref
 // With few fds and many clients no established connection is lost, nobody is left
 // hanging, and the member recovers by itself.
 func TestFdLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a process without fds stops accepting for seconds")
-	}
+	testkit.Slow(t)
 	for _, tc := range []struct {
 		name            string
 		files, maxConns int

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A keeping is an echo that goes on in another engine at any moment.
@@ -153,12 +154,10 @@ func handOver(t *testing.T, from, to *Engine) (n int) {
 // Whatever a connection does, it goes on in another engine, and its peer gets every byte in order: with
 // output queued, paused, half closed, closing, within a TLS record, and with answers that were posted.
 func TestGoOnInAnyState(t *testing.T) {
+	testkit.Slow(t)
 	cert, pool := selfSigned(t)
 	const clients = 16
 	rounds := 50
-	if testing.Short() {
-		rounds = 10
-	}
 	engines := [2]*Engine{start(t, Options{}), start(t, Options{})}
 	var plain, sealed [2]*Listener
 	for i, e := range engines {

@@ -164,6 +164,7 @@ func TestBlockedSpliceHoldsNoPipeAndMeetsTheSendTimeout(t *testing.T) {
 
 // A reset may fall into any system call of a splice. What is in the pipe then must not reach the next relay.
 func TestResetDuringSpliceIsNoFIN(t *testing.T) {
+	testkit.Slow(t)
 	e, content := start(t, Options{Loops: 1}), noise(bulkBytes)
 	for i := range 40 {
 		a, b := newRelay(t, e)
@@ -224,6 +225,7 @@ func TestSmallMessagesAreNotOfferedForSplicing(t *testing.T) {
 }
 
 func TestBusySpliceLetsOtherWorkRun(t *testing.T) {
+	testkit.Slow(t)
 	e, content := start(t, Options{Loops: 1}), noise(4*bulkBytes)
 	a, b := newRelay(t, e)
 	l, last, most, done := e.Loop(0), 0, 0, false

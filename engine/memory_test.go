@@ -39,6 +39,7 @@ func heapInUse() int64 {
 // An idle conn with a timer costs its 64 bytes and 8 in the table; opening and closing
 // many leaves nothing.
 func TestIdleConnMemory(t *testing.T) {
+	testkit.Slow(t)
 	const conns, budget = 1000, 112
 	if soft, _ := fileLimits(); soft < 3*conns {
 		t.Skipf("RLIMIT_NOFILE is %d", soft)
@@ -79,6 +80,7 @@ func TestIdleConnMemory(t *testing.T) {
 
 // An idle conn with TLS 1.3 costs its secrets more, once its keys have been dropped.
 func TestIdleTLSMemory(t *testing.T) {
+	testkit.Slow(t)
 	const conns, budget = 500, 306 // 450 without a WebSocket (128) and its place in a list (16)
 	e := start(t, Options{Loops: 1, MaxConns: 2 * conns})
 	cert, pool := selfSigned(t)

@@ -20,9 +20,7 @@ type probed struct {
 
 func newProbed(t *testing.T, o Options) *probed {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("the kernel probes once a second at most")
-	}
+	testkit.Slow(t)
 	o.Loops = 1
 	p := &probed{t: t, ended: make(chan error, 1)}
 	conns := make(chan *Conn, 1)

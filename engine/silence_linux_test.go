@@ -24,6 +24,7 @@ func (silenceProbe) OnSilence(netip.AddrPort) (time.Duration, bool) { return tim
 func (p silenceProbe) Closed(err error)                             { p.closed <- err }
 
 func TestSilenceIsNoticedAfterAnUpgradeAndAMove(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const conns = perTurn + 10 // a sweep takes more than one turn
 	probe := silenceProbe{closed: make(chan error, conns)}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/flate"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // packed is a message as some compressor at that level writes it.
@@ -48,10 +50,8 @@ func measured(t *testing.T, src []byte, limit int64) bool {
 }
 
 func TestMeasure(t *testing.T) {
+	testkit.Slow(t)
 	r, rounds := rand.New(rand.NewPCG(1, 2)), 20
-	if testing.Short() {
-		rounds = 5
-	}
 	noise := make([]byte, 70_000)
 	for i := range noise {
 		noise[i] = byte(r.Uint32()) >> 1

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // The cost of a start and a reload is linear in the number of services, and services and users do not multiply it. The
 // test compares CPU times with one another, so that neither the machine's speed nor its load decides the result.
 func TestCrowdOfServices(t *testing.T) {
+	testkit.Slow(t)
 	const services, users = 800, 10000
 	few, many := startAndReload(t, services/8, 1), startAndReload(t, services, 1)
 	if many > 12*few {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const (
@@ -72,6 +73,7 @@ func (s *bareSite) mustBehave(want string) {
 }
 
 func TestFileFlagAndVariableSelectTheDefaults(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for i, tt := range []struct{ attribute, variable, command, want string }{
 		{"", "", "run --config site.xml", withDefaults13},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // startEcho runs a TCP echo service with these options of kz:gateway, and returns its address.
@@ -20,6 +21,7 @@ func (s *shell) startEcho(options string) string {
 }
 
 func TestVariableSetsTheDrainMode(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const gradual, finish = "its sessions are closed after 1m0s", "its clients move or finish" // scripts know the first from 1.3.0
 	for _, tt := range []struct{ env, options, want string }{
@@ -39,6 +41,7 @@ func TestVariableSetsTheDrainMode(t *testing.T) {
 
 // A long linger keeps the session open past the deadline. Scripts stop the member when a gradual drain returns.
 func TestOnlyADrainThatLetsCallsFinishReturnsWithSessionsLeft(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for mode, tt := range map[string]struct{ linger, want string }{
 		"gradual": {"8 s", "has no sessions left"},

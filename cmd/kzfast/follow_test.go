@@ -8,14 +8,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A configuration is followed where Kubernetes keeps it, with the files that it includes. What
 // cannot be loaded is said once, and a remedy is found also in a file that was not there before.
 func TestReloadOnChange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("files have to rest for a second before they are loaded")
-	}
+	testkit.Slow(t)
 	t.Parallel()
 	file, uri := echoMember(t, "<kz:gateway><kz:reload.on-change>enabled</kz:reload.on-change></kz:gateway>"+
 		`<xi:include xmlns:xi="http://www.w3.org/2001/XInclude" href="more.xml"/>`)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // oldHome is a folder with a configuration of KAAZING Gateway and what belongs to it.
@@ -47,6 +48,7 @@ func oldHome(t *testing.T, config string) (conf string) {
 
 // What 'kzfast migrate' writes starts and answers, whatever the release it was written for.
 func TestMigratedConfigurationsRun(t *testing.T) {
+	testkit.Slow(t)
 	const vendor = "../../conf/testdata/vendor/"
 	files, err := filepath.Glob("../../internal/setup/migrate/testdata/[2de]*.xml")
 	if err != nil || len(files) < 9 {

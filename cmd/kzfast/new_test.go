@@ -78,6 +78,7 @@ func (n neighbour) dial(t *testing.T, uri string) (answer string, err error) {
 // What is written for each kind of back end, of front and of hosts passes the check without a word,
 // runs as it is, and a client gets its answer through it.
 func TestNewConfigurationsRun(t *testing.T) {
+	testkit.Slow(t)
 	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -126,9 +127,6 @@ func TestNewConfigurationsRun(t *testing.T) {
 		"echo": "", "mqtt": "mqtt://" + tcp.Addr().String(), "ws": ws, "http": site.URL,
 	} {
 		for _, front := range []string{"ws://localhost", "wss://localhost", "ws://gw.example.com", "wss://gw.example.com"} {
-			if testing.Short() && behind != "echo" && front != "wss://gw.example.com" {
-				continue
-			}
 			for _, members := range [][]string{nil, {one, other}} {
 				t.Run(fmt.Sprintf("%s behind %s on %d", behind, front, max(1, len(members))), func(t *testing.T) {
 					file := filepath.Join(t.TempDir(), "member.xml")

@@ -23,6 +23,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // played is a member whose traffic a test makes up.
@@ -226,6 +227,7 @@ func (p *played) serve(t interface{ Fatal(...any) }, ctx context.Context, socket
 
 // Each script in testdata/ask is a conversation with a member of its own.
 func TestAsking(t *testing.T) {
+	testkit.Slow(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/ask",
 		Setup: func(e *testscript.Env) error {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // javaPort matches the lines of KAAZING Gateway's log that a plain log does without.
@@ -28,6 +29,7 @@ func readUntil(p *process, log, text string) string {
 }
 
 func TestPlainLogHasOneLineForEachEventOfACluster(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	s := newShell(t)
 	gossip := []int{freeport.New(t), freeport.New(t), freeport.New(t)}

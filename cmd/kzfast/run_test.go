@@ -87,6 +87,7 @@ var timestamp = regexp.MustCompile(`(?m)^\d{4}-\d\d-\d\dT[\d:.]+Z INFO  `)
 // A gateway without a file is managed like any other, and keeps its clients through a reload and an upgrade.
 // The subtests are sequential: a program cannot be executed while a forked child still has it open for writing.
 func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
+	testkit.Slow(t)
 	for _, way := range []string{"environment", "stdin"} {
 		t.Run(way, func(t *testing.T) {
 			uri := "ws://" + freeport.At(t, "127.0.0.1") + "/echo"
@@ -203,6 +204,7 @@ func TestFilesOfNewAndOfRunHaveTimestamps(t *testing.T) {
 }
 
 func TestRunExplainsWhatItCannotDo(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	s := newShell(t)
 	const cluster = "run --front ws://gw.example.com:8000/ --hosts 127.0.0.1,127.0.0.2 --data-dir data"
@@ -324,6 +326,7 @@ func TestManualListsEveryVariableOfRun(t *testing.T) {
 
 // Without --trusted-proxies, run takes a peer on this machine for a proxy. A file of new does not.
 func TestBackendsGetTheClientsAddressAndThePrefix(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Seen", r.URL.Path+" "+r.Header.Get("X-Real-IP")+" "+r.Header.Get("X-Forwarded-Prefix"))

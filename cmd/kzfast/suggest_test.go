@@ -9,10 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A command line that is wrong is answered by the one that may have been meant.
 func TestCommandLinesThatAreNearlyRight(t *testing.T) {
+	testkit.Slow(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "my gateway.xml"), []byte("<gateway-config/>"), 0o600); err != nil {
 		t.Fatal(err)

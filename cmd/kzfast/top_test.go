@@ -13,11 +13,14 @@ import (
 
 	"github.com/creack/pty"
 	"golang.org/x/term"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // top fills 24 lines of 80 columns, obeys its keys, and gives the terminal back as it was,
 // also when it is told to end.
 func TestTop(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "kz") // the path of a socket is short
 	if err != nil {

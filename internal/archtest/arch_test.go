@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const module = "github.com/kzfast/kzfast/"
@@ -110,6 +112,7 @@ func allowed(list []string, name string) bool {
 var basics = []string{"memory", "reload/registry", "util/backoff", "util/buffers", "util/coalesce", "util/pseudofile", "util/resolver", "util/striped", "util/throttle"}
 
 func TestImports(t *testing.T) {
+	testkit.Slow(t)
 	rules := table(t)
 	for _, p := range list(t) {
 		name := strings.TrimPrefix(p.ImportPath, module)
@@ -136,6 +139,7 @@ func TestImports(t *testing.T) {
 }
 
 func TestUtilImportsOnlyUtil(t *testing.T) {
+	testkit.Slow(t)
 	const util = module + "internal/util/"
 	for _, p := range list(t) {
 		for _, imp := range p.Imports {
@@ -148,6 +152,7 @@ func TestUtilImportsOnlyUtil(t *testing.T) {
 
 // The shared pool of bytebufferpool discards large buffers once it has seen many small ones.
 func TestOnlyBuffersImportsBytebufferpool(t *testing.T) {
+	testkit.Slow(t)
 	for _, p := range list(t) {
 		if p.ImportPath != module+"internal/util/buffers" && slices.Contains(p.Imports, "github.com/valyala/bytebufferpool") {
 			t.Errorf("%s imports bytebufferpool: use internal/util/buffers, which has a pool for each size", p.ImportPath)
@@ -156,6 +161,7 @@ func TestOnlyBuffersImportsBytebufferpool(t *testing.T) {
 }
 
 func TestPackagesHaveDocs(t *testing.T) {
+	testkit.Slow(t)
 	for _, p := range list(t) {
 		if p.Doc == "" && len(p.GoFiles) > 0 {
 			t.Errorf("%s has no package comment", p.ImportPath)
@@ -165,6 +171,7 @@ func TestPackagesHaveDocs(t *testing.T) {
 
 // The top level shows the design: its seven folders, what is offered or shipped beside them, and internal for the rest.
 func TestTopLevelFolders(t *testing.T) {
+	testkit.Slow(t)
 	want := []string{"balance", "bench", "client", "cluster", "cmd", "conf", "deploy", "docs", "e2e", "engine", "internal", "release", "wsproto"}
 	for _, p := range list(t) {
 		if top, _, _ := strings.Cut(strings.TrimPrefix(p.ImportPath, module), "/"); !slices.Contains(want, top) {

@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // lasting are the functions that build what a reload keeps, with the class of the options that they may read. A function
@@ -43,6 +44,7 @@ const lookup = "reload/registry.LookupFunc"
 
 // An option that is read only at the start keeps its old value after a reload, and nothing says so.
 func TestWhatOutlastsAReloadReadsOnlyMarkedOptions(t *testing.T) {
+	testkit.Slow(t)
 	code := readWiring(t)
 	classes := code.lastingFunctions(t)
 	checked := 0

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestFailures(t *testing.T) {
@@ -108,6 +110,7 @@ func TestFailuresAtTheSameTime(t *testing.T) {
 }
 
 func TestFailuresOfLongNames(t *testing.T) {
+	testkit.Slow(t)
 	var before, after runtime.MemStats
 	f := Failures{OfUser: 1}
 	runtime.GC()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -33,18 +34,15 @@ func TestConversation(t *testing.T) {
 }
 
 // TestConversationEverySplit cuts each of the client's steps in two, at every
-// position, or some with -short. Of a long step only the positions near its ends are tried.
+// position. Of a long step only the positions near its ends are tried.
 func TestConversationEverySplit(t *testing.T) {
+	testkit.Slow(t)
 	const ends = 300
-	next := 1
-	if testing.Short() {
-		next = 11
-	}
 	for _, c := range conversations(t) {
 		t.Run(c.name, func(t *testing.T) {
 			for i := range c.steps {
 				size := c.steps[i].size
-				for cut := 1; cut < size; cut += next {
+				for cut := 1; cut < size; cut++ {
 					if cut >= ends && cut < size-ends {
 						cut = size - ends
 					}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -155,10 +156,8 @@ func (c *wire) data(p []byte) {
 // TestUnrulyService: whatever service and clients do to each other, each conversation ends
 // once, and nothing is left of it.
 func TestUnrulyService(t *testing.T) {
+	testkit.Slow(t)
 	seeds := uint64(100)
-	if testing.Short() {
-		seeds = 20
-	}
 	for seed := range seeds {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { playUnruly(t, seed) }) {
 			return

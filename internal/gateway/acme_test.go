@@ -217,9 +217,7 @@ func TestChallengesOfStrangers(t *testing.T) {
 // took its time.
 func TestStopWithSilentFolder(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("certmagic holds its lock for seconds")
-	}
+	testkit.Slow(t)
 	ip := freeport.Loopback("127.0.0.69")
 	cfg := load(t, fmt.Sprintf(`<service><name>echo</name><accept>wss://gw.example.com/</accept><type>echo</type><accept-options><wss.bind>%s</wss.bind></accept-options></service>
 <security><kz:acme><kz:directory>%s</kz:directory></kz:acme></security>`, freeport.At(t, ip), nowhere))

@@ -34,6 +34,7 @@ func startRelayPair(t *testing.T, services string) (member *Gateway) {
 }
 
 func TestRelayBypassesASilentPath(t *testing.T) {
+	testkit.Slow(t)
 	withFirewall(t, func(iptables func(string)) {
 		var backends []string
 		for _, addr := range []string{"127.0.0.2:3000", "127.0.0.3:3000", "127.0.0.4:3000"} {
@@ -62,6 +63,7 @@ func TestRelayBypassesASilentPath(t *testing.T) {
 }
 
 func TestRelayedWebSocketsEndWithASilentPeer(t *testing.T) {
+	testkit.Slow(t)
 	withFirewall(t, func(iptables func(string)) {
 		identity := testkit.NewIdentity("127.0.0.2")
 		start(t, echoAt("plain", "ws://127.0.0.2:3000/", "")+"<security>"+store(t, "keystore", identity)+"</security>"+

@@ -280,9 +280,7 @@ func TestMemberBehindAClosedDoor(t *testing.T) {
 // however long that takes it. One that has arrived there gets there again.
 func TestClientWithAClosedWayGoesElsewhere(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("members tell each other of arrivals once a second")
-	}
+	testkit.Slow(t)
 	p := newPair(t, [2]string{"127.0.53.5", "127.0.53.6"}, "")
 	first := func() (cookie string) {
 		t.Helper()

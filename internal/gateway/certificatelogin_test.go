@@ -182,6 +182,7 @@ func TestCertificateOfRelay(t *testing.T) {
 // other. Without a cluster key members have no reason to believe each other: it stays where
 // it is.
 func TestCertificateLoginThroughBalancer(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for n, withKey := range []bool{true, false} {
 		t.Run(fmt.Sprintf("key %v", withKey), func(t *testing.T) {

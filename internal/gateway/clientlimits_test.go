@@ -94,6 +94,7 @@ func TestClientLimitsOfAReloadApplyToConnectedClients(t *testing.T) {
 
 // All messages arrive in one read, and the limit lets half of them pass at once.
 func TestClientLimitsPauseReadingAndDropNothing(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	var sent, want []byte
 	for i := range 40 {

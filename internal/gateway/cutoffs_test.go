@@ -211,6 +211,7 @@ func TestRepeatedOversizedMessagesRaiseAnAlarm(t *testing.T) {
 // A compressed message is written to the backend whole, so it has to fit into the queue, and into
 // what is held while the backend is being connected.
 func TestCompressedMessageOfMaximumSizeReachesBackend(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	ip := freeport.Loopback("127.0.0.58")
 	const size = 24 << 20
 	var text strings.Builder

@@ -14,6 +14,7 @@ import (
 
 // A refused client sends 24 MiB more before it reads. It gets its response, and the gateway takes its time over the rest.
 func TestInputAfterARefusalIsDiscardedSlowly(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const (
 		size  = 24 << 20

@@ -125,6 +125,7 @@ func (p *plainPair) openStream() io.Reader {
 func declineResumption(o *client.Options) { o.NoResume = true }
 
 func TestDrainLetsCallsFinish(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const deadline = 7 * time.Second
 	p := newPlainPair(t, "finish")
@@ -199,6 +200,7 @@ func TestDrainClosesPortsUnlessReadinessIsPolled(t *testing.T) {
 
 // Release 1.3.0 closes one WebSocket in each interval here, and listens until the last has gone.
 func TestGradualShutdownListensAsLongAsItAlwaysHas(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := newPlainPair(t, "gradual")
 	firstThatListens := func() string {
@@ -226,6 +228,7 @@ func TestGradualShutdownListensAsLongAsItAlwaysHas(t *testing.T) {
 
 // The balancer is the Helm chart's: a load balancer in front chooses the member, here twice the crowded one.
 func TestRebalancingSparesSessionsAndMovesNobodyInVain(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	addrs, seed, sockets := []string{localAddr(t), localAddr(t)}, freeport.New(t), graceProxy(t)
 	const uri = "ws://balancer.example.com/ws"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const mayFollow = "Kz-Redirect: follow, optional"
@@ -60,6 +61,7 @@ func TestKeptFollowerLearnsItsMember(t *testing.T) {
 }
 
 func TestFollowerStaysInAStorm(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		network, properties string

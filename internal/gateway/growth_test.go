@@ -57,6 +57,7 @@ func allocationsByJob(t *testing.T, services string) map[string]uint64 {
 }
 
 func TestAllocationsAtTenTimesTheSize(t *testing.T) { // not parallel: it counts for the whole process
+	testkit.Slow(t)
 	const small = 60
 	port, backend := freeport.New(t), localAddr(t)
 	at, connect := hostPort("127.0.0.1", port), "<connect>http://"+backend+"/</connect>"
@@ -91,6 +92,7 @@ func TestAllocationsAtTenTimesTheSize(t *testing.T) { // not parallel: it counts
 }
 
 func TestReloadWithTheMostServices(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	at, backend := localAddr(t), localAddr(t)
 	serve(t, backend, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.URL.Path) }))
 	services := func(version string) string {

@@ -31,6 +31,7 @@ func wantHeaders(t *testing.T, who string, h http.Header, want map[string]string
 }
 
 func TestHeaderOptionsApplyToEveryKindOfClient(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, way := range proxyWays {
 		t.Run(way.name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 // Services take turns at one backend. Neither their idle connections nor those in TIME_WAIT may use up the ports.
 func TestIdleConnectionsLeavePortsForRequests(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const at, ports, services = "127.0.0.1:2000", 500, 100
 	testkit.WithPorts(t, 40000, 40000+ports-1, func() {

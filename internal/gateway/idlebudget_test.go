@@ -84,6 +84,7 @@ func openClients(t *testing.T, at string, n int) (clients []net.Conn) {
 }
 
 func TestSteadyLoadRarelyDials(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < 8192 {
 		t.Skip("needs 8,192 open files")
@@ -128,6 +129,7 @@ func testSteadyLoad(t *testing.T, settings string) {
 }
 
 func TestIdleConnectionsGiveWay(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const limit, busy = 100, 30
 	d, at := new(dialCounter), freeport.At(t, "127.0.0.1")
@@ -162,6 +164,7 @@ func TestExplicitIdleLimitHoldsForAllLoops(t *testing.T) {
 }
 
 func TestDefaultIdleLimitCountsForEachAddress(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for settings, want := range map[string]int{"": 400, idleOnDemand: 440} {
 		d, at := new(dialCounter), freeport.At(t, "127.0.0.1")

@@ -63,6 +63,7 @@ func servedBy(t *testing.T, scheme, at string) string {
 }
 
 func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ outerType, innerType, scheme, backScheme string }{
 		{"proxy", "proxy", "ws", "tcp"},

@@ -11,9 +11,11 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/selection"
 	"github.com/kzfast/kzfast/internal/gateway/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestDrainReachesEachOfManyLoops(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	const ip, clients = "127.0.0.1", 2 * draining.Batch
 	for _, loops := range []int{64, 128} {
 		at := freeport.At(t, ip)
@@ -38,6 +40,7 @@ func TestDrainReachesEachOfManyLoops(t *testing.T) { // not parallel: it needs t
 }
 
 func TestScanFindsEachSessionWhileOthersEnd(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	const ip, clients = "127.0.0.1", 90
 	for _, loops := range []int{1, 64} {
 		at := freeport.At(t, ip)

@@ -18,6 +18,7 @@ import (
 
 // The race detector makes pools drop buffers. Not parallel, because the allocations of the whole process count.
 func TestProxiedPageWithAccessLogAllocatesNothing(t *testing.T) {
+	testkit.Slow(t)
 	for name, json := range map[string]bool{"text": false, "JSON": true} {
 		t.Run(name, func(t *testing.T) {
 			file, err := os.Create(filepath.Join(t.TempDir(), "output"))

@@ -236,13 +236,11 @@ func TestOldHTTP(t *testing.T) {
 // A file of any size arrives as it is, over every protocol, out of memory and from disk, by one client
 // after the other on one connection.
 func TestFilesOfAllSizes(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	ip := freeport.Loopback("127.0.0.64")
 	s, id := newStage(t), testkit.NewIdentity(ip)
 	files := make(map[string][]byte)
-	sizes := []int{0, 1, 10_000, 64 << 10, 64<<10 + 1, 300_000, 1 << 20, 1<<20 + 1}
-	if !testing.Short() {
-		sizes = append(sizes, 8<<20)
-	}
+	sizes := []int{0, 1, 10_000, 64 << 10, 64<<10 + 1, 300_000, 1 << 20, 1<<20 + 1, 8 << 20}
 	for _, size := range sizes {
 		name, content := fmt.Sprint(size), make([]byte, size)
 		rand.Read(content)

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
@@ -123,6 +124,7 @@ func TestChangedTypes(t *testing.T) {
 
 // A field that only later releases have does no harm, whatever it is.
 func TestLaterFields(t *testing.T) {
+	testkit.Slow(t)
 	for _, p := range partsOf(t, fullState(t)) {
 		for field, row := range recorded.Without(p.row) {
 			if err := p.read(row); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -325,6 +326,7 @@ func countFiles(t *testing.T) int {
 
 // It runs alone, as it counts the goroutines and files of the process.
 func TestOldGenerationsAreFreed(t *testing.T) {
+	testkit.Slow(t)
 	at, backend := localAddr(t), localAddr(t)
 	start(t, serviceXML("backend", "echo", "ws://"+backend+"/", ""))
 	to := "<connect>ws://" + backend + "/</connect>"

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A setup is a configuration in which a test sets one option at a time.
@@ -65,6 +66,7 @@ func (s setup) prepare(t *testing.T, g *reloading, e conf.Entry, keyFile string)
 
 // The manual's list comes from the rows, so a reload must ask for a new process exactly where they say so.
 func TestReloadNeedsANewProcessForTheMarkedOptionsOnly(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	keyFile := filepath.Join(t.TempDir(), "keys")
 	if err := os.WriteFile(keyFile, conf.NewKeyFile(), 0o600); err != nil {

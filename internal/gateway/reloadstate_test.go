@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/setup/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -128,6 +129,7 @@ func TestDiscardedGenerationLeavesTheProcessAsItWas(t *testing.T) {
 
 // It runs alone, as it measures the heap.
 func TestStateOfRemovedServicesAndBackendsIsFreed(t *testing.T) {
+	testkit.Slow(t)
 	at, backend := localAddr(t), newChatServer(t, "one")
 	config := func(n int) string {
 		connect := func(scheme string) string {

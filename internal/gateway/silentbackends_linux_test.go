@@ -80,6 +80,7 @@ func wantWithin(t *testing.T, what string, since time.Time, limit time.Duration)
 
 // This needs no option. The POST may have arrived, so it stays where it is.
 func TestGetsFollowDNSFromASilentHost(t *testing.T) {
+	testkit.Slow(t)
 	withFirewall(t, func(iptables func(string)) {
 		var pooled sync.WaitGroup
 		pooled.Add(2)
@@ -120,6 +121,7 @@ func TestGetsFollowDNSFromASilentHost(t *testing.T) {
 }
 
 func TestSilentBackendLosesItsClients(t *testing.T) {
+	testkit.Slow(t)
 	withFirewall(t, func(iptables func(string)) {
 		identity := testkit.NewIdentity("127.0.0.2", "127.0.0.3")
 		config := silenceTimeout + "<security>" + store(t, "truststore", identity) + "</security>"
@@ -205,6 +207,7 @@ func TestSilentBackendLosesItsClients(t *testing.T) {
 
 // One connection to the backend is silent, which has all others tested, and gives the test its length.
 func TestOnlySilentConnectionsAreClosed(t *testing.T) {
+	testkit.Slow(t)
 	withFirewall(t, func(iptables func(string)) {
 		backend := testkit.Must(net.Listen("tcp", "127.0.0.2:3000"))
 		defer backend.Close()
@@ -251,6 +254,7 @@ func TestOnlySilentConnectionsAreClosed(t *testing.T) {
 
 // The backend's packets still arrive, and it retransmits what it sends from then on.
 func TestOneWayDropIsSilence(t *testing.T) {
+	testkit.Slow(t)
 	withFirewall(t, func(iptables func(string)) {
 		backend := testkit.Must(net.Listen("tcp", "127.0.0.2:3000"))
 		defer backend.Close()

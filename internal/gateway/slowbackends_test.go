@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/wsproto"
@@ -41,9 +42,7 @@ func slowServer(t *testing.T, throughout bool) (at string, pages *atomic.Int32) 
 // A back end whose clients all have to wait is told of, if it is not their question that takes time.
 func TestSlowBackEnd(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("clients wait until they would call it slow")
-	}
+	testkit.Slow(t)
 	ip := freeport.Loopback("127.0.0.41")
 	for _, tt := range []struct {
 		name       string

@@ -31,6 +31,7 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // notRestored are the fields of a snapshot that this test does not expect in the next one, each with its reason.
@@ -97,6 +98,7 @@ var notRestored = map[string]string{
 // A random snapshot that is restored gives the same snapshot again. A new field or kind fails this test until it comes
 // through as well, or notRestored says why it does not.
 func TestSnapshotOfRestoredSnapshotIsTheSame(t *testing.T) {
+	testkit.Slow(t)
 	const seeds = 64
 	covered := make(map[string]bool)
 	for seed := range uint64(seeds) {

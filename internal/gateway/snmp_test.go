@@ -27,9 +27,7 @@ func openPage(t *testing.T, uri string) *vendorclient.Page {
 // KAAZING Gateway's page logs in to one member of a cluster without a key, reads all it needs,
 // finds the other member, and hears of what changes.
 func TestOldCommandCenter(t *testing.T) {
-	if testing.Short() {
-		t.Skip("summaries come every two seconds")
-	}
+	testkit.Slow(t)
 	const one, two = "127.0.0.91", "127.0.0.92"
 	s := newStage(t)
 	if err := os.WriteFile(s.users, []byte(`<jaas-config xmlns="http://xmlns.kaazing.com/jaas-config/centurion">

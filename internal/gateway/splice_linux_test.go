@@ -69,6 +69,7 @@ func eachBulkResponse(t *testing.T, test func(t *testing.T, response, version st
 }
 
 func TestSplicedResponseArrivesWholeAndIsLogged(t *testing.T) {
+	testkit.Slow(t)
 	eachBulkResponse(t, func(t *testing.T, response, version string) {
 		back := rawBackEnd(t, func(c *net.TCPConn, _ *bufio.Reader, _ *http.Request) { io.WriteString(c, response) })
 		at := freeport.At(t, freeport.Loopback("127.0.0.172"))
@@ -92,6 +93,7 @@ func TestSplicedResponseArrivesWholeAndIsLogged(t *testing.T) {
 }
 
 func TestSplicedResponseThatIsCutNeverLooksComplete(t *testing.T) {
+	testkit.Slow(t)
 	eachBulkResponse(t, func(t *testing.T, response, version string) {
 		back := rawBackEnd(t, func(c *net.TCPConn, _ *bufio.Reader, r *http.Request) {
 			io.WriteString(c, response[:len(response)-100])
@@ -142,6 +144,7 @@ func TestClientThatResetsASplicedResponseFreesItsBackend(t *testing.T) {
 
 // The request behind a spliced body must not be taken for a part of it, nor the other way round.
 func TestSplicedBodiesEndWhereTheirFramingSays(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, framing := range []string{"length", "chunked"} {
 		t.Run(framing, func(t *testing.T) {

@@ -101,6 +101,7 @@ func (c *trio) serve(what string, want [3]int, wantTunnels int) {
 // Each client that another member serves costs the cluster double. So a member serves those that come
 // to it, in whatever number and with whomever's cookie.
 func TestClientsStayWhereTheyArrive(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newTrio(t, 58, "", asTheyAre)
 	cookie := c.cookieOf(2)

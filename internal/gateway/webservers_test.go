@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -99,9 +100,7 @@ func TestWebServerSaysThatItIsIll(t *testing.T) {
 		b := g.backEndsOf()[0]
 		return b.State == "down" && b.Reason == "it responded to /health with 503 Service Unavailable"
 	})
-	if testing.Short() {
-		t.Skip("a back end that works is asked every few seconds")
-	}
+	testkit.Slow(t)
 	one.ill.Store(false)
 	for end := time.Now().Add(time.Minute); answering(t, at) == "2222"; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {

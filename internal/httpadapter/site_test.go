@@ -150,6 +150,7 @@ func TestContinueIsSentWhenTheHandlerReads(t *testing.T) {
 }
 
 func TestReadDeadline(t *testing.T) {
+	testkit.Slow(t)
 	s := serve(t, httpadapter.Options{}, func(w http.ResponseWriter, r *http.Request) {
 		http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Millisecond))
 		_, err := io.ReadAll(r.Body)

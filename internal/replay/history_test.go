@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -19,6 +20,7 @@ func messagesOf(r Records) (text []byte) {
 }
 
 func TestHistoryReplaysWhatABufferDoes(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var b Buffer

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // numbering is an [eventSink] whose IDs count the events.
@@ -117,6 +119,7 @@ func checkEvents(t *testing.T, in string) {
 }
 
 func TestEventsAreTheSameAtEverySplit(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		checkEvents(t, randomEvents(r, 25, []string{bom, "id: 7", "id"}[:seed%4]...))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -127,6 +128,7 @@ func (c *modelClient) upgrade() {
 }
 
 func TestEachMessageArrivesOnceAndInOrderUnderRandomCuts(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runSocketModel(t, rand.New(rand.NewPCG(seed, 1))) })
 	}

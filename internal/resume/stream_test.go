@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -106,6 +107,7 @@ func (o *owner) upgradeStream(src *source) {
 }
 
 func TestEventsArriveOnceUnderRandomCuts(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		o := newOwner(t)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A download is a stream whose client counts bytes.
@@ -44,6 +45,7 @@ func (d *download) fill(size int) (written int) {
 }
 
 func TestAcknowledgedStreamSurvivesSilentCuts(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(50) {
 		r, d := rand.New(rand.NewPCG(seed, 4)), newDownload(t)
 		d.ack(0)

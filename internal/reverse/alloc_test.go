@@ -11,6 +11,7 @@ import (
 
 // Pools drop what they hold under the race detector.
 func TestMessageAllocatesNothing(t *testing.T) {
+	testkit.Slow(t)
 	o := newTestOuter(t, "outer", 1)
 	newTestInner(t, "inner", o.addr)
 	c, _ := o.client(t)

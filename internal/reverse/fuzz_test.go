@@ -133,6 +133,7 @@ func asMessages(parts [2][]byte, size int) (framed [2][]byte) {
 
 // However the bytes of either protocol are cut, into reads or into messages, the client gets its data.
 func TestEverySplit(t *testing.T) {
+	testkit.Slow(t)
 	for _, p := range fromInside {
 		for size := 1; size <= 128; size++ {
 			if plain, framed := feedOuter(t, p, false, size), feedOuter(t, asMessages(p, size), true, 7); string(plain) != "hello" || string(framed) != "hello" {

@@ -74,6 +74,7 @@ func talking(t *testing.T, o *testOuter, seed uint64, meanwhile func()) {
 
 // Whenever connections are cut or swallowed, each byte of each client arrives once and in order, and so does its EOF.
 func TestLinkOutlivesItsConnections(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -124,6 +125,7 @@ func TestSlowClientHoldsUpNobody(t *testing.T) {
 
 // Clients go to inner gateways in turn, and to none that drains, is full, or has fallen silent.
 func TestInnerGatewaysTakeTurns(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	o := newTestOuter(t, "outer", 1)
 	r := newRelay(t, o.addr)

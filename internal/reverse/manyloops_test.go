@@ -13,6 +13,7 @@ import (
 )
 
 func TestEachOfManyLoopsServesClients(t *testing.T) {
+	testkit.Slow(t)
 	for _, loops := range []int{64, 128} {
 		for _, socksOnly := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d loops, SOCKS only %t", loops, socksOnly), func(t *testing.T) {

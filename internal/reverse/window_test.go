@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const (
@@ -113,6 +114,7 @@ func simulateDownload(t *testing.T, rtt time.Duration, lineRate, readRate int) (
 
 // One stream fills the line whatever its round-trip time, with a window that stays in proportion to the line.
 func TestWindowFollowsRoundTripTime(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, c := range []struct {
 		rtt  time.Duration

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -44,6 +45,7 @@ func letters(n int) []byte {
 }
 
 func TestLargeMessagesAllocateNothingAfterManySmallOnes(t *testing.T) {
+	testkit.Slow(t)
 	if underRace {
 		t.Skip("the race detector makes pools drop buffers")
 	}

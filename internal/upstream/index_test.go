@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // largePool returns an active pool whose backends have the given number of addresses each.
@@ -55,6 +57,7 @@ func wantChoiceOfFullScan(t *testing.T, l *Lease) {
 }
 
 func TestIndexChoosesWhatAFullScanChooses(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(64) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { compareChoices(t, Policy(seed%4), rand.New(rand.NewPCG(seed, 0))) })

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const (
@@ -313,6 +314,7 @@ func (w *world) checkShares() {
 // Whatever happens to servers, DNS records, clients and in reloads: no lease leaks, no limit is exceeded, a sticky user
 // never leaves a healthy server, and afterwards the shares follow the weights.
 func TestRandomEvents(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/clustertest"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const public = "gw.test"
@@ -93,6 +94,7 @@ func (s *simulation) wantOrders(want int) {
 }
 
 func TestTenRolloutsMakeOneOrderForEachName(t *testing.T) {
+	testkit.Slow(t)
 	simulate(t, 2, func(s *simulation) {
 		s.configure = func(i int, o *acme.Options) { o.Hosts = append(o.Hosts, fmt.Sprintf("m%d.test", i)) }
 		s.StartAll(3)
@@ -110,6 +112,7 @@ func TestTenRolloutsMakeOneOrderForEachName(t *testing.T) {
 }
 
 func TestAnotherMemberTakesOverAnOrder(t *testing.T) {
+	testkit.Slow(t)
 	for _, fault := range []string{"crash", "partition", "failure"} {
 		t.Run(fault, func(t *testing.T) {
 			simulate(t, 3, func(s *simulation) {
@@ -133,6 +136,7 @@ func TestAnotherMemberTakesOverAnOrder(t *testing.T) {
 }
 
 func TestOneRenewalReachesAllMembers(t *testing.T) {
+	testkit.Slow(t)
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprint("shared disk ", shared), func(t *testing.T) {
 			simulate(t, 2, func(s *simulation) {
@@ -154,6 +158,7 @@ func TestOneRenewalReachesAllMembers(t *testing.T) {
 
 // Short lifetimes keep elections going throughout the faults. Afterwards no claim is stuck, and a renewal takes one order.
 func TestElectionRecoversFromPartitionsAndCrashes(t *testing.T) {
+	testkit.Slow(t)
 	simulate(t, 4, func(s *simulation) {
 		s.lifetime = 3 * time.Minute
 		s.StartAll(5)

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // bound are the accepts of one host, protected where there is an exclamation mark: "http!/admin/".
@@ -99,6 +100,7 @@ func escapeLetter(r *rand.Rand, path, format string) string {
 // TestNoReadingAvoidsAProtectedAccept applies random readings, one to the result of the other, to random paths
 // below protected accepts. As written, a path has no rules but those of the accept that is found for it.
 func TestNoReadingAvoidsAProtectedAccept(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(22, 1))
 	names := []string{"a", "b", "admin", "x.y"}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/clustertest"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 type fleet struct {
@@ -118,6 +119,7 @@ func TestSharedDrainLapsesWhenNoMemberHasTheAddress(t *testing.T) {
 
 // The latest order for each replica must win, unless all members that knew it have ended.
 func TestDrainsConvergeAfterPartitionsAndCrashes(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(5) {
 		inCluster(t, seed, 4, func(f *fleet) {
 			var given []order

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/clustertest"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -125,6 +126,7 @@ func TestPeerWithASilentLinkIsTheLastResort(t *testing.T) {
 }
 
 func TestChoiceOfPeerUnderChaos(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(3) {
 		simulate(t, seed, func(s *simulation) {
 			s.Chaos(20, func() {

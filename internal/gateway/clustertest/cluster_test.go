@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func offerEcho(m *Member) {
@@ -60,6 +61,7 @@ func TestTablesFollowFaults(t *testing.T) {
 }
 
 func TestTablesAndCallsRecoverFromChaos(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(3) {
 		Run(t, seed, func(c *Cluster) {
 			c.BeforeJoin = offerEcho

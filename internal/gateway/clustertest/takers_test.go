@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func awaitTakers(c *Cluster, m *Member, wantReady, wantDelayed int) {
@@ -53,6 +54,7 @@ func TestTakersBehindABalancerNeedATarget(t *testing.T) {
 }
 
 func TestTakersRecoverFromChaos(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(4) {
 		Run(t, seed, func(c *Cluster) {
 			c.StartAll(5)

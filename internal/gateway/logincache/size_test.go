@@ -42,6 +42,7 @@ func heapBytes() int64 {
 }
 
 func TestAllLoginsOfALargeMemberAreShared(t *testing.T) {
+	testkit.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		const logins = 120_000
 		all, m := newTown(2, "0123456789abcdef")

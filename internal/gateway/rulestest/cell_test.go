@@ -3,6 +3,8 @@ package rulestest
 import (
 	"slices"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A rule is a row of the table. For each path, the first of its clauses that applies decides what the cell does.
@@ -95,6 +97,7 @@ func (c *cell) closeAll() {
 
 // The subtests are named RULE/PATH. Not parallel: one rule fills the memory of the process.
 func TestEveryRuleOnEveryPath(t *testing.T) {
+	testkit.Slow(t)
 	for _, r := range rules {
 		t.Run(r.name, func(t *testing.T) {
 			var ballast *ballast

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // An orderCase is a request with one or two violations, for a service of its own.
@@ -21,6 +23,7 @@ func (c *orderCase) has(v violation) bool { return slices.Contains(c.violations,
 
 // The responses are those of release 1.2.0. Not parallel: it fills the memory of the process.
 func TestOrderOfRefusals(t *testing.T) {
+	testkit.Slow(t)
 	ballast := limitMemory(t)
 	var cases []*orderCase
 	var members []*member

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -229,6 +230,7 @@ func countsHandshakes(c *poolCell) {
 }
 
 func TestLatencyIsTheWaitForTheBackend(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	open := func(mode socketMode, send func(*poolCell, string, ...string) *poolClient, path string, lines ...string) (*poolCell, *poolClient) {
 		c := newPoolCell(t, mode, false)

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // This file has the reloads that withdraw access without a change to the rules of the client's own service.
@@ -65,6 +67,7 @@ func (c *cell) withdrawsEverybody(closeCode int, change func()) {
 }
 
 func TestServiceBelowJudgesEmulatedAndExtendedWebSockets(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, carrier := range map[string]*carrier{"emulated": emulatedWebSocket, "extended": extendedWebSocket} {
 		t.Run(name, func(t *testing.T) {

@@ -39,6 +39,7 @@ func TestTypeChangeInMidFrameCloses1012(t *testing.T) {
 }
 
 func TestInactivityTimeoutThroughHTTPProxy(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newCell(t, path{carrier: webSocket, service: httpProxyTo("http", "chat")})
 	c.acceptOptions = element("ws.inactivity.timeout", "2 s")

@@ -10,11 +10,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A client of a feed that tells each member something else misses nothing and hears nothing twice, or is told of a gap.
 // Where an expression covers what differs, there is none.
 func TestFeedsThatDifferByMember(t *testing.T) {
+	testkit.Slow(t)
 	for _, c := range []struct {
 		name   string
 		ignore string

@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A traveller is a client that is told its places, and goes from one member to another.
@@ -70,6 +71,7 @@ func (c *traveller) hears(t *testing.T, most int, misses bool) {
 
 // A client that goes from member to member hears everything once and in order, whoever of them is behind.
 func TestTravellersMissNothing(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(60) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 27))

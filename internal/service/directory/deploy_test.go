@@ -88,6 +88,7 @@ func writeAt(t *testing.T, name, content string, mtime time.Time) {
 
 // All versions have equal sizes and times.
 func TestCachedVariantIsNeverStale(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	sizes := map[string]int{"index.html": 2000, "app.js": 2 * maxWhole, "vendor.js": maxKept + 100}
 	for _, how := range []string{"overwrite", "rename files", "rename directories", "swap a link"} {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestRequestAsSeenByBackend(t *testing.T) {
@@ -251,6 +252,7 @@ func random(n int) []byte {
 }
 
 func TestLargeTransfers(t *testing.T) {
+	testkit.Slow(t)
 	const size = 32 << 20
 	data := random(size)
 	want := sha256.Sum256(data)

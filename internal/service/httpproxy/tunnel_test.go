@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 const (
@@ -116,6 +117,7 @@ func TestLiar(t *testing.T) {
 
 // The end of one side ends the other, with time to deliver what is under way.
 func TestTunnelEnds(t *testing.T) {
+	testkit.Slow(t)
 	stuck := make(chan struct{})
 	for name, tt := range map[string]struct {
 		back   func(c net.Conn, r *bufio.Reader)

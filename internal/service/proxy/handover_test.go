@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -137,6 +138,7 @@ func leaves(far *looptest.Conn, code wsproto.Code, reason string) {
 
 // Whatever a client says arrives once and in order, however often its backends go and the gateway is reloaded.
 func TestHandover(t *testing.T) {
+	testkit.Slow(t)
 	for seed := range uint64(300) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestEveryFrontIsServed(t *testing.T) {
@@ -28,6 +29,7 @@ func TestEveryFrontIsServed(t *testing.T) {
 }
 
 func TestAcceptedPairsOfFrontsGiveValidConfigurations(t *testing.T) {
+	testkit.Slow(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "index.html"), nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // sameMeaning compares what two texts mean to the gateway.
@@ -107,6 +108,7 @@ func examples(t testing.TB, patterns ...string) (texts [][]byte) {
 }
 
 func TestMeaningOfEachNamespace(t *testing.T) {
+	testkit.Slow(t)
 	current := []byte(conf.NS201606.URI())
 	for ns := conf.NS201203; ns < conf.NS201606; ns++ {
 		for _, text := range examples(t, "../../../conf/testdata/good-*.xml") {
@@ -118,6 +120,7 @@ func TestMeaningOfEachNamespace(t *testing.T) {
 }
 
 func FuzzMigrate(f *testing.F) {
+	testkit.Slow(f)
 	for _, text := range examples(f, "testdata/*.xml", "../../../conf/testdata/*.xml", vendor+"*.xml") {
 		f.Add(text)
 	}
