@@ -39,11 +39,11 @@ film: ## film the demo for README.md: a member is killed, and its clients come b
 run: build ## run one member: make run CONFIG=member.xml
 	$(BIN) -config $(CONFIG)
 
-test: ## the tests, offline after make deps; skips what this machine has no programs for, and says how to get them
+test: ## the quick tests of every package, and an end-to-end test of each main job; offline after make deps
 	@.ci/test
 
-slow: ## what make test leaves out: the race detector, end-to-end tests that need other releases or take long, and the tests of the benchmark tools
-	@.ci/test race slow compatibility bench
+slow: ## what make test leaves out: slow unit tests, the other end-to-end tests, the race detector, earlier releases and the benchmark tools
+	@.ci/test unit e2e race slow compatibility bench
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python
 	@.ci/test foreign
@@ -53,17 +53,19 @@ deps: ## fetch all that make test, slow and foreign need, also for clients in ot
 	@if command -v npm >/dev/null; then cd client/js && npm ci --silent --no-audit --no-fund; else echo "npm is not installed: apt install npm"; fi
 	@$(GO) -C e2e test -vet=off -count=1 -timeout 30m -install
 
-short: ## what to run after each change: all packages, without the tests that need seconds
-	$(GO) test -short -p 4 -parallel 8 ./...
+short: ## what to run after each change: the quick tests of the packages that it affects
+	@.ci/test quick
 
 e2e: ## real processes and real clients only
-	@.ci/test e2e
+	@.ci/test smoke e2e
 
 check: lint test slow cross ## what a change must pass
 
-lint: ## vet, staticcheck and formatting, and for new files more rules in every language (pinned)
+lint: ## vet, staticcheck, formatting and actionlint, and for new files more rules in every language (pinned)
 	@set -e; for m in $(MODULES); do echo "vet, staticcheck: $$m"; $(GO) -C $$m vet ./...; $(GO) -C $$m $(TOOL) staticcheck ./...; done
 	@test -z "$$(gofmt -l $(GOFILES))" || { gofmt -l $(GOFILES); echo "run make fmt"; exit 1; }
+	@! git grep -n 'testing\.Short()' -- '*_test.go' ':!e2e' || { echo "call testkit.Slow: CI notices a skipped test, but not one that does less"; exit 1; }
+	$(GO) $(TOOL) actionlint .github/workflows/*.yml
 	@.ci/lint/new
 
 fmt: ## format the code

@@ -3,7 +3,8 @@
 // partitioned, starved and restarted, and the clients that people use.
 //
 // Each subject has a package of tests: browser, clients, cluster, compatibility, docs, httpproxy,
-// operations, proxy, reload, resume, reverse, security, soak and transparency. What they share is in harness and below it.
+// operations, proxy, reload, resume, reverse, security, soak and transparency. Package smoke has one test of each
+// main job, and is the only one that make test runs. What they share is in harness and below it.
 // All tests run in this directory, so their paths are relative to it. To run one:
 //
 //	go -C e2e test -count=1 -run TestKillOneOfThree ./cluster
@@ -27,8 +28,8 @@
 //	f.Members[0].Program = harness.Latest.Program(t)
 //
 // A test that needs a program of others, beyond Go, git and Node, is named TestWith and that
-// program: make test leaves it out, and make foreign runs it. make slow runs package compatibility.
-// Any other test that needs another release or takes half a minute goes on its list in .ci/test.
+// program, and make foreign runs it. make slow runs all others. One that needs another release
+// or takes half a minute goes on the list slow in .ci/test, which CI runs beside other tests that wait.
 //
 // KZFAST_BIN names the binary to test; without it the one of this tree is
 // built once, into bin/built. Figures are printed with -v and decide nothing; what decides are

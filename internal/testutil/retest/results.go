@@ -34,34 +34,55 @@ type result struct {
 	output strings.Builder
 }
 
-// readResults returns a result for each test, in the order in which they began.
-func readResults(events io.Reader) ([]*result, error) {
-	var all []*result
-	byTest := make(map[test]*result)
-	for dec := json.NewDecoder(events); dec.More(); {
-		var e struct {
-			test
-			Action, Output string
+// isDeferred reports whether testkit.Slow has skipped the test.
+func (r *result) isDeferred() bool {
+	return r.action == "skip" && strings.Contains(r.output.String(), ": left to make slow\n")
+}
+
+// An event is a line of go test -json.
+type event struct {
+	test
+	Action, Output string
+}
+
+// results collects a result for each run of a test, in the order in which they began. The zero value is empty.
+type results struct {
+	all    []*result
+	latest map[test]*result
+}
+
+// add records an event that belongs to a package, and returns the result that it has changed.
+func (rs *results) add(e event) *result {
+	r := rs.latest[e.test]
+	if r == nil || e.Action == "run" || e.Action == "start" {
+		if rs.latest == nil {
+			rs.latest = make(map[test]*result)
 		}
+		r = &result{test: e.test}
+		rs.all, rs.latest[e.test] = append(rs.all, r), r
+	}
+	switch e.Action {
+	case "output":
+		r.output.WriteString(e.Output)
+	case "pass", "fail", "skip":
+		r.action = e.Action
+	}
+	return r
+}
+
+// readResults reads the events of one run, or of several in a row.
+func readResults(events io.Reader) ([]*result, error) {
+	var rs results
+	for dec := json.NewDecoder(events); dec.More(); {
+		var e event
 		if err := dec.Decode(&e); err != nil {
 			return nil, err
 		}
-		if e.Package == "" { // the compiler's output; its package fails too
-			continue
-		}
-		r := byTest[e.test]
-		if r == nil {
-			r = &result{test: e.test}
-			all, byTest[e.test] = append(all, r), r
-		}
-		switch e.Action {
-		case "output":
-			r.output.WriteString(e.Output)
-		case "pass", "fail", "skip":
-			r.action = e.Action
+		if e.Package != "" { // otherwise it is the compiler's output, and its package fails too
+			rs.add(e)
 		}
 	}
-	return all, nil
+	return rs.all, nil
 }
 
 // skipped returns the value of -run and the packages that select the skipped tests. That includes flaky ones, whose

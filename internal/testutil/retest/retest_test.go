@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // TestSubject is the test that the others run in a child process. SUBJECT says what it does.
@@ -29,16 +30,24 @@ func TestSubject(t *testing.T) {
 		case "exit":
 			os.Exit(3)
 		case "skip":
-			t.Skip()
+			t.Skip(text)
+		case "slow":
+			testkit.Slow(t)
 		}
 	})
 }
 
-func runSubject(t *testing.T, behavior, pattern string) []*result {
-	t.Helper()
-	cmd := exec.Command("go", "tool", "test2json", "-p", "subject", os.Args[0], "-test.v=test2json", "-test.run", pattern)
+// subjectEvents runs TestSubject under -short.
+func subjectEvents(behavior, pattern string) []byte {
+	cmd := exec.Command("go", "tool", "test2json", "-p", "subject", os.Args[0], "-test.v=test2json", "-test.short", "-test.run", pattern)
 	cmd.Env = append(os.Environ(), "SUBJECT="+behavior)
 	out, _ := cmd.Output()
+	return out
+}
+
+func runSubject(t *testing.T, behavior, pattern string) []*result {
+	t.Helper()
+	out := subjectEvents(behavior, pattern)
 	all, err := readResults(bytes.NewReader(out))
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%v in %q", err, out)
@@ -47,6 +56,7 @@ func runSubject(t *testing.T, behavior, pattern string) []*result {
 }
 
 func TestFailedTestIsRepeatedTenTimes(t *testing.T) {
+	testkit.Slow(t)
 	for _, tt := range []struct {
 		behavior      string
 		failsAt, runs int
