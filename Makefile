@@ -42,8 +42,8 @@ run: build ## run one member: make run CONFIG=member.xml
 test: ## the quick tests of every package, and an end-to-end test of each main job; offline after make deps
 	@.ci/test
 
-slow: ## what make test leaves out: slow unit tests, the other end-to-end tests, the race detector, earlier releases and the benchmark tools
-	@.ci/test unit e2e race slow compatibility bench
+slow: ## what make test leaves out: slow unit tests, kzfast.js, the other end-to-end tests, the race detector, earlier releases and the benchmark tools
+	@.ci/test unit js e2e race slow compatibility bench
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python
 	@.ci/test foreign
