@@ -33,6 +33,8 @@ type Options struct {
 	Refusals *refusals.Counter
 	RouteOf  map[string]*front.Route // by canonical accept URI
 	Full     func() bool             // there is no room for a tunnel
+	// OverLimit reports that there are too many connections, counting that of the client who asks.
+	OverLimit func() bool
 	// Newcomers are the members that came less than young ago.
 	Newcomers func(young time.Duration) []string
 	Sent      func(*balance.Target)          // a client was redirected or relayed there

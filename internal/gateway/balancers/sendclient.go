@@ -23,8 +23,7 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 	q := b.query(sq, now)
 	stays := b.stays(sq)
 	if stays && b.all.Full() { // a tunnel takes two places, and the client cannot go elsewhere itself
-		a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], front.ActionNone, http.StatusServiceUnavailable
-		b.refuse(sq, front.NoRoom, http.StatusServiceUnavailable)
+		b.serveOrRefuse(&q, sq, a, now)
 		return
 	}
 	if !sq.Admitted && b.policy == balance.Local && front.CanDeferMove(sq.Request) && b.all.Table.DefersMove(&q) { // no refusal to report

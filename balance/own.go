@@ -1,0 +1,28 @@
+package balance
+
+import "slices"
+
+// PickOwn is [Directory.PickNear] for a member that advertises [Full], but has found room for one more client. It returns
+// this member's target, or false if there is none or the client's affinity names another member.
+func (d *Directory) PickOwn(q *Query) (t *Target, ok bool) {
+	table := d.table.Load()
+	p := table.pools[q.Balancer]
+	if p == nil {
+		return nil, false
+	}
+	if g := table.group(q); g != nil && q.Affinity != ByFreeCookie {
+		if bound := d.sticky(g, q); bound != nil && !bound.Local {
+			return nil, false
+		}
+	}
+	for _, r := range p.all {
+		t := r.target
+		if t.Local && t.exact && r.standing <= MemberFull && t.class == q.Class && t.Secure == q.Secure && !slices.Contains(q.Avoid, t.Member) {
+			if !q.Counted {
+				t.load.drawn.Add(1)
+			}
+			return t, true
+		}
+	}
+	return nil, false
+}
