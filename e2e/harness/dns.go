@@ -139,7 +139,7 @@ var CanHaveDNS = sync.OnceValue(func() bool {
 func (f *Fleet) UseDNS(options string) *Zone {
 	f.T.Helper()
 	if !CanHaveDNS() {
-		f.T.Skip(`a name server of the test's own needs root, unshare and mount: sudo env "PATH=$PATH" make test`)
+		f.T.Skip(`a name server of the test's own needs root, unshare and mount: sudo env "PATH=$PATH" make slow`)
 	}
 	z, text := NewZone(), "search .\noptions "+options+"\n"
 	for i, ip := range []string{f.Network + ".253", f.Network + ".254"} {

@@ -53,7 +53,7 @@ func NewLab(t *testing.T, n int) *Lab {
 func NewLabAt(t *testing.T, n int, network string, first int) *Lab {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip(`network namespaces need root: sudo env "PATH=$PATH" make test`)
+		t.Skip(`network namespaces need root: sudo env "PATH=$PATH" make slow`)
 	}
 	Installed(t, "ip", "iproute2")
 	l := &Lab{T: t, Prefix: fmt.Sprintf("%s%d-%d-", namespacePrefix, os.Getpid(), labs.Add(1)), Network: network, first: first}
