@@ -15,6 +15,9 @@ const (
 
 	deflateAnswer       = deflateName + "; " + serverReset + "; " + clientReset
 	deflateAnswerWindow = deflateAnswer + "; " + serverBits + "=15"
+
+	// maxOffers is how many elements of a client's list of extensions are read. Browsers send one.
+	maxOffers = 256
 )
 
 // AcceptDeflate answers the first offer of permessage-deflate that we can serve
@@ -24,7 +27,11 @@ const (
 // compressor, is passed over. The limit a client sets for its own window needs
 // no answer: we can inflate any.
 func AcceptDeflate(r *http1.Request) (extension string, ok bool) {
+	offers := 0
 	err := r.EachExtension("Sec-WebSocket-Extensions", func(name, params []byte) bool {
+		if offers++; offers > maxOffers {
+			return false
+		}
 		if string(name) != deflateName {
 			return true
 		}

@@ -1,7 +1,6 @@
 package front
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -23,41 +22,47 @@ type Subprotocols struct {
 // offers; ok is false when the client has to be refused. A service's own
 // subprotocols come first, in the service's order (protocol.md §1.7).
 func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
-	offered, _, _ = headers.CutToken(offered, s.TokenMarker)
-	others := slices.Index(s.Own, "")
-	preferred := s.Own // to any that has been found
-	if others >= 0 {
-		preferred = s.Own[:others]
+	protocols, ok := s.candidates(offered, false)
+	if len(protocols) == 0 {
+		return "", ok
 	}
-	if len(preferred) > 0 {
-		eachProtocol(offered, func(name string) bool {
-			if i := slices.Index(preferred, name); i >= 0 {
-				protocol, preferred = preferred[i], preferred[:i]
-			}
-			return len(preferred) > 0
-		})
-	}
-	if protocol != "" {
-		return protocol, true
-	}
-	return s.pass(offered), others >= 0 || len(s.Own) == 0
+	return strings.Clone(protocols[0]), ok // a session keeps it
 }
 
 // offer gives the subprotocols that a back end may choose from, in the order of preference.
 func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
+	return s.candidates(offered, true)
+}
+
+// candidates returns the best of the service's own subprotocols that is offered, or else those that may be passed on: all
+// of them, or the first. RFC 6455 leaves it to the client what follows from none: browsers fail the connection when they
+// have offered any (§4.1). It reads the list once, since that may have 30,000 items.
+func (s *Subprotocols) candidates(offered []byte, wantsAll bool) (protocols []string, ok bool) {
 	offered, _, _ = headers.CutToken(offered, s.TokenMarker)
-	chosen, ok := s.choose(offered)
-	if chosen == "" || slices.Contains(s.Own, chosen) {
-		return listOf(chosen), ok
+	own, passes := s.Own, s.Pass // own has those that are better than any found so far
+	if others := slices.Index(own, ""); others >= 0 {
+		own, ok = own[:others], true
 	}
-	protocols = make([]string, 0, min(bytes.Count(offered, []byte{','}), len(offered)/2)+1)
-	eachProtocol(offered, func(name string) bool {
-		if s.Passed == nil || slices.Contains(s.Passed, name) {
-			protocols = append(protocols, name)
+	if len(offered) == 0 || len(own) == 0 && !passes {
+		return nil, ok || len(s.Own) == 0
+	}
+	text := string(offered) // one allocation for all names
+	for start, end := wsx.NextItem(offered, 0); start < end && (passes || len(own) > 0); start, end = wsx.NextItem(offered, end) {
+		name := text[start:end]
+		if name == wsx.Subprotocol {
+			continue
 		}
-		return true
-	})
-	return protocols, ok
+		if i := slices.Index(own, name); i >= 0 {
+			protocols, own, passes, ok = append(protocols[:0], own[i]), own[:i], false, true
+		} else if passes && (s.Passed == nil || slices.Contains(s.Passed, name)) {
+			if protocols == nil && wantsAll {
+				protocols = make([]string, 0, min(strings.Count(text, ","), len(text)/2)+1)
+			}
+			protocols = append(protocols, name)
+			passes = wantsAll && (len(protocols) > 1 || !slices.Contains(s.Own, name))
+		}
+	}
+	return protocols, ok || len(s.Own) == 0
 }
 
 // selected returns the subprotocol that a client is told of. Browsers fail a handshake that selects none of theirs, so the
@@ -69,39 +74,13 @@ func (s *Subprotocols) selected(chosen string, offered []byte) string {
 	return chosen
 }
 
-func listOf(protocol string) []string {
-	if protocol == "" {
-		return nil
-	}
-	return []string{protocol}
-}
-
-// pass is the first subprotocol the client offers that may be passed on, empty
-// for none. RFC 6455 leaves it to the client what follows from that: browsers
-// fail the connection when they have offered any (§4.1).
-func (s *Subprotocols) pass(offered []byte) string {
-	if !s.Pass {
-		return ""
-	}
-	return first(offered, func(name string) bool { return s.Passed == nil || slices.Contains(s.Passed, name) })
-}
-
 // first is the first subprotocol of a list that fits, empty for none.
-func first(offered []byte, fits func(name string) bool) (found string) {
-	eachProtocol(offered, func(name string) bool {
-		if fits(name) {
-			found = strings.Clone(name) // a session keeps it
+func first(offered []byte, fits func(name string) bool) string {
+	text := string(offered) // one allocation for all names
+	for start, end := wsx.NextItem(offered, 0); start < end; start, end = wsx.NextItem(offered, end) {
+		if name := text[start:end]; name != wsx.Subprotocol && fits(name) {
+			return name
 		}
-		return found == ""
-	})
-	return found
-}
-
-// eachProtocol is [wsx.EachProtocol] with strings, which share one allocation.
-func eachProtocol(offered []byte, fn func(name string) bool) {
-	text := string(offered)
-	wsx.EachProtocol(offered, func(name []byte) bool {
-		start := cap(offered) - cap(name)
-		return fn(text[start : start+len(name)])
-	})
+	}
+	return ""
 }

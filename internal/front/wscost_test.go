@@ -182,6 +182,17 @@ func TestInnerLimitsAreLogged(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstExtensionsAreRead(t *testing.T) {
+	for others, want := range map[int]bool{255: true, 256: false} {
+		g := newSocketRig()
+		g.route.Compression = true
+		response := g.request(upgradeWith("Sec-WebSocket-Extensions: " + strings.Repeat("a,", others) + "permessage-deflate\r\n")).text()
+		if !strings.HasPrefix(response, "HTTP/1.1 101 ") || strings.Contains(response, "permessage-deflate") != want {
+			t.Errorf("behind %d others: response %q, want compression %v", others, response, want)
+		}
+	}
+}
+
 // repeatTo repeats unit as often as fits into size bytes.
 func repeatTo(unit string, size int) string { return strings.Repeat(unit, size/len(unit)) }
 
@@ -194,7 +205,8 @@ func BenchmarkCostHandshake(b *testing.B) {
 	ordinaryInner := inner("GET /echo HTTP/1.1\r\nAuthorization: "+repeatTo("a", maxCostValue)+"\r\n\r\n", 0)
 	for _, tt := range []struct{ name, ordinary, hostile string }{
 		{"empty subprotocols", ordinary, list("Sec-WebSocket-Protocol", ",")},
-		{"short subprotocols", ordinary, list("Sec-WebSocket-Protocol", "a,")},
+		// Each name that a backend is offered has a cost of its own, so these are compared with names of the usual length.
+		{"short subprotocols", list("Sec-WebSocket-Protocol", "graphql-transport-ws, "), list("Sec-WebSocket-Protocol", "a,")},
 		{"short extensions", ordinary, list("Sec-WebSocket-Extensions", "a,")},
 		{"extension parameters", ordinary, list("Sec-WebSocket-Extensions", "a;")},
 		{"bad offers of compression", ordinary, list("Sec-WebSocket-Extensions", "permessage-deflate;a,")},

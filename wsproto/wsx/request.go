@@ -111,21 +111,26 @@ func (r *Request) Protocols(outer []byte, fn func(name []byte) bool) {
 // EachProtocol calls fn with each subprotocol of a comma-separated list but
 // [Subprotocol], until fn returns false. It reports whether fn never did.
 func EachProtocol(list []byte, fn func(name []byte) bool) bool {
-	for at := 0; at < len(list); at++ { // byte by byte, since a call costs as much as a short item
-		if list[at] == ',' || isBlank(list[at]) {
-			continue
-		}
-		start, end := at, at
-		for ; at < len(list) && list[at] != ','; at++ {
-			if !isBlank(list[at]) {
-				end = at + 1
-			}
-		}
-		if item := list[start:end]; string(item) != Subprotocol && !fn(item) {
+	for start, end := NextItem(list, 0); start < end; start, end = NextItem(list, end) {
+		if name := list[start:end]; string(name) != Subprotocol && !fn(name) {
 			return false
 		}
 	}
 	return true
+}
+
+// NextItem returns the bounds of the first item of a comma-separated list from offset at on, without its blanks. They are
+// equal if there is none. It goes byte by byte, since a call costs as much as a short item.
+func NextItem(list []byte, at int) (start, end int) {
+	for at < len(list) && (list[at] == ',' || isBlank(list[at])) {
+		at++
+	}
+	for start, end = at, at; at < len(list) && list[at] != ','; at++ {
+		if !isBlank(list[at]) {
+			end = at + 1
+		}
+	}
+	return start, end
 }
 
 func isBlank(c byte) bool { return c == ' ' || c == '\t' }
