@@ -22,7 +22,7 @@ const (
 	maxUpdates = 16 // KeyUpdates with no data between them
 	// A KeyUpdate of 27 bytes costs as much as a hundred small records. So a peer may send maxUpdateBurst of them between
 	// two sweeps of the keys, and one more for each record with updateCredit bytes of data.
-	maxUpdateBurst = 1000
+	maxUpdateBurst = 250
 	updateCredit   = 1 << 10
 	maxSealed      = 1 << 24 // records under one key: 2^24.5 are safe with AES-GCM (§5.5)
 
