@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // A proxyWay is how clients reach a proxy or an http.proxy. All come through a trusted proxy.
@@ -162,6 +163,7 @@ func bearer(user string) string { return "Authorization: Bearer secret-" + user 
 
 // The second client of each room differs in all but the key, and meets a configuration with the backends in another order.
 func TestRoomsKeepTheirBackendForEveryKindOfClient(t *testing.T) { // not parallel: it needs the CPUs
+	testkit.Slow(t)
 	for _, way := range proxyWays {
 		for _, key := range []string{"path", "query:room", "user"} {
 			if key == "path" && way.ownRequest {

@@ -98,6 +98,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 
 // The last bytes of a response are still in the gateway when its request has ended. A shutdown waits for them.
 func TestShutdownWaitsForSlowReaders(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ip := freeport.Loopback("127.0.0.173")
 	content := bytes.Repeat([]byte("0123456789abcdef"), 20_000)

@@ -1,9 +1,14 @@
 package rulestest
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+)
 
 // Each limit has room for two sessions. The subtests are named LIMIT/PATH.
 func TestAbsentSessionGivesWayAtEveryLimit(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, limit := range map[string]func(*cell){
 		"client": func(c *cell) { c.acceptOptions = element("kz:client.connections", "2") },

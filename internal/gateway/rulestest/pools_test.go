@@ -14,6 +14,7 @@ import (
 // TestEveryBackendRuleOnEveryPool checks that the requests and the WebSockets of an http.proxy share one pool, whichever
 // code serves the WebSockets, and however the backends are written.
 func TestEveryBackendRuleOnEveryPool(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, check := range map[string]func(*poolCell){
 		"drain": drainsBackend, "drain-by-view": drainsByView, "maximum": sharesMaximum, "rate": sharesRate,

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func resumable(s service) service {
@@ -163,6 +165,7 @@ var returnRules = map[string]func(*returnCell){
 
 // The subtests are named RULE/PATH.
 func TestEveryRuleOnEveryReturn(t *testing.T) {
+	testkit.Slow(t)
 	for name, check := range returnRules {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -10,14 +10,14 @@ import (
 )
 
 func TestMissingNamesTestsThatNoRunSelected(t *testing.T) {
-	deferred, passed := subjectEvents("slow", "^TestSubject$"), subjectEvents("pass", "^TestSubject$")
+	deferred, passed := subjectEvents(t, "slow", "^TestSubject$"), subjectEvents(t, "pass", "^TestSubject$")
 	const subject, missing = "func TestMain() {}\nfunc TestSubject() {}\nfunc helper() {}\n", "these tests have not run:\n"
 	for _, tt := range []struct {
 		name, source, want string
 		runs               [][]byte
 	}{
 		{"all have run", subject, "<nil>", [][]byte{passed}},
-		{"a program is missing", subject, "<nil>", [][]byte{subjectEvents("skip no nginx", "^TestSubject$")}},
+		{"a program is missing", subject, "<nil>", [][]byte{subjectEvents(t, "skip no nginx", "^TestSubject$")}},
 		{"a slow test runs later", subject, "<nil>", [][]byte{deferred, passed}},
 		{"a slow test ran earlier", subject, "<nil>", [][]byte{passed, deferred}},
 		{"a slow subtest never runs", subject, missing + "subject TestSubject/a/b_(c|d)", [][]byte{deferred}},

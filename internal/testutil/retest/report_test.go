@@ -23,7 +23,7 @@ func TestReportShowsFailuresAndTotals(t *testing.T) {
 	} {
 		var out, copied bytes.Buffer
 		r := &report{name: "unit", packages: "1", out: &out}
-		events := subjectEvents(tt.behavior, "^TestSubject$")
+		events := subjectEvents(t, tt.behavior, "^TestSubject$")
 		if err := r.follow(bytes.NewReader(events), &copied, nil); err != nil || !bytes.Equal(copied.Bytes(), events) {
 			t.Errorf("%s: %v, and copied %q", tt.behavior, err, &copied)
 		}

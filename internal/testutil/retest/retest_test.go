@@ -37,8 +37,9 @@ func TestSubject(t *testing.T) {
 	})
 }
 
-// subjectEvents runs TestSubject under -short.
-func subjectEvents(behavior, pattern string) []byte {
+// subjectEvents runs TestSubject under -short. Go compiles test2json on its first use, with a runtime of its own.
+func subjectEvents(t *testing.T, behavior, pattern string) []byte {
+	testkit.Slow(t)
 	cmd := exec.Command("go", "tool", "test2json", "-p", "subject", os.Args[0], "-test.v=test2json", "-test.short", "-test.run", pattern)
 	cmd.Env = append(os.Environ(), "SUBJECT="+behavior)
 	out, _ := cmd.Output()
@@ -47,7 +48,7 @@ func subjectEvents(behavior, pattern string) []byte {
 
 func runSubject(t *testing.T, behavior, pattern string) []*result {
 	t.Helper()
-	out := subjectEvents(behavior, pattern)
+	out := subjectEvents(t, behavior, pattern)
 	all, err := readResults(bytes.NewReader(out))
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%v in %q", err, out)

@@ -6,9 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestEachKindOfWorkIsCounted(t *testing.T) {
+	testkit.Slow(t)
 	out := t.TempDir()
 	if err := write(out, []string{"./testdata/sample"}); err != nil {
 		t.Fatal(err)
