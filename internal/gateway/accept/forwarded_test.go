@@ -112,3 +112,13 @@ func FuzzForwarded(f *testing.F) {
 		ours.client(peer, http.Header{"X-Forwarded-For": {common}, "Forwarded": {standard}}.Values)
 	})
 }
+
+func TestChainOfProxiesIsFollowedUpToItsLimit(t *testing.T) {
+	ours, peer := proxies{netip.MustParsePrefix("10.0.0.0/8")}, netip.MustParseAddrPort("10.0.0.1:5555")
+	for hops, want := range map[int]string{maxHops - 1: "198.51.100.7", maxHops: "10.0.0.2"} {
+		header := http.Header{"X-Forwarded-For": {"198.51.100.7" + strings.Repeat(", 10.0.0.2", hops)}}
+		if got, _ := ours.client(peer, header.Values); got.Addr().String() != want {
+			t.Errorf("behind %d proxies: client %v, want %s", hops, got, want)
+		}
+	}
+}
