@@ -153,7 +153,7 @@ func (req *request) describeTarget() {
 	if !route.Passes && !route.Forwards && (route.Balancer == nil || req.purpose != forSession) {
 		return
 	}
-	if own, ok := head.Header("Host"); ok {
+	if own, _ := head.Header("Host"); len(own) > 0 { // an absolute target may come with an empty one
 		req.Host = own
 	}
 	if req.port.Public != nil {

@@ -41,7 +41,7 @@ var intended = []struct {
 }{
 	{weRefuse, `LF without CR`, "servers disagree on whether a bare LF ends a line", "GET / HTTP/1.1\nHost: h\n\n", nil},
 	{weRefuse, `begins with a blank`, "folded lines are obsolete, and need an option", get("/", "A: b", " c"), nil},
-	{weRefuse, `both Transfer-Encoding and Content-Length|several Content-Length|Transfer-Encoding in HTTP/1.0`,
+	{weRefuse, `both Transfer-Encoding and Content-Length|several (Content-Length|Transfer-Encoding)|Transfer-Encoding in HTTP/1.0`,
 		"a request has one framing, where net/http picks one", get("/", "Content-Length: 0", "Content-Length: 0"), nil},
 	{weRefuse, `^400 Content-Length "`, "a length has 1 to 18 digits", get("/", "Content-Length: 0000000000000000000"), nil},
 	{weRefuse, `broken chunked content`, "a chunk size has at most 15 digits; extensions and trailers have no control bytes or folded lines",
@@ -81,6 +81,11 @@ var intended = []struct {
 	{inField, ``, "so do the fields that Connection names", get("/", "Connection: a", "A: 1"), func(d difference) bool {
 		return d.forwarded == nil && d.detail != "Content-Length" && http1.ListHas([]byte(strings.Join(d.client.Header["Connection"], ",")), d.detail)
 	}},
+	{closing, ``, "only commas separate the options of Connection, on any of its lines; net/http also splits the first line at blanks",
+		get("/", "Connection: a close"), func(d difference) bool {
+			return slices.ContainsFunc(d.client.Header["Connection"], func(line string) bool { return strings.ContainsAny(line, " \t") }) ||
+				len(d.client.Header["Connection"]) > 1
+		}},
 	{inTrailer, `^(Host|Content-Length|Transfer-Encoding|Forwarded|X.Forwarded.[Hh]ost|Connection|Upgrade|Keep-Alive|Proxy-Connection|Http2-Settings) *$`,
 		"no trailer may route or frame a request (RFC 9110 §6.5.1)", chunked("0\r\nHost: a\r\n\r\n"), func(d difference) bool { return d.forwarded == nil }},
 }
@@ -117,6 +122,7 @@ func FuzzLikeNetHTTP(f *testing.F) {
 		f.Add([]byte(row.example+get("/")), false)
 	}
 	f.Add([]byte("GET / HTTP/1.0\r\nConnection: keep-alive, close\r\n\r\n"), false)
+	f.Add([]byte("GET http://h/ HTTP/1.1\r\nHost:\r\n\r\n"), false)
 	dir := siteDir(f)
 	otherRoutes := regexp.MustCompile(`(?i)app|stream|files|socket|/;|%3b|\.k[mr]=`)
 	f.Fuzz(func(t *testing.T, text []byte, isRecipe bool) {

@@ -57,7 +57,9 @@ func readByNetHTTP(t testing.TB, text []byte, isWhole bool) (first reading) {
 		first.err = fmt.Sprint(status, ": ", err)
 	}
 	first.continues = slices.Equal(later, []string{"GET next/next"})
-	if isWhole && first.err == "" && !first.continues && (len(later) > 0 || !first.Close) {
+	_, response, _ := strings.Cut(conn.out.String(), " 200 OK\r\n")
+	response, more, _ := strings.Cut(response, "\r\n\r\n")
+	if isWhole && first.err == "" && !first.continues && (more != "" || !first.Close && !strings.Contains(response, "Connection: close")) {
 		t.Fatalf("net/http ends the request elsewhere, and finds %q behind it: %s", later, abridged(text))
 	}
 	return first
