@@ -91,6 +91,7 @@ func (x *exchange) collect(req *request) outcome {
 	}
 	if req.body = content; req.via == httpxe.Enveloped {
 		if err := req.unwrapEnvelope(); err != nil {
+			x.refused(BadRequest, req.route, req.Head, err)
 			return x.refuse(err)
 		}
 	}

@@ -3,7 +3,6 @@ package front
 import (
 	"bytes"
 	"errors"
-	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
@@ -172,13 +171,7 @@ func (req *request) describeTarget() {
 
 // envelopedFields returns the header of the request in the envelope, with the lines that it inherits from outside.
 func (req *request) envelopedFields() []http1.Field {
-	all := slices.Clone(req.enveloped)
-	for _, f := range req.Head.Headers() {
-		if _, inside := http1.Find(req.enveloped, string(f.Name)); !inside && httpxe.Inherits(f.Name) {
-			all = append(all, f)
-		}
-	}
-	return all
+	return httpxe.Merge(req.enveloped, req.Head.Headers())
 }
 
 // detectEmulation finds out how the request and its response travel.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
+	"log/slog"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // A TLS port with pages speaks HTTP/2 with clients that want it. Each request is served as one that
@@ -63,21 +66,23 @@ func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 		},
 		SendTimeout:   ls.Engine.SendTimeout(),
 		OnSendTimeout: func(c session.Transport) { c.(accepted).Loop().ReportSendTimeout(c.RemoteAddr()) },
-		OnPaced:       ls.reportPaced,
+		OnPaced:       func(c session.Transport) { ls.pacing.report(ls.Log, c.RemoteAddr()) },
 		Broken: func(c session.Transport, err error) {
 			ls.Refused(&front.Refusal{Reason: front.BadRequest, Client: c, Err: err})
 		},
 	}
 }
 
-// reportPaced logs that the requests of a client are delayed, for up to ten clients a minute.
-func (ls *Listeners) reportPaced(c session.Transport) {
-	addr, now := c.RemoteAddr(), time.Now()
-	if !ls.pacedClients.First(addr.String(), now) {
+// A pacingLog names the clients whose requests are delayed: each once a minute, and up to ten in a minute.
+type pacingLog struct{ clients, lines throttle.Throttle }
+
+func (p *pacingLog) report(log *slog.Logger, client netip.AddrPort) {
+	now := time.Now()
+	if !p.clients.First(client.String(), now) {
 		return
 	}
-	if suppressed, ok := ls.pacedLines.Allow("", 10, time.Minute, now); ok {
-		ls.Log.Warn("client slowed", "addr", addr, "reason", "it abandons too many HTTP/2 requests before their response", "suppressed", suppressed)
+	if suppressed, ok := p.lines.Allow("", 10, time.Minute, now); ok {
+		log.Warn("client slowed", "reason", "it abandons too many HTTP/2 requests before their response", "client", client, "suppressed", suppressed)
 	}
 }
 

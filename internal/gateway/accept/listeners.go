@@ -16,7 +16,6 @@ import (
 	"github.com/kzfast/kzfast/internal/h2server"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/util/tasks"
-	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
 // options of the listeners of a gateway.
@@ -53,8 +52,7 @@ type Listeners struct {
 	closed           bool                   // nothing listens any more
 	drained          atomic.Bool            // see ClientPorts
 	holding          atomic.Bool            // see Upgrade.AvoidHTTP2
-	pacedClients     throttle.Throttle      // see reportPaced
-	pacedLines       throttle.Throttle
+	pacing           pacingLog
 }
 
 // Run gives the listeners the loops on which connections live.
