@@ -1,5 +1,6 @@
 GO        ?= go
 BIN       := bin/kzfast
+FUZZ      ?= Fuzz
 FUZZTIME  ?= 30s
 TOOL      := tool -modfile=$(CURDIR)/.ci/tools.mod
 BASE      ?= main
@@ -42,8 +43,8 @@ run: build ## run one member: make run CONFIG=member.xml
 test: ## the quick tests of every package, and an end-to-end test of each main job; offline after make deps
 	@.ci/test
 
-slow: ## what make test leaves out: slow unit tests, kzfast.js, the other end-to-end tests, the race detector, earlier releases and the benchmark tools
-	@.ci/test unit js e2e race slow compatibility bench
+slow: ## what make test leaves out: slow unit tests, kzfast.js, the other end-to-end tests, the cost of inputs, the race detector, earlier releases and the benchmark tools
+	@.ci/test unit js e2e cost race slow compatibility bench
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python
 	@.ci/test foreign
@@ -106,12 +107,13 @@ cross: ## build and vet for the other systems
 libraries: ## fetch the libraries of the Command Center's page again (npm)
 	internal/admin/page/libraries.sh
 
-fuzz: ## every fuzz target for FUZZTIME each
-	@for pkg in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
-	    echo "== $$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
-	  done; \
-	done
+fuzz: ## each fuzz target whose name begins with FUZZ for FUZZTIME: make fuzz FUZZ=FuzzCost FUZZTIME=5m (docs/dev/fuzzing.md)
+	$(GO) run ./internal/testutil/cost/overlay bin/cost
+	@grep -rE --include='*_test.go' '^func $(FUZZ)[A-Za-z0-9]*\(f ' $$($(GO) list -f '{{.Dir}}' ./...) | sed -E 's|/[^/]*:func ([A-Za-z0-9]+).*| \1|' | sort -u | \
+	  while read -r dir name; do \
+	    echo "== $$dir $$name"; \
+	    $(GO) test -overlay bin/cost/overlay.json -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 5s $$dir </dev/null || exit 1; \
+	  done
 
 autobahn: ## the Autobahn test suite against the echo service (ten minutes, half a one with SHORT=1; needs Python 2.7)
 	@.ci/test autobahn

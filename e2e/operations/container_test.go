@@ -19,7 +19,7 @@ import (
 func TestContainerWithoutWritableFolder(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
-		t.Skip(`a container needs root: sudo env "PATH=$PATH" make test`)
+		t.Skip(`a container needs root: sudo env "PATH=$PATH" make slow`)
 	}
 	harness.Installed(t, "nsenter", "util-linux")
 	root := harness.TestFolder(t)

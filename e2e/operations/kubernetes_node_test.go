@@ -20,7 +20,7 @@ import (
 func newNode(t *testing.T) *manual.Shell {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip(`a Kubernetes node needs root: sudo env "PATH=$PATH" make test`)
+		t.Skip(`a Kubernetes node needs root: sudo env "PATH=$PATH" make foreign`)
 	}
 	programs, err := harness.KubernetesPrograms()
 	if err != nil {

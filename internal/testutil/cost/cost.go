@@ -4,7 +4,7 @@
 // overlay counts them. Any other build checks the allocations alone:
 //
 //	make fuzz FUZZ=FuzzCostHTTP2 FUZZTIME=5m
-//	.ci/test cost                              # the seeds of all targets
+//	.ci/test cost # the seeds of all targets
 //
 // A target's name begins with FuzzCost. It takes its input from a [Recipe], and runs the product on one goroutine:
 //

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/cost/steps"
 )
 
 // A Recipe reads the bytes of a fuzz input as a series of choices. A few bytes can stand for a hundred thousand
@@ -19,8 +21,12 @@ type Recipe struct {
 // NewRecipe returns the recipe that data describes.
 func NewRecipe(data []byte) *Recipe { return &Recipe{data: data} }
 
-// Seed adds n random recipes to the seed corpus, the same on every run.
+// Seed adds n random recipes to the seed corpus, the same on every run. A build that counts no steps gets a tenth of them,
+// since CI runs them all with the overlay.
 func Seed(f *testing.F, n int) {
+	if !steps.Enabled {
+		n = (n + 9) / 10
+	}
 	for data := range Seeds(n) {
 		f.Add(data)
 	}

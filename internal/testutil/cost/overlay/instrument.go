@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-const stepsImport = `; import _steps "github.com/kzfast/kzfast/internal/testutil/cost/steps"`
+const stepsPackage = "github.com/kzfast/kzfast/internal/testutil/cost/steps"
 
 // linearLibraries are the packages whose functions are taken to read all of their text and slice arguments, unless
 // [rewriter.libraryCall] knows better. The work of other libraries shows only in what they allocate.
@@ -38,7 +38,7 @@ func instrument(source []byte, file *ast.File, info *types.Info) []byte {
 	if len(r.insertions) == 0 {
 		return source
 	}
-	r.insert(file.Name.End(), stepsImport)
+	r.insert(file.Name.End(), fmt.Sprintf("; import _steps %q", stepsPackage))
 	slices.SortStableFunc(r.insertions, func(a, b insertion) int { return cmp.Compare(a.at, b.at) })
 	var out []byte
 	done := 0

@@ -55,7 +55,7 @@ func write(out string, patterns []string) error {
 	if err != nil {
 		return err
 	}
-	packages, err := list(patterns)
+	packages, err := list(append(patterns, stepsPackage))
 	if err != nil {
 		return err
 	}
@@ -78,6 +78,11 @@ func write(out string, patterns []string) error {
 			overlay.Replace[filepath.Join(p.Dir, p.GoFiles[i])] = name
 		}
 	}
+	enable := filepath.Join(out, "enable.go.txt")
+	if err := writeFile(enable, []byte("package steps\n\nfunc init() { Enabled = true }\n")); err != nil {
+		return err
+	}
+	overlay.Replace[filepath.Join(packages[stepsPackage].Dir, "enable.go")] = enable
 	text, err := json.MarshalIndent(overlay, "", "\t")
 	if err != nil {
 		return err

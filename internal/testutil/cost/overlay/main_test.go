@@ -8,9 +8,12 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestEachKindOfWorkIsCounted(t *testing.T) {
+	testkit.Slow(t)
 	testkit.Slow(t)
 	out := t.TempDir()
 	if err := write(out, []string{"./testdata/sample"}); err != nil {
@@ -23,7 +26,7 @@ func TestEachKindOfWorkIsCounted(t *testing.T) {
 	got := strings.Split(strings.TrimSpace(string(printed)), "\n")
 	slices.Sort(got)
 	want := []string{ // The call of each operation is a step too.
-		"append: 1001", "compare short: 1", "compare: 1001", "copy: 1001", "cut: 501", "delete: 1001", "fold: 16001",
+		"append: 1001", "compare short: 1", "compare: 1001", "copy: 1001", "cut: 501", "delete: 1001", "enabled: true", "fold: 16001",
 		"loop: 16001", "lower: 16001", "map: 1001", "search early: 1", "search: 1001", "trim: 8001",
 	}
 	if !slices.Equal(got, want) {

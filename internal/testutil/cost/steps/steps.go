@@ -1,7 +1,7 @@
 // Package steps counts the work of code that the program overlay has instrumented. A step is a function call, an
 // iteration of a loop, a byte that a library function examines, or 16 bytes that are copied, compared or searched.
 //
-// Apart from Count, only instrumented code calls this package. The counter is not synchronized, so it is
+// Apart from Count and Enabled, only instrumented code calls this package. The counter is not synchronized, so it is
 // exact only while a single goroutine runs.
 package steps
 
@@ -9,6 +9,9 @@ import "unsafe"
 
 // bulkBytes is the number of bytes that vector instructions process in one step.
 const bulkBytes = 16
+
+// Enabled is set if the program was built with the overlay.
+var Enabled bool
 
 var (
 	count int64

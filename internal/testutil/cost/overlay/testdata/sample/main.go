@@ -11,6 +11,7 @@ import (
 )
 
 func main() {
+	fmt.Println("enabled:", steps.Enabled)
 	text := strings.Repeat("a", 16000)
 	data, spaced, set := []byte(text), strings.Repeat(" ", 8000)+text[:8000], map[string]bool{}
 	for name, operation := range map[string]func(){
