@@ -30,6 +30,9 @@ var connectionLimit = cost.Limit{Fixed: cost.Usage{Steps: 50_000, Bytes: 2 << 20
 // is what the client sends, plus its header lists up to the limit, plus the responses that it asks for.
 func FuzzCostHTTP2(f *testing.F) {
 	cost.Seed(f, 500)
+	first := newScript(cost.NewRecipe(nil))
+	first.step()
+	newSink(0).receive(first.wire) // builds the Huffman table, once for the process
 	f.Fuzz(func(t *testing.T, data []byte) {
 		recipe := cost.NewRecipe(data)
 		server := newSink(recipe.Intn(len(sinkResponses)))

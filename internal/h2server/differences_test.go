@@ -3,6 +3,8 @@ package h2server
 import (
 	"slices"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // differencesFromXNet lists the requests that only one of this package and x/net's server accepts. A request that both
@@ -24,6 +26,7 @@ var differencesFromXNet = []struct {
 	{true, hasOtherScheme, "the scheme follows from the port, so :scheme is ignored"},
 	{true, hasRedundantHost, "host fields are left out if they equal :authority, in any case of letters"},
 	{true, hasDroppedTrailers, "a cookie trailer, and all trailers of a body with a length, are not forwarded, and so not examined"},
+	{true, hasForbiddenTrailer, "as for HTTP/1.1, it is http.proxy that drops the trailers which route or frame a request"},
 }
 
 func refusedWith(causes ...string) func(sentRequest, string) bool {
@@ -44,6 +47,10 @@ func hasRedundantHost(s sentRequest, _ string) bool {
 
 func hasDroppedTrailers(s sentRequest, _ string) bool {
 	return s.trailers != nil && (s.trailers[0] == "cookie" || s.values("content-length") != nil)
+}
+
+func hasForbiddenTrailer(s sentRequest, _ string) bool {
+	return s.trailers != nil && !httpguts.ValidTrailerHeader(s.trailers[0])
 }
 
 func hasOtherScheme(s sentRequest, _ string) bool {

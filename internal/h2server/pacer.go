@@ -7,31 +7,41 @@ const (
 	abandonBurst = 1000
 	// abandonInterval is the time after which it may abandon one more: 100 a second.
 	abandonInterval = 10 * time.Millisecond
+	// abandonsPerResponse is how many more it may abandon for each response. A proxy in front shares one connection among
+	// many users, of whom some always leave.
+	abandonsPerResponse = 3
+	// minAbandonInterval bounds that, since some responses cost a client nothing: 500 a second in all.
+	minAbandonInterval = 2 * time.Millisecond
 )
 
 // A pacer limits how fast one connection abandons requests. An abandoned request frees its stream at once while its
 // backend may go on working, so the limit on concurrent streams does not protect the backend (CVE-2023-44487).
 //
 // A client has many ways to end a stream: a reset, any stream error, or a body that the handler rejects. So the pacer
-// counts none of them. It is a token bucket, from which every request takes a token before it reaches its handler, and to
-// which only a response returns one. Without a token a request waits, and costs nothing if it is abandoned meanwhile.
-// The connection stays open, since a browser that shows a map abandons requests just as fast.
+// counts none of them. Every request takes a token before it reaches its handler, and only a response returns it.
+// Without a token a request waits, and costs nothing if it is abandoned meanwhile. The connection stays open, since a
+// browser that shows a map abandons requests just as fast.
 type pacer struct {
-	fullAt time.Time // when the bucket will have refilled
+	// The times at which its two token buckets will be full again. Responses add to the first one.
+	allowance, ceiling time.Time
 }
 
-// take takes a token, and reports whether there was one.
+// take takes a token from both buckets, and reports whether they had one.
 func (p *pacer) take(now time.Time) bool {
-	debt := max(p.fullAt.Sub(now), 0) + abandonInterval
-	if debt > abandonBurst*abandonInterval {
+	allowance := max(p.allowance.Sub(now), 0) + abandonInterval
+	ceiling := max(p.ceiling.Sub(now), 0) + minAbandonInterval
+	if allowance > abandonBurst*abandonInterval || ceiling > abandonBurst*minAbandonInterval {
 		return false
 	}
-	p.fullAt = now.Add(debt)
+	p.allowance, p.ceiling = now.Add(allowance), now.Add(ceiling)
 	return true
 }
 
-// refund returns the token of a request whose response has begun.
-func (p *pacer) refund() { p.fullAt = p.fullAt.Add(-abandonInterval) }
+// refund returns the tokens of a request whose response has begun.
+func (p *pacer) refund() {
+	p.allowance = p.allowance.Add(-(1 + abandonsPerResponse) * abandonInterval)
+	p.ceiling = p.ceiling.Add(-minAbandonInterval)
+}
 
 // deferRequest has a new stream wait for a token, behind the others that do. Its body is held as for a paused handler.
 func (c *Conn) deferRequest(s *Stream, head []byte) {

@@ -1,6 +1,7 @@
 package h2server
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -91,19 +92,34 @@ func TestRapidReset(t *testing.T) {
 	}
 }
 
-func TestResponsesDoNotPayForAbandonedRequests(t *testing.T) {
-	r := newRig(t, func(h *served) {
-		if string(h.req.Path) == "/" {
-			text(repeat(10))(h)
+// A proxy in front has many users on one connection. Those who leave must not delay the others, while a client that mixes
+// cheap requests into its resets must still meet a limit.
+func TestResponsesPayForAbandonedRequestsUpToACeiling(t *testing.T) {
+	const seconds = 20
+	for _, c := range []struct{ abandoned, served, wantAbandoned int }{ // in a second, and in all
+		{200, 200, 200 * seconds},
+		{400, 100, 400 * seconds},
+		{2000, 2000, abandonBurst + 500*seconds},
+	} {
+		r := newRig(t, func(h *served) {
+			if string(h.req.Path) == "/" {
+				text("ok")(h)
+			}
+		})
+		wasPaced := false
+		r.options().OnPaced = func(session.Transport) { wasPaced = true }
+		id, ticksPerSecond := uint32(1), int(time.Second/session.Tick)
+		for range seconds * ticksPerSecond {
+			for range c.served / ticksPerSecond {
+				r.ask(id, true, get("/")...)
+				id = r.abandon(id+2, c.abandoned/c.served)
+			}
+			r.tick()
 		}
-	})
-	id := uint32(1)
-	for range abandonBurst + 100 {
-		r.ask(id, true, get("/")...)
-		id = r.abandon(id+2, 1)
-	}
-	if want := 2 * abandonBurst; len(r.opened) != want {
-		t.Errorf("%d requests reached a handler, want %d", len(r.opened), want)
+		got := len(slices.DeleteFunc(r.opened, func(h *served) bool { return string(h.req.Path) == "/" }))
+		if isAll := c.wantAbandoned == c.abandoned*seconds; got > c.wantAbandoned || isAll && got < c.wantAbandoned || wasPaced == isAll {
+			t.Errorf("%+v: %d abandoned requests reached a handler, paced: %v", c, got, wasPaced)
+		}
 	}
 }
 
@@ -153,7 +169,7 @@ func TestBrowserThatAbandonsRequestsIsSlowedButServed(t *testing.T) {
 	if events := r.answer(1); events.reset || len(events.body) != 10*seconds || len(r.away) > 0 {
 		t.Errorf("event stream: %d bytes, reset %v; GOAWAY: %v", len(events.body), events.reset, r.away)
 	}
-	if got, want := len(r.opened), abandonBurst+100*seconds; got < want-100 || got > want+100 {
+	if got, want := len(r.opened), abandonBurst+(100+1+abandonsPerResponse)*seconds; got < want-100 || got > want+100 {
 		t.Errorf("%d requests reached a handler, want about %d", got, want)
 	}
 }
