@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -58,14 +59,14 @@ func main() {
 }
 
 // longFlags gives long flags that were written with one dash their second
-// one, as KAAZING Gateway's users write -config; -D name=value stays.
+// one, as KAAZING Gateway's users write -config; -D name=value and negative numbers stay.
 func longFlags(args []string) []string {
 	out := make([]string, 0, len(args))
 	for i, a := range args {
 		if a == "--" {
 			return append(out, args[i:]...)
 		}
-		if len(a) > 2 && a[0] == '-' && a[1] != '-' && a[1] != 'D' {
+		if len(a) > 2 && a[0] == '-' && unicode.IsLetter(rune(a[1])) && a[1] != 'D' {
 			if name, _, _ := strings.Cut(a[1:], "="); len(name) > 1 {
 				a = "-" + a
 			}
