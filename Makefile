@@ -112,7 +112,7 @@ fuzz: ## each fuzz target whose name begins with FUZZ for FUZZTIME: make fuzz FU
 	@grep -rE --include='*_test.go' '^func $(FUZZ)[A-Za-z0-9]*\(f ' $$($(GO) list -f '{{.Dir}}' ./...) | sed -E 's|/[^/]*:func ([A-Za-z0-9]+).*| \1|' | sort -u | \
 	  while read -r dir name; do \
 	    echo "== $$dir $$name"; \
-	    $(GO) test -overlay bin/cost/overlay.json -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 5s $$dir </dev/null || exit 1; \
+	    $(GO) test -overlay bin/cost/overlay.json -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x $$dir </dev/null || exit 1; \
 	  done
 
 autobahn: ## the Autobahn test suite against the echo service (ten minutes, half a one with SHORT=1; needs Python 2.7)

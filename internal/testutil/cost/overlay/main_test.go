@@ -8,12 +8,9 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-
-	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestEachKindOfWorkIsCounted(t *testing.T) {
-	testkit.Slow(t)
 	testkit.Slow(t)
 	out := t.TempDir()
 	if err := write(out, []string{"./testdata/sample"}); err != nil {
