@@ -95,8 +95,10 @@ func (r *rig) addRoutes(dir string) {
 		Upstream: upstream.Options{Policy: upstream.Hash, Sticky: upstream.Sticky{Query: "room"}},
 	})
 	r.add("/files/", front.KindHTTP, &front.Route{Origins: anyPage, Hosts: hosts, Site: files, Compresses: true})
-	socket := session.Route{Service: echo.New(echo.Options{}), Options: session.Options{Limits: wsproto.Limits{MaxMessage: 128 << 10}}}
-	r.add("/socket", front.KindWebSocket, &front.Route{Route: socket, Origins: open, Resumption: grace})
+	r.add("/socket", front.KindWebSocket, &front.Route{
+		Route:   session.Route{Service: echo.New(echo.Options{}), Options: session.Options{Limits: wsproto.Limits{MaxMessage: 128 << 10}}},
+		Origins: open, Resumption: grace,
+	})
 }
 
 func (r *rig) addProxy(path string, route *front.Route, o httpproxy.Options) {
