@@ -21,7 +21,7 @@ var differencesFromXNet = []struct {
 	{false, refusedWith("does not begin with a slash"), "* is only for OPTIONS (RFC 9113 §8.3.1)"},
 	{false, refusedWith("blanks around it"), "RFC 9113 §8.2.1 forbids them"},
 	{false, refusedWith("content-length"), "the length frames the body for the backend, so it must be one number, and true"},
-	{false, refusedWith("the header te", "out of place"), "x/net overlooks these fields if they are empty"},
+	{false, refusedWith("the header te", "out of place", "CONNECT with a path"), "x/net overlooks these fields if they are empty"},
 	{false, hasTrailers, "trailers are validated like headers, since they are forwarded"},
 	{true, hasOtherScheme, "the scheme follows from the port, so :scheme is ignored"},
 	{true, hasRedundantHost, "host fields are left out if they equal :authority, in any case of letters"},
