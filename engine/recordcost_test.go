@@ -1,4 +1,4 @@
-//go:build darwin || dragonfly || freebsd || linux || openbsd
+//go:build linux
 
 package engine
 
