@@ -23,6 +23,7 @@ var differencesFromXNet = []struct {
 	{false, refusedWith("content-length"), "the length frames the body for the backend, so it must be one number, and true"},
 	{false, refusedWith("the header te", "out of place", "CONNECT with a path"), "x/net overlooks these fields if they are empty"},
 	{false, hasTrailers, "trailers are validated like headers, since they are forwarded"},
+	{false, refusedWith("net/http: bad trailer key"), "we pass a Trailer field on as it is, and a backend may refuse it"},
 	{true, hasOtherScheme, "the scheme follows from the port, so :scheme is ignored"},
 	{true, hasRedundantHost, "host fields are left out if they equal :authority, in any case of letters"},
 	{true, hasDroppedTrailers, "a cookie trailer, and all trailers of a body with a length, are not forwarded, and so not examined"},
