@@ -25,6 +25,7 @@ var differencesFromXNet = []struct {
 	{false, hasTrailers, "trailers are validated like headers, since they are forwarded"},
 	{false, refusedWith("net/http: bad trailer key"), "we pass a Trailer field on as it is, and a backend may refuse it"},
 	{true, hasOtherScheme, "the scheme follows from the port, so :scheme is ignored"},
+	{true, hasRepeatedTE, "RFC 9113 §8.2.2 restricts only the value of te"},
 	{true, hasRedundantHost, "host fields are left out if they equal :authority, in any case of letters"},
 	{true, hasDroppedTrailers, "a cookie trailer, and all trailers of a body with a length, are not forwarded, and so not examined"},
 	{true, hasForbiddenTrailer, "as for HTTP/1.1, it is http.proxy that drops the trailers which route or frame a request"},
@@ -53,6 +54,8 @@ func hasDroppedTrailers(s sentRequest, _ string) bool {
 func hasForbiddenTrailer(s sentRequest, _ string) bool {
 	return s.trailers != nil && !httpguts.ValidTrailerHeader(s.trailers[0])
 }
+
+func hasRepeatedTE(s sentRequest, _ string) bool { return len(s.values("te")) > 1 }
 
 func hasOtherScheme(s sentRequest, _ string) bool {
 	return s.has(":scheme", func(scheme string) bool { return scheme != "https" && scheme != "http" })
