@@ -95,11 +95,12 @@ func TestWebServerSaysThatItIsIll(t *testing.T) {
 	one, two := newShopServer(t, "1"), newShopServer(t, "2")
 	one.ill.Store(true)
 	g, at := behind(t, freeport.Loopback("127.0.0.38"), one, two, "<kz:connect.probe>/health</kz:connect.probe>")
-	eventually(t, "the ill one gets nothing", func() bool { return answering(t, at) == "2222" })
+	// No request goes out before the first probe has ended, or the reason would add that the backend still serves clients.
 	eventually(t, "the operator reads why", func() bool {
 		b := g.backEndsOf()[0]
 		return b.State == "down" && b.Reason == "it responded to /health with 503 Service Unavailable"
 	})
+	eventually(t, "the ill one gets nothing", func() bool { return answering(t, at) == "2222" })
 	testkit.Slow(t)
 	one.ill.Store(false)
 	for end := time.Now().Add(time.Minute); answering(t, at) == "2222"; time.Sleep(50 * time.Millisecond) {
