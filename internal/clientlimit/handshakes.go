@@ -59,10 +59,21 @@ func (t *Tables) update(c client, fn func(fullAt time.Duration) time.Duration) {
 // Handshake takes a token for a handshake from addr, or returns how long the client has to wait for one. A refused
 // handshake takes none.
 func (l *Limits) Handshake(addr netip.Addr, now time.Time) (wait time.Duration) {
+	return l.take(l.service, addr, now)
+}
+
+// InvalidAck is [Limits.Handshake] for an invalid acknowledgement of a stream. These have a bucket of their own, because
+// an honest client sends one whenever its acknowledgement crosses the end of the stream.
+func (l *Limits) InvalidAck(addr netip.Addr, now time.Time) (wait time.Duration) {
+	return l.take(^l.service, addr, now)
+}
+
+func (l *Limits) take(service uint64, addr netip.Addr, now time.Time) (wait time.Duration) {
 	c, ok := l.clientAt(addr)
 	if !ok || !l.Handshakes.IsSet() {
 		return 0
 	}
+	c.service = service
 	const longest = 1 << 61 // 73 years: sums with it do not overflow
 	each := time.Duration(float64(time.Second) / l.Handshakes.PerSecond)
 	refill, at := time.Duration(min(float64(each)*l.Handshakes.Burst, longest)), now.Sub(epoch)

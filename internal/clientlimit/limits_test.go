@@ -205,3 +205,14 @@ func BenchmarkAdmission(b *testing.B) {
 		c.Release()
 	}
 }
+
+// An acknowledgement that crosses the end of its stream must not cost the client its next request.
+func TestInvalidAcksSpendNoHandshakes(t *testing.T) {
+	l, now := NewTables().Limits(Rules{Service: "a", Handshakes: Rate{PerSecond: 1, Burst: 1}}), time.Now()
+	if first, second := l.InvalidAck(nth(1), now), l.InvalidAck(nth(1), now); first != 0 || second != time.Second {
+		t.Errorf("the acknowledgements wait %v and %v, want 0 and 1s", first, second)
+	}
+	if wait := l.Handshake(nth(1), now); wait != 0 {
+		t.Errorf("the handshake waits %v", wait)
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"net/http"
 	"slices"
+	"time"
 
+	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
@@ -175,12 +177,18 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 	return x.fail(http.StatusGone, ""), true
 }
 
-// chargeRate counts an invalid acknowledgement toward kz:client.handshake.rate, and reports whether the client is within
-// that. Valid ones are exempt, because a stream stalls without them.
+// chargeRate limits invalid acknowledgements to kz:client.handshake.rate, and reports whether the client is within that.
+// Valid ones are exempt, because a stream stalls without them.
 func (w *Worker) chargeRate(req *request) bool {
-	if checkRate(w, req) == admitted {
+	limits := req.route.Options.Clients
+	if limits == nil {
 		return true
 	}
+	wait := limits.InvalidAck(req.Client.RemoteAddr().Addr(), time.Now())
+	if wait == 0 {
+		return true
+	}
+	req.refuse(Refusal{Reason: AtClientLimit, Option: clientlimit.HandshakeRate, retryAfter: wait})
 	req.letPageRead()
 	w.tell(req.refusal, req.Head)
 	return false

@@ -29,11 +29,9 @@ func TestInvalidAcknowledgementsAreRateLimited(t *testing.T) {
 					for range 2 * burst {
 						c.wantAcknowledged(*c.roamer, http.StatusNoContent)
 					}
-					intruder, left := *c.roamer, burst
-					if change(&intruder); !isRelayed {
-						left-- // the owner has counted the first request
-					}
-					for range left {
+					intruder := *c.roamer
+					change(&intruder)
+					for range burst { // the first request has not counted: handshakes have a bucket of their own
 						c.wantAcknowledged(intruder, http.StatusGone)
 					}
 					c.wantAcknowledged(intruder, http.StatusTooManyRequests)
