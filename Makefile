@@ -9,6 +9,8 @@ ROW       ?=
 ROWFLAGS   = $(if $(ROW),-workloads $(ROW) -rounds 6)
 DRILL     ?= all
 SOAKFLAGS ?=
+STORM     ?=
+STORMFLAGS ?=
 SCALEFLAGS ?=
 KZFAST_BIN ?= $(BIN)
 MODULES   := . bench e2e release
@@ -18,7 +20,7 @@ GOFILES    = $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchall benchquick benchcmp soak scale dist release clean FORCE
+.PHONY: help build demo preview film run test slow foreign deps short e2e check lint fmt tidy cover golden record docs cross libraries fuzz autobahn predecessor bench benchall benchquick benchcmp soak storm scale dist release clean FORCE
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-11s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
@@ -144,6 +146,10 @@ benchcmp: ## this commit against BASE (main): the rows of make bench, or ROW, wi
 soak: build ## the slow drills, with a table of figures and goals: make soak DRILL=kill SOAKFLAGS='-scale 0.1' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/soak.test ./soak
 	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/soak.test -test.run '^TestSoak$$' -test.timeout 0 -drill $(DRILL) $(SOAKFLAGS)
+
+storm: build ## failover storms on Node and Python backends, beside nginx and HAProxy: make storm STORM=serial/^proxy/queue=128 (docs/dev/drills.md)
+	$(GO) -C e2e test -c -o ../bin/storm.test ./storm
+	cd e2e && KZFAST_BIN=$(abspath $(KZFAST_BIN)) ../bin/storm.test -test.run '^TestDrill$$/$(STORM)' -test.parallel 3 -drill $(STORMFLAGS)
 
 scale: build ## one cluster of 50 members and 50,000 clients, into docs/dev/benchmarks.md: make scale SCALEFLAGS='-members 5 -clients 10000' (docs/dev/drills.md)
 	$(GO) -C e2e test -c -o ../bin/scale.test ./soak

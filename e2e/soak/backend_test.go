@@ -91,7 +91,7 @@ func (r *report) even(policy string, h *backend.Handover) {
 
 // backEndPeers shows what the same clients and back ends go through behind other proxies.
 func (r *report) backEndPeers(t *testing.T) {
-	for _, p := range []perimeter.Peer{{Name: "nginx", Argv: nginx("")}, {Name: "HAProxy", Argv: haproxy("")}} {
+	for _, p := range []perimeter.Peer{{Name: "nginx", Argv: perimeter.Nginx("")}, {Name: "HAProxy", Argv: perimeter.HAProxy("")}} {
 		r.part(t, p.Name, func(t *testing.T) {
 			rig := harness.NewRig(t, 1)
 			backs := backend.NewCounters(rig, 3)

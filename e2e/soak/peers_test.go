@@ -21,59 +21,6 @@ import (
 // are told one. Users set minutes or hours; what happens then is the same.
 const peerPatience = 10
 
-const nginxPeer = `daemon off;
-user root;
-worker_processes 1;
-worker_rlimit_nofile 20000;
-%[4]s
-pid %[1]s/nginx.pid;
-error_log %[1]s/nginx.error.log;
-events { worker_connections 19000; }
-http {
-	access_log off;
-	client_body_temp_path %[1]s/body;
-	proxy_temp_path %[1]s/proxy;
-	fastcgi_temp_path %[1]s/fastcgi;
-	uwsgi_temp_path %[1]s/uwsgi;
-	scgi_temp_path %[1]s/scgi;
-	upstream back {
-		least_conn;
-		%[3]s
-	}
-	server {
-		listen %[2]s backlog=4096;
-		location / {
-			proxy_pass http://back;
-			proxy_http_version 1.1;
-			proxy_set_header Host %[5]s;
-			proxy_set_header Upgrade $http_upgrade;
-			proxy_set_header Connection upgrade;
-			proxy_read_timeout 1h;
-		}
-	}
-}
-`
-
-const haproxyPeer = `global
-	nbthread 1
-	maxconn 9500
-	%[4]s
-defaults
-	mode http
-	timeout connect 5s
-	timeout client 1h
-	timeout server 1h
-	timeout tunnel 1h
-	option redispatch 1
-frontend front
-	bind %[2]s backlog 4096
-	default_backend back
-backend back
-	balance leastconn
-	http-request set-header Host %[5]s
-	%[3]s
-`
-
 const kzfastPeer = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway">
 	<service><name>proxy</name><accept>ws://%[2]s/echo</accept>%[3]s<type>proxy</type></service>
 </gateway-config>
@@ -86,10 +33,10 @@ var peers = []perimeter.Peer{
 		}
 		return []string{harness.Kzfast(d.T), "-config", d.Write(kzfastPeer, "<connect>ws://%s/echo</connect>", "")}
 	}},
-	{Name: "nginx, as it comes", Signal: syscall.SIGHUP, Argv: nginx("")},
-	{Name: fmt.Sprintf("nginx, worker_shutdown_timeout %d s", peerPatience), Signal: syscall.SIGHUP, Argv: nginx(fmt.Sprintf("worker_shutdown_timeout %ds;", peerPatience))},
-	{Name: "HAProxy, as it comes", Signal: syscall.SIGUSR2, Argv: haproxy("")},
-	{Name: fmt.Sprintf("HAProxy, hard-stop-after %d s", peerPatience), Signal: syscall.SIGUSR2, Argv: haproxy(fmt.Sprintf("hard-stop-after %ds", peerPatience))},
+	{Name: "nginx, as it comes", Signal: syscall.SIGHUP, Argv: perimeter.Nginx("")},
+	{Name: fmt.Sprintf("nginx, worker_shutdown_timeout %d s", peerPatience), Signal: syscall.SIGHUP, Argv: perimeter.Nginx(fmt.Sprintf("worker_shutdown_timeout %ds;", peerPatience))},
+	{Name: "HAProxy, as it comes", Signal: syscall.SIGUSR2, Argv: perimeter.HAProxy("")},
+	{Name: fmt.Sprintf("HAProxy, hard-stop-after %d s", peerPatience), Signal: syscall.SIGUSR2, Argv: perimeter.HAProxy(fmt.Sprintf("hard-stop-after %ds", peerPatience))},
 }
 
 const caddyPeer = `{
@@ -110,20 +57,6 @@ func caddy(args ...string) func(*perimeter.PeerDrill) []string {
 		host, _, _ := strings.Cut(d.Front, ":")
 		argv := []string{"env", "XDG_CONFIG_HOME=" + d.Dir, "XDG_DATA_HOME=" + d.Dir, harness.Installed(d.T, "caddy", "caddy")}
 		return slices.Concat(argv, args, []string{"--adapter", "caddyfile", "--config", d.Write(caddyPeer, "%s ", host)})
-	}
-}
-
-// nginx passes over no back end that has failed: with its default, 1, it lets nobody in for more than a minute when three
-// WebSocket servers have restarted one after the other.
-func nginx(more string) func(*perimeter.PeerDrill) []string {
-	return func(d *perimeter.PeerDrill) []string {
-		return []string{harness.Installed(d.T, "nginx", "nginx"), "-e", d.Dir + "/nginx.error.log", "-p", d.Dir, "-c", d.Write(nginxPeer, "server %s max_fails=0;\n", more)}
-	}
-}
-
-func haproxy(more string) func(*perimeter.PeerDrill) []string {
-	return func(d *perimeter.PeerDrill) []string {
-		return []string{harness.Installed(d.T, "haproxy", "haproxy"), "-W", "-db", "-f", d.Write(haproxyPeer, "server %[1]s %[1]s check\n", more)}
 	}
 }
 
