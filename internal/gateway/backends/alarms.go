@@ -46,6 +46,9 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 				list = append(list, t)
 			}
 		}
+		if t, ok := s.drainedOut(w.Member); ok {
+			list = append(list, t)
+		}
 		if t, ok := s.splitRooms(); ok {
 			list = append(list, t)
 		}
@@ -123,7 +126,7 @@ func (s *Service) withoutBackend() (api.Severity, string) {
 	switch {
 	case s.Config.Broadcast != nil:
 		return api.Critical, "its clients get no messages"
-	case s.pool != nil && !s.Withdrawn.Load() && !s.pool.RelayStatus().Since.IsZero():
+	case s.pool != nil && !s.Withdrawn.Load() && !s.pool.RelayStatus().Since.IsZero() && !s.allDrained():
 		return api.Warning, "its clients are served through another member"
 	case s.Withdrawn.Load() && len(s.Config.Balances) > 0:
 		return api.Warning, "clients are sent to other members until it recovers"
