@@ -43,7 +43,7 @@ func (s *stream) acknowledge() {
 	sleep(s.ctx, firstAckDelay)
 	for failures := 0; s.ctx.Err() == nil; {
 		offset := s.offset.Load()
-		status, err := s.notify(s.ctx, "ack "+strconv.FormatInt(offset, 10), failures > 0)
+		status, retryAfter, err := s.notify(s.ctx, "ack "+strconv.FormatInt(offset, 10), failures > 0)
 		s.acks.isRefused.Store(err == nil && status != http.StatusNoContent)
 		if status == http.StatusNoContent {
 			s.acks.acked.Store(offset)
@@ -62,7 +62,7 @@ func (s *stream) acknowledge() {
 			failures = 0
 			s.await(s.acks.returned)
 		}
-		sleep(s.ctx, returnDelay(failures))
+		sleep(s.ctx, returnDelay(failures, retryAfter, minAckWait))
 	}
 }
 
@@ -94,17 +94,17 @@ func trySignal(c chan<- struct{}) {
 }
 
 // notify sends a request that has no response body. isRetry keeps later requests off its connection, which may be silent.
-func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, err error) {
+func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, retryAfter time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 	defer cancel()
 	req := s.requestFor(ctx, what)
 	req.Close = req.Close || isRetry
 	res, err := s.base.RoundTrip(req)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer res.Body.Close()
-	return res.StatusCode, nil
+	return res.StatusCode, retryAfterOf(res.StatusCode, res.Header, time.Now()), nil
 }
 
 // release tells the gateway that the stream is over. It would otherwise keep a complete body, or let the backend go on,
@@ -112,8 +112,8 @@ func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status 
 func (s *stream) release() {
 	switch {
 	case !s.isComplete.Load():
-		_, _ = s.notify(context.Background(), "cancel", false)
+		_, _, _ = s.notify(context.Background(), "cancel", false)
 	case s.acks.step > 0 && s.offset.Load() > smallBody:
-		_, _ = s.notify(context.Background(), "ack end", false)
+		_, _, _ = s.notify(context.Background(), "ack end", false)
 	}
 }

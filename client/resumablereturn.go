@@ -19,8 +19,11 @@ const (
 
 var errNoReturns = errors.New("the member does not know resumable sessions")
 
-func returnDelay(failures int) time.Duration {
-	return rand.N(backoff.Exponential(minReturnDelay, maxReturnDelay, failures))
+// returnDelay is the wait after a failure: the server's Retry-After, and up to as much again or the backoff as jitter.
+// Retry-After counts for a quarter of the time that is left at most, so that waiting does not lose the session.
+func returnDelay(failures int, retryAfter, left time.Duration) time.Duration {
+	retryAfter = max(min(retryAfter, left/4), 0)
+	return retryAfter + rand.N(max(retryAfter, backoff.Exponential(minReturnDelay, maxReturnDelay, failures)))
 }
 
 // forReturns returns a dialer for the links of a session. It runs beside d, which may be looking for a connection to move to.
@@ -32,14 +35,16 @@ func (d *dialer) forReturns(id string, session *Conn) *dialer {
 
 // comeBack tries to return for the whole grace period. It returns a link that the gateway has accepted, or the end.
 func (s *resumable) comeBack(ctx context.Context) (*Conn, *CloseError) {
-	ctx, cancel := context.WithTimeout(ctx, s.grace)
+	deadline := time.Now().Add(s.grace)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for failures, renewed := 0, false; ; failures++ {
 		link, end, err := s.tryReturn(ctx)
 		if err == nil {
 			return link, end
 		}
-		if s.dialer.final(err) || errors.Is(err, errNoReturns) || renewed && expired(err) || !sleep(ctx, returnDelay(failures)) {
+		delay := returnDelay(failures, requestedDelay(err), time.Until(deadline))
+		if s.dialer.final(err) || errors.Is(err, errNoReturns) || renewed && expired(err) || !sleep(ctx, delay) {
 			return nil, sessionLost(errors.New(err.Error())) // unwrapped, a refusal would end the Client too
 		}
 		renewed = expired(err)

@@ -15,7 +15,8 @@ import (
 // counted from 0, the wait is random between 0 and min(Cap, Base·2ⁿ). Zero
 // fields take the values given here. Only failures count: a connection that
 // brought a message and ended by a planned close (1001, 1012, 1013) sets n to 0
-// however short it was, up to five times in a row.
+// however short it was, up to five times in a row. One that ended with 1013 before
+// any message is a failure however long it lasted.
 type Retry struct {
 	Base   time.Duration // 500 ms
 	Cap    time.Duration // 30 s
@@ -50,18 +51,23 @@ func (b *retrier) next(err error) time.Duration {
 		bound = b.Loss
 	}
 	b.n++
-	wait := time.Duration(b.rand() * float64(bound))
+	return requestedDelay(err) + time.Duration(b.rand()*float64(bound))
+}
+
+// requestedDelay returns the Retry-After of the response that err stands for, or 0.
+func requestedDelay(err error) time.Duration {
 	var status *StatusError
 	if errors.As(err, &status) {
-		wait += status.RetryAfter
+		return status.RetryAfter
 	}
-	return wait
+	return 0
 }
 
 // opened tells how long a connection lasted, whether it brought a message, and
 // how it ended.
 func (b *retrier) opened(lasted time.Duration, served bool, err error) {
 	switch {
+	case !served && closeCode(err) == wsproto.CodeTryAgainLater: // it has waited in vain for a backend
 	case lasted >= b.Stable:
 		b.n, b.brief = 0, 0
 	case served && planned(closeCode(err)) && b.brief < maxBrief:

@@ -150,7 +150,7 @@ func (s *stream) comeBack() error {
 	s.body.Close()
 	deadline := time.Now().Add(s.grace)
 	for failures := 0; s.ctx.Err() == nil; failures++ {
-		isFinal, err := s.tryReturn(returnTimeout << min(failures, 3))
+		isFinal, retryAfter, err := s.tryReturn(returnTimeout << min(failures, 3))
 		switch {
 		case err == nil:
 			s.acks.acked.Store(s.offset.Load())
@@ -159,12 +159,12 @@ func (s *stream) comeBack() error {
 		case s.ctx.Err() == nil && (isFinal || time.Now().After(deadline)):
 			return fmt.Errorf("%w: %w", ErrSessionLost, err)
 		}
-		sleep(s.ctx, returnDelay(failures))
+		sleep(s.ctx, returnDelay(failures, retryAfter, time.Until(deadline)))
 	}
 	return context.Cause(s.ctx)
 }
 
-func (s *stream) tryReturn(timeout time.Duration) (isFinal bool, err error) {
+func (s *stream) tryReturn(timeout time.Duration) (isFinal bool, retryAfter time.Duration, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer time.AfterFunc(timeout, cancel).Stop()
 	offset := strconv.FormatInt(s.offset.Load(), 10)
@@ -173,18 +173,18 @@ func (s *stream) tryReturn(timeout time.Duration) (isFinal bool, err error) {
 	res, err := s.base.RoundTrip(req) //nolint:bodyclose // it becomes s.body
 	if err != nil {
 		cancel()
-		return false, err
+		return false, 0, err
 	}
 	body := cancelingBody{res.Body, cancel}
 	if res.StatusCode != http.StatusOK || res.Header.Get(sessionHeader) != offset {
 		body.Close()
 		isTransient := res.StatusCode == http.StatusTooManyRequests || res.StatusCode >= http.StatusBadGateway && res.StatusCode <= http.StatusGatewayTimeout
-		return !isTransient, fmt.Errorf("the return got status %s", res.Status)
+		return !isTransient, retryAfterOf(res.StatusCode, res.Header, time.Now()), fmt.Errorf("the return got status %s", res.Status)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.body = body
-	return false, nil
+	return false, 0, nil
 }
 
 // A cancelingBody releases the context of its request when it is closed.

@@ -174,11 +174,15 @@ func (a *answer) member(u *url.URL) *url.URL {
 }
 
 func (a *answer) refusal(now time.Time) *StatusError {
-	e := &StatusError{Code: a.status, Reason: a.reason, Header: a.header}
-	if e.Code == http.StatusServiceUnavailable || e.Code == http.StatusTooManyRequests {
-		e.RetryAfter = retryAfter(a.header.Get("Retry-After"), now)
+	return &StatusError{Code: a.status, Reason: a.reason, Header: a.header, RetryAfter: retryAfterOf(a.status, a.header, now)}
+}
+
+// retryAfterOf returns the Retry-After of a 503 or 429 response, or 0.
+func retryAfterOf(status int, h http.Header, now time.Time) time.Duration {
+	if status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests {
+		return 0
 	}
-	return e
+	return retryAfter(h.Get("Retry-After"), now)
 }
 
 // retryAfter reads seconds or a date (RFC 9110 §10.2.3); nonsense counts as 0.

@@ -601,9 +601,7 @@ class ReconnectingWebSocket extends EventTarget {
     if (this.#return(1006, reason)) return;
     const renewed = this.#renews() && [401, 403].includes(res.statusCode);
     const final = res.statusCode < 500 && ![408, 425, 429].includes(res.statusCode) && !renewed;
-    if (res.statusCode === 503 || res.statusCode === 429) {
-      this.#minWait = retryAfter(res.headers["retry-after"], this.#clock.now());
-    }
+    this.#minWait = retryAfter(res.statusCode, res.headers["retry-after"], this.#clock.now());
     this.#lost(1006, reason, final && this.#visited.size === 1);
   }
   // failed takes an error of ws. No close event follows in Chromium when the page may not connect there,
@@ -636,7 +634,8 @@ class ReconnectingWebSocket extends EventTarget {
     if (!final && !said && this.#next?.readyState === 1) return this.#change();
     const wasOpen = this.#state === "open";
     if (!wasOpen) this.#directed = this.#o.kzfast && this.#visited.size < 2;
-    const lasted = this.#clock.now() - this.#openedAt >= this.#o.stableAfter;
+    const turnedAway = code === 1013 && !this.#served;
+    const lasted = !turnedAway && this.#clock.now() - this.#openedAt >= this.#o.stableAfter;
     if (wasOpen && (lasted || this.#served && PLANNED.has(code) && this.#brief < MAX_BRIEF)) {
       this.#retries = 0;
       this.#brief = lasted ? 0 : this.#brief + 1;
@@ -800,6 +799,8 @@ class Session {
   #id = "";
   #window = 0;
   #grace = 0;
+  #deadline = 0;
+  // when the grace period of an interruption ends
   #outbox = new Outbox();
   #earlyBytes = EARLY_BYTES;
   #blocked = false;
@@ -984,15 +985,17 @@ class Session {
       this.#lost();
     });
   }
-  // lost takes the end of a connection, or of an attempt to return.
-  #lost() {
+  /** Takes the end of a connection, or of an attempt to return. @param {number} requested the Retry-After in ms */
+  #lost(requested = 0) {
     if (this.#closing && this.#outbox.isEmpty) return this.#finish(this.#closing.code, this.#closing.reason);
     this.#drop();
     if (this.#state === "away") {
-      return this.#after("return", this.#o.clock.random() * Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** this.#failures++), () => this.#return());
+      const delay = returnDelay(this.#failures++, requested, this.#deadline - this.#o.clock.now(), this.#o.clock.random());
+      return this.#after("return", delay, () => this.#return());
     }
     this.#state = "away";
     this.#failures = this.#mute = 0;
+    this.#deadline = this.#o.clock.now() + this.#grace;
     this.#after("grace", this.#grace, () => this.#finish(1006, "session not resumed in time"));
     this.#return();
     this.onsession?.("interrupted");
@@ -1007,6 +1010,10 @@ class Session {
       const ws = this.#ws = connect();
       ws.onopen = () => ws === this.#ws && this.#after("reply", REPLY_TIME, () => ++this.#mute < 2 ? this.#lost() : this.#finish(1006, "session lost"));
       ws.onerror = () => ws === this.#ws && this.#lost();
+      ws.on?.("unexpected-response", (req, res) => {
+        if (ws === this.#ws) this.#lost(retryAfter(res.statusCode, res.headers["retry-after"], this.#o.clock.now()));
+        req.destroy();
+      });
       this.#listen(ws);
     }).catch(() => isCurrent() && this.#lost());
   }
@@ -1251,8 +1258,9 @@ class Download {
     this.#isAcking = true;
     while (this.#ackFailures < MAX_ACK_FAILURES && !this.#ended.signal.aborted) {
       const [offset, attempt] = [this.#offset, new AbortController()];
-      const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).then((response) => response.status, () => 0);
-      const status = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).catch(() => void 0);
+      const response = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      const status = response === null ? null : response?.status ?? 0;
       this.#isAckRefused = Boolean(status) && status !== 204;
       if (status === 204) {
         [this.#acked, this.#ackFailures, this.#hasAckArrived] = [offset, 0, true];
@@ -1262,7 +1270,7 @@ class Download {
       attempt.abort();
       if (status === 200 || status === 410 && !this.#hasAckArrived) this.#ackFailures = MAX_ACK_FAILURES;
       if (status === null && offset === this.#offset && this.#owesAck() && this.#hasAckArrived) this.#interruptRead();
-      if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures);
+      if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures, response, MIN_ACK_WAIT);
     }
     this.#isAcking = false;
   }
@@ -1280,12 +1288,13 @@ class Download {
       attempt.abort();
       if (response && ![429, 502, 503, 504].includes(response.status)) throw new TypeError(`the stream was lost, and resuming it got status ${response.status}`);
       if (Date.now() >= deadline) throw new TypeError("the stream was lost, and could not be resumed in time");
-      await this.#backOff(failures);
+      await this.#backOff(failures, response, deadline - Date.now());
     }
   }
-  /** @param {number} failures */
-  #backOff(failures) {
-    return this.#sleep(1 + Math.random() * Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** failures));
+  /** @param {number} failures @param {Response | null | undefined} response to the last attempt @param {number} left ms */
+  #backOff(failures, response, left) {
+    const requested = response ? retryAfter(response.status, response.headers.get("Retry-After"), Date.now()) : 0;
+    return this.#sleep(1 + returnDelay(failures, requested, left, Math.random()));
   }
   /** @param {number} ms */
   #sleep(ms) {
@@ -1554,8 +1563,12 @@ function fnv(hash, data) {
   }
   return hash;
 }
-function retryAfter(value, now) {
-  if (!value) return 0;
+function returnDelay(failures, requested, left, random) {
+  const least = Math.max(Math.min(requested, left / 4), 0);
+  return least + random * Math.max(least, Math.min(MAX_RETURN_DELAY, RETURN_DELAY * 2 ** failures));
+}
+function retryAfter(status, value, now) {
+  if (!value || status !== 503 && status !== 429) return 0;
   const ms = /^\d+$/.test(value) ? Number(value) * 1e3 : Date.parse(value) - now;
   return Math.min(Math.max(ms || 0, 0), 36e5);
 }
