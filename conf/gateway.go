@@ -11,9 +11,10 @@ type Gateway struct {
 	DrainCloseCode     int           `conf:"kz:drain.close.code"`
 	DrainLinger        time.Duration `conf:"kz:drain.linger"`
 	DrainLingerAlone   time.Duration `conf:"kz:drain.linger,except"`
-	DrainLingerPolled  time.Duration `conf:"kz:drain.linger,derived"` // in the mode finish, while /ready is polled; 0: no longer than otherwise
-	Loops              int           `conf:"kz:loops"`                // 0: one per CPU
-	KernelBuffer       int64         `conf:"kz:kernel.buffer"`        // 0 leaves it to the kernel
+	DrainLingerPolled  time.Duration `conf:"kz:drain.linger,derived"`    // in the mode finish, while /ready is polled; 0: no longer than otherwise
+	DrainThreshold     int           `conf:"kz:drain.failure.threshold"` // 0: the linger does not follow the polling
+	Loops              int           `conf:"kz:loops"`                   // 0: one per CPU
+	KernelBuffer       int64         `conf:"kz:kernel.buffer"`           // 0 leaves it to the kernel
 	HandshakeTimeout   time.Duration `conf:"kz:handshake.timeout"`
 	FirstByteTimeout   time.Duration `conf:"kz:handshake.timeout,derived"` // 0: the port's http.keepalive.timeout
 	CloseTimeout       time.Duration `conf:"kz:ws.close.timeout"`
@@ -37,7 +38,8 @@ type Gateway struct {
 }
 
 var gatewayBlock = blockOf("kz:gateway",
-	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react. In the mode `finish`, the default is [7 s if `/ready` is polled](draining.md#where-new-clients-go)").except("0", "without other members").zeroIsDefault(),
+	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react. The default is [longer if `/ready` is polled](draining.md#the-linger)").except("0", "without other members").zeroIsDefault(),
+	row("kz:drain.failure.threshold", Integer, "0", "Failed readiness checks after which a load balancer removes the member. Unless `kz:drain.linger` is set, the [linger](draining.md#the-linger) covers that many checks at the observed interval. 0 disables this").within(0, 100).since(Defaults15, "3", always),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
 	oneOf("kz:drain.mode", "gradual", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)).since(Defaults14, "finish", always),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),
@@ -68,14 +70,16 @@ var gatewayBlock = blockOf("kz:gateway",
 const polledLinger = 7 * time.Second
 
 func (l *loader) resolveGateway() {
-	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.drainModeFromEnvironment(), l.root.one("kz:gateway"))
+	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.gatewayFromEnvironment(), l.root.one("kz:gateway"))
 	g := &l.cfg.Gateway
 	s.fill(g)
 	l.applyNewDefaults(l.root, nil, s, g)
 	if s.overrides("kz:handshake.timeout") {
 		g.FirstByteTimeout = g.HandshakeTimeout
 	}
-	if g.DrainFinishes && !s.overrides("kz:drain.linger") {
+	if s.overrides("kz:drain.linger") {
+		g.DrainThreshold = 0
+	} else if g.DrainFinishes {
 		g.DrainLingerPolled = polledLinger
 	}
 	if g.ServerHeader == "" {

@@ -105,9 +105,48 @@ func TestNewDefaultsEqualWrittenOptions(t *testing.T) {
 			t.Errorf("%s: without a version: %v", name, changes)
 		}
 	}
+	for _, tt := range defaults15 {
+		for _, o := range strings.Fields(tt.want) {
+			seen[strings.Split(o, "=")[0]] = true
+		}
+	}
 	for _, e := range Registry() {
 		if len(e.newDefaults) > 0 && (!seen[e.Name] || e.in.fields.byTag[e.Name] == nil) {
 			t.Errorf("<%s> of %s has a new default that reaches no field in any row of this test", e.Name, e.Parent)
+		}
+	}
+}
+
+// defaults15 has what version 1.5 changes beyond 1.4, in the process and in each service.
+var defaults15 = map[string]struct{ kind, accept, connect, want string }{
+	"echo": {"echo", "ws://a/", "", "kz:drain.failure.threshold=3"},
+}
+
+func TestDefaults15EqualWrittenOptions(t *testing.T) {
+	for name, tt := range defaults15 {
+		load := func(v DefaultsVersion, changes []DefaultChange, value func(DefaultChange) string) (*Config, string) {
+			options := make(map[bool][]string) // by whether they are the service's
+			for _, c := range changes {
+				options[c.Service != ""] = append(options[c.Service != ""], c.Option+"="+value(c))
+			}
+			c := parseWith(t, v, serviceOf(tt.kind, tt.accept, tt.connect, blockWith("properties", options[true]...))+blockWith("kz:gateway", options[false]...))
+			return c, positions.ReplaceAllString(dump(c.Services)+dump(c.Gateway), "")
+		}
+		c14, model14 := load(Defaults14, nil, nil)
+		c15, model15 := load(Defaults15, nil, nil)
+		changes := slices.DeleteFunc(c15.DefaultChanges(), func(c DefaultChange) bool { return slices.Contains(c14.DefaultChanges(), c) })
+		var news []string
+		for _, c := range changes {
+			news = append(news, c.Option+"="+c.New)
+		}
+		if got := strings.Join(news, " "); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+		if _, got := load(Defaults14, changes, func(c DefaultChange) string { return c.New }); got != model15 {
+			t.Errorf("%s: the options give\n%s\nand the version gives\n%s", name, got, model15)
+		}
+		if _, got := load(Defaults15, changes, func(c DefaultChange) string { return c.Old }); got != model14 {
+			t.Errorf("%s: the old values give\n%s\nand version 1.4 gives\n%s", name, got, model14)
 		}
 	}
 }

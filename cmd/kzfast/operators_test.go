@@ -155,7 +155,7 @@ func (p *played) UndrainBackEnd(string, string) (string, error) {
 func (p *played) Examine(context.Context) []api.Finding {
 	return []api.Finding{{Member: "tcp://10.0.0.1:5942", Check: "clock", Text: "right"}, {Member: "tcp://10.0.0.1:5942", Check: "udp", Severity: api.Warning, Text: "blocked", Remedy: "open the port"}}
 }
-func (p *played) Ready() error { return nil }
+func (p *played) Ready(netip.Addr) error { return nil }
 
 func (p *played) HasBackends() error { return nil }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ type condition struct{ err error }
 
 func (w condition) Alive(context.Context) error { return w.err }
 func (w condition) HasBackends() error          { return nil }
-func (w condition) Ready() error                { return w.err }
+func (w condition) Ready(netip.Addr) error      { return w.err }
 
 func wants(t testing.TB, what string, rec *httptest.ResponseRecorder, status int) {
 	t.Helper()

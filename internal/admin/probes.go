@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -19,8 +20,9 @@ type Condition interface {
 	// Alive fails when an event loop has not answered before ctx ended. It asks neither
 	// the cluster nor back ends: an orchestrator would restart every member for nothing.
 	Alive(ctx context.Context) error
-	// Ready says why no clients should be sent to this member, nil when they should.
-	Ready() error
+	// Ready says why no clients should be sent to this member, nil when they should. poller is the address of whoever
+	// asks, or zero if that cannot be a load balancer.
+	Ready(poller netip.Addr) error
 	// HasBackends returns an error if a service has no healthy backend.
 	HasBackends() error
 }
@@ -51,7 +53,8 @@ func (s *Server) health(rw http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) ready(rw http.ResponseWriter, r *http.Request) {
-	err := s.o.Condition.Ready()
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // zero on a Unix socket
+	err := s.o.Condition.Ready(from.Addr())
 	if err == nil {
 		err = s.meets(r.URL.Query().Get("require"))
 	}

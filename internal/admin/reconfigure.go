@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -76,7 +77,7 @@ func (c *current) Close(ctx context.Context, ids []uint32) (int, error) {
 
 func (c *current) Alive(ctx context.Context) error           { return c.Load().Condition.Alive(ctx) }
 func (c *current) HasBackends() error                        { return c.Load().Condition.HasBackends() }
-func (c *current) Ready() error                              { return c.Load().Condition.Ready() }
+func (c *current) Ready(poller netip.Addr) error             { return c.Load().Condition.Ready(poller) }
 func (c *current) Examine(ctx context.Context) []api.Finding { return c.Load().Doctor.Examine(ctx) }
 func (c *current) Troubles(now time.Time) []api.Trouble      { return c.Load().Troubles.Troubles(now) }
 

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"net/http"
+	"net/netip"
 	"strconv"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -24,7 +25,7 @@ func (s *Server) condition(r *http.Request) (any, error) {
 	}
 	v := Readiness{Ready: true, Member: s.o.Members.Self(), Others: s.o.Members.Others(), Services: s.o.Services.Services()}
 	status := http.StatusOK
-	if err := s.o.Condition.Ready(); err != nil {
+	if err := s.o.Condition.Ready(netip.Addr{}); err != nil {
 		v.Ready, v.Reason, status = false, err.Error(), http.StatusServiceUnavailable
 	}
 	return http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) { api.WriteJSON(rw, status, "application/json", v) }), nil

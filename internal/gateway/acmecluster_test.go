@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,11 +35,11 @@ func TestNotReadyWhileAMemberMayHaveTheCertificate(t *testing.T) {
 	}
 	defer stopGateway(t, g)
 	ready := g.views().Condition.Ready
-	if err := ready(); err == nil || !strings.Contains(err.Error(), "certificate of gw.example.com") {
+	if err := ready(netip.Addr{}); err == nil || !strings.Contains(err.Error(), "certificate of gw.example.com") {
 		t.Errorf("readiness before the other member has responded: %v", err)
 	}
 	g.acme.Hear("other", []byte("{}"))
-	eventually(t, "readiness for the CA's challenge", func() bool { return ready() == nil })
+	eventually(t, "readiness for the CA's challenge", func() bool { return ready(netip.Addr{}) == nil })
 	if found := g.stores.Check(t.Context()); len(found) != 1 || found[0].Severity != api.Critical || !strings.Contains(found[0].Text, "none for gw.example.com") {
 		t.Errorf("doctor's check of certificates finds %+v", found)
 	}
@@ -53,7 +54,7 @@ func TestClusterWithoutAKeySaysThatItSharesNoCertificates(t *testing.T) {
 			t.Errorf("no warning in: %s", text)
 		}
 	}
-	if state, err := g.acme.State(), g.views().Condition.Ready(); string(state) != "{}" || err != nil {
+	if state, err := g.acme.State(), g.views().Condition.Ready(netip.Addr{}); string(state) != "{}" || err != nil {
 		t.Errorf("advertises %s, readiness %v", state, err)
 	}
 }

@@ -174,7 +174,7 @@ func TestFullMemberIsPassedOver(t *testing.T) {
 	if r := get(t, hostPort(p.ips[0], p.port), "/echo", p.front, upgrade...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 		t.Errorf("a client that follows no redirect gets %s at the full member, want 503 with Retry-After", r.Status)
 	}
-	if err := (&condition{own: p.gs[0].members.Own}).Ready(); err == nil {
+	if err := (&condition{own: p.gs[0].members.Own}).Ready(netip.Addr{}); err == nil {
 		t.Error("the full member is ready for more clients")
 	}
 	if r := get(t, hostPort(p.ips[0], p.port), "/echo", hostPort(p.ips[0], p.port), upgrade...); r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {

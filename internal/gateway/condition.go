@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 
@@ -62,7 +63,7 @@ func (c *condition) HasBackends() error { return c.services.hasBackends() }
 
 // Ready implements [admin.Condition]. A member without a tunnel is ready: inner gateways may have to come through the
 // load balancer that asks.
-func (c *condition) Ready() error {
+func (c *condition) Ready(poller netip.Addr) error {
 	state := c.own.Now()
 	if state == api.Starting {
 		return errors.New("the member is starting")
@@ -70,7 +71,7 @@ func (c *condition) Ready() error {
 	if err := c.stores.Ready(); err != nil && state == api.Up {
 		return err
 	}
-	c.own.Probes.Record() // not earlier: a script that waits for the start is no load balancer
+	c.own.Probes.Record(poller) // not earlier: a script that waits for the start is no load balancer
 	switch state {
 	case api.Up:
 		return nil

@@ -88,29 +88,6 @@ func (d *drain) closeIdle(ctx context.Context) {
 	_, _ = d.running().listeners.CloseIdle(ctx) // if a loop is too busy, its connections close behind their next response
 }
 
-// shutdownLinger is the time that others need to hear that this member takes no new clients. It does not wait for a load
-// balancer's checks, because docker stop allows only 10 s in all.
-func (d *drain) shutdownLinger() time.Duration {
-	g := d.running()
-	if g.members.Alone() {
-		return g.cfg.Gateway.DrainLingerAlone
-	}
-	return g.cfg.Gateway.DrainLinger
-}
-
-// Linger implements [admin.Steering]. An operator's drain can also wait for a load balancer that polls /ready.
-func (d *drain) Linger(deadline time.Duration) time.Duration {
-	g := d.running()
-	o := &g.cfg.Gateway
-	if g.members.Alone() || !g.members.Own.Probes.AreRegular() {
-		return d.shutdownLinger()
-	}
-	if deadline > 0 { // clients need the other half to move
-		return max(o.DrainLinger, min(o.DrainLingerPolled, deadline/2))
-	}
-	return max(o.DrainLinger, o.DrainLingerPolled)
-}
-
 // lastFlush is how long the sessions still open at the end of a drain have to
 // take their close code.
 const lastFlush = time.Second

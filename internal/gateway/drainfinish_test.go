@@ -92,7 +92,7 @@ func newPlainPair(t *testing.T, mode string) *plainPair {
 
 func (p *plainPair) pollReadiness() {
 	for range 2 {
-		_ = p.views().Condition.Ready()
+		_ = p.views().Condition.Ready(netip.Addr{})
 	}
 }
 

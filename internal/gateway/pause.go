@@ -55,7 +55,9 @@ func (d *drain) Drain(deadline time.Duration, force bool) error {
 	}
 	d.log.Info("drain begun", "sessions", d.running().services.open(), "deadline", deadline.String())
 	order := keptDrain{Began: time.Now(), Finishes: d.LetsCallsFinish(), MayClosePorts: !force}
-	order.LingersUntil = order.Began.Add(d.Linger(deadline))
+	linger := d.Linger(deadline)
+	d.warnOfShortLinger(linger)
+	order.LingersUntil = order.Began.Add(linger)
 	if deadline > 0 {
 		order.Until = order.Began.Add(deadline)
 	}

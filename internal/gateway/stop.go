@@ -25,15 +25,11 @@ func (g *Gateway) Drain(ctx context.Context) {
 	drained := d.beginShutdown()
 	d.withdraw()
 	g.bulletin.Drains(g.Sessions())
-	timeout := g.cfg.Gateway.DrainTimeout
+	linger, timeout := d.shutdownLinger(drained)
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.members.Own.Probes.AreRegular() // a load balancer that polls needs the ports
-	switch {
-	case timeout <= 0:
-	case d.LetsCallsFinish():
-		tasks.Pause(ctx, d.shutdownLinger()-drained)
+	tasks.Pause(ctx, linger)
+	if timeout > 0 && d.LetsCallsFinish() {
 		d.closePorts(ctx, onlyRefusalHelps)
-	default:
-		tasks.Pause(ctx, d.shutdownLinger())
 	}
 	d.closeRoutes(ctx)
 	d.closeIdle(ctx)

@@ -1,6 +1,7 @@
 package draining
 
 import (
+	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,11 +39,11 @@ func TestClosingStartsLateAndEndsInTime(t *testing.T) {
 func TestOnlyRepeatedRecentProbesAreRegular(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p, restored Probes
-		if p.Record(); p.AreRegular() {
+		if p.Record(netip.Addr{}); p.AreRegular() {
 			t.Error("one probe counts as regular")
 		}
 		time.Sleep(30 * time.Second)
-		p.Record()
+		p.Record(netip.Addr{})
 		time.Sleep(30 * time.Second)
 		if restored.Restore(p.Snapshot()); !restored.AreRegular() {
 			t.Error("a probe every 30 s does not count")

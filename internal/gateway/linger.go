@@ -1,0 +1,69 @@
+package gateway
+
+import "time"
+
+// The linger is the time from the start of a drain or shutdown until new sessions are refused.
+
+// minLinger is the time that other members need to hear that this one takes no new clients, or what the operator has set.
+func (d *drain) minLinger() time.Duration {
+	g := d.running()
+	if g.members.Alone() {
+		return g.cfg.Gateway.DrainLingerAlone
+	}
+	return g.cfg.Gateway.DrainLinger
+}
+
+// observedLinger is the time that the load balancers need to notice, going by how often they poll /ready. It is 0 without
+// kz:drain.failure.threshold, and without another member to which they could send clients.
+func (d *drain) observedLinger() time.Duration {
+	g := d.running()
+	if g.members.Alone() {
+		return 0
+	}
+	return g.members.Own.Probes.TimeToNotice(g.cfg.Gateway.DrainThreshold)
+}
+
+// Linger implements [admin.Steering].
+func (d *drain) Linger(deadline time.Duration) time.Duration {
+	g := d.running()
+	polled := d.observedLinger()
+	if !g.members.Alone() && g.members.Own.Probes.AreRegular() {
+		polled = max(polled, g.cfg.Gateway.DrainLingerPolled)
+	}
+	if deadline > 0 { // clients need the other half to move
+		polled = min(polled, deadline/2)
+	}
+	return max(d.minLinger(), polled)
+}
+
+// shutdownLinger returns the linger of a shutdown that follows an operator's drain of that length, and the time that
+// clients have after it. Waiting for a load balancer comes out of kz:drain.timeout, so that the shutdown fits the
+// supervisor's stop timeout however slowly /ready is polled.
+func (d *drain) shutdownLinger(drained time.Duration) (linger, timeout time.Duration) {
+	timeout = d.running().cfg.Gateway.DrainTimeout
+	if timeout <= 0 {
+		return 0, timeout
+	}
+	linger = d.minLinger()
+	if d.LetsCallsFinish() {
+		linger = max(linger-drained, 0)
+	}
+	extra := max(min(d.observedLinger(), timeout*2/3)-drained-linger, 0)
+	return linger + extra, timeout - extra
+}
+
+// usualThreshold is HAProxy's and the kubelet's default for the number of failed checks.
+const usualThreshold = 3
+
+// warnOfShortLinger tells an operator why requests may fail in a drain that has that linger.
+func (d *drain) warnOfShortLinger(linger time.Duration) {
+	g := d.running()
+	threshold := g.cfg.Gateway.DrainThreshold
+	if threshold == 0 && g.cfg.Gateway.DrainLingerPolled > 0 { // a linger that the operator has set needs no advice
+		threshold = usualThreshold
+	}
+	if needed := g.members.Own.Probes.TimeToNotice(threshold); needed > linger+time.Second {
+		d.log.Warn("drain may outrun the load balancer", "linger", linger.String(), "needed", needed.String(),
+			"remedy", "set KZFAST_DRAIN_LINGER, or use defaults 1.5 and a deadline of twice the needed time")
+	}
+}
