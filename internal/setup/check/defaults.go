@@ -3,11 +3,13 @@ package check
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/kzfast/kzfast/conf"
 )
 
-// reportDefaults writes which options of a file get another value from o.Defaults.
+// reportDefaults writes which options of a file get another value from o.Defaults: than from the older version
+// that the file names, or else than from 1.3.
 func reportDefaults(out io.Writer, file string, loaded *conf.Config, o conf.Options) {
 	if o.Defaults == conf.Defaults13 {
 		return
@@ -18,7 +20,16 @@ func reportDefaults(out io.Writer, file string, loaded *conf.Config, o conf.Opti
 		_, _ = fmt.Fprintf(out, "%s: is not valid with defaults %s\n", file, o.Defaults)
 		return
 	}
-	_, _ = fmt.Fprintf(out, "%s: defaults %s change %d option(s) from defaults %s\n", file, o.Defaults, len(changes), conf.Defaults13)
+	base := conf.Defaults13
+	if loaded.Defaults() < o.Defaults {
+		base = loaded.Defaults()
+		inEffect := make(map[conf.DefaultChange]bool)
+		for _, c := range loaded.DefaultChanges() {
+			inEffect[c] = true
+		}
+		changes = slices.DeleteFunc(changes, func(c conf.DefaultChange) bool { return inEffect[c] })
+	}
+	_, _ = fmt.Fprintf(out, "%s: defaults %s change %d option(s) from defaults %s\n", file, o.Defaults, len(changes), base)
 	for _, c := range changes {
 		_, _ = fmt.Fprintf(out, "  %s\n", c)
 	}
