@@ -55,7 +55,10 @@ image:
 service:
   type: LoadBalancer
   port: null # 443 with tls.secretName, else 80
-  externalTrafficPolicy: Cluster # Local preserves client IP addresses
+  externalTrafficPolicy: Cluster # Local preserves client IP addresses, and needs deregistrationSeconds
+  # Seconds that the cloud's load balancer needs to stop using a node or a pod. A terminating pod stays ready and accepts
+  # clients for that long. It replaces gateway.drain.linger, unless it is 0. A change replaces the pods.
+  deregistrationSeconds: 0
   annotations: {}
 
 # A route of the Gateway API from "hosts" to the service, whose type can then be ClusterIP.

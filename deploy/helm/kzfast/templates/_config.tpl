@@ -43,6 +43,9 @@
     <kz:{{ $name }}>{{ $value }}</kz:{{ $name }}>
     {{- end }}
     {{- end }}
+    {{- with .Values.service.deregistrationSeconds }}
+    {{- $gateway = merge (dict "drain.linger" (printf "%ds" (int .))) $gateway }}
+    {{- end }}
     {{- range $name, $value := omit $gateway "drain.mode" }}
     <kz:{{ $name }}>{{ include "kzfast.text" $value }}</kz:{{ $name }}>
     {{- end }}

@@ -1,4 +1,5 @@
 {{- $name := include "kzfast.name" . }}
+{{- $deregistration := .Values.service.deregistrationSeconds | default 0 | int }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,7 +30,7 @@ spec:
       {{- end }}
     spec:
       # preStop, then kz:drain.timeout (30 s), and a margin
-      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 45 }}
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds $deregistration 45 }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- with .Values.image.pullSecrets }}
@@ -57,6 +58,9 @@ spec:
             {{- with .Values.defaults }}
             - {name: KZFAST_DEFAULTS, value: {{ quote . }}}
             {{- end }}
+            {{- with $deregistration }}
+            - {name: KZFAST_DRAIN_LINGER, value: {{ . }}s}
+            {{- end }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -68,6 +72,10 @@ spec:
           readinessProbe:
             httpGet: {path: /ready, port: metrics}
             periodSeconds: 2
+            {{- with $deregistration }}
+            {{- /* kube-proxy forwards to a terminating pod only until this probe has failed. The first check may fail at once. */}}
+            failureThreshold: {{ max 3 (add 1 (div (add1 .) 2)) }}
+            {{- end }}
           livenessProbe:
             httpGet: {path: /health, port: metrics}
             periodSeconds: 10
@@ -75,7 +83,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [kzfast, drain, --wait, --deadline, {{ .Values.drainSeconds }}s]
+                command: [kzfast, drain, --wait, --deadline, {{ add .Values.drainSeconds $deregistration }}s]
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
