@@ -91,6 +91,7 @@ func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
 	if t := l.typeOf(n); o.ProxyProtocol && t != nil && t.shares {
 		l.warnf(s.pos("kz:proxy.protocol"), "KZ-16", "%s: <kz:proxy.protocol> has no effect on the connections of type %s, which belong to no single client; remove it", l.service(n), t.name)
+		o.ProxyProtocol = false
 	}
 	o.KeepaliveTimeout = l.keepalive(n, s, o.KeepaliveTimeout, o.InactivityTimeout)
 	o.KeepaliveLimitSet = s.has("http.keepalive.connections")
