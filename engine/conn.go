@@ -272,6 +272,9 @@ func (c *Conn) RemoteAddr() netip.AddrPort {
 		return c.Loop().carriedOf(c).by.Addr()
 	}
 	addr := c.orPipe(sysPeer(int(c.fd)))
+	if !addr.IsValid() && c.port() == 0 {
+		addr = c.Loop().engine.unixPeer(int(c.fd))
+	}
 	if !addr.IsValid() && c.flags&flagConnecting == 0 {
 		return sysFormerPeer(int(c.fd))
 	}

@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // Dial connects to addr without blocking. open is called at once with the
 // connecting conn; what is written to it is sent once the connection is
 // established, which [Connected] reports. A failure, or [ErrDialTimeout] once
 // timeout has passed (0 = the kernel's own, about two minutes), ends in Closed.
-// open may return a [Sourced]. Loop only.
+// addr may be that of a pipe or a Unix socket. open may return a [Sourced]. Loop only.
 func (l *Loop) Dial(addr netip.AddrPort, timeout time.Duration, open func(*Conn) Handler) {
 	l.dial(addr, timeout, false, open)
 }
@@ -42,15 +44,24 @@ func (l *Loop) dial(addr netip.AddrPort, timeout time.Duration, wide bool, open 
 		}
 		return h
 	})
-	if err == nil && c.flags&flagDead == 0 && PipeName(addr) == "" {
+	switch {
+	case err != nil || c.flags&flagDead != 0 || PipeName(addr) != "":
+	case unixsock.Is(addr):
+		err = l.engine.connectUnix(fd, addr)
+	default:
 		err = sources.Connect(fd, addr)
 	}
 	if err != nil {
-		c.fail(fmt.Errorf("engine: dial %s: %w", addr, err))
+		c.fail(fmt.Errorf("engine: dial %s: %w", unixsock.Format(addr), err))
 	}
 	l.watchDial(c, addr, timeout)
-	l.watchServer(c, addr)
+	if isTCP(addr) {
+		l.watchServer(c, addr)
+	}
 }
+
+// isTCP reports whether addr is neither a pipe nor a Unix socket.
+func isTCP(addr netip.AddrPort) bool { return PipeName(addr) == "" && !unixsock.Is(addr) }
 
 // watchDial reports a dial that is not established after Options.SlowDial, and ends it after timeout.
 func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, timeout time.Duration) {
@@ -83,6 +94,9 @@ func (l *Loop) dialSocket(addr netip.AddrPort, o *Options) (int, error) {
 	if PipeName(addr) != "" {
 		return l.engine.connectPipe(addr, l)
 	}
+	if unixsock.Is(addr) {
+		return streamSocket(unix.AF_UNIX)
+	}
 	family := unix.AF_INET6
 	if addr.Addr().Unmap().Is4() {
 		family = unix.AF_INET
@@ -105,7 +119,7 @@ func (l *Loop) finishConnect(c *Conn) {
 		c.fail(fmt.Errorf("engine: dial: %w", err))
 		return
 	}
-	if _, err := unix.Getpeername(fd); err == nil {
+	if _, err := unix.Getpeername(fd); err == nil || isUnix(fd) { // BSD forgets a Unix peer that has closed already
 		l.established(c)
 	}
 }

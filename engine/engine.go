@@ -43,6 +43,7 @@ type Engine struct {
 	inherited map[netip.AddrPort][]int // listening sockets that wait for Listen; see Inherit
 	pipes     sync.Map                 // of *Listener, by netip.AddrPort
 	diverted  sync.Map                 // see Divert
+	unixPeers sync.Map                 // by fd, the Unix socket that was last dialed with it; see unixPeer
 
 	loops    sync.WaitGroup
 	helpers  sync.WaitGroup // TLS handshakes

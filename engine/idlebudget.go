@@ -52,7 +52,7 @@ func (e *Engine) idleLimit(n int) int {
 // ReserveTimeWait reports whether another idle conn to addr may be closed in order, which blocks its port for a minute.
 // If not, the caller resets it. It may also be called on a loop.
 func (e *Engine) ReserveTimeWait(addr netip.AddrPort) bool {
-	if PipeName(addr) != "" {
+	if !isTCP(addr) {
 		return true
 	}
 	closes := &e.idle.timeWait[uint8(maphash.Comparable(e.idle.seed, addr))]

@@ -9,9 +9,9 @@ const keptResetting = 1 << 31
 type ResettingCarrier interface{ CloseWithReset() }
 
 // CloseWithReset is [Conn.Close] with a reset in place of the FIN: unlike Abort, it waits until the peer has received
-// all that was written. A pipe has no resets, and is closed in order.
+// all that was written. A pipe or a Unix socket has no resets, and is closed in order.
 func (c *Conn) CloseWithReset() {
-	if c.flags&(flagDead|flagClosing) == 0 && (c.isCarried() || !isPipe(int(c.fd))) {
+	if c.flags&(flagDead|flagClosing) == 0 && (c.isCarried() || !isUnix(int(c.fd))) {
 		c.Loop().resetting[c] = true
 	}
 	c.Close()

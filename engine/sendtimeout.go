@@ -160,16 +160,10 @@ func (c *Conn) checkStalled(l *Loop, stalled time.Duration) {
 			return
 		}
 	}
-	if stalled >= l.engine.opts.SendTimeout && !isPipe(int(c.fd)) {
+	if stalled >= l.engine.opts.SendTimeout && !l.engine.isPipe(int(c.fd)) {
 		l.ReportSendTimeout(c.RemoteAddr())
 		c.fail(ErrSendTimeout)
 	}
-}
-
-func isPipe(fd int) bool {
-	sa, _ := unix.Getsockname(fd)
-	_, ok := sa.(*unix.SockaddrUnix)
-	return ok
 }
 
 // hasLingered reports whether a closing conn whose peer has received everything has waited long enough for its FIN.
