@@ -1,7 +1,7 @@
 """A backend of the storm drill, on socketserver: login.py IP PORT QUEUE serial|parallel MILLISECONDS [PEM]
 
 It behaves as node/login.js does. A serial server reads each request and logs its client in before it accepts the next
-connection. An open WebSocket always has a thread of its own.
+connection. A parallel one does so on a thread for each client. One more thread serves all open WebSockets.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import contextlib
 import hashlib
 import http.client
 import os
+import selectors
 import socket
 import socketserver
 import ssl
@@ -22,6 +23,8 @@ from typing import Any, BinaryIO
 IP, PORT, QUEUE, MODE, MILLISECONDS, *PEM = sys.argv[1:]
 GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455, section 1.3
 TEXT, CLOSE, PING, PONG = 1, 8, 9, 10
+
+websockets = selectors.EpollSelector()
 
 
 def respond(conn: socket.socket, stream: BinaryIO) -> bool:
@@ -42,18 +45,31 @@ def respond(conn: socket.socket, stream: BinaryIO) -> bool:
     return True
 
 
-def converse(conn: socket.socket, stream: BinaryIO) -> None:
-    """Reply to masked frames of up to 125 bytes until the WebSocket ends."""
-    with conn, stream, contextlib.suppress(OSError):
-        while len(head := stream.read(6)) == 6:
-            opcode, mask = head[0] & 0x0F, head[2:]
-            payload = bytes(b ^ mask[i % 4] for i, b in enumerate(stream.read(head[1] & 0x7F)))
-            if opcode == PONG:
-                continue
+def reply(conn: socket.socket, unread: bytearray) -> bool:
+    """Reply to masked frames of up to 125 bytes, and report whether the WebSocket is still open."""
+    data = conn.recv(4096)
+    unread += data
+    while len(unread) >= 6 and len(unread) >= (end := 6 + (unread[1] & 0x7F)):
+        opcode = unread[0] & 0x0F
+        payload = bytes(b ^ unread[2 + i % 4] for i, b in enumerate(unread[6:end]))
+        del unread[:end]
+        if opcode != PONG:
             opcode, payload = {PING: (PONG, payload), CLOSE: (CLOSE, payload)}.get(opcode, (TEXT, IP.encode()))
             conn.sendall(bytes([0x80 | opcode, len(payload)]) + payload)
-            if opcode == CLOSE:
-                return
+        if opcode == CLOSE:
+            return False
+    return bool(data)
+
+
+def serve_websockets() -> None:
+    while True:
+        for key, _ in websockets.select():
+            conn, unread = key.data
+            with contextlib.suppress(OSError):
+                if reply(conn, unread):
+                    continue
+            websockets.unregister(conn)
+            conn.close()
 
 
 class Server(socketserver.TCPServer):
@@ -72,14 +88,15 @@ class Server(socketserver.TCPServer):
             conn.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if self.tls:
                 conn = self.tls.wrap_socket(conn, server_side=True)
-            stream = conn.makefile("rb")
-            if respond(conn, stream):
-                threading.Thread(target=converse, args=(conn, stream), daemon=True).start()
+            with conn.makefile("rb") as stream:
+                upgraded = respond(conn, stream)
+            if upgraded:
+                websockets.register(conn, selectors.EVENT_READ, (conn, bytearray()))
                 return
         conn.close()
 
 
-threading.stack_size(256 << 10)
+threading.Thread(target=serve_websockets, daemon=True).start()
 server = Server((IP, int(PORT)), socketserver.BaseRequestHandler)
 if PEM:
     server.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
