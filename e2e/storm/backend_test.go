@@ -10,17 +10,17 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A runtime names the server of a backend: node/login.js or python/login.py.
-type runtime string
+// A program is the server that a backend runs: node/login.js or python/login.py.
+type program string
 
 const (
-	node   runtime = "node"
-	python runtime = "python"
+	node   program = "node"
+	python program = "python"
 )
 
 // A backendSpec describes each replica of a backend.
 type backendSpec struct {
-	runtime   runtime
+	program   program
 	queue     int           // length of the listen queue
 	login     time.Duration // that each handshake takes
 	parallel  bool          // a login does not block the server
@@ -39,7 +39,7 @@ type backend struct {
 func (s *site) startBackend(b *backend) {
 	s.t.Helper()
 	var argv []string
-	switch s.backend.runtime {
+	switch s.backend.program {
 	case node:
 		harness.Need(s.t, harness.NodeModules)
 		argv = []string{"node", harness.Absolute(s.t, "node/login.js")}

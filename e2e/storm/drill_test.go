@@ -16,7 +16,7 @@ var (
 	drill        = flag.Bool("drill", false, "run TestDrill, the storms of make storm")
 	drillClients = flag.Int("clients", 3000, "clients of each storm of the drill")
 	drillLogin   = flag.Duration("login", 4*time.Millisecond, "time for which a serial login blocks the backend")
-	drillRuntime = flag.String("backend", "", "node or python for every serial cell; by default Python has the queue of 5, and Node the others")
+	drillProgram = flag.String("backend", "", "node or python for every serial cell; by default Python has the queue of 5, and Node the others")
 	drillLogs    = flag.Bool("logs", false, "keep the logs of a storm that misses the limit")
 	drillRounds  = flag.Int("rounds", 3, "most rounds of a comparison with the latest release")
 )
@@ -55,7 +55,7 @@ func serialCell(p proxy, queue int) cell {
 	if queue == 5 {
 		usual = python
 	}
-	return cell{proxy: p, clients: *drillClients, backend: backendSpec{runtime: cmp.Or(runtime(*drillRuntime), usual), queue: queue, login: *drillLogin}}
+	return cell{proxy: p, clients: *drillClients, backend: backendSpec{program: cmp.Or(program(*drillProgram), usual), queue: queue, login: *drillLogin}}
 }
 
 func drillSerial(t *testing.T, p proxy, queue int) {
@@ -89,10 +89,10 @@ func drillComparisons(t *testing.T, p proxy) {
 		name    string
 		backend backendSpec
 	}{
-		{"parallel/%s/node", backendSpec{runtime: node, queue: 511, login: time.Second, parallel: true}},
-		{"parallel/%s/python", backendSpec{runtime: python, queue: 5, login: time.Second, parallel: true}},
-		{"fast/%s", backendSpec{runtime: node, queue: 511}},
-		{"far/%s", backendSpec{runtime: node, queue: 511, roundTrip: 100 * time.Millisecond}},
+		{"parallel/%s/node", backendSpec{program: node, queue: 511, login: time.Second, parallel: true}},
+		{"parallel/%s/python", backendSpec{program: python, queue: 5, login: time.Second, parallel: true}},
+		{"fast/%s", backendSpec{program: node, queue: 511}},
+		{"far/%s", backendSpec{program: node, queue: 511, roundTrip: 100 * time.Millisecond}},
 	} {
 		againstRelease(t, fmt.Sprintf(v.name, p), cell{proxy: p, clients: *drillClients, backend: v.backend})
 	}
@@ -119,7 +119,7 @@ func againstLimit(t *testing.T, name string, c cell) {
 // the goal there are more, and the medians count.
 func againstRelease(t *testing.T, name string, c cell) {
 	t.Run(name, func(t *testing.T) {
-		if c.hostDies || c.backend.runtime == python { // the others are bound by the CPU, and run alone
+		if c.hostDies || c.backend.program == python { // the others are bound by the CPU, and run alone
 			t.Parallel()
 		}
 		released := c

@@ -45,7 +45,7 @@ func (r row) String() string {
 	if r.kept {
 		verdict = "kept"
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s: %s\t%.2f\t%s\t%s\t%d\t%d\t%d, %d\t%s", r.name, r.cell.backend.runtime, figure,
+	return fmt.Sprintf("%s\t%s\t%s\t%s: %s\t%.2f\t%s\t%s\t%d\t%d\t%d, %d\t%s", r.name, r.cell.backend.program, figure,
 		r.baseName, harness.Seconds(r.base), r.ratio(), goal, o.failed(), o.missing, o.repeated, o.closed, o.moved, verdict)
 }
 
