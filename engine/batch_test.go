@@ -98,7 +98,7 @@ func TestConnsEndInTheMiddleOfABatch(t *testing.T) {
 			conns[2].Abort()
 			conns[3].Move(e.loop[1], nil)
 			conns[4].Send(pattern(3 * maxBatchedCopy))
-			nc, err := conns[5].Bridge()
+			nc, err := bridge(conns[5])
 			if err != nil {
 				t.Error(err)
 			}

@@ -188,7 +188,7 @@ func TestCarriedLeavesItsLoop(t *testing.T) {
 			c.Move(e.Loop(1), nil)
 		},
 		"bridged": func(t *testing.T, _ *Engine, c *Conn) {
-			nc, err := c.Bridge()
+			nc, err := bridge(c)
 			if err != nil {
 				t.Error(err)
 				return
@@ -226,7 +226,7 @@ func TestCarriedAnswerSurvivesWhatIsNotRead(t *testing.T) {
 	e := start(t, Options{Loops: 1})
 	l := e.Loop(0)
 	var nc net.Conn
-	k, _ := carry(t, l, 100, (&funcs{data: func(c *Conn, _ []byte) { nc, _ = c.Bridge() }}).on)
+	k, _ := carry(t, l, 100, (&funcs{data: func(c *Conn, _ []byte) { nc, _ = bridge(c) }}).on)
 	turn(t, l, func() { k.x.Receive([]byte("request")) })
 	turn(t, l, func() {
 		nc.Write([]byte("no"))

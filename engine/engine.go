@@ -33,7 +33,6 @@ type Engine struct {
 	shaking  atomic.Int64 // TLS handshakes
 	running  atomic.Int64 // those of them that have a goroutine
 	pending  atomic.Int64 // queued bytes of blocked conns
-	nextRR   atomic.Uint32
 	limits   limits
 	reserve  reserve
 	ports    ports

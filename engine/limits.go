@@ -15,6 +15,7 @@ type limits struct {
 	spare   atomic.Int64 // see Options.Spare
 	sockets atomic.Int64 // what the open-file limit allows, whatever is configured
 	byFiles atomic.Bool  // no number is configured, so conns without a socket do not count
+	exempt  atomic.Int64 // see Loop.Exempt
 
 	// By memory; see memoryWatcher.
 	stay       atomic.Int64 // of Engine.live: above it the engine is full

@@ -3,7 +3,8 @@
 package engine
 
 import (
-	"errors"
+	"net"
+	"os"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -35,13 +36,16 @@ func TestEndOfAPairMovesToAnotherLoop(t *testing.T) {
 	testkit.Eventually(t, "both ends are closed", func() bool { return e.live.Load() == 0 })
 }
 
-func TestClosedConnCannotBeBridged(t *testing.T) {
-	l := start(t, Options{Loops: 1}).Loop(0)
-	_, c := carry(t, l, 0, echoWrite.on)
-	onLoop(t, l, func() {
-		c.Abort()
-		if _, err := c.Bridge(); !errors.Is(err, ErrClosed) {
-			t.Errorf("got %v, want ErrClosed", err)
-		}
-	})
+// bridge splices c to a socket pair, as a move does with a carried conn, and returns the other end to the test.
+func bridge(c *Conn) (net.Conn, error) {
+	ends, err := socketPair()
+	if err != nil {
+		return nil, err
+	}
+	f := os.NewFile(uintptr(ends[0]), "pair")
+	defer f.Close()
+	own, socket := newSplice()
+	c.SetHandler(own.open(c))
+	c.Loop().openSocket(ends[1], socket.open)
+	return net.FileConn(f)
 }

@@ -3,7 +3,6 @@
 package engine
 
 import (
-	"net"
 	"net/netip"
 	"syscall"
 )
@@ -13,8 +12,7 @@ import (
 // Whatever works for a tcp connection works for them. So that a pipe can stand wherever an
 // address does, it has one: that of no host, with the pipe's name as its zone.
 
-// PipeAddr is the address of the pipe of that name, for [Engine.Listen], [Loop.Dial] and
-// [Engine.DialPipe].
+// PipeAddr is the address of the pipe of that name, for [Engine.Listen] and [Loop.Dial].
 func PipeAddr(name string) netip.AddrPort {
 	return netip.AddrPortFrom(netip.IPv6Unspecified().WithZone(name), 0)
 }
@@ -63,16 +61,6 @@ func (a *acceptor) take(fd int) {
 	a.fresh = a.fresh[:0]
 	a.admit(fd)
 	a.readFresh()
-}
-
-// DialPipe connects to the pipe at addr for an owner that blocks, such as net/http. Safe for
-// any goroutine.
-func (e *Engine) DialPipe(addr netip.AddrPort) (net.Conn, error) {
-	fd, err := e.connectPipe(addr, e.loop[int(e.nextRR.Add(1))%len(e.loop)])
-	if err != nil {
-		return nil, &net.OpError{Op: "dial", Net: "pipe", Err: err}
-	}
-	return newBlockingEnd(fd, addr)
 }
 
 // orPipe is addr, or where the kernel knows none the address of the pipe that c was accepted

@@ -72,23 +72,6 @@ func TestPipe(t *testing.T) {
 	listenAt(t, e, "vhost1", echoWrite.on) // it is free again
 }
 
-func TestDialPipeGivesABlockingConn(t *testing.T) {
-	e := start(t, Options{})
-	listenAt(t, e, "web", echoWrite.on)
-	near, err := e.DialPipe(PipeAddr("web"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer near.Close()
-	if got := near.RemoteAddr().String(); got != "[::%web]:0" {
-		t.Errorf("the remote address is %s, want that of the pipe", got)
-	}
-	roundTrip(t, near, pattern(1<<20))
-	if _, err := e.DialPipe(PipeAddr("nobody")); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("DialPipe at nobody's: %v", err)
-	}
-}
-
 // TestPipeSlowReader: who does not read slows down who writes, as over tcp, and loses nothing.
 func TestPipeSlowReader(t *testing.T) {
 	e := start(t, Options{HighWater: 64 << 10})

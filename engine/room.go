@@ -10,9 +10,9 @@ func (e *Engine) Sockets() int { return int(e.live.Load() - e.carried.Load()) }
 // held is the number of connections that count for Options.MaxConns.
 func (e *Engine) held() int64 {
 	if e.limits.byFiles.Load() {
-		return int64(e.Sockets())
+		return int64(e.Sockets()) - e.limits.exempt.Load()
 	}
-	return e.live.Load()
+	return e.live.Load() - e.limits.exempt.Load()
 }
 
 // vacancies is the number of further conns that may stay. It includes the room of idle conns only if there is no other,

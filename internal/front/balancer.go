@@ -64,7 +64,7 @@ type Answer struct {
 	Local      *Route
 	Member     string         // relay: what Query.Avoid calls the member
 	Dial       netip.AddrPort // relay: where the member listens
-	TLS        session.TLS    // relay: nil when the member's accept URI is plain
+	DialPath   session.Path   // relay: nil when the member's accept URI is plain
 	Authority  string         // relay: Host of the member's accept URI
 	Method     string         // relay: "" is GET
 	Lines      []byte         // relay: further header lines

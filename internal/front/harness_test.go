@@ -89,12 +89,12 @@ func (l *stillLoop) advance(d time.Duration) {
 	}
 	l.settle()
 }
-func (l *stillLoop) Dial(addr netip.AddrPort, _ time.Duration, open func(session.Transport) session.Handler) {
+func (l *stillLoop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
 	t := &tape{}
 	l.dials = append(l.dials, t)
 	t.handler = open(t)
 	if l.onDial != nil {
-		l.onDial(addr, t)
+		l.onDial(to.Addr, t)
 	}
 }
 

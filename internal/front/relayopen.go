@@ -58,12 +58,12 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	if a.Patient {
 		patience = 0
 	}
-	w.Loop.Dial(a.Dial, memberTimeout, a.TLS.Open(func(t session.Transport) session.Handler {
+	w.Loop.Dial(session.DialInfo{Addr: a.Dial, Path: a.DialPath, Timeout: memberTimeout}, func(t session.Transport) session.Handler {
 		y.far.t = t
 		t.Write(request)
 		t.SetTimeout(patience)
 		return &y.far
-	}))
+	})
 	x.recycle()
 	return ended
 }

@@ -53,7 +53,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		if err != nil {
 			return err
 		}
-		if o.Targets = append(o.Targets, t); t.TLS != nil {
+		if o.Targets = append(o.Targets, t); c.Carrier(u).TLS {
 			o.Trust = func() any { return g.stores.Roots() }
 		}
 	}
@@ -79,8 +79,8 @@ func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err
 	if !c.Carrier(u).TLS {
 		t.Connect.Scheme = "http"
 	}
-	over, config, err := g.dial.TLSTo(u, c)
-	t.Addrs, t.TLS, t.Probe, t.Reversed = g.dial.Addrs(c, u), over, makeProbe(g, c, u, config), c.Carrier(u).Reversed
+	path, err := g.dial.Path(c, u)
+	t.Addrs, t.Path, t.Probe, t.Reversed = g.dial.Addrs(c, u), path, makeProbe(g, c, u, path), c.Carrier(u).Reversed
 	return t, err
 }
 

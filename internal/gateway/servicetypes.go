@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net/netip"
 	"net/url"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/reload/registry"
 
@@ -18,7 +18,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
-	"github.com/kzfast/kzfast/internal/gateway/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -116,8 +115,8 @@ func tokenMarker(c *conf.Service) string {
 }
 
 // makeProbe returns the health check for a backend of c. A panic in it counts as a failure.
-func makeProbe(g *Gateway, c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
-	probe := g.dial.Probe(c, u, config)
+func makeProbe(g *Gateway, c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
+	probe := g.dial.Probe(c, u, path)
 	return func(ctx context.Context, addr netip.AddrPort) error {
 		return g.panics.Run("health check of backend "+u.String(), func() error { return probe(ctx, addr) })
 	}
@@ -145,19 +144,13 @@ func makeProxy(g *Gateway, s *service) error {
 		redirects = 0 // the client is told where to
 	}
 	for _, u := range c.Connects {
-		over, config, err := g.dial.TLSTo(u, c)
+		path, err := g.dial.Path(c, u)
 		if err != nil {
 			return err
 		}
 		t := proxy.Target{
-			Addrs: g.dial.Addrs(c, u), URI: u.String(), WebSocket: g.dial.Dialing(u, c, over, redirects), TLS: over,
-			Dial: g.dial.Connector(c, u, config), Probe: makeProbe(g, c, u, config), Reversed: c.Carrier(u).Reversed,
-		}
-		switch carrier := c.Carrier(u); {
-		case carrier.URI.Scheme == "udp":
-			t.Datagrams = datagrams.Dial
-		case carrier.Datagrams:
-			t.Datagrams = session.DialDatagramStream
+			Addrs: g.dial.Addrs(c, u), URI: u.String(), WebSocket: g.dial.Dialing(u, c, redirects), Path: path,
+			Dial: g.dial.DialContext, Probe: makeProbe(g, c, u, path), Reversed: c.Carrier(u).Reversed,
 		}
 		if balance.ClassOf(u.Scheme) == balance.HTTP {
 			if t.HTTP, err = url.Parse(u.String()); err != nil {
@@ -221,12 +214,12 @@ func makeBroadcast(g *Gateway, s *service) error {
 		o.Resume.Ignore = regexp.MustCompile(c.Broadcast.ResumeIgnore) // conf has compiled it
 	}
 	for _, u := range c.Connects {
-		over, _, err := g.dial.TLSTo(u, c)
+		path, err := g.dial.Path(c, u)
 		if err != nil {
 			return err
 		}
 		o.BackEnds = append(o.BackEnds, broadcast.BackEnd{
-			URI: u.String(), Addrs: g.dial.Addrs(c, u), WebSocket: g.dial.Dialing(u, c, over, c.ConnectOptions.MaximumRedirects), TLS: over, UDP: c.Carrier(u).URI.Scheme == "udp",
+			URI: u.String(), Addrs: g.dial.Addrs(c, u), WebSocket: g.dial.Dialing(u, c, c.ConnectOptions.MaximumRedirects), Path: path, UDP: c.Carrier(u).URI.Scheme == "udp",
 		})
 	}
 	b := broadcast.New(o)
@@ -288,10 +281,7 @@ func (g builder) enableRelay(s *service) error {
 	return g.relayed.Add(&backendrelay.Service{
 		Config: s.conf, Pool: s.pool(), Withdrawn: &s.withdrawn, CloseIdle: s.run.(interface{ CloseIdle() }).CloseIdle,
 		State: registry.Lookup[backendrelay.ServiceState](g.scope, s.serviceState),
-		Layers: func(u conf.URI) (session.TLS, error) {
-			layers, _, err := g.dial.TLSTo(u, s.conf)
-			return layers, err
-		},
+		Path:  func(u conf.URI) (*dialer.Path, error) { return g.dial.Path(s.conf, u) },
 	})
 }
 

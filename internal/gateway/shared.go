@@ -67,7 +67,7 @@ func (s *shared) reportSendTimeout(peer netip.AddrPort) {
 func (s *shared) relayReturns(g *Gateway) {
 	if joined := g.members.Joined; joined != nil {
 		s.resumable.Owner = joined.Self().Instance
-		s.owners.Start(joined, login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)
+		s.owners.Start(joined, g.process.engine.Loop(0), login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)
 		s.lifetime.Go(func() { s.owners.Run(s.lifetime.Ctx) })
 	}
 }

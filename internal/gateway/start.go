@@ -115,7 +115,7 @@ func (g *Gateway) limitConnections(e *engine.Engine) { e.SetMaxConns(g.cfg.Gatew
 // runOn gives a generation the loops.
 func (g *Gateway) runOn(e *engine.Engine, sessions []*session.Worker) {
 	g.traffic.Run(sessions, g.scope)
-	g.listeners.Engine, g.dial.Pipes, g.process.engine = e, e.DialPipe, e
+	g.listeners.Engine, g.dial.Engine, g.process.engine = e, e, e
 }
 
 func (g *Gateway) frontOptions() *front.Options {

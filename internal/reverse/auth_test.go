@@ -81,7 +81,7 @@ func TestRefusedNames(t *testing.T) {
 			}
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
-			go o.DialContext(ctx, o.name, someClient)
+			go o.dial(ctx)
 			why := strings.Replace(c.why, "$", `"`, 1)
 			testkit.Eventually(t, "the reason", func() bool { return strings.Contains(in.log.String(), why) })
 			before := r.count()

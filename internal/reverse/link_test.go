@@ -199,7 +199,7 @@ func TestClientsWait(t *testing.T) {
 	o := newTestOuter(t, "outer", 2)
 	came := make(chan error)
 	go func() {
-		c, err := o.DialContext(context.Background(), o.name, someClient)
+		c, err := o.dial(context.Background())
 		if err == nil {
 			c.Close()
 		}
@@ -216,7 +216,7 @@ func TestClientsWait(t *testing.T) {
 	in.Stop()
 	testkit.Eventually(t, "it has left", func() bool { return len(o.status().Peers) == 0 })
 	go func() {
-		_, err := o.DialContext(context.Background(), o.name, someClient)
+		_, err := o.dial(context.Background())
 		came <- err
 	}()
 	testkit.Eventually(t, "the next waits", func() bool { return o.status().Waiting == 1 })
@@ -233,7 +233,7 @@ func TestTooManyClientsAreTurnedAway(t *testing.T) {
 	t.Parallel()
 	o := newTestOuter(t, "outer", 1)
 	o.name.waiting.Add(maxWaiters)
-	if _, err := o.DialContext(context.Background(), o.name, someClient); err == nil || !strings.Contains(err.Error(), "10000 clients are already waiting") || o.status().TurnedAway != 1 {
+	if _, err := o.dial(context.Background()); err == nil || !strings.Contains(err.Error(), "10000 clients are already waiting") || o.status().TurnedAway != 1 {
 		t.Errorf("%v, status %+v", err, o.status())
 	}
 }
@@ -275,7 +275,7 @@ func TestDedicatedTunnelsServeABurst(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 100 {
 		all.Go(func() {
-			c, err := o.DialContext(context.Background(), o.name, someClient)
+			c, err := o.dial(context.Background())
 			if err != nil {
 				t.Error(err)
 				return

@@ -28,7 +28,7 @@ func TestEachOfManyLoopsServesClients(t *testing.T) {
 				if !socksOnly {
 					o.waitForInners(t, 1)
 				}
-				for range loops { // DialContext takes the loops in turn
+				for range loops { // client takes the loops in turn
 					c, _ := o.client(t)
 					roundTrip(t, c, "hello")
 				}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
@@ -69,10 +70,16 @@ func (o *testOuter) waitForInners(t testing.TB, inner int) {
 	testkit.Eventually(t, "the tunnels", func() bool { return o.name.tunnels.Load() == int64(inner*len(o.shards)) })
 }
 
+// dial connects a client to the name, on each loop in turn.
+func (o *testOuter) dial(ctx context.Context) (net.Conn, error) {
+	loop := o.engine.Loop(int(o.name.served.Load()) % len(o.shards))
+	return dialer.DialContext(ctx, loop, session.DialInfo{Addr: o.name.Addr, Client: someClient})
+}
+
 // client connects a client, and reads which inner gateway serves it.
 func (o *testOuter) client(t testing.TB) (c net.Conn, by byte) {
 	t.Helper()
-	c, err := o.DialContext(context.Background(), o.name, someClient)
+	c, err := o.dial(context.Background())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,14 +2,11 @@ package reverse
 
 import (
 	"container/list"
-	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
@@ -127,67 +124,3 @@ func (w *waiter) Lasts() bool             { return false }
 func (w *waiter) Take([]byte) (int, bool) { return 0, true }
 func (w *waiter) Delivered(int)           {}
 func (w *waiter) End()                    {}
-
-// DialContext connects to a name for a caller that blocks, such as net/http. client may be zero.
-func (o *Outer) DialContext(ctx context.Context, n *OuterName, client netip.AddrPort) (net.Conn, error) {
-	sh := o.shards[n.served.Load()%uint64(len(o.shards))]
-	d := &blockingDial{ctx: ctx, result: make(chan dialResult)}
-	posted := sh.loop.Post(func() {
-		sh.dial(n, func(c *engine.Conn) engine.Handler {
-			d.conn = c
-			c.For(client)
-			return d
-		})
-	})
-	if !posted {
-		return nil, engine.ErrStopped
-	}
-	select {
-	case r := <-d.result:
-		return r.conn, r.err
-	case <-ctx.Done():
-		sh.loop.Post(func() { d.conn.Abort() })
-		return nil, ctx.Err()
-	}
-}
-
-// A blockingDial bridges a conn once it is connected, and passes the other end to DialContext.
-type blockingDial struct {
-	session.Ignore
-	ctx    context.Context
-	conn   *engine.Conn
-	result chan dialResult
-}
-
-type dialResult struct {
-	conn net.Conn
-	err  error
-}
-
-// Connected implements [engine.Connected].
-func (d *blockingDial) Connected() {
-	c, err := d.conn.Bridge()
-	if err != nil {
-		d.conn.SetHandler(session.Ignore{})
-		d.conn.Abort()
-	}
-	d.finish(dialResult{c, err})
-}
-
-// Closed implements [engine.Handler].
-func (d *blockingDial) Closed(err error) {
-	if err != nil {
-		d.finish(dialResult{err: err})
-	}
-}
-
-// finish does not block the loop: DialContext is receiving unless ctx has ended.
-func (d *blockingDial) finish(r dialResult) {
-	select {
-	case d.result <- r:
-	case <-d.ctx.Done():
-		if r.conn != nil {
-			r.conn.Close()
-		}
-	}
-}

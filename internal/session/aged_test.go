@@ -120,7 +120,7 @@ func TestLargeMessagesAllocateNothingAfterManySmallOnes(t *testing.T) {
 
 // dialAgreed returns a WebSocket to a backend that has agreed to the handshake, and its connection.
 func dialAgreed(w *Worker, l *stillLoop) (*WebSocket, *tape) {
-	s := DialWebSocket(w, netip.MustParseAddrPort("127.0.0.1:1"), &Dialing{Host: "h", Target: "/"}, "", &holder{})
+	s := DialWebSocket(w, DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, &Dialing{Host: "h", Target: "/"}, "", &holder{})
 	c := l.dials[len(l.dials)-1]
 	c.data([]byte("HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
 		string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"))

@@ -2,7 +2,7 @@ package session
 
 import (
 	"encoding/binary"
-	"net/netip"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
 )
@@ -15,8 +15,8 @@ type datagramStream struct {
 	partial []byte // an incomplete datagram
 }
 
-// asDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
-func asDatagrams(open func(Transport) Handler) func(Transport) Handler {
+// AsDatagrams wraps open so that it receives a datagram transport instead of the underlying stream.
+func AsDatagrams(open func(Transport) Handler) func(Transport) Handler {
 	return func(t Transport) Handler {
 		d := &datagramStream{Layer: Layer{t}}
 		d.Handler = open(d)
@@ -26,15 +26,10 @@ func asDatagrams(open func(Transport) Handler) func(Transport) Handler {
 
 // AcceptDatagramStream is [Worker.AcceptStream] for a client whose datagrams arrive over the stream req.Client.
 func (w *Worker) AcceptDatagramStream(req *Request, r *Route, claim *clientlimit.Claim) Handler {
-	return asDatagrams(func(t Transport) Handler {
+	return AsDatagrams(func(t Transport) Handler {
 		req.Client = t
 		return w.AcceptStream(req, r, Datagrams, claim)
 	})(req.Client)
-}
-
-// DialDatagramStream is [DialDatagrams] for an addr that is reached over a stream.
-func DialDatagramStream(w *Worker, addr netip.AddrPort, open func(Transport) Handler) {
-	w.Loop.Dial(addr, DialTimeout, asDatagrams(open))
 }
 
 // CutDatagrams appends p to partial, calls each for every complete datagram, and returns the remainder.
@@ -89,3 +84,16 @@ func (d *datagramStream) Write(p []byte) {
 // Send and Lend implement [Transport].
 func (d *datagramStream) Send(p []byte) { d.Write(p) }
 func (d *datagramStream) Lend(p []byte) { d.Write(p) }
+
+// Unqueued is what the transports of datagrams have in common: nothing waits to be sent, and
+// nothing is a stream.
+type Unqueued struct{}
+
+// Pending and Over implement [Transport].
+func (Unqueued) Pending() int { return 0 }
+func (Unqueued) Over() bool   { return false }
+
+// SetHighWater, SetLimit and SetTimeout implement [Transport]; streams arm no timer.
+func (Unqueued) SetHighWater(int)         {}
+func (Unqueued) SetLimit(int)             {}
+func (Unqueued) SetTimeout(time.Duration) {}

@@ -3,7 +3,6 @@ package session
 import (
 	"bytes"
 	"encoding/binary"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -79,7 +78,7 @@ func TestDatagramStreamEchoes(t *testing.T) {
 // A message whose length two bytes cannot tell leaves in several datagrams.
 func TestLongMessageOnADatagramStream(t *testing.T) {
 	w, l := newTestWorker()
-	s := DialDatagrams(w, func(open func(Transport) Handler) { DialDatagramStream(w, netip.AddrPort{}, open) }, Discard{})
+	s := DialStream(w, DialInfo{Path: datagramPath{framed: true}}, Discard{})
 	s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: MaxDatagram + 100, Data: make([]byte, MaxDatagram+100)})
 	if got, rest := cutInPieces(l.dials[0].take()); len(got) == 0 || len(got[0]) != MaxDatagram || rest != nil {
 		t.Errorf("%d datagrams, %d bytes more", len(got), len(rest))
@@ -94,9 +93,9 @@ func (p oneStream) Continue(_ int, open func(Transport) Handler) { p.t.handler =
 
 // A reload may come in the middle of a datagram.
 func TestDatagramStreamGoesOn(t *testing.T) {
-	w, _ := newTestWorker()
-	c := new(tape)
-	s := DialDatagrams(w, func(open func(Transport) Handler) { c.handler = asDatagrams(open)(c) }, new(echoService))
+	w, l := newTestWorker()
+	s := DialStream(w, DialInfo{Path: datagramPath{framed: true}}, new(echoService))
+	c := l.dials[0]
 	stream := streamOf("whole")
 	c.data(stream[:4])
 	kept, ok := s.Keep(oneStream{c})

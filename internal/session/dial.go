@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"net/netip"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -33,19 +32,19 @@ type Dialing struct {
 	Host       string // authority for the Host header
 	Target     string // path and query
 	Inactivity time.Duration
-	TLS        TLS  // nil for ws
 	Emulated   bool // by HTTP requests; see [Emulated]
 	// A ConnectTimeout replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
 	ConnectTimeout, ResponseTimeout time.Duration
 	// Redirected finds where to go on when the back end names another location instead of shaking
 	// hands. It calls then on the loop of w, with nil for nowhere. nil: no redirect is followed.
-	Redirected func(w *Worker, location string, then func(addr netip.AddrPort, d *Dialing))
+	Redirected func(w *Worker, location string, then func(to DialInfo, d *Dialing))
 }
 
 // A dialed is what a WebSocket has of which we are the client (RFC 6455 §4.1, §5.3).
 type dialed struct {
 	*Dialing
 	shake *wsproto.Handshake // until the answer was checked
+	to    *DialInfo          // the same, if it offers compression, without which it may have to dial again
 	cause error              // see Dialed.Cause
 	mask  [4]byte            // of the data frame that is being sent in chunks
 	// deflates says that messages may be compressed, without context takeover.
@@ -62,31 +61,31 @@ var (
 // agent is what we say about ourselves to a back end.
 var agent = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
 
-// DialWebSocket connects to addr and shakes hands as d says, offering protocol
+// DialWebSocket connects and shakes hands as d says, offering protocol
 // unless it is empty. recv, which may be a [Connecter], gets the conversation's
 // events. Any answer but a 101 that fits, and a redirect that d follows, ends it.
-func DialWebSocket(w *Worker, addr netip.AddrPort, d *Dialing, protocol string, recv Receiver) *WebSocket {
+func DialWebSocket(w *Worker, to DialInfo, d *Dialing, protocol string, recv Receiver) *WebSocket {
 	shake := new(wsproto.Handshake)
 	if protocol != "" {
 		shake.Protocols = []string{protocol}
 	}
-	return d.DialHandshake(w, addr, shake, recv)
+	return d.DialHandshake(w, to, shake, recv)
 }
 
 // DialHandshake is [DialWebSocket] with a handshake of the caller's, in which a Target, with its Host, and Headers
 // take the place of ours. With Deflate, recv gets compressed messages as they are, and may send such
 // where [Deflates] says so.
-func (d *Dialing) DialHandshake(w *Worker, addr netip.AddrPort, shake *wsproto.Handshake, recv Receiver) *WebSocket {
+func (d *Dialing) DialHandshake(w *Worker, to DialInfo, shake *wsproto.Handshake, recv Receiver) *WebSocket {
 	if shake.Headers == nil {
 		shake.Headers = agent
 	}
 	s := &WebSocket{Entry: w.far(), recv: recv, extra: &extra{dialed: &dialed{shake: shake}}}
 	s.silence.heard(w)
-	s.dial(w, addr, d)
+	s.dial(w, to, d)
 	return s
 }
 
-func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
+func (s *WebSocket) dial(w *Worker, to DialInfo, d *Dialing) {
 	shake := s.extra.dialed.shake
 	s.extra.dialed.Dialing = d
 	if shake.Target == "" {
@@ -94,7 +93,10 @@ func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
 	}
 	shake.Key, s.extra.dialed.reached = w.key(), false
 	connectTimeout := cmp.Or(d.ConnectTimeout, DialTimeout)
-	w.Loop.Dial(addr, connectTimeout, d.TLS.Open(func(t Transport) Handler {
+	if to.Timeout = connectTimeout; shake.Deflate {
+		s.extra.dialed.to = new(to)
+	}
+	w.Loop.Dial(to, func(t Transport) Handler {
 		s.t = t
 		head, err := shake.Append(nil)
 		if err != nil {
@@ -104,7 +106,7 @@ func (s *WebSocket) dial(w *Worker, addr netip.AddrPort, d *Dialing) {
 		t.Write(head)
 		t.SetTimeout(connectTimeout + w.AnswerTimeout)
 		return handshake{s}
-	}))
+	})
 }
 
 // far is the entry of a connection to a back end, which is on no list.
@@ -169,7 +171,7 @@ func (h handshake) Data(p []byte) {
 	if errors.Is(err, wsproto.ErrDeflate) {
 		d.shake.Deflate = false
 		s.release()
-		s.again(s.t.RemoteAddr(), d.Dialing)
+		s.again(*d.to, d.Dialing)
 		return
 	}
 	if err != nil {
@@ -181,7 +183,7 @@ func (h handshake) Data(p []byte) {
 		c.HandshakeAccepted(&r, protocol)
 	}
 	d.deflates = d.shake.Deflated
-	d.shake = nil
+	d.shake, d.to = nil, nil
 	rest := s.held
 	s.held = nil
 	s.t.SetHandler(s)
@@ -253,25 +255,25 @@ func (h handshake) redirected(r *http1.Response) bool {
 	s.release()
 	s.t.SetHandler(leaving{s})
 	s.t.Pause()
-	d.Redirected(s.Worker(), to, func(addr netip.AddrPort, to *Dialing) {
+	d.Redirected(s.Worker(), to, func(to DialInfo, next *Dialing) {
 		switch {
 		case s.State == StateEnded:
-		case to == nil:
+		case next == nil:
 			s.lose(errRedirected)
 			s.t.Abort()
 		default:
 			d.shake.Target = ""
-			s.again(addr, to)
+			s.again(to, next)
 		}
 	})
 	return true
 }
 
 // again dials in place of the present connection.
-func (s *WebSocket) again(addr netip.AddrPort, d *Dialing) {
+func (s *WebSocket) again(to DialInfo, d *Dialing) {
 	s.t.SetHandler(Ignore{})
 	s.t.Abort()
-	s.dial(s.Worker(), addr, d)
+	s.dial(s.Worker(), to, d)
 }
 
 var errRedirected = errors.New("redirected to where no WebSocket can be opened")

@@ -18,8 +18,8 @@ func TestRedirected(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w, l := newTestWorker()
 			h := &holder{}
-			var found func(netip.AddrPort, *Dialing)
-			s := DialWebSocket(w, first, &Dialing{Host: "first", Target: "/a", Redirected: func(_ *Worker, location string, then func(netip.AddrPort, *Dialing)) {
+			var found func(DialInfo, *Dialing)
+			s := DialWebSocket(w, DialInfo{Addr: first}, &Dialing{Host: "first", Target: "/a", Redirected: func(_ *Worker, location string, then func(DialInfo, *Dialing)) {
 				if location != "/b" {
 					t.Errorf("sent to %q", location)
 				}
@@ -31,7 +31,7 @@ func TestRedirected(t *testing.T) {
 			old := l.dials[0]
 			old.data([]byte("HTTP/1.1 302 Found\r\nLocation: /b\r\nContent-Length: 2\r\n\r\n"))
 			old.data([]byte("no"))
-			found(second, tt.to)
+			found(DialInfo{Addr: second}, tt.to)
 			old.handler.Closed(nil)
 			if tt.to == nil {
 				if len(l.dials) != 1 || len(h.closed) != 1 || s.Cause() == nil {
@@ -57,7 +57,7 @@ func TestInterimAnswersBeforeTheUpgrade(t *testing.T) {
 	for _, pieces := range []int{1, 7, 300} {
 		w, l := newTestWorker()
 		h := &holder{}
-		s := DialWebSocket(w, netip.MustParseAddrPort("127.0.0.1:1"), &Dialing{Host: "h", Target: "/"}, "", h)
+		s := DialWebSocket(w, DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, &Dialing{Host: "h", Target: "/"}, "", h)
 		answer := "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\nHTTP/1.1 102 Processing\r\n\r\n" +
 			"HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
 			string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"

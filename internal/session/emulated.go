@@ -26,7 +26,7 @@ import (
 type Emulated struct {
 	Entry
 	*Dialing
-	addr     netip.AddrPort
+	to       DialInfo // for each of its connections
 	recv     Receiver
 	cause    error
 	protocol string // offered
@@ -51,19 +51,19 @@ type Emulated struct {
 	stopTimer func() // of the close timeout; nil before the end
 }
 
-// Dial connects to addr and opens a WebSocket as d says, offering protocol unless it is empty.
+// Dial connects and opens a WebSocket as d says, offering protocol unless it is empty.
 // recv, which may be a [Connecter], gets the conversation's events.
-func (d *Dialing) Dial(w *Worker, addr netip.AddrPort, protocol string, recv Receiver) Dialed {
+func (d *Dialing) Dial(w *Worker, to DialInfo, protocol string, recv Receiver) Dialed {
 	if !d.Emulated {
-		return DialWebSocket(w, addr, d, protocol, recv)
+		return DialWebSocket(w, to, d, protocol, recv)
 	}
 	e := &Emulated{Entry: w.far(), recv: recv, protocol: protocol}
-	e.create(addr, d)
+	e.create(to, d)
 	return e
 }
 
-func (e *Emulated) create(addr netip.AddrPort, d *Dialing) {
-	e.addr, e.Dialing = addr, d
+func (e *Emulated) create(to DialInfo, d *Dialing) {
+	e.to, e.Dialing = to, d
 	path, query, _ := strings.Cut(d.Target, "?")
 	target := wse.AppendCreateSuffix([]byte(strings.TrimSuffix(path, "/")), wse.BinaryMixed)
 	if query != "" {
@@ -111,13 +111,13 @@ func (e *Emulated) redirected(r *http1.Response) bool {
 	}
 	to = strings.Replace(to, string(wse.AppendCreateSuffix(nil, wse.BinaryMixed)), "", 1)
 	e.leave(Transport.Close)
-	e.Redirected(e.Worker(), to, func(addr netip.AddrPort, to *Dialing) {
+	e.Redirected(e.Worker(), to, func(to DialInfo, next *Dialing) {
 		switch {
 		case e.State == StateEnded:
-		case to == nil:
+		case next == nil:
 			e.lose(errRedirected)
 		default:
-			e.create(addr, to)
+			e.create(to, next)
 		}
 	})
 	return true
@@ -142,7 +142,7 @@ func (e *Emulated) Resume() {
 }
 
 // RemoteAddr implements [Channel].
-func (e *Emulated) RemoteAddr() netip.AddrPort { return e.addr }
+func (e *Emulated) RemoteAddr() netip.AddrPort { return e.to.Addr }
 
 // Cause implements [Dialed].
 func (e *Emulated) Cause() error { return e.cause }

@@ -89,7 +89,7 @@ func dialEmulated(t *testing.T) *emulatedRig {
 	w, l := newTestWorker()
 	r := &emulatedRig{t: t, w: w, l: l, caller: new(caller)}
 	d := &Dialing{Host: "b:80", Target: "/echo/?a", Emulated: true}
-	r.e = d.Dial(w, netip.MustParseAddrPort("127.0.0.1:1"), "chat", r.caller).(*Emulated)
+	r.e = d.Dial(w, DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, "chat", r.caller).(*Emulated)
 	return r
 }
 
@@ -218,15 +218,15 @@ func TestEmulatedRedirected(t *testing.T) {
 	for name, to := range map[string]*Dialing{"followed": {Host: "second", Target: "/b", Emulated: true}, "nowhere": nil} {
 		t.Run(name, func(t *testing.T) {
 			r := dialEmulated(t)
-			var found func(netip.AddrPort, *Dialing)
-			r.e.Redirected = func(_ *Worker, location string, then func(netip.AddrPort, *Dialing)) {
+			var found func(DialInfo, *Dialing)
+			r.e.Redirected = func(_ *Worker, location string, then func(DialInfo, *Dialing)) {
 				if location != "http://second/b?x" {
 					t.Errorf("sent to %q", location)
 				}
 				found = then
 			}
 			r.l.dials[0].data([]byte("HTTP/1.1 302 Found\r\nLocation: http://second/b/;e/cbm?x\r\nContent-Length: 0\r\n\r\n"))
-			found(netip.MustParseAddrPort("127.0.0.2:2"), to)
+			found(DialInfo{Addr: netip.MustParseAddrPort("127.0.0.2:2")}, to)
 			if to == nil {
 				if len(r.closed) != 1 || r.e.Cause() == nil {
 					t.Errorf("closed %v, cause %v", r.closed, r.e.Cause())

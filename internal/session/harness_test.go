@@ -63,14 +63,22 @@ func (l *stillLoop) After(d time.Duration, fn func()) func() {
 	return func() { t.fn = nil }
 }
 
-func (l *stillLoop) Dial(addr netip.AddrPort, _ time.Duration, open func(Transport) Handler) {
+func (l *stillLoop) Dial(to DialInfo, open func(Transport) Handler) {
+	if to.Path == (datagramPath{framed: true}) {
+		open = AsDatagrams(open)
+	}
 	t := &tape{}
 	l.dials = append(l.dials, t)
 	t.handler = open(t)
 	if l.onDial != nil {
-		l.onDial(addr, t)
+		l.onDial(to.Addr, t)
 	}
 }
+
+// A datagramPath carries datagrams, on a stream if it is framed.
+type datagramPath struct{ framed bool }
+
+func (datagramPath) CarriesDatagrams() bool { return true }
 
 // echoService answers as service/echo does.
 type echoService struct {

@@ -46,7 +46,7 @@ func (e *Emulated) Keep(p Passage) (any, bool) {
 		return nil, false
 	}
 	k := &KeptEmulated{
-		Addr: e.addr, State: e.State, UpTarget: e.upTarget, DownTarget: e.downTarget, Ups: e.ups, Downs: e.downs,
+		Addr: e.to.Addr, State: e.State, UpTarget: e.upTarget, DownTarget: e.downTarget, Ups: e.ups, Downs: e.downs,
 		Polls: e.polls, Paused: e.silence&paused != 0, Silent: e.silence.lasts(e.Worker()), Idle: e.idle,
 		Decoder: e.dec.Keep(), Message: e.message.Keep(), Sending: e.sending,
 	}
@@ -77,9 +77,10 @@ func (q *requester) keep(p Passage) (k KeptRequester, ok bool) {
 }
 
 // ContinueDialed goes on with the conversation; nil when one of its connections is not there.
-func (k *KeptEmulated) ContinueDialed(w *Worker, d *Dialing, recv Receiver, p Passage) *Emulated {
+func (k *KeptEmulated) ContinueDialed(w *Worker, d *Dialing, to DialInfo, recv Receiver, p Passage) *Emulated {
+	to.Addr = k.Addr
 	e := &Emulated{
-		Entry: w.far(), Dialing: d, addr: k.Addr, recv: recv, upTarget: k.UpTarget, downTarget: k.DownTarget, ups: k.Ups, downs: k.Downs,
+		Entry: w.far(), Dialing: d, to: to, recv: recv, upTarget: k.UpTarget, downTarget: k.DownTarget, ups: k.Ups, downs: k.Downs,
 		polls: k.Polls, idle: k.Idle, silence: silence((w.Ticks() - TicksOf(k.Silent)) << 2), dec: k.Decoder.Decoder(), sending: k.Sending,
 	}
 	if k.Down.Transport == unasked {

@@ -24,7 +24,7 @@ type movedBackEnd struct {
 func newMovedBackEnd(t *testing.T) *movedBackEnd {
 	b := &movedBackEnd{t: t, l: &looptest.Loop[Transport]{Time: time.Unix(1e9, 0)}, caller: new(caller)}
 	d := &Dialing{Host: "b", Target: "/", Emulated: true}
-	b.e = d.Dial(NewWorker(b.l, 0, 0), netip.MustParseAddrPort("127.0.0.1:1"), "", b.caller).(*Emulated)
+	b.e = d.Dial(NewWorker(b.l, 0, 0), DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, "", b.caller).(*Emulated)
 	b.l.Dials[0].Connect()
 	b.l.Dials[0].Says(string(sized(createdHead+"Connection: close\r\n", createdBody)))
 	return b
@@ -61,7 +61,7 @@ func (b *movedBackEnd) reload() {
 		b.t.Fatal("the conversation cannot go on")
 	}
 	b.l = &looptest.Loop[Transport]{Time: b.l.Time}
-	b.e = ContinueDialed(NewWorker(b.l, 0, 0), looptest.Carried(b.t, kept), b.e.Dialing, b.caller, p).(*Emulated)
+	b.e = ContinueDialed(NewWorker(b.l, 0, 0), looptest.Carried(b.t, kept), b.e.Dialing, DialInfo{}, b.caller, p).(*Emulated)
 	b.l.Settle()
 	b.conns = p.Conns
 }

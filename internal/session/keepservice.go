@@ -37,8 +37,8 @@ func StillServesAt(far Channel, service, accept string) {
 }
 
 // ContinueDialed goes on with a connection to a back end that kept describes, for recv; nil when
-// it is not there. d is how WebSockets to that back end are opened now, nil if they are not.
-func ContinueDialed(w *Worker, kept any, d *Dialing, recv Receiver, p Passage) Dialed {
+// it is not there. d is how WebSockets to that back end are opened now, nil if they are not. to needs no address.
+func ContinueDialed(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
 	switch k := kept.(type) {
 	case *KeptStream:
 		if s := k.ContinueDialed(w, recv, p); s != nil {
@@ -55,7 +55,7 @@ func ContinueDialed(w *Worker, kept any, d *Dialing, recv Receiver, p Passage) D
 		if d == nil || !d.Emulated { // who needs more connections, and does not know how
 			return nil
 		}
-		if s := k.ContinueDialed(w, d, recv, p); s != nil {
+		if s := k.ContinueDialed(w, d, to, recv, p); s != nil {
 			return s
 		}
 	}

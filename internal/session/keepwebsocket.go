@@ -235,7 +235,7 @@ func (k *KeptStream) opening(open func(Transport) Handler) func(Transport) Handl
 	if !k.Framed {
 		return open
 	}
-	return asDatagrams(func(t Transport) Handler {
+	return AsDatagrams(func(t Transport) Handler {
 		t.(*datagramStream).partial = k.Part
 		return open(t)
 	})

@@ -31,9 +31,6 @@ type Controller interface {
 	Control(fn func(fd int) error) error
 }
 
-// A ClientNamer tells the other end of a tunnel for which client it was dialed; see [TLS.For].
-type ClientNamer interface{ For(client netip.AddrPort) }
-
 // A FileSender may be able to send a file without copying it.
 type FileSender interface {
 	// SendFile sends up to n bytes of the file fd from offset, and queues nothing: if it sends none, Handler.Drained or
@@ -85,7 +82,6 @@ type Layer struct{ Transport }
 var (
 	_ = []Accepted{Layer{}, (*Throttle)(nil), (*datagramStream)(nil)}
 	_ = []Outgoing{Layer{}, (*datagramStream)(nil)}
-	_ = []ClientNamer{Layer{}, (*datagramStream)(nil)}
 	_ = []CloseWriter{(*Throttle)(nil)}
 )
 
@@ -129,9 +125,6 @@ func (w Layer) Verify() {
 // Retired implements [Outgoing].
 func (w Layer) Retired() bool { return Retired(w.Transport) }
 
-// For implements [ClientNamer].
-func (w Layer) For(client netip.AddrPort) { tellFor(w.Transport, client) }
-
 // Sending reports whether the peer of t has yet to receive bytes that were written. The send timeout of t bounds how
 // long that lasts without progress, so nobody above needs a timer for it.
 func Sending(t Transport) bool {
@@ -167,10 +160,4 @@ func CloseWrite(t Transport) bool {
 		half.CloseWrite()
 	}
 	return ok
-}
-
-func tellFor(t Transport, client netip.AddrPort) {
-	if t, ok := t.(ClientNamer); ok {
-		t.For(client)
-	}
 }

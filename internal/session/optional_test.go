@@ -20,14 +20,12 @@ func (t *fullTape) Sending() bool                    { return t.called("Sending"
 func (t *fullTape) CheckReset() bool                 { return t.called("CheckReset") }
 func (t *fullTape) Retired() bool                    { return t.called("Retired") }
 func (t *fullTape) Verify()                          { t.called("Verify") }
-func (t *fullTape) For(netip.AddrPort)               { t.called("For") }
 func (t *fullTape) Control(func(fd int) error) error { t.called("Control"); return nil }
 func (t *fullTape) LocalAddr() netip.AddrPort        { t.called("LocalAddr"); return t.RemoteAddr() }
 
 type fullTransport interface {
 	Accepted
 	Outgoing
-	ClientNamer
 }
 
 // throttledDatagrams stacks both wrappers of this package on t, as for a limited UDP client behind a tunnel.
@@ -42,8 +40,7 @@ func TestWrappersPassOptionalMethodsOn(t *testing.T) {
 		t.Error("a result of the transport below is lost")
 	}
 	w.Verify()
-	w.For(netip.AddrPort{})
-	want := []string{"HasEOF", "Sending", "CheckReset", "Retired", "Control", "LocalAddr", "Verify", "For"}
+	want := []string{"HasEOF", "Sending", "CheckReset", "Retired", "Control", "LocalAddr", "Verify"}
 	if !slices.Equal(below.calls, want) {
 		t.Errorf("the transport below got %v, want %v", below.calls, want)
 	}
@@ -52,7 +49,6 @@ func TestWrappersPassOptionalMethodsOn(t *testing.T) {
 func TestWrappersOfABareTransportDoNothing(t *testing.T) {
 	w := throttledDatagrams(struct{ Transport }{})
 	w.Verify()
-	w.For(netip.AddrPort{})
 	if w.HasEOF() || w.Sending() || w.CheckReset() || w.Retired() || w.LocalAddr().IsValid() || !errors.Is(w.Control(nil), errors.ErrUnsupported) {
 		t.Error("a wrapper reports what the transport below cannot know")
 	}

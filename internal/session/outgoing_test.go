@@ -53,7 +53,7 @@ func farLeg(t *testing.T, inactivity time.Duration) *leg {
 	t.Helper()
 	w, l := newTestWorker()
 	h := &holder{}
-	s := DialWebSocket(w, netip.MustParseAddrPort("127.0.0.1:1"),
+	s := DialWebSocket(w, DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")},
 		&Dialing{Host: "b", Target: "/", Inactivity: inactivity}, "", h)
 	c := l.dials[0]
 	c.take()

@@ -51,12 +51,12 @@ func (e *Emulated) ask(q *requester, what request, text []byte) *requester {
 		q.t.SetTimeout(0)
 	} else {
 		q = &requester{e: e}
-		e.Worker().Loop.Dial(e.addr, DialTimeout, e.TLS.Open(func(t Transport) Handler {
+		e.Worker().Loop.Dial(e.to, func(t Transport) Handler {
 			q.t = t
 			t.SetLimit(3 * maxEmulated)
 			t.SetTimeout(DialTimeout + e.Worker().AnswerTimeout)
 			return q
-		}))
+		})
 	}
 	q.asked, q.begun, q.heard = what, false, false
 	q.t.Write(text)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/dialinfo"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -40,22 +41,14 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 	return HandlerOf(s.t, s)
 }
 
-// DialStream connects to addr, over TLS unless tls is nil, and returns the
-// conversation at once; recv may be a [Connecter]. A failure to connect is its end.
-func DialStream(w *Worker, addr netip.AddrPort, tls TLS, recv Receiver) *Stream {
+// DialStream connects and returns the conversation at once; recv may be a [Connecter]. A failure to connect is its end.
+// On a path for datagrams, each message is one.
+func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 	s := &Stream{Entry: w.far(), recv: recv}
-	w.Loop.Dial(addr, DialTimeout, tls.Open(func(t Transport) Handler {
-		s.t = t
-		return s
-	}))
-	return s
-}
-
-// DialDatagrams is DialStream for a back end to which each message is a datagram. dial has open
-// called with what leads there.
-func DialDatagrams(w *Worker, dial func(open func(Transport) Handler), recv Receiver) *Stream {
-	s := &Stream{Entry: w.far(), recv: recv, message: new(Assembler)}
-	dial(func(t Transport) Handler {
+	if dialinfo.CarriesDatagrams(to.Path) {
+		s.message = new(Assembler)
+	}
+	w.Loop.Dial(to, func(t Transport) Handler {
 		s.t = t
 		return s
 	})

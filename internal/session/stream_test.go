@@ -29,9 +29,9 @@ func TestPanicInOpenLeavesNoStream(t *testing.T) {
 
 // A message that comes in pieces leaves as one datagram; what does not fit is cut.
 func TestDatagramIsAMessage(t *testing.T) {
-	w, _ := newTestWorker()
-	c := new(tape)
-	s := DialDatagrams(w, func(open func(Transport) Handler) { c.handler = open(c) }, Discard{})
+	w, l := newTestWorker()
+	s := DialStream(w, DialInfo{Path: datagramPath{}}, Discard{})
+	c := l.dials[0]
 	s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Len: 5, Data: []byte("he")})
 	s.SendFrame(&wsproto.Frame{Op: wsproto.OpBinary, Len: 5, Off: 2, Data: []byte("llo")})
 	if c.sends != 0 {

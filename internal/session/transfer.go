@@ -94,9 +94,9 @@ func (s *Stream) Reassign(r *Route) {
 	s.recv = Transfer(r.Service, s, s.recv)
 }
 
-// Rehome gives an established connection to a backend a new receiver. d is how WebSockets to that backend are opened
+// Rehome gives an established connection to a backend a new receiver. d and to are how WebSockets to that backend are opened
 // from now on, or nil if the backend is not configured any more.
-func Rehome(far Channel, recv Receiver, d *Dialing) {
+func Rehome(far Channel, recv Receiver, d *Dialing, to DialInfo) {
 	switch far := far.(type) {
 	case *Stream:
 		far.recv = recv
@@ -112,7 +112,8 @@ func Rehome(far Channel, recv Receiver, d *Dialing) {
 	case *Emulated:
 		far.recv = recv
 		if d != nil && d.Emulated { // else it needs the old one for its further requests
-			far.Dialing = d
+			to.Addr = far.to.Addr
+			far.Dialing, far.to = d, to
 		}
 	}
 }

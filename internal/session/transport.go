@@ -3,6 +3,8 @@ package session
 import (
 	"net/netip"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/dialinfo"
 )
 
 // A Transport is the byte stream under a session: a socket, or TLS over one.
@@ -69,41 +71,12 @@ func (Ignore) Drained()     {}
 func (Ignore) Timeout()     {}
 func (Ignore) Closed(error) {}
 
-// A TLS puts TLS over a stream that a [Loop] dials: it takes what opens the stream over
-// TLS and returns what to dial with. That stream queues writes, and tells its handler
-// that it is connected, as any other; a failed handshake ends in Closed.
-type TLS func(open func(Transport) Handler) func(Transport) Handler
-
-// Open is t, or open itself when t is nil: the stream stays plain.
-func (t TLS) Open(open func(Transport) Handler) func(Transport) Handler {
-	if t == nil {
-		return open
-	}
-	return t(open)
-}
-
-// Behind is t on a stream that begins with head, which goes out in plain text.
-func (t TLS) Behind(head []byte) TLS {
-	return func(open func(Transport) Handler) func(Transport) Handler {
-		next := t.Open(open)
-		return func(s Transport) Handler {
-			s.Write(head)
-			return next(s)
-		}
-	}
-}
-
-// For is t on a stream that is told for which client it is dialled, if it wants to know: one through a tunnel tells the
-// gateway at the other end.
-func (t TLS) For(client netip.AddrPort) TLS {
-	return func(open func(Transport) Handler) func(Transport) Handler {
-		next := t.Open(open)
-		return func(s Transport) Handler {
-			tellFor(s, client)
-			return next(s)
-		}
-	}
-}
+type (
+	// A DialInfo says where a server is and how to reach it.
+	DialInfo = dialinfo.Info
+	// A Path is the part of a [DialInfo] that all connections to one server share.
+	Path = dialinfo.Path
+)
 
 // A Loop is the event loop a [Worker] lives on.
 type Loop interface {
@@ -114,10 +87,10 @@ type Loop interface {
 	Now() time.Time
 	// After runs fn on the loop after d; stop cancels it.
 	After(d time.Duration, fn func()) (stop func())
-	// Dial connects to addr without blocking. open is called before Dial
+	// Dial connects without blocking. open is called before Dial
 	// returns, with a stream that queues writes until it is connected; the
 	// handler may have a Connected method. A failure ends in Closed.
-	Dial(addr netip.AddrPort, timeout time.Duration, open func(Transport) Handler)
+	Dial(to DialInfo, open func(Transport) Handler)
 }
 
 // A WriteSizer is a [Transport] that shares its send queue with others.

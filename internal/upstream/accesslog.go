@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// Attempt describes an attempt at the leased endpoint for the access log. err is nil unless it has failed.
-func (l *Lease) Attempt(elapsed time.Duration, err error) (u session.BackendUse) {
+// LogEntry describes an attempt at the leased endpoint for the access log. err is nil unless it has failed.
+func (l *Lease) LogEntry(elapsed time.Duration, err error) (u session.BackendUse) {
 	if err != nil {
 		u.Errors, u.Error = 1, errorWord(err)
 	}

@@ -1,19 +1,12 @@
 // Package upstream balances the clients of a service over its backends and checks their health.
 //
 // A [Pool] has one [Backend] for each <connect> of the service, and one [Endpoint] for each address that the name of a
-// backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it:
+// backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it. An [Attempt] gets it that lease
+// and a connection, for every kind of service:
 //
-//	lease := pool.NewLease(request)
-//	defer lease.Release()
-//	for lease.Acquire() == nil { // on ErrBusy, lease.Wait joins the wait queue
-//		conn, err := dial(lease.Endpoint().Addr)
-//		if err != nil {
-//			lease.Fail(err) // marks the endpoint down; Acquire picks another
-//			continue
-//		}
-//		lease.Connected(elapsed)
-//		return serve(conn)
-//	}
+//	Start ─▶ Acquire ─▶ Caller.Dial ─▶ Lease.Connected
+//	           ▲  └─▶ Wait    │
+//	           └──── Fail ◀───┘
 //
 // An endpoint goes down when a connection attempt or a probe fails, and comes up when either succeeds; with active
 // checks, only a probe brings it up, and an endpoint that joins a pool is untested until its first probe. Clients avoid

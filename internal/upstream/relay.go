@@ -1,9 +1,7 @@
 package upstream
 
 import (
-	"context"
 	"errors"
-	"net"
 	"net/netip"
 	"slices"
 	"syscall"
@@ -30,15 +28,7 @@ type Route struct {
 	Member string
 	Via    netip.AddrPort // its cluster port
 	Addr   netip.AddrPort
-	Dialer RelayDialer
-}
-
-// A RelayDialer connects by a [Route]. The other member sends prefix to the backend, and then adds the backend's TLS.
-type RelayDialer interface {
-	// Layers returns the address and the layers with which an event loop dials.
-	Layers(prefix []byte) (netip.AddrPort, session.TLS)
-	// Connect is for a goroutine that may block.
-	Connect(ctx context.Context, prefix []byte) (net.Conn, error)
+	Path   session.Path // to Via
 }
 
 // ErrRelay is in the error of a relayed connection that has failed before anything was sent to the backend.
@@ -69,9 +59,6 @@ func (p *Pool) Reachable() []*Endpoint {
 
 // IsRelayed reports whether connections to e go through another member.
 func (e *Endpoint) IsRelayed() bool { return e.relay != nil }
-
-// Relay returns what connects to e, which must be relayed.
-func (e *Endpoint) Relay() RelayDialer { return e.relay.Dialer }
 
 // isSameServer reports whether both are the same address of the same backend, whether direct or relayed.
 func (e *Endpoint) isSameServer(other *Endpoint) bool {

@@ -32,8 +32,7 @@ func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
 func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 	_, inherited := p.relays.inherited.Load(addr)
 	return inherited || p.isRelayEngaged() && slices.ContainsFunc(p.relayedEndpoints().endpoints, func(e *Endpoint) bool {
-		member, _ := e.Relay().Layers(nil)
-		return member == addr
+		return e.relay.Via == addr
 	})
 }
 

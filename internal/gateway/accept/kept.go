@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/datagrams"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -61,7 +61,7 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 		case forwarded:
 			s.Client, s.ByProxy, t = at.client, at.byProxy, at.accepted
 			continue
-		case *dial.OverTLS:
+		case *dialer.OverTLS:
 			t = at.Transport
 			continue
 		case *engine.Conn:
@@ -71,8 +71,8 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 			if !ok || !p.Reads(2) && s.Conn.TLS.IsExtended() {
 				p.Refused = tls.VersionName(at.ConnectionState().Version)
 			}
-		case *datagrams.BackEnd:
-			var b datagrams.KeptBackEnd
+		case *dialer.UDPConn:
+			var b dialer.KeptUDP
 			b, ok = at.Keep()
 			s.Conn.FD, s.BackEnd, s.Paused = b.FD, b.Addr, b.Paused
 		case *datagrams.Client:
@@ -110,7 +110,7 @@ func (p *Passage) Continue(number int, open func(session.Transport) session.Hand
 	if number >= 0 && number < len(p.Streams) && p.Streams[number].BackEnd.IsValid() {
 		p.Resumed[number] = true
 		s := &p.Streams[number]
-		datagrams.ResumeBackEnd(p.Loop, datagrams.KeptBackEnd{FD: s.Conn.FD, Addr: s.BackEnd, Paused: s.Paused}, p.tracked(number, open))
+		dialer.ResumeUDP(p.Loop, dialer.KeptUDP{FD: s.Conn.FD, Addr: s.BackEnd, Paused: s.Paused}, p.tracked(number, open))
 		return
 	}
 	open = p.tracked(number, open)

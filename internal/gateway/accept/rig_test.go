@@ -187,9 +187,9 @@ type backend struct {
 }
 
 // Dial implements [session.Loop].
-func (r *rig) Dial(addr netip.AddrPort, _ time.Duration, open func(session.Transport) session.Handler) {
+func (r *rig) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
 	b := &r.backend
-	b.dialing = &fakeConn{Conn: looptest.Conn{Remote: addr}, onWrite: func(c *fakeConn, p []byte) {
+	b.dialing = &fakeConn{Conn: looptest.Conn{Remote: to.Addr}, onWrite: func(c *fakeConn, p []byte) {
 		b.asked, b.received = c, append(b.received, p...)
 	}}
 	b.dialing.Handler = open(b.dialing)

@@ -2,18 +2,15 @@ package backendrelay
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
-	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -87,12 +84,12 @@ func (d *directory) routes(k key) []upstream.Route {
 	})
 	routes := make([]upstream.Route, len(all))
 	for i, r := range all {
-		routes[i] = upstream.Route{Member: r.peer.ID, Via: r.peer.Addr, Addr: r.addr, Dialer: r}
+		routes[i] = upstream.Route{Member: r.peer.ID, Via: r.peer.Addr, Addr: r.addr, Path: &dialer.Path{Relay: r}}
 	}
 	return routes
 }
 
-// A route leads to one address through one peer. It implements [upstream.RelayDialer].
+// A route leads to one address through one peer. It implements [dialer.Relay].
 type route struct {
 	peer  *peer
 	key   key
@@ -100,20 +97,7 @@ type route struct {
 	score [sha256.Size]byte
 }
 
-func (r *route) relay(prefix []byte) *dial.BackendRelay {
-	c, member := r.peer.cluster, r.peer.Addr
-	return &dial.BackendRelay{
-		Member: member, Source: c.RelaySource(), First: cluster.BackendRelayByte, TLS: c.BackendRelayTLS(member),
-		Request: (&request{r.key, r.addr, prefix}).encode(),
-	}
-}
-
-func (r *route) Layers(prefix []byte) (netip.AddrPort, session.TLS) {
-	return r.peer.Addr, func(open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
-		return r.relay(prefix).Layers()(open) // a WebSocket may dial twice, and each connection needs its own TLS
-	}
-}
-
-func (r *route) Connect(ctx context.Context, prefix []byte) (net.Conn, error) {
-	return r.relay(prefix).Connect(ctx)
+func (r *route) Request(preamble []byte) (*dialer.Path, []byte) {
+	c := r.peer.cluster
+	return dialer.ToMember(c.RelaySource(), cluster.BackendRelayByte, c.BackendRelayTLS(r.peer.Addr)), (&request{r.key, r.addr, preamble}).encode()
 }

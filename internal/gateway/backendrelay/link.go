@@ -12,7 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/reload/inherit"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -64,7 +64,7 @@ type linkState uint8
 const (
 	reading    linkState = iota // the request
 	dialing                     // the backend
-	confirming                  // the member has yet to echo dial.RelayReady
+	confirming                  // the member has yet to echo dialer.RelayReady
 	spliced
 )
 
@@ -80,6 +80,7 @@ type link struct {
 	request request
 	service *ServiceState
 	lease   upstream.Lease // while it dials
+	path    session.Path   // the same
 	ended   func()         // uncounts the connection to the backend
 	began   time.Time
 }
@@ -111,18 +112,40 @@ func (k *link) dial() bool {
 		k.relays.wake() // the advert may be outdated
 		return false
 	}
-	k.state, k.service, k.began = dialing, b.service.State, time.Now()
+	k.state, k.service, k.path, k.head = dialing, b.service.State, b.path, nil
 	k.lease = b.service.Pool.NewLease(upstream.Request{})
 	k.lease.AcquireAt(endpoints[i])
 	k.lease.Idle()
-	open := b.layers.Behind(k.request.prefix)(func(t session.Transport) session.Handler {
+	k.attempt().Proceed(nil)
+	return true
+}
+
+func (k *link) attempt() upstream.Attempt {
+	return upstream.Attempt{Lease: &k.lease, Loop: k.loop, Caller: k}
+}
+
+// OnAcquired implements [upstream.Caller], as the following methods do.
+func (k *link) OnAcquired(error) bool { return true }
+
+func (k *link) BeginWait() (time.Time, bool) { return time.Time{}, false }
+
+func (k *link) Dial() {
+	to := k.lease.DialInfo(k.path)
+	to.Preamble, to.Timeout, k.began = k.request.prefix, connectTimeout, time.Now()
+	dialer.Dial(k.loop, to, func(t session.Transport) session.Handler {
 		k.backend.Conn = t
 		return &k.backend
 	})
-	k.head, k.request.prefix = nil, nil
-	k.loop.Dial(k.request.addr, connectTimeout, func(c *engine.Conn) engine.Handler { return open(c) })
-	return true
 }
+
+// MayRetry leaves the choice of another endpoint to the other member.
+func (k *link) MayRetry(err error) bool {
+	k.relays.wake()
+	k.OnUnserved(err)
+	return false
+}
+
+func (k *link) OnUnserved(err error) { k.backend.ClosedAfterData(err) }
 
 func (k *link) count(delta int64) {
 	k.relays.links.Add(delta)
@@ -149,7 +172,7 @@ func (e *memberEnd) Data(p []byte) {
 		e.End.Data(p)
 	case k.state == reading:
 		k.readRequest(p)
-	case k.state == confirming && p[0] == dial.RelayReady && k.backend.Conn != nil:
+	case k.state == confirming && p[0] == dialer.RelayReady && k.backend.Conn != nil:
 		k.state = spliced
 		e.Conn.SetTimeout(0)
 		k.backend.Conn.Resume()
@@ -189,18 +212,19 @@ func (e *backendEnd) Connected() {
 	k := e.link
 	k.state = confirming
 	k.lease.Connected(time.Since(k.began))
-	k.ended = k.lease.Detach()
+	k.ended, k.path, k.request.prefix = k.lease.Detach(), nil, nil
 	k.count(1)
 	e.Conn.Pause()
 	if k.member.Conn != nil {
-		k.member.Conn.Send([]byte{dial.RelayReady})
+		k.member.Conn.Send([]byte{dialer.RelayReady})
 	}
 }
 
 func (e *backendEnd) Closed(err error) {
 	if k := e.link; k.state == dialing && k.member.Conn != nil {
-		k.lease.Fail(cmp.Or(err, io.ErrUnexpectedEOF))
-		k.relays.wake()
+		e.Conn = nil
+		k.attempt().Fail(upstream.Unreachable, cmp.Or(err, io.ErrUnexpectedEOF))
+		return
 	}
 	e.ClosedAfterData(err)
 	e.link.release()

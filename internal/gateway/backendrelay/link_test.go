@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
@@ -34,7 +35,7 @@ func newServices(t *testing.T, addr netip.AddrPort, o upstream.Options, probe up
 		Config:    &conf.Service{Name: "app", Connects: []conf.URI{testkit.Must(conf.ParseURI("tcp://app:80"))}},
 		Pool:      upstream.New([]*upstream.Backend{{URI: "tcp://app:80", Addrs: func() []netip.AddrPort { return []netip.AddrPort{addr} }, Probe: probe}}, o, log),
 		Withdrawn: new(atomic.Bool), State: new(ServiceState), CloseIdle: func() {},
-		Layers: func(conf.URI) (none session.TLS, err error) { return none, err },
+		Path: func(conf.URI) (*dialer.Path, error) { return new(dialer.Path), nil },
 	}
 	if err := all.Add(s); err != nil {
 		t.Fatal(err)
@@ -88,7 +89,7 @@ func startPeer(t *testing.T, secret string, accepted *atomic.Int64) (*Service, *
 
 func TestLinkCarriesBothDirectionsToTheirEnd(t *testing.T) {
 	s, r := startPeer(t, clusterKey, new(atomic.Int64))
-	conn := testkit.Must(r.Connect(t.Context(), []byte("prefix ")))
+	conn := testkit.Must(connect(t, r, []byte("prefix ")))
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(testkit.Patience))
 	body := bytes.Repeat([]byte("0123456"), 1<<20)
@@ -119,7 +120,7 @@ func TestPeerConnectsOnlyMembersToWhatItOffers(t *testing.T) {
 	} {
 		s, r := startPeer(t, clusterKey, &accepted)
 		spoil(s, r)
-		if _, err := r.Connect(t.Context(), nil); !errors.Is(err, upstream.ErrRelay) || accepted.Load() > 0 {
+		if _, err := connect(t, r, nil); !errors.Is(err, upstream.ErrRelay) || accepted.Load() > 0 {
 			t.Fatalf("%s: got %v, and %d connections to a server", name, err, accepted.Load())
 		}
 	}
@@ -132,7 +133,7 @@ func TestLinkKeepsNoOldPoolInMemory(t *testing.T) {
 	defer e.Stop(context.Background())
 	all.relays.Serve(c, e)
 	r := &route{peer: &peer{Member: c.Self(), cluster: c}, key: s.keys[0], addr: addr}
-	conn := testkit.Must(r.Connect(t.Context(), nil))
+	conn := testkit.Must(connect(t, r, nil))
 	defer conn.Close()
 
 	old := weak.Make(s.Pool)
@@ -141,4 +142,11 @@ func TestLinkKeepsNoOldPoolInMemory(t *testing.T) {
 		runtime.GC()
 		return old.Value() == nil
 	})
+}
+
+// connect dials r as the member that is cut off does.
+func connect(t *testing.T, r *route, preamble []byte) (net.Conn, error) {
+	e := testkit.Must(engine.New(engine.Options{Loops: 1}))
+	t.Cleanup(func() { e.Stop(context.Background()) })
+	return dialer.DialContext(t.Context(), e.Loop(0), session.DialInfo{Addr: r.peer.Addr, Path: &dialer.Path{Relay: r}, Preamble: preamble})
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/reload/formats/recorded"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -50,7 +50,7 @@ func TestRecordedHandshake(t *testing.T) {
 		complete, err := r.decode(b)
 		return map[string]any{"complete": complete, "key is known": r.key == k, "addr": r.addr, "prefix": r.prefix}, err
 	}})
-	ready := []byte{dial.RelayReady}
+	ready := []byte{dialer.RelayReady}
 	recorded.Test(t, recorded.Format{Name: "backend-relay-ready", Write: func() []byte { return ready }, Read: func(b []byte) (any, error) {
 		return map[string]any{"ready": bytes.Equal(b, ready)}, nil
 	}})

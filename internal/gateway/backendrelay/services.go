@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/coalesce"
@@ -67,8 +68,8 @@ type Service struct {
 	Config    *conf.Service
 	Pool      *upstream.Pool
 	Withdrawn *atomic.Bool
-	CloseIdle func()                              // closes the idle connections to drained endpoints
-	Layers    func(conf.URI) (session.TLS, error) // with which a connect is dialed
+	CloseIdle func()                               // closes the idle connections to drained endpoints
+	Path      func(conf.URI) (*dialer.Path, error) // by which a connect is dialed
 	State     *ServiceState
 
 	directory *directory
@@ -85,7 +86,7 @@ type ServiceState struct {
 type backend struct {
 	*upstream.Backend
 	service *Service
-	layers  session.TLS
+	path    *dialer.Path
 }
 
 // Add enables relays for a service, while its generation is built.
@@ -95,12 +96,12 @@ func (all *Services) Add(s *Service) error {
 		if !s.Config.CanRelay(connect) {
 			continue
 		}
-		layers, err := s.Layers(connect)
+		path, err := s.Path(connect)
 		if err != nil {
 			return err
 		}
 		s.keys[i] = keyOf(s.Config, connect)
-		all.backends[s.keys[i]] = &backend{s.Pool.Backends()[i], s, layers}
+		all.backends[s.keys[i]] = &backend{s.Pool.Backends()[i], s, path}
 	}
 	s.Pool.SetPeers(s)
 	all.list = append(all.list, s)

@@ -186,7 +186,7 @@ func (b *balancer) through(q *balance.Query, sq *front.Query, a *front.Answer) (
 			if len(sq.Subpath) > 0 {
 				a.Path = strings.TrimSuffix(t.Path, "/") + string(sq.Subpath)
 			}
-			a.Member, a.TLS = t.Member, b.all.Relays.TLS(t, shown)
+			a.Member, a.DialPath = t.Member, b.all.Relays.Path(t, shown)
 			key, _ := sq.Request.Header("Sec-WebSocket-Key")
 			a.Client = b.all.Vouchers.Voucher(login.RelayedClient{Addr: sq.Transport.RemoteAddr(), Chain: chain}, login.RequestTo([]byte(a.Authority), []byte(a.Path), key), time.Now())
 			return t, true

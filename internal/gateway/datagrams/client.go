@@ -16,7 +16,7 @@ import (
 // does not fit the socket at once is lost, so nothing is ever pending. It
 // belongs to its loop.
 type Client struct {
-	unqueued
+	session.Unqueued
 	d    *Socket
 	addr netip.AddrPort
 	w    *session.Worker
@@ -156,16 +156,3 @@ func (c *Client) RemoteAddr() netip.AddrPort {
 }
 
 var _ session.Transport = (*Client)(nil)
-
-// unqueued is what the transports of datagrams have in common: nothing waits to be sent, and
-// nothing is a stream.
-type unqueued struct{}
-
-// Pending and Over implement [session.Transport].
-func (unqueued) Pending() int { return 0 }
-func (unqueued) Over() bool   { return false }
-
-// SetHighWater, SetLimit and SetTimeout implement [session.Transport]; streams arm no timer.
-func (unqueued) SetHighWater(int)         {}
-func (unqueued) SetLimit(int)             {}
-func (unqueued) SetTimeout(time.Duration) {}

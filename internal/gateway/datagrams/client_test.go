@@ -69,3 +69,11 @@ func TestClientKeepsOrder(t *testing.T) {
 		}
 	}
 }
+
+// heard collects what a peer says.
+type heard struct {
+	session.Ignore
+	data []string
+}
+
+func (h *heard) Data(p []byte) { h.data = append(h.data, string(p)) }

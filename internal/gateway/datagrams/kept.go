@@ -77,22 +77,3 @@ func (d *Socket) Resume(k *KeptClient, w *session.Worker, open func(session.Tran
 	}
 	w.Loop.After(max(d.Idle-k.Silent, 1), c.expire)
 }
-
-// A KeptBackEnd is the socket of a client at its back end.
-type KeptBackEnd struct {
-	FD     int
-	Addr   netip.AddrPort
-	Paused bool // and nobody reads
-}
-
-// Keep describes b, unless it has ended.
-func (b *BackEnd) Keep() (KeptBackEnd, bool) { return KeptBackEnd{b.fd, b.addr, b.paused}, !b.ended }
-
-// ResumeBackEnd goes on with it on a loop.
-func ResumeBackEnd(l watcher, k KeptBackEnd, open func(session.Transport) session.Handler) {
-	b := &BackEnd{loop: l, fd: k.FD, addr: k.Addr, paused: k.Paused}
-	b.handler = open(b)
-	if err := l.Watch(b.fd, b.read); err != nil {
-		b.end(err)
-	}
-}

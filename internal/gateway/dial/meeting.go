@@ -8,6 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -16,12 +17,12 @@ type Meeting struct {
 	d      *Dialer
 	proxy  *forwardProxy          // nil for none
 	config *tls.Config            // nil: plain
-	tls    map[string]session.TLS // by host
+	tls    map[string]*dialer.TLS // by host
 }
 
 // Meeting makes it, before anything is dialed: WebSockets to the same host and port take its proxy too.
 func (d *Dialer) Meeting(m *conf.Meeting) (way *Meeting, err error) {
-	way = &Meeting{d: d, tls: make(map[string]session.TLS)}
+	way = &Meeting{d: d, tls: make(map[string]*dialer.TLS)}
 	if way.proxy, err = proxyTo(m); err != nil {
 		return nil, err
 	}
@@ -73,13 +74,9 @@ func (m *Meeting) Dial(l *engine.Loop, host, address string, at netip.AddrPort, 
 	over := m.tls[host]
 	if over == nil && m.config != nil {
 		name, _, _ := net.SplitHostPort(host)
-		if over = tlsClient(named(m.config, name), m.d.Stores.Roots, nil); len(m.tls) < mostHosts {
+		if over = dialer.NewTLS(named(m.config, name), m.d.Stores.Roots, nil); len(m.tls) < mostHosts {
 			m.tls[host] = over
 		}
 	}
-	if m.proxy != nil {
-		over = m.proxy.under(over, address)
-	}
-	open = over.Open(open)
-	l.DialWide(at, session.DialTimeout, func(c *engine.Conn) engine.Handler { return open(c) })
+	dialer.Dial(l, session.DialInfo{Addr: at, Path: &dialer.Path{Proxy: m.proxy.to(address), TLS: over, Wide: true}}, open)
 }

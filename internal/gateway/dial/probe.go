@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -32,10 +32,14 @@ const dropTime = 300 * time.Millisecond
 //   - of another backend that speaks HTTP, any response for its own path, since the kernel accepts connections for a
 //     process that hangs;
 //   - of a TCP backend, that the connection stays open for a moment.
-func (d *Dialer) Probe(c *conf.Service, u conf.URI, config *tls.Config) upstream.ProbeFunc {
-	connect, healthPath := d.Connector(c, u, config), healthPathOf(c)
+func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
+	healthPath := healthPathOf(c)
+	var preamble []byte
+	if c.ConnectOptions.ProxyProtocol {
+		preamble = ownHead()
+	}
 	run := func(ctx context.Context, addr netip.AddrPort, check func(net.Conn) error) error {
-		conn, err := connect(ctx, addr)
+		conn, err := d.DialContext(ctx, session.DialInfo{Addr: addr, Path: path, Preamble: preamble, IsProbe: true})
 		if err != nil {
 			return err
 		}

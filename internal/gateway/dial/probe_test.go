@@ -10,8 +10,18 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/resolver"
 )
+
+func newDialer(t *testing.T) *Dialer {
+	e := testkit.Must(engine.New(engine.Options{Loops: 1}))
+	t.Cleanup(func() { _ = e.Stop(context.Background()) })
+	return &Dialer{Engine: e, Names: new(resolver.Resolver)}
+}
 
 // A backend works while it answers its page with 2xx. Without a page it is enough that it can be connected.
 func TestProbe(t *testing.T) {
@@ -41,7 +51,7 @@ func TestProbe(t *testing.T) {
 	} {
 		c := &conf.Service{Connects: []conf.URI{u}, Properties: conf.Properties{Proxy: &conf.ProxyProperties{Upstream: conf.Upstream{Probe: tt.page}}}}
 		got := ""
-		if err := new(Dialer).Probe(c, u, nil)(ctx, addr); err != nil {
+		if err := newDialer(t).Probe(c, u, new(dialer.Path))(ctx, addr); err != nil {
 			got = err.Error()
 		}
 		if got != tt.want {
@@ -73,7 +83,7 @@ func TestProbeTellsAStrictServerFromADeadForwarder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = new(Dialer).Probe(&conf.Service{Connects: []conf.URI{u}}, u, nil)(t.Context(), netip.MustParseAddrPort(l.Addr().String()))
+		err = newDialer(t).Probe(&conf.Service{Connects: []conf.URI{u}}, u, new(dialer.Path))(t.Context(), netip.MustParseAddrPort(l.Addr().String()))
 		if (err == nil) != tt.healthy {
 			t.Errorf("%+v: %v", tt, err)
 		}

@@ -4,13 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
-	"net/netip"
 	"slices"
 	"sync"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -24,7 +23,7 @@ type Relays struct {
 	stores *trust.Stores
 	config *tls.Config // nil: they are reached in plain text only
 	member *trust.Membership
-	known  sync.Map // by memberAddress, session.TLS
+	known  sync.Map // by memberAddress, *dialer.Path
 }
 
 // NewRelays makes the TLS of relays if clients of a balancer come over it. What is wrong there keeps nobody from
@@ -60,16 +59,16 @@ type memberAddress struct {
 	shown bool
 }
 
-// TLS returns how a relay reaches the member of t, nil when it is reached in plain
+// Path returns how a relay reaches the member of t, nil when it is reached in plain
 // text. The relay shows that we are a member only for a client that has shown one: an accept that
 // requires certificates would let in a client without. Safe for any goroutine.
-func (r *Relays) TLS(t *balance.Target, shown bool) session.TLS {
+func (r *Relays) Path(t *balance.Target, shown bool) session.Path {
 	if !t.TLS {
 		return nil
 	}
 	at := memberAddress{t.Host, shown}
 	if known, ok := r.known.Load(at); ok {
-		return known.(session.TLS)
+		return known.(*dialer.Path)
 	}
 	config := named(r.config, t.Host)
 	config.ClientSessionCache = tls.NewLRUClientSessionCache(0) // a resumed session has its certificate
@@ -80,22 +79,12 @@ func (r *Relays) TLS(t *balance.Target, shown bool) session.TLS {
 	}
 	down := outage.New(r.log, "https://"+t.Authority())
 	context.AfterFunc(r.tasks.Ctx, down.Close)
-	made, _ := r.known.LoadOrStore(at, tlsClient(config, r.stores.MemberRoots, func(err error) {
+	made, _ := r.known.LoadOrStore(at, &dialer.Path{TLS: dialer.NewTLS(config, r.stores.MemberRoots, func(err error) {
 		if err != nil {
 			down.Failed(err, 0)
 		} else {
 			down.Works()
 		}
-	}))
-	return made.(session.TLS)
-}
-
-// ToMember returns how a loop dials the cluster port of another member: from source unless that is zero, with the first byte
-// of its purpose, and then over TLS by config.
-func ToMember(source netip.Addr, first byte, config *tls.Config) session.TLS {
-	over := holding(engine.NewHandshaker(config, engine.HandshakeOptions{Client: true}), nil).Behind([]byte{first})
-	if !source.IsValid() {
-		return over
-	}
-	return sourced(&engine.Sources{Addrs: []netip.Addr{source}}, over)
+	})})
+	return made.(*dialer.Path)
 }

@@ -3,11 +3,8 @@ package returns
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"fmt"
-	"net"
 	"net/http"
-	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,8 +12,10 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A request that opens the GET stream of an MCP session does not say which member may hold an earlier one, so all are
@@ -94,24 +93,16 @@ func (m *membership) askAll(ctx context.Context, round []question) bool {
 
 // ask sends the list of sessions to the cluster port of a member, as a relay.
 func (m *membership) ask(ctx context.Context, member cluster.Member, sessions string) (status int, err error) {
-	var dialer net.Dialer
-	if source := m.cluster.RelaySource(); source.IsValid() {
-		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(source, 0))
-	}
-	conn, err := dialer.DialContext(ctx, "tcp", member.Addr.String())
+	conn, err := dialer.DialContext(ctx, m.loop, session.DialInfo{Addr: member.Addr, Path: m.pathTo(member), IsProbe: true})
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	if _, err := conn.Write([]byte{cluster.RelayByte}); err != nil {
+	if _, err := fmt.Fprintf(conn, "DELETE / HTTP/1.1\r\nHost: member\r\n%s: %s\r\n\r\n", front.DisplacedListeners, sessions); err != nil {
 		return 0, err
 	}
-	secured := tls.Client(conn, m.cluster.RelayClientTLS(member))
-	if _, err := fmt.Fprintf(secured, "DELETE / HTTP/1.1\r\nHost: member\r\n%s: %s\r\n\r\n", front.DisplacedListeners, sessions); err != nil {
-		return 0, err
-	}
-	res, err := http.ReadResponse(bufio.NewReader(secured), nil)
+	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return 0, err
 	}

@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/accept"
-	"github.com/kzfast/kzfast/internal/gateway/dial"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -25,14 +26,20 @@ type Owners struct{ membership atomic.Pointer[membership] }
 
 type membership struct {
 	cluster   *cluster.Cluster
+	loop      *engine.Loop // dials for questions
 	vouchers  login.Vouchers
 	settled   time.Time // when this member knows all the others
 	questions chan question
 }
 
+// pathTo returns the path of a relay to the cluster port of a member.
+func (m *membership) pathTo(member cluster.Member) *dialer.Path {
+	return dialer.ToMember(m.cluster.RelaySource(), cluster.RelayByte, m.cluster.RelayClientTLS(member))
+}
+
 // Start gives o the cluster. isNew is false after an upgrade, which keeps the list of members.
-func (o *Owners) Start(c *cluster.Cluster, vouchers login.Vouchers, isNew bool) {
-	m := &membership{cluster: c, vouchers: vouchers, questions: make(chan question, maxQuestions)}
+func (o *Owners) Start(c *cluster.Cluster, l *engine.Loop, vouchers login.Vouchers, isNew bool) {
+	m := &membership{cluster: c, loop: l, vouchers: vouchers, questions: make(chan question, maxQuestions)}
 	if isNew {
 		m.settled = time.Now().Add(joinTime)
 	}
@@ -62,7 +69,7 @@ func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Answer) b
 		return false
 	}
 	a.Member, a.Dial = owner.ID, owner.Addr
-	a.TLS = dial.ToMember(m.cluster.RelaySource(), cluster.RelayByte, m.cluster.RelayClientTLS(owner))
+	a.DialPath = m.pathTo(owner)
 	key, _ := req.Head.Header("Sec-WebSocket-Key")
 	client := login.RelayedClient{Addr: req.Client.RemoteAddr(), Chain: accept.CertificateOn(req.Client)}
 	a.Client = m.vouchers.Voucher(client, login.RequestTo([]byte(a.Authority), []byte(a.Path), key), time.Now())

@@ -1,9 +1,6 @@
 package tunnels
 
 import (
-	"context"
-	"net"
-	"net/netip"
 	"slices"
 
 	"github.com/kzfast/kzfast/conf"
@@ -106,15 +103,4 @@ func (t *Tunnels) Reaches(s *conf.Service) bool {
 	}
 	names, all := t.namesOf(s)
 	return !all || slices.ContainsFunc(names, (*reverse.OuterName).ShouldAdvertise)
-}
-
-// dialerFor implements [dial.Dialer].Reversed.
-func (t *Tunnels) dialerFor(addr netip.AddrPort) func(context.Context, netip.AddrPort) (net.Conn, error) {
-	n, ok := t.names[addr]
-	if !ok {
-		return nil
-	}
-	return func(ctx context.Context, client netip.AddrPort) (net.Conn, error) {
-		return n.outer.DialContext(ctx, n.OuterName, client)
-	}
 }

@@ -59,7 +59,6 @@ func New(o Options) (*Tunnels, error) {
 		t.inners = append(t.inners, &inner{conf: m, dialer: dialer})
 	}
 	t.findAlternatives()
-	o.Dial.Reversed = t.dialerFor
 	return t, nil
 }
 

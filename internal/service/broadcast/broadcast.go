@@ -39,11 +39,11 @@ type BackEnd struct {
 	// Addrs gives the addresses of the back end now. It is called on an
 	// event loop and must not block.
 	Addrs func() []netip.AddrPort
-	// WebSocket is how to speak to the back end; nil is a raw stream, over TLS
-	// unless that is nil too. UDP makes the service listen on the address instead,
+	// WebSocket is how to speak to the back end; nil is a raw stream.
+	// UDP makes the service listen on the address instead,
 	// joining it when it is a multicast group.
 	WebSocket *session.Dialing
-	TLS       session.TLS
+	Path      session.Path
 	UDP       bool
 }
 

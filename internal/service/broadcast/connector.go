@@ -80,25 +80,37 @@ func (c *connector) stop() {
 // dial connects to the next address, unless the old process has done so; after
 // the last one it waits.
 func (c *connector) dial() {
-	if c.stopped.Load() || c.ch != nil {
-		return
+	if !c.stopped.Load() && c.ch == nil {
+		c.attempt().Start()
 	}
-	if err := c.lease.Acquire(); err != nil {
-		for _, b := range c.s.pool.Backends() {
-			if len(b.Addrs()) == 0 {
-				b.Failed(outage.ErrUnknownName, 0)
-			}
-		}
-		c.dialLater()
-		return
-	}
+}
+
+func (c *connector) attempt() upstream.Attempt {
+	return upstream.Attempt{Lease: &c.lease, Loop: c.worker().Loop, Caller: c}
+}
+
+// OnAcquired implements [upstream.Caller], as the following methods do.
+func (c *connector) OnAcquired(error) bool { return true }
+
+func (c *connector) BeginWait() (time.Time, bool) { return time.Time{}, false }
+func (c *connector) MayRetry(error) bool          { return !c.stopped.Load() }
+
+func (c *connector) Dial() {
 	c.began = time.Now()
-	w, addr := c.worker(), c.lease.Endpoint().Addr
 	if b := c.backEnd(); b.WebSocket != nil {
-		c.ch = b.WebSocket.Dial(w, addr, "", c)
+		c.ch = b.WebSocket.Dial(c.worker(), c.lease.DialInfo(b.Path), "", c)
 	} else {
-		c.ch = session.DialStream(w, addr, b.TLS, c)
+		c.ch = session.DialStream(c.worker(), c.lease.DialInfo(b.Path), c)
 	}
+}
+
+func (c *connector) OnUnserved(error) {
+	for _, b := range c.s.pool.Backends() {
+		if len(b.Addrs()) == 0 {
+			b.Failed(outage.ErrUnknownName, 0)
+		}
+	}
+	c.dialLater()
 }
 
 // dialLater begins again with the first back end after the delay, or as soon as DNS has a new address.
@@ -170,19 +182,16 @@ func (c *connector) Drained(session.Channel) {}
 // tried again.
 func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.gone(ch)
-	if c.up {
-		c.lease.Release()
-		c.lease.Endpoint().Failed(cmp.Or(c.fault, causeOf(ch)), 0)
-	} else {
-		c.lease.Fail(causeOf(ch))
-	}
+	cause := cmp.Or(c.fault, causeOf(ch))
 	c.said.Release()
 	c.ch, c.said, c.splitter, c.fault = nil, assembly{}, splitter{}, nil
-	if c.stopped.Load() {
+	if !c.up {
+		c.attempt().Fail(upstream.Unreachable, cause)
 		return
 	}
-	if !c.up {
-		c.dial()
+	c.lease.Release()
+	c.lease.Endpoint().Failed(cause, 0)
+	if c.stopped.Load() {
 		return
 	}
 	c.up = false

@@ -8,7 +8,7 @@ func (c *connection) logAttempt(err error) {
 	if c.w.Ended == nil {
 		return
 	}
-	u := c.lease.Attempt(c.w.Loop.Now().Sub(c.req.at), err)
+	u := c.lease.LogEntry(c.w.Loop.Now().Sub(c.req.at), err)
 	if c.redirect != nil && len(c.redirect.addrs) > 0 {
 		u.Addr = c.redirect.addrs[0]
 	}

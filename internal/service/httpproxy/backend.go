@@ -15,8 +15,7 @@ type Target struct {
 	// Addrs returns the current addresses of the backend. It is called on event loops and must not
 	// block; nil means that the name is not known (yet).
 	Addrs func() []netip.AddrPort
-	// TLS is for an https backend; nil leaves connections plain.
-	TLS session.TLS
+	Path  session.Path
 	// Reversed says that the backend is behind a tunnel, which tells the other end who the client is.
 	Reversed bool
 	Probe    upstream.ProbeFunc

@@ -2,7 +2,6 @@ package httpproxy
 
 import (
 	"cmp"
-	"errors"
 	"io"
 	"net/netip"
 	"time"
@@ -19,80 +18,94 @@ const noTimeout = 100 * 365 * 24 * time.Hour
 // proxy's own headers and path may exceed them.
 var noLimits = http1.Limits{MaxBytes: 1 << 30, MaxHeaders: 1 << 30, MaxTarget: 1 << 30}
 
-// acquire sends the request to the next endpoint, waits for one, or fails.
-func (c *connection) acquire() { c.onAcquired(c.lease.Acquire()) }
-
-// onAcquired continues with the result of acquiring the lease. Nothing of the request has been sent yet.
-func (c *connection) onAcquired(err error) {
-	if err := c.followLease(); err != nil {
-		c.abort(err)
-		return
-	}
-	if err == nil {
-		if err := c.retarget(&c.h.backends[c.lease.Backend().Index]); err != nil {
-			c.abort(err)
-			return
-		}
-	}
-	switch {
-	case errors.Is(err, upstream.ErrBusy):
-		if c.req.queued.IsZero() {
-			c.req.queued = time.Now()
-		}
-		if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
-			c.v.Pause()
-		}
-		c.lease.Wait(c.req.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), c.w.Loop.Post, c.onAcquired)
-	case err != nil:
-		c.lease.CountUnserved(err)
-		c.abort(err)
-	default:
-		c.req.at = c.w.Loop.Now()
-		c.logAttempt(nil)
-		c.reuseOrDial()
-	}
+func (c *connection) attempt() upstream.Attempt {
+	return upstream.Attempt{Lease: &c.lease, Loop: c.w.Loop, Caller: c}
 }
 
-// reuseOrDial sends the request on an idle connection to the leased endpoint, or on a new one.
-func (c *connection) reuseOrDial() {
-	var idle *connection
-	if !c.v.IsRetry() {
-		idle = c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.req.noRetry)
+// OnAcquired implements [upstream.Caller], as the following methods do. Nothing of the request has been sent yet.
+func (c *connection) OnAcquired(acquired error) bool {
+	err := c.followLease()
+	if err == nil && acquired == nil {
+		err = c.retarget(&c.h.backends[c.lease.Backend().Index])
 	}
+	switch {
+	case err != nil:
+		c.abort(err)
+		return false
+	case acquired != nil:
+		return true
+	}
+	c.req.at = c.w.Loop.Now()
+	c.logAttempt(nil)
+	return !c.reuseIdle()
+}
+
+func (c *connection) BeginWait() (time.Time, bool) {
+	if c.req.queued.IsZero() {
+		c.req.queued = time.Now()
+	}
+	if c.req.expectsContinue { // stops the timeout for a body that the client may not send yet
+		c.v.Pause()
+	}
+	return c.req.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), true
+}
+
+// Dial connects to the leased endpoint, or to where a redirect leads.
+func (c *connection) Dial() {
+	c.since, c.trust = time.Now(), nil
+	if c.h.o.Trust != nil {
+		c.trust = c.h.o.Trust()
+	}
+	var to session.DialInfo
+	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
+		c.lease.AcquireAt(c.h.upstreams.Lookup(c.backend.upstream.URI, netip.AddrPort{}))
+		to = session.DialInfo{Addr: c.redirect.addrs[0], Path: c.redirect.path}
+	} else if to = c.lease.DialInfo(c.backend.Path); c.backend.Reversed && c.v != nil {
+		to.Client = c.v.RemoteAddr()
+		c.client = to.Client.Addr()
+	}
+	to.Timeout = c.h.o.ConnectTimeout
+	c.w.Loop.Dial(to, func(t session.Transport) session.Handler {
+		c.t = t
+		return c
+	})
+}
+
+// MayRetry goes on by itself after a redirect, whose addresses are not those of the pool.
+func (c *connection) MayRetry(err error) bool {
+	c.logAttempt(err)
+	switch {
+	case c.redirect == nil:
+		return true
+	case len(c.redirect.addrs) > 1:
+		c.redirect.addrs = c.redirect.addrs[1:]
+		c.Dial()
+	default:
+		c.fail(err)
+	}
+	return false
+}
+
+func (c *connection) OnUnserved(err error) {
+	c.lease.CountUnserved(err)
+	c.abort(err)
+}
+
+// reuseIdle sends the request on an idle connection to the leased endpoint, and reports false if there is none.
+func (c *connection) reuseIdle() bool {
+	if c.v.IsRetry() {
+		return false
+	}
+	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.v, c.req.noRetry)
 	if idle == nil {
-		c.dial()
-		return
+		return false
 	}
 	c.lease.Reuse(&idle.lease)
 	idle.leavePool()
 	c.t, c.since, c.trust, c.client, c.connected, c.reused = idle.t, idle.since, idle.trust, idle.client, true, true
 	c.t.SetHandler(c)
 	c.sendBuffered()
-}
-
-// dial connects to the leased endpoint, or to where a redirect leads.
-func (c *connection) dial() {
-	c.since, c.trust = time.Now(), nil
-	if c.h.o.Trust != nil {
-		c.trust = c.h.o.Trust()
-	}
-	var addr netip.AddrPort
-	var over session.TLS
-	if c.redirect != nil { // it counts for the backend, but says nothing about the health of an endpoint
-		c.lease.AcquireAt(c.h.upstreams.Lookup(c.backend.upstream.URI, netip.AddrPort{}))
-		addr, over = c.redirect.addrs[0], c.redirect.over
-	} else if e := c.lease.Endpoint(); e.IsRelayed() {
-		addr, over = e.Relay().Layers(nil)
-	} else {
-		addr, over = c.lease.Endpoint().Addr, c.backend.TLS
-		if c.backend.Reversed && c.v != nil {
-			c.client, over = c.v.RemoteAddr().Addr(), over.For(c.v.RemoteAddr())
-		}
-	}
-	c.w.Loop.Dial(addr, c.h.o.ConnectTimeout, over.Open(func(t session.Transport) session.Handler {
-		c.t = t
-		return c
-	}))
+	return true
 }
 
 // Connected is called by the transport.
@@ -108,17 +121,7 @@ func (c *connection) Connected() {
 func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
 	c.t = nil
-	c.logAttempt(err)
-	c.lease.Fail(err)
-	switch {
-	case c.redirect == nil:
-		c.acquire()
-	case len(c.redirect.addrs) > 1:
-		c.redirect.addrs = c.redirect.addrs[1:]
-		c.dial()
-	default:
-		c.fail(err)
-	}
+	c.attempt().Fail(upstream.Unreachable, err)
 }
 
 // retarget rewrites the path and the host of the unsent request for b.

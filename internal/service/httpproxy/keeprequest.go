@@ -178,7 +178,7 @@ func (c *connection) restart() {
 	case c.redirect != nil:
 		c.resolveRedirect()
 	default:
-		c.acquire()
+		c.attempt().Start()
 	}
 }
 

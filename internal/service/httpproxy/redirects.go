@@ -21,7 +21,7 @@ type redirect struct {
 	to    *url.URL
 	count int              // with those before it
 	addrs []netip.AddrPort // the one that is dialed, then those not yet tried
-	over  session.TLS
+	path  session.Path
 }
 
 // followRedirect follows r if it is a redirect, and reports whether it has. The client gets a redirect that exceeds the
@@ -58,7 +58,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 
 // resolveRedirect looks up where the redirect leads, and sends the request there.
 func (c *connection) resolveRedirect() {
-	c.h.o.Elsewhere(c.w, c.redirect.to, func(addrs []netip.AddrPort, over session.TLS, err error) {
+	c.h.o.Elsewhere(c.w, c.redirect.to, func(addrs []netip.AddrPort, path session.Path, err error) {
 		switch {
 		case c.v == nil: // the client has gone
 		case err != nil || len(addrs) == 0:
@@ -67,9 +67,9 @@ func (c *connection) resolveRedirect() {
 			}
 			c.fail(err)
 		default:
-			c.redirect.addrs, c.redirect.over = addrs, over
+			c.redirect.addrs, c.redirect.path = addrs, path
 			c.early = buffers.Set(c.early, c.requestHead)
-			c.dial()
+			c.Dial()
 		}
 	})
 }

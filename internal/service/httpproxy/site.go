@@ -63,9 +63,9 @@ func (s *site) Visit(v session.Visit) session.Visitor {
 	}
 	c.early = buffers.Clone(w.Out)
 	if err == nil {
-		c.dial()
+		c.attempt().Proceed(nil)
 	} else {
-		c.onAcquired(err)
+		c.attempt().Continue(err)
 	}
 	return visitor{c}
 }

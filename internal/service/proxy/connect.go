@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
@@ -52,35 +53,25 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	}
 }
 
-// dial connects to the next endpoint, waits for one, or turns the client away.
-func (p *pair) dial() { p.onAcquired(p.lease.Acquire()) }
-
-// onAcquired continues with the result of acquiring the lease.
-func (p *pair) onAcquired(err error) {
-	if !p.moveTo(serviceOf(&p.lease)) {
-		return
-	}
-	p.state = stateIdle
-	switch {
-	case err == nil:
-		p.connect()
-	case errors.Is(err, upstream.ErrBusy):
-		p.enqueue()
-	case p.awaitsResponse():
-		p.onUnreachable(err)
-	default:
-		if p.handover != nil && p.handover.moved {
-			p.s.handovers.countClosed(timedOut)
-		}
-		p.onBackendLost(err, false)
-		if p.near == nil {
-			p.release()
-		}
-	}
+func (p *pair) attempt() upstream.Attempt {
+	return upstream.Attempt{Lease: &p.lease, Loop: p.w.Loop, Caller: caller{p}}
 }
 
-// enqueue has the client wait for an endpoint.
-func (p *pair) enqueue() {
+// dial connects to the next endpoint, waits for one, or turns the client away.
+func (p *pair) dial() { p.attempt().Start() }
+
+// A caller is the pair as an [upstream.Caller].
+type caller struct{ *pair }
+
+func (p caller) OnAcquired(error) bool {
+	if !p.moveTo(serviceOf(&p.lease)) {
+		return false
+	}
+	p.state = stateIdle
+	return true
+}
+
+func (p caller) BeginWait() (time.Time, bool) {
 	since := clock()
 	if p.handover != nil {
 		since = p.handover.waitingSince
@@ -88,60 +79,68 @@ func (p *pair) enqueue() {
 		since = p.handshake.since
 	}
 	p.state = stateQueued
-	p.lease.Wait(epoch.Add(since+p.s.o.Wait), p.w.Loop.Post, p.onAcquired)
+	return epoch.Add(since + p.s.o.Wait), true
 }
 
-// connect dials the leased endpoint.
-func (p *pair) connect() {
-	w, addr, t := p.w, p.lease.Endpoint().Addr, &p.s.o.Targets[p.lease.Backend().Index]
+func (p caller) Dial() {
+	t := &p.s.o.Targets[p.lease.Backend().Index]
+	to := p.forClient(t, p.lease.DialInfo(t.Path))
 	p.state, p.began = stateDialing, clock()
-	p.logBackend(p.lease.Attempt(0, nil))
-	switch {
-	case p.lease.Endpoint().IsRelayed():
-		p.far = p.dialRelayed(t)
-	case t.Datagrams != nil:
-		p.far = session.DialDatagrams(w, func(open func(session.Transport) session.Handler) {
-			t.Datagrams(w, addr, p.layers(t, t.TLS).Open(open))
-		}, p)
-	case t.WebSocket != nil:
-		p.far = p.dialWebSocket(p.dialing(t), addr)
+	p.logBackend(p.lease.LogEntry(0, nil))
+	if t.WebSocket != nil {
+		p.far = p.dialWebSocket(t.WebSocket, to)
+	} else {
+		p.far = session.DialStream(p.w, to, p.pair)
+	}
+}
+
+func (p caller) MayRetry(err error) bool {
+	p.logAttempt(err)
+	switch f := p.handover; {
+	case f != nil && f.unauthorized:
+		p.state = stateIdle
+		session.BackendEnded(p.near, nil)
+		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
+	case f != nil && clock()-f.waitingSince >= p.s.o.Wait:
+		// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
+		p.attempt().Continue(err)
 	default:
-		p.far = session.DialStream(w, addr, p.layers(t, t.TLS), p)
+		return true
+	}
+	return false
+}
+
+func (p caller) OnUnserved(err error) {
+	if p.awaitsResponse() {
+		p.onUnreachable(err)
+		return
+	}
+	if p.handover != nil && p.handover.moved {
+		p.s.handovers.countClosed(timedOut)
+	}
+	p.onBackendLost(err, false)
+	if p.near == nil {
+		p.release()
 	}
 }
 
-// dialRelayed connects to t through another member, which adds the backend's TLS.
-func (p *pair) dialRelayed(t *Target) session.Dialed {
-	var head []byte
+// forClient adds whatever tells t who the client is: a PROXY protocol header, or the address for a tunnel.
+func (p *pair) forClient(t *Target, to session.DialInfo) session.DialInfo {
 	if p.head != nil {
-		head = *p.head
-	}
-	addr, layers := p.lease.Endpoint().Relay().Layers(head)
-	if t.WebSocket == nil {
-		return session.DialStream(p.w, addr, layers, p)
-	}
-	d := *t.WebSocket
-	d.TLS = layers
-	return p.dialWebSocket(&d, addr)
-}
-
-// layers returns tls on top of whatever tells t who the client is: a PROXY protocol header or a tunnel.
-func (p *pair) layers(t *Target, tls session.TLS) session.TLS {
-	if p.head != nil {
-		tls = tls.Behind(*p.head)
+		to.Preamble = *p.head
 	}
 	switch {
 	case t.Reversed && p.near != nil:
-		return tls.For(p.near.RemoteAddr())
+		to.Client = p.near.RemoteAddr()
 	case t.Reversed && p.handshake != nil:
-		return tls.For(p.handshake.client)
+		to.Client = p.handshake.client
 	}
-	return tls
+	return to
 }
 
-func (p *pair) dialWebSocket(d *session.Dialing, addr netip.AddrPort) session.Dialed {
+func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Dialed {
 	if d.Emulated || !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil {
-		return d.Dial(p.w, addr, p.protocol, p)
+		return d.Dial(p.w, to, p.protocol, p)
 	}
 	h := &wsproto.Handshake{Deflate: p.deflate && p.handover == nil} // the next backend might not agree to compression
 	var request *clientRequest
@@ -157,17 +156,7 @@ func (p *pair) dialWebSocket(d *session.Dialing, addr netip.AddrPort) session.Di
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}
 	}
-	return d.DialHandshake(p.w, addr, h, p)
-}
-
-// dialing returns how to open a WebSocket to t for this client; nil if t speaks something else.
-func (p *pair) dialing(t *Target) *session.Dialing {
-	if t.WebSocket == nil || p.head == nil && !t.Reversed {
-		return t.WebSocket
-	}
-	own := *t.WebSocket
-	own.TLS = p.layers(t, own.TLS)
-	return &own
+	return d.DialHandshake(p.w, to, h, p)
 }
 
 // onDialError goes on from an endpoint that was not connected, or has rejected the handshake.
@@ -177,32 +166,17 @@ func (p *pair) onDialError(err error) {
 	case !p.needsBackend():
 		p.state = stateIdle
 		p.lease.Release()
-		return
 	case p.state == stateRedialing:
-		p.connect()
-		return
+		caller{p}.Dial()
 	case !errors.As(err, &rejected) || p.isServerFault(rejected.Status):
-		p.lease.FailHandshake(err)
+		p.attempt().Fail(upstream.HandshakeFailed, err)
 	case p.forwardsRequest():
 		p.countResponse(rejected.Status)
-		p.lease.Skip(err)
+		p.attempt().Fail(upstream.ClientRejected, err)
 	default: // the request is our own, so the operator has to know
 		p.lease.Endpoint().Refused(err)
-		p.lease.Skip(err)
+		p.attempt().Fail(upstream.ClientRejected, err)
 	}
-	p.logAttempt(err)
-	if p.handover != nil && p.handover.unauthorized {
-		p.state = stateIdle
-		session.BackendEnded(p.near, nil)
-		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
-		return
-	}
-	// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
-	if p.handover != nil && clock()-p.handover.waitingSince >= p.s.o.Wait {
-		p.onAcquired(err)
-		return
-	}
-	p.dial()
 }
 
 // countUnserved counts a client that has got no backend, unless its own request was rejected.

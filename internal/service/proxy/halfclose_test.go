@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,8 +23,8 @@ func (endedConn) HasEOF() bool { return true }
 
 type endedLoop struct{ *loop }
 
-func (l endedLoop) Dial(addr netip.AddrPort, d time.Duration, open func(session.Transport) session.Handler) {
-	l.loop.Dial(addr, d, func(t session.Transport) session.Handler { return open(endedConn{t}) })
+func (l endedLoop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
+	l.loop.Dial(to, func(t session.Transport) session.Handler { return open(endedConn{t}) })
 }
 
 // A client that ignores the end of its backend's direction keeps the backend's connection only while it sends.

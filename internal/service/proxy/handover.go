@@ -120,7 +120,7 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 		p.lease.Release()
 		p.lease = s.upstreams.NewLease(p.lease.Request())
 		p.setClientPaused(replay != nil && len(replay.B) > s.o.MaxPending)
-		p.enqueue() // even if an endpoint is free: the queue paces the clients that all come at once
+		p.attempt().Wait() // even if an endpoint is free: the queue paces the clients that all come at once
 		return true
 	}
 	buffers.Put(replay)

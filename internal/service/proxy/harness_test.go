@@ -72,13 +72,13 @@ func newRig(t *testing.T, o Options) *rig {
 	}
 	for i := range o.Targets {
 		if o.Targets[i].Dial == nil {
-			o.Targets[i].Dial = func(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, "tcp", addr.String())
+			o.Targets[i].Dial = func(ctx context.Context, to session.DialInfo) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, "tcp", to.Addr.String())
 			}
 		}
 		if dial := o.Targets[i].Dial; o.Targets[i].Probe == nil {
 			o.Targets[i].Probe = func(ctx context.Context, addr netip.AddrPort) error {
-				c, err := dial(ctx, addr)
+				c, err := dial(ctx, session.DialInfo{Addr: addr})
 				if err == nil {
 					c.Close()
 				}
@@ -93,7 +93,7 @@ func newRig(t *testing.T, o Options) *rig {
 func newHTTPRig(t *testing.T, serve func(net.Conn)) *rig {
 	return newRig(t, Options{Targets: []Target{{
 		Addrs: addrs(backEnd), HTTP: &url.URL{Scheme: "http", Host: backEnd, Path: "/"},
-		Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+		Dial: func(context.Context, session.DialInfo) (net.Conn, error) {
 			near, far := net.Pipe()
 			go func() {
 				defer far.Close()

@@ -163,7 +163,8 @@ func (p *pair) restoreBackend(k *KeptPair, pass session.Passage) bool {
 	case k.Far == nil:
 		return true
 	}
-	if p.far = session.ContinueDialed(p.w, k.Far, p.dialingTo(k.BackEnd), p, pass); p.far == nil {
+	d, to := p.dialingTo(k.BackEnd)
+	if p.far = session.ContinueDialed(p.w, k.Far, d, to, p, pass); p.far == nil {
 		return false
 	}
 	p.state = stateConnected

@@ -130,7 +130,7 @@ func (s *Service) forget(p *pair) { delete(s.pools[p.w.Index].leaving, p) }
 // spare restores a prepared connection.
 func (s *Service) spare(w *session.Worker, k *KeptSpare, pass session.Passage) {
 	r := &spare{w: w, greeting: k.Greeting, up: true, began: time.Now(), lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
-	far := session.ContinueDialed(w, k.Far, nil, r, pass)
+	far := session.ContinueDialed(w, k.Far, nil, session.DialInfo{}, r, pass)
 	if far == nil {
 		return
 	}

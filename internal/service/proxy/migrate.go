@@ -29,11 +29,12 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 	}
 	switch {
 	case p.far != nil:
-		session.Rehome(p.far, p, p.dialingTo(p.lease.URI()))
+		d, to := p.dialingTo(p.lease.URI())
+		session.Rehome(p.far, p, d, to)
 		session.Follow(p.far, ch)
 		p.far.SetHighWater(s.o.MaxPending)
 	case p.state == stateQueued && !p.lease.IsWaiting():
-		p.enqueue()
+		p.attempt().Wait()
 	}
 	p.resume(ch)
 	return p
@@ -111,12 +112,16 @@ func (p *pair) updateHead(ch session.Channel) bool {
 }
 
 // dialingTo returns how WebSockets are opened to a backend, or nil if it is not configured.
-func (p *pair) dialingTo(uri string) *session.Dialing {
+func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 	i := slices.IndexFunc(p.s.o.Targets, func(t Target) bool { return t.URI == uri })
 	if i < 0 {
-		return nil
+		return nil, to
 	}
-	return p.dialing(&p.s.o.Targets[i])
+	t := &p.s.o.Targets[i]
+	if t.WebSocket != nil && t.WebSocket.Emulated { // any other has the one connection that it needs
+		to = p.forClient(t, session.DialInfo{Path: t.Path})
+	}
+	return t.WebSocket, to
 }
 
 // resume applies the limits of the new service to the client of a pair that a reload or an upgrade has brought.

@@ -93,7 +93,7 @@ func (p *pair) adopt(r *spare) {
 	p.far, p.state, p.lease = r.ch, stateConnected, r.lease
 	r.ch.SetHighWater(p.s.o.MaxPending)
 	r.ch.SetReceiver(p)
-	p.logBackend(p.lease.Attempt(0, nil))
+	p.logBackend(p.lease.LogEntry(0, nil))
 	session.Serves(p.far, p.near)
 	if n := len(r.greeting); n > 0 {
 		p.Frame(r.ch, &wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(n), Data: r.greeting})

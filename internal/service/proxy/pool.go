@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/dialinfo"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -56,7 +57,7 @@ func (s *Service) share(loop int) int {
 // prepares reports whether q is to hold connections to the backends of s.
 func (s *Service) prepares(q *pool) bool {
 	first := &s.o.Targets[0]
-	return s.o.Strategy == mode.Prepared && first.WebSocket == nil && first.Datagrams == nil && !q.stopped && s.active.Load() == s
+	return s.o.Strategy == mode.Prepared && first.WebSocket == nil && !dialinfo.CarriesDatagrams(first.Path) && !q.stopped && s.active.Load() == s
 }
 
 func (s *Service) refill(w *session.Worker) {
@@ -67,10 +68,10 @@ func (s *Service) refill(w *session.Worker) {
 	}
 	for len(q.ready)+q.dialing < want {
 		r := &spare{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
-		if !r.dial() {
+		q.dialing++
+		if r.attempt().Start(); r.unserved {
 			return
 		}
-		q.dialing++
 	}
 }
 
@@ -111,22 +112,43 @@ type spare struct {
 	ch       *session.Stream
 	greeting []byte // what the back end sent before the client came
 	up       bool
+	unserved bool
 	lease    upstream.Lease
 	began    time.Time
 }
 
-// dial connects the next back end; false when there is none.
-func (r *spare) dial() bool {
-	if r.lease.Acquire() != nil {
+func (r *spare) attempt() upstream.Attempt {
+	return upstream.Attempt{Lease: &r.lease, Loop: r.w.Loop, Caller: r}
+}
+
+// OnAcquired implements [upstream.Caller], as the following methods do.
+func (r *spare) OnAcquired(err error) bool {
+	if err == nil && r.lease.Endpoint().IsRelayed() { // clients dial for themselves meanwhile
+		r.OnUnserved(nil)
 		return false
 	}
-	if r.lease.Endpoint().IsRelayed() { // clients dial for themselves meanwhile
-		r.lease.Release()
-		return false
-	}
-	r.began = time.Now()
-	session.DialStream(r.w, r.lease.Endpoint().Addr, r.s.o.Targets[r.lease.Backend().Index].TLS, r)
 	return true
+}
+
+func (r *spare) BeginWait() (time.Time, bool) { return time.Time{}, false }
+
+func (r *spare) Dial() {
+	r.began = time.Now()
+	session.DialStream(r.w, r.lease.DialInfo(r.s.o.Targets[r.lease.Backend().Index].Path), r)
+}
+
+func (r *spare) MayRetry(err error) bool {
+	prepares := r.s.prepares(&r.s.pools[r.w.Index])
+	if !prepares {
+		r.OnUnserved(err)
+	}
+	return prepares
+}
+
+func (r *spare) OnUnserved(error) {
+	r.lease.Release()
+	r.unserved = true
+	r.s.pools[r.w.Index].dialing--
 }
 
 // Connected implements [session.Connecter]. The connection is read from, so
@@ -152,11 +174,9 @@ func (r *spare) Drained(session.Channel) {}
 func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	q := &r.s.pools[r.w.Index]
 	if !r.up {
-		r.lease.Fail(causeOf(ch))
-		if r.s.prepares(q) && r.dial() {
+		if r.attempt().Fail(upstream.Unreachable, causeOf(ch)); !r.unserved {
 			return
 		}
-		q.dialing--
 	}
 	r.lease.Release()
 	if i := slices.Index(q.ready, r); i >= 0 {

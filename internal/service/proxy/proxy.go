@@ -21,17 +21,13 @@ type Target struct {
 	// loops and must not block; nil means that the name is not known (yet).
 	Addrs func() []netip.AddrPort
 	URI   string // as the configuration has it, for the log
-	// WebSocket is how to speak to the backend; nil is a raw stream, over TLS
-	// unless that is nil too.
+	// WebSocket is how to speak to the backend; nil is a raw stream.
 	WebSocket *session.Dialing
-	TLS       session.TLS
+	Path      session.Path
 	// Reversed says that the way there is a tunnel, which tells the other end who the client is.
 	Reversed bool
-	// Datagrams opens what leads to a backend that speaks udp; nil for others.
-	Datagrams func(w *session.Worker, addr netip.AddrPort, open func(session.Transport) session.Handler)
-	// Dial connects for an owner that blocks, such as an HTTP request, and goes on, for example by a TLS
-	// handshake, until the backend works.
-	Dial  func(ctx context.Context, addr netip.AddrPort) (net.Conn, error)
+	// Dial connects for an owner that blocks, such as an HTTP request.
+	Dial  func(ctx context.Context, to session.DialInfo) (net.Conn, error)
 	Probe upstream.ProbeFunc
 	// HTTP is the URL that a backend which speaks HTTP is asked for; nil for others. Only HTTP
 	// requests reach it. At most Redirects of its redirects are followed for each; Elsewhere
@@ -55,7 +51,7 @@ type Options struct {
 	// Head gives the bytes with which the connection for a client begins, before TLS, such as
 	// its address; nil from it refuses the client. It does not go with Prepared.
 	Head func(client netip.AddrPort, o *session.Request) []byte
-	// RequestHead is Head for the HTTP request with that context. Target.Dial sends it by itself.
+	// RequestHead is Head for the HTTP request with that context.
 	RequestHead func(context.Context) []byte
 	// Forwarding is for backends that speak WebSocket.
 	Forwarding Forwarding

@@ -77,15 +77,8 @@ func (s *Service) acquireConn(r *http.Request, user string) (upstream.Lease, net
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	ctx, deadline := r.Context(), time.Now().Add(s.o.Wait)
 	lease := s.upstreams.NewLease(s.requestOf(client.Addr(), &session.Request{Fields: fieldsOf(r.Header), Query: []byte(r.URL.RawQuery), Principal: user}))
-	for {
-		if err := lease.AcquireContext(ctx, deadline); err != nil {
-			return lease, nil, err
-		}
-		c, err := serviceOf(&lease).connect(ctx, &lease)
-		if err == nil || ctx.Err() != nil {
-			return lease, c, err
-		}
-	}
+	c, err := lease.Connect(ctx, deadline, dialForRequest)
+	return lease, c, err
 }
 
 // fieldsOf are header fields, of which the choice of a backend reads one.
@@ -98,33 +91,22 @@ func fieldsOf(h http.Header) (list []http1.Field) {
 	return list
 }
 
-// connect connects the leased endpoint for a request, and releases the lease if that fails.
-func (s *Service) connect(ctx context.Context, lease *upstream.Lease) (net.Conn, error) {
-	own, cancel := context.WithTimeout(ctx, session.DialTimeout)
-	defer cancel()
-	began := time.Now()
-	c, err := s.dialContext(own, lease.Endpoint())
-	httpadapter.LogBackend(ctx, lease.Attempt(time.Since(began), err))
-	switch {
-	case err == nil:
-		lease.Connected(time.Since(began))
-	case ctx.Err() != nil: // the client has gone
-		lease.Release()
-	default:
-		lease.Fail(err)
-	}
-	return c, err
-}
-
-func (s *Service) dialContext(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
-	if !e.IsRelayed() {
-		return s.o.Targets[e.Backend.Index].Dial(ctx, e.Addr)
-	}
-	var head []byte
+// dialForRequest connects the leased endpoint for the HTTP request to which ctx belongs.
+func dialForRequest(ctx context.Context, lease *upstream.Lease) (net.Conn, error) {
+	s, began := serviceOf(lease), time.Now()
+	t := &s.o.Targets[lease.Backend().Index]
+	to := lease.DialInfo(t.Path)
 	if s.o.RequestHead != nil {
-		head = s.o.RequestHead(ctx)
+		to.Preamble = s.o.RequestHead(ctx)
 	}
-	return e.Relay().Connect(ctx, head)
+	if client, _ := httpadapter.ClientOf(ctx); t.Reversed {
+		to.Client = client.Addr
+	}
+	limited, cancel := context.WithTimeout(ctx, session.DialTimeout)
+	defer cancel()
+	c, err := t.Dial(limited, to)
+	httpadapter.LogBackend(ctx, lease.LogEntry(time.Since(began), err))
+	return c, err
 }
 
 // A leasedConn releases its lease when it is closed.
@@ -142,7 +124,7 @@ func (c leasedConn) Close() error {
 func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
 	lease := s.upstreams.NewLease(upstream.Request{Framed: true})
 	lease.AcquireAt(e)
-	c, err := s.connect(ctx, &lease)
+	c, err := lease.ConnectOnce(ctx, dialForRequest)
 	if err != nil {
 		return nil, err
 	}

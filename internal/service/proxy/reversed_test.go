@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
@@ -17,15 +17,11 @@ type tunnelLoop struct {
 	told []string
 }
 
-type tunnelConn struct {
-	session.Transport
-	l *tunnelLoop
-}
-
-func (c tunnelConn) For(client netip.AddrPort) { c.l.told = append(c.l.told, client.String()) }
-
-func (l *tunnelLoop) Dial(addr netip.AddrPort, timeout time.Duration, open func(session.Transport) session.Handler) {
-	l.loop.Dial(addr, timeout, func(t session.Transport) session.Handler { return open(tunnelConn{t, l}) })
+func (l *tunnelLoop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
+	if to.Client.IsValid() {
+		l.told = append(l.told, to.Client.String())
+	}
+	l.loop.Dial(to, open)
 }
 
 func tunnelRig(t *testing.T, o Options) (*rig, *tunnelLoop) {
@@ -42,7 +38,7 @@ func TestTunnelIsToldTheClient(t *testing.T) {
 		"bytes":     {},
 		"WebSocket": {WebSocket: &session.Dialing{Host: "office", Target: "/"}},
 		"emulated":  {WebSocket: &session.Dialing{Host: "office", Target: "/", Emulated: true}},
-		"datagrams": {Datagrams: session.DialDatagramStream},
+		"datagrams": {Path: &dialer.Path{Network: dialer.DatagramStream}},
 	} {
 		for _, o := range []Options{{}, {Strategy: mode.Deferred}, {Head: head}} {
 			target.Addrs = addrs(backEnd)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/dialinfo"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -27,7 +28,7 @@ func (s *Service) openPool() *upstream.Pool {
 	if s.ownsPool() {
 		var backends []*upstream.Backend
 		for _, t := range s.o.Targets {
-			backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: t.Datagrams != nil})
+			backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: dialinfo.CarriesDatagrams(t.Path)})
 		}
 		o := s.o.Upstream
 		o.State, o.Owner = s.upstream, s
@@ -110,14 +111,14 @@ func (p *pair) onFailedHandshake(err error) {
 		if !p.lease.IsSticky() && !errors.Is(err, os.ErrDeadlineExceeded) {
 			err = p.lease.Acquire()
 		}
-		p.onAcquired(err)
+		p.attempt().Continue(err)
 		return
 	}
 	switch left := p.handover.waitingSince + p.s.o.Wait - clock(); {
 	case left <= 0:
-		p.onAcquired(err)
+		p.attempt().Continue(err)
 	case p.lease.Acquire() == nil:
-		p.onAcquired(nil)
+		p.attempt().Continue(nil)
 	default:
 		p.state, p.lease = stateQueued, p.s.upstreams.NewLease(p.lease.Request())
 		p.w.Loop.After(min(left, handshakeRetry), p.redial)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http/httptest"
-	"net/netip"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -75,11 +74,11 @@ func TestRequestBesideSilentBackEnd(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
 		defer far.Close()
-		silent := Target{Addrs: addrs("127.0.0.1:1", "127.0.0.1:2"), Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
+		silent := Target{Addrs: addrs("127.0.0.1:1", "127.0.0.1:2"), Dial: func(ctx context.Context, _ session.DialInfo) (net.Conn, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}}
-		works := Target{Addrs: addrs("127.0.0.1:3"), Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) { return near, ctx.Err() }}
+		works := Target{Addrs: addrs("127.0.0.1:3"), Dial: func(ctx context.Context, _ session.DialInfo) (net.Conn, error) { return near, ctx.Err() }}
 		r := newRig(t, Options{Targets: []Target{silent, works}})
 		for _, want := range []time.Duration{2 * session.DialTimeout, 0} {
 			began := time.Now()

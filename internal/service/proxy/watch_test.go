@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -118,7 +119,7 @@ func TestWatchFinishesOpening(t *testing.T) {
 	defer l.Close()
 	said, tries := make(chan bool, 16), make(chan error)
 	r := newRig(t, Options{
-		Targets: []Target{{Addrs: addrs(l.Addr().String()), Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
+		Targets: []Target{{Addrs: addrs(l.Addr().String()), Dial: func(ctx context.Context, _ session.DialInfo) (net.Conn, error) {
 			select {
 			case err := <-tries:
 				c, _ := net.Pipe()

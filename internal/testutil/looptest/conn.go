@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/dialinfo"
 )
 
 // A Handler is session.Handler.
@@ -20,6 +22,7 @@ type Handler = interface {
 // plays its peer and the socket.
 type Conn struct {
 	Remote    netip.AddrPort
+	Dialed    dialinfo.Info // zero for one that was accepted
 	Handler   Handler
 	Out       bytes.Buffer // what was written
 	HighWater int          // bytes in Out above which Over is true; 0 for none

@@ -8,9 +8,10 @@
 package looptest
 
 import (
-	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/dialinfo"
 )
 
 // A Loop is a session.Loop; T is session.Transport.
@@ -57,8 +58,9 @@ func (l *Loop[T]) After(d time.Duration, fn func()) (stop func()) {
 
 // Dial adds a connection to Dials; the test ends the dial by its Connect or
 // Refuse.
-func (l *Loop[T]) Dial(addr netip.AddrPort, _ time.Duration, open func(T) Handler) {
-	c := &Conn{Remote: addr, Dialling: true}
+func (l *Loop[T]) Dial(to dialinfo.Info, open func(T) Handler) {
+	c := &Conn{Remote: to.Addr, Dialed: to, Dialling: true}
+	c.Write(to.Preamble)
 	l.Dials = append(l.Dials, c)
 	c.Handler = open(any(c).(T))
 }

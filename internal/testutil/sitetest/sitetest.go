@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -92,6 +93,6 @@ func (l Loop) After(d time.Duration, fn func()) (stop func()) {
 }
 
 // Dial implements [session.Loop].
-func (l Loop) Dial(addr netip.AddrPort, timeout time.Duration, open func(session.Transport) session.Handler) {
-	l.Loop.Dial(addr, timeout, func(c *engine.Conn) engine.Handler { return open(c) })
+func (l Loop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
+	dialer.Dial(l.Loop, to, open)
 }

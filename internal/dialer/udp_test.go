@@ -1,9 +1,8 @@
-package datagrams
+package dialer
 
 import (
 	"context"
 	"net"
-	"net/netip"
 	"testing"
 	"time"
 
@@ -34,17 +33,17 @@ func TestUDPBackEndHeldUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer e.Stop(context.Background())
-	w, h := &session.Worker{Loop: engineLoop{e.Loop(0)}}, new(heard)
+	l, h := e.Loop(0), new(heard)
 	onLoop := func(fn func()) {
 		done := make(chan struct{})
-		w.Loop.Post(func() { defer close(done); fn() })
+		l.Post(func() { defer close(done); fn() })
 		<-done
 	}
 	var next session.Transport
 	onLoop(func() {
-		var b *BackEnd
-		open := func(at session.Transport) session.Handler { b = at.(*BackEnd); return h }
-		Dial(w, back.LocalAddr().(*net.UDPAddr).AddrPort(), open)
+		var b *UDPConn
+		open := func(at session.Transport) session.Handler { b = at.(*UDPConn); return h }
+		Dial(l, session.DialInfo{Addr: back.LocalAddr().(*net.UDPAddr).AddrPort(), Path: &Path{Network: UDP}}, open)
 		b.Send([]byte("hello"))
 		b.Pause()
 		k, ok := b.Keep()
@@ -52,7 +51,7 @@ func TestUDPBackEndHeldUp(t *testing.T) {
 			t.Error("not kept")
 		}
 		b.loop.Unwatch(b.fd)
-		ResumeBackEnd(b.loop, k, func(at session.Transport) session.Handler { next = at; return h })
+		ResumeUDP(b.loop, k, func(at session.Transport) session.Handler { next = at; return h })
 	})
 	defer onLoop(func() { next.Close() })
 	_, from, err := back.ReadFrom(make([]byte, 10))
@@ -80,13 +79,3 @@ func TestUDPBackEndHeldUp(t *testing.T) {
 		}
 	}
 }
-
-// engineLoop is a [session.Loop].
-type engineLoop struct{ *engine.Loop }
-
-func (l engineLoop) After(d time.Duration, fn func()) (stop func()) {
-	t := l.Loop.After(d, fn)
-	return func() { t.Stop() }
-}
-
-func (engineLoop) Dial(netip.AddrPort, time.Duration, func(session.Transport) session.Handler) {}

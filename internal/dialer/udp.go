@@ -1,4 +1,4 @@
-package datagrams
+package dialer
 
 import (
 	"net/netip"
@@ -11,25 +11,17 @@ import (
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
-// A watcher is an event loop that also looks at sockets which are not its own.
-type watcher interface {
-	Post(fn func()) bool
-	Watch(fd int, read func()) error
-	Unwatch(fd int)
-	Buffer() []byte
-}
-
 // datagramsPerTurn bounds what a loop reads from one back end before it looks after others.
 const datagramsPerTurn = 64
 
 // reloadRoom is for what comes while nobody reads, in bytes; the system may allow less.
 const reloadRoom = 1 << 20
 
-// A BackEnd is a back end that one client speaks to in datagrams, as a [session.Transport].
+// A UDPConn is a back end that one client speaks to in datagrams, as a [session.Transport].
 // It belongs to its loop.
-type BackEnd struct {
-	unqueued
-	loop    watcher
+type UDPConn struct {
+	session.Unqueued
+	loop    *engine.Loop
 	fd      int
 	addr    netip.AddrPort
 	handler session.Handler
@@ -37,17 +29,12 @@ type BackEnd struct {
 	ended   bool
 }
 
-// Dial has open called with a transport to addr. Whether somebody is there shows when
-// something is sent. open may return an [engine.Sourced].
-func Dial(w *session.Worker, addr netip.AddrPort, open func(session.Transport) session.Handler) {
-	b := &BackEnd{loop: w.Loop.(watcher), addr: addr}
+// dialUDP has open called with a transport to addr. Whether somebody is there shows when something is sent.
+func dialUDP(l *engine.Loop, addr netip.AddrPort, sources *engine.Sources, open opener) {
+	b := &UDPConn{loop: l, addr: addr}
 	var err error
 	b.fd, err = socket(addr)
 	b.handler = open(b)
-	sources := new(engine.Sources)
-	if s, ok := b.handler.(engine.Sourced); ok {
-		b.handler, sources = s.Handler, s.Sources
-	}
 	if err == nil && !b.ended {
 		err = sources.Connect(b.fd, addr)
 	}
@@ -83,7 +70,7 @@ func socket(addr netip.AddrPort) (int, error) {
 	return fd, unix.SetNonblock(fd, true)
 }
 
-func (b *BackEnd) read() {
+func (b *UDPConn) read() {
 	buf := b.loop.Buffer()
 	for range datagramsPerTurn {
 		if b.paused || b.ended {
@@ -104,12 +91,12 @@ func (b *BackEnd) read() {
 }
 
 // Write and Lend implement [session.Transport].
-func (b *BackEnd) Write(p []byte) { b.Send(p) }
-func (b *BackEnd) Lend(p []byte)  { b.Send(p) }
+func (b *UDPConn) Write(p []byte) { b.Send(p) }
+func (b *UDPConn) Lend(p []byte)  { b.Send(p) }
 
 // Send implements [session.Transport]: one datagram, or more when p does not fit one. What the
 // kernel does not take at once is lost, as it may be on the way.
-func (b *BackEnd) Send(p []byte) {
+func (b *UDPConn) Send(p []byte) {
 	for len(p) > 0 && !b.ended {
 		n := min(len(p), session.MaxDatagram)
 		if _, err := unix.Write(b.fd, p[:n]); err == unix.ECONNREFUSED {
@@ -120,9 +107,9 @@ func (b *BackEnd) Send(p []byte) {
 }
 
 // Pause and Resume implement [session.Transport]. The kernel holds what has room.
-func (b *BackEnd) Pause() { b.paused = true }
+func (b *UDPConn) Pause() { b.paused = true }
 
-func (b *BackEnd) Resume() {
+func (b *UDPConn) Resume() {
 	if b.paused {
 		b.paused = false
 		b.loop.Post(b.read)
@@ -130,7 +117,7 @@ func (b *BackEnd) Resume() {
 }
 
 // end closes the socket and tells the handler why.
-func (b *BackEnd) end(err error) {
+func (b *UDPConn) end(err error) {
 	if b.ended {
 		return
 	}
@@ -143,12 +130,31 @@ func (b *BackEnd) end(err error) {
 }
 
 // Close, CloseFast and Abort implement [session.Transport].
-func (b *BackEnd) Close()     { b.end(nil) }
-func (b *BackEnd) CloseFast() { b.end(nil) }
-func (b *BackEnd) Abort()     { b.end(nil) }
+func (b *UDPConn) Close()     { b.end(nil) }
+func (b *UDPConn) CloseFast() { b.end(nil) }
+func (b *UDPConn) Abort()     { b.end(nil) }
 
 // SetHandler and RemoteAddr implement [session.Transport].
-func (b *BackEnd) SetHandler(h session.Handler) { b.handler = h }
-func (b *BackEnd) RemoteAddr() netip.AddrPort   { return b.addr }
+func (b *UDPConn) SetHandler(h session.Handler) { b.handler = h }
+func (b *UDPConn) RemoteAddr() netip.AddrPort   { return b.addr }
 
-var _ session.Transport = (*BackEnd)(nil)
+var _ session.Transport = (*UDPConn)(nil)
+
+// A KeptUDP is the socket of a client at its back end.
+type KeptUDP struct {
+	FD     int
+	Addr   netip.AddrPort
+	Paused bool // and nobody reads
+}
+
+// Keep describes b, unless it has ended.
+func (b *UDPConn) Keep() (KeptUDP, bool) { return KeptUDP{b.fd, b.addr, b.paused}, !b.ended }
+
+// ResumeUDP goes on with it on a loop.
+func ResumeUDP(l *engine.Loop, k KeptUDP, open func(session.Transport) session.Handler) {
+	b := &UDPConn{loop: l, fd: k.FD, addr: k.Addr, paused: k.Paused}
+	b.handler = open(b)
+	if err := l.Watch(b.fd, b.read); err != nil {
+		b.end(err)
+	}
+}

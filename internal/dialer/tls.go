@@ -1,4 +1,4 @@
-package dial
+package dialer
 
 import (
 	"crypto/tls"
@@ -13,23 +13,28 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// tlsClient returns what puts TLS over dialled connections to one host, each of which trusts
-// what roots gives then. ended, if not nil, learns how each handshake ended.
-func tlsClient(config *tls.Config, roots func() *x509.CertPool, ended func(error)) session.TLS {
-	return holding(engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots}), ended)
+// A TLS is the client's side of the TLS to one host. It is safe for any goroutine.
+type TLS struct {
+	shaker *engine.Handshaker
+	ended  func(error)
 }
 
-// holding keeps what is written to a dialled connection until h has shaken hands on it, or with nil until its handler is
-// told that it is connected.
-func holding(h *engine.Handshaker, ended func(error)) session.TLS {
-	return func(open func(session.Transport) session.Handler) func(session.Transport) session.Handler {
-		return func(t session.Transport) session.Handler {
-			s := &shaking{Conn: t.(*engine.Conn), shaker: h, ended: ended}
-			s.out = &OverTLS{session.Layer{Transport: s}}
-			s.above = open(s.out)
-			return s
-		}
+// NewTLS returns the TLS by config. Each connection trusts what roots returns then, and ended learns how its handshake
+// has ended. Both may be nil.
+func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) *TLS {
+	return &TLS{engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots}), ended}
+}
+
+// hold opens a handler whose writes are held until the handshake by over is done, or without one until the result is told
+// that it is connected.
+func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
+	s := &shaking{Conn: c, isProbe: k.isProbe}
+	if over != nil {
+		s.client = *over
 	}
+	s.out = &OverTLS{session.Layer{Transport: s}}
+	s.above = open(s.out)
+	return s
 }
 
 // An OverTLS is the transport of a connection that was dialled over TLS.
@@ -40,7 +45,6 @@ type OverTLS struct {
 var (
 	_ = []session.Outgoing{(*engine.Conn)(nil), (*engine.TLS)(nil), (*shaking)(nil), (*OverTLS)(nil)}
 	_ = []session.CloseWriter{(*engine.Conn)(nil), (*engine.TLS)(nil), (*shaking)(nil), (*OverTLS)(nil)}
-	_ = []session.ClientNamer{(*engine.Conn)(nil), (*shaking)(nil), (*OverTLS)(nil)} // only while it connects
 
 	_ session.Placeholder = (*OverTLS)(nil)
 )
@@ -56,8 +60,7 @@ func (o *OverTLS) Socket() session.Transport { return o.Transport }
 // TLS, tell of the end.
 type shaking struct {
 	*engine.Conn
-	shaker  *engine.Handshaker
-	ended   func(error)
+	client  TLS // zero without TLS
 	above   session.Handler
 	out     *OverTLS
 	begun   bool
@@ -65,25 +68,27 @@ type shaking struct {
 	written []byte
 	timeout time.Duration // set from above, for after the handshake
 	paused  bool          // the same
+
+	isProbe bool // only its caller ends it
 }
 
 // Connected implements [engine.Connected].
 func (s *shaking) Connected() {
-	if s.shaker == nil {
+	if s.client.shaker == nil {
 		s.Conn.SetHandler(s.above)
 		s.done(s.Conn)
 		return
 	}
 	s.begun = true
-	t := s.shaker.Open(func(t *engine.TLS) engine.Handler { return s.done(t) })(s.Conn).(*engine.TLS)
+	t := s.client.shaker.Open(func(t *engine.TLS) engine.Handler { return s.done(t) })(s.Conn).(*engine.TLS)
 	t.SetHandler(s)
 	s.Conn.SetHandler(t)
 }
 
 // done puts the TLS in the place of s.
 func (s *shaking) done(t session.Transport) engine.Handler {
-	if s.ended != nil {
-		s.ended(nil)
+	if s.client.ended != nil {
+		s.client.ended(nil)
 	}
 	s.out.Transport = t
 	t.SetTimeout(s.timeout)
@@ -105,14 +110,17 @@ func (s *shaking) Closed(err error) {
 	case errors.Is(err, io.EOF):
 		err = outage.ErrNoHandshake
 	}
-	if s.begun && s.ended != nil && err != nil {
-		s.ended(err)
+	if s.begun && s.client.ended != nil && err != nil {
+		s.client.ended(err)
 	}
 	s.above.Closed(err)
 }
 
 // Timeout implements [session.Handler].
 func (s *shaking) Timeout() {
+	if s.isProbe {
+		return
+	}
 	s.late = true
 	s.Abort()
 }
@@ -145,10 +153,3 @@ func (s *shaking) SetTimeout(d time.Duration) {
 
 // SetHandler implements [session.Transport].
 func (s *shaking) SetHandler(h session.Handler) { s.above = h }
-
-// named is config for connections to host.
-func named(config *tls.Config, host string) *tls.Config {
-	c := config.Clone()
-	c.ServerName = host
-	return c
-}

@@ -1,0 +1,88 @@
+package dialer
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// A ForwardProxy is an HTTP proxy that is asked for a connection by CONNECT (RFC 9110 §9.3.6).
+type ForwardProxy struct {
+	Name   string // its host and port, for errors
+	User   *url.Userinfo
+	Target string // the host and port behind it. The proxy looks the name up: its rules are likely to name it.
+}
+
+// maxProxyResponse limits the response to CONNECT, in bytes.
+const maxProxyResponse = 64 << 10
+
+func (p *ForwardProxy) request() []byte {
+	head := http1.AppendField([]byte("CONNECT "+p.Target+" HTTP/1.1\r\n"), "Host", p.Target)
+	head = http1.AppendField(head, "User-Agent", http1.Agent)
+	if p.User != nil {
+		password, _ := p.User.Password()
+		head = http1.AppendField(head, "Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(p.User.Username()+":"+password)))
+	}
+	return append(head, "\r\n"...)
+}
+
+// parseResponse reports whether read is the whole response, and what is wrong with it. Our protocols begin with the
+// client, so nothing follows.
+func (p *ForwardProxy) parseResponse(read []byte) (whole bool, err error) {
+	var r http1.Response
+	switch n, err := r.ParseLoose(read); {
+	case err != nil:
+		return true, fmt.Errorf("the proxy %s sent an invalid response to CONNECT: %w", p.Name, err)
+	case n == 0 && len(read) < maxProxyResponse:
+		return false, nil
+	case n == 0:
+		return true, fmt.Errorf("the response of the proxy %s to CONNECT is too long", p.Name)
+	case r.Status == http.StatusProxyAuthRequired:
+		return true, fmt.Errorf("the proxy %s returned 407: credentials are missing or wrong; put user:password@ before the host in <kz:reverse.proxy>", p.Name)
+	case r.Status/100 != 2:
+		return true, fmt.Errorf("the proxy %s refused CONNECT with %d %.64s; allow the host and port of the tunnel endpoint on the proxy", p.Name, r.Status, r.Reason)
+	}
+	return true, nil
+}
+
+// ask sends the request on t, and returns the handler that gives t to next once the proxy has agreed.
+func (p *ForwardProxy) ask(t session.Transport, next *shaking) session.Handler {
+	t.Write(p.request())
+	return &proxyHandshake{Handler: next, next: next, proxy: p, t: t}
+}
+
+// A proxyHandshake handles a connection to a proxy until that has responded.
+type proxyHandshake struct {
+	session.Handler // next, without its Connected
+
+	next  *shaking
+	proxy *ForwardProxy
+	t     session.Transport
+	read  []byte
+	err   error
+}
+
+func (h *proxyHandshake) Data(p []byte) {
+	h.read = append(h.read, p...)
+	switch whole, err := h.proxy.parseResponse(h.read); {
+	case err != nil:
+		h.fail(err)
+	case whole:
+		h.t.SetHandler(h.next)
+		h.next.Connected()
+	}
+}
+
+func (h *proxyHandshake) fail(err error) {
+	h.err = err
+	h.t.Abort()
+}
+
+func (h *proxyHandshake) EOF()             { h.fail(io.ErrUnexpectedEOF) }
+func (h *proxyHandshake) Closed(err error) { h.next.Closed(cmp.Or(h.err, err)) }

@@ -1,0 +1,68 @@
+package dialer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// RelayReady is the byte with which a member reports that it has connected to the backend. The other member echoes it,
+// and only then does the backend's data follow. A member that cannot connect closes the connection instead.
+const RelayReady = 0x01
+
+var errRelayRefused = errors.New("the member has not connected to the backend")
+
+// A Relay is the way to one address of a backend through another member, which adds the backend's TLS.
+type Relay interface {
+	// Request returns the path to the member for one connection, and the request that has the member connect to the
+	// backend and send preamble.
+	Request(preamble []byte) (member *Path, request []byte)
+}
+
+// askRelay opens the link to a member, and sends request. The writes to held wait until the member has reached the backend,
+// and any earlier failure is an [upstream.ErrRelay].
+func askRelay(request []byte, held *shaking) opener {
+	return func(t session.Transport) session.Handler {
+		t.Write(request)
+		return &relayHandshake{held: held, link: t.(*OverTLS)}
+	}
+}
+
+// A relayHandshake handles the connection to a member until that has sent [RelayReady].
+type relayHandshake struct {
+	held *shaking // the transport that the service sees meanwhile
+	link *OverTLS
+	err  error
+}
+
+var _ engine.Connected = (*relayHandshake)(nil)
+
+func (h *relayHandshake) Connected() { h.link.SetTimeout(session.DialTimeout) }
+func (h *relayHandshake) EOF()       { h.fail(errRelayRefused) }
+func (h *relayHandshake) Timeout()   { h.fail(os.ErrDeadlineExceeded) }
+func (h *relayHandshake) Drained()   {}
+
+func (h *relayHandshake) Data(p []byte) {
+	if len(p) != 1 || p[0] != RelayReady {
+		h.fail(errRelayRefused)
+		return
+	}
+	h.link.Write([]byte{RelayReady})
+	h.link.SetHandler(h.held.above)
+	h.held.done(h.link.Socket())
+}
+
+func (h *relayHandshake) fail(err error) {
+	h.err = err
+	h.link.Abort()
+}
+
+func (h *relayHandshake) Closed(err error) {
+	h.held.above.Closed(fmt.Errorf("%w: %w", upstream.ErrRelay, cmp.Or(h.err, err, net.ErrClosed)))
+}

@@ -1,0 +1,101 @@
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/dialer"
+	"github.com/kzfast/kzfast/internal/session"
+)
+
+// Path returns the path to the connect URI u of a service.
+func (d *Dialer) Path(c *conf.Service, u conf.URI) (*dialer.Path, error) { return d.path(c, u, true) }
+
+// path is Path for a server that gets our certificate only if it is the backend itself.
+func (d *Dialer) path(c *conf.Service, u conf.URI, isBackend bool) (*dialer.Path, error) {
+	p, carrier := &dialer.Path{Proxy: d.proxyFor(c, u).to(u.Authority())}, c.Carrier(u)
+	switch {
+	case carrier.URI.Scheme == "udp":
+		p.Network = dialer.UDP
+	case carrier.Datagrams:
+		p.Network = dialer.DatagramStream
+	case carrier.TLS:
+		config, err := d.config(c)
+		if err != nil {
+			return nil, err
+		}
+		if config.ServerName = u.Host; !isBackend {
+			config.GetClientCertificate = nil
+		}
+		p.TLS = dialer.NewTLS(config, d.Stores.Roots, nil)
+	}
+	if d.At(c, u).Scheme == "pipe" {
+		return p, nil
+	}
+	addrs, err := c.ConnectOptions.SourceAddrs(conf.SystemResolver{})
+	if err != nil {
+		return nil, fmt.Errorf("kz:connect.source: %w", err)
+	}
+	if len(addrs) > 0 {
+		p.Sources = &engine.Sources{Addrs: addrs}
+	}
+	return p, nil
+}
+
+// config is how the TLS backends of a service are spoken to, but for what is trusted: see
+// [trust.Stores.Roots]. Those that ask for a certificate get one of the key store. Sessions are
+// resumed, since a proxy connects for each client.
+func (d *Dialer) config(c *conf.Service) (*tls.Config, error) {
+	return d.configOf(c, c.ConnectOptions.TLS)
+}
+
+func (d *Dialer) configOf(c *conf.Service, o conf.TLSOptions) (*tls.Config, error) {
+	t := d.Stores.Config(c, o)
+	t.ClientSessionCache = tls.NewLRUClientSessionCache(0)
+	t.GetClientCertificate = d.Stores.CertificateFor
+	return t, d.Stores.OpenTrust()
+}
+
+// named is config for connections to host.
+func named(config *tls.Config, host string) *tls.Config {
+	c := config.Clone()
+	c.ServerName = host
+	return c
+}
+
+// DialContext connects for a goroutine that may block, on any of the loops.
+func (d *Dialer) DialContext(ctx context.Context, to session.DialInfo) (net.Conn, error) {
+	conn, err := dialer.DialContext(ctx, d.Engine.Loop(rand.IntN(d.Engine.NumLoops())), to)
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" && ctx.Err() == nil {
+		d.Names.Unreachable(to.Addr.Addr()) // the engine reports a dial that hangs
+	}
+	return conn, err
+}
+
+// Dialing says how to speak to a ws backend of c, of which as many redirects are followed; nil
+// for others.
+func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Dialing {
+	if u.Scheme != "ws" && u.Scheme != "wss" {
+		return nil
+	}
+	target := u.Path
+	if u.Query != "" {
+		target += "?" + u.Query
+	}
+	how := &session.Dialing{Host: u.Authority(), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, Emulated: u.Emulated}
+	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // the next one would miss its head
+		how.Redirected = func(w *session.Worker, location string, then func(session.DialInfo, *session.Dialing)) {
+			d.Tasks.Go(func() {
+				to, next := d.redirected(u, location, c, redirects-1)
+				w.Loop.Post(func() { then(to, next) })
+			})
+		}
+	}
+	return how
+}
