@@ -51,7 +51,7 @@ func quoted(cell string) (words []string) {
 
 // reach is who may have a package anywhere below it.
 var reach = map[string][]string{
-	"github.com/panjf2000/gnet/v2":    {"engine", "internal/reverse", "internal/testutil/sitetest", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
+	"github.com/panjf2000/gnet/v2":    {"engine", "internal/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
 	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/gateway", "internal/gateway/*", "internal/run", "cmd/kzfast"},
 }
 
