@@ -131,8 +131,9 @@ func newCluster(o Options, seeds []seed) *Cluster {
 		loaded: func(of life, load []byte) { c.box.put(func() { c.dispatch(c.reg.loaded(of, load)) }) },
 		paused: c.reg.excuse,
 	}
-	c.calls, c.relays.memberTLS = newCalls(&o), newMemberTLS("ha-relay-1", &o)
-	c.backendRelays.memberTLS = newMemberTLS("ha-backend-relay-1", &o)
+	c.calls = newCalls(&o)
+	c.relays.init("ha-relay-1", &o)
+	c.backendRelays.init("ha-backend-relay-1", &o)
 	if o.OnlySeeds {
 		c.allowed = newAllowlist(seeds, c.o.own, o.Before)
 	}

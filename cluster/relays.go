@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 )
 
@@ -16,9 +17,26 @@ const RelayByte = 0x52
 type relays struct {
 	*memberTLS
 	handler atomic.Pointer[func(net.Conn)]
+	ready   chan struct{} // closed when incoming relays need not wait for the handler any more
+	once    sync.Once
 }
 
+// init has incoming relays wait for the handler after an upgrade. The other members have gone on dialing during the pause,
+// and the new process accepts those connections before it has restored its clients.
+func (r *relays) init(label string, o *Options) {
+	r.memberTLS, r.ready = newMemberTLS(label, o), make(chan struct{})
+	if o.Before == nil {
+		r.release()
+	}
+}
+
+func (r *relays) release() { r.once.Do(func() { close(r.ready) }) }
+
 func (r *relays) take(s *stream) {
+	select {
+	case <-r.ready:
+	case <-s.mux.done:
+	}
 	if handle := r.handler.Load(); handle != nil {
 		(*handle)(s.Conn)
 	}
@@ -27,7 +45,10 @@ func (r *relays) take(s *stream) {
 
 // HandleRelays has handle called with each incoming relay, behind its first byte. The connection is closed when handle
 // returns, so that has to duplicate the socket.
-func (c *Cluster) HandleRelays(handle func(net.Conn)) { c.relays.handler.Store(&handle) }
+func (c *Cluster) HandleRelays(handle func(net.Conn)) {
+	c.relays.handler.Store(&handle)
+	c.relays.release()
+}
 
 // RelayServerTLS returns the TLS of incoming relays.
 func (c *Cluster) RelayServerTLS() *tls.Config { return c.relays.accepts }
@@ -54,6 +75,7 @@ func (c *Cluster) HandleBackendRelays(newHandler func(*tls.Config) func(net.Conn
 		handle := newHandler(c.backendRelays.accepts)
 		c.backendRelays.handler.Store(&handle)
 	}
+	c.backendRelays.release()
 }
 
 // BackendRelayTLS returns the TLS for one backend relay to the member at addr.

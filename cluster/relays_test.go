@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -40,4 +42,37 @@ func TestMemberMayOpenABurstOfRelays(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "the places are free again", func() bool { return burst() == 0 })
+}
+
+func TestRelaysWaitForTheNewProcess(t *testing.T) {
+	t.Parallel()
+	withKey := func(o *Options) { o.Keys = [][]byte{[]byte("0123456789abcdef")} }
+	old := begin(t, "127.0.0.1:0", withKey)
+	past := old.Past()
+	defer past.Close()
+	old.Shutdown()
+	var conns []net.Conn
+	for _, first := range []byte{RelayByte, BackendRelayByte} {
+		c := testkit.Must(net.Dial("tcp", old.Self().Addr.String()))
+		t.Cleanup(func() { c.Close() })
+		c.Write([]byte{first})
+		conns = append(conns, c)
+	}
+
+	next := begin(t, old.Self().Addr.String(), withKey, func(o *Options) { o.Before = past })
+	for i, c := range conns {
+		c.SetDeadline(time.Now().Add(300 * time.Millisecond))
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("relay %d has ended before it could be served: %v", i, err)
+		}
+	}
+	handle := func(c net.Conn) { io.WriteString(c, "taken") }
+	next.HandleRelays(handle)
+	next.HandleBackendRelays(func(*tls.Config) func(net.Conn) { return handle })
+	for i, c := range conns {
+		c.SetDeadline(time.Now().Add(patience))
+		if got, err := io.ReadAll(c); string(got) != "taken" {
+			t.Errorf("relay %d: got %q, %v", i, got, err)
+		}
+	}
 }

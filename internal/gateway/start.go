@@ -203,6 +203,9 @@ func (g *Gateway) listen() error {
 	if err := g.listeners.Listen(true); err != nil { // conversations that go on may need a pipe at once
 		return err
 	}
+	if joined := g.members.Joined; joined != nil { // a restored request may need a relay at once
+		g.relays.ReadOffers(joined)
+	}
 	g.restoreConnections()
 	if joined := g.members.Joined; joined != nil { // any earlier, a returning client would be told that its session is lost
 		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))

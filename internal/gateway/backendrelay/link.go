@@ -28,11 +28,8 @@ const (
 	finishPoll   = 50 * time.Millisecond
 )
 
-// Serve accepts the relays of other members on the loops of e. It also reads their offers, for the first clients of the process.
+// Serve accepts the relays of other members on the loops of e.
 func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
-	r.updating.Lock()
-	r.directory.update(c)
-	r.updating.Unlock()
 	c.HandleBackendRelays(func(config *tls.Config) func(net.Conn) {
 		open := engine.NewHandshaker(config, engine.HandshakeOptions{}).Open(func(t *engine.TLS) engine.Handler {
 			k := r.newLink(t.Loop())

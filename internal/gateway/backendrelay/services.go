@@ -38,6 +38,13 @@ func (r *Relays) HandleEvent(e cluster.Event) {
 	}
 }
 
+// ReadOffers reads the offers of the other members, for the first clients of the process.
+func (r *Relays) ReadOffers(c *cluster.Cluster) {
+	r.updating.Lock()
+	defer r.updating.Unlock()
+	r.directory.update(c)
+}
+
 func (r *Relays) wake() {
 	select {
 	case r.wakeup <- struct{}{}:
