@@ -49,6 +49,7 @@ var unmoved = map[*metrics.Metric]string{
 	metrics.UpstreamRelayed:         "no service has kz:connect.relay; e2e/cluster tests it",
 	metrics.UpstreamRelaying:        "the same",
 	metrics.UpstreamRelayAvailable:  "the same",
+	metrics.UpstreamRelayedClients:  "the same",
 	metrics.UpstreamPeerConnections: "the same",
 	metrics.ResumableAbsent:         "no service has a grace period; e2e/resume and e2e/soak test it",
 	metrics.ResumableKept:           "the same",

@@ -273,7 +273,8 @@ func (g builder) buildSubjects() (err error) {
 		return err
 	}
 	g.relayed = g.relays.NewServices(g.log, g.full)
-	g.relayed.Workers = g.drain.workers
+	g.relayed.Workers, g.relayed.SilenceTimeout = g.drain.workers, g.cfg.Gateway.SilenceTimeout
+	g.relayed.TimeOut = func(members []netip.AddrPort) { g.listeners.Engine.TimeOutDialed(members) }
 	g.services = newServices(g.Gateway)
 	g.members.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo

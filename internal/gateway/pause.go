@@ -53,6 +53,9 @@ func (d *drain) Drain(deadline time.Duration, force bool) error {
 	if ready, _ := d.takers(); ready == 0 && !force {
 		return errors.New("no other member accepts clients, so they would be rejected; use --force to drain anyway")
 	}
+	if err := d.running().relayed.CheckDrain(); err != nil && !force {
+		return err
+	}
 	d.log.Info("drain begun", "sessions", d.running().services.open(), "deadline", deadline.String())
 	order := keptDrain{Began: time.Now(), Finishes: d.LetsCallsFinish(), MayClosePorts: !force}
 	linger := d.Linger(deadline)

@@ -36,6 +36,7 @@ func (g *Gateway) Drain(ctx context.Context) {
 	g.bulletin.StopsServices()
 	sessions := g.Sessions()
 	deadline := time.Now().Add(timeout)
+	g.relays.AnnounceStop(deadline, d.LetsCallsFinish())
 	// Clients that cannot find another address must not keep the ports open for longer than closing them would have.
 	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
 	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))

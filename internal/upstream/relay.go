@@ -69,19 +69,36 @@ func (e *Endpoint) isSameServer(other *Endpoint) bool {
 func (e *Endpoint) isUnreachable() bool { return e.down.Load() && !e.responds.Load() }
 
 // isCutOff reports whether the pool can reach none of the endpoints in rotation. Its names may have no address.
-func (p *Pool) isCutOff() bool {
-	endpoints := p.Endpoints()
-	cutOff := len(endpoints) == 0
-	for _, e := range endpoints {
-		switch {
-		case e.Drained():
+func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
+
+// isCutOffWithout is isCutOff for other drains. If all endpoints are drained, the pool is cut off when it can reach none
+// of them: a peer may know further addresses.
+func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
+	lacksPath, reachesDrained := false, false
+	for _, e := range p.Endpoints() {
+		switch drained := isDrained(e); {
 		case e.isUnreachable():
-			cutOff = true
+			lacksPath = lacksPath || !drained
+		case drained:
+			reachesDrained = true
 		default:
 			return false
 		}
 	}
-	return cutOff
+	return lacksPath || !reachesDrained
+}
+
+// NeedsRelay reports whether the pool is known to be cut off, rather than waiting for the first DNS answer.
+func (p *Pool) NeedsRelay() bool {
+	return p.isCutOff() && (len(p.Endpoints()) > 0 || p.relays.since.Load() != nil)
+}
+
+// CanRelayWithout reports whether other members would connect clients to b if the endpoints for which isDrained reports
+// true got none.
+func (b *Backend) CanRelayWithout(isDrained func(*Endpoint) bool) bool {
+	p := b.pool
+	return p != nil && p.peers != nil && p.isCutOffWithout(isDrained) &&
+		slices.ContainsFunc(p.peers.Routes(b), func(r Route) bool { return !isDrained(newRelayedEndpoint(b, r)) })
 }
 
 // pickOrRelay is pick, except that a pool which is cut off prefers relayed endpoints to its own.
@@ -91,7 +108,12 @@ func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait 
 	case p.peers == nil, !p.relays.engaged.Load() && (best.endpoint != nil && !best.endpoint.down.Load() || !p.isCutOff()):
 	case l.retry != nil && l.retry.relayFailures >= relayAttempts && !l.healthyOnly:
 	default:
-		if relayed, wait := p.pick(p.relayedEndpoints(), l, policy); relayed.endpoint != nil || wait {
+		relayed, wait := p.pick(p.relayedEndpoints(), l, policy)
+		switch isFirst := p.relays.since.Load() == nil; {
+		case relayed.endpoint == nil && !wait, isFirst && !p.isCutOff():
+		case isFirst && !p.mayRelay(l):
+			return candidate{}, true
+		default:
 			return relayed, wait
 		}
 	}
@@ -166,28 +188,6 @@ func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
 		return
 	}
 	p := l.pool
-	e := newEndpoint(p.Lookup(uri, netip.AddrPort{}).Backend, relayedTo, p.unlisted())
-	e.relay = &relayState{Route: Route{Via: peer}}
-	e.relay.retired.Store(true)
 	p.relays.inherited.LoadOrStore(peer, nil)
-	l.restoreAt(e)
-}
-
-// HasRelayed reports whether the service has ever had a relayed connection in this process.
-func (p *Pool) HasRelayed() bool {
-	for range p.relays.inherited.Range {
-		return true
-	}
-	return p.relays.connections.Load() > 0
-}
-
-// CanLeaveRelay reports whether client is a [Leaseholder] that is relayed through one of the members, and would get
-// another route if it reconnected. It must be called on the client's event loop.
-func CanLeaveRelay(client any, members []netip.AddrPort) bool {
-	h, ok := client.(Leaseholder)
-	if !ok || !h.Lease().hasSlot {
-		return false
-	}
-	r, p := h.Lease().endpoint.relay, h.Lease().pool
-	return r != nil && r.retired.Load() && slices.Contains(members, r.Via) && (p.Healthy() || p.HasRelay())
+	l.restoreAt(p.relays.inherit(p.Lookup(uri, netip.AddrPort{}).Backend, Route{Via: peer, Addr: relayedTo}))
 }

@@ -57,6 +57,10 @@ func (r *relayRig) serve(request Request) (*Endpoint, string) {
 	defer l.Release()
 	for {
 		err := l.Acquire()
+		if errors.Is(err, ErrBusy) {
+			synctest.Wait() // for the check of the direct path
+			err = l.Acquire()
+		}
 		switch e := l.Endpoint(); {
 		case err != nil:
 			return nil, err.Error()
@@ -188,7 +192,7 @@ func TestRelayDoesNotRepeatAHandshake(t *testing.T) {
 	withRelays(t, 1, Options{}, func(t *testing.T, r *relayRig) {
 		for _, path := range []string{"direct", "relayed"} {
 			l := r.NewLease(Request{})
-			if err := l.Acquire(); err != nil || l.Endpoint().IsRelayed() != (path == "relayed") {
+			if err := l.AcquireContext(t.Context(), time.Time{}); err != nil || l.Endpoint().IsRelayed() != (path == "relayed") {
 				t.Fatalf("%s: %v", path, err)
 			}
 			r.setCutOff(true)

@@ -19,11 +19,13 @@ const (
 	maxHoldDown = 10 * time.Second
 )
 
-// A relayTable holds the relayed endpoints of a service. It is empty unless the pool is cut off or in its hold-down.
+// A relayTable holds the relayed endpoints of a service. It has only retired ones unless the pool is cut off or in its
+// hold-down.
 type relayTable struct {
 	engaged atomic.Bool               // the pool is cut off, or in its hold-down
 	since   atomic.Pointer[time.Time] // of the first relayed connection meanwhile
 	list    atomic.Pointer[relayList] // nil if it is outdated
+	check   directCheck
 
 	connections, failures, retirements atomic.Uint64
 
@@ -31,6 +33,7 @@ type relayTable struct {
 
 	mu        sync.Mutex // held to replace list; guards what follows
 	endpoints map[routeKey]*Endpoint
+	retired   []retiredRelay
 	recovered time.Time // when the hold-down began
 }
 
@@ -58,10 +61,19 @@ type relayState struct {
 	penaltyEnd time.Time   // guarded by relayTable.mu
 }
 
+// newRelayedEndpoint returns an endpoint whose traffic is in the statistics of no address.
+func newRelayedEndpoint(b *Backend, r Route) *Endpoint {
+	e := newEndpoint(b, r.Addr, &meter{stats: b.pool.unlisted().stats})
+	e.relay = &relayState{Route: r}
+	return e
+}
+
 // A RelayStatus describes the relays of a service.
 type RelayStatus struct {
 	Since   time.Time // zero unless clients are being served through other members
 	Members []string  // to which new connections go
+	// Clients counts the relayed clients by the cluster port of their member. They may outlast Since.
+	Clients map[netip.AddrPort]int
 
 	Connections, Failures uint64 // in total
 	Retirements           uint64 // when it rises, there may be idle connections to endpoints that are [Endpoint.Drained]
@@ -80,6 +92,7 @@ func (p *Pool) RelayStatus() (s RelayStatus) {
 	if since := t.since.Load(); since != nil && len(s.Members) > 0 {
 		s.Since = *since
 	}
+	s.Clients = t.clientsByMember()
 	s.Connections, s.Failures, s.Retirements = t.connections.Load(), t.failures.Load(), t.retirements.Load()
 	return s
 }
@@ -105,12 +118,13 @@ func (p *Pool) relayedEndpoints() *resolution {
 	}
 	for key, e := range previous {
 		if t.endpoints[key] == nil {
-			e.relay.retired.Store(true)
+			t.retire(e)
 			t.retirements.Add(1)
 		}
 	}
 	if len(l.endpoints) == 0 {
 		t.since.Store(nil)
+		t.check.failed.Store(nil)
 	}
 	l.candidates = l.endpoints
 	t.list.Store(l)
@@ -123,7 +137,7 @@ func (t *relayTable) onReload(hasPeers bool) {
 	defer t.mu.Unlock()
 	t.list.Store(nil)
 	if !hasPeers {
-		t.endpoints = nil
+		t.endpoints, t.retired = nil, nil
 		t.engaged.Store(false)
 		t.since.Store(nil)
 	}
@@ -151,8 +165,7 @@ func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now 
 		key := routeKey{b.BackendState, r.Addr, r.Member}
 		e := previous[key]
 		if e == nil {
-			e = newEndpoint(b, r.Addr, b.pool.unlisted())
-			e.relay = &relayState{Route: r}
+			e = newRelayedEndpoint(b, r)
 		} else if e.Backend != b {
 			e = &Endpoint{Backend: b, Addr: r.Addr, endpointState: e.endpointState}
 		}

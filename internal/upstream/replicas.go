@@ -88,7 +88,7 @@ func (e *Endpoint) hasOther(list []*Endpoint, ok func(*Endpoint) bool) bool {
 // impact returns what a failure of e means for the endpoint and for its backend. Only one of them logs it, and a
 // backend does not fail while another replica works: the next client would end that outage at once.
 func (e *Endpoint) impact(isDial bool) (own, backend outage.Impact) {
-	if e.meter == e.Backend.pool.unlisted() {
+	if e.stats == e.Backend.pool.unlisted().stats {
 		return outage.Noted, outage.Logged
 	}
 	replicas := e.Backend.Replicas()

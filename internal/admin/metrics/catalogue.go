@@ -98,6 +98,7 @@ var (
 	UpstreamRelayAvailable  = gauge("upstream_relay_available", "Whether another member offers to connect to the service's backends.", "service")
 	UpstreamRelaying        = gauge("upstream_relaying", "Whether new backend connections go through other members.", "service")
 	UpstreamRelayed         = counter("upstream_relayed_total", "Connection attempts to a backend through another member. result: ok, failed.", "service", "result")
+	UpstreamRelayedClients  = gauge("upstream_relayed_clients", "Clients whose backend connection goes through another member, also after relaying has ended.", "service")
 	UpstreamPeerConnections = gauge("upstream_peer_connections", "Open backend connections that this member carries for other members.", "service")
 	UpstreamDisplaced       = gauge("upstream_displaced", "Connected clients whose hash key now leads to another backend.", "service")
 	UpstreamResent          = counter("upstream_resent_total", "Messages replayed to the next backend after a handover.", "service")

@@ -25,11 +25,22 @@ type peer struct {
 	draining bool
 	advert   []byte
 	offer    offer // empty unless it takes clients
+	stop     stop
 }
 
 func (d *directory) list() []*peer {
 	if peers := d.peers.Load(); peers != nil {
 		return *peers
+	}
+	return nil
+}
+
+// at returns the peer with that cluster port, or nil.
+func (d *directory) at(addr netip.AddrPort) *peer {
+	for _, p := range d.list() {
+		if p.Addr == addr {
+			return p
+		}
 	}
 	return nil
 }
@@ -51,6 +62,7 @@ func (d *directory) update(c *cluster.Cluster) {
 			p.offer, _ = decodeOffer(a.Backends) // what precedes an error is valid
 		} else if err == nil {
 			p.draining = a.State == balance.Draining
+			p.stop, _ = decodeStop(a.Backends) // as above
 		}
 		peers = append(peers, p)
 	}

@@ -10,6 +10,7 @@
 //	directory.go  what the peers offer, and which one is preferred
 //	services.go   what this member offers
 //	link.go       the peer's side of a connection
+//	departure.go  a peer that drains, stops or freezes
 //	snapshot.go   links in an upgrade
-//	report.go     the alarm and the metrics
+//	report.go     the alarms and the metrics
 package backendrelay

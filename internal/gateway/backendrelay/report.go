@@ -2,6 +2,7 @@ package backendrelay
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,15 +24,39 @@ func (all *Services) logChange(s *Service, before, now upstream.RelayStatus) {
 // Troubles returns an alarm for each service whose clients are served through other members.
 func (all *Services) Troubles(time.Time) (list []api.Trouble) {
 	for _, s := range all.list {
-		if status := s.Pool.RelayStatus(); !status.Since.IsZero() {
+		switch status := s.Pool.RelayStatus(); {
+		case !status.Since.IsZero():
 			list = append(list, api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
 				Name: "back_end_relayed", Severity: api.Warning, About: s.Config.Name, Since: status.Since,
 				Text:   fmt.Sprintf("this member cannot reach the backends of service %s, and connects through %s", s.Config.Name, strings.Join(status.Members, ", ")),
 				Remedy: "check this member's routes, firewall and DNS, or the backend on its host; it returns to direct connections by itself",
 			}})
+		case len(status.Clients) > 0:
+			list = append(list, api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
+				Name: "clients_relayed", Severity: api.Warning, About: s.Config.Name,
+				Text:   fmt.Sprintf("service %s relays no new clients, but %d are still connected through %s", s.Config.Name, clientsOf(status), carriersOf(status)),
+				Remedy: "they stay relayed until they reconnect, and lose their connection if that member fails; its graceful shutdown has them reconnect",
+			}})
 		}
 	}
 	return list
+}
+
+func clientsOf(status upstream.RelayStatus) (sum int) {
+	for _, n := range status.Clients {
+		sum += n
+	}
+	return sum
+}
+
+// carriersOf lists the IDs of the members that carry clients.
+func carriersOf(status upstream.RelayStatus) string {
+	var ids []string
+	for addr := range status.Clients {
+		ids = append(ids, "tcp://"+addr.String())
+	}
+	slices.Sort(ids)
+	return strings.Join(ids, ", ")
 }
 
 // Measure is a [metrics.Source].
@@ -42,6 +67,7 @@ func (all *Services) Measure(e metrics.Emitter) {
 		e.Value(metrics.UpstreamRelaying, report.Number(!status.Since.IsZero()), name)
 		e.Value(metrics.UpstreamRelayed, float64(status.Connections), name, "ok")
 		e.Value(metrics.UpstreamRelayed, float64(status.Failures), name, "failed")
+		e.Value(metrics.UpstreamRelayedClients, float64(clientsOf(status)), name)
 		e.Value(metrics.UpstreamPeerConnections, float64(s.State.links.Load()), name)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -23,6 +24,7 @@ import (
 type Relays struct {
 	directory directory
 	active    atomic.Pointer[Services]
+	stop      atomic.Pointer[stop] // of this member; nil until it shuts down
 	wakeup    chan struct{}
 	links     atomic.Int64 // that are connected to a backend
 	updating  sync.Mutex   // two generations overlap in a reload
@@ -55,6 +57,9 @@ func (r *Relays) wake() {
 // Services are the services of one generation that have kz:connect.relay.
 type Services struct {
 	Workers func() []*session.Worker // of all loops
+	// TimeOut ends the connections to the cluster ports of members that have been dead for SilenceTimeout; 0 is never.
+	TimeOut        func([]netip.AddrPort)
+	SilenceTimeout time.Duration
 
 	relays   *Relays
 	log      *slog.Logger
@@ -153,6 +158,11 @@ func (all *Services) encodeOffer() (b []byte) {
 			}
 			b = appendAddr(b, e.Addr)
 		}
+		if len(endpoints) == 0 && !s.Withdrawn.Load() && s.Pool.NeedsRelay() {
+			for _, k := range s.keys {
+				b = appendKey(b, k)
+			}
+		}
 		if len(b) > maxOfferBytes {
 			b = b[:before]
 			all.warnOnce.Do(func() {
@@ -161,14 +171,18 @@ func (all *Services) encodeOffer() (b []byte) {
 			})
 		}
 	}
+	if stop := all.relays.stop.Load(); stop != nil {
+		b = stop.append(b)
+	}
 	return b
 }
 
 // Run follows the peers, and calls republish when this member's offer has changed, until ctx ends.
 func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func()) {
 	for len(all.list) > 0 && ctx.Err() == nil {
-		all.update(c)
-		all.leaveDrainingPeers()
+		if carriers := all.update(c); len(carriers) > 0 {
+			all.leavePeers(ctx, c.Others(), carriers)
+		}
 		if offered := all.offered.Load(); offered == nil || !bytes.Equal(*offered, all.encodeOffer()) {
 			republish()
 		}
@@ -180,7 +194,8 @@ func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func
 	}
 }
 
-func (all *Services) update(c *cluster.Cluster) {
+// update follows the offers of the peers, and returns the cluster ports of those that carry clients of this member.
+func (all *Services) update(c *cluster.Cluster) (carriers []netip.AddrPort) {
 	all.relays.updating.Lock()
 	defer all.relays.updating.Unlock()
 	all.relays.directory.update(c)
@@ -194,21 +209,7 @@ func (all *Services) update(c *cluster.Cluster) {
 		}
 		all.logChange(s, before, now)
 		s.State.status = now
+		carriers = slices.AppendSeq(carriers, maps.Keys(now.Clients))
 	}
-}
-
-// moveBatch is how many clients are asked to move in one round of Run.
-const moveBatch = 1000
-
-// leaveDrainingPeers asks the clients that a draining member carries to move, before its stop cuts them off.
-func (all *Services) leaveDrainingPeers() {
-	var draining []netip.AddrPort
-	for _, p := range all.relays.directory.list() {
-		if p.draining {
-			draining = append(draining, p.Addr)
-		}
-	}
-	if all.Workers != nil && len(draining) > 0 && slices.ContainsFunc(all.list, func(s *Service) bool { return s.Pool.HasRelayed() }) {
-		session.MoveThose(all.Workers(), moveBatch, func(c session.Conversation) bool { return upstream.CanLeaveRelay(session.Served(c), draining) })
-	}
+	return carriers
 }

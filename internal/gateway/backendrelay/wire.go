@@ -5,18 +5,23 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"net/netip"
+	"time"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/reload/formats"
 )
 
 // Both messages consist of fields (see package formats). An offer is a sequence of keys, each followed by its addresses.
+// A key without any says that the member is cut off from that backend. A member that shuts down adds its deadline.
 // A request is a 32-bit length, one key, one address and an optional prefix.
 const (
 	tagKey = iota + 1
 	tagAddr
 	tagPrefix
+	tagDeadline // in Unix milliseconds
+	tagFinishes // 1 for kz:drain.mode finish
 )
 
 const (
@@ -37,6 +42,12 @@ func keyOf(c *conf.Service, connect conf.URI) key {
 // An offer lists the addresses to which a member connects for others.
 type offer map[key][]netip.AddrPort
 
+// has reports whether the member has the backend, even if it cannot reach it.
+func (o offer) has(k key) bool {
+	_, ok := o[k]
+	return ok
+}
+
 func appendKey(dst []byte, k key) []byte { return formats.AppendText(dst, tagKey, string(k)) }
 
 func appendAddr(dst []byte, addr netip.AddrPort) []byte {
@@ -48,11 +59,46 @@ func decodeOffer(b []byte) (offer, error) {
 	o, latest := make(offer), new(request)
 	return o, formats.Each(b, func(tag uint64, v []byte) error {
 		err := latest.setField(tag, v)
-		if tag == tagAddr && err == nil && latest.key != "" {
+		switch {
+		case err != nil || latest.key == "":
+		case tag == tagKey && !o.has(latest.key):
+			o[latest.key] = nil
+		case tag == tagAddr:
 			o[latest.key] = append(o[latest.key], latest.addr)
 		}
 		return err
 	})
+}
+
+// A stop is the shutdown of a member. Release 1.4.0 neither announces nor reads it.
+type stop struct {
+	deadline time.Time // by the member's clock; zero unless it shuts down
+	finishes bool      // its clients stay for as long as they can
+}
+
+func (s *stop) append(dst []byte) []byte {
+	if s.finishes {
+		dst = formats.AppendNumber(dst, tagFinishes, 1)
+	}
+	return formats.AppendNumber(dst, tagDeadline, uint64(s.deadline.UnixMilli()))
+}
+
+// decodeStop reads the stop in an offer.
+func decodeStop(b []byte) (s stop, err error) {
+	err = formats.Each(b, func(tag uint64, v []byte) error {
+		switch tag {
+		case tagFinishes:
+			s.finishes = true
+		case tagDeadline:
+			ms, err := formats.Number(v, math.MaxInt64)
+			if err != nil {
+				return err
+			}
+			s.deadline = time.UnixMilli(int64(ms))
+		}
+		return nil
+	})
+	return s, err
 }
 
 // A request asks a peer for a connection.

@@ -34,3 +34,6 @@ func (s *Service) closeDrained(w *session.Worker) {
 
 // Lease implements [upstream.Leaseholder].
 func (p *pair) Lease() *upstream.Lease { return &p.lease }
+
+// OutlastsBackend reports whether the client is handed over when its backend connection is lost.
+func (p *pair) OutlastsBackend() bool { return p.handover != nil && p.s.o.Handover == mode.OnAnyEnd }
