@@ -36,13 +36,21 @@ func (m match) endpoints() []*upstream.Endpoint {
 	return slices.DeleteFunc(slices.Concat(current, retired), func(e *upstream.Endpoint) bool { return m.addr.IsValid() && e.Addr != m.addr })
 }
 
-// exists reports false for an address that the name does not have at present.
-func (m match) exists() bool { return !m.addr.IsValid() || len(m.endpoints()) > 0 }
+// exists reports false for an address that the name does not have at present, here or at a member that relays to it.
+func (m match) exists() bool { return !m.addr.IsValid() || len(m.endpoints()) > 0 || m.isRelayed() }
+
+// isRelayed reports whether clients go there through another member, or have done so lately.
+func (m match) isRelayed() bool {
+	all := m.Relayed()
+	_, ok := all[m.addr]
+	return ok || !m.addr.IsValid() && len(all) > 0
+}
 
 func (m match) connections() (n int) {
 	if !m.addr.IsValid() {
 		return int(m.Figures().Connections)
 	}
+	n = m.Relayed()[m.addr].Clients
 	for _, e := range m.endpoints() {
 		n += int(e.Figures().Connections)
 	}

@@ -82,7 +82,8 @@ func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 	return nil
 }
 
-// hasAlternative reports whether a server of the service is up and takes clients, besides those that are leaving.
+// hasAlternative reports whether a server of the service is up and takes clients, besides those that are leaving. It may be
+// reachable only through another member.
 func (d *Drains) hasAlternative(service string, leaving []match) bool {
 	isOut := func(e *upstream.Endpoint) bool {
 		return e.Drained() || slices.ContainsFunc(leaving, func(m match) bool {
@@ -92,6 +93,9 @@ func (d *Drains) hasAlternative(service string, leaving []match) bool {
 	return slices.ContainsFunc(d.backends, func(b Backend) bool {
 		if b.Service != service {
 			return false
+		}
+		if b.CanRelayWithout(isOut) {
+			return true
 		}
 		if replicas := b.Replicas(); replicas != nil {
 			return slices.ContainsFunc(replicas, func(e *upstream.Endpoint) bool { return e.Up() && !e.Untested() && !isOut(e) })

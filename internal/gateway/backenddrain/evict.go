@@ -63,7 +63,7 @@ func (m match) hasUnlisted() bool {
 
 // isInUse reports whether clients are connected or connecting, or pinned sessions may still come.
 func (m match) isInUse() bool {
-	return m.connections() > 0 || m.hasUnlisted() || slices.ContainsFunc(m.endpoints(), func(e *upstream.Endpoint) bool {
+	return m.connections() > 0 || m.hasUnlisted() || m.isRelayed() || slices.ContainsFunc(m.endpoints(), func(e *upstream.Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()
 		return keepsSessions || e.Leases() > 0
 	})

@@ -2,6 +2,7 @@ package backends
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -45,6 +46,18 @@ func (b *BackEnd) target() api.Target {
 	t := api.Target{URI: whole.name, Sessions: int(whole.counted.Connections), Sent: whole.counted.Connects[outage.OK]}
 	t.State, t.Reason = whole.state()
 	var sum upstream.Traffic
+	relayed := b.Relayed()
+	add := func(row api.Address, addr netip.AddrPort) {
+		b.addRelayed(&row, relayed[addr])
+		delete(relayed, addr)
+		if row.Pinned != nil && whole.drained {
+			t.Pinned = cmp.Or(t.Pinned, &api.PinnedSessions{Until: row.Pinned.Until})
+			t.Pinned.Requests += row.Pinned.Requests
+		}
+		if row.URI != "" {
+			t.Addresses = append(t.Addresses, row)
+		}
+	}
 	for _, a := range b.addresses() {
 		f, recent := a.Figures(), a.LastMinute()
 		if b.service.isView() { // the site's rows have all traffic
@@ -53,19 +66,33 @@ func (b *BackEnd) target() api.Target {
 		row := api.Address{URI: b.AddressURI(a.Addr), State: a.state, Reason: a.reason, Sessions: int(f.Connections), Sent: f.Connects[outage.OK], LastMinute: trafficOf(recent)}
 		if until, ok := a.KeepsSessions(); ok {
 			row.Pinned = &api.PinnedSessions{Until: until, Requests: a.PinnedRequests()}
-			if whole.drained {
-				t.Pinned = cmp.Or(t.Pinned, &api.PinnedSessions{Until: until})
-				t.Pinned.Requests += row.Pinned.Requests
-			}
 		}
 		sum = upstream.Traffic{Served: sum.Served + recent.Served, Abandoned: sum.Abandoned + recent.Abandoned, Waited: sum.Waited + recent.Waited, Errors: sum.Errors + recent.Errors}
-		if row.URI != "" {
-			t.Addresses = append(t.Addresses, row)
+		add(row, a.Addr)
+	}
+	for addr, r := range relayed { // this member's DNS lacks these
+		if r.InUse {
+			add(api.Address{URI: b.AddressURI(addr), State: "down", Reason: "it is reached only through another member"}, addr)
 		}
 	}
 	t.LastMinute = trafficOf(sum)
 	slices.SortFunc(t.Addresses, func(a, b api.Address) int { return cmp.Compare(a.URI, b.URI) })
 	return t
+}
+
+// addRelayed adds what goes through other members to the row of an address, so that a drain waits for that too.
+func (b *BackEnd) addRelayed(row *api.Address, r upstream.RelayedAddress) {
+	if b.service.isView() {
+		r.Clients = r.ViewClients
+	}
+	row.Sessions += r.Clients
+	if r.Drained {
+		row.State, row.Reason = server{drained: true}.state()
+	}
+	if r.KeepsSessions {
+		row.Pinned = cmp.Or(row.Pinned, &api.PinnedSessions{Until: r.PinsEnd})
+		row.Pinned.Requests += r.PinnedRequests
+	}
 }
 
 func trafficOf(t upstream.Traffic) api.BackEndTraffic {
