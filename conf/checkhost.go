@@ -100,6 +100,7 @@ func (c *Config) CheckHost(r Resolver) Diagnostics {
 			h.checkAccept(&rep, s, a)
 		}
 		h.checkSources(&rep, s)
+		checkUnixSockets(&rep, s)
 	}
 	if c.Cluster != nil {
 		h.checkCluster(&rep, c.Cluster)

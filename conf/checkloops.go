@@ -18,12 +18,15 @@ func (l *loader) checkLoops() {
 	}
 	for _, s := range l.cfg.Services {
 		for _, u := range s.Connects {
-			if s.Tolerated == "" && !s.reverses(u) && served.reaches(u, s, nil) {
+			if s.Tolerated == "" && s.dialsHostOf(u) && served.reaches(u, s, nil) {
 				l.warnf(s.Pos, "KZ-22", "service %q connects to itself through %s: each client loops until connections run out; connect to the backend's own address", shown(s.Name), u)
 			}
 		}
 	}
 }
+
+// dialsHostOf reports false for a connect URI whose host is only a name: it leads through a tunnel or to a Unix socket.
+func (s *Service) dialsHostOf(u URI) bool { return !s.reverses(u) && s.SocketOf(u) == "" }
 
 // A serviceIndex maps canonical accept URIs to their services.
 type serviceIndex map[URI]*Service
@@ -70,5 +73,5 @@ func (p serviceIndex) reaches(u URI, to *Service, seen []*Service) bool {
 		return next == to && to != nil
 	}
 	seen = append(seen, next)
-	return slices.ContainsFunc(next.Connects, func(u URI) bool { return !next.reverses(u) && p.reaches(u, to, seen) })
+	return slices.ContainsFunc(next.Connects, func(u URI) bool { return next.dialsHostOf(u) && p.reaches(u, to, seen) })
 }

@@ -91,7 +91,7 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 		}
 	}
 	for _, c := range n.all("connect") {
-		if u, err := ParseURI(c.text); err == nil && slices.Contains(s.Connects, u) {
+		if u, err := l.parseConnect(c.text, l.typeOf(n)); err == nil && slices.Contains(s.Connects, u) {
 			l.checkNoQuery(c.pos, n, "connect", u)
 		}
 	}

@@ -33,8 +33,8 @@ func TestMistypedOptionGetsASuggestion(t *testing.T) {
 	}
 }
 
-func TestWildcardHostsAndUnixSocketsAreCalledUnsupported(t *testing.T) {
-	const wildcard, unix = "wildcard hosts are not supported; list each host", "Unix sockets are not supported; have the backend listen"
+func TestWildcardHostsAndListeningUnixSocketsAreCalledUnsupported(t *testing.T) {
+	const wildcard, unix = "wildcard hosts are not supported; list each host", "only a backend can be on a Unix socket"
 	for uri, want := range map[string]string{
 		"http://*.example.com/": wildcard, "https://*:443/": wildcard, "http://www.example.*": wildcard,
 		"unix:/run/a.sock": unix, "unix:///run/a.sock": unix, "unix:a.sock": unix, "unix//run/a.sock": unix,
@@ -45,7 +45,7 @@ func TestWildcardHostsAndUnixSocketsAreCalledUnsupported(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", uri, err, want)
 		}
 	}
-	if got := faultsOfService("<accept>http://*.example.com/</accept><connect>unix:/run/a.sock</connect><type>http.proxy</type>"); !strings.Contains(got, wildcard) || !strings.Contains(got, unix) {
+	if got := faultsOfService("<accept>http://*.example.com/</accept><accept>unix:/run/a.sock</accept><connect>http://a/</connect><type>http.proxy</type>"); !strings.Contains(got, wildcard) || !strings.Contains(got, unix) {
 		t.Errorf("in a file: %s", got)
 	}
 }

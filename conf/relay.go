@@ -12,7 +12,7 @@ func (s *Service) RelaysBackends() bool {
 	return s.Site == nil && (s.Proxy != nil && s.Proxy.Upstream.Relay || s.HTTPProxy != nil && s.HTTPProxy.Upstream.Relay)
 }
 
-var relayableInCluster = condition{"in a cluster, unless all backends use UDP, a tunnel or a pipe", func(_ *node, s *Service) bool {
+var relayableInCluster = condition{"in a cluster, unless all backends use UDP, a tunnel, a pipe or a Unix socket", func(_ *node, s *Service) bool {
 	return s.inCluster && slices.ContainsFunc(s.Connects, s.CanRelay)
 }}
 
@@ -23,6 +23,6 @@ func (l *loader) checkRelay(n *node, s *Service, p settings, u *Upstream) {
 	case l.cfg.Cluster == nil || len(l.cfg.Cluster.Keys) == 0:
 		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect without a cluster key; add a <cluster> with a <kz:key-file>", l.service(n))
 	case !slices.ContainsFunc(s.Connects, s.CanRelay):
-		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect on backends that use UDP, emulation, a tunnel or a pipe; remove it", l.service(n))
+		l.warnf(at, "KZ-16", "%s: <kz:connect.relay> has no effect on backends that use UDP, emulation, a tunnel, a pipe or a Unix socket; remove it", l.service(n))
 	}
 }

@@ -108,7 +108,7 @@ func Rules() map[string]string {
 		"KZ-19": "address for operators without a login or without TLS",
 		"KZ-20": "file that cannot be included",
 		"KZ-21": "system property of KAAZING Gateway",
-		"KZ-22": "pipe that leads nowhere, or back",
+		"KZ-22": "pipe or Unix socket that leads nowhere, or a connect that leads back",
 		"KZ-23": "options of reverse connectivity that do not fit",
 		"KZ-24": "meeting place that strangers can use or read",
 		"KZ-26": "version of the defaults that is unknown, or contradicts another",

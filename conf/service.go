@@ -65,7 +65,7 @@ var serviceBlock = blockOf("service",
 	row("name", Text, "", "Unique name").times(1, 1),
 	row("description", Text, "", "Free text"),
 	row("accept", URIValue, "", "Public URI that clients connect to. The host `0.0.0.0` or `[::]` matches any host name").times(0, Many).perHost().needs(NewProcessForTunnels|NewProcessForUDP),
-	row("connect", URIValue, "", "Backend URI. With several, `kz:connect.policy` chooses; a `broadcast` reads one working backend, or all UDP backends. `wse://` emulates the WebSocket over HTTP requests. On a reload, `proxy` clients keep their connection even to a removed backend, except over `wse`").times(0, Many).perHost().needs(NewProcessForTunnels),
+	row("connect", URIValue, "", "Backend URI, which may name a [Unix socket](unix-sockets.md). With several, `kz:connect.policy` chooses; a `broadcast` reads one working backend, or all UDP backends. `wse://` emulates the WebSocket over HTTP requests. On a reload, `proxy` clients keep their connection even to a removed backend, except over `wse`").times(0, Many).perHost().needs(NewProcessForTunnels),
 	row("balance", URIValue, "", "URI of the balancer that sends clients to this service").times(0, Many),
 	row("notify", URIValue, "", "Push notifications of a retired product").times(0, Many).as(Ignored, "push notifications (APNs) are not supported; remove it"),
 	row("type", Name, "", "Service type").times(1, 1).breaking("X-5", "E-3"),
@@ -238,6 +238,9 @@ func (l *loader) checkedURI(n, c *node, t *serviceType) (URI, bool) {
 		return URI{}, false
 	}
 	u, err := ParseURI(c.text)
+	if c.name == "connect" {
+		u, err = l.parseConnect(c.text, t)
+	}
 	var fault *uriError
 	if errors.As(err, &fault) {
 		l.errorf(c.pos, fault.rule, "%s: %s %v", l.service(n), c.name, err)

@@ -13,7 +13,7 @@ var (
 func Unsupported(address string) error {
 	switch {
 	case unixSocket.MatchString(address):
-		return uriFault("U-3", "%s: Unix sockets are not supported; have the backend listen on a loopback port, and use 127.0.0.1:PORT", shown(address))
+		return uriFault("U-3", "%s: only a backend can be on a Unix socket, written as in http://unix:/run/app.sock:/ or tcp://unix:/run/app.sock", shown(address))
 	case wildcardHost.MatchString(address):
 		return uriFault("U-1", "%s: wildcard hosts are not supported; list each host (an accept at 0.0.0.0 takes any host)", shown(address))
 	}

@@ -68,7 +68,7 @@ var namedReplicas = condition{"for an `http.proxy` whose only connect is a host 
 	}
 	carrier := s.Carrier(s.Connects[0])
 	_, isAddress := carrier.URI.Addr()
-	return !isAddress && !isLoopback(carrier.URI) && !carrier.Reversed && carrier.URI.Scheme != "pipe"
+	return !isAddress && !isLoopback(carrier.URI) && !carrier.Reversed && carrier.URI.Scheme != "pipe" && carrier.URI.Socket == ""
 }}
 
 var pinnedSessions = condition{"with the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {

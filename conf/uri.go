@@ -20,6 +20,8 @@ type URI struct {
 	Port   int    // 0 for pipe
 	Path   string // with its leading slash; "" for tcp, ssl, udp, pipe
 	Query  string // after "?", connect URIs only
+	// Socket is the path of the Unix socket of a backend; see [ParseBackend]. Host is then localhost, and Port the scheme's default.
+	Socket string
 	// Emulated connects by HTTP requests: the URI was written with the scheme wse.
 	Emulated bool
 }
@@ -68,7 +70,11 @@ func (u URI) String() string {
 	if u.Emulated {
 		scheme = map[bool]string{false: "wse", true: "wse+ssl"}[u.Secure()]
 	}
-	s := scheme + "://" + u.Authority() + u.Path
+	authority := u.Authority()
+	if u.Socket != "" {
+		authority = u.socketAuthority()
+	}
+	s := scheme + "://" + authority + u.Path
 	if u.Query != "" {
 		s += "?" + u.Query
 	}
@@ -140,7 +146,11 @@ func uriFault(rule, format string, args ...any) error {
 // with the URI and ends with the remedy.
 func ParseURI(text string) (URI, error) {
 	s := strings.TrimSpace(text)
-	name := shown(s)
+	return parseURI(s, shown(s))
+}
+
+// parseURI is ParseURI for a text that errors call name.
+func parseURI(s, name string) (URI, error) {
 	if s == "" {
 		name = `""`
 	}

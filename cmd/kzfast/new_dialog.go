@@ -36,6 +36,7 @@ const (
    tcp://HOST:PORT            any TCP server
    ws://HOST:PORT/PATH        a WebSocket server
    http://HOST:PORT/          a web site
+   unix:/PATH                 a web site on a Unix socket
 `
 	askFirewall = `
    Is that server behind a firewall, so that the gateway cannot connect to it? Then a second gateway runs next to it and dials out.

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 var connectPath = regexp.MustCompile(`^service\b.*/connect( \d+)?$`)
 
 // isRemoteBackend reports whether s names a backend that other members could use as well.
 func isRemoteBackend(s api.Setting) bool {
-	if !s.PerHost || !connectPath.MatchString(s.Path) {
+	if !s.PerHost || !connectPath.MatchString(s.Path) || unixsock.InURI(s.Value) {
 		return false
 	}
 	u, err := url.Parse(s.Value)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // drainBackEnd drains a back end on every member that uses it, since a restart affects them all, or on the one given by the
@@ -170,6 +171,9 @@ func unknownBackEnd(uri, service string, known []string) error {
 
 // isHostLocal reports whether a URI refers to a different back end on each host.
 func isHostLocal(uri string) bool {
+	if unixsock.InURI(uri) {
+		return true
+	}
 	u, err := url.Parse(uri)
 	if err != nil {
 		return false

@@ -22,6 +22,7 @@ type backendWay struct {
 	tls    bool
 	header bool   // kz:proxy.protocol
 	source string // kz:connect.source
+	socket bool   // the backend listens on a Unix socket
 	// start runs the gateways of a cell.
 	start func(c *wayCell)
 }
@@ -37,6 +38,10 @@ var backendWays = []backendWay{
 	{name: "relay, source address, PROXY header and TLS", source: "127.0.9.9", header: true, tls: true, start: (*wayCell).startRelay},
 	{name: "pipe", start: (*wayCell).startPipe},
 	{name: "pipe, PROXY header and TLS", header: true, tls: true, start: (*wayCell).startPipe},
+	{name: "Unix socket", socket: true, start: (*wayCell).startDirect},
+	{name: "Unix socket, source address, PROXY header and TLS", socket: true, source: "127.0.0.1", header: true, tls: true, start: (*wayCell).startDirect},
+	{name: "Unix socket as a transport, with TLS", socket: true, tls: true, start: (*wayCell).startTransport},
+	{name: "Unix socket behind a tunnel", socket: true, start: (*wayCell).startTunnel},
 }
 
 // A backendUse is what a service connects to a backend for.
@@ -117,6 +122,9 @@ func newWayCell(t *testing.T, way backendWay, use backendUse, identity *testkit.
 		freeport.NeedLoopback(t, way.source)
 		c.want.Source = way.source
 	}
+	if way.socket {
+		c.want.Source = ""
+	}
 	return c
 }
 
@@ -142,14 +150,19 @@ func (c *wayCell) observe() observation {
 	}
 }
 
-// listen starts the backend, and returns a closed port and the backend's, each with a host.
+// listen starts the backend, and returns an address at which nothing listens, and the backend's.
 func (c *wayCell) listen() (refusing, working string) {
+	if c.way.socket {
+		path := testkit.SocketPath(c.t)
+		handle(c.t, testkit.Must(net.Listen("unix", path)), c.backend.serve)
+		return "unix:" + path + ".missing:", "unix:" + path + ":"
+	}
 	refusing, working = localAddr(c.t), localAddr(c.t)
 	handle(c.t, testkit.Must(net.Listen("tcp", working)), c.backend.serve)
 	return refusing, working
 }
 
-// connects returns the elements for backends at these hosts and ports.
+// connects returns the elements for backends at these addresses.
 func (c *wayCell) connects(authorities ...string) (elements string) {
 	for _, at := range authorities {
 		scheme := c.use.connect
@@ -196,6 +209,12 @@ func (c *wayCell) wantFinding(body, text string) (invalid bool) {
 }
 
 func (c *wayCell) startDirect() { c.run(c.service(c.at, c.connects(c.listen()), "", "")) }
+
+// startTransport names the backend by a host, and its socket by an option, which leaves no room for a second backend.
+func (c *wayCell) startTransport() {
+	_, working := c.listen()
+	c.run(c.service(c.at, c.connects("localhost:1"), "", "<tcp.transport>"+working+"</tcp.transport>"))
+}
 
 // startPipe puts a TCP proxy behind the pipe. A transport applies to all connects, so only a connect that names the
 // pipe itself can follow one that refuses.

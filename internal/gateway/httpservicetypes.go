@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"strings"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -73,11 +74,14 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 
 // webServer is a backend of an http.proxy.
 func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
-	if t.Connect, err = url.Parse(u.String()); err != nil {
+	if t.Connect, err = u.URL(); err != nil {
 		return t, err
 	}
 	if !c.Carrier(u).TLS {
 		t.Connect.Scheme = "http"
+	}
+	if u.Socket != "" { // requests use the host and the path of the URL, and the pool knows the backend by its text
+		t.Connect.Opaque = strings.TrimPrefix(u.String(), u.Scheme+":")
 	}
 	path, err := g.dial.Path(c, u)
 	t.Addrs, t.Path, t.Probe, t.Reversed = g.dial.Addrs(c, u), path, makeProbe(g, c, u, path), c.Carrier(u).Reversed

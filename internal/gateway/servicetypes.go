@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"net/url"
 	"regexp"
 	"time"
 
@@ -153,7 +152,7 @@ func makeProxy(g *Gateway, s *service) error {
 			Dial: g.dial.DialContext, Probe: makeProbe(g, c, u, path), Reversed: c.Carrier(u).Reversed,
 		}
 		if balance.ClassOf(u.Scheme) == balance.HTTP {
-			if t.HTTP, err = url.Parse(u.String()); err != nil {
+			if t.HTTP, err = u.URL(); err != nil {
 				return err
 			}
 			t.Redirects, t.Elsewhere = c.ConnectOptions.MaximumRedirects, g.dial.Elsewhere(c)

@@ -237,6 +237,20 @@ func TestSplicedTCPKeepsItsHalfCloseAndItsCounters(t *testing.T) {
 	g.wants(t, scraped{"bytes_total raw tcp in": n, "bytes_total raw tcp out": n, "wire_bytes_total " + at + " in": n, "wire_bytes_total " + at + " out": n})
 }
 
+func TestSplicedUnixSocketKeepsItsHalfClose(t *testing.T) {
+	t.Parallel()
+	path, at := testkit.SocketPath(t), localAddr(t)
+	handle(t, testkit.Must(net.Listen("unix", path)), func(c net.Conn) {
+		wantBulk(t, c)
+		c.Write(bulk())
+	})
+	g := start(t, serviceXML("raw", "proxy", "tcp://"+at, "<connect>unix:"+path+"</connect>"))
+	exchangeBulk(t, at)
+	if g.listeners.Engine.Stats().ZeroCopyBytes == 0 {
+		t.Error("nothing was spliced")
+	}
+}
+
 func TestSpliceDoesNotBypassTheByteRateOfAClient(t *testing.T) {
 	t.Parallel()
 	g, at := startBulkTCPProxy(t, "<kz:client.byte.rate>4M/s</kz:client.byte.rate>")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // ErrUnhealthy is the error of a client that comes while all backends fail their active checks; see Options.RefuseUnhealthy.
@@ -32,7 +33,7 @@ func (f *checkFailure) hasConnected() bool {
 // recordCheck stores the result of an active check, and logs a change.
 func (p *Pool) recordCheck(e *Endpoint, err error) {
 	before := e.failure.Load()
-	about := []any{"backend", e.Backend.Stats.Figures().URI, "addr", e.Addr}
+	about := []any{"backend", e.Backend.Stats.Figures().URI, "addr", unixsock.Format(e.Addr)}
 	switch {
 	case err != nil && before != nil:
 		e.failure.Store(&checkFailure{err, before.since})

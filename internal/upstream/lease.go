@@ -172,7 +172,7 @@ func (l *Lease) Connected(elapsed time.Duration) {
 }
 
 // Restore counts a connection to a backend at addr that the process has inherited in an upgrade. It ignores health and limits.
-func (l *Lease) Restore(uri string, addr netip.AddrPort) { l.restoreAt(l.pool.Lookup(uri, addr)) }
+func (l *Lease) Restore(uri string, addr netip.AddrPort) { l.restoreAt(l.pool.lookupInherited(uri, addr)) }
 
 func (l *Lease) restoreAt(e *Endpoint) {
 	l.AcquireAt(e)

@@ -60,7 +60,7 @@ func (m match) connections() (n int) {
 // matches returns what s names. An address matches every name that might resolve to it, so that it gets no client when
 // it first appears in this member's DNS answers. Held lock: mu.
 func (d *Drains) matches(s subject) (list []match) {
-	addr, _ := netip.ParseAddrPort(s.host())
+	addr := s.addr()
 	for i := range d.backends {
 		switch b := &d.backends[i]; {
 		case s.Service != "" && s.Service != b.Service:

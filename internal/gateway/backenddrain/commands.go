@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,11 +13,16 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/secrets"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // Normalize returns the URI under which services list the backend that an operator has typed.
 func Normalize(typed string) string {
-	if u, err := conf.ParseURI(typed); err == nil {
+	switch u, err := conf.ParseBackend(typed, ""); {
+	case err != nil:
+	case conf.SocketURI(u.Scheme, typed) != strings.TrimSpace(typed): // an address, not a backend
+		return unixsock.Prefix + u.Socket
+	default:
 		typed = u.String()
 	}
 	return secrets.Hide(typed)

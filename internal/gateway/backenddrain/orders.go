@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 const (
@@ -23,6 +25,15 @@ const (
 type subject struct {
 	URI     string `json:"uri"`               // of a backend or of one address
 	Service string `json:"service,omitempty"` // "" for all
+}
+
+// addr returns the address that s may name, or zero.
+func (s subject) addr() netip.AddrPort {
+	if path, ok := strings.CutPrefix(s.URI, unixsock.Prefix); ok {
+		return unixsock.Addr(path)
+	}
+	addr, _ := netip.ParseAddrPort(s.host())
+	return addr
 }
 
 func (s subject) host() string {

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // An address is an endpoint with the state that operators see.
@@ -118,7 +119,7 @@ func (s *Service) measureAddresses(e metrics.Emitter) {
 	service := s.Config.Name
 	e.Value(metrics.AddressesOmitted, float64(max(len(list)-maxMeasured, 0)), service)
 	for _, a := range list[:min(len(list), maxMeasured)] {
-		f, label := a.Figures(), a.Addr.String()
+		f, label := a.Figures(), unixsock.Format(a.Addr)
 		if !a.of.isDirect() {
 			label = a.of.uri.Authority()
 		}

@@ -178,7 +178,7 @@ func (b *BackEnd) remedy(h upstream.Health) string {
 // local tells whether a backend is on this host, as others of the same URI are on others.
 func (b *BackEnd) local() bool {
 	a, err := netip.ParseAddr(b.uri.Host)
-	return !b.reversed && (b.uri.Host == "localhost" || b.uri.Scheme == "pipe" || err == nil && a.IsLoopback())
+	return !b.reversed && (b.uri.Host == "localhost" || b.uri.Scheme == "pipe" || b.carrier.Socket != "" || err == nil && a.IsLoopback())
 }
 
 // connectAt is where a connect URI of a service stands, or the service if the file writes it in another way.

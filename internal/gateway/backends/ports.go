@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/report"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 const (
@@ -29,7 +30,7 @@ type portPool struct {
 
 // portPools returns the pools from which s connects to an address.
 func (s *Service) portPools(to netip.AddrPort) (pools []portPool) {
-	if engine.PipeName(to) != "" {
+	if engine.PipeName(to) != "" || unixsock.Is(to) {
 		return nil
 	}
 	for _, from := range s.sources {

@@ -7,6 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/secrets"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // isView reports whether s only shows the backends of another service: the http.proxy whose WebSockets it carries.
@@ -26,9 +27,13 @@ func (b *BackEnd) ListedAs() string { return b.figures().URI }
 // isDirect reports whether the endpoints of b are network addresses, rather than stand-ins for a pipe or a tunnel.
 func (b *BackEnd) isDirect() bool { return !b.reversed && b.carrier.Scheme != "pipe" }
 
-// AddressURI returns the URI by which operators know one address of b, or "" unless b is a name that can have it.
+// AddressURI returns the URI by which operators know one address of b, or "" unless b is a name that can have it, or
+// that Unix socket.
 func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
-	if int(addr.Port()) != b.carrier.Port || !b.isDirect() {
+	if b.carrier.Socket != "" && unixsock.Path(addr) == b.carrier.Socket {
+		return unixsock.Format(addr)
+	}
+	if b.carrier.Socket != "" || int(addr.Port()) != b.carrier.Port || !b.isDirect() {
 		return ""
 	}
 	if _, err := netip.ParseAddr(b.carrier.Host); err == nil {

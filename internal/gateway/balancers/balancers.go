@@ -103,7 +103,7 @@ func (l *Balancers) NewBalancer(r *front.Route, s *conf.Service, a *conf.Accept)
 // back end of theirs is on its host, and may know them.
 func (l *Balancers) keepsSessions(uri conf.URI) bool {
 	return slices.ContainsFunc(l.Config.BalancedBy(uri), func(s *conf.Service) bool {
-		return s.Type != "broadcast" && slices.ContainsFunc(s.Connects, ownHost)
+		return s.Type != "broadcast" && slices.ContainsFunc(s.Connects, func(u conf.URI) bool { return ownHost(u) || s.SocketOf(u) != "" })
 	})
 }
 

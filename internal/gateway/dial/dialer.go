@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // A Dialer knows how to reach the backends of one generation. Safe for any goroutine once that is built.
@@ -72,11 +73,13 @@ func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	return withPort(addrs, u.Port)
 }
 
-// fixedAddrs returns the addresses of a pipe, a literal or an interface of this host, and reports false for a host name.
+// fixedAddrs returns the addresses of a pipe, a Unix socket, a literal or an interface of this host, and reports false for a host name.
 func fixedAddrs(u conf.URI) (addrs []netip.AddrPort, ok bool) {
 	switch ip, literal := u.Addr(); {
 	case u.Scheme == "pipe":
 		return []netip.AddrPort{engine.PipeAddr(u.Host)}, true
+	case u.Socket != "":
+		return []netip.AddrPort{unixsock.Addr(u.Socket)}, true
 	case literal:
 		return withPort([]netip.Addr{ip}, u.Port), true
 	case u.Iface != "":

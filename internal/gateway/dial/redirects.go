@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/failover"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // withoutTransports returns c for a server to which a redirect leads: the transports of c lead to its backend.
@@ -42,7 +43,7 @@ func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) 
 // redirected finds where a ws back end sends us, and how to speak there; nil when that is no
 // WebSocket or cannot be resolved. It may block.
 func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, redirects int) (to session.DialInfo, _ *session.Dialing) {
-	base, err := url.Parse(from.String())
+	base, err := from.URL()
 	if err != nil {
 		return to, nil
 	}
@@ -61,6 +62,8 @@ func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, red
 	away := u.Authority() != from.Authority()
 	if away {
 		c = withoutTransports(c)
+	} else {
+		u.Socket = from.Socket
 	}
 	u.Emulated = from.Emulated
 	path, err := d.path(c, u, !away)
@@ -68,6 +71,17 @@ func (d *Dialer) redirected(from conf.URI, location string, c *conf.Service, red
 		return session.DialInfo{Addr: addrs[0], Path: path}, d.Dialing(u, c, redirects)
 	}
 	return to, nil
+}
+
+// socketsAt returns the Unix sockets of the backends of c that have the scheme, the host and the port of u. A relative
+// redirect of such a backend must not lead to a TCP port of localhost.
+func socketsAt(c *conf.Service, u conf.URI) (addrs []netip.AddrPort) {
+	for _, connect := range c.Connects {
+		if path := c.SocketOf(connect); path != "" && connect.Scheme == u.Scheme && connect.Authority() == u.Authority() {
+			addrs = append(addrs, unixsock.Addr(path))
+		}
+	}
+	return addrs
 }
 
 // PageElsewhere finds how to reach where an http.proxy's back end redirects us.
@@ -78,7 +92,10 @@ func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, *url.URL, 
 			var addrs []netip.AddrPort
 			var path *dialer.Path
 			u, err := conf.ParseURI(at)
-			if own := withoutTransports(c); err == nil {
+			if sockets := socketsAt(c, u); len(sockets) > 0 {
+				addrs = sockets
+				path, err = d.Path(c, u)
+			} else if own := withoutTransports(c); err == nil {
 				path, err = d.path(own, u, false)
 				addrs = d.resolve(own, u)
 			}

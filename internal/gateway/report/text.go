@@ -13,6 +13,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/secrets"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // MishapTime is how long something may fail until an alarm is raised: it may only be restarted.
@@ -26,7 +27,7 @@ func excerpt(b []byte) []byte { return b[:min(len(b), 256)] }
 // Place is where something stands in the configuration, as editors take it.
 func Place(at conf.Pos) string { return fmt.Sprintf("%s:%d", at.File, at.Line) }
 
-// Address is an address for people: a pipe has a URI instead. That of a connection that has ended may be unknown.
+// Address is an address for people: a pipe has a URI instead, and a Unix socket its path. That of a connection that has ended may be unknown.
 func Address(addr netip.AddrPort) string {
 	return string(appendAddress(make([]byte, 0, addressBytes), addr))
 }
@@ -40,6 +41,9 @@ func appendAddress(dst []byte, addr netip.AddrPort) []byte {
 	}
 	if name := engine.PipeName(addr); name != "" {
 		return append(dst, conf.Bind{Pipe: name}.Socket()...)
+	}
+	if path := unixsock.Path(addr); path != "" {
+		return append(append(dst, unixsock.Prefix...), path...)
 	}
 	return addr.AppendTo(dst)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // A backEnd is what clients reach through the gateway.
@@ -47,6 +48,9 @@ func (b backEnd) Secure() bool {
 // AnyHost reports whether the server is there for whatever host it is asked: it is not called by a name of
 // the web, as one of several sites at an address is.
 func (b backEnd) AnyHost() bool {
+	if unixsock.InURI(b.Connect) {
+		return true
+	}
 	u, err := url.Parse(b.Connect)
 	if err != nil {
 		return false
@@ -69,6 +73,9 @@ func parseBackEnd(answer, route string) (b backEnd, err error) {
 		return backEnd{Name: "echo", Type: "echo", Path: "/echo"}, nil
 	} else if brokers[word] != "" {
 		answer = word + "://127.0.0.1"
+	}
+	if uri := conf.SocketURI("http", answer); unixsock.InURI(uri) {
+		return parseSocketBackEnd(uri, route)
 	}
 	if err := conf.Unsupported(answer); err != nil {
 		return b, err

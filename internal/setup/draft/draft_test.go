@@ -67,7 +67,7 @@ func TestWrongAnswers(t *testing.T) {
 		{front: `"gw.example.com"`, want: "has quotes; write gw.example.com"},
 		{front: "ws://0.0.0.0:80", want: "clients cannot connect to 0.0.0.0"},
 		{front: "wss://*.example.com", want: "wildcard hosts are not supported"},
-		{behind: "unix:/run/app.sock", want: "Unix sockets are not supported"},
+		{front: "unix:/run/app.sock", want: "only a backend can be on a Unix socket"},
 		{front: "ws://gw.example.com", certificate: other, want: "no use for a certificate"},
 		{front: "wss://gw.example.com", certificate: other, want: "gw.example.com"},
 		{front: "wss://gw.example.com", certificate: filepath.Join(dir, "none.pem"), want: "no such file"},

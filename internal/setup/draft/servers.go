@@ -37,6 +37,9 @@ func (p *Plan) Behind(answer string) error {
 		}
 		paths = nil
 	}
+	if paths != nil && strings.Contains(paths[0], ".sock") {
+		return fmt.Errorf("%s has no scheme; write unix:%[1]s for an HTTP server on a Unix socket", paths[0])
+	}
 	if paths != nil {
 		return fmt.Errorf("%s has no backend; write %[1]s=http://localhost:3000", paths[0])
 	}

@@ -3,6 +3,8 @@ package outage
 import (
 	"log/slog"
 	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // An Impact is how much a failure counts.
@@ -30,5 +32,5 @@ func (b *BackEnd) logger() *slog.Logger {
 	if b.parent.closed {
 		return slog.New(slog.DiscardHandler)
 	}
-	return b.parent.log.With("addr", b.addr.String())
+	return b.parent.log.With("addr", unixsock.Format(b.addr))
 }

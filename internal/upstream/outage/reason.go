@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/util/secrets"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // ErrUnknownName is for a back end whose host name has no address.
@@ -56,6 +57,9 @@ var reasons = []struct {
 	err           error
 	words, remedy string
 }{
+	{unixsock.ErrMissing, unixsock.ErrMissing.Reason, unixsock.ErrMissing.Remedy},
+	{unixsock.ErrDenied, unixsock.ErrDenied.Reason, unixsock.ErrDenied.Remedy},
+	{unixsock.ErrNotStream, unixsock.ErrNotStream.Reason, unixsock.ErrNotStream.Remedy},
 	{syscall.ECONNREFUSED, "nothing listens there: connection refused", "start it"},
 	{syscall.EADDRNOTAVAIL, "this machine has no free port left for connections to it: add source addresses with kz:connect.source, or widen net.ipv4.ip_local_port_range", ""},
 	{syscall.EMFILE, "this process has no file descriptor left: raise its limit (ulimit -n, LimitNOFILE)", ""},

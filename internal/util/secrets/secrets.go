@@ -153,7 +153,7 @@ func login(u string) int {
 	authority := authorityOf(u)
 	last := strings.LastIndexByte(u, '@')
 	switch {
-	case last <= 0, last == 1 && u[0] == '[': // @eth0 and [@eth 0] are interfaces
+	case namesSocket(u), last <= 0, last == 1 && u[0] == '[': // @eth0 and [@eth 0] are interfaces
 		return 0
 	case strings.LastIndexByte(authority, '@') > 0 && !strings.HasPrefix(authority, "[@"):
 		return last
@@ -173,7 +173,12 @@ func authorityOf(u string) string {
 
 // breaksOff reports whether u ends in a password, of which the next character is in no URL.
 func breaksOff(u string) bool {
-	return !strings.Contains(u, "@") && hasPassword(authorityOf(u))
+	return !strings.Contains(u, "@") && !namesSocket(u) && hasPassword(authorityOf(u))
+}
+
+// namesSocket reports whether u begins with a Unix socket, which looks like a user called unix with a password.
+func namesSocket(u string) bool {
+	return strings.HasPrefix(u, "unix:/") || strings.HasPrefix(u, "unix:@")
 }
 
 // hasPassword reports whether something else than a port stands where that would.

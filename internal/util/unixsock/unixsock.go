@@ -9,8 +9,8 @@
 package unixsock
 
 import (
-	"errors"
 	"net/netip"
+	"regexp"
 	"strings"
 	"syscall"
 )
@@ -48,26 +48,11 @@ func Format(addr netip.AddrPort) string {
 // IsAbstract reports whether path is a name in Linux's abstract namespace, and so has no file.
 func IsAbstract(path string) bool { return strings.HasPrefix(path, "@") }
 
-// The results of [ConnectError].
-var (
-	ErrMissing   = errors.New("its socket file does not exist")
-	ErrDenied    = errors.New("this process may not open its socket: permission denied")
-	ErrNotStream = errors.New("its path is not a stream socket")
-	ErrQueueFull = errors.New("its listen queue is full")
-)
+// MaxPath is the length in bytes of the longest path that a socket can have on this system.
+const MaxPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// ConnectError translates the result of connect(2) on a non-blocking Unix socket. The error numbers are not wrapped,
-// because they mean something else for TCP: EAGAIN is a lack of ports there.
-func ConnectError(err error) error {
-	switch {
-	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
-		return ErrMissing
-	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		return ErrDenied
-	case errors.Is(err, syscall.ENOTSOCK), errors.Is(err, syscall.EPROTOTYPE):
-		return ErrNotStream
-	case errors.Is(err, syscall.EAGAIN):
-		return ErrQueueFull
-	}
-	return err
-}
+// inURI does not match a host called unix with a port.
+var inURI = regexp.MustCompile(`(?i)^(([\w+]+://)?unix:\D|unix//)`)
+
+// InURI reports whether the URI of a backend names a socket, as http://unix:/run/app.sock:/ and unix:/run/app.sock do.
+func InURI(uri string) bool { return inURI.MatchString(uri) }
