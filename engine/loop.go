@@ -42,6 +42,7 @@ type Loop struct {
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
 	tracked    map[*Conn]progress       // nil unless a sweep is due
 	servers    map[netip.AddrPort]*serverWatch
+	lastAcks   sync.Map // the lastAck of each of these that has one; safe for any goroutine
 	deferred   deferred
 	discards   discardPacer
 	batch      batch
@@ -154,6 +155,9 @@ func (l *Loop) closeFiles() {
 	l.waker.close()
 	l.batch.closeRing()
 	l.splicePipe.close()
+	for _, w := range l.servers {
+		w.end()
+	}
 	_ = l.poller.Close()
 }
 

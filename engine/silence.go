@@ -3,10 +3,9 @@
 package engine
 
 import (
-	"fmt"
+	"math"
 	"net/netip"
-	"slices"
-	"syscall"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,7 +14,8 @@ import (
 //
 // A loop samples one conn to each server once a second, and has the kernel send keepalive probes on that sentinel while
 // it is quiet. If the sentinel falls silent, all conns to the server become suspects and are probed too. Each ends only
-// for its own silence, since one address may stand for several hosts.
+// for its own silence, since one address may stand for several hosts, and only if other conns cannot explain that; see
+// [controlConn].
 //
 // A server that receives nothing may still send: one burst of new data, and then retransmissions. The kernel counts those
 // as signs of life, so the samples compare its counters instead.
@@ -51,8 +51,10 @@ type serverWatch struct {
 	addr     netip.AddrPort
 	conns    []watchedConn // the oldest first, including some that have ended
 	sentinel *Conn
-	acks     ackTracker // of the sentinel
-	progress uint32     // the tick at which that last showed any
+	acks     ackTracker   // of the sentinel
+	progress uint32       // the tick at which that last showed any
+	lastAck  atomic.Int64 // by Engine.elapsed; other goroutines find it in Loop.lastAcks
+	control  *controlConn // the latest, or nil
 	samples  int
 	alerted  bool // the silence of the sentinel has made suspects of the others
 	needed   bool // a sweep: there are new conns or suspects
@@ -64,14 +66,17 @@ type watchedConn struct {
 	suspicion *suspicion // nil unless it is a suspect
 }
 
-// A silenceSweep is one pass over the conns of a watch.
-type silenceSweep struct {
-	*serverWatch
-	next, kept int
-	alert      bool // all conns become suspects
-
-	reported, replaced bool
-	timeout            time.Duration
+// SilentFor returns how long ago the server at addr last acknowledged anything on a watched conn of any loop, or the
+// longest duration if that is not known. Samples are a second apart, and so are the probes of a quiet conn, so the result
+// for a working server can reach 2 s. Safe for any goroutine.
+func (e *Engine) SilentFor(addr netip.AddrPort) time.Duration {
+	silentFor := time.Duration(math.MaxInt64)
+	for _, l := range e.loop {
+		if at, ok := l.lastAcks.Load(addr); ok {
+			silentFor = min(silentFor, e.elapsed()-time.Duration(at.(*atomic.Int64).Load()))
+		}
+	}
+	return silentFor
 }
 
 // watchServer watches c, which is connected or connecting to addr.
@@ -106,7 +111,7 @@ func (w *serverWatch) isOpen(c *Conn) bool {
 
 func (w *serverWatch) sample() {
 	if w.samples++; w.samples == 1 && !w.loop.engine.opts.Silence.Watches(w.addr) {
-		delete(w.loop.servers, w.addr)
+		w.end()
 		return
 	}
 	var state ackState
@@ -121,111 +126,55 @@ func (w *serverWatch) sample() {
 	silent := w.isStalled(state) || state.isSilent()
 	alert := silent && !w.alerted
 	w.alerted = silent
+	if e := w.loop.engine; w.control.isOpen() {
+		w.control.sample(e.now(), e.SilentFor(w.addr))
+	}
 	if !alert && !w.needed && w.sentinel != nil && w.samples%pruneEvery != 0 {
 		w.schedule()
 		return
 	}
 	w.needed = false
-	(&silenceSweep{serverWatch: w, alert: alert}).step()
+	(&silenceSweep{serverWatch: w, alert: alert, silentFor: w.loop.engine.SilentFor(w.addr)}).step()
 }
 
 // isStalled takes the next state of the sentinel.
 func (w *serverWatch) isStalled(state ackState) bool {
 	now := w.loop.engine.now()
-	if acknowledged, sent := w.acks.update(state, now); acknowledged || sent || w.sentinel == nil {
+	switch acknowledged, sent := w.acks.update(state, now); {
+	case w.sentinel == nil:
 		w.progress = now
+	case acknowledged, sent:
+		w.progress = now
+		w.noteAck(state)
 	}
-	return time.Duration(now-w.progress)*tick >= stalledAfter
+	return ticksSince(w.progress, now) >= stalledAfter
+}
+
+// noteAck records that the server has responded on a conn in that state.
+func (w *serverWatch) noteAck(state ackState) {
+	at, previous := int64(w.loop.engine.elapsed()-state.age), w.lastAck.Load()
+	if at <= previous {
+		return
+	}
+	if w.lastAck.Store(at); previous == 0 {
+		w.loop.lastAcks.Store(w.addr, &w.lastAck)
+	}
+}
+
+func (w *serverWatch) setSentinel(c *Conn, state ackState) {
+	now := w.loop.engine.now()
+	w.sentinel, w.acks, w.progress = c, ackTracker{state, now}, now
+	sysProbeOften(int(c.fd))
 }
 
 func (w *serverWatch) stopProbing(c *Conn) {
 	_ = setKeepAlive(int(c.fd), &w.loop.engine.opts) // at worst the probes go on
 }
 
-// step does one turn's share of the sweep, and posts itself for the rest.
-func (s *silenceSweep) step() {
-	for n := s.loop.Budget(); s.next < len(s.conns); s.next++ {
-		if n--; n < 0 {
-			s.loop.Post(s.step)
-			return
-		}
-		if c := s.conns[s.next]; s.isOpen(c.Conn) {
-			s.check(&c)
-			s.conns[s.kept] = c
-			s.kept++
-		}
-	}
-	if s.kept == 0 {
-		delete(s.loop.servers, s.addr)
-		return
-	}
-	if s.conns = slices.Delete(s.conns, s.kept, len(s.conns)); s.kept < cap(s.conns)/4 {
-		s.conns = slices.Clone(s.conns)
-	}
-	s.schedule()
+func (w *serverWatch) end() {
+	w.control.close()
+	w.loop.lastAcks.Delete(w.addr)
+	delete(w.loop.servers, w.addr)
 }
 
-func (s *silenceSweep) check(c *watchedConn) {
-	if c.flags&flagConnecting != 0 {
-		s.checkDial(c)
-		return
-	}
-	now := s.loop.engine.now()
-	if s.sentinel == nil {
-		if state := sysAckState(int(c.fd)); state.isTestable() {
-			s.sentinel, s.acks, s.progress = c.Conn, ackTracker{state, now}, now
-			sysProbeOften(int(c.fd))
-		}
-	}
-	if s.alert && c.suspicion == nil {
-		state := sysAckState(int(c.fd))
-		c.suspicion, c.since = &suspicion{ackTracker: ackTracker{state, now}, began: now}, now-uint32(min(state.age, silentAfter)/tick)
-		sysProbeOften(int(c.fd))
-	}
-	if c.suspicion != nil {
-		s.checkSuspect(c)
-	}
-}
-
-func (s *silenceSweep) checkDial(c *watchedConn) {
-	s.needed = true
-	if s.waited(c) < silentAfter {
-		return
-	}
-	if s.report(); s.replaced {
-		c.fail(fmt.Errorf("%w: %s after %v", ErrDialTimeout, s.addr, s.waited(c)))
-	}
-}
-
-func (s *silenceSweep) checkSuspect(c *watchedConn) {
-	state := sysAckState(int(c.fd))
-	if c.suspicion.isRefuted(state, s.loop.engine.now()) {
-		if c.suspicion = nil; c.Conn != s.sentinel {
-			s.stopProbing(c.Conn)
-		}
-		return
-	}
-	s.needed = true
-	if !c.suspicion.wasSilent || c.suspicion.isInBurst() {
-		return
-	}
-	s.report()
-	h, isRetriable := c.topHandler().(Retriable)
-	switch {
-	case c.flags&flagPaused != 0: // a slow client has yet to get what the kernel has received
-	case s.timeout > 0 && s.waited(c) >= s.timeout, s.replaced && isRetriable && h.CanRetry():
-		c.fail(syscall.ETIMEDOUT)
-	}
-}
-
-func (s *silenceSweep) waited(c *watchedConn) time.Duration {
-	return time.Duration(s.loop.engine.now()-c.since) * tick
-}
-
-// report asks the policy, once in a sweep.
-func (s *silenceSweep) report() {
-	if !s.reported {
-		s.reported = true
-		s.timeout, s.replaced = s.loop.engine.opts.Silence.OnSilence(s.addr)
-	}
-}
+func ticksSince(then, now uint32) time.Duration { return time.Duration(now-then) * tick }

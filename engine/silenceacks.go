@@ -8,6 +8,7 @@ import "time"
 type ackState struct {
 	established bool
 	zeroWindow  bool          // the kernel's probes may be minutes apart
+	inFlight    bool          // some data is unacknowledged
 	overdue     bool          // repeated data or probes are unanswered
 	age         time.Duration // of the latest packet from the peer
 	resent      time.Duration // the age of our latest retransmission; 0 if none is outstanding
@@ -36,8 +37,11 @@ type suspicion struct {
 	ackTracker
 	began     uint32 // a tick
 	wasSilent bool
-	hasBurst  bool
-	burstAt   uint32 // the tick at which new data was first seen
+	// resendingSince is the latest tick at which no retransmission was outstanding.
+	resendingSince uint32
+
+	hasBurst bool
+	burstAt  uint32 // the tick at which new data was first seen
 }
 
 // isRefuted takes the next state of the conn. Data that outlasts one burst proves that our acknowledgments arrive.
@@ -45,6 +49,9 @@ func (u *suspicion) isRefuted(s ackState, now uint32) bool {
 	acknowledged, sent := u.update(s, now)
 	if sent && !u.hasBurst {
 		u.hasBurst, u.burstAt = true, now
+	}
+	if s.resent == 0 {
+		u.resendingSince = now
 	}
 	// If both sides retransmit in step, the peer's packets look like replies to the kernel.
 	lasted := time.Duration(now-u.began) * tick
@@ -58,6 +65,10 @@ func (u *suspicion) isInBurst() bool {
 }
 
 func (s ackState) isSilent() bool { return s.established && s.overdue && s.age >= silentAfter }
+
+// awaitsAccept reports whether the server may have no socket for the conn yet. With a full listen queue, its kernel can
+// complete the handshake and then drop the first bytes. The SYN counts as one acknowledged byte.
+func (s ackState) awaitsAccept() bool { return s.inFlight && s.acked <= 1 && s.received == 0 }
 
 // isTestable reports whether silence would show within seconds.
 func (s ackState) isTestable() bool { return s.established && !s.zeroWindow }

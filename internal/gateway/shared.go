@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/clientlimit"
@@ -90,8 +91,11 @@ func ifOpen(w *session.Worker, c session.Conversation, fn func()) func() {
 func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }
 
 func (s *shared) silencePolicy() *backends.SilencePolicy {
-	return &backends.SilencePolicy{Current: func() (*backends.Monitor, *tasks.Group) {
-		g := s.current.Load()
-		return g.backends, g.tasks
-	}}
+	return &backends.SilencePolicy{
+		Current: func() (*backends.Monitor, *tasks.Group) {
+			g := s.current.Load()
+			return g.backends, g.tasks
+		},
+		SilentFor: func(addr netip.AddrPort) time.Duration { return s.current.Load().listeners.Engine.SilentFor(addr) },
+	}
 }

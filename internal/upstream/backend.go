@@ -92,7 +92,7 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 	}
 	probeCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	endpoints := b.endpoints()
+	began, endpoints := time.Now(), b.endpoints()
 	results := make([]error, len(endpoints))
 	var probes sync.WaitGroup
 	for i, e := range endpoints {
@@ -104,7 +104,7 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 	failures, err = make(map[netip.AddrPort]error), outage.ErrUnknownName
 	for i, e := range slices.Backward(endpoints) {
 		switch result := results[i]; {
-		case e.Drained(), errors.Is(result, ErrNoResponse), ctx.Err() != nil, outage.Exhausted(result):
+		case e.Drained(), errors.Is(result, ErrNoResponse), ctx.Err() != nil, outage.Exhausted(result), e.isCrowdedOut(result, began):
 		case result == nil:
 			e.stats.Probed(nil)
 		default:

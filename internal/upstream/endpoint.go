@@ -37,6 +37,8 @@ type endpointState struct {
 	untested atomic.Bool                  // it has joined a pool with active checks, and none has ended yet
 	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
 
+	reachability
+
 	probe probeState // guarded by healthChecker.mu
 }
 

@@ -108,11 +108,18 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	if !e.down.Load() {
 		return
 	}
+	if p := h.pool(); p.o.Policy == Hash {
+		p.retestIfAllDown()
+	}
 	h.mu.Lock()
 	e.probe.upSince = time.Now()
 	h.mu.Unlock()
 	e.beginSlowStart()
 	e.setDown(false)
+	e.suspectedUntil.Store(0)
+	if e.unanswered.Load() { // the dials that still hang may time out before the kernel repeats their SYN
+		e.noteConnected()
+	}
 	e.responds.Store(false)
 	h.state.noteRoutingChange()
 	h.changed()
@@ -285,7 +292,7 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 		e.probe.passed = time.Now()
 	}
 	h.mu.Unlock()
-	inconclusive := overtaken || outage.Exhausted(err)
+	inconclusive := overtaken || outage.Exhausted(err) || e.isCrowdedOut(err, began)
 	if !inconclusive {
 		e.Backend.recordProbe(e, err, why, time.Since(began))
 	}
@@ -309,6 +316,10 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 		s.failures, s.next = 0, s.last.Add(healthyInterval)
 	}
 	if !reachable && !inconclusive {
+		timedOut := isConnectTimeout(err)
+		if e.unanswered.Store(timedOut); timedOut && !h.pool().o.ActiveChecks {
+			h.pool().suspect(e, began)
+		}
 		s.confirmed = true
 		e.responds.Store(false)
 		e.setDown(true)

@@ -8,27 +8,41 @@ const retestTime = time.Second
 // onLastResort records that a client has connected to e although e is down.
 //
 // Without active checks, that marks e up. With them only a probe may, or e would count as the only healthy endpoint
-// and get every client. If the whole pool is down, the others may well be back too, so all are retested.
+// and get every client.
 func (p *Pool) onLastResort(e *Endpoint) {
-	now, until := time.Now(), p.retestUntil.Load()
-	if now.UnixNano() >= until && !p.Healthy() && p.retestUntil.CompareAndSwap(until, now.Add(retestTime).UnixNano()) {
-		p.health.retest(now)
-	}
+	p.retestIfAllDown()
 	if !p.o.ActiveChecks {
 		p.health.markUp(e)
 	}
 }
 
-// isRetesting reports whether the endpoints that are down have just been probed again. Sticky clients try their own
-// endpoint meanwhile, or all would move to the one that responds first.
-func (p *Pool) isRetesting() bool { return time.Now().UnixNano() < p.retestUntil.Load() }
+// retestIfAllDown is for the first sign of life in a pool. The other endpoints may well be back too, so all are probed
+// again. They keep their sticky clients meanwhile, or all would move to the one that responds first.
+func (p *Pool) retestIfAllDown() {
+	now, previous := time.Now(), p.retestUntil.Load()
+	until := now.Add(retestTime).UnixNano()
+	if now.UnixNano() < previous || p.Healthy() || !p.retestUntil.CompareAndSwap(previous, until) {
+		return
+	}
+	for _, e := range p.Endpoints() {
+		if e.hasFailed() && !e.responds.Load() {
+			e.suspectedUntil.Store(until)
+		}
+	}
+	p.health.retest(now)
+}
 
-// retest cuts the backoff short for all endpoints that have failed a probe. The others that are down are due soon.
+// retest cuts the backoff short for all endpoints that have failed a probe, and that of the kernel for a probe that is
+// still connecting. The others that are down are due soon.
 func (h *healthChecker) retest(now time.Time) {
 	endpoints := h.pool().Endpoints()
 	h.mu.Lock()
 	for _, e := range endpoints {
-		if e.down.Load() && e.probe.confirmed {
+		switch {
+		case !e.down.Load():
+		case e.unanswered.Load():
+			e.probe.next, e.probe.inFlight = now, false
+		case e.probe.confirmed:
 			e.probe.next = now
 		}
 	}

@@ -163,6 +163,7 @@ func (l *Lease) AcquireAt(e *Endpoint) {
 
 // Connected records that the endpoint was reached, and how long that took.
 func (l *Lease) Connected(elapsed time.Duration) {
+	l.endpoint.noteConnected()
 	l.endpoint.connected(elapsed, l.isInView())
 	l.countInView(func(s *Stats) { s.Connected(elapsed) })
 	if l.lastResort && !l.endpoint.IsRelayed() {
@@ -193,7 +194,8 @@ func (l *Lease) holdConn() {
 }
 
 // Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
-// machine has run out of ports or files, the endpoint stays up, and a sticky client does not move to another.
+// machine has run out of ports or files, or that the endpoint is overloaded, it stays up, and a sticky client does not move
+// to another.
 func (l *Lease) Fail(err error) {
 	if errors.Is(err, ErrRelay) {
 		l.failRelay(err)
@@ -202,13 +204,21 @@ func (l *Lease) Fail(err error) {
 	l.endpoint.refused(err, l.isInView())
 	l.countInView(func(s *Stats) { s.Refused(err) })
 	r := l.retryState()
-	switch exhausted := outage.Exhausted(err); {
+	switch exhausted, overloaded := outage.Exhausted(err), l.pool.isOverloaded(l.endpoint, err); {
 	case exhausted && l.IsSticky():
 		r.skipped = SetOf(l.pool.current().candidates)
 	case exhausted:
 		r.skipped.add(l.endpoint)
+	case overloaded && l.IsSticky():
+		if r.err != nil { // it gets a second attempt, as it would at another endpoint
+			r.failed = SetOf(l.pool.current().candidates)
+		}
+	case overloaded:
+		r.failed.add(l.endpoint)
 	default:
 		r.failed.add(l.endpoint)
+		l.endpoint.suspectedUntil.Store(0)
+		l.endpoint.unanswered.Store(isConnectTimeout(err))
 		l.endpoint.responds.Store(l.endpoint.isIn(r.received))
 		l.pool.lookUpAgain(l.endpoint)
 		l.pool.health.markDown(l.endpoint, 0)
@@ -232,6 +242,7 @@ func (l *Lease) Skip(err error) {
 // not probed at once.
 func (l *Lease) MarkStopping() {
 	l.endpoint.responds.Store(true)
+	l.endpoint.suspectedUntil.Store(0)
 	l.pool.health.markDown(l.endpoint, minBackoff)
 }
 

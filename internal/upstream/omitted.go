@@ -49,7 +49,7 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 		}
 		seen[o.Addr] = true
 		switch e := b.endpointAt(addr, known); {
-		case e.down.Load():
+		case e.hasFailed():
 			r.failed = append(r.failed, e)
 			if e.Drained() { // it was stopped on purpose, and its drain is about to lapse
 				e.lastDrained.Store(r.at.UnixNano())
@@ -76,7 +76,7 @@ func (r *resolution) offers(i int, l *Lease, policy Policy) bool {
 		return true
 	}
 	e := r.candidates[i]
-	return policy == Hash && !e.down.Load() && (l.pin == e.id || i < len(r.endpoints)+len(r.omitted))
+	return policy == Hash && !e.hasFailed() && (l.pin == e.id || i < len(r.endpoints)+len(r.omitted))
 }
 
 // changesOmitted reports whether an endpoint has been omitted, dropped or listed again since old.

@@ -89,17 +89,21 @@ func (c *choice) search() {
 func (c *choice) consider(i int) {
 	p, l, e := c.pool, &c.lease, c.from.candidates[i]
 	c.considered++
-	switch isDown := e.down.Load(); {
+	isDown := e.down.Load()
+	if isDown && c.policy == Hash {
+		isDown = e.hasFailed() || p.refuses(e)
+	}
+	switch {
 	case !c.from.offers(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
-	case isDown && l.healthyOnly:
-		c.mayBeFreed = true
+	case isDown && l.healthyOnly, l.avoidsSilent(e):
+		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
 	case c.policy != Hash && e.isFull(l):
 		c.someFull = c.someFull || !isDown
 		c.primaryFull = c.primaryFull || !isDown && e.Backend.weight > 0
 		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
 	default:
-		c.best.keepBetter(rank(e, isDown && (c.policy != Hash || !p.isRetesting()), l, c.policy), i)
+		c.best.keepBetter(rank(e, isDown, l, c.policy), i)
 	}
 }
 

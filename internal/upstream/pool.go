@@ -52,6 +52,8 @@ type Pool struct {
 	peers     Peers       // nil without relays
 	monitored atomic.Bool // see Monitor
 
+	connectTimeout time.Duration // see SetConnectTimeout
+
 	resolved      atomic.Pointer[resolution]
 	resolvedUntil atomic.Int64 // when resolved expires, in nanoseconds since created
 	resolving     sync.Mutex   // held while resolved is replaced, which never waits for DNS

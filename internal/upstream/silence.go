@@ -2,8 +2,6 @@ package upstream
 
 import (
 	"context"
-	"errors"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -12,8 +10,14 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// confirmTimeout is how long the probe of a silent endpoint may take to connect. It allows for one lost packet.
-const confirmTimeout = 2 * time.Second
+const (
+	// confirmTimeout is how long the probe of a silent endpoint may take to connect. It allows for one lost packet.
+	confirmTimeout = 2 * time.Second
+	// sampleDelay is how late the engine may notice an acknowledgment.
+	sampleDelay = time.Second
+	// testUnusedAfter is how long that probe may take before the unused endpoints are probed too.
+	testUnusedAfter = 500 * time.Millisecond
+)
 
 // EndpointsAt returns the endpoints with that address, including those that have left the DNS but are still in use.
 func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
@@ -36,40 +40,59 @@ func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 	})
 }
 
-// IsReplaced reports whether e is down or has left the DNS, and its clients have somewhere else to go.
+// IsReplaced reports whether the clients of e need not wait for it, because they have somewhere else to go. A relay leads
+// to the same server, so it also suits the sticky clients of an endpoint that is only suspected.
 func (p *Pool) IsReplaced(e *Endpoint) bool {
-	return (e.down.Load() || !e.IsRelayed() && !e.isIn(p.Endpoints())) && (p.Healthy() || p.HasRelay())
+	r := p.current()
+	inUse, isDown := r.endpoints, e.down.Load()
+	if p.o.Policy == Hash {
+		inUse, isDown = r.candidates, e.hasFailed() || isDown && p.isCutOff() && p.HasRelay()
+	}
+	return (isDown || !e.IsRelayed() && !e.isIn(inUse)) && (p.Healthy() || p.HasRelay())
 }
 
 // ConfirmSilence is for an endpoint that acknowledges nothing on some connection. It has the name looked up again, and
-// marks e down unless a new connection can be made, since a firewall may have forgotten only that one. It blocks for
-// a few seconds.
-func (p *Pool) ConfirmSilence(ctx context.Context, e *Endpoint) {
+// marks e down unless its host responds on any other connection, old or new. silentFor returns how long ago an address
+// last acknowledged anything. ConfirmSilence blocks for a few seconds.
+func (p *Pool) ConfirmSilence(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) {
 	p.lookUpAgain(e)
-	if !p.markIfUnreachable(ctx, e) {
-		return
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	marked := make(chan bool, 1)
+	probes.Go(func() { marked <- p.markIfUnreachable(ctx, e, silentFor) })
+	select {
+	case isDown := <-marked:
+		if !isDown {
+			return
+		}
+	case <-time.After(testUnusedAfter):
 	}
 	// The fault may be on this side. No connection would reveal that for the endpoints that have no clients.
-	var probes sync.WaitGroup
 	for _, other := range p.Endpoints() {
 		if other.Leases() == 0 {
-			probes.Go(func() { p.markIfUnreachable(ctx, other) })
+			probes.Go(func() { p.markIfUnreachable(ctx, other, silentFor) })
 		}
 	}
-	probes.Wait()
 }
 
 // markIfUnreachable probes an endpoint that is up, and reports whether it has marked it down. Only a failure of the TCP
 // connect counts: a server that is slow to respond is not silent.
-func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint) bool {
-	if e.Backend.Probe == nil || e.down.Load() {
+func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) bool {
+	respondedWithin := func(d time.Duration) bool { return silentFor(e.Addr) < d || e.connectedWithin(d) }
+	if e.Backend.Probe == nil || e.down.Load() || respondedWithin(confirmTimeout) || e.unanswered.Swap(true) {
 		return false
 	}
+	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	err := e.Backend.Probe(limited, e.Addr)
-	if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" || outage.Exhausted(err) || ctx.Err() != nil {
+	timedOut := isConnectTimeout(err)
+	if !isDialError(err) || outage.Exhausted(err) || ctx.Err() != nil || timedOut && respondedWithin(confirmTimeout+sampleDelay) {
+		e.unanswered.Store(false)
 		return false
+	}
+	if e.unanswered.Store(timedOut); timedOut {
+		p.suspect(e, began)
 	}
 	e.Backend.recordProbe(e, err, checkHealth, 0)
 	p.health.markDown(e, 0)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -81,7 +82,17 @@ func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backen
 	}
 	if !s.isView() {
 		w.all = append(w.all, s)
+		if pool != nil {
+			pool.SetConnectTimeout(s.connectTimeout())
+		}
 	}
+}
+
+func (s *Service) connectTimeout() time.Duration {
+	if c := s.Config.HTTPProxy; c != nil {
+		return c.ConnectTimeout
+	}
+	return session.DialTimeout
 }
 
 // lacksTunnel reports whether b is reversed, and no inner gateway takes its clients.

@@ -3,7 +3,6 @@ package backends
 import (
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -15,8 +14,8 @@ import (
 type SilencePolicy struct {
 	// Current returns the backends and the tasks of the running generation.
 	Current func() (*Monitor, *tasks.Group)
-
-	confirming sync.Map // the set of *upstream.Endpoint that are being probed
+	// SilentFor returns how long ago an address last acknowledged anything.
+	SilentFor func(netip.AddrPort) time.Duration
 }
 
 // Watches reports whether addr belongs to a backend, or to a member that relays to one.
@@ -38,14 +37,8 @@ func (p *SilencePolicy) OnSilence(addr netip.AddrPort) (timeout time.Duration, r
 			} else if e.Leases() > 0 {
 				needed = true
 			}
-			if group.Ctx.Err() != nil { // the gateway is stopping
-				continue
-			}
-			if _, running := p.confirming.LoadOrStore(e, nil); !running {
-				group.Go(func() {
-					defer p.confirming.Delete(e)
-					s.pool.ConfirmSilence(group.Ctx, e)
-				})
+			if group.Ctx.Err() == nil { // else the gateway is stopping
+				group.Go(func() { s.pool.ConfirmSilence(group.Ctx, e, p.SilentFor) })
 			}
 		}
 	}

@@ -1,0 +1,77 @@
+package upstream
+
+import (
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/upstream/outage"
+)
+
+// Marking an endpoint down is easily undone, but moving a session is not. So a timeout counts for less than a refusal:
+//
+//   - It counts for nothing while other clients connect to the endpoint, whose listen queue must be full.
+//   - An endpoint that has been silent for less than the connect timeout is only suspected. It is down, but keeps its
+//     sticky clients.
+//   - A sticky client that has timed out does not move to an endpoint that does not answer either.
+
+// A reachability is the evidence about an endpoint that these rules need. Times are in Unix nanoseconds.
+type reachability struct {
+	connectedAt    atomic.Int64 // when a new connection last succeeded
+	suspectedUntil atomic.Int64 // while it is down, it keeps its sticky clients until then
+	unanswered     atomic.Bool  // the latest connect has timed out, or is a test that is still pending
+}
+
+// SetConnectTimeout tells a pool that no client uses yet how long its clients wait for a connection. Without it, an
+// endpoint that is down has always failed.
+func (p *Pool) SetConnectTimeout(d time.Duration) { p.connectTimeout = d }
+
+func (r *reachability) noteConnected() {
+	r.connectedAt.Store(time.Now().UnixNano())
+	r.unanswered.Store(false)
+}
+
+func (r *reachability) connectedWithin(d time.Duration) bool {
+	return time.Now().UnixNano()-r.connectedAt.Load() < int64(d)
+}
+
+// suspect lets e, which is about to be marked down, keep its sticky clients until a connect that began at that time
+// would have timed out.
+func (p *Pool) suspect(e *Endpoint, began time.Time) {
+	if !e.down.Load() {
+		e.suspectedUntil.Store(began.Add(p.connectTimeout).UnixNano())
+	}
+}
+
+// hasFailed reports whether e is down, and not only suspected.
+func (e *Endpoint) hasFailed() bool {
+	return e.down.Load() && time.Now().UnixNano() >= e.suspectedUntil.Load()
+}
+
+// isOverloaded reports whether a client's attempt has timed out with err while other clients got through. Those of the
+// first half of its wait may have filled the listen queue of a server that hangs.
+func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
+	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.IsReplaced(e)
+}
+
+// isCrowdedOut reports whether a probe that began at that time has failed to connect while clients got through.
+func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
+	return isConnectTimeout(err) && e.connectedWithin(time.Since(began))
+}
+
+// avoidsSilent reports whether l is a sticky client that has timed out, and e is just as silent.
+func (l *Lease) avoidsSilent(e *Endpoint) bool {
+	return l.retry != nil && l.IsSticky() && e.unanswered.Load() && isConnectTimeout(l.retry.err) && (e.hasFailed() || !e.down.Load())
+}
+
+// isDialError reports whether a probe has failed in its TCP connect.
+func isDialError(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}
+
+// isConnectTimeout reports whether the TCP connect of a client or a probe has got no response.
+func isConnectTimeout(err error) bool {
+	return outage.ResultOf(err) == outage.Timeout && (isDialError(err) || isConnectError(err))
+}
