@@ -3,9 +3,11 @@
 package cluster
 
 import (
+	"errors"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -87,6 +89,46 @@ func TestDrainOfTheOnlyPeerNeedsForce(t *testing.T) {
 	c.ports[0].Start()
 	last.WantSum(1, 1, "gateway_upstream_relay_available", `"site"`)
 	last.Command("drain")
+}
+
+func TestFrozenPeerIsLeftLikeAVanishedOne(t *testing.T) {
+	t.Parallel()
+	c := newProfiledRelayCluster(t, 3, "lan", "", gatewaySettings("kz:silence.timeout", "3"))
+	m := c.Members[0]
+	c.ports[0].Stop()
+	sockets := c.openSockets()
+	peer := c.Members[c.post("close", 10, http.StatusOK)]
+	defer peer.Signal(syscall.SIGCONT)
+
+	peer.Signal(syscall.SIGSTOP)
+	time.Sleep(time.Second)
+	peer.Signal(syscall.SIGCONT)
+	c.wantEchoes(sockets...)
+
+	result := make(chan string, 1)
+	go func() {
+		client := http.Client{Timeout: 50 * time.Second} // below the response timeout
+		res, err := client.Get("http://" + m.Addr() + "/site/hold")
+		if err != nil {
+			result <- err.Error()
+			return
+		}
+		res.Body.Close()
+		result <- res.Status
+	}()
+	harness.Eventually(t, harness.Patience, c.held.Load, "the request has not reached the backend")
+	peer.Signal(syscall.SIGSTOP)
+	if got := <-result; got != "200 OK" {
+		t.Errorf("the request in flight got %s", got)
+	}
+	m.WantSum(1, 1, "gateway_upstream_moves_total", `"moved"`)
+	c.wantEchoes(sockets[1])
+	for _, i := range []int{0, 2} {
+		sockets[i].SetDeadline(harness.Deadline())
+		if _, _, err := sockets[i].ReadFrame(); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("%s is still open", relayServices[i])
+		}
+	}
 }
 
 func TestRelayedPostsOutlastUpgrades(t *testing.T) {

@@ -48,7 +48,8 @@ func (p *Pool) IsReplaced(e *Endpoint) bool {
 	if p.o.Policy == Hash {
 		inUse, isDown = r.candidates, e.hasFailed() || isDown && p.isCutOff() && p.HasRelay()
 	}
-	return (isDown || !e.IsRelayed() && !e.isIn(inUse)) && (p.Healthy() || p.HasRelay())
+	hasLeft := e.IsRelayed() && e.relay.retired.Load() || !e.IsRelayed() && !e.isIn(inUse)
+	return (isDown || hasLeft) && (p.Healthy() || p.HasRelay())
 }
 
 // ConfirmSilence is for an endpoint that acknowledges nothing on some connection. It has the name looked up again, and
