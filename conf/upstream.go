@@ -19,7 +19,8 @@ type Upstream struct {
 	Weights []int           // one for each of Service.Connects; nil: 1 each
 	Maximum int             `conf:"kz:connect.maximum"` // this member's connections to each back end; 0 is unlimited
 	Rate    int             `conf:"kz:connect.rate"`    // new connections per second to each back end; 0 is unlimited
-	Probe   string          `conf:"kz:connect.probe"`   // health check path, which must respond with 2xx; if "", a successful connect suffices
+	Unpaced bool            `conf:"kz:connect.pacing"`
+	Probe   string          `conf:"kz:connect.probe"` // health check path, which must respond with 2xx; if "", a successful connect suffices
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
@@ -38,6 +39,8 @@ var upstreamRows = []Entry{
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
+	oneOf("kz:connect.pacing", "on", "While the listen queue of a backend drops connections, [clients wait for their turn](backend-connections.md#pacing). With `off`, the kernel repeats each connection by itself",
+		means("on", false), means("off", true)),
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
 	oneOf("kz:connect.drain.sessions", "move", "Sessions that a cookie or a session header pins to a drained backend: `keep` them there [until the deadline](backends.md#sticky-sessions-in-a-drain), or `move` them at once",

@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"syscall"
@@ -10,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kzfast/kzfast/internal/util/pacing"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
@@ -17,77 +19,63 @@ import (
 // connecting conn; what is written to it is sent once the connection is
 // established, which [Connected] reports. A failure, or [ErrDialTimeout] once
 // timeout has passed (0 = the kernel's own, about two minutes), ends in Closed.
-// addr may be that of a pipe or a Unix socket. open may return a [Sourced]. Loop only.
+// addr may be that of a pipe or a Unix socket. Loop only.
 func (l *Loop) Dial(addr netip.AddrPort, timeout time.Duration, open func(*Conn) Handler) {
-	l.dial(addr, timeout, false, open)
+	l.DialWith(addr, DialOptions{Timeout: timeout}, open)
 }
 
-// DialWide is Dial for a conn that carries many clients; see [ListenOptions].Wide.
-func (l *Loop) DialWide(addr netip.AddrPort, timeout time.Duration, open func(*Conn) Handler) {
-	l.dial(addr, timeout, true, open)
+// DialOptions are the options of [Loop.DialWith].
+type DialOptions struct {
+	Timeout time.Duration
+	Sources *Sources // nil leaves the source address to the system
+	Wide    bool     // the conn carries many clients; see [ListenOptions].Wide
+	// IsProbe says that the conn is not watched for silence: its result is what decides whether the server is silent.
+	IsProbe bool
+	// With Pacing, a conn that the server's listen queue drops ends with a [pacing.DroppedError]; see also [Repeater].
+	Pacing pacing.Ticket
 }
 
-func (l *Loop) dial(addr netip.AddrPort, timeout time.Duration, wide bool, open func(*Conn) Handler) {
+// DialWith is [Loop.Dial] with options.
+func (l *Loop) DialWith(addr netip.AddrPort, o DialOptions, open func(*Conn) Handler) {
 	l.count.dialed++
 	if l.diverts(addr, open) {
+		o.Pacing.Cancel()
 		return
 	}
-	fd, err := l.dialSocket(addr, l.engine.optionsOf(wide))
+	fd, err := l.dialSocket(addr, l.engine.optionsOf(o.Wide))
 	c := l.newConn(fd, 0)
 	c.flags |= flagConnecting | flagBlocked
 	c.out = l.takeOut()
-	sources := &l.engine.ports.system
-	l.admit(c, func(c *Conn) Handler {
-		h := open(c)
-		if s, ok := h.(Sourced); ok {
-			h, sources = s.Handler, s.Sources
-		}
-		return h
-	})
+	l.admit(c, open)
 	switch {
 	case err != nil || c.flags&flagDead != 0 || PipeName(addr) != "":
 	case unixsock.Is(addr):
 		err = l.engine.connectUnix(fd, addr)
 	default:
-		err = sources.Connect(fd, addr)
+		err = cmp.Or(o.Sources, &l.engine.ports.system).Connect(fd, addr)
 	}
-	if err != nil {
-		c.fail(fmt.Errorf("engine: dial %s: %w", unixsock.Format(addr), err))
-	}
-	l.watchDial(c, addr, timeout)
-	if isTCP(addr) {
+	l.watchDial(c, addr, &o, err)
+	if isTCP(addr) && !o.IsProbe {
 		l.watchServer(c, addr)
+		l.backdate(c, addr, o.Pacing.Waited)
 	}
 }
+
+// backdate has the silence of addr count from before the dial of c, whose client has been trying for that long.
+func (l *Loop) backdate(c *Conn, addr netip.AddrPort, waited time.Duration) {
+	if waited == 0 {
+		return
+	}
+	if w := l.servers[addr]; w != nil && len(w.conns) > 0 && w.conns[len(w.conns)-1].Conn == c {
+		w.conns[len(w.conns)-1].since -= uint32(waited / tick)
+	}
+}
+
+// IsConnecting reports whether c was dialed and is not established, or has ended in that state.
+func (c *Conn) IsConnecting() bool { return c.flags&flagConnecting != 0 }
 
 // isTCP reports whether addr is neither a pipe nor a Unix socket.
 func isTCP(addr netip.AddrPort) bool { return PipeName(addr) == "" && !unixsock.Is(addr) }
-
-// watchDial reports a dial that is not established after Options.SlowDial, and ends it after timeout.
-func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, timeout time.Duration) {
-	o := &l.engine.opts
-	isEstablished := func() bool { return c.loop.Load() != l || c.flags&flagConnecting == 0 }
-	expireAfter := func(left time.Duration) {
-		if timeout <= 0 || c.flags&flagDead != 0 {
-			return
-		}
-		l.After(left, func() {
-			if !isEstablished() {
-				c.fail(fmt.Errorf("%w: %s after %v", ErrDialTimeout, addr, timeout))
-			}
-		})
-	}
-	if o.OnSlowDial == nil || timeout > 0 && timeout <= o.SlowDial {
-		expireAfter(timeout)
-		return
-	}
-	l.After(o.SlowDial, func() {
-		if !isEstablished() {
-			o.OnSlowDial(addr)
-			expireAfter(timeout - o.SlowDial)
-		}
-	})
-}
 
 // dialSocket returns a socket for addr, which is already connected if addr is a pipe. The fd is -1 when there is none.
 func (l *Loop) dialSocket(addr netip.AddrPort, o *Options) (int, error) {
@@ -136,4 +124,5 @@ func (l *Loop) established(c *Conn) {
 	if c.flags&flagDead == 0 && c.out != nil {
 		c.flush(l)
 	}
+	l.checkEstablished(c)
 }

@@ -69,7 +69,7 @@ func TestWideConnsAreLeftToTheKernel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	onLoop(t, e.Loop(0), func() { e.Loop(0).DialWide(ln.Addr(), 0, open) })
+	onLoop(t, e.Loop(0), func() { e.Loop(0).DialWith(ln.Addr(), DialOptions{Wide: true}, open) })
 	for range 2 {
 		c := receive(t, "conn", conns)
 		onLoop(t, e.Loop(0), func() {

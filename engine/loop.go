@@ -42,7 +42,8 @@ type Loop struct {
 	lostPeers  map[*Conn]netip.AddrPort // of conns that have failed, until their handlers are told
 	tracked    map[*Conn]progress       // nil unless a sweep is due
 	servers    map[netip.AddrPort]*serverWatch
-	lastAcks   sync.Map // the lastAck of each of these that has one; safe for any goroutine
+	lastAcks   sync.Map             // the lastAck of each of these that has one; safe for any goroutine
+	pacedDials map[*Conn]*dialWatch // that others may be waiting for
 	deferred   deferred
 	discards   discardPacer
 	batch      batch
@@ -98,14 +99,15 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 	}
 	l := &Loop{
 		engine: e, index: index, poller: p, waker: w,
-		space:     make([]byte, maxRecord+e.opts.ReadBuffer),
-		resetting: make(map[*Conn]bool),
-		causes:    make(map[*Conn]error),
-		lostPeers: make(map[*Conn]netip.AddrPort),
-		servers:   make(map[netip.AddrPort]*serverWatch),
-		acceptors: make(map[int]*acceptor),
-		watched:   make(map[int]func()),
-		batch:     newBatch(e.opts.Sends),
+		space:      make([]byte, maxRecord+e.opts.ReadBuffer),
+		resetting:  make(map[*Conn]bool),
+		causes:     make(map[*Conn]error),
+		lostPeers:  make(map[*Conn]netip.AddrPort),
+		servers:    make(map[netip.AddrPort]*serverWatch),
+		pacedDials: make(map[*Conn]*dialWatch),
+		acceptors:  make(map[int]*acceptor),
+		watched:    make(map[int]func()),
+		batch:      newBatch(e.opts.Sends),
 	}
 	l.buf = l.space[maxRecord:]
 	l.alarm, l.alarmDue = time.AfterFunc(never*tick, l.postTick), never

@@ -7,6 +7,10 @@ import "golang.org/x/sys/unix"
 // Sockets is the number of connections that have a file descriptor.
 func (e *Engine) Sockets() int { return int(e.live.Load() - e.carried.Load()) }
 
+// Exempt changes the number of conns that do not count for Options.MaxConns, such as health checks. It is safe for any
+// goroutine.
+func (l *Loop) Exempt(delta int) { l.engine.limits.exempt.Add(int64(delta)) }
+
 // held is the number of connections that count for Options.MaxConns.
 func (e *Engine) held() int64 {
 	if e.limits.byFiles.Load() {

@@ -41,12 +41,6 @@ type pathFailure struct {
 // milliseconds to find that all ports are taken, and the event loop waits meanwhile.
 const exhaustedPause = 100 * time.Millisecond
 
-// Sourced is a result of the open function of [Loop.Dial]: Handler handles the conn, which connects from Sources.
-type Sourced struct {
-	Handler
-	Sources *Sources
-}
-
 // Reaches reports whether a connection to the address to can have the source address from.
 func Reaches(from, to netip.Addr) bool {
 	return from.Is4() == to.Unmap().Is4() && (!from.IsLoopback() || to.IsLoopback())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A Network is what a connection carries, and in what.
@@ -63,21 +64,21 @@ func Dial(l *engine.Loop, to session.DialInfo, open func(session.Transport) sess
 	if to.Path != nil {
 		p = to.Path.(*Path)
 	}
-	s := stack{path: p, preamble: to.Preamble, client: to.Client, isProbe: to.IsProbe, open: open}
+	s := stack{path: p, preamble: to.Preamble, client: to.Client, isProbe: to.IsProbe, pacing: to.Pacing, open: open}
 	if p.Relay != nil {
 		s.path, s.relayRequest = p.Relay.Request(to.Preamble)
 		s.preamble = nil
 	}
-	switch timeout := cmp.Or(to.Timeout, session.DialTimeout); {
-	case p.Network == UDP:
+	if p.Network == UDP {
+		to.Pacing.Cancel()
 		dialUDP(l, to.Addr, cmp.Or(p.Sources, new(engine.Sources)), s.openDatagrams)
-	case p.Wide:
-		l.DialWide(to.Addr, timeout, s.openSocket)
-	case to.IsProbe:
-		l.DialProbe(to.Addr, s.openSocket)
-	default:
-		l.Dial(to.Addr, timeout, s.openSocket)
+		return
 	}
+	o := engine.DialOptions{Sources: s.path.Sources, Wide: p.Wide, IsProbe: to.IsProbe, Pacing: to.Pacing}
+	if !to.IsProbe {
+		o.Timeout = cmp.Or(to.Timeout, session.DialTimeout)
+	}
+	l.DialWith(to.Addr, o, s.openSocket)
 }
 
 // A stack puts the layers of a path between a new socket and the caller's handler.
@@ -87,6 +88,7 @@ type stack struct {
 	relayRequest []byte // nil without a relay
 	client       netip.AddrPort
 	isProbe      bool
+	pacing       pacing.Ticket
 	open         opener
 }
 
@@ -94,14 +96,6 @@ func (s stack) openSocket(c *engine.Conn) engine.Handler {
 	if s.client.IsValid() {
 		c.For(s.client)
 	}
-	h := s.openLayers(c)
-	if s.path.Sources != nil {
-		return engine.Sourced{Handler: h, Sources: s.path.Sources}
-	}
-	return h
-}
-
-func (s stack) openLayers(c *engine.Conn) session.Handler {
 	switch p := s.path; {
 	case p.Network == DatagramStream:
 		return session.AsDatagrams(s.openDatagrams)(c)

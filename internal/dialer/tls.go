@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A TLS is the client's side of the TLS to one host. It is safe for any goroutine.
@@ -28,7 +29,7 @@ func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) 
 // hold opens a handler whose writes are held until the handshake by over is done, or without one until the result is told
 // that it is connected.
 func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
-	s := &shaking{Conn: c, isProbe: k.isProbe}
+	s := &shaking{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now()}
 	if over != nil {
 		s.client = *over
 	}
@@ -70,6 +71,8 @@ type shaking struct {
 	paused  bool          // the same
 
 	isProbe bool // only its caller ends it
+	pacing  pacing.Ticket
+	dialed  time.Time
 }
 
 // Connected implements [engine.Connected].
@@ -118,12 +121,18 @@ func (s *shaking) Closed(err error) {
 
 // Timeout implements [session.Handler].
 func (s *shaking) Timeout() {
-	if s.isProbe {
-		return
+	switch {
+	case s.isProbe:
+	case s.pacing.IsQueued(time.Since(s.dialed)):
+		s.Conn.SetTimeout(time.Second)
+	default:
+		s.late = true
+		s.Abort()
 	}
-	s.late = true
-	s.Abort()
 }
+
+// CanRepeat implements [engine.Repeater]: nothing from above has been sent yet.
+func (s *shaking) CanRepeat() bool { return true }
 
 // Data, EOF and Drained implement [session.Handler]; they mean nothing yet.
 func (s *shaking) Data([]byte) {}

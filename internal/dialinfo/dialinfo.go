@@ -5,6 +5,8 @@ package dialinfo
 import (
 	"net/netip"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // An Info says where a server is and how to reach it. With only Addr set, it is a plain TCP connection.
@@ -16,6 +18,14 @@ type Info struct {
 	Client   netip.AddrPort // whom a tunnel names to its other end; zero for nobody
 	// IsProbe marks a health check or another query of the gateway itself. It does not count as a connection, and only its caller ends it for being slow.
 	IsProbe bool
+	// Pacing is the place of this one dial in the window of the server; see [Info.Again].
+	Pacing pacing.Ticket
+}
+
+// Again returns i for another connection to the same server, which is not paced.
+func (i Info) Again() Info {
+	i.Pacing = pacing.Ticket{}
+	return i
 }
 
 // A Path is what all connections to one server have in common: the network, source addresses, a proxy or relay, and TLS.

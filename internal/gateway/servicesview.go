@@ -77,6 +77,7 @@ func (l *services) measure(e metrics.Emitter) {
 			e.Value(metrics.ServiceUnbinds, float64(s.presence.unbinds[i].Load()), name, unbindReasons[i])
 		}
 		s.backends.Measure(e)
+		s.measureQueue(e)
 		s.measureHandovers(e)
 		if p, ok := s.run.(interface{ Waiting() (int, bool) }); ok {
 			if n, prepares := p.Waiting(); prepares {
@@ -109,11 +110,20 @@ func (s *service) waiting(pool *upstream.Pool) int {
 	return pool.Waiting()
 }
 
-func (s *service) measureHandovers(e metrics.Emitter) {
-	m, site := s.handovers(), s.conf.HTTPProxy
-	if pool := s.pool(); pool != nil && (m != nil || site != nil && (site.Upstream.Maximum > 0 || site.Upstream.Rate > 0)) {
-		e.Value(metrics.UpstreamWaiting, float64(s.waiting(pool)), s.conf.Name)
+// measureQueue has series only for a service whose clients have a reason to wait, since there may be thousands of services.
+func (s *service) measureQueue(e metrics.Emitter) {
+	pool, site := s.pool(), s.conf.HTTPProxy
+	if pool == nil || s.handovers() == nil && (site == nil || site.Upstream.Maximum == 0 && site.Upstream.Rate == 0) && !pool.HasPaced() {
+		return
 	}
+	e.Value(metrics.UpstreamWaiting, float64(s.waiting(pool)), s.conf.Name)
+	if s.conf.Site == nil { // a view shares the queue
+		e.Value(metrics.UpstreamQueueDelay, pool.LongestWait().Seconds(), s.conf.Name)
+	}
+}
+
+func (s *service) measureHandovers(e metrics.Emitter) {
+	m := s.handovers()
 	if m == nil {
 		return
 	}

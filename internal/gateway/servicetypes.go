@@ -77,7 +77,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
 	}
 	return upstream.Options{
-		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
+		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names, Hosts: hosts,
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
 	}

@@ -94,7 +94,7 @@ func (s *WebSocket) dial(w *Worker, to DialInfo, d *Dialing) {
 	shake.Key, s.extra.dialed.reached = w.key(), false
 	connectTimeout := cmp.Or(d.ConnectTimeout, DialTimeout)
 	if to.Timeout = connectTimeout; shake.Deflate {
-		s.extra.dialed.to = new(to)
+		s.extra.dialed.to = new(to.Again())
 	}
 	w.Loop.Dial(to, func(t Transport) Handler {
 		s.t = t
@@ -222,8 +222,19 @@ func (h handshake) EOF() {
 	h.WebSocket.EOF()
 }
 
+// CanRepeat tells the transport that the handshake may go to another connection if the backend has not received it.
+func (h handshake) CanRepeat() bool { return true }
+
+// A QueueWatcher is a [Receiver] that knows whether its dialed channel awaits its turn at a backend that is serving others.
+// The default timeout of the handshake does not end such a wait.
+type QueueWatcher interface{ IsQueued() bool }
+
 // Timeout implements [Handler].
 func (h handshake) Timeout() {
+	if q, ok := h.recv.(QueueWatcher); ok && h.extra.dialed.ConnectTimeout == 0 && h.WasReached() && h.held == nil && q.IsQueued() {
+		h.t.SetTimeout(time.Second)
+		return
+	}
 	h.ends()
 	h.WebSocket.Timeout()
 }

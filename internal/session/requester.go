@@ -57,6 +57,7 @@ func (e *Emulated) ask(q *requester, what request, text []byte) *requester {
 			t.SetTimeout(DialTimeout + e.Worker().AnswerTimeout)
 			return q
 		})
+		e.to = e.to.Again()
 	}
 	q.asked, q.begun, q.heard = what, false, false
 	q.t.Write(text)

@@ -46,8 +46,10 @@ func (a Attempt) Continue(err error) {
 // Proceed is Continue for a caller that has seen the result already.
 func (a Attempt) Proceed(err error) {
 	switch {
-	case err == nil:
+	case err == nil && a.Lease.mayDial():
 		a.Caller.Dial()
+	case err == nil:
+		a.Start()
 	case errors.Is(err, ErrBusy):
 		a.Wait()
 	default:
@@ -74,8 +76,14 @@ const (
 	ClientRejected                 // the endpoint works, but not for this client; see [Lease.Skip]
 )
 
-// Fail records that the dial has ended with err, and goes on to the next endpoint if the caller allows that.
+// Fail records that the dial has ended with err, and goes on to the next endpoint if the caller allows that. A connection
+// that [IsDropped] has not failed: its client waits for its turn, and the caller is not asked.
 func (a Attempt) Fail(f Failure, err error) {
+	if l := a.Lease; l.releaseIfDropped(err) {
+		a.Wait()
+		return
+	}
+	a.Lease.endpoint.suspendPacing(err)
 	switch f {
 	case Unreachable:
 		a.Lease.Fail(err)
@@ -89,12 +97,13 @@ func (a Attempt) Fail(f Failure, err error) {
 	}
 }
 
-// DialInfo says how to connect to the leased endpoint. direct is the path to its backend, which a relay replaces.
+// DialInfo says how to connect to the leased endpoint. direct is the path to its backend, which a relay replaces. The
+// result is for one dial, which must follow.
 func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 	if r := l.endpoint.relay; r != nil {
 		return session.DialInfo{Addr: r.Via, Path: r.Path}
 	}
-	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct}
+	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct, Pacing: l.ticket()}
 }
 
 // A DialFunc connects the endpoint of a lease for a goroutine that may block.
@@ -107,23 +116,37 @@ func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) 
 		if err := l.AcquireContext(ctx, deadline); err != nil {
 			return nil, err
 		}
-		if c, err := l.ConnectOnce(ctx, dial); err == nil || ctx.Err() != nil {
-			return c, err
+		if !l.mayDial() {
+			continue
+		}
+		began := time.Now()
+		c, err := dial(ctx, l)
+		switch {
+		case err == nil:
+			l.Connected(time.Since(began))
+			return c, nil
+		case ctx.Err() != nil: // the client has left
+			l.Release()
+			return nil, err
+		case !l.releaseIfDropped(err):
+			l.endpoint.suspendPacing(err)
+			l.Fail(err)
 		}
 	}
 }
 
-// ConnectOnce dials the leased endpoint and records the result. After an error, the lease holds nothing.
-func (l *Lease) ConnectOnce(ctx context.Context, dial DialFunc) (net.Conn, error) {
-	began := time.Now()
-	c, err := dial(ctx, l)
-	switch {
-	case err == nil:
-		l.Connected(time.Since(began))
-	case ctx.Err() != nil: // the client has left
-		l.Release()
+// Bind has the attempts of l go to e only, whatever its health and limits, and end with the first failure.
+func (l *Lease) Bind(e *Endpoint) { l.retryState().bound = e }
+
+// takeBoundSlot is takeSlot after Bind.
+func (l *Lease) takeBoundSlot() error {
+	switch e := l.retry.bound; {
+	case l.Err() != nil:
+		return l.Err()
+	case !e.reservePlace(l):
+		return ErrBusy
 	default:
-		l.Fail(err)
+		l.takeSlotAt(e)
+		return nil
 	}
-	return c, err
 }

@@ -24,6 +24,7 @@
 //	limits.go      when an endpoint is full
 //	view.go        how the WebSockets of an http.proxy share its pool
 //	queue.go       clients that wait for a free endpoint
+//	pacing.go      how connections are limited to what a listen queue takes
 //	health.go      which endpoints are probed, and when
 //	activecheck.go the result of an active check, which both routing and operators see
 //	displaced.go   which clients are no longer where their key belongs

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // An Endpoint is one address of a backend. Health, limits and weights apply to each endpoint.
@@ -38,6 +40,7 @@ type endpointState struct {
 	failure  atomic.Pointer[checkFailure] // nil unless it fails its active check
 
 	reachability
+	pacer pacing.Pacer // see pacing.go
 
 	probe probeState // guarded by healthChecker.mu
 }
@@ -54,7 +57,9 @@ const (
 )
 
 func newEndpoint(b *Backend, addr netip.AddrPort, m *meter) *Endpoint {
-	return &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: endpointID(addr), meter: m}}
+	e := &Endpoint{Backend: b, Addr: addr, endpointState: &endpointState{id: endpointID(addr), meter: m}}
+	e.pacer.Queue = &b.pool.queue
+	return e
 }
 
 func endpointID(addr netip.AddrPort) uint64 {

@@ -52,7 +52,8 @@ func (h *healthChecker) retest(now time.Time) {
 
 // waitsForLastResort reports whether l waits for an endpoint that is down and full. One that fails an active check may
 // be full of clients that it serves. Any other is full of connection attempts that hang. The client must accept
-// endpoints that are down, and does not wait once an attempt of its own has failed.
+// endpoints that are down, and does not wait once an attempt of its own has failed. A paced client waits in any case:
+// a window is full only while the backend takes connections.
 func (l *Lease) waitsForLastResort() bool {
-	return l.pool.o.ActiveChecks && !l.healthyOnly && l.Err() == nil
+	return !l.healthyOnly && (l.isPaced() || l.pool.o.ActiveChecks && l.Err() == nil)
 }

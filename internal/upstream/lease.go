@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // ErrBusy is returned by [Lease.Acquire] when the client should wait for an endpoint.
@@ -43,6 +44,10 @@ type retryState struct {
 
 	received      []*Endpoint // may have got the request; see wouldRepeat
 	relayFailures int
+
+	bound      *Endpoint     // see Lease.Bind
+	pacedSince time.Time     // zero unless the lease is paced; see pacing.go
+	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }
@@ -98,6 +103,9 @@ func (l *Lease) Acquire() error {
 
 // takeSlot is Acquire for a lease that holds nothing, without regard to the wait queue.
 func (l *Lease) takeSlot() error {
+	if l.retry != nil && l.retry.bound != nil {
+		return l.takeBoundSlot()
+	}
 	p, policy := l.pool, l.pool.o.Policy
 	if policy == Hash && l.newSession {
 		policy = LeastConnections
@@ -157,6 +165,10 @@ func (l *Lease) AcquireAvoiding(e *Endpoint) error {
 // AcquireAt is Acquire for a client that is bound to e. It ignores health and limits.
 func (l *Lease) AcquireAt(e *Endpoint) {
 	l.Release()
+	l.takeSlotAt(e)
+}
+
+func (l *Lease) takeSlotAt(e *Endpoint) {
 	e.addLeases(l.slot())
 	l.endpoint, l.hasSlot, l.lastResort = e, true, false
 }
@@ -164,6 +176,7 @@ func (l *Lease) AcquireAt(e *Endpoint) {
 // Connected records that the endpoint was reached, and how long that took.
 func (l *Lease) Connected(elapsed time.Duration) {
 	l.endpoint.noteConnected()
+	l.endpoint.pacer.Served(elapsed)
 	l.endpoint.connected(elapsed, l.isInView())
 	l.countInView(func(s *Stats) { s.Connected(elapsed) })
 	if l.lastResort && !l.endpoint.IsRelayed() {
@@ -189,6 +202,7 @@ func (l *Lease) Reuse(idle *Lease) {
 }
 
 func (l *Lease) holdConn() {
+	l.cancelPlace()
 	l.hasConn, l.retry = true, nil
 	l.endAttempt(succeeded)
 }
@@ -254,7 +268,9 @@ func (l *Lease) Idle() {
 	l.hasSlot = false
 	l.endpoint.addLeases(-l.slot())
 	l.endAttempt(abandoned)
-	l.pool.queue.dispatch()
+	if l.pool.o.Maximum > 0 || !l.pool.IsActive() { // nobody else waits for a slot
+		l.pool.queue.dispatch()
+	}
 }
 
 // Detach empties a connected lease of the pool's owner, and returns the function that uncounts its connection. That keeps
@@ -281,6 +297,7 @@ func (l *Lease) Release() {
 		l.endpoint.ended()
 		l.countInView((*Stats).Ended)
 	}
+	l.cancelPlace()
 	l.Idle()
 }
 

@@ -44,10 +44,11 @@ func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	return &e.nextLease
 }
 
-// isFull reports whether the endpoint is at its connection limit or its rate limit for l.
+// isFull reports whether the endpoint is at its connection limit or its rate limit for l, or its window is full.
 func (e *Endpoint) isFull(l *Lease) bool {
 	o := &l.pool.o
-	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > time.Now().Add(rateBurst).UnixNano()
+	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > time.Now().Add(rateBurst).UnixNano() ||
+		e.isWindowFull(l)
 }
 
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.
@@ -60,6 +61,10 @@ func (e *Endpoint) reserve(l *Lease) bool {
 		if e.leases.CompareAndSwap(n, n+l.slot()) {
 			break
 		}
+	}
+	if !e.reservePlace(l) {
+		e.leases.Add(-l.slot())
+		return false
 	}
 	for rate, clock := l.pool.o.Rate, e.rateClock(l); rate > 0; {
 		next := clock.Load()

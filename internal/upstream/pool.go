@@ -19,6 +19,8 @@ type Options struct {
 	Weights []int  // by backend, nil for equal weights; 0 marks a backup
 	Maximum int    // leases on one endpoint; 0 is unlimited
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
+	// Unpaced lets connections go to an endpoint although its listen queue drops them; see pacing.go.
+	Unpaced bool
 	// DrainKeepsSessions lets sessions that are pinned to a drained endpoint go on there; see [Drain].
 	DrainKeepsSessions bool
 

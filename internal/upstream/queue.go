@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"errors"
@@ -26,6 +27,8 @@ type waitQueue struct {
 	state  *State
 	length atomic.Int64
 	framed atomic.Int64 // of these, with Request.Framed
+
+	hasPaced atomic.Bool
 
 	mu         sync.Mutex // guards what follows
 	waiters    list.List  // of *waiter
@@ -68,7 +71,7 @@ const (
 const forever = 100 * 365 * 24 * time.Hour
 
 // Wait joins the wait queue after Acquire has returned [ErrBusy]. Later, done gets what Acquire would have returned, or
-// [outage.ErrNoneFree] at the deadline; the zero deadline never comes. post must run a function on the lease's event
+// [outage.ErrNoneFree] or [outage.ErrBackedUp] at the deadline; the zero deadline never comes. post must run a function on the lease's event
 // loop, and report false if that has ended. After a Release, done is not called.
 func (l *Lease) Wait(deadline time.Time, post func(func()) bool, done func(error)) {
 	w := l.newWaiter(deadline)
@@ -119,8 +122,9 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	if r.deadline.IsZero() {
 		r.deadline = deadline
 	}
-	w := &waiter{lease: *l, since: time.Now()}
+	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now())}
 	w.lease.retry = &retryState{skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
+	w.lease.retry.pacedSince, w.lease.retry.bound = r.pacedSince, r.bound
 	return w
 }
 
@@ -132,14 +136,19 @@ func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
 
 // insert adds w at the place for its deadline. Held lock: mu.
 func (q *waitQueue) insert(w *waiter) {
-	prev := q.waiters.Back()
-	for prev != nil && prev.Value.(*waiter).deadline().After(w.deadline()) { // w has waited before
-		prev = prev.Prev()
-	}
-	if prev == nil {
-		w.element = q.waiters.PushFront(w)
-	} else {
-		w.element = q.waiters.InsertAfter(w, prev)
+	isLater := func(e *list.Element) bool { return e.Value.(*waiter).deadline().After(w.deadline()) }
+	// A new client belongs at the back, and one whose connection was dropped near the front.
+	for front, back := q.waiters.Front(), q.waiters.Back(); w.element == nil; {
+		switch {
+		case back == nil:
+			w.element = q.waiters.PushFront(w)
+		case !isLater(back):
+			w.element = q.waiters.InsertAfter(w, back)
+		case isLater(front):
+			w.element = q.waiters.InsertBefore(w, front)
+		default:
+			front, back = front.Next(), back.Prev()
+		}
 	}
 	q.count(w, 1)
 }
@@ -159,6 +168,10 @@ func (q *waitQueue) enqueue(w *waiter) {
 	}
 	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients, and those of
 	// another kind, can overtake others.
+	if own := w.element; w.lease.isPaced() { // the window of an endpoint tells when those before it can go on
+		q.serveWhileAndUnlock(own, func(e *list.Element) bool { return e == own })
+		return
+	}
 	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash || q.isMixed() {
 		q.serveAndUnlock(w.element)
 		return
@@ -218,13 +231,16 @@ func (q *waitQueue) dispatch() {
 
 // serveAndUnlock ends the wait of those from first on that get an endpoint or a final error, and of all whose deadline
 // has passed. An overloaded queue is served from its end instead.
-func (q *waitQueue) serveAndUnlock(first *list.Element) {
+func (q *waitQueue) serveAndUnlock(first *list.Element) { q.serveWhileAndUnlock(first, nil) }
+
+// serveWhileAndUnlock is serveAndUnlock as far as goesOn, which may be nil, reports true.
+func (q *waitQueue) serveWhileAndUnlock(first *list.Element, goesOn func(*list.Element) bool) {
 	var served []*waiter
 	next := (*list.Element).Next
 	if q.isOverloaded() {
 		first, next = q.waiters.Back(), (*list.Element).Prev
 	}
-	for e := first; e != nil && q.connecting < initialWindow+q.growth; {
+	for e := first; e != nil && q.connecting < initialWindow+q.growth && (goesOn == nil || goesOn(e)); {
 		w := e.Value.(*waiter)
 		e = next(e)
 		w.lease.followReload()
@@ -235,7 +251,7 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 			}
 			break
 		}
-		if w.err == nil {
+		if w.err == nil && w.lease.retry.place == nil { // else the endpoint's window limits it, which needs no response to go on
 			w.lease.dequeued = true
 			q.connecting++
 		}
@@ -244,7 +260,10 @@ func (q *waitQueue) serveAndUnlock(first *list.Element) {
 	}
 	for e := q.waiters.Front(); e != nil && !time.Now().Before(e.Value.(*waiter).deadline()); e = q.waiters.Front() {
 		w := e.Value.(*waiter)
-		w.err, w.lease.retry.err = outage.ErrNoneFree, outage.ErrNoneFree
+		if w.err = outage.ErrNoneFree; w.lease.isPaced() {
+			w.err = outage.ErrBackedUp
+		}
+		w.lease.retry.err = w.err
 		q.remove(w)
 		served = append(served, w)
 	}
@@ -261,7 +280,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	if !p.IsActive() || p.isRelayEngaged() && p.relays.since.Load() != nil && (p.o.Policy == Hash || p.hasView()) { // the others may wait for other endpoints
 		return true
 	}
-	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 {
+	if p.o.Policy != Hash && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil {
 		return false
 	}
 	lastResort := blocked.lease.waitsForLastResort() && !p.Healthy()

@@ -95,6 +95,8 @@ var (
 	AddressesOmitted        = gauge("upstream_addresses_omitted", "Addresses beyond the 100 per service that have series. The series of an address end with it, and restart from 0 in an upgrade.", "service")
 	UpstreamMoves           = counter("upstream_moves_total", "Backend handovers. result: moved, or why the client was closed: timeout (no backend in time), too-much (replay buffer exceeded), hops (too many handovers in a row).", "service", "result")
 	UpstreamWaiting         = gauge("upstream_waiting", "Clients waiting for a backend.", "service")
+	UpstreamQueueDelay      = gauge("upstream_queue_delay_seconds", "How long the first client in the queue has waited for a backend.", "service")
+	UpstreamDropped         = transient(counter("upstream_dropped_connections_total", "Connection attempts that the listen queue of a current address has dropped. Their clients wait, and are dialed again. It has no series until the first.", "service", "upstream"))
 	UpstreamRelayAvailable  = gauge("upstream_relay_available", "Whether another member offers to connect to the service's backends.", "service")
 	UpstreamRelaying        = gauge("upstream_relaying", "Whether new backend connections go through other members.", "service")
 	UpstreamRelayed         = counter("upstream_relayed_total", "Connection attempts to a backend through another member. result: ok, failed.", "service", "result")

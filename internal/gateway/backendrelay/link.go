@@ -68,18 +68,19 @@ const (
 // A link splices a connection from another member to a backend. It belongs to one loop. It is no client of this member:
 // no rule applies to it, and it counts as a connection but holds no slot.
 type link struct {
-	relays  *Relays
-	loop    *engine.Loop
-	member  memberEnd
-	backend backendEnd
-	state   linkState
-	head    []byte // the request so far
-	request request
-	service *ServiceState
-	lease   upstream.Lease // while it dials
-	path    session.Path   // the same
-	ended   func()         // uncounts the connection to the backend
-	began   time.Time
+	relays   *Relays
+	loop     *engine.Loop
+	member   memberEnd
+	backend  backendEnd
+	state    linkState
+	head     []byte // the request so far
+	request  request
+	service  *ServiceState
+	lease    upstream.Lease // while it dials
+	path     session.Path   // the same
+	ended    func()         // uncounts the connection to the backend
+	began    time.Time
+	deadline time.Time // of its wait for a backend that is paced
 }
 
 func (r *Relays) newLink(loop *engine.Loop) *link {
@@ -111,9 +112,9 @@ func (k *link) dial() bool {
 	}
 	k.state, k.service, k.path, k.head = dialing, b.service.State, b.path, nil
 	k.lease = b.service.Pool.NewLease(upstream.Request{})
-	k.lease.AcquireAt(endpoints[i])
-	k.lease.Idle()
-	k.attempt().Proceed(nil)
+	k.lease.Bind(endpoints[i])
+	k.deadline = time.Now().Add(connectTimeout)
+	k.attempt().Start()
 	return true
 }
 
@@ -122,9 +123,12 @@ func (k *link) attempt() upstream.Attempt {
 }
 
 // OnAcquired implements [upstream.Caller], as the following methods do.
-func (k *link) OnAcquired(error) bool { return true }
+func (k *link) OnAcquired(error) bool {
+	k.lease.Idle()
+	return true
+}
 
-func (k *link) BeginWait() (time.Time, bool) { return time.Time{}, false }
+func (k *link) BeginWait() (time.Time, bool) { return k.deadline, true }
 
 func (k *link) Dial() {
 	to := k.lease.DialInfo(k.path)
@@ -194,6 +198,9 @@ func (e *memberEnd) Timeout() { e.Conn.Abort() }
 func (e *memberEnd) Closed(err error) {
 	if e.link.state != spliced {
 		err = cmp.Or(err, io.ErrUnexpectedEOF) // aborts a dial
+		if e.link.backend.Conn == nil {
+			e.link.lease.Release() // it may be waiting
+		}
 	}
 	e.ClosedAfterData(err)
 	e.link.release()

@@ -49,6 +49,9 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 		if t, ok := s.drainedOut(w.Member); ok {
 			list = append(list, t)
 		}
+		if t, ok := s.overloaded(now); ok {
+			list = append(list, t)
+		}
 		if t, ok := s.splitRooms(); ok {
 			list = append(list, t)
 		}

@@ -51,6 +51,7 @@ func (s *Service) Measure(e metrics.Emitter) {
 	}
 	if !s.isView() {
 		s.measureAddresses(e)
+		s.measureDrops(e)
 	}
 	if s.hasRooms() {
 		e.Value(metrics.UpstreamDisplaced, float64(s.displaced.Load()), s.Config.Name)

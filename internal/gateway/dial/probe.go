@@ -20,6 +20,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // dropTime is how long a probe that sends nothing waits for the server to drop the connection, as a port forwarder
@@ -39,7 +41,7 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 		preamble = ownHead()
 	}
 	run := func(ctx context.Context, addr netip.AddrPort, check func(net.Conn) error) error {
-		conn, err := d.DialContext(ctx, session.DialInfo{Addr: addr, Path: path, Preamble: preamble, IsProbe: true})
+		conn, err := d.dialProbe(ctx, session.DialInfo{Addr: addr, Path: path, Preamble: preamble, IsProbe: true})
 		if err != nil {
 			return err
 		}
@@ -73,6 +75,24 @@ func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.
 			return run(ctx, addr, expectOpen)
 		}
 		return err
+	}
+}
+
+// queuePoll is how often a probe tries a Unix socket whose listen queue is full.
+const queuePoll = 20 * time.Millisecond
+
+// dialProbe repeats the connect to a Unix socket whose listen queue is full, as the kernel does for TCP, and with the same
+// error if ctx ends first.
+func (d *Dialer) dialProbe(ctx context.Context, to session.DialInfo) (net.Conn, error) {
+	for wasFull := false; ; wasFull = true {
+		conn, err := d.DialContext(ctx, to)
+		switch {
+		case err != nil && wasFull && ctx.Err() != nil:
+			return nil, &net.OpError{Op: "dial", Net: "unix", Err: os.ErrDeadlineExceeded}
+		case !errors.Is(err, unixsock.ErrQueueFull):
+			return conn, err
+		}
+		tasks.Pause(ctx, queuePoll)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -80,7 +81,7 @@ func (c *connector) stop() {
 // dial connects to the next address, unless the old process has done so; after
 // the last one it waits.
 func (c *connector) dial() {
-	if !c.stopped.Load() && c.ch == nil {
+	if !c.stopped.Load() && c.ch == nil && !c.lease.IsWaiting() {
 		c.attempt().Start()
 	}
 }
@@ -90,9 +91,14 @@ func (c *connector) attempt() upstream.Attempt {
 }
 
 // OnAcquired implements [upstream.Caller], as the following methods do.
-func (c *connector) OnAcquired(error) bool { return true }
+func (c *connector) OnAcquired(error) bool {
+	if c.stopped.Load() {
+		c.lease.Release()
+	}
+	return !c.stopped.Load()
+}
 
-func (c *connector) BeginWait() (time.Time, bool) { return time.Time{}, false }
+func (c *connector) BeginWait() (time.Time, bool) { return time.Time{}, true }
 func (c *connector) MayRetry(error) bool          { return !c.stopped.Load() }
 
 func (c *connector) Dial() {
@@ -152,7 +158,7 @@ func (c *connector) Connected(ch session.Channel) {
 	c.lease.Connected(time.Since(c.began))
 	if number := c.lease.Backend().Index + 1; c.known != number {
 		c.known = number
-		c.s.o.Logger.Info("back end connected", "addr", ch.RemoteAddr().String())
+		c.s.o.Logger.Info("back end connected", "addr", unixsock.Format(ch.RemoteAddr()))
 	}
 }
 

@@ -43,6 +43,7 @@ type connection struct {
 	requestSent bool            // all of it has been sent
 	stalled     bool            // the backend takes no more of its body
 	early       *buffers.Buffer // what is sent once the backend is connected
+	unacked     *buffers.Buffer // what was sent on a new connection, until the backend has it; nil if it must not be repeated
 	requestHead []byte          // the head, if redirects are followed
 	trailers    *trailers       // of a chunked body; nil for others
 	redirect    *redirect       // the last one that was followed; nil without
@@ -83,7 +84,11 @@ func (c *connection) sendBuffered() {
 		return
 	}
 	c.t.Write(c.early.B)
-	buffers.Put(c.early)
+	if c.reused || c.req.noRetry || !c.requestSent || c.redirect != nil {
+		buffers.Put(c.early)
+	} else {
+		c.unacked = c.early
+	}
 	c.early = nil
 	c.v.Resume()
 	c.armTimeout()
@@ -117,6 +122,7 @@ func (c *connection) Data(in []byte) {
 
 // readHeads parses interim responses and the head of the final response.
 func (c *connection) readHeads(in []byte) {
+	c.Acknowledged()
 	held := c.held
 	if c.held = nil; held != nil {
 		defer buffers.Put(held)
@@ -270,6 +276,7 @@ func (c *connection) release() {
 	buffers.Put(c.early)
 	buffers.Put(c.held)
 	c.early, c.held = nil, nil
+	c.Acknowledged()
 }
 
 // ReadsToEnd has the transport deliver an early response even if the backend has closed without reading the request body.
@@ -305,6 +312,9 @@ func (c *connection) onDisconnect(err error) {
 	case c.responseDone:
 		c.finishRequest().End()
 	case !c.connected:
+		c.onDialError(err)
+	case c.unacked != nil && upstream.IsDropped(err):
+		c.early, c.unacked, c.connected = c.unacked, nil, false
 		c.onDialError(err)
 	case !c.responding && c.retry():
 		c.v = nil

@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
 // noTimeout stands for a wait without a limit. The queue is ordered by deadline, so a request keeps its place in an upgrade.
@@ -114,6 +115,17 @@ func (c *connection) Connected() {
 	c.lease.Connected(time.Since(c.since))
 	if c.early != nil { // else the client has gone
 		c.sendBuffered()
+	}
+}
+
+// CanRepeat tells the transport whether the request may go to another connection if the backend has not received it.
+func (c *connection) CanRepeat() bool { return c.unacked != nil }
+
+// Acknowledged is called once the backend has received the request.
+func (c *connection) Acknowledged() {
+	if c.unacked != nil {
+		buffers.Put(c.unacked)
+		c.unacked = nil
 	}
 }
 

@@ -207,5 +207,8 @@ func (p *pair) isServerFault(status int) bool {
 	return status >= http.StatusInternalServerError
 }
 
+// IsQueued implements [session.QueueWatcher].
+func (p *pair) IsQueued() bool { return p.lease.IsQueued(clock() - p.began) }
+
 // PromiseSlot is [upstream.Lease.PromiseSlot], for the session of an absent client.
 func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }

@@ -105,7 +105,9 @@ func dialForRequest(ctx context.Context, lease *upstream.Lease) (net.Conn, error
 	limited, cancel := context.WithTimeout(ctx, session.DialTimeout)
 	defer cancel()
 	c, err := t.Dial(limited, to)
-	httpadapter.LogBackend(ctx, lease.LogEntry(time.Since(began), err))
+	if !upstream.IsDropped(err) {
+		httpadapter.LogBackend(ctx, lease.LogEntry(time.Since(began), err))
+	}
 	return c, err
 }
 
@@ -123,8 +125,8 @@ func (c leasedConn) Close() error {
 // reconnect opens another connection to an endpoint that has redirected a request to itself.
 func (s *Service) reconnect(ctx context.Context, e *upstream.Endpoint) (net.Conn, error) {
 	lease := s.upstreams.NewLease(upstream.Request{Framed: true})
-	lease.AcquireAt(e)
-	c, err := lease.ConnectOnce(ctx, dialForRequest)
+	lease.Bind(e)
+	c, err := lease.Connect(ctx, time.Now().Add(s.o.Wait), dialForRequest)
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,9 @@ func (b *BackEnd) Record(err error, clients int, impact Impact) {
 }
 
 // isOverload reports whether err says nothing about the health of a back end.
-func isOverload(err error) bool { return errors.Is(err, ErrNoneFree) || Exhausted(err) }
+func isOverload(err error) bool {
+	return errors.Is(err, ErrNoneFree) || errors.Is(err, ErrBackedUp) || Exhausted(err)
+}
 
 // Works says that the back end does what it should.
 func (b *BackEnd) Works() {

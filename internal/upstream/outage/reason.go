@@ -24,6 +24,9 @@ func (u Unavailable) Error() string { return string(u) }
 // ErrNoneFree is for a client that has waited in vain for a back end to take one more.
 const ErrNoneFree = Unavailable("it is at its connection or rate limit")
 
+// ErrBackedUp is for a client that has waited in vain for room in the listen queue of a backend.
+const ErrBackedUp = Unavailable("it does not accept connections as fast as clients arrive")
+
 // Exhausted reports whether err is for want of something that this machine or
 // process has run out of, so that the back end may be well.
 func Exhausted(err error) bool {
@@ -74,6 +77,7 @@ var reasons = []struct {
 	{io.ErrUnexpectedEOF, "it closed the connection without a word", "read its log"},
 	{io.EOF, "it closed the connection", "read its log"},
 	{ErrNoneFree, ErrNoneFree.Error(), "add a backend, or raise kz:connect.maximum or kz:connect.rate"},
+	{ErrBackedUp, ErrBackedUp.Error(), "add a backend, or make its handshakes faster"},
 	{ErrUnknownName, ErrUnknownName.Error(), "add the name to DNS, or to this member's hosts file"},
 }
 

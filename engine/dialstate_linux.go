@@ -1,0 +1,32 @@
+package engine
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
+)
+
+// sysDialState returns what the kernel knows about a new connection, and whether it has bytes that are unacknowledged. It
+// reports false under gVisor, which leaves the counters at zero.
+func sysDialState(fd int) (s pacing.State, isSending, ok bool) {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil || info.Segs_out == 0 {
+		return s, false, false
+	}
+	s = pacing.State{
+		Connected:    info.State != unix.BPF_TCP_SYN_SENT,
+		Acknowledged: info.Bytes_acked > 1 || info.Bytes_received > 0, // the SYN counts as one byte
+		Resent:       info.Retransmits > 0 || info.Retrans > 0,
+	}
+	if s.Connected && info.Rtt > 0 {
+		s.RTT = time.Duration(min(info.Min_rtt, info.Rtt)) * time.Microsecond
+	}
+	return s, info.Unacked > 0 || info.Notsent_bytes > 0, true
+}
+
+// sysResendOften has the kernel repeat a few unacknowledged segments six times before it backs off.
+func sysResendOften(fd int) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_THIN_LINEAR_TIMEOUTS, 1) // at worst it backs off at once
+}

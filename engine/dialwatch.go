@@ -1,0 +1,175 @@
+//go:build darwin || dragonfly || freebsd || linux || openbsd
+
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
+)
+
+// A Repeater is the handler of a dialed conn whose first bytes may be sent again on another conn. If the server's listen
+// queue drops them, the conn ends with a [pacing.DroppedError], even though it was connected.
+type Repeater interface {
+	// CanRepeat reports whether that is so at present.
+	CanRepeat() bool
+}
+
+// An AckObserver is a [Repeater] that is told when its first bytes will not be needed again.
+type AckObserver interface{ Acknowledged() }
+
+// firstResend is the time after which every TCP repeats a SYN (RFC 6298 §2.1).
+const firstResend = time.Second
+
+// A dialWatch follows a dial until the server has taken it. It reports one that is slow, ends one that takes too long, and
+// tells the pacer of the server what the kernel knows.
+type dialWatch struct {
+	loop    *Loop
+	conn    *Conn
+	addr    netip.AddrPort
+	began   time.Duration // by Engine.elapsed, less what the client has waited before
+	timeout time.Duration // from began; 0 for none
+	pacing  pacing.Watch
+
+	round     int // of the latest timer for the pacing; earlier ones are void
+	isTiming  bool
+	isDropped bool
+}
+
+// watchDial begins to follow c, whose connect has returned err.
+func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, o *DialOptions, err error) {
+	d := &dialWatch{loop: l, conn: c, addr: addr, began: l.engine.elapsed() - o.Pacing.Waited, timeout: o.Timeout, pacing: o.Pacing.Watch(o.Timeout)}
+	if opts := &l.engine.opts; opts.OnSlowDial != nil && o.Pacing.Waited > opts.SlowDial { // no single dial may last that long
+		opts.OnSlowDial(addr)
+	}
+	if errors.Is(err, ErrQueueFull) && d.pacing.IsActive() {
+		if dropped := d.pacing.Rejected(); dropped != nil {
+			c.fail(dropped)
+			return
+		}
+		err = fmt.Errorf("%w: %w", ErrDialTimeout, err)
+	}
+	switch {
+	case err != nil:
+		c.fail(fmt.Errorf("engine: dial %s: %w", unixsock.Format(addr), err))
+		d.pacing.Cancel()
+	case d.pacing.IsActive() && !isTCP(addr):
+		_, _ = d.pacing.Check(pacing.State{Acknowledged: true, RTT: time.Microsecond})
+	}
+	switch {
+	case !d.pacing.IsActive():
+		d.watchConnect()
+	case d.pacing.IsPaced():
+		l.pacedDials[c] = d
+		d.checkAfter(d.pacing.FirstCheck())
+	default:
+		l.After(d.pacing.FirstCheck(), d.check) // most dials need no other timer
+	}
+}
+
+func (d *dialWatch) age() time.Duration { return d.loop.engine.elapsed() - d.began }
+
+func (d *dialWatch) isConnecting() bool {
+	return d.conn.Loop() == d.loop && d.conn.IsConnecting() && !d.isDropped
+}
+
+// watchConnect reports a dial that is not established after Options.SlowDial, and ends it after its timeout.
+func (d *dialWatch) watchConnect() {
+	if d.isTiming || !d.isConnecting() {
+		return
+	}
+	d.isTiming = true
+	if o := &d.loop.engine.opts; o.OnSlowDial == nil || d.timeout > 0 && d.timeout <= o.SlowDial {
+		d.armTimeout()
+	} else {
+		d.loop.After(o.SlowDial-d.age(), d.reportSlow)
+	}
+}
+
+func (d *dialWatch) reportSlow() {
+	if d.isConnecting() {
+		d.loop.engine.opts.OnSlowDial(d.addr)
+		d.armTimeout()
+	}
+}
+
+func (d *dialWatch) armTimeout() {
+	if d.timeout <= 0 || d.conn.flags&flagDead != 0 {
+		return
+	}
+	d.loop.After(d.timeout-d.age(), func() {
+		if d.isConnecting() {
+			d.conn.fail(fmt.Errorf("%w: %s after %v", ErrDialTimeout, unixsock.Format(d.addr), d.timeout))
+		}
+	})
+}
+
+// checkAfter schedules the next check. The loop's own timers are too coarse for a round trip.
+func (d *dialWatch) checkAfter(delay time.Duration) {
+	d.round++
+	round := d.round
+	check := func() {
+		if d.round == round {
+			d.check()
+		}
+	}
+	switch {
+	case delay <= 0:
+		d.loop.Post(check)
+	case delay >= tick && !d.pacing.IsPaced():
+		d.loop.After(delay, check)
+	default:
+		time.AfterFunc(delay, func() { d.loop.Post(check) })
+	}
+}
+
+// check tells the pacer how far the dial has come, and ends it if the server has dropped it.
+func (d *dialWatch) check() {
+	c := d.conn
+	var next time.Duration
+	var dropped error
+	if c.Loop() != d.loop || c.flags&(flagDead|flagClosing) != 0 {
+		d.pacing.Cancel()
+	} else if next, dropped = d.pacing.Check(d.state()); dropped != nil {
+		d.isDropped = true
+		c.fail(dropped)
+	} else if h, ok := c.topHandler().(AckObserver); ok && !d.pacing.IsActive() {
+		h.Acknowledged()
+	}
+	if d.pacing.IsActive() {
+		d.checkAfter(next)
+	} else if d.pacing.IsPaced() {
+		delete(d.loop.pacedDials, c)
+	}
+	d.watchConnect()
+}
+
+func (d *dialWatch) state() pacing.State {
+	c := d.conn
+	h, ok := c.topHandler().(Repeater)
+	isRepeatable := ok && h.CanRepeat()
+	s, isSending, ok := sysDialState(int(c.fd))
+	if !ok { // the connect is all that can be seen
+		_, err := unix.Getpeername(int(c.fd))
+		return pacing.State{Connected: err == nil, Acknowledged: err == nil, Resent: d.pacing.Age() >= firstResend}
+	}
+	if s.Repeatable = isRepeatable; s.Connected && s.Resent && !isRepeatable {
+		sysResendOften(int(c.fd))
+	}
+	// A Repeater is about to write. Any other conn that has sent nothing has only its connect to go by.
+	s.Acknowledged = s.Acknowledged || s.Connected && !isSending && !isRepeatable && !c.IsConnecting() && c.Pending() == 0
+	return s
+}
+
+// checkEstablished frees the place of a paced dial as early as possible, once its first bytes have left.
+func (l *Loop) checkEstablished(c *Conn) {
+	if d := l.pacedDials[c]; d != nil {
+		d.checkAfter(0)
+	}
+}

@@ -1,0 +1,135 @@
+package upstream
+
+import (
+	"container/list"
+	"errors"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
+)
+
+// Each endpoint has a [pacing.Pacer], whose window limits the connections that the backend has not acknowledged. A lease
+// knows nothing of that until it has to dial, since a request may find an idle connection. Once it has found a window
+// full, or its connection was dropped, it is paced: an endpoint with a full window is then full for it, as one at its
+// maximum is. So it takes another endpoint with room unless it is sticky, and otherwise waits in the pool's queue.
+
+// isPaced reports whether the windows of the endpoints limit l.
+func (l *Lease) isPaced() bool { return l.retry != nil && !l.retry.pacedSince.IsZero() }
+
+// beginPacing makes l a paced lease whose wait began at since.
+func (l *Lease) beginPacing(since time.Time) {
+	if !l.isPaced() {
+		l.retryState().pacedSince = since
+		l.pool.queue.hasPaced.Store(true)
+	}
+}
+
+// hasWindow reports whether connections to e are paced. A member paces those that it relays. The full queue of a Unix
+// socket is always a reason to wait, since its kernel does not repeat a connection.
+func (e *Endpoint) hasWindow() bool {
+	return !e.IsRelayed() && (!e.Backend.pool.active.Load().o.Unpaced || unixsock.Is(e.Addr))
+}
+
+// isWindowFull reports whether l is paced, and may not connect to e now.
+func (e *Endpoint) isWindowFull(l *Lease) bool {
+	return l.isPaced() && e.hasWindow() && e.pacer.IsFull()
+}
+
+// reservePlace takes a place in the window of e if l is paced, and reports false if there is none.
+func (e *Endpoint) reservePlace(l *Lease) bool {
+	if !l.isPaced() || !e.hasWindow() {
+		return true
+	}
+	if !e.pacer.Reserve() {
+		return false
+	}
+	l.retry.place = &e.pacer
+	return true
+}
+
+// cancelPlace returns a place that l has reserved and not used.
+func (l *Lease) cancelPlace() {
+	if r := l.retry; r != nil && r.place != nil {
+		place := r.place
+		r.place = nil
+		place.Cancel()
+	}
+}
+
+// mayDial reports whether l may connect to its endpoint now. If not, it is paced from now on, and has to acquire again.
+func (l *Lease) mayDial() bool {
+	if l.retry != nil && l.retry.place != nil || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
+		return true
+	}
+	l.beginPacing(time.Now())
+	l.endAttempt(failed)
+	return false
+}
+
+// ticket gives the dial of l its place in the window.
+func (l *Lease) ticket() pacing.Ticket {
+	switch r, e := l.retry, l.endpoint; {
+	case r != nil && r.place != nil:
+		r.place = nil
+		return e.pacer.Begin(true, r.pacedSince)
+	case e.hasWindow():
+		return e.pacer.Begin(false, time.Time{})
+	}
+	return pacing.Ticket{}
+}
+
+// IsDropped reports whether err has ended a connection that the backend's listen queue had no room for. [Attempt.Fail]
+// has its client wait.
+func IsDropped(err error) bool {
+	_, ok := errors.AsType[*pacing.DroppedError](err)
+	return ok
+}
+
+// releaseIfDropped reports whether [IsDropped] is true of err. If so, it releases the slot, and l is paced from now on.
+func (l *Lease) releaseIfDropped(err error) bool {
+	dropped, ok := errors.AsType[*pacing.DroppedError](err)
+	if ok {
+		l.beginPacing(dropped.Dialed)
+		l.endAttempt(failed)
+		l.Release()
+	}
+	return ok
+}
+
+// suspendPacing lets the waiting clients find out for themselves if err shows that e takes no connections at all.
+func (e *Endpoint) suspendPacing(err error) {
+	if isConnectError(err) && !errors.Is(err, unixsock.ErrQueueFull) {
+		e.pacer.Suspend()
+	}
+}
+
+// IsQueued reports whether the connection of l, which was dialed age ago, seems to await its turn at a backend that is
+// serving others. A timeout that is not the operator's should wait for that.
+func (l *Lease) IsQueued(age time.Duration) bool {
+	return l.endpoint.hasWindow() && l.endpoint.pacer.IsQueued(age)
+}
+
+// Pacing returns what is known about the listen queue of e.
+func (e *Endpoint) Pacing() pacing.Status { return e.pacer.Status() }
+
+// OnRoom implements [pacing.Queue]. It looks no further than it has to, because sticky clients of other endpoints may wait.
+func (q *waitQueue) OnRoom(p *pacing.Pacer) {
+	if q.length.Load() > 0 {
+		q.mu.Lock()
+		q.serveWhileAndUnlock(q.waiters.Front(), func(*list.Element) bool { return !p.IsFull() })
+	}
+}
+
+// HasPaced reports whether a client of the service has ever waited for a listen queue.
+func (p *Pool) HasPaced() bool { return p.queue.hasPaced.Load() }
+
+// LongestWait returns how long the first client in the wait queue has waited.
+func (p *Pool) LongestWait() time.Duration {
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	if first := p.queue.waiters.Front(); first != nil {
+		return time.Since(first.Value.(*waiter).since)
+	}
+	return 0
+}

@@ -1,0 +1,215 @@
+// Package pacing limits new connections to a server to what its listen queue takes.
+//
+// A kernel acknowledges a connection only if it fits the listen queue, and drops the rest. TCP repeats those after one
+// second and then ever more slowly, long after the server has become idle. A [Pacer] does nothing until the kernel has
+// repeated a connection in vain. From then on it allows a window of unacknowledged connections. One that is not
+// acknowledged within a round trip is given up, and its place goes to the client that has waited longest.
+//
+// The window counts acknowledgments, not responses. So a server that logs clients in one by one always has a full queue,
+// and one that is slow but accepts them all is never held back. As in TCP, the window follows the drops, so several
+// gateways can share a server without talking.
+package pacing
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// minWindow lets one connection go on while another waits for the kernel; see [Watch.Check].
+	minWindow = 2
+	// An acknowledgment widens the window by one, and a drop narrows it by dropCost. It grows while less than a third
+	// is dropped, which a lossy path does not reach.
+	dropCost = 2
+	// holdTime is how long pacing lasts after the last drop, or the last client that found the window full.
+	holdTime = 5 * time.Second
+
+	// The time for an acknowledgment is two round trips and minAllowance. A queue of five lasts some 10 ms.
+	minAllowance = 3 * time.Millisecond
+	// While the server acknowledges nothing, up to maxBackoff is added. With more, a gateway would lose every free place to
+	// another that tries more often.
+	maxBackoff = 20 * time.Millisecond
+	// unknownRTT stands for the round trip until one is measured.
+	unknownRTT = 100 * time.Millisecond
+
+	// reorderTime is how much later than a queued connection another may have been dialed and still be served first.
+	reorderTime = 2 * time.Second
+)
+
+// A Queue has the clients that wait for a place in a window.
+type Queue interface {
+	// OnRoom is called, without any lock, when the window of p has room after it was found full.
+	OnRoom(p *Pacer)
+}
+
+// A Pacer has the window of one server address. It is safe for any goroutine, and the zero value needs only its Queue.
+type Pacer struct {
+	Queue Queue
+
+	mu        sync.Mutex
+	inFlight  int // connections that are not acknowledged, with or without pacing
+	window    int
+	until     time.Time // the end of the pacing
+	hasDemand bool      // the window was found full since the last OnRoom
+	suspended bool      // see Suspend
+	rtt       time.Duration
+
+	progressAt   time.Time // of the latest acknowledgment or response
+	stalledSince time.Time // when the first connection was dialed that has been dropped since; zero without one
+	servedAt     time.Time // of the latest response
+	servedDial   time.Time // the latest at which a connection was dialed that has had its response
+
+	status Status
+}
+
+// A Status is what operators see of a [Pacer].
+type Status struct {
+	Drops uint64 // connections that the server has dropped, in total
+	// Since and Until are the latest period in which the server has dropped some connections and taken others. A host
+	// that is down takes none.
+	Since, Until time.Time
+}
+
+// Status returns the present status.
+func (p *Pacer) Status() Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.status
+}
+
+// IsFull reports whether a new connection has to wait. If so, [Queue.OnRoom] follows.
+func (p *Pacer) IsFull() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.isFull()
+}
+
+func (p *Pacer) isFull() bool {
+	if p.until.IsZero() || p.inFlight < p.window {
+		return false
+	}
+	now := time.Now()
+	if !p.isPacing(now) {
+		return false
+	}
+	p.hasDemand, p.until = true, now.Add(holdTime)
+	return true
+}
+
+func (p *Pacer) isPacing(now time.Time) bool {
+	if !p.until.IsZero() && !now.Before(p.until) {
+		p.until, p.stalledSince = time.Time{}, time.Time{}
+	}
+	return !p.until.IsZero()
+}
+
+// Reserve takes a place in the window unless that is full. [Pacer.Cancel] returns it, and [Pacer.Begin] uses it.
+func (p *Pacer) Reserve() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.isFull() {
+		return false
+	}
+	p.inFlight++
+	return true
+}
+
+// Cancel returns a place that tells nothing about the server.
+func (p *Pacer) Cancel() {
+	p.mu.Lock()
+	p.releaseAndUnlock()
+}
+
+func (p *Pacer) releaseAndUnlock() {
+	p.inFlight--
+	p.notifyAndUnlock()
+}
+
+func (p *Pacer) notifyAndUnlock() {
+	hasRoom := p.hasDemand && (p.inFlight < p.window || p.until.IsZero())
+	p.hasDemand = p.hasDemand && !hasRoom
+	p.mu.Unlock()
+	if hasRoom {
+		p.Queue.OnRoom(p)
+	}
+}
+
+// Suspend ends the pacing until the server takes a connection again. It is for one that refuses connections, or has taken
+// none for a whole connect timeout: its clients must fail, or go elsewhere, as quickly as they would without pacing.
+func (p *Pacer) Suspend() {
+	p.mu.Lock()
+	p.suspended, p.until = true, time.Time{}
+	p.notifyAndUnlock()
+}
+
+// Served records that the server has responded on a new connection, which has taken elapsed since the dial. A server that
+// accepts in batches shows no other progress for a long time.
+func (p *Pacer) Served(elapsed time.Duration) {
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.noteProgress(now)
+	if p.servedAt = now; now.Add(-elapsed).After(p.servedDial) {
+		p.servedDial = now.Add(-elapsed)
+	}
+}
+
+// IsQueued reports whether a connection that has had no response since it was dialed, age ago, seems to await its turn in
+// the listen queue: the server is responding to those that came before it. Its timeout should wait for that.
+func (p *Pacer) IsQueued(age time.Duration) bool {
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return now.Sub(p.servedAt) < min(age, holdTime) && p.servedDial.Before(now.Add(reorderTime-age))
+}
+
+func (p *Pacer) noteProgress(now time.Time) {
+	if !p.stalledSince.IsZero() && p.isPacing(now) {
+		if now.Sub(p.status.Until) > holdTime {
+			p.status.Since = p.stalledSince
+		}
+		p.status.Until = now
+	}
+	p.progressAt, p.stalledSince, p.suspended = now, time.Time{}, false
+}
+
+func (p *Pacer) noteAcknowledged(now time.Time, rtt time.Duration) {
+	p.noteProgress(now)
+	if rtt > 0 {
+		p.rtt = max(rtt, p.rtt-(p.rtt-rtt)/4)
+	}
+	if p.inFlight >= p.window { // a window that is not used proves nothing
+		p.window++
+	}
+}
+
+// noteDrop records that a connection which was dialed at began has been dropped, and begins the pacing if necessary.
+func (p *Pacer) noteDrop(now, began time.Time) {
+	if !p.isPacing(now) {
+		p.window = p.inFlight
+	}
+	p.window, p.until = max(p.window-dropCost, minWindow), now.Add(holdTime)
+	p.status.Drops++
+	if p.stalledSince.IsZero() {
+		p.stalledSince = latest(began, p.progressAt)
+	}
+}
+
+// allowance is how long an acknowledgment may take.
+func (p *Pacer) allowance(now time.Time) time.Duration {
+	d := minAllowance + 2*p.rtt
+	if p.rtt == 0 {
+		d += 2 * unknownRTT
+	}
+	if !p.stalledSince.IsZero() {
+		d += min(now.Sub(p.stalledSince)/8, maxBackoff)
+	}
+	return d
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
