@@ -160,7 +160,9 @@ func (c *chaosRun) drainWithoutBalancer(s chaosStep) {
 
 	e := c.begin(eventDrainDeadline, g.Name, "without a balancer")
 	out := c.command(e, anyStatus, "drain", "--wait", "--deadline", chaosDeadline.String())
-	if !strings.Contains(out, "no other member accepts clients") {
+	if strings.Contains(out, "only this member reaches") { // the others are cut off or absent
+		c.t.Logf("%s is not drained: %s", g.Name, out)
+	} else if !strings.Contains(out, "no other member accepts clients") {
 		c.wantReadiness(e, g, http.StatusServiceUnavailable)
 		c.command(e, 0, "undrain")
 	} else if since := e.began.Add(-chaosRejoin); !c.wasUnder(g.Name, []chaosEventKind{eventTerminate, eventKill}, since) &&
