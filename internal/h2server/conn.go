@@ -34,7 +34,10 @@ type Conn struct {
 	window     int64     // bytes of content that the client takes
 	first      int64     // window of a new stream
 	lastWriter uint32    // the stream that sent the latest DATA frame
-	queued     int       // bytes that wait in all streams
+
+	creditAt                time.Time // when the client last showed that it reads: by a WINDOW_UPDATE, or by acknowledging a probe
+	probesSent, probesAcked uint32    // see sendProbe
+	queued                  int       // bytes that wait in all streams
 
 	// What we receive.
 	room   int // bytes of content that the client may send

@@ -102,6 +102,7 @@ func (c *Conn) windowUpdate(h http2.Header, p []byte) error {
 			return err
 		}
 	}
+	c.creditAt = c.w.loop.Now()
 	if h.Stream == 0 {
 		if c.window += more; c.window > http2.MaxWindow {
 			return http2.Error{Code: http2.FlowControlError, Text: "a window out of its range"}
@@ -173,6 +174,8 @@ func (c *Conn) ping(h http2.Header, p []byte) error {
 		c.wrote(append(http2.Header{Length: len(p), Type: http2.Ping, Flags: http2.Ack}.Append(c.buffer()), p...))
 	} else if bytes.Equal(p, farewell) {
 		c.part()
+	} else {
+		c.onPingAck(p)
 	}
 	return nil
 }

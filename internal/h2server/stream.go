@@ -35,6 +35,7 @@ type Stream struct {
 	timeoutAt time.Time
 	// sendDeadline is when the send timeout expires. It is zero while nothing is queued.
 	sendDeadline time.Time
+	probe        sendProbe
 	// closeErr is the error that the handler's Closed gets.
 	closeErr error
 
@@ -183,29 +184,6 @@ func (s *Stream) Sending() bool { return !s.hasEnded() && (s.out.len() > 0 || s.
 // them that is unknown, and a busy connection must not keep a stalled stream alive.
 func (s *Stream) isInSocket() bool {
 	return s.c.lastWriter == s.id && session.Sending(s.c.t)
-}
-
-// restartSendTimeout gives the client the whole send timeout to take more of what is queued.
-func (s *Stream) restartSendTimeout() {
-	s.sendDeadline = time.Time{}
-	if d := s.c.options.SendTimeout; d > 0 && s.out.len() > 0 {
-		s.sendDeadline = s.c.after(d)
-		s.c.wake(s.sendDeadline)
-	}
-}
-
-// sendTimedOut resets a stream whose client keeps its window shut. While the socket is the bottleneck, the socket's own
-// send timeout decides.
-func (s *Stream) sendTimedOut() {
-	if s.sendWindow > 0 && s.c.t.Over() || s.isInSocket() {
-		s.restartSendTimeout()
-		return
-	}
-	if report := s.c.options.OnSendTimeout; report != nil {
-		report(s.c.t)
-	}
-	s.closeErr = errSlow
-	s.reset(http2.Cancel)
 }
 
 // SetHandler implements [session.Transport].
