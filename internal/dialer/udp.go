@@ -83,7 +83,7 @@ func (b *UDPConn) read() {
 			return
 		case err != nil: // ECONNREFUSED: nobody is there
 			b.end(err)
-		case n > 0:
+		default:
 			b.handler.Data(buf[:n])
 		}
 	}
@@ -97,12 +97,13 @@ func (b *UDPConn) Lend(p []byte)  { b.Send(p) }
 // Send implements [session.Transport]: one datagram, or more when p does not fit one. What the
 // kernel does not take at once is lost, as it may be on the way.
 func (b *UDPConn) Send(p []byte) {
-	for len(p) > 0 && !b.ended {
-		n := min(len(p), session.MaxDatagram)
-		if _, err := unix.Write(b.fd, p[:n]); err == unix.ECONNREFUSED {
+	for datagram := range session.SplitDatagrams(p) {
+		if b.ended {
+			return
+		}
+		if _, err := unix.Write(b.fd, datagram); err == unix.ECONNREFUSED {
 			b.end(err)
 		}
-		p = p[n:]
 	}
 }
 

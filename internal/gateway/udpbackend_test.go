@@ -4,9 +4,11 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -63,5 +65,28 @@ func TestUDPBackEnd(t *testing.T) {
 	write(t, one, "anybody?")
 	if code := closed(t, one); code != wsproto.CodeServiceRestart {
 		t.Errorf("a back end that is gone ends with %d", code)
+	}
+}
+
+func TestEmptyDatagramIsForwarded(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string]string{"plain": "", "with a message rate": "<kz:client.message.rate>1000/s</kz:client.message.rate>"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			back, at := localAddr(t), localAddr(t)
+			udpEcho(t, back)
+			start(t, `<service><name>udp</name><accept>udp://`+at+`</accept><connect>udp://`+back+`</connect><type>proxy</type>
+				<accept-options>`+options+`</accept-options></service>`)
+			c := testkit.Must(net.Dial("udp", at))
+			defer c.Close()
+			_ = c.SetDeadline(time.Now().Add(patience))
+			for _, datagram := range []string{"", "one", "", "two"} { // the first comes before the backend's socket is open
+				testkit.Must(c.Write([]byte(datagram)))
+				b := make([]byte, 10)
+				if n, err := c.Read(b); string(b[:n]) != datagram || err != nil {
+					t.Fatalf("%q came back as %q: %v", datagram, b[:n], err)
+				}
+			}
+		})
 	}
 }

@@ -2,6 +2,7 @@ package session
 
 import (
 	"encoding/binary"
+	"iter"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/clientlimit"
@@ -52,13 +53,22 @@ func CutDatagrams(partial, p []byte, each func([]byte)) (rest []byte) {
 	return append(partial[:0], p...)
 }
 
+// SplitDatagrams yields the datagrams that carry a message: several if it exceeds MaxDatagram, and one even if it is empty.
+func SplitDatagrams(message []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for len(message) > MaxDatagram {
+			if !yield(message[:MaxDatagram]) {
+				return
+			}
+			message = message[MaxDatagram:]
+		}
+		yield(message)
+	}
+}
+
 // Data implements [Handler].
 func (d *datagramStream) Data(p []byte) {
-	d.partial = CutDatagrams(d.partial, p, func(datagram []byte) {
-		if len(datagram) > 0 {
-			d.Handler.Data(datagram)
-		}
-	})
+	d.partial = CutDatagrams(d.partial, p, func(datagram []byte) { d.Handler.Data(datagram) })
 }
 
 // Connected is called by the underlying stream if it was dialed.
@@ -73,11 +83,9 @@ func (d *datagramStream) SetHandler(h Handler) { d.Handler = h }
 
 // Write implements [Transport]. It sends p as one datagram, or as several if p exceeds MaxDatagram.
 func (d *datagramStream) Write(p []byte) {
-	for len(p) > 0 {
-		n := min(len(p), MaxDatagram)
-		d.Transport.Write([]byte{byte(n >> 8), byte(n)})
-		d.Transport.Write(p[:n])
-		p = p[n:]
+	for datagram := range SplitDatagrams(p) {
+		d.Transport.Write([]byte{byte(len(datagram) >> 8), byte(len(datagram))})
+		d.Transport.Write(datagram)
 	}
 }
 

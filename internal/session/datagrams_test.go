@@ -58,7 +58,7 @@ func FuzzCutDatagrams(f *testing.F) {
 	})
 }
 
-// Datagrams keep their bounds on a stream, and an empty one is no message.
+// Datagrams keep their bounds on a stream, also an empty one.
 func TestDatagramStreamEchoes(t *testing.T) {
 	w, _ := newTestWorker()
 	c := new(tape)
@@ -67,7 +67,7 @@ func TestDatagramStreamEchoes(t *testing.T) {
 	for piece := range slices.Chunk(streamOf("one", "", longest, "two"), 1000) {
 		c.data(piece)
 	}
-	if got, rest := cutInPieces(c.take()); !slices.Equal(got, []string{"one", longest, "two"}) || rest != nil {
+	if got, rest := cutInPieces(c.take()); !slices.Equal(got, []string{"one", "", longest, "two"}) || rest != nil {
 		t.Errorf("%.9q, rest %.9q", got, rest)
 	}
 	if c.handler.Closed(nil); w.Count() != 0 {

@@ -162,7 +162,9 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 	case s.message != nil:
 		s.Sent(f)
 		if p, _, whole := s.message.Add(f); whole || len(p) >= MaxDatagram {
-			s.t.Send(p)
+			if len(p) > 0 || f.Op != wsproto.OpContinuation { // else it is the empty end of a message that has been sent
+				s.t.Send(p)
+			}
 			s.message.Release()
 		}
 	case len(f.Data) > 0:

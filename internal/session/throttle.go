@@ -112,6 +112,10 @@ func (t *Throttle) Data(p []byte) {
 		t.Transport.Pause()
 		return
 	}
+	if len(p) == 0 && t.framing == reads { // a datagram
+		t.meter.Charge(1, 0)
+		t.Handler.Data(p)
+	}
 	rest := t.pass(p)
 	isDone := len(rest) == 0 && !t.isInflating()
 	if t.waiting || t.closed || isDone && t.framing != reads {

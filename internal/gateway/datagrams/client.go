@@ -87,17 +87,15 @@ func (c *Client) Send(b []byte) {
 		return
 	}
 	c.last = c.w.Loop.Now()
-	for len(b) > 0 {
-		n := min(len(b), session.MaxDatagram)
+	for datagram := range session.SplitDatagrams(b) {
 		_ = c.d.raw.Write(func(fd uintptr) bool {
-			if unix.Sendto(int(fd), b[:n], unix.MSG_DONTWAIT, sockaddr(c.addr)) == nil {
-				c.d.Counts.bytesOut.Add(uint64(n))
+			if unix.Sendto(int(fd), datagram, unix.MSG_DONTWAIT, sockaddr(c.addr)) == nil {
+				c.d.Counts.bytesOut.Add(uint64(len(datagram)))
 			} else {
 				c.d.Counts.dropped.Add(1)
 			}
 			return true
 		})
-		b = b[n:]
 	}
 }
 
