@@ -25,11 +25,16 @@ export interface Options {
   /** How many bytes these may have; default 16 MiB. */
   maxQueuedBytes?: number;
   /**
-   * A connection on which nothing comes for so long is lost; the server is asked for
+   * A connection on which no bytes move for so long is replaced; the server is asked for
    * a sign of life after half of it. Default 4500; 0 turns it off. Servers other than
    * kzfast are not asked and not given up.
    */
   heartbeat?: number;
+  /**
+   * How long a silent connection without a resumable session stays in use while its replacement is not open.
+   * Any sign of life cancels the replacement. Default 0: the connection is closed first.
+   */
+  replaceTimeout?: number;
   /**
    * How long a response may take. After a move, the old connection is read until its last message
    * sent is this old, and for at least a second. Default 10000.
@@ -201,7 +206,7 @@ export class ReconnectingWebSocket extends EventTarget {
 }
 
 /** Those of Options, with other defaults: stableAfter 60000, connectTimeout 10000. */
-export interface ClientOptions extends Omit<Options, 'maxQueued' | 'maxQueuedBytes' | 'heartbeat' | 'responseTimeout'> {
+export interface ClientOptions extends Omit<Options, 'maxQueued' | 'maxQueuedBytes' | 'heartbeat' | 'replaceTimeout' | 'responseTimeout'> {
   /** How binary messages are delivered; default 'arraybuffer'. */
   binaryType?: 'arraybuffer' | 'blob' | 'nodebuffer';
   onstate?: ((event: StateEvent) => void) | null;

@@ -107,7 +107,7 @@ func TestReleasesNpmReadme(t *testing.T) {
 }
 
 // This tree's npm package passes the tests that each release had for its own. Some list all that the client adds to a URL:
-// they are told of .kpos and .kresume.
+// they are told of .kpos, .kresume and .kh=progress.
 func TestReleasesNpmTests(t *testing.T) {
 	t.Parallel()
 	adds := strings.NewReplacer(`|kback)=\w+`, `|kback|kpos)=\w*`, `\.kmove=i{16}$/`, `\.kmove=i{16}&\.kpos=$/`,
@@ -120,10 +120,11 @@ func TestReleasesNpmTests(t *testing.T) {
 			for _, name := range []string{"test/server.js", "test/kzfast.test.js"} {
 				file := filepath.Join(cmd.Dir, name)
 				text := string(harness.ReadFile(t, file))
-				if strings.Contains(text, "kresume") { // it knows both
-					continue
+				if !strings.Contains(text, "kresume") { // else it knows both
+					text = adds.Replace(text)
 				}
-				if err := os.WriteFile(file, []byte(adds.Replace(text)), 0o600); err != nil {
+				text = strings.ReplaceAll(text, `\.kh=i{16}&\.kresume`, `\.kh=i{16}&\.kh=progress&\.kresume`)
+				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}

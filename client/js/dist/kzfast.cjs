@@ -54,7 +54,9 @@ const DEFAULTS = {
   directiveTimeout: 3e3,
   // a server silent for so long after that speaks no directives
   heartbeat: 4500,
-  // a server silent for so long is lost; it is asked halfway
+  // a server silent for so long is suspected; it is asked halfway
+  replaceTimeout: 0,
+  // how long a suspected connection without a session waits for its replacement
   responseTimeout: 1e4,
   // after a move, the old connection is read until its last message sent is this old
   resume: true,
@@ -63,7 +65,12 @@ const DEFAULTS = {
   // the server may ask us to go to another member; false for Client alone
 };
 const MAX_PATIENCE = 6e4;
-const SLOWEST = 65536;
+const SLOWEST_UPLOAD = 65536;
+const SLOWEST_DOWNLOAD = 8192;
+const MIN_BACKLOG = 16384;
+const MAX_PROBE_INTERVAL = 16;
+const SILENT = { code: 1006, reason: "server silent", willReconnect: true, moved: false };
+const MOVED = { code: 1012, reason: "moved", willReconnect: true, moved: true };
 const REST_WITHIN = 1e3;
 const LAST_WORDS = 1e3;
 const FEED_WITHIN = 1e4;
@@ -141,12 +148,9 @@ class ReconnectingWebSocket extends EventTarget {
   // the connection has carried a message to us
   #beat = null;
   // what server and client say to show that they live; null for never
-  #patience;
-  // the heartbeat, longer after a loss that it may have been too short for
-  #silent = 0;
-  // quarters of it without a message
-  #sent = 0;
-  // bytes that the server may still have to read
+  #liveness;
+  #suspectedAt = null;
+  // when #next began to replace a silent connection
   #word;
   // by which the server knows us
   #move;
@@ -189,10 +193,10 @@ class ReconnectingWebSocket extends EventTarget {
     if (!this.#o.WebSocket) {
       throw new TypeError("no WebSocket here: pass { WebSocket } from the package 'ws'");
     }
-    this.#patience = this.#o.heartbeat;
+    this.#liveness = new Liveness(this.#o.heartbeat);
     this.#word = word(this.#clock.random);
     this.#move = MARK + "M" + this.#word;
-    if (this.#patience > 0) this.#beat = MARK + "H" + this.#word;
+    if (this.#o.heartbeat > 0) this.#beat = MARK + "H" + this.#word;
     this.#directed = this.#o.kzfast;
     this.#source = url;
     if (typeof url !== "function") this.#origin = this.#target(url, globalThis.location?.href);
@@ -238,7 +242,7 @@ class ReconnectingWebSocket extends EventTarget {
       this.#socket.send(data);
       this.#owed++;
       this.#lastSend = this.#clock.now();
-      this.#sent += bytes;
+      this.#liveness.noteSent(bytes);
       return true;
     }
     return this.#enqueue(data, this.#o.maxQueued ?? MAX_QUEUED);
@@ -344,7 +348,8 @@ class ReconnectingWebSocket extends EventTarget {
       if (!this.#return(1006, reason, true)) this.#finish(1006, reason);
       return;
     }
-    const socket = this.#o.resume ? new Session(ws, this.#word, { ...this.#o, clock: this.#clock }, (id) => this.#reconnectSession(id)) : ws;
+    const options = { ...this.#o, clock: this.#clock, patience: this.#liveness.patience };
+    const socket = this.#o.resume ? new Session(ws, this.#word, options, (id) => this.#reconnectSession(id)) : ws;
     this.#socket = socket;
     const mine = this.#listen(socket, url);
     socket.onopen = mine(() => this.#wait(this.#directed ? this.#o.directiveTimeout : 0, () => this.#opened(url)));
@@ -363,13 +368,14 @@ class ReconnectingWebSocket extends EventTarget {
     const cookie = this.#cookies.of(url, this.#clock.now());
     const ws = new this.#o.WebSocket(href, protocols, ...cookie ? [{ headers: { Cookie: cookie } }] : []);
     ws.binaryType = "arraybuffer";
+    ws.on?.("upgrade", (res) => TCP_SOCKETS.set(ws, res.socket));
     return ws;
   }
   /** @param {string} id of a session @returns {Promise<() => any>} what opens a WebSocket to return to it, with fresh credentials */
   async #reconnectSession(id) {
     const [source, protocols] = await this.#renew();
     const url = address(source, globalThis.location?.href);
-    const href = `${url.href}${url.query ? "&" : "?"}.kh=${this.#word}&.kresume=${this.#word}.${id}`;
+    const href = `${url.href}${url.query ? "&" : "?"}.kh=${this.#word}&.kh=progress&.kresume=${this.#word}.${id}`;
     return () => this.#connect(url, href, subprotocols(protocols));
   }
   // listen hears ws as long as it is our socket.
@@ -400,19 +406,27 @@ class ReconnectingWebSocket extends EventTarget {
   // heard takes a message of an open connection. The first heartbeat says that
   // the server knows them, later ones answer ours.
   #heard(event) {
-    const asked = this.#silent > 1;
-    this.#silent = 0;
-    this.#sent = this.#socket?.bufferedAmount ?? 0;
-    if (this.#clock.now() - this.#openedAt > MAX_PATIENCE) this.#patience = this.#o.heartbeat;
+    this.#cancelReplacement();
+    if (this.#state !== "open") return;
+    const liveness = this.#liveness;
+    const asked = liveness.silent > 1;
+    const announced = this.#announcedBy(event.data);
+    liveness.noteMessage(this.#socket, announced);
+    if (this.#clock.now() - this.#openedAt > MAX_PATIENCE) liveness.patience = this.#o.heartbeat;
     if (event.data === this.#move) {
-      this.#prepare();
+      this.#prepare(MOVED);
     } else if (event.data !== this.#beat) {
-      this.#take(event);
+      if (!announced) this.#take(event);
     } else if (asked) {
-      this.#patience = this.#o.heartbeat;
+      liveness.patience = this.#o.heartbeat;
     } else {
       this.#watch();
     }
+  }
+  /** @param {any} data of a message @returns {number} the size of the message that it announces, or 0 */
+  #announcedBy(data) {
+    const isAnnouncement = this.#beat && typeof data === "string" && data[0] === MARK && data.startsWith(`${this.#beat} `);
+    return isAnnouncement ? Number(data.slice(this.#beat.length)) || 0 : 0;
   }
   // take delivers what the service has said, unless it is a mark, or comes from the next connection as well.
   #take(event) {
@@ -431,18 +445,37 @@ class ReconnectingWebSocket extends EventTarget {
       this.#tell("gap", { away: Number(data.slice(18)) || 0 });
     }
   }
-  // watch asks a silent server whether it lives, and gives it up when nothing
-  // comes. Quarters are counted, not time: after a sleep of the machine, or in a
-  // page that was busy, what has arrived meanwhile is read first.
+  // watch asks a silent server whether it lives, and replaces it when nothing comes.
   #watch() {
-    this.#wait(this.#patience / 4, () => {
-      this.#silent++;
-      if (this.#silent === 2) this.#socket.send(this.#beat);
-      if (this.#silent < 4 + Math.min(60, this.#sent / SLOWEST)) return this.#watch();
-      this.#patience = Math.min(MAX_PATIENCE, 2 * this.#patience);
-      this.#socket.terminate?.();
-      this.#lost(1006, "server silent");
+    this.#wait(this.#liveness.patience / 4, () => {
+      const silent = this.#liveness.tick(this.#socket);
+      this.#watch();
+      if (silent === 0) this.#cancelReplacement();
+      if (silent === 2) this.#socket.send(this.#beat);
+      if (this.#liveness.isSuspect) this.#suspect();
     });
+  }
+  // suspect keeps a silent connection in use until its replacement is open, or replaceTimeout is over.
+  #suspect() {
+    const { replaceTimeout } = this.#o;
+    if (this.#suspectedAt === null && replaceTimeout > 0 && !this.#heir && !this.#next) {
+      this.#prepare(SILENT);
+      if (this.#next) this.#suspectedAt = this.#clock.now();
+    }
+    if (this.#state !== "open" || this.#suspectedAt !== null && this.#clock.now() - this.#suspectedAt < replaceTimeout) return;
+    this.#liveness.extendPatience();
+    this.#socket.terminate?.();
+    this.#lost(SILENT.code, SILENT.reason);
+  }
+  #cancelReplacement() {
+    if (this.#suspectedAt === null) return;
+    const next = this.#next;
+    this.#suspectedAt = this.#next = null;
+    this.#early = [];
+    if (next) next.#heir = () => {
+    };
+    this.#place.free();
+    next?.close();
   }
   #deliver({ data, origin = "" }) {
     if (this.#binaryType === "blob" && data?.byteLength !== void 0) data = new Blob([data]);
@@ -454,7 +487,7 @@ class ReconnectingWebSocket extends EventTarget {
     const url = address(uri, base);
     const wishes = [];
     if (this.#directed) wishes.push(".kl=Y");
-    if (this.#beat) wishes.push(`.kh=${this.#word}`);
+    if (this.#beat) wishes.push(`.kh=${this.#word}`, ".kh=progress");
     if (this.#o.resume) wishes.push(`.kresume=${this.#word}`);
     if (this.#o.moves) wishes.push(`.kmove=${this.#word}`);
     if (this.#o.moves && redirected) wishes.push(".kback=Y");
@@ -462,9 +495,9 @@ class ReconnectingWebSocket extends EventTarget {
     url.href += wishes.length > 0 ? (url.query ? "&" : "?") + wishes.join("&") : "";
     return url;
   }
-  // prepare opens the next connection beside this one, as the member asks for.
-  #prepare() {
-    if (this.#next || this.#place.said || !this.#again({ code: 1012, reason: "moved", willReconnect: true, moved: true })) return;
+  // prepare opens the next connection beside this one. loss is MOVED or SILENT.
+  #prepare(loss) {
+    if (this.#next || this.#place.said || !this.#again(loss)) return;
     const next = new ReconnectingWebSocket(this.#source, { ...this.#o, clock: this.#clock, retry: true });
     let began;
     next.onopen = () => {
@@ -477,7 +510,7 @@ class ReconnectingWebSocket extends EventTarget {
       if (this.#place.said) this.#rest(began);
     };
     next.#place = this.#place;
-    next.#deferrals = MAX_DEFERRALS;
+    next.#deferrals = loss.moved ? MAX_DEFERRALS : 0;
     next.onclose = (e) => {
       if (!e.willReconnect && this.#next === next) this.#next = null;
     };
@@ -513,6 +546,8 @@ class ReconnectingWebSocket extends EventTarget {
     const watched = next.#timer !== null;
     const further = next.#next;
     const old = this.#socket;
+    const loss = this.#suspectedAt === null ? MOVED : SILENT;
+    this.#suspectedAt = null;
     if (this.#o.maxQueued !== 0) this.#reclaim();
     this.#clock.clearTimeout(this.#moveTimer);
     this.#cancel();
@@ -528,19 +563,23 @@ class ReconnectingWebSocket extends EventTarget {
     next.#socket = next.#next = this.#next = null;
     this.#early = [];
     this.#returned = this.#served = false;
-    this.#silent = this.#sent = this.#owed = this.#retries = 0;
+    this.#owed = this.#retries = 0;
+    this.#liveness = next.#liveness;
     if (watched) this.#watch();
-    if (this.#place.said) this.#hangUp(old);
+    if (!loss.moved) old.terminate?.();
+    if (this.#place.said || !loss.moved) this.#hangUp(old);
     this.#place.skip();
-    this.#ended({ code: 1012, reason: "moved", willReconnect: true, delay: 0, moved: true });
-    if (this.#state === "open") this.#tellOpen(true);
+    this.#ended({ ...loss, delay: 0 });
+    if (this.#state === "open") this.#tellOpen(loss.moved);
     this.#flush();
+    const { announced } = next.#liveness;
     for (const e of early) if (this.#state === "open") this.#heard(e);
-    if (further && this.#state === "open") this.#prepare();
+    next.#liveness.announced = announced;
+    if (further && this.#state === "open") this.#prepare(MOVED);
   }
   // late takes a message of the connection that we have moved from, or closed.
   #late(event, marks) {
-    if (event.data !== this.#beat && event.data !== this.#move && !marks.of(event.data)) this.#deliver(event);
+    if (event.data !== this.#beat && event.data !== this.#move && !this.#announcedBy(event.data) && !marks.of(event.data)) this.#deliver(event);
   }
   // retire keeps reading the socket that we move from while a response may arrive. Only time tells
   // when that ends: a response looks like any other message, and a request may have several.
@@ -584,7 +623,9 @@ class ReconnectingWebSocket extends EventTarget {
     this.#cancel();
     this.#openedAt = this.#clock.now();
     this.#returned = this.#served = false;
-    this.#silent = this.#sent = this.#owed = 0;
+    this.#owed = 0;
+    this.#suspectedAt = null;
+    this.#liveness.noteMessage(this.#socket);
     this.#lastSend = -Infinity;
     this.#marks = new Marks(this.#o.moves);
     if (!this.#heir) this.#place.skip();
@@ -628,6 +669,7 @@ class ReconnectingWebSocket extends EventTarget {
   // lost takes the end of a connection, or of an attempt; final when asking again does not help.
   #lost(code, reason, final = !RETRY.has(code) && !(code === 1008 && this.#renews())) {
     if (this.#return(code, reason)) return;
+    if (this.#socket?.patience) this.#liveness.patience = this.#socket.patience;
     this.#reclaim();
     const { said } = this.#place;
     this.#place.free();
@@ -704,6 +746,55 @@ class ReconnectingWebSocket extends EventTarget {
     if (this.#timer !== null) this.#clock.clearTimeout(this.#timer);
     this.#timer = null;
     this.#offline?.abort();
+  }
+}
+const TCP_SOCKETS = /* @__PURE__ */ new WeakMap();
+class Liveness {
+  patience;
+  // the heartbeat, longer after a loss that it may have been too short for
+  silent = 0;
+  // quarters without a sign of life
+  announced = 0;
+  // bytes of a message that is on its way and cannot be seen
+  #unread = 0;
+  // bytes that the server may still have to read
+  #bytesRead = 0;
+  #buffered = 0;
+  /** @param {number} patience */
+  constructor(patience) {
+    this.patience = patience;
+  }
+  get isSuspect() {
+    return this.silent >= 4 + Math.min(60, this.#unread / SLOWEST_UPLOAD) + this.announced / SLOWEST_DOWNLOAD;
+  }
+  /** @param {number} bytes */
+  noteSent(bytes) {
+    this.#unread += bytes;
+  }
+  /** @param {any} ws on which a message has arrived @param {number} announced by that message */
+  noteMessage(ws, announced = 0) {
+    this.#sample(ws);
+    this.silent = 0;
+    this.#unread = this.#buffered;
+    this.announced = this.#bytesRead > 0 ? 0 : announced;
+  }
+  /** Counts a quarter. @param {any} ws @returns {number} the silence so far */
+  tick(ws) {
+    const [bytesRead, buffered] = [this.#bytesRead, this.#buffered];
+    this.#sample(ws);
+    const isDraining = buffered > MIN_BACKLOG && this.#buffered < buffered;
+    this.silent = this.#bytesRead > bytesRead || isDraining ? 0 : this.silent + 1;
+    return this.silent;
+  }
+  /** A server that announces nothing may have been sending a long message. */
+  extendPatience() {
+    this.patience = Math.min(MAX_PATIENCE, 2 * this.patience);
+  }
+  /** @param {any} ws */
+  #sample(ws) {
+    const connection = ws instanceof Session ? ws.connection : ws;
+    this.#bytesRead = TCP_SOCKETS.get(connection)?.bytesRead ?? 0;
+    this.#buffered = connection?.bufferedAmount ?? 0;
   }
 }
 class Outbox {
@@ -790,6 +881,9 @@ class Session {
   /** @type {any} */
   #ws;
   /** @type {any} */
+  #next;
+  // the connection of a return, until it is accepted
+  /** @type {any} */
   #first;
   // the connection whose handshake the application has seen
   #word;
@@ -820,18 +914,17 @@ class Session {
   // since the interruption
   #mute = 0;
   // of these, connections on which the server said nothing
-  #silent = 0;
-  // quarters of the heartbeat without a message
-  #unread = 0;
-  // bytes that the gateway may still have to read
-  #patience;
+  #attemptedAt = 0;
+  #probeAfter = 4;
+  // quarters of silence after which a return asks about an announced message
+  #liveness;
   /** @type {Map<string, unknown>} */
   #timers = /* @__PURE__ */ new Map();
   #listeners = new AbortController();
   /**
    * @param {any} ws a WebSocket that has asked with word
    * @param {string} word
-   * @param {{ heartbeat: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
+   * @param {{ heartbeat: number, patience: number, connectTimeout: number, maxQueued?: number, maxQueuedBytes: number, retry: unknown, clock: typeof CLOCK }} o
    * @param {(id: string) => Promise<() => any>} reconnect
    */
   constructor(ws, word2, o, reconnect) {
@@ -839,7 +932,7 @@ class Session {
     this.#word = word2;
     this.#o = o;
     this.#reconnect = reconnect;
-    this.#patience = o.heartbeat;
+    this.#liveness = new Liveness(o.patience);
     ws.onopen = (e) => this.onopen?.(e);
     ws.onerror = (e) => this.#isResumable || this.onerror?.(e);
     this.#listen(ws);
@@ -860,6 +953,13 @@ class Session {
   }
   get bufferedAmount() {
     return this.#outbox.unsent + (this.#ws?.bufferedAmount ?? 0);
+  }
+  get connection() {
+    return this.#ws;
+  }
+  /** What the next session is to begin with, or 0. */
+  get patience() {
+    return this.#isResumable ? this.#liveness.patience : 0;
   }
   terminate() {
     this.#ws?.terminate?.();
@@ -897,8 +997,9 @@ class Session {
   }
   /** @param {any} ws */
   #listen(ws) {
-    ws.onmessage = (e) => ws === this.#ws && this.#take(e);
+    ws.onmessage = (e) => ws === this.#next ? this.#takeReply(e.data) : ws === this.#ws && this.#take(e);
     ws.onclose = (e) => {
+      if (ws === this.#next) return this.#retry();
       if (ws !== this.#ws) return;
       if (this.#isResumable) return this.#lost();
       this.#stop("early");
@@ -913,10 +1014,10 @@ class Session {
   #take(event) {
     if (this.#state === "asking") return this.#takeFirst(event);
     if (this.#state === "ordinary") return this.onmessage?.(event);
-    if (this.#state === "away") return this.#takeReply(event.data);
-    this.#silent = 0;
-    this.#unread = this.#ws.bufferedAmount ?? 0;
     const [letter, number, ...words] = this.#parse(event.data, this.#secret);
+    this.#liveness.noteMessage(this.#ws, letter === "A" && Number(words[0]) || 0);
+    this.#probeAfter = 4;
+    this.#cancelReturn();
     if (letter === "A") return this.#acknowledged(Number(number));
     if (letter === "E") this.#acknowledge("A", ++this.#received);
     if (letter === "E" || letter === "X") return this.#finish(Number(number), words.join(" "));
@@ -938,6 +1039,8 @@ class Session {
     [this.#state, this.#secret, this.#id, this.#window, this.#grace] = ["connected", secret, id, Number(window), Number(grace)];
     if (this.#closing) return this.#outbox.trim(0);
     this.#acknowledge("A", 0);
+    this.#liveness.noteMessage(this.#ws);
+    this.#restorePatienceLater();
     this.#watch();
     const { signal } = this.#listeners;
     globalThis.addEventListener?.("pagehide", (e) => e.persisted || this.close(1001, ""), { signal });
@@ -955,7 +1058,7 @@ class Session {
   #acknowledge(letter, count) {
     this.#stop("ack");
     this.#unacknowledged = 0;
-    if (this.#ws.readyState === 1) this.#ws.send(`${MARK}${letter}${this.#secret} ${count}`);
+    if (this.#ws?.readyState === 1) this.#ws.send(`${MARK}${letter}${this.#secret} ${count}`);
   }
   /** @param {number} count */
   #acknowledged(count) {
@@ -968,75 +1071,128 @@ class Session {
     const before = this.#outbox.unsent;
     const isAllSent = this.#outbox.flush(this.#ws, this.#window);
     const sent = before - this.#outbox.unsent;
-    this.#unread += sent;
+    this.#liveness.noteSent(sent);
     if (!isAllSent && (sent > 0 || !this.#blocked)) this.#acknowledge("Q", this.#received);
     this.#blocked = !isAllSent;
   }
-  // watch is the heartbeat, as in ReconnectingWebSocket.
+  // watch is the heartbeat. Its questions also show the gateway that we live while a long message arrives.
   #watch() {
-    if (!(this.#patience > 0)) return;
-    this.#after("watch", this.#patience / 4, () => {
-      if (++this.#silent === 2) this.#acknowledge("Q", this.#received);
-      if (this.#silent < 4 + Math.min(60, this.#unread / SLOWEST)) return this.#watch();
-      this.#patience = Math.min(MAX_PATIENCE, 2 * this.#patience);
-      this.#after("patience", MAX_PATIENCE, () => {
-        this.#patience = this.#o.heartbeat;
-      });
-      this.#lost();
+    const liveness = this.#liveness;
+    if (!(liveness.patience > 0)) return;
+    this.#after("watch", liveness.patience / 4, () => {
+      const silent = liveness.tick(this.#ws);
+      this.#watch();
+      if (silent !== 1) this.#acknowledge("Q", this.#received);
+      if (silent === 0) this.#cancelReturn();
+      else if (this.#state !== "connected") return;
+      else if (liveness.isSuspect) this.#interrupt();
+      else if (liveness.announced > 0 && silent === this.#probeAfter) this.#return();
     });
   }
-  /** Takes the end of a connection, or of an attempt to return. @param {number} requested the Retry-After in ms */
-  #lost(requested = 0) {
-    if (this.#closing && this.#outbox.isEmpty) return this.#finish(this.#closing.code, this.#closing.reason);
+  #restorePatienceLater() {
+    if (this.#liveness.patience === this.#o.heartbeat) return;
+    this.#after("patience", MAX_PATIENCE, () => {
+      this.#liveness.patience = this.#o.heartbeat;
+    });
+  }
+  /** Takes the end of the connection. */
+  #lost() {
     this.#drop();
-    if (this.#state === "away") {
-      const delay = returnDelay(this.#failures++, requested, this.#deadline - this.#o.clock.now(), this.#o.clock.random());
-      return this.#after("return", delay, () => this.#return());
-    }
+    this.#interrupt();
+  }
+  /** Begins the grace period, and the attempts to return. Messages wait, so that a next session can have them. */
+  #interrupt() {
+    if (this.#closing && this.#outbox.isEmpty) return this.#finish(this.#closing.code, this.#closing.reason);
+    if (this.#state === "away") return;
     this.#state = "away";
     this.#failures = this.#mute = 0;
     this.#deadline = this.#o.clock.now() + this.#grace;
     this.#after("grace", this.#grace, () => this.#finish(1006, "session not resumed in time"));
-    this.#return();
+    if (!this.#next) this.#return();
     this.onsession?.("interrupted");
   }
+  /** Goes on with a connection that has shown a sign of life. */
+  #cancelReturn() {
+    if (this.#timers.has("attempt") || this.#timers.has("return")) this.#dropNext();
+    if (this.#state === "away") this.#resume();
+  }
+  #resume() {
+    this.#stop("attempt", "grace");
+    this.#state = "connected";
+    this.#failures = 0;
+    this.#flush();
+    this.onsession?.("resumed");
+  }
   #return() {
-    this.#drop();
+    this.#dropNext();
     const attempt = ++this.#attempts;
-    const isCurrent = () => attempt === this.#attempts && this.#state === "away" && this.#timers.has("attempt");
-    this.#after("attempt", this.#o.connectTimeout * 2 ** Math.min(3, this.#failures), () => this.#lost());
+    const isCurrent = () => attempt === this.#attempts && this.#timers.has("attempt");
+    this.#attemptedAt = this.#o.clock.now();
+    this.#limitAttempt();
     this.#reconnect(this.#id).then((connect) => {
       if (!isCurrent()) return;
-      const ws = this.#ws = connect();
-      ws.onopen = () => ws === this.#ws && this.#after("reply", REPLY_TIME, () => ++this.#mute < 2 ? this.#lost() : this.#finish(1006, "session lost"));
-      ws.onerror = () => ws === this.#ws && this.#lost();
+      const ws = this.#next = connect();
+      ws.onopen = () => ws === this.#next && this.#after("reply", REPLY_TIME, () => ++this.#mute < 2 ? this.#retry() : this.#refused());
+      ws.onerror = () => ws === this.#next ? this.#retry() : ws === this.#ws && this.#lost();
       ws.on?.("unexpected-response", (req, res) => {
-        if (ws === this.#ws) this.#lost(retryAfter(res.statusCode, res.headers["retry-after"], this.#o.clock.now()));
+        if (ws === this.#next) this.#retry(retryAfter(res.statusCode, res.headers["retry-after"], this.#o.clock.now()));
         req.destroy();
       });
       this.#listen(ws);
-    }).catch(() => isCurrent() && this.#lost());
+    }).catch(() => isCurrent() && this.#retry());
+  }
+  #limitAttempt() {
+    this.#after("attempt", this.#o.connectTimeout * 2 ** Math.min(3, this.#failures), () => this.#retry());
+  }
+  /** Takes the failure of an attempt to return. @param {number} requested the Retry-After in ms */
+  #retry(requested = 0) {
+    this.#dropNext();
+    const left = this.#state === "away" ? this.#deadline - this.#o.clock.now() : this.#grace;
+    this.#after("return", returnDelay(this.#failures++, requested, left, this.#o.clock.random()), () => this.#return());
+  }
+  /** Takes the refusal of a return, which is not final while an announced message may arrive. */
+  #refused(code = 1006, reason = "session lost") {
+    if (this.#state === "connected") this.#dropNext();
+    else this.#finish(code, reason);
   }
   /** @param {any} data of a message on a connection that has not been accepted yet */
   #takeReply(data) {
     this.#stop("reply");
     const [byWord, bySecret] = [this.#parse(data, this.#word), this.#parse(data, this.#secret)];
     const [letter, number, ...words] = byWord.length > 0 ? byWord : bySecret;
-    if (letter === "R") return this.#ws.send(`${MARK}C${this.#secret} ${this.#attempts} ${this.#received}`);
-    if (letter === "X") return this.#finish(Number(number), words.join(" "));
-    if (letter !== "C" || !this.#outbox.rewind(Number(number))) return this.#finish(1006, "session lost");
-    this.#stop("attempt", "grace");
-    this.#state = "connected";
+    if (letter === "R") return this.#prompted(number ? Number(number) : null);
+    if (letter === "X") return this.#refused(Number(number), words.join(" "));
+    if (letter !== "C" || this.#ws || !this.#outbox.rewind(Number(number))) return this.#refused();
+    [this.#ws, this.#next] = [this.#next, null];
     this.#isEnding = /^0\d/.test(number);
-    this.#silent = this.#unread = this.#unacknowledged = 0;
+    this.#unacknowledged = 0;
     this.#blocked = false;
+    this.#liveness.noteMessage(this.#ws);
     this.#watch();
-    this.#flush();
-    this.onsession?.("resumed");
+    this.#resume();
+  }
+  /** @param {number | null} silence for how many ms the gateway has not heard us; null if it does not say */
+  #prompted(silence) {
+    const [liveness, next] = [this.#liveness, this.#next];
+    const delay = this.#o.clock.now() - this.#attemptedAt;
+    if (this.#ws && liveness.announced > 0 && silence !== null && silence < liveness.patience / 2 + delay) {
+      liveness.silent = 0;
+      this.#probeAfter = Math.min(MAX_PROBE_INTERVAL, 2 * this.#probeAfter);
+      return this.#cancelReturn();
+    }
+    if (this.#ws && silence === null) {
+      liveness.extendPatience();
+      this.#restorePatienceLater();
+    }
+    this.#lost();
+    if (this.#next !== next) return;
+    this.#limitAttempt();
+    next.send(`${MARK}C${this.#secret} ${this.#attempts} ${this.#received}`);
   }
   /** @param {number} code @param {string} reason */
   #finish(code, reason) {
     this.#drop(true);
+    this.#dropNext(true);
     this.#stop(...this.#timers.keys());
     this.#listeners.abort();
     this.#state = "closed";
@@ -1046,10 +1202,15 @@ class Session {
   #drop(inOrder = false) {
     const ws = this.#ws;
     this.#ws = null;
-    this.#stop("watch", "ack", "attempt", "reply", "return");
-    if (!ws || ws.readyState > 1) return;
-    if (!inOrder && ws.terminate) ws.terminate();
-    else ws.close(...ws.readyState === 1 ? [1e3] : []);
+    this.#stop("watch", "ack");
+    abandon(ws, inOrder);
+  }
+  /** Ends the attempt to return. @param {boolean} inOrder */
+  #dropNext(inOrder = false) {
+    const ws = this.#next;
+    this.#next = null;
+    this.#stop("attempt", "reply", "return");
+    abandon(ws, inOrder);
   }
   /** @param {string} name @param {number} ms @param {() => void} fn */
   #after(name, ms, fn) {
@@ -1066,6 +1227,11 @@ class Session {
       this.#timers.delete(name);
     }
   }
+}
+function abandon(ws, inOrder) {
+  if (!ws || ws.readyState > 1) return;
+  if (!inOrder && ws.terminate) ws.terminate();
+  else ws.close(...ws.readyState === 1 ? [1e3] : []);
 }
 function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = 15e3, connectTimeout = DEFAULTS.connectTimeout } = {}) {
   return async (input, init) => {

@@ -305,7 +305,7 @@ test('refuses loops, chains that are too long, downgrades and nonsense', async (
 test('a server that answers heartbeats lives, and nobody else hears them', () => {
   const { clock, client, got, closes, open } = quiet();
   const ws = open();
-  assert.match(ws.url, /\.kl=Y&\.kh=i{16}&\.kresume=i{16}&\.kmove=i{16}&\.kpos=$/);
+  assert.match(ws.url, /\.kl=Y&\.kh=i{16}&\.kh=progress&\.kresume=i{16}&\.kmove=i{16}&\.kpos=$/);
   for (let i = 0; i < 100; i++) {
     clock.advance(2250);
     assert.equal(ws.sent.length, i + 1);

@@ -42,7 +42,7 @@ test('a session stays open across a cut, and resends what the gateway lacks', as
   const second = await accept(1);
   first.onmessage({ data: 'late' });
   second.onmessage({ data: 'two' });
-  assert.match(second.url, new RegExp(`^ws://b/x\\?\\.kh=${WORD}&\\.kresume=${WORD}\\.ID$`));
+  assert.match(second.url, new RegExp(`^ws://b/x\\?\\.kh=${WORD}&\\.kh=progress&\\.kresume=${WORD}\\.ID$`));
   assert.deepEqual(second.sent, [control('C', 1, 1), 'b', 'c']);
   assert.deepEqual([got, events, closes], [['one', 'two'], ['open', 'interrupted', 'resumed'], []]);
 });

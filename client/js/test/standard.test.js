@@ -70,7 +70,7 @@ test('options may stand behind the subprotocols; one that does not exist is name
 test('a login in the URL is used for each attempt, and shown to nobody', () => {
   const { clock, client, closes, open } = quiet({}, [], 'ws://user:word@b:8000/x?room=1#top');
   for (let i = 0; i < 2; i++) {
-    assert.match(open().url, /^ws:\/\/user:word@b:8000\/x\?room=1&\.kl=Y&\.kh=\w+&\.kresume=\w+&\.kmove=\w+&\.kpos=$/);
+    assert.match(open().url, /^ws:\/\/user:word@b:8000\/x\?room=1&\.kl=Y&\.kh=\w+&\.kh=progress&\.kresume=\w+&\.kmove=\w+&\.kpos=$/);
     assert.deepEqual([client.url, client.member], Array(2).fill('ws://b:8000/x?room=1'));
     FakeSocket.list.at(-1).onclose({ code: 1001, reason: '' });
     clock.advance(closes.at(-1).delay);
