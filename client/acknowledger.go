@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -30,7 +29,6 @@ type acknowledger struct {
 
 	acked      atomic.Int64 // the offset that the gateway knows of
 	hasArrived atomic.Bool  // the gateway has taken an acknowledgement
-	isRefused  atomic.Bool  // the latest one got a response, but was not taken
 }
 
 func newAcknowledger(h http.Header) acknowledger {
@@ -44,23 +42,22 @@ func (s *stream) acknowledge() {
 	for failures := 0; s.ctx.Err() == nil; {
 		offset := s.offset.Load()
 		status, retryAfter, err := s.notify(s.ctx, "ack "+strconv.FormatInt(offset, 10), failures > 0)
-		s.acks.isRefused.Store(err == nil && status != http.StatusNoContent)
 		if status == http.StatusNoContent {
 			s.acks.acked.Store(offset)
 			s.acks.hasArrived.Store(true)
 			for failures = 0; s.offset.Load()-offset < s.acks.step && s.ctx.Err() == nil; {
-				s.await(s.acks.progress)
+				s.await(s.acks.progress, nil)
 			}
 			continue
 		}
-		if errors.Is(err, context.DeadlineExceeded) && offset == s.offset.Load() && s.owesAck() && s.acks.hasArrived.Load() {
-			s.interrupt() // the network is gone, or Base has no connection to spare; a return acknowledges too
+		if errors.Is(err, errStalled) && s.owesAck() && s.acks.hasArrived.Load() {
+			s.suspect(s.offset.Load())
 		}
 		// It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
 		isStray := status == http.StatusOK || status == http.StatusGone && !s.acks.hasArrived.Load()
 		if failures++; failures == maxAckFailures || isStray {
 			failures = 0
-			s.await(s.acks.returned)
+			s.await(s.acks.returned, nil)
 		}
 		sleep(s.ctx, returnDelay(failures, retryAfter, minAckWait))
 	}
@@ -68,20 +65,11 @@ func (s *stream) acknowledge() {
 
 func (s *stream) owesAck() bool { return s.offset.Load()-s.acks.acked.Load() >= s.acks.step }
 
-// onSilence closes the body on which a read has waited too long. While refused acknowledgements explain the silence, it
-// waits for the gateway to go on without them, because a return would be refused too.
-func (s *stream) onSilence(body io.Closer, offset int64) {
-	for deadline := time.Now().Add(max(s.grace, minAckWait) + returnTimeout); s.acks.isRefused.Load() && s.owesAck() && time.Now().Before(deadline); {
-		if !sleep(s.ctx, s.silence) || s.offset.Load() != offset {
-			return
-		}
-	}
-	body.Close()
-}
-
-func (s *stream) await(signal <-chan struct{}) {
+// await waits for a signal, the timeout or the end of the stream. Either channel may be nil.
+func (s *stream) await(signal <-chan struct{}, timeout <-chan time.Time) {
 	select {
 	case <-signal:
+	case <-timeout:
 	case <-s.ctx.Done():
 	}
 }
@@ -95,11 +83,9 @@ func trySignal(c chan<- struct{}) {
 
 // notify sends a request that has no response body. isRetry keeps later requests off its connection, which may be silent.
 func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, retryAfter time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, returnTimeout)
-	defer cancel()
-	req := s.requestFor(ctx, what)
+	req := s.requestFor(ctx, what, 0)
 	req.Close = req.Close || isRetry
-	res, err := s.base.RoundTrip(req)
+	res, err := s.send(req, returnTimeout)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -53,7 +53,7 @@ func TestFailedAcknowledgementsCostNoWorkingConnection(t *testing.T) {
 		"the first reaches another":     {410, 204, 10 * time.Second, "ab", 1},
 		"none gets a connection":        {0, 0, 10 * time.Second, "ab", 4},
 		"the first response is lost":    {0, 403, minAckWait, "ab", maxAckFailures},
-		"the owner is gone":             {204, 410, 3 * minAckWait, "a", 1 + maxAckFailures},
+		"all reach another replica":     {204, 410, 3 * minAckWait, "ab", 1 + maxAckFailures},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
