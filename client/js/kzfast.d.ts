@@ -264,7 +264,7 @@ export class Client {
 export interface FetchOptions {
   /** What sends the requests; default globalThis.fetch. */
   fetch?: typeof globalThis.fetch;
-  /** A stream that is silent for so long is continued on a new connection, which does no harm; default 15000, 0 for never. */
+  /** After so long a silence a new connection is tried, while the old one stays in use; default 15000, 0 for never. */
   silence?: number;
   /** For the first attempt to continue a stream; later ones get up to eight times as long. Default 3000. */
   connectTimeout?: number;
@@ -272,8 +272,8 @@ export interface FetchOptions {
 
 /**
  * The standard fetch, except that a streamed response from a service with kz:client.grace continues after a lost
- * connection. The request is never repeated: a stream that cannot be continued fails. An abort, or leaving the page,
- * reaches the backend at once.
+ * connection. A stream that cannot be continued fails, and its request is not repeated. An abort, or leaving the page for good,
+ * reaches the backend at once. docs/reference/streamed-responses.md lists the differences from the standard fetch.
  */
 export const fetch: typeof globalThis.fetch;
 

@@ -90,6 +90,7 @@ const MAX_RETURN_DELAY = 2000;
 const FIRST_ACK_DELAY = 20; // spares a response that arrives at once its acknowledgement
 const MAX_ACK_FAILURES = 30; // in a row; a response is then not acknowledged until its next return
 const MIN_ACK_WAIT = 30000; // of the gateway for an acknowledgement, unless the grace period is longer
+const SILENCE = 15000; // ms without a byte of a response, after which a new connection is tried
 const SMALL_BODY = 4096; // bytes up to which the gateway's copy of a complete response is not worth a request
 const READ_AHEAD = 65536; // bytes; a short response completes even if nobody reads it
 const EMPTY_BLOCK = [0, 0, 0, 0xff, 0xff]; // of deflate, with which a compressor flushes
@@ -1268,21 +1269,40 @@ function abandon(ws, inOrder) {
  * @param {{ fetch?: typeof globalThis.fetch, silence?: number, connectTimeout?: number }} options see kzfast.d.ts
  * @returns {typeof globalThis.fetch}
  */
-export function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = 15000, connectTimeout = DEFAULTS.connectTimeout } = {}) {
-  return async (input, init) => {
+export function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = DEFAULTS.connectTimeout } = {}) {
+  return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : undefined;
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);
     const headers = new Headers(init?.headers ?? request?.headers);
-    const decodes = typeof DecompressionStream === 'function';
-    // A header of our own would need a preflight that the backend does not allow.
+    const method = (init?.method ?? request?.method ?? 'GET').toUpperCase();
+    const signal = init?.signal ?? request?.signal;
+    // A service worker may store what we get, and give it to a reader that cannot decode it.
+    const decodes = typeof DecompressionStream === 'function' && !hasServiceWorker();
+    // Another origin would need a preflight for a header of ours, also at the end of a redirect.
+    const mayLeaveOrigin = url.origin === globalThis.location?.origin && (init?.redirect ?? request?.redirect ?? 'follow') === 'follow';
     if (globalThis.location && url.origin !== globalThis.location.origin) {
       input = withResume(url.href, decodes ? 'stream&.kresume=gzip' : 'stream');
       if (request) input = new Request(input, await contentsOf(request));
     } else {
+      const handled = [decodes && 'gzip', mayLeaveOrigin && method === 'POST' && 'location'].filter(Boolean);
       headers.set('Kz-Session', 'stream');
-      if (decodes) headers.set('Kz-Decodes', 'gzip');
+      if (handled.length > 0) headers.set('Kz-Decodes', handled.join(', '));
     }
-    const response = await send(input, { ...init, headers });
+    let response;
+    try {
+      response = await send(input, { ...init, headers });
+    } catch (e) { // which does not say whether a preflight was the cause
+      if (mayLeaveOrigin && (method === 'GET' || method === 'HEAD') && e instanceof TypeError && !signal?.aborted) return send(input, init);
+      throw e;
+    }
+    if (mayLeaveOrigin && method === 'POST' && response.status >= 301 && response.status <= 303 && response.headers.has('Kz-Location')) {
+      response.body?.cancel().catch(() => {});
+      const target = new URL(response.headers.get('Kz-Location'), response.url || url);
+      if (!/^https?:$/.test(target.protocol)) throw new TypeError(`cannot follow a redirect to a ${target.protocol} URL`);
+      const isForeign = target.origin !== url.origin;
+      const get = { ...(request && optionsOf(request)), ...init, method: 'GET', body: undefined, headers: redirectedHeaders(headers, isForeign) };
+      return withProperties(await (isForeign ? send : resumingFetch)(target.href, get), { redirected: { value: true } });
+    }
     const hasSession = /^\S+ \S+ \d+$/.test(response.headers.get('Kz-Session') ?? '');
     const type = response.headers.get('Content-Type') ?? '';
     const isGzip = type.endsWith(GZIP_SUFFIX); // also if a proxy hides the session
@@ -1296,12 +1316,11 @@ export function createFetch({ fetch: send = (...args) => globalThis.fetch(...arg
     const again = { ...init, method: 'GET', body: undefined, headers, credentials: init?.credentials ?? request?.credentials, cache: 'no-store' };
     let body = response.body;
     if (hasSession) {
-      const download = new Download(response, from, again, init?.signal ?? request?.signal, { send, silence, connectTimeout });
+      const download = new Download(response, from, again, signal, { send, silence, connectTimeout });
       body = new ReadableStream(download, { highWaterMark: READ_AHEAD, size });
     }
     const resumable = new Response(isGzip ? gunzip(body) : body, response);
-    resumable.headers.delete('Kz-Session');
-    resumable.headers.delete('Kz-Ack');
+    for (const name of ['Kz-Session', 'Kz-Ack', 'Kz-Key']) resumable.headers.delete(name);
     if (isGzip) resumable.headers.set('Content-Type', type.slice(0, -GZIP_SUFFIX.length));
     return withProperties(resumable, { url: { value: withResume(from, '') }, redirected: { value: response.redirected }, type: { value: response.type } });
   };
@@ -1316,11 +1335,37 @@ function withProperties(response, properties) {
   return Object.defineProperties(response, { ...properties, clone: { value: clone, writable: true, configurable: true } });
 }
 
+/** @param {Request} request @returns {RequestInit} its options, without the body */
+function optionsOf({ method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal }) {
+  return { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal };
+}
+
 /** @param {Request} request @returns {Promise<RequestInit>} what makes the same request for another URL */
 async function contentsOf(request) {
-  const { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal } = request;
-  const body = method === 'GET' || method === 'HEAD' ? undefined : await request.blob();
-  return { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal, body };
+  return { ...optionsOf(request), body: request.method === 'GET' || request.method === 'HEAD' ? undefined : await request.blob() };
+}
+
+/** @param {Headers} headers of a POST @param {boolean} isForeign @returns {Headers} those of the GET that follows its redirect */
+function redirectedHeaders(headers, isForeign) {
+  const isDropped = (name) => /^(content-(encoding|language|location|type)|kz-session|kz-decodes)$/.test(name) || (isForeign && name === 'authorization');
+  return new Headers([...headers].filter(([name]) => !isDropped(name)));
+}
+
+/** @returns {boolean} whether a service worker sees our requests, or we run in one */
+function hasServiceWorker() {
+  try {
+    return 'ServiceWorkerGlobalScope' in globalThis || Boolean(globalThis.navigator?.serviceWorker?.controller);
+  } catch { // a sandboxed frame may not ask
+    return false;
+  }
+}
+
+/** @param {string} key @param {number} counter @param {string} command @returns {Promise<string>} the header Kz-Proof */
+async function sign(key, counter, command) {
+  const [{ subtle }, utf8] = [globalThis.crypto, new TextEncoder()];
+  const hmac = await subtle.importKey('raw', utf8.encode(key), { name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+  const mac = new Uint8Array(await subtle.sign('HMAC', hmac, utf8.encode(`${counter} ${command}`)), 0, 16);
+  return `${counter} ${Array.from(mac, (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
 }
 
 /** @param {string} href @param {string} value '' for none @returns {string} href with that parameter .kresume, and the others as they were written */
@@ -1373,23 +1418,37 @@ function gunzip(body) {
   });
 }
 
-/** A Download is the source of a response body that asks the gateway for the rest whenever its connection is lost. */
+/**
+ * A Download is the source of a response body that asks the gateway for the rest whenever its connection is lost or silent.
+ * A silent connection stays in use until the gateway has accepted a new one.
+ */
 class Download {
   /** @type {ReadableStreamDefaultReader<Uint8Array>} */
   #reader;
   #url;
   #init;
   #secret;
+  #key; // signs our requests; null if the gateway has sent none, or the runtime has no WebCrypto
+  #cancelProof; // made ahead, because a page that is being left cannot wait for it
   #grace;
   #o;
-  #offset = 0;
+  #offset = 0; // bytes that the application has been given
+  #position = 0; // of the reader, which is behind the offset while it repeats bytes of its predecessor
+  #isReading = false;
+  #isBroken = false; // the reader has failed
+  #suspectedAt = 0; // the offset at which the reader last seemed silent
+  /** @type {Promise<void> | null} */
+  #reconnection = null;
+  #endWait = () => {}; // between two returns
+  /** @type {(error: unknown) => void} */
+  #fail = () => {};
+  #requests = 0;
+  #returns = 0;
   #ackStep; // bytes between two acknowledgements; 0 if the gateway takes none
   #acked = 0;
   #ackFailures = 0;
   #isAcking = false;
   #hasAckArrived = false;
-  #isAckRefused = false; // the latest one got a response, but was not taken
-  #interruptRead = () => {};
   #ended = new AbortController(); // the body is complete, has failed, or is not wanted any more
   #signal;
 
@@ -1405,47 +1464,52 @@ class Download {
     [this.#url, this.#init, this.#secret, this.#grace, this.#signal, this.#o] = [withResume(url, id), init, secret, Number(grace), signal, o];
     this.#ackStep = Number(response.headers.get('Kz-Ack'));
     this.#reader = response.body.getReader();
+    this.#key = globalThis.crypto?.subtle ? response.headers.get('Kz-Key') : null;
   }
 
   /** @param {ReadableStreamDefaultController} controller */
-  start(controller) {
-    const abort = () => {
+  async start(controller) {
+    this.#fail = (error) => {
       this.cancel();
-      controller.error(this.#signal?.reason ?? exception('the page was left', 'AbortError'));
+      controller.error(error);
     };
+    const abort = () => this.#fail(this.#signal?.reason ?? exception('the page was left', 'AbortError'));
     if (this.#signal?.aborted) return abort();
-    this.#signal?.addEventListener('abort', abort, { signal: this.#ended.signal });
-    if (!this.#init.keepalive) globalThis.addEventListener?.('pagehide', abort, { signal: this.#ended.signal });
+    const untilEnd = { signal: this.#ended.signal };
+    this.#signal?.addEventListener('abort', abort, untilEnd);
+    // A page that is persisted may come back from the back/forward cache.
+    if (!this.#init.keepalive) globalThis.addEventListener?.('pagehide', (e) => { if (!e.persisted) abort(); }, untilEnd);
+    globalThis.addEventListener?.('online', () => this.#suspect(), untilEnd);
+    if (this.#key) this.#cancelProof = await sign(this.#key, 0, 'cancel').catch(() => { this.#key = null; });
     this.#sleep(FIRST_ACK_DELAY).then(() => this.#acknowledge());
   }
 
   /** @param {ReadableStreamDefaultController} controller */
   async pull(controller) {
-    for (;;) {
-      const reading = new Promise((resolve, reject) => {
-        this.#interruptRead = reject;
-        this.#reader.read().then(resolve, reject);
-      });
-      // Where acknowledgements are refused, a return would be too. The gateway goes on without them in the end.
-      const deadline = Date.now() + Math.max(this.#grace, MIN_ACK_WAIT) + this.#o.connectTimeout;
-      const waitsOn = () => this.#isAckRefused && this.#owesAck() && Date.now() < deadline;
-      const result = await this.#within(this.#o.silence, reading, waitsOn).catch(() => null);
-      if (this.#ended.signal.aborted) return;
-      if (result?.done) {
+    while (!this.#ended.signal.aborted) {
+      const reader = this.#reader;
+      const timer = this.#o.silence > 0 ? setTimeout(() => this.#suspect(), this.#o.silence) : undefined;
+      this.#isReading = true;
+      const result = await reader.read().catch(() => null);
+      this.#isReading = false;
+      clearTimeout(timer);
+      if (this.#ended.signal.aborted || reader !== this.#reader) continue;
+      if (!result) {
+        this.#isBroken = true;
+        this.#endWait();
+        await this.#reconnect();
+      } else if (result.done) {
         this.#ended.abort();
         if (this.#ackStep && this.#offset > SMALL_BODY) this.#release('ack end');
-        return controller.close();
-      }
-      if (result) {
-        this.#offset += result.value.byteLength;
+        controller.close();
+      } else {
+        const overlap = this.#offset - this.#position;
+        this.#position += result.value.byteLength;
+        if (this.#position <= this.#offset) continue;
+        this.#offset = this.#position;
         if (this.#owesAck()) this.#acknowledge();
-        return controller.enqueue(result.value);
+        return controller.enqueue(overlap > 0 ? result.value.slice(overlap) : result.value);
       }
-      this.#reader.cancel().catch(() => {});
-      await this.#return().catch((e) => {
-        this.cancel();
-        throw e;
-      });
     }
   }
 
@@ -1471,9 +1535,8 @@ class Download {
     while (this.#ackFailures < MAX_ACK_FAILURES && !this.#ended.signal.aborted) {
       const [offset, attempt] = [this.#offset, new AbortController()];
       const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).catch(() => undefined);
-      const response = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      const response = await this.#unlessStalled(this.#o.connectTimeout, asking).catch(() => null);
       const status = response === null ? null : response?.status ?? 0;
-      this.#isAckRefused = Boolean(status) && status !== 204;
       if (status === 204) {
         [this.#acked, this.#ackFailures, this.#hasAckArrived] = [offset, 0, true];
         if (this.#owesAck()) continue;
@@ -1482,46 +1545,80 @@ class Download {
       attempt.abort();
       // It has reached a backend, or a replica that cannot relay it. The stream is then better off without any.
       if (status === 200 || (status === 410 && !this.#hasAckArrived)) this.#ackFailures = MAX_ACK_FAILURES;
-      // The network is gone, or the browser has no connection to spare. A return acknowledges too.
-      if (status === null && offset === this.#offset && this.#owesAck() && this.#hasAckArrived) this.#interruptRead();
-      if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures, response, MIN_ACK_WAIT);
+      if (status === null && this.#owesAck() && this.#hasAckArrived) this.#suspect();
+      if (!this.#ended.signal.aborted) await this.#sleep(backOff(++this.#ackFailures, response, MIN_ACK_WAIT));
     }
     this.#isAcking = false;
   }
 
+  #suspect() {
+    if (!this.#isReading) return;
+    this.#suspectedAt = this.#offset;
+    this.#reconnect();
+  }
+
+  /** @returns {Promise<void>} the running reconnection, or a new one */
+  #reconnect() {
+    return this.#reconnection ??= this.#return().catch(this.#fail).finally(() => { this.#reconnection = null; });
+  }
+
+  // Makes returns until one is accepted, the old connection delivers again, or the stream is lost.
   async #return() {
-    const deadline = Date.now() + this.#grace;
-    for (let failures = 0; !this.#ended.signal.aborted; failures++) {
-      const attempt = new AbortController();
-      const asking = this.#ask(String(this.#offset), { signal: attempt.signal });
-      const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
-      if (response?.status === 200 && response.headers.get('Kz-Session') === String(this.#offset) && !this.#ended.signal.aborted) {
-        this.#reader = response.body.getReader();
-        [this.#acked, this.#ackFailures] = [this.#offset, 0];
+    let [deadline, isBroken] = [Date.now() + this.#grace, false];
+    for (let failures = 0; !this.#ended.signal.aborted && (this.#isBroken || this.#offset === this.#suspectedAt); failures++) {
+      if (this.#isBroken && !isBroken) [deadline, isBroken, failures] = [Date.now() + this.#grace, true, 0]; // the grace period begins only now
+      const [from, attempt] = [this.#offset, new AbortController()];
+      const asking = this.#ask(String(from), { signal: attempt.signal }, ++this.#returns);
+      const response = await this.#unlessStalled(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
+      if (response?.status === 200 && response.headers.get('Kz-Session') === String(from) && !this.#ended.signal.aborted) {
+        this.#reader.cancel().catch(() => {});
+        [this.#reader, this.#position, this.#isBroken, this.#acked, this.#ackFailures] = [response.body.getReader(), from, false, from, 0];
         return;
       }
       attempt.abort();
-      if (response && ![429, 502, 503, 504].includes(response.status)) throw new TypeError(`the stream was lost, and resuming it got status ${response.status}`);
-      if (Date.now() >= deadline) throw new TypeError('the stream was lost, and could not be resumed in time');
-      await this.#backOff(failures, response, deadline - Date.now());
+      if (this.#ended.signal.aborted || this.#isBroken !== isBroken) continue;
+      const isFinal = response && ![429, 502, 503, 504].includes(response.status);
+      if (!isFinal && Date.now() < deadline) {
+        await this.#waitToReturn(backOff(failures, response, deadline - Date.now()));
+        continue;
+      }
+      if (!isBroken) await this.#waitToReturn(this.#o.silence || SILENCE); // bytes in transit may still arrive
+      if (isBroken || (response?.headers.get('Kz-Session') === 'lost' && this.#isReading && this.#offset === from)) {
+        throw new TypeError(`the stream was lost, and ${isFinal ? `resuming it got status ${response.status}` : 'could not be resumed in time'}`);
+      }
     }
   }
 
-  /** @param {number} failures @param {Response | null | undefined} response to the last attempt @param {number} left ms */
-  #backOff(failures, response, left) {
-    const requested = response ? retryAfter(response.status, response.headers.get('Retry-After'), Date.now()) : 0;
-    return this.#sleep(1 + returnDelay(failures, requested, left, Math.random()));
-  }
+  /** @param {number} ms at most; a reader that fails ends the wait */
+  #waitToReturn(ms) { return this.#within(ms, new Promise((resolve) => { this.#endWait = () => resolve(null); })).catch(() => {}); }
 
   /** @param {number} ms */
   #sleep(ms) { return this.#within(ms, new Promise(() => {})).catch(() => {}); }
 
-  /** @param {string} what an offset, an acknowledgement or 'cancel' @param {RequestInit} init @returns {Promise<Response>} */
-  async #ask(what, init) {
+  /**
+   * @param {string} what an offset, an acknowledgement or 'cancel' @param {RequestInit} init
+   * @param {number} counter numbers the returns from 1 @returns {Promise<Response>}
+   */
+  async #ask(what, init, counter = 0) {
     const headers = new Headers(this.#init.headers);
     headers.set('Kz-Session', `${this.#secret} ${what}`);
+    if (this.#key) headers.set('Kz-Proof', (what === 'cancel' && this.#cancelProof) || await sign(this.#key, counter, what));
+    const url = hasServiceWorker() ? `${this.#url}&.kresume=${++this.#requests}` : this.#url; // its cache may ignore no-store and Vary
     const { send } = this.#o; // fetch takes no this
-    return send(this.#url, { ...this.#init, headers, ...init });
+    return send(url, { ...this.#init, headers, ...init });
+  }
+
+  /**
+   * Waits for a response, but fails if for ms neither that nor a byte of the stream arrives. On a slow link it waits behind those.
+   * @template T @param {number} ms @param {Promise<T>} asking @returns {Promise<T>}
+   */
+  #unlessStalled(ms, asking) {
+    let last = this.#offset;
+    return this.#within(ms, asking, () => {
+      const hasMoved = last !== this.#offset;
+      last = this.#offset;
+      return hasMoved;
+    });
   }
 
   /**
@@ -1541,6 +1638,12 @@ class Download {
       over.abort();
     });
   }
+}
+
+/** @param {number} failures @param {Response | null | undefined} response to the last attempt @param {number} left ms @returns {number} ms */
+function backOff(failures, response, left) {
+  const requested = response ? retryAfter(response.status, response.headers.get('Retry-After'), Date.now()) : 0;
+  return 1 + returnDelay(failures, requested, left, Math.random());
 }
 
 // Marks are those of one connection. Its first message decides whether it has any.

@@ -88,6 +88,7 @@ const MAX_RETURN_DELAY = 2e3;
 const FIRST_ACK_DELAY = 20;
 const MAX_ACK_FAILURES = 30;
 const MIN_ACK_WAIT = 3e4;
+const SILENCE = 15e3;
 const SMALL_BODY = 4096;
 const READ_AHEAD = 65536;
 const EMPTY_BLOCK = [0, 0, 0, 255, 255];
@@ -1233,20 +1234,39 @@ function abandon(ws, inOrder) {
   if (!inOrder && ws.terminate) ws.terminate();
   else ws.close(...ws.readyState === 1 ? [1e3] : []);
 }
-function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = 15e3, connectTimeout = DEFAULTS.connectTimeout } = {}) {
-  return async (input, init) => {
+function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), silence = SILENCE, connectTimeout = DEFAULTS.connectTimeout } = {}) {
+  return async function resumingFetch(input, init) {
     const request = input instanceof Request ? input : void 0;
     const url = new URL(request?.url ?? String(input), globalThis.location?.href);
     const headers = new Headers(init?.headers ?? request?.headers);
-    const decodes = typeof DecompressionStream === "function";
+    const method = (init?.method ?? request?.method ?? "GET").toUpperCase();
+    const signal = init?.signal ?? request?.signal;
+    const decodes = typeof DecompressionStream === "function" && !hasServiceWorker();
+    const mayLeaveOrigin = url.origin === globalThis.location?.origin && (init?.redirect ?? request?.redirect ?? "follow") === "follow";
     if (globalThis.location && url.origin !== globalThis.location.origin) {
       input = withResume(url.href, decodes ? "stream&.kresume=gzip" : "stream");
       if (request) input = new Request(input, await contentsOf(request));
     } else {
+      const handled = [decodes && "gzip", mayLeaveOrigin && method === "POST" && "location"].filter(Boolean);
       headers.set("Kz-Session", "stream");
-      if (decodes) headers.set("Kz-Decodes", "gzip");
+      if (handled.length > 0) headers.set("Kz-Decodes", handled.join(", "));
     }
-    const response = await send(input, { ...init, headers });
+    let response;
+    try {
+      response = await send(input, { ...init, headers });
+    } catch (e) {
+      if (mayLeaveOrigin && (method === "GET" || method === "HEAD") && e instanceof TypeError && !signal?.aborted) return send(input, init);
+      throw e;
+    }
+    if (mayLeaveOrigin && method === "POST" && response.status >= 301 && response.status <= 303 && response.headers.has("Kz-Location")) {
+      response.body?.cancel().catch(() => {
+      });
+      const target = new URL(response.headers.get("Kz-Location"), response.url || url);
+      if (!/^https?:$/.test(target.protocol)) throw new TypeError(`cannot follow a redirect to a ${target.protocol} URL`);
+      const isForeign = target.origin !== url.origin;
+      const get = { ...request && optionsOf(request), ...init, method: "GET", body: void 0, headers: redirectedHeaders(headers, isForeign) };
+      return withProperties(await (isForeign ? send : resumingFetch)(target.href, get), { redirected: { value: true } });
+    }
     const hasSession = /^\S+ \S+ \d+$/.test(response.headers.get("Kz-Session") ?? "");
     const type = response.headers.get("Content-Type") ?? "";
     const isGzip = type.endsWith(GZIP_SUFFIX);
@@ -1259,12 +1279,11 @@ function createFetch({ fetch: send = (...args) => globalThis.fetch(...args), sil
     const again = { ...init, method: "GET", body: void 0, headers, credentials: init?.credentials ?? request?.credentials, cache: "no-store" };
     let body = response.body;
     if (hasSession) {
-      const download = new Download(response, from, again, init?.signal ?? request?.signal, { send, silence, connectTimeout });
+      const download = new Download(response, from, again, signal, { send, silence, connectTimeout });
       body = new ReadableStream(download, { highWaterMark: READ_AHEAD, size });
     }
     const resumable = new Response(isGzip ? gunzip(body) : body, response);
-    resumable.headers.delete("Kz-Session");
-    resumable.headers.delete("Kz-Ack");
+    for (const name of ["Kz-Session", "Kz-Ack", "Kz-Key"]) resumable.headers.delete(name);
     if (isGzip) resumable.headers.set("Content-Type", type.slice(0, -GZIP_SUFFIX.length));
     return withProperties(resumable, { url: { value: withResume(from, "") }, redirected: { value: response.redirected }, type: { value: response.type } });
   };
@@ -1274,10 +1293,28 @@ function withProperties(response, properties) {
   const clone = () => withProperties(Response.prototype.clone.call(response), properties);
   return Object.defineProperties(response, { ...properties, clone: { value: clone, writable: true, configurable: true } });
 }
+function optionsOf({ method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal }) {
+  return { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal };
+}
 async function contentsOf(request) {
-  const { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal } = request;
-  const body = method === "GET" || method === "HEAD" ? void 0 : await request.blob();
-  return { method, headers, credentials, mode, cache, redirect, referrerPolicy, keepalive, signal, body };
+  return { ...optionsOf(request), body: request.method === "GET" || request.method === "HEAD" ? void 0 : await request.blob() };
+}
+function redirectedHeaders(headers, isForeign) {
+  const isDropped = (name) => /^(content-(encoding|language|location|type)|kz-session|kz-decodes)$/.test(name) || isForeign && name === "authorization";
+  return new Headers([...headers].filter(([name]) => !isDropped(name)));
+}
+function hasServiceWorker() {
+  try {
+    return "ServiceWorkerGlobalScope" in globalThis || Boolean(globalThis.navigator?.serviceWorker?.controller);
+  } catch {
+    return false;
+  }
+}
+async function sign(key, counter, command) {
+  const [{ subtle }, utf8] = [globalThis.crypto, new TextEncoder()];
+  const hmac = await subtle.importKey("raw", utf8.encode(key), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+  const mac = new Uint8Array(await subtle.sign("HMAC", hmac, utf8.encode(`${counter} ${command}`)), 0, 16);
+  return `${counter} ${Array.from(mac, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
 }
 function withResume(href, value) {
   const url = new URL(href);
@@ -1333,19 +1370,37 @@ class Download {
   #url;
   #init;
   #secret;
+  #key;
+  // signs our requests; null if the gateway has sent none, or the runtime has no WebCrypto
+  #cancelProof;
+  // made ahead, because a page that is being left cannot wait for it
   #grace;
   #o;
   #offset = 0;
+  // bytes that the application has been given
+  #position = 0;
+  // of the reader, which is behind the offset while it repeats bytes of its predecessor
+  #isReading = false;
+  #isBroken = false;
+  // the reader has failed
+  #suspectedAt = 0;
+  // the offset at which the reader last seemed silent
+  /** @type {Promise<void> | null} */
+  #reconnection = null;
+  #endWait = () => {
+  };
+  // between two returns
+  /** @type {(error: unknown) => void} */
+  #fail = () => {
+  };
+  #requests = 0;
+  #returns = 0;
   #ackStep;
   // bytes between two acknowledgements; 0 if the gateway takes none
   #acked = 0;
   #ackFailures = 0;
   #isAcking = false;
   #hasAckArrived = false;
-  #isAckRefused = false;
-  // the latest one got a response, but was not taken
-  #interruptRead = () => {
-  };
   #ended = new AbortController();
   // the body is complete, has failed, or is not wanted any more
   #signal;
@@ -1361,45 +1416,53 @@ class Download {
     [this.#url, this.#init, this.#secret, this.#grace, this.#signal, this.#o] = [withResume(url, id), init, secret, Number(grace), signal, o];
     this.#ackStep = Number(response.headers.get("Kz-Ack"));
     this.#reader = response.body.getReader();
+    this.#key = globalThis.crypto?.subtle ? response.headers.get("Kz-Key") : null;
   }
   /** @param {ReadableStreamDefaultController} controller */
-  start(controller) {
-    const abort = () => {
+  async start(controller) {
+    this.#fail = (error) => {
       this.cancel();
-      controller.error(this.#signal?.reason ?? exception("the page was left", "AbortError"));
+      controller.error(error);
     };
+    const abort = () => this.#fail(this.#signal?.reason ?? exception("the page was left", "AbortError"));
     if (this.#signal?.aborted) return abort();
-    this.#signal?.addEventListener("abort", abort, { signal: this.#ended.signal });
-    if (!this.#init.keepalive) globalThis.addEventListener?.("pagehide", abort, { signal: this.#ended.signal });
+    const untilEnd = { signal: this.#ended.signal };
+    this.#signal?.addEventListener("abort", abort, untilEnd);
+    if (!this.#init.keepalive) globalThis.addEventListener?.("pagehide", (e) => {
+      if (!e.persisted) abort();
+    }, untilEnd);
+    globalThis.addEventListener?.("online", () => this.#suspect(), untilEnd);
+    if (this.#key) this.#cancelProof = await sign(this.#key, 0, "cancel").catch(() => {
+      this.#key = null;
+    });
     this.#sleep(FIRST_ACK_DELAY).then(() => this.#acknowledge());
   }
   /** @param {ReadableStreamDefaultController} controller */
   async pull(controller) {
-    for (; ; ) {
-      const reading = new Promise((resolve, reject) => {
-        this.#interruptRead = reject;
-        this.#reader.read().then(resolve, reject);
-      });
-      const deadline = Date.now() + Math.max(this.#grace, MIN_ACK_WAIT) + this.#o.connectTimeout;
-      const waitsOn = () => this.#isAckRefused && this.#owesAck() && Date.now() < deadline;
-      const result = await this.#within(this.#o.silence, reading, waitsOn).catch(() => null);
-      if (this.#ended.signal.aborted) return;
-      if (result?.done) {
+    while (!this.#ended.signal.aborted) {
+      const reader = this.#reader;
+      const timer = this.#o.silence > 0 ? setTimeout(() => this.#suspect(), this.#o.silence) : void 0;
+      this.#isReading = true;
+      const result = await reader.read().catch(() => null);
+      this.#isReading = false;
+      clearTimeout(timer);
+      if (this.#ended.signal.aborted || reader !== this.#reader) continue;
+      if (!result) {
+        this.#isBroken = true;
+        this.#endWait();
+        await this.#reconnect();
+      } else if (result.done) {
         this.#ended.abort();
         if (this.#ackStep && this.#offset > SMALL_BODY) this.#release("ack end");
-        return controller.close();
-      }
-      if (result) {
-        this.#offset += result.value.byteLength;
+        controller.close();
+      } else {
+        const overlap = this.#offset - this.#position;
+        this.#position += result.value.byteLength;
+        if (this.#position <= this.#offset) continue;
+        this.#offset = this.#position;
         if (this.#owesAck()) this.#acknowledge();
-        return controller.enqueue(result.value);
+        return controller.enqueue(overlap > 0 ? result.value.slice(overlap) : result.value);
       }
-      this.#reader.cancel().catch(() => {
-      });
-      await this.#return().catch((e) => {
-        this.cancel();
-        throw e;
-      });
     }
   }
   // cancel tells the gateway, which would otherwise let the backend go on for the grace period.
@@ -1425,9 +1488,8 @@ class Download {
     while (this.#ackFailures < MAX_ACK_FAILURES && !this.#ended.signal.aborted) {
       const [offset, attempt] = [this.#offset, new AbortController()];
       const asking = this.#ask(`ack ${offset}`, { signal: attempt.signal }).catch(() => void 0);
-      const response = await this.#within(this.#o.connectTimeout, asking).catch(() => null);
+      const response = await this.#unlessStalled(this.#o.connectTimeout, asking).catch(() => null);
       const status = response === null ? null : response?.status ?? 0;
-      this.#isAckRefused = Boolean(status) && status !== 204;
       if (status === 204) {
         [this.#acked, this.#ackFailures, this.#hasAckArrived] = [offset, 0, true];
         if (this.#owesAck()) continue;
@@ -1435,32 +1497,55 @@ class Download {
       }
       attempt.abort();
       if (status === 200 || status === 410 && !this.#hasAckArrived) this.#ackFailures = MAX_ACK_FAILURES;
-      if (status === null && offset === this.#offset && this.#owesAck() && this.#hasAckArrived) this.#interruptRead();
-      if (!this.#ended.signal.aborted) await this.#backOff(++this.#ackFailures, response, MIN_ACK_WAIT);
+      if (status === null && this.#owesAck() && this.#hasAckArrived) this.#suspect();
+      if (!this.#ended.signal.aborted) await this.#sleep(backOff(++this.#ackFailures, response, MIN_ACK_WAIT));
     }
     this.#isAcking = false;
   }
+  #suspect() {
+    if (!this.#isReading) return;
+    this.#suspectedAt = this.#offset;
+    this.#reconnect();
+  }
+  /** @returns {Promise<void>} the running reconnection, or a new one */
+  #reconnect() {
+    return this.#reconnection ??= this.#return().catch(this.#fail).finally(() => {
+      this.#reconnection = null;
+    });
+  }
+  // Makes returns until one is accepted, the old connection delivers again, or the stream is lost.
   async #return() {
-    const deadline = Date.now() + this.#grace;
-    for (let failures = 0; !this.#ended.signal.aborted; failures++) {
-      const attempt = new AbortController();
-      const asking = this.#ask(String(this.#offset), { signal: attempt.signal });
-      const response = await this.#within(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
-      if (response?.status === 200 && response.headers.get("Kz-Session") === String(this.#offset) && !this.#ended.signal.aborted) {
-        this.#reader = response.body.getReader();
-        [this.#acked, this.#ackFailures] = [this.#offset, 0];
+    let [deadline, isBroken] = [Date.now() + this.#grace, false];
+    for (let failures = 0; !this.#ended.signal.aborted && (this.#isBroken || this.#offset === this.#suspectedAt); failures++) {
+      if (this.#isBroken && !isBroken) [deadline, isBroken, failures] = [Date.now() + this.#grace, true, 0];
+      const [from, attempt] = [this.#offset, new AbortController()];
+      const asking = this.#ask(String(from), { signal: attempt.signal }, ++this.#returns);
+      const response = await this.#unlessStalled(this.#o.connectTimeout * 2 ** Math.min(3, failures), asking).catch(() => null);
+      if (response?.status === 200 && response.headers.get("Kz-Session") === String(from) && !this.#ended.signal.aborted) {
+        this.#reader.cancel().catch(() => {
+        });
+        [this.#reader, this.#position, this.#isBroken, this.#acked, this.#ackFailures] = [response.body.getReader(), from, false, from, 0];
         return;
       }
       attempt.abort();
-      if (response && ![429, 502, 503, 504].includes(response.status)) throw new TypeError(`the stream was lost, and resuming it got status ${response.status}`);
-      if (Date.now() >= deadline) throw new TypeError("the stream was lost, and could not be resumed in time");
-      await this.#backOff(failures, response, deadline - Date.now());
+      if (this.#ended.signal.aborted || this.#isBroken !== isBroken) continue;
+      const isFinal = response && ![429, 502, 503, 504].includes(response.status);
+      if (!isFinal && Date.now() < deadline) {
+        await this.#waitToReturn(backOff(failures, response, deadline - Date.now()));
+        continue;
+      }
+      if (!isBroken) await this.#waitToReturn(this.#o.silence || SILENCE);
+      if (isBroken || response?.headers.get("Kz-Session") === "lost" && this.#isReading && this.#offset === from) {
+        throw new TypeError(`the stream was lost, and ${isFinal ? `resuming it got status ${response.status}` : "could not be resumed in time"}`);
+      }
     }
   }
-  /** @param {number} failures @param {Response | null | undefined} response to the last attempt @param {number} left ms */
-  #backOff(failures, response, left) {
-    const requested = response ? retryAfter(response.status, response.headers.get("Retry-After"), Date.now()) : 0;
-    return this.#sleep(1 + returnDelay(failures, requested, left, Math.random()));
+  /** @param {number} ms at most; a reader that fails ends the wait */
+  #waitToReturn(ms) {
+    return this.#within(ms, new Promise((resolve) => {
+      this.#endWait = () => resolve(null);
+    })).catch(() => {
+    });
   }
   /** @param {number} ms */
   #sleep(ms) {
@@ -1468,12 +1553,29 @@ class Download {
     })).catch(() => {
     });
   }
-  /** @param {string} what an offset, an acknowledgement or 'cancel' @param {RequestInit} init @returns {Promise<Response>} */
-  async #ask(what, init) {
+  /**
+   * @param {string} what an offset, an acknowledgement or 'cancel' @param {RequestInit} init
+   * @param {number} counter numbers the returns from 1 @returns {Promise<Response>}
+   */
+  async #ask(what, init, counter = 0) {
     const headers = new Headers(this.#init.headers);
     headers.set("Kz-Session", `${this.#secret} ${what}`);
+    if (this.#key) headers.set("Kz-Proof", what === "cancel" && this.#cancelProof || await sign(this.#key, counter, what));
+    const url = hasServiceWorker() ? `${this.#url}&.kresume=${++this.#requests}` : this.#url;
     const { send } = this.#o;
-    return send(this.#url, { ...this.#init, headers, ...init });
+    return send(url, { ...this.#init, headers, ...init });
+  }
+  /**
+   * Waits for a response, but fails if for ms neither that nor a byte of the stream arrives. On a slow link it waits behind those.
+   * @template T @param {number} ms @param {Promise<T>} asking @returns {Promise<T>}
+   */
+  #unlessStalled(ms, asking) {
+    let last = this.#offset;
+    return this.#within(ms, asking, () => {
+      const hasMoved = last !== this.#offset;
+      last = this.#offset;
+      return hasMoved;
+    });
   }
   /**
    * Waits for promise, but fails after ms unless that is 0, when the browser gets a network, and at the end. waitsOn may grant another ms.
@@ -1492,6 +1594,10 @@ class Download {
       over.abort();
     });
   }
+}
+function backOff(failures, response, left) {
+  const requested = response ? retryAfter(response.status, response.headers.get("Retry-After"), Date.now()) : 0;
+  return 1 + returnDelay(failures, requested, left, Math.random());
 }
 class Marks {
   #word;

@@ -126,6 +126,7 @@ async function withAcks(options, ...statuses) {
   const send = async (_, { headers }) => {
     const what = headers.get('Kz-Session');
     if (what === 'stream') return new Response(new ReadableStream({ start(c) { body = c; } }), { headers: { ...STREAM, 'Kz-Ack': 1 } });
+    if (!what.includes(' ack ') && options.refusesReturns) return new Response(null, { status: 403 });
     if (!what.includes(' ack ')) return new Response('returned', { headers: { 'Kz-Session': 1 } });
     const code = statuses[acks++];
     if (acks === 1) body.enqueue(Buffer.from('a'));
@@ -148,7 +149,7 @@ test('a stream keeps its connection if no acknowledgement has ever had one', asy
 
 test('a stream keeps its connection while refused acknowledgements explain its silence', async (t) => {
   t.mock.method(Math, 'random', () => 0.5);
-  assert.equal(await withAcks({ silence: 100 }, 204, 403, 410, 204), 'ab');
+  assert.equal(await withAcks({ silence: 100, refusesReturns: true }, 204, 403, 410, 204), 'ab');
 });
 
 const GZIP = { 'Content-Type': 'text/plain; kz-coding=gzip' };
