@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 // AcceptOptions are the options of the accepting side of a service: its own,
@@ -22,23 +24,23 @@ type AcceptOptions struct {
 	TLS                 TLSOptions
 	UDPInterface        string `conf:"udp.interface"`
 
-	ReusePort           bool           `conf:"kz:tcp.reuse.port"`
-	OptionalBind        bool           `conf:"kz:bind.optional"`
-	TrustedProxies      []netip.Prefix `conf:"kz:trusted.proxies"` // masked
-	ProxyProtocol       bool           `conf:"kz:proxy.protocol"`
-	HeaderMax           int64          `conf:"kz:http.header.max"`
-	BodyMax             int64          `conf:"kz:request.body.max"` // 0 unlimited
-	HTTPCompression     bool           `conf:"kz:compression"`
-	ObsFold             bool           `conf:"kz:http.obs-fold"`
-	UTF8                bool           `conf:"kz:ws.utf8"`
-	Compression         bool           `conf:"kz:ws.compression"`
-	Protocols           []string       `conf:"kz:ws.protocols"` // nil: any for proxies, none for others
-	Without             Carriers       // those that kz:ws.carriers does not name, none
-	WSEStrict           bool           `conf:"kz:wse.strict"`
-	CookieAPI           bool           `conf:"kz:http.cookie.api"`
-	MaximumPendingBytes int64          `conf:"kz:maximum.pending.bytes"`
-	MaximumHeldBytes    int64          `conf:"kz:maximum.pending.bytes,except"` // for a client between two of its requests
-	KeepQuery           bool           `conf:"kz:location.query"`               // the query survives the service's own redirects
+	ReusePort           bool             `conf:"kz:tcp.reuse.port"`
+	OptionalBind        bool             `conf:"kz:bind.optional"`
+	TrustedProxies      []netip.Prefix   `conf:"kz:trusted.proxies"` // masked
+	ProxyProtocol       bool             `conf:"kz:proxy.protocol"`
+	HeaderMax           int64            `conf:"kz:http.header.max"`
+	BodyMax             int64            `conf:"kz:request.body.max"` // 0 unlimited
+	HTTPCompression     bool             `conf:"kz:compression"`
+	ObsFold             bool             `conf:"kz:http.obs-fold"`
+	UTF8                bool             `conf:"kz:ws.utf8"`
+	Compression         mode.Compression `conf:"kz:ws.compression"`
+	Protocols           []string         `conf:"kz:ws.protocols"` // nil: any for proxies, none for others
+	Without             Carriers         // those that kz:ws.carriers does not name, none
+	WSEStrict           bool             `conf:"kz:wse.strict"`
+	CookieAPI           bool             `conf:"kz:http.cookie.api"`
+	MaximumPendingBytes int64            `conf:"kz:maximum.pending.bytes"`
+	MaximumHeldBytes    int64            `conf:"kz:maximum.pending.bytes,except"` // for a client between two of its requests
+	KeepQuery           bool             `conf:"kz:location.query"`               // the query survives the service's own redirects
 	Clients             ClientLimits
 }
 
@@ -107,7 +109,7 @@ var acceptBlock = blockOf("accept-options",
 		since(Defaults14, "on", condition{"for a `directory`", func(_ *node, s *Service) bool { return s.Type == "directory" }}),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
-	row("kz:ws.compression", Switch, "disabled", "Negotiate `permessage-deflate`").on(webSocketMessages, notBalancers),
+	webSocketCompressionRow,
 	row("kz:ws.protocols", CSV, "", "Subprotocols to accept. The client's first match is selected").unset("any for proxies, otherwise none").on(webSocketMessages),
 	row("kz:ws.carriers", CSV, "native,emulated", "Allowed WebSocket transports: `native` (RFC 6455) and `emulated` (over HTTP requests). The schemes `wsn` and `wse` also select one").each(carrierFault).on(webSocketAccepts),
 	row("kz:wse.strict", Switch, "disabled", "Enforce the WebSocket emulation specification strictly").on(webSocketAccepts),

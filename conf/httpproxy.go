@@ -23,6 +23,7 @@ type HTTPProxyProperties struct {
 	ResponseTimeout     time.Duration      `conf:"kz:response.timeout"` // until the response head; 0 none
 	Handover            mode.Handover      `conf:"kz:handover"`         // a proxy of its own then takes the WebSockets
 	SharedWebSockets    bool               `conf:"kz:handover.websockets"`
+	ForwardControl      bool               `conf:"kz:control.frames"`
 	Resume              ResumeOptions
 	EventIDs            mode.EventIDs `conf:"kz:client.event.ids"`
 	Headers             HeaderOptions
@@ -64,7 +65,7 @@ var httpProxyType = &serviceType{
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it").reading(timeLimit),
 		oneOf("kz:handover.websockets", "separate", "Whether [WebSockets with handover](../zero-downtime.md#handover-with-httpproxy) share `kz:connect.maximum`, `kz:connect.rate`, `use-forwarded` and the rewriting of responses with requests",
 			means("separate", false), means("shared", true)).on(handingOver).since(Defaults14, "shared", always),
-	).with(headerRows...).with(upstreamRows...).with(handoverRows...).with(resumeRows...).with(eventIDsRow).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
+	).with(headerRows...).with(upstreamRows...).with(handoverRows...).with(resumeRows...).with(controlFramesRow, eventIDsRow).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }
 

@@ -118,18 +118,30 @@ func TestNewDefaultsEqualWrittenOptions(t *testing.T) {
 }
 
 // defaults15 has what version 1.5 changes beyond 1.4, in the process and in each service.
-var defaults15 = map[string]struct{ kind, accept, connect, want string }{
-	"echo": {"echo", "ws://a/", "", "kz:drain.failure.threshold=3"},
+var defaults15 = map[string]struct{ kind, accept, connect, properties, want string }{
+	"echo":          {"echo", "ws://a/", "", "", "kz:drain.failure.threshold=3"},
+	"WebSocket":     {"proxy", "ws://a/", "ws://b/", "", "kz:drain.failure.threshold=3 kz:ws.compression=back-end kz:control.frames=forward"},
+	"deferred":      {"proxy", "ws://a/", "ws://b/", "connect.strategy=deferred", "kz:drain.failure.threshold=3 kz:control.frames=forward"},
+	"TCP backend":   {"proxy", "ws://a/", "tcp://b:1", "", "kz:drain.failure.threshold=3"},
+	"site":          {"http.proxy", "http://a/", "http://b/", "", "kz:drain.failure.threshold=3"},
+	"handover site": {"http.proxy", "http://a/", "http://b/", "kz:handover=resume", "kz:drain.failure.threshold=3 kz:ws.compression=back-end kz:control.frames=forward"},
 }
 
 func TestDefaults15EqualWrittenOptions(t *testing.T) {
 	for name, tt := range defaults15 {
 		load := func(v DefaultsVersion, changes []DefaultChange, value func(DefaultChange) string) (*Config, string) {
-			options := make(map[bool][]string) // by whether they are the service's
+			options := map[string][]string{"properties": strings.Fields(tt.properties)} // by their block
 			for _, c := range changes {
-				options[c.Service != ""] = append(options[c.Service != ""], c.Option+"="+value(c))
+				block := "properties"
+				if c.Service == "" {
+					block = "kz:gateway"
+				} else if acceptBlock.row(c.Option) != nil {
+					block = "accept-options"
+				}
+				options[block] = append(options[block], c.Option+"="+value(c))
 			}
-			c := parseWith(t, v, serviceOf(tt.kind, tt.accept, tt.connect, blockWith("properties", options[true]...))+blockWith("kz:gateway", options[false]...))
+			written := func(block string) string { return blockWith(block, options[block]...) }
+			c := parseWith(t, v, serviceOf(tt.kind, tt.accept, tt.connect, written("properties")+written("accept-options"))+written("kz:gateway"))
 			return c, positions.ReplaceAllString(dump(c.Services)+dump(c.Gateway), "")
 		}
 		c14, model14 := load(Defaults14, nil, nil)

@@ -17,6 +17,7 @@ type ProxyProperties struct {
 	Handover                mode.Handover `conf:"kz:handover"`
 	HandoverWait            time.Duration `conf:"kz:handover.wait"`   // of a client without a back end
 	HandoverMemory          int64         `conf:"kz:handover.memory"` // bytes of a client's latest messages
+	ForwardControl          bool          `conf:"kz:control.frames"`
 	Resume                  ResumeOptions
 	Headers                 HeaderOptions
 	Upstream                Upstream
@@ -60,6 +61,7 @@ var proxyRows = slices.Concat([]Entry{
 	oneOf("connect.strategy", "immediate", "When to connect to the backend. WebSocket and tunnelled backends cannot be prepared, and are connected when the client arrives", strategyWords...).unset("`prepared` if a count is set, else `immediate`").breaking("S-12", "").on(sessionAccepts),
 	oneOf("kz:outage", "any-end", "Which backend disconnects close clients with 1011 to 1013 (reconnect) instead of 1000. `any-end`: all without a close frame. `failure`: all but an orderly TCP close. KAAZING Gateway's clients always get 1000",
 		means("any-end", mode.AnyEnd), means("failure", mode.Failure), means("never", mode.Never)).on(sessionAccepts),
+	controlFramesRow,
 	row("internal.maximum.transferred.bytes", Size, "", "Internal to KAAZING Gateway").as(Ignored, "it is internal to KAAZING Gateway"),
 }, headerRows, handoverRows, resumeRows, upstreamRows)
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
 func TestReferenceIsPublished(t *testing.T) {
@@ -63,7 +65,7 @@ func TestUnservedRowsSayWhy(t *testing.T) {
 func TestOwnSettings(t *testing.T) {
 	ownSettings, _ := examples(t)
 	cfg := loadShown(t, map[string]string{"member.xml": ownSettings})
-	if cfg.Gateway.DrainTimeout != 10*time.Second || !cfg.Services[0].AcceptOptions.Compression {
+	if cfg.Gateway.DrainTimeout != 10*time.Second || cfg.Services[0].AcceptOptions.Compression != mode.GatewayCompression {
 		t.Errorf("loaded as %+v", cfg)
 	}
 }

@@ -141,8 +141,8 @@ func (t *serviceType) row() Entry {
 // resolveProperties fills the field of Properties that is for the service's type (§12.1). New defaults apply before
 // the type's checks, which thus see them like written values.
 func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
-	l.applyNewDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
 	if t.properties == nil || t.properties.fields == nil {
+		l.applyNewDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
 		return
 	}
 	p := settingsOf(t.properties, l.java[t.properties], n.one("properties"))
@@ -158,6 +158,7 @@ func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
 	if s.Proxy != nil {
 		l.connectInProperties(n, s, p)
 	}
+	l.applyNewDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
 	l.applyNewDefaults(n, s, l.connectSettings(n), &s.ConnectOptions)
 	l.applyNewDefaults(n, s, p, properties)
 	if t.check != nil {

@@ -108,7 +108,7 @@ func (x *exchange) acknowledge(req *request) resume.Result {
 func (x *exchange) continueSocket(req *request, s *resume.Socket) outcome {
 	w, u := x.w, session.Upgrade{Mover: session.Mover(req.Head)}
 	a := x.returnAnswer(req, s.Protocol())
-	if req.route.Compression {
+	if req.route.Compression || s.IsDeflated() {
 		var extension string
 		if extension, u.LinkDeflate = wsproto.AcceptDeflate(req.Head); u.LinkDeflate {
 			a.Extensions = []string{extension}

@@ -109,20 +109,21 @@ type Route struct {
 	OnlyResumable bool
 	Aliases       []Alias
 
-	KeepAlive    time.Duration // http.keepalive.timeout
-	MaxBody      int64         // kz:request.body.max in bytes; 0 for none
-	Rate         int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
-	Subprotocols Subprotocols
-	Response     *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
-	SiteResponse *headers.Edit // of the responses that Site generates; nil for none
-	Compression  bool          // permessage-deflate is negotiated
-	Compresses   bool          // kz:compression: so are gzip and zstd, for the responses of Site
-	Strict       bool          // emulated WebSockets to the letter of their specification
-	NoPlain      bool          // clients may not speak RFC 6455 alone,
-	NoExtended   bool          // nor with the vendor's handshake inside,
-	NoEmulated   bool          // nor by HTTP requests
-	NoCookieAPI  bool          // there is no cookie helper
-	NoServer     bool          // answers carry no Server header
+	KeepAlive          time.Duration // http.keepalive.timeout
+	MaxBody            int64         // kz:request.body.max in bytes; 0 for none
+	Rate               int64         // tcp.maximum.outbound.rate in bytes per second; 0 for none
+	Subprotocols       Subprotocols
+	Response           *headers.Edit // of the responses that begin a conversation, and of a back end's refusals; nil for none
+	SiteResponse       *headers.Edit // of the responses that Site generates; nil for none
+	Compression        bool          // permessage-deflate is negotiated
+	BackendCompression bool          // the same, but only if the backend agrees to it; needs Forwards
+	Compresses         bool          // kz:compression: so are gzip and zstd, for the responses of Site
+	Strict             bool          // emulated WebSockets to the letter of their specification
+	NoPlain            bool          // clients may not speak RFC 6455 alone,
+	NoExtended         bool          // nor with the vendor's handshake inside,
+	NoEmulated         bool          // nor by HTTP requests
+	NoCookieAPI        bool          // there is no cookie helper
+	NoServer           bool          // answers carry no Server header
 }
 
 // extensions are the vendor's that r can grant.

@@ -91,14 +91,17 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	granted := wsx.Negotiate(head, route.extensions())
 	isResumable := req.beginsSocket() && !granted.PingPong && granted.Idle == 0
 	extension, deflate := "", false
-	if route.Compression && !granted.PingPong { // whose text messages travel as they are
+	if (route.Compression || route.BackendCompression) && !granted.PingPong { // whose text messages travel as they are
 		extension, deflate = wsproto.AcceptDeflate(head)
 	}
-	req.Deflate = deflate && !isResumable
+	req.Deflate = deflate && (!isResumable || route.BackendCompression)
 	offered := headers.Offered(head)
 	agreed, then := x.negotiateProtocol(req, offered)
 	if agreed == nil {
 		return then
+	}
+	if route.BackendCompression && !agreed.Deflate {
+		deflate, req.Deflate = false, false
 	}
 	own := req.cors
 	if len(location) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/returns"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -47,11 +48,12 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 			State:  g.routeState(a),
 			Accept: a.URI.String(), Name: c.Name, Path: a.URI.Path, Service: g.logins.WithTimeout(s.ws, c),
 			Options: session.Options{
-				Limits:       wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
-				Inactivity:   o.InactivityTimeout,
-				PendingLimit: int(o.MaximumPendingBytes),
-				HeldLimit:    int(o.MaximumHeldBytes),
-				Plain:        !o.Compression,
+				Limits:         wsproto.Limits{MaxMessage: o.MaximumMessageSize, NoUTF8: !o.UTF8},
+				Inactivity:     o.InactivityTimeout,
+				PendingLimit:   int(o.MaximumPendingBytes),
+				HeldLimit:      int(o.MaximumHeldBytes),
+				Plain:          o.Compression != mode.GatewayCompression,
+				ForwardControl: c.Proxy != nil && c.Proxy.ForwardControl,
 			},
 		},
 		Direct: g.members.Direct(a.URI).String(),
@@ -63,7 +65,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		MaxBody:      o.BodyMax,
 		KeepAlive:    o.KeepaliveTimeout,
 		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
-		Compression:  o.Compression,
+		Compression:  o.Compression == mode.GatewayCompression,
 		Compresses:   o.HTTPCompression && (c.HTTPProxy != nil || c.Directory != nil),
 		Strict:       o.WSEStrict,
 		NoPlain:      a.Without&conf.Native != 0,
@@ -72,6 +74,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoCookieAPI:  !o.CookieAPI,
 		NoServer:     !o.ServerHeader,
 	}
+	r.BackendCompression = r.Forwards && o.Compression == mode.BackendCompression
 	s.setShared(r, a)
 	returns.Configure(r, c, g.scope)
 	if c.Protected {

@@ -82,6 +82,7 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *state, late int, routes r
 // keepLoop takes the snapshot of a loop, on its goroutine.
 func (u *upgrader) keepLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) (err error) {
 	w := u.listeners.Workers[l.Index()]
+	w.AnswerPendingPings()
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
 	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}

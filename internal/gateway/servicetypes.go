@@ -134,6 +134,8 @@ func makeProxy(g *Gateway, s *service) error {
 		Logger:   g.log.With("service", c.Name),
 		Upstream: upstreamOptions(c, &c.Proxy.Upstream, g.names),
 		Request:  requestEdit(&c.Proxy.Headers),
+
+		ForwardEmptyClose: c.Proxy.ForwardControl, BackendCompression: c.AcceptOptions.Compression == mode.BackendCompression,
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {
 		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.backendsChanged(s.serviceState, up) }

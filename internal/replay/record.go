@@ -9,12 +9,13 @@ import (
 
 // Records are frames, or chunks of frames, in a byte slice. The encoding is part of the upgrade snapshot:
 //
-//	FIN and opcode (1)  frame length (8)  offset (8)  data length (4)  data
+//	FIN, RSV1 and opcode (1)  frame length (8)  offset (8)  data length (4)  data
 type Records []byte
 
 const (
 	headSize = 1 + 8 + 8 + 4
 	finBit   = 0x80
+	rsv1Bit  = 0x40
 )
 
 // AppendRecord appends f to b, and returns b, or a new buffer if b is nil.
@@ -22,6 +23,9 @@ func AppendRecord(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
 	first := byte(f.Op)
 	if f.Fin {
 		first |= finBit
+	}
+	if f.RSV1 {
+		first |= rsv1Bit
 	}
 	b = buffers.Grow(b, headSize+len(f.Data))
 	dst := append(b.B, first)
@@ -36,7 +40,7 @@ func AppendRecord(b *buffers.Buffer, f *wsproto.Frame) *buffers.Buffer {
 func (r Records) Next(f *wsproto.Frame) (rest Records) {
 	end := headSize + int(binary.BigEndian.Uint32(r[17:]))
 	*f = wsproto.Frame{
-		Op: wsproto.Opcode(r[0] &^ finBit), Fin: r[0]&finBit != 0,
+		Op: wsproto.Opcode(r[0] &^ (finBit | rsv1Bit)), Fin: r[0]&finBit != 0, RSV1: r[0]&rsv1Bit != 0,
 		Len: int64(binary.BigEndian.Uint64(r[1:])), Off: int64(binary.BigEndian.Uint64(r[9:])),
 		Data: r[headSize:end],
 	}

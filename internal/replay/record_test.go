@@ -16,6 +16,7 @@ func TestRecord(t *testing.T) {
 		want = append(want,
 			wsproto.Frame{Op: wsproto.OpText, Fin: true, Len: int64(n), Data: data},
 			wsproto.Frame{Op: wsproto.OpBinary, Len: 1 << 40, Off: 1 << 33, Data: data},
+			wsproto.Frame{Op: wsproto.OpText, RSV1: true, Len: int64(n), Data: data},
 			wsproto.Frame{Op: wsproto.OpContinuation, Fin: true, Len: int64(n), Data: data})
 	}
 	var b *buffers.Buffer

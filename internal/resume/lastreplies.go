@@ -36,6 +36,8 @@ func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
 	case s.link == nil:
 	case s.is(opening):
 		s.link.AnswerClose(code, reason)
+	case code == wsproto.CodeNoStatus && s.Route().Options.ForwardControl:
+		s.link.Close(code, "")
 	default:
 		s.link.Close(frameCode(code), string(reason))
 	}

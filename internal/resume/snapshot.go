@@ -90,17 +90,18 @@ type SocketSnapshot struct {
 	Attempt                        uint32
 	Code                           wsproto.Code
 	Flags                          uint8
+	Deflated                       bool
 }
 
 // Keep implements [session.Keeper].
 func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
-	if !session.Reads(p, snapshotVersion) {
+	if !session.Reads(p, snapshotVersion) || s.deflated && !session.Reads(p, session.DeflateSnapshot) {
 		return nil, false
 	}
 	k := &SocketSnapshot{
 		Core: s.snapshot(), Protocol: s.Protocol(), Mover: s.Worker().MoverOf(s),
 		Out: s.out.Snapshot(), Acked: s.acked, Taken: s.taken, Unsent: s.unsent, Owed: s.owed,
-		Attempt: s.attempt, Code: s.code, Flags: uint8(s.flags &^ (ackTimed | drainPosted)),
+		Attempt: s.attempt, Code: s.code, Flags: uint8(s.flags &^ (ackTimed | drainPosted)), Deflated: s.deflated,
 	}
 	if in := s.in; in != nil {
 		k.Inbox, k.InboxWaiting, k.InboxWhole, k.Cost = slices.Clone(in.records.B[in.head:]), in.waiting-in.head, in.whole-in.head, in.cost
@@ -127,7 +128,7 @@ func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
 func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session.Route, current *Options, p session.Passage) {
 	s := &Socket{
 		recv: session.Discard{}, protocol: unique.Make(k.Protocol), out: k.Out.Restore(), acked: k.Acked, taken: k.Taken,
-		unsent: k.Unsent, owed: k.Owed, attempt: k.Attempt, code: k.Code, flags: socketFlags(k.Flags),
+		unsent: k.Unsent, owed: k.Owed, attempt: k.Attempt, code: k.Code, flags: socketFlags(k.Flags), deflated: k.Deflated,
 	}
 	if len(k.Inbox) > 0 {
 		s.in = &inbox{records: buffers.Clone(k.Inbox), waiting: k.InboxWaiting, whole: k.InboxWhole, cost: k.Cost}

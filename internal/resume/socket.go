@@ -30,6 +30,8 @@ type Socket struct {
 	attempt uint32       // of the latest return
 	code    wsproto.Code // with which the session closes or has ended; see also awaitsLastReplies
 	flags   socketFlags
+
+	deflated bool // the backend compresses, so out may hold compressed messages
 }
 
 // socketFlags are independent conditions of a [Socket]. Their values are part of the upgrade snapshot.
@@ -51,7 +53,7 @@ func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
 // AcceptSocket begins the session of a client whose handshake has asked for one by r, and is complete. It returns the
 // session, and the handler for what the client has sent behind its handshake.
 func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Options, r *Request, u *session.Upgrade) (*Socket, session.Handler) {
-	s := &Socket{recv: session.Discard{}, protocol: unique.Make(u.Protocol), flags: opening}
+	s := &Socket{recv: session.Discard{}, protocol: unique.Make(u.Protocol), flags: opening, deflated: u.Deflate}
 	s.setClient(conn.RemoteAddr())
 	t.add(s, o)
 	t.w.Add(s, route, session.WebSockets)
@@ -68,6 +70,9 @@ func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Op
 
 // Protocol returns the subprotocol that was agreed on.
 func (s *Socket) Protocol() string { return s.protocol.Value() }
+
+// IsDeflated reports whether each connection of the session has to agree to permessage-deflate.
+func (s *Socket) IsDeflated() bool { return s.deflated }
 
 // Served is for [session.Served].
 func (s *Socket) Served() any { return s.recv }

@@ -128,13 +128,15 @@ type candidate struct {
 	word   []byte
 	mover  string
 	stop   func() // of the timer
+
+	deflates bool
 }
 
 // Return asks a client whose handshake r is complete for its secret. It returns the handler for what the client has sent
 // behind its handshake.
 func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request, u *session.Upgrade) session.Handler {
 	w := s.Worker()
-	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover}
+	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover, deflates: u.LinkDeflate}
 	c.link = w.AcceptLink(conn, route, u.LinkDeflate, c)
 	c.stop = w.Loop.After(proofTimeout, c.link.Abort)
 	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, appendWordTag(nil, letterPrompt, c.word)))
@@ -190,7 +192,7 @@ func (s *Socket) attach(c *candidate, count uint64) {
 		s.dropLink().Abort()
 	}
 	missed, ok := s.out.After(count)
-	if !ok {
+	if !ok || s.deflated && !c.deflates {
 		s.terminate(wsproto.CodeAbnormal, lostReason)
 		c.refuse(TooOld, wsproto.CodeAbnormal)
 		return

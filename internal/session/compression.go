@@ -121,9 +121,18 @@ func PassDeflated(near, far Channel) {
 	if !ok || n.extra == nil || n.extra.deflate == nil {
 		return
 	}
-	f, ok := far.(*WebSocket)
-	n.extra.deflate.passes = ok && f.dials() && f.extra.dialed.deflates
+	n.extra.deflate.passes = Deflates(far)
 }
+
+// Deflates reports whether far, a connection to a backend or nil, has agreed to permessage-deflate.
+func Deflates(far Channel) bool {
+	f, ok := far.(*WebSocket)
+	return ok && f.dials() && f.extra.dialed.deflates
+}
+
+// DeflateSnapshot is the first version of the snapshot whose readers let a backend compress for a client that has a
+// replay buffer. An earlier release would replay compressed messages as plain ones.
+const DeflateSnapshot = 5
 
 func (c *compression) release() {
 	if c.message != nil {

@@ -41,16 +41,26 @@ func (r *controlRate) within(w *Worker) bool {
 	return r.count < MaxControlRate
 }
 
-// onControl answers a control frame that has arrived whole (RFC 6455 §5.5).
+// onControl handles a control frame that has arrived whole (RFC 6455 §5.5). The answers to forwarded pings do not count
+// against the rate, because the other side has asked for them.
 func (s *WebSocket) onControl(f *wsproto.Frame) {
-	switch f.Op {
-	case wsproto.OpPing:
-		s.pong(f)
-	case wsproto.OpPong:
-		s.answered()
-	case wsproto.OpClose:
+	switch {
+	case f.Op == wsproto.OpPong && s.onPong(f.Data):
+	case !s.rate.within(s.Worker()) && !s.dials():
+		s.Fail(ErrControlRate)
+	case f.Op == wsproto.OpPing:
+		s.onPing(f)
+	case f.Op == wsproto.OpClose:
 		s.onClose(f.Data)
 	}
+}
+
+// ping sends a Ping of our own.
+func (s *WebSocket) ping() {
+	if !s.dials() {
+		s.Worker().pinged[&s.Entry] = time.Now()
+	}
+	s.control(wsproto.OpPing, s.ownPing())
 }
 
 // answered measures how long the peer took to answer our Ping.
@@ -89,9 +99,6 @@ func (s *WebSocket) control(op wsproto.Opcode, payload []byte) {
 		w.Out = wsproto.AppendMaskedFrame(w.Out[:0], op, payload, w.Mask())
 	} else {
 		w.Out = wsproto.AppendFrame(w.Out[:0], op, payload)
-		if op == wsproto.OpPing {
-			w.pinged[&s.Entry] = time.Now()
-		}
 	}
 	s.write(w.Out)
 }
@@ -111,7 +118,7 @@ func (s *WebSocket) payControl() {
 		return
 	}
 	if x.ping {
-		s.control(wsproto.OpPing, nil)
+		s.ping()
 		s.silence.asked(s.Worker())
 	}
 	if x.pong != nil {
@@ -251,6 +258,7 @@ func (s *WebSocket) lose(cause error) { s.finish(wsproto.CodeAbnormal, nil, caus
 // finish tells the service, once, that the conversation is over.
 func (s *WebSocket) finish(code wsproto.Code, reason []byte, cause error) {
 	s.State = StateEnded
+	defer s.AnswerPendingPing() // if the other side goes on, by a handover or a return
 	if s.told {
 		return
 	}

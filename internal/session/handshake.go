@@ -23,6 +23,7 @@ type HandshakeResponse struct {
 	Fields   []http1.Field // header fields for the client
 	Body     []byte
 	Protocol string     // that the backend has chosen
+	Deflate  bool       // the backend has agreed to permessage-deflate
 	Begun    any        // for [Request].Begun
 	Backend  BackendUse // for the access log
 }

@@ -32,11 +32,12 @@ type Route struct {
 
 // Options are the accept options of a route that concern its conversations.
 type Options struct {
-	Limits       wsproto.Limits // message size, UTF-8 check
-	Inactivity   time.Duration  // ws.inactivity.timeout; 0 is off
-	Plain        bool           // nothing is compressed, also for clients who agreed on it before a reload
-	PendingLimit int            // bytes queued for one client; 0 is the engine's
-	HeldLimit    int            // the same for an emulated client between two requests; 0 is unlimited
+	Limits         wsproto.Limits // message size, UTF-8 check
+	Inactivity     time.Duration  // ws.inactivity.timeout; 0 is off
+	Plain          bool           // nothing is compressed, also for clients who agreed on it before a reload
+	ForwardControl bool           // pings, pongs and empty Close frames pass between a client and its backend
+	PendingLimit   int            // bytes queued for one client; 0 is the engine's
+	HeldLimit      int            // the same for an emulated client between two requests; 0 is unlimited
 	// Tune sets options of the socket of each conversation; nil for none. What
 	// it cannot set stays as it is.
 	Tune func(fd int) error

@@ -143,7 +143,7 @@ func (s *WebSocket) signal(what wsx.Signal) {
 	case what == wsx.Ping && (s.out.inFrame || s.t.Over()):
 		s.more().ping = true
 	case what == wsx.Ping:
-		s.control(wsproto.OpPing, nil)
+		s.ping()
 	case !s.out.inFrame:
 		s.control(wsproto.OpPong, nil)
 	case s.more().pong == nil:

@@ -46,7 +46,7 @@ type Upgrade struct {
 	Extensions wsx.Extensions // of the vendor
 	Arrival    Arrival
 
-	LinkDeflate bool // in place of Request.Deflate for a resumable session, whose compression ends at its link
+	LinkDeflate bool // the link of a resumable session may compress. Request.Deflate then says that its backend does
 }
 
 // Accept begins the conversation of a client whose handshake is complete.
@@ -185,11 +185,7 @@ func (s *WebSocket) frame(f *wsproto.Frame) {
 	}
 	if f.Op.Control() {
 		if s.gather(f, maxControl) {
-			if s.rate.within(s.Worker()) || s.dials() {
-				s.onControl(f)
-			} else {
-				s.Fail(ErrControlRate)
-			}
+			s.onControl(f)
 			s.release()
 		}
 		return

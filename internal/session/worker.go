@@ -44,6 +44,8 @@ type Worker struct {
 	paused  map[*Entry]time.Time // since when the peer is not read from
 	full    map[*Entry]Transport // of peers that have much to read
 	movers  map[*Entry]string    // the words of clients that can move; [asked] when they are about to
+	// pendingPings are listed under the WebSocket that owes the answer.
+	pendingPings map[*WebSocket]pendingPings
 	// leaving is how many of the movers have been asked.
 	leaving int
 	// clients are the addresses for Ended and RecordEnd, which the kernel forgets with a closed connection.
@@ -77,6 +79,8 @@ func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
 		targets: make(map[*Entry]Target),
 		movers:  make(map[*Entry]string),
 		clients: make(map[*Entry]netip.AddrPort),
+
+		pendingPings: make(map[*WebSocket]pendingPings),
 	}
 }
 

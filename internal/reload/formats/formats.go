@@ -35,9 +35,9 @@ var (
 // Tunnel is the protocol between an inner and an outer gateway.
 var Tunnel = Format{"tunnels", 1, 1}
 
-// State is the snapshot that a process hands to its successor. gob identifies its fields by name. Versions 2 to 4
+// State is the snapshot that a process hands to its successor. gob identifies its fields by name. Versions 2 to 5
 // hold kinds of connection that the one before lacks. Each is written only for a program whose rehearsal has said that it reads it.
-var State = Format{"state of a reload", 1, 4}
+var State = Format{"state of a reload", 1, 5}
 
 // An Unknown is the error for a version that this release cannot read.
 type Unknown struct {

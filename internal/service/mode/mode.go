@@ -46,6 +46,16 @@ const (
 	OnAnyEnd            // it closes with 1012 or 1001, or is lost
 )
 
+// Compression says who compresses the WebSocket messages that a client gets.
+type Compression uint8
+
+// The values of kz:ws.compression.
+const (
+	NoCompression      Compression = iota
+	GatewayCompression             // the gateway, unless the backend has
+	BackendCompression             // only the backend, which also decides whether the client may compress
+)
+
 // Forwarded says what an http.proxy does with the client's X-Forwarded-* and Forwarded headers.
 type Forwarded uint8
 

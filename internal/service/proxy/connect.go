@@ -142,7 +142,7 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	if d.Emulated || !p.deflate && p.handshake == nil && p.handover == nil && p.s.o.Request == nil {
 		return d.Dial(p.w, to, p.protocol, p)
 	}
-	h := &wsproto.Handshake{Deflate: p.deflate && p.handover == nil} // the next backend might not agree to compression
+	h := &wsproto.Handshake{Deflate: p.deflate && (p.handover == nil || p.s.o.BackendCompression)}
 	var request *clientRequest
 	if p.handshake != nil {
 		request, h.Protocols = p.handshake.clientRequest, p.handshake.protocols

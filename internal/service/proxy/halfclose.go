@@ -63,7 +63,7 @@ func (p *pair) ForwardClose(code wsproto.Code, reason []byte) bool {
 	if _, ok := p.far.(*session.WebSocket); !ok || !p.isConnected() || p.closing {
 		return false
 	}
-	p.sawEOF, p.farPaused, p.closeFrame = true, false, &ending{codeForBackend(code), string(reason)}
+	p.sawEOF, p.farPaused, p.closeFrame = true, false, &ending{p.codeForBackend(code), string(reason)}
 	p.far.Resume() // as Close would
 	p.far.Close(p.closeFrame.code, p.closeFrame.reason)
 	return true

@@ -176,7 +176,7 @@ func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 func (p *pair) respond() (begins bool) {
 	respond := p.handshake.respond
 	p.handshake.respond = nil
-	p.handshake.response.Backend = p.handshake.backend
+	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, session.Deflates(p.far)
 	respond(p.handshake.response)
 	begins = p.handshake == nil
 	p.handshake = nil
@@ -223,7 +223,7 @@ func (p *pair) begin(ch session.Channel, o *session.Request) {
 	if p.handshake != nil {
 		p.w.LogBackend(ch, p.handshake.backend)
 	}
-	p.near, p.vendor, p.protocol, p.handshake = ch, o.Vendor, o.Protocol, nil
+	p.near, p.vendor, p.protocol, p.deflate, p.handshake = ch, o.Vendor, o.Protocol, o.Deflate, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {
 	case p.state == stateQueued: // it goes on to wait
@@ -231,6 +231,6 @@ func (p *pair) begin(ch session.Channel, o *session.Request) {
 		p.onBackendLost(p.lease.Err(), p.isConnected())
 	case p.isConnected():
 		session.Serves(p.far, ch)
-		session.PassDeflated(ch, p.far)
+		p.passDeflated(ch)
 	}
 }

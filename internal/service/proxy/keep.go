@@ -79,7 +79,7 @@ func (p *pair) snapshot(pass session.Passage) (k KeptPair, ok bool) {
 	if q := p.handshake; q != nil && q.clientRequest != nil {
 		k.Request = q.snapshot()
 	}
-	if p.handover != nil {
+	if p.handover != nil && (session.Reads(pass, session.DeflateSnapshot) || !session.Deflates(p.far)) {
 		k.Trip = p.handover.snapshot(p)
 	}
 	if p.closing || !p.isConnected() {

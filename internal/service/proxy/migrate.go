@@ -128,7 +128,7 @@ func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 func (p *pair) resume(ch session.Channel) {
 	ch.SetHighWater(p.s.o.MaxPending)
 	if p.far != nil && p.isConnected() {
-		session.PassDeflated(ch, p.far)
+		p.passDeflated(ch)
 	}
 	if p.nearPaused || p.farPaused {
 		p.w.Loop.Post(p.unpause)

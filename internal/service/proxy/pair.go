@@ -62,7 +62,7 @@ func (p *pair) Connected(session.Channel) {
 	p.handshake = nil
 	if p.near != nil {
 		session.Serves(p.far, p.near)
-		session.PassDeflated(p.near, p.far)
+		p.passDeflated(p.near)
 	}
 	if p.early != nil {
 		p.forwardEarly()
@@ -84,6 +84,14 @@ func (p *pair) Connected(session.Channel) {
 	if !p.far.Over() {
 		p.near.Resume()
 		p.nearPaused = false
+	}
+}
+
+// passDeflated lets the client's compressed messages reach the backend as they are. Those that a handover may replay are
+// inflated, because the next backend might not agree to compression.
+func (p *pair) passDeflated(near session.Channel) {
+	if p.handover == nil {
+		session.PassDeflated(near, p.far)
 	}
 }
 
@@ -217,11 +225,12 @@ func (p *pair) Drained(ch session.Channel) {
 // Closed implements [session.Receiver].
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	if ch == p.near {
+		closeFrame := ending{p.codeForBackend(code), string(reason)}
 		p.near = nil
 		if _, isBytes := ch.(*session.Stream); isBytes && p.isConnected() {
 			passReset(ch, p.far)
 		}
-		p.nearClosed(code, reason)
+		p.nearClosed(closeFrame)
 		return
 	}
 	cause := p.far.Cause()
@@ -236,7 +245,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	switch {
 	case p.isConnected() && (cause == nil || p.AwaitsLastReplies() || p.sawEOF && errors.Is(cause, io.EOF) || isHalfClosed(ch, cause)):
 		session.BackendEnded(p.near, nil)
-		p.end(closeCode(code), string(reason))
+		p.end(p.closeCode(code), string(reason))
 	case p.isConnected():
 		p.onBackendLost(cause, true)
 	case p.awaitsResponse() && p.handshake.response != nil:
@@ -264,8 +273,7 @@ func (p *pair) release() {
 // end was connected is still delivered (protocol.md §8.5): the connect
 // goes on, and the backend is closed afterwards, with the client's code and
 // reason.
-func (p *pair) nearClosed(code wsproto.Code, reason []byte) {
-	closeFrame := ending{codeForBackend(code), string(reason)}
+func (p *pair) nearClosed(closeFrame ending) {
 	switch {
 	case p.far == nil && (p.state != stateQueued || p.early == nil):
 		p.release()

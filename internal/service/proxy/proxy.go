@@ -64,6 +64,10 @@ type Options struct {
 	Memory   int           // bytes of its latest messages that are kept for each client, for a handover
 	Wait     time.Duration // how long a client waits for a backend that takes nobody now
 	Logger   *slog.Logger  // nil discards
+	// ForwardEmptyClose passes a Close frame without a code on as it is, instead of 1000.
+	ForwardEmptyClose bool
+	// BackendCompression offers a client's permessage-deflate to backends even with a handover.
+	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
 	// Site, if set, has the pool, whose backends are the Targets. Its limits and header rules apply too, unless Separate is set.
@@ -167,20 +171,3 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 
 var _ session.Service = (*Service)(nil)
 var _ session.Connecter = (*pair)(nil)
-
-// closeCode is the code for one side when the other has ended with code.
-func closeCode(code wsproto.Code) wsproto.Code {
-	if code.Sendable() {
-		return code
-	}
-	return wsproto.CodeNormal
-}
-
-// codeForBackend is closeCode for the end of a client. One that has vanished is no normal end: its backend loses the
-// connection without a Close frame too.
-func codeForBackend(code wsproto.Code) wsproto.Code {
-	if code == wsproto.CodeAbnormal {
-		return code
-	}
-	return closeCode(code)
-}

@@ -1,0 +1,66 @@
+package proxy
+
+import (
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+var _ session.PingForwarder = (*pair)(nil)
+
+// A resumable is a client's channel that outlives its connections.
+type resumable interface {
+	// Link returns the present connection, or nil while the client is absent.
+	Link() *session.WebSocket
+}
+
+// hasControlFrames reports whether the client speaks WebSocket, and not as one of KAAZING Gateway's libraries does.
+func (p *pair) hasControlFrames() bool {
+	switch p.near.(type) {
+	case *session.WebSocket, resumable:
+		return !p.vendor
+	}
+	return false
+}
+
+// PingPeer implements [session.PingForwarder].
+func (p *pair) PingPeer(from session.Channel) (to *session.WebSocket) {
+	if !p.isConnected() || p.closing || !p.hasControlFrames() {
+		return nil
+	}
+	if from == p.near {
+		to, _ = p.far.(*session.WebSocket)
+	} else if r, ok := p.near.(resumable); ok {
+		to = r.Link()
+	} else {
+		to = p.near.(*session.WebSocket)
+	}
+	return to
+}
+
+// ControlForwarded implements [session.PingForwarder].
+func (p *pair) ControlForwarded(from session.Channel) {
+	switch {
+	case p.near == nil || p.far == nil || !p.isConnected():
+	case from == p.near:
+		p.pauseNearIfOver()
+	default:
+		p.pauseFarIfOver()
+	}
+}
+
+// closeCode is the code for one side when the other has ended with code. p.near must still be set.
+func (p *pair) closeCode(code wsproto.Code) wsproto.Code {
+	if code.Sendable() || code == wsproto.CodeNoStatus && p.s.o.ForwardEmptyClose && p.hasControlFrames() {
+		return code
+	}
+	return wsproto.CodeNormal
+}
+
+// codeForBackend is closeCode for the end of a client. One that has vanished is no normal end: its backend loses the
+// connection without a Close frame too.
+func (p *pair) codeForBackend(code wsproto.Code) wsproto.Code {
+	if code == wsproto.CodeAbnormal {
+		return code
+	}
+	return p.closeCode(code)
+}

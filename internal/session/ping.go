@@ -1,0 +1,151 @@
+package session
+
+import "github.com/kzfast/kzfast/wsproto"
+
+// With [Options].ForwardControl, pings and pongs pass between a client and its backend. The gateway answers a Ping only
+// if nobody else can: there is no peer, the peer has no pings, or its connection ends before its Pong arrives.
+
+// A PingForwarder is a [Receiver] that joins two WebSockets.
+type PingForwarder interface {
+	// PingPeer returns the WebSocket that gets the pings and pongs of from, or nil if there is none now.
+	PingPeer(from Channel) *WebSocket
+	// ControlForwarded is called after a control frame of from was queued for its peer, which may be Over now.
+	ControlForwarded(from Channel)
+}
+
+// pendingPings are the pings that were forwarded to a WebSocket, and that it has not answered.
+type pendingPings struct {
+	from   *WebSocket
+	latest string // the payload; only that Ping needs an answer (RFC 6455 §5.5.3)
+	count  int
+}
+
+// ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
+// gateway raises the count in a Ping that it forwards and lowers it in the Pong, so a Pong with 0 is always its own.
+const ownPingPrefix = "kzfast"
+
+// hopCount returns the hop count in payload, or nil if that is not the payload of a gateway.
+func hopCount(payload []byte) *byte {
+	if n := len(ownPingPrefix); len(payload) == n+1 && string(payload[:n]) == ownPingPrefix {
+		return &payload[n]
+	}
+	return nil
+}
+
+// ownPing returns the payload of a Ping that the gateway sends to s.
+func (s *WebSocket) ownPing() []byte {
+	if !s.forwardsPings() {
+		return nil
+	}
+	return []byte(ownPingPrefix + "\x00")
+}
+
+// forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
+func (s *WebSocket) forwardsPings() bool {
+	r := s.Route()
+	return r != nil && r.Options.ForwardControl && s.State == StateOpen && (s.extra == nil || s.extra.ext == nil)
+}
+
+// pingPeer returns the WebSocket that gets the pings and pongs of s, or nil.
+func (s *WebSocket) pingPeer() *WebSocket {
+	if !s.forwardsPings() {
+		return nil
+	}
+	if r, ok := Served(s).(PingForwarder); ok {
+		if to := r.PingPeer(s); to != nil && to.forwardsPings() {
+			return to
+		}
+	}
+	return nil
+}
+
+// onPing forwards or answers a Ping.
+func (s *WebSocket) onPing(f *wsproto.Frame) {
+	to := s.pingPeer()
+	if to == nil || to.out.inFrame {
+		s.pong(f)
+		return
+	}
+	// A resumable client pings to watch its link, and a new link would not make a busy backend answer.
+	if s.index == linked && !s.t.Over() {
+		s.sendPong(s.ownPing())
+	}
+	w := s.Worker()
+	w.pendingPings[to] = pendingPings{s, string(f.Data), w.pendingPings[to].count + 1}
+	if hops := hopCount(f.Data); hops != nil {
+		*hops++
+	}
+	to.control(wsproto.OpPing, f.Data)
+	s.controlForwarded()
+}
+
+// onPong forwards a Pong unless it answers a Ping of ours. It reports whether the Pong answers a forwarded Ping.
+func (s *WebSocket) onPong(payload []byte) (isAnswer bool) {
+	if hops := hopCount(payload); hops != nil {
+		if *hops == 0 {
+			s.answered()
+			return false
+		}
+		*hops--
+	} else if !s.forwardsPings() {
+		s.answered()
+	}
+	to := s.takePendingPing(payload) // also if a reload has turned forwarding off since the Ping
+	if isAnswer = to != nil; !isAnswer {
+		to = s.pingPeer()
+	}
+	if to != nil && to.State == StateOpen {
+		to.sendPong(payload)
+		s.controlForwarded()
+	}
+	return isAnswer
+}
+
+// takePendingPing returns the sender of the forwarded Ping that a Pong of s answers, or nil.
+func (s *WebSocket) takePendingPing(pong []byte) *WebSocket {
+	w := s.Worker()
+	p := w.pendingPings[s]
+	switch {
+	case p.count > 1:
+		p.count--
+		w.pendingPings[s] = p
+	case p.count == 1 && p.latest == string(pong):
+		delete(w.pendingPings, s)
+	default:
+		return nil
+	}
+	return p.from
+}
+
+func (s *WebSocket) controlForwarded() {
+	if r, ok := Served(s).(PingForwarder); ok {
+		r.ControlForwarded(s)
+	}
+}
+
+// sendPong sends a Pong now, or at the end of the frame under way.
+func (s *WebSocket) sendPong(payload []byte) {
+	if s.out.inFrame {
+		s.owePong(payload)
+	} else {
+		s.control(wsproto.OpPong, payload)
+	}
+}
+
+// AnswerPendingPing answers the latest Ping that was forwarded to s in its place, if s has not.
+func (s *WebSocket) AnswerPendingPing() {
+	w := s.Worker()
+	if p, ok := w.pendingPings[s]; ok {
+		delete(w.pendingPings, s)
+		if p.from.State == StateOpen {
+			p.from.sendPong([]byte(p.latest))
+		}
+	}
+}
+
+// AnswerPendingPings answers all forwarded pings before an upgrade, because the next process may not forward their pongs.
+func (w *Worker) AnswerPendingPings() {
+	for s := range w.pendingPings {
+		s.AnswerPendingPing()
+	}
+}
