@@ -52,13 +52,21 @@ type Conn struct {
 	done     chan struct{} // closed after err is set
 	running  sync.WaitGroup
 	born     time.Time
-	lastRead atomic.Int64 // nanoseconds after born
+	lastLife atomic.Int64 // nanoseconds after born at which bytes last moved
 	unread   atomic.Int64 // bytes that the peer may still have to read
 	unsent   atomic.Int64 // those of them that have not left yet
 	held     atomic.Bool  // the reader waits for the application
 	owed     atomic.Int64 // messages sent that have had no answer, if each has one; a guess that only keeps their order
 	lastSend atomic.Int64 // nanoseconds after born, plus 1, at which a message was last written; 0 before the first
 	moves    chan struct{}
+
+	// See liveness.go.
+	controlDue       chan struct{} // holds a token while a Ping or Pong is owed
+	owesPing         atomic.Bool
+	isSendingControl atomic.Bool
+	replaceTimeout   atomic.Int64                       // nanoseconds for which a suspected connection stays in use; set by who receives suspicions
+	suspicions       chan context.Context               // has the latest suspicion
+	suspicion        atomic.Pointer[context.CancelFunc] // ends the present one; nil without one
 
 	mu    sync.Mutex
 	ended bool
@@ -74,17 +82,15 @@ func newConn(raw net.Conn, rest []byte, o *Options) *Conn {
 		lock:  make(chan struct{}, 1),
 		done:  make(chan struct{}),
 		moves: make(chan struct{}, 1),
+
+		controlDue: make(chan struct{}, 1),
+		suspicions: make(chan context.Context, 1),
 	}
 	c.inbox.open()
 	c.in = reader{raw: raw, buf: make([]byte, readBytes), rest: rest, heard: c.heard}
 	c.in.lim = wsproto.Limits{Client: true, MaxMessage: o.MaxMessage}
 	c.heard()
 	return c
-}
-
-func (c *Conn) heard() {
-	c.lastRead.Store(int64(time.Since(c.born)))
-	c.unread.Store(c.unsent.Load())
 }
 
 func (c *Conn) start() {
@@ -152,7 +158,7 @@ func (c *Conn) awaitsResponse() bool {
 }
 
 // Close ends the connection: it sends a close frame, waits for the peer's up
-// to Options.CloseTimeout, and returns when both goroutines have ended.
+// to Options.CloseTimeout, and returns when its goroutines have ended.
 // What arrives until then can still be read. code must be one that may be sent, or
 // 1005 for a close frame without code; reason is cut after 123 bytes. The first call decides.
 func (c *Conn) Close(code wsproto.Code, reason string) error {

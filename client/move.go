@@ -39,6 +39,8 @@ type line struct {
 	since   time.Time          // when next was found
 	retired []retired          // oldest first
 	check   *time.Ticker       // runs while there is next, or any is retired
+
+	silence context.Context // set if next is to replace a suspected conn; it ends with a sign of life
 }
 
 // A retired connection was in use until a move, and is read while responses may arrive.
@@ -58,6 +60,7 @@ func (c *Client) newLine(conn *Conn) *line {
 	l := &line{c: c, conn: conn, began: time.Now(), check: time.NewTicker(moveCheck)}
 	l.check.Stop()
 	c.d.cursor.unpin()
+	conn.replaceTimeout.Store(int64(conn.o.ReplaceTimeout))
 	return l
 }
 
@@ -65,7 +68,7 @@ func (c *Client) newLine(conn *Conn) *line {
 // for that.
 func (l *line) serve(ctx context.Context) error {
 	for {
-		var late, early <-chan struct{}
+		var late, early, revived <-chan struct{}
 		done := l.conn.done
 		var last *Conn // older ones are read at each check
 		if n := len(l.retired); n > 0 {
@@ -74,6 +77,9 @@ func (l *line) serve(ctx context.Context) error {
 		}
 		if l.waits() {
 			early, done = l.next.inbox.ready, nil
+		}
+		if l.silence != nil {
+			revived = l.silence.Done()
 		}
 		select {
 		case <-l.conn.inbox.ready:
@@ -86,7 +92,10 @@ func (l *line) serve(ctx context.Context) error {
 			signal(l.next.inbox.ready) // for who reads it
 			l.answered()
 		case <-l.conn.moves:
-			l.search(ctx)
+			l.search(ctx, nil)
+		case silence := <-l.conn.suspicions:
+			l.search(ctx, silence)
+		case <-revived:
 		case next := <-l.found:
 			l.found = nil
 			if next != nil {
@@ -113,7 +122,7 @@ func (l *line) serve(ctx context.Context) error {
 
 // step goes on with a move when it is time.
 func (l *line) step() {
-	if l.next == nil {
+	if l.cancelReplacement(); l.next == nil {
 		return
 	}
 	passed := time.Since(l.since)
@@ -180,10 +189,30 @@ func (l *line) rest(conn *Conn) {
 	}
 }
 
-// search looks for the next connection until there is one.
-func (l *line) search(ctx context.Context) {
-	if l.found != nil || l.next != nil {
+// cancelReplacement gives up the next connection if the one that it was to replace has shown a sign of life.
+func (l *line) cancelReplacement() {
+	if l.silence == nil || l.silence.Err() == nil {
 		return
+	}
+	if l.stop(); l.found != nil {
+		l.next = <-l.found
+	}
+	if l.next != nil {
+		l.c.hangUp(l.next, wsproto.CodeGoingAway, "")
+	}
+	l.silence, l.found, l.next = nil, nil, nil
+	l.c.d.cursor.unpin()
+}
+
+// search looks for the next connection until there is one. silence is nil for a move.
+func (l *line) search(ctx, silence context.Context) {
+	if l.cancelReplacement(); l.found != nil || l.next != nil {
+		return
+	}
+	deferrals := maxDeferrals
+	if l.silence = silence; silence != nil {
+		deferrals = 0
+		l.c.d.blame(l.conn.addr)
 	}
 	ctx, l.stop = context.WithCancel(ctx)
 	found := make(chan *Conn, 1)
@@ -191,7 +220,7 @@ func (l *line) search(ctx context.Context) {
 	go func() {
 		defer close(found)
 		wait := retrier{Retry: l.c.d.o.Retry, rand: l.c.d.o.Rand}
-		for deferrals := maxDeferrals; ctx.Err() == nil; deferrals-- {
+		for ; ctx.Err() == nil; deferrals-- {
 			l.c.d.canDefer = deferrals > 0
 			conn, err := l.c.d.dial(ctx)
 			l.c.d.canDefer = false
@@ -220,6 +249,12 @@ func isUnavailable(err error) bool {
 // beginning of another one, with no time between them.
 func (l *line) change() {
 	old := l.conn
+	end := State{Phase: Closed, URI: l.c.uri, Member: old.URI(), Code: wsproto.CodeServiceRestart, Moved: true}
+	if l.silence != nil {
+		old.lost(errSilent)
+		end.Code, end.Err, end.Moved, l.silence = old.err.Code, old.err, false, nil
+	}
+	l.next.replaceTimeout.Store(int64(old.o.ReplaceTimeout))
 	l.c.backlog.reclaim(old)
 	if l.conn, l.next = l.next, nil; l.c.d.cursor.isPinned() {
 		l.c.hangUp(old, wsproto.CodeNormal, "moved")
@@ -230,8 +265,8 @@ func (l *line) change() {
 	if !l.c.replace(l.conn) {
 		return // the client is closed, and its context ends
 	}
-	l.c.h.State(State{Phase: Closed, URI: l.c.uri, Member: old.URI(), Code: wsproto.CodeServiceRestart, Moved: true})
-	l.c.opened(l.conn, true)
+	l.c.h.State(end)
+	l.c.opened(l.conn, end.Moved)
 }
 
 // end closes all connections. Nothing of the line runs any more then, but closing handshakes.

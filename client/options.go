@@ -61,9 +61,12 @@ type Options struct {
 	// Ping is how long the peer may be silent before it is pinged; 0 means 2 s,
 	// negative never.
 	Ping time.Duration
-	// Pong is how long it may be silent after that before the connection is
-	// lost; 0 means 2.5 s. A peer that was sent much has longer, up to a minute.
+	// Pong is how long no bytes may move after that before the connection is
+	// replaced; 0 means 2.5 s. A peer that was sent much has longer, up to a minute.
 	Pong time.Duration
+	// ReplaceTimeout is how long a [Client] goes on using such a connection while its replacement is not open. Any sign
+	// of life cancels the replacement. With 0 the connection is closed first. A resumable session has its grace period instead.
+	ReplaceTimeout time.Duration
 	// CloseTimeout bounds the closing handshake; 0 means 5 s.
 	CloseTimeout time.Duration
 	// ResponseTimeout is how long a response may take. After a move, a [Client] reads the old

@@ -115,7 +115,7 @@ func TestWebSocketReturnHonorsRetryAfter(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &resumable{grace: time.Hour, dialer: d.forReturns("ID", nil)}
-	if _, end := s.comeBack(context.Background()); end == nil || len(arrivals) != 2 {
+	if _, end := s.comeBack(context.Background(), replacement{}); end == nil || len(arrivals) != 2 {
 		t.Fatalf("got %v after %d attempts", end, len(arrivals))
 	}
 	if first := <-arrivals; (<-arrivals).Sub(first) < time.Second {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync/atomic"
 
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -26,6 +27,8 @@ type reader struct {
 	data  []byte
 	ctl   []byte
 	heard func()
+
+	isMidway atomic.Bool // it waits for the rest of a message; read by any goroutine
 }
 
 // next blocks until a whole message or control frame is there. The caller owns
@@ -43,6 +46,7 @@ func (r *reader) next() (op wsproto.Opcode, data []byte, err error) {
 				return r.done(f.Op)
 			}
 		}
+		r.isMidway.Store(r.data != nil)
 		n, err := r.raw.Read(r.buf)
 		r.rest = r.buf[:n]
 		if n > 0 {

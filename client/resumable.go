@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,13 +26,13 @@ var ErrSessionLost = errors.New("session lost")
 // and on a new link resends those that the other lacks. The Conn that the application holds has no socket of its own.
 type resumable struct {
 	conn     *Conn
-	dialer   *dialer // of returns; owned by run
+	dialer   *dialer // of returns; owned by run, and during serve by awaitReplacement
 	secret   string
 	grace    time.Duration
 	window   int
 	attempts int // to return; owned by run
 
-	isAway     atomic.Bool // there is no link
+	isAway     atomic.Bool // there is no link, or a suspected one; messages wait, so that a next session can have them
 	wakeSender chan struct{}
 	hasRoom    chan struct{} // holds a token after an acknowledgement
 
@@ -120,11 +121,20 @@ func (s *resumable) run(link *Conn) {
 	})
 	var end *CloseError
 	for end == nil {
-		if end = s.serve(ctx, link); end == nil {
+		var next replacement
+		var replacer sync.WaitGroup
+		serving, stop := context.WithCancel(ctx)
+		replacer.Go(func() { next = s.awaitReplacement(serving, link) })
+		end = s.serve(ctx, link)
+		stop()
+		replacer.Wait()
+		if end = cmp.Or(end, next.end); end == nil {
 			s.dialer.blame(link.addr)
 			s.isAway.Store(true)
-			link, end = s.comeBack(ctx)
+			link, end = s.comeBack(ctx, next)
 			s.isAway.Store(link == nil)
+		} else if next.link != nil {
+			next.link.abandon()
 		}
 	}
 	s.conn.end(end)
@@ -145,7 +155,8 @@ func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
 		}
 		switch letter, fields := parseControl(m, s.secret); letter {
 		case 'A':
-			if err := s.acknowledge(fields); err != nil {
+			count, _, _ := strings.Cut(fields, " ") // the size of the next message is of use only to a browser
+			if err := s.acknowledge(count); err != nil {
 				return sessionLost(err)
 			}
 		case 'E':

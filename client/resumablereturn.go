@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -33,13 +34,70 @@ func (d *dialer) forReturns(id string, session *Conn) *dialer {
 	return r
 }
 
+// A replacement is how far the return from a suspected link has got. The zero value says that none has begun.
+type replacement struct {
+	deadline time.Time   // the end of the grace period
+	link     *Conn       // on which the gateway has prompted
+	end      *CloseError // of the session
+}
+
+// awaitReplacement returns to the session whenever link is suspected, unless that shows a sign of life first. It ends link
+// once the gateway has prompted on the next one: our count must be final by the time we reply with it.
+func (s *resumable) awaitReplacement(ctx context.Context, link *Conn) replacement {
+	link.replaceTimeout.Store(math.MaxInt64)
+	for {
+		var silent context.Context
+		select {
+		case silent = <-link.suspicions:
+		case <-ctx.Done():
+			return replacement{}
+		}
+		s.isAway.Store(true)
+		s.dialer.blame(link.addr)
+		r := replacement{deadline: time.Now().Add(s.grace)}
+		trying, cancel := context.WithCancel(ctx)
+		context.AfterFunc(silent, cancel)
+		r.link, r.end = s.keepTrying(trying, r.deadline, s.awaitPrompt)
+		cancel()
+		switch {
+		case silent.Err() != nil:
+			if r.link != nil {
+				r.link.abandon()
+			}
+			s.isAway.Store(false)
+			signal(s.wakeSender)
+		case ctx.Err() != nil: // link has ended by itself, and comeBack goes on
+			r.end = nil
+			return r
+		default:
+			link.lost(errSilent)
+			return r
+		}
+	}
+}
+
 // comeBack tries to return for the whole grace period. It returns a link that the gateway has accepted, or the end.
-func (s *resumable) comeBack(ctx context.Context) (*Conn, *CloseError) {
-	deadline := time.Now().Add(s.grace)
+func (s *resumable) comeBack(ctx context.Context, r replacement) (*Conn, *CloseError) {
+	return s.keepTrying(ctx, cmp.Or(r.deadline, time.Now().Add(s.grace)), func(ctx context.Context) (link *Conn, end *CloseError, err error) {
+		if link, r.link = r.link, nil; link == nil {
+			if link, end, err = s.awaitPrompt(ctx); link == nil {
+				return nil, end, err
+			}
+		}
+		if end, err = s.prove(ctx, link); end != nil || err != nil {
+			link.abandon()
+			return nil, end, err
+		}
+		return link, nil, nil
+	})
+}
+
+// keepTrying repeats try until deadline. Without an error, try returns either a link or the end.
+func (s *resumable) keepTrying(ctx context.Context, deadline time.Time, try func(context.Context) (*Conn, *CloseError, error)) (*Conn, *CloseError) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for failures, renewed := 0, false; ; failures++ {
-		link, end, err := s.tryReturn(ctx)
+		link, end, err := try(ctx)
 		if err == nil {
 			return link, end
 		}
@@ -51,12 +109,12 @@ func (s *resumable) comeBack(ctx context.Context) (*Conn, *CloseError) {
 	}
 }
 
-// tryReturn makes one attempt. Without an error, either the link or the end is set.
-func (s *resumable) tryReturn(ctx context.Context) (link *Conn, end *CloseError, err error) {
+// awaitPrompt opens a link, and waits until the gateway asks for the secret. That leaves the present link alone.
+func (s *resumable) awaitPrompt(ctx context.Context) (link *Conn, end *CloseError, err error) {
 	if link, err = s.dialer.dial(ctx); err != nil {
 		return nil, nil, err
 	}
-	if end, err = s.prove(ctx, link); end != nil || err != nil {
+	if _, end, err = s.expect(ctx, link, 'R'); end != nil || err != nil {
 		link.abandon()
 		return nil, end, err
 	}
@@ -65,34 +123,39 @@ func (s *resumable) tryReturn(ctx context.Context) (link *Conn, end *CloseError,
 
 // prove shows the secret on a new link, and goes on from the count that the gateway replies with.
 func (s *resumable) prove(ctx context.Context, link *Conn) (*CloseError, error) {
+	s.attempts++
+	if err := link.Write(ctx, s.control('C', "%d %d", s.attempts, s.received.messages)); err != nil {
+		return nil, fmt.Errorf("return: %s", err.Error())
+	}
+	count, end, err := s.expect(ctx, link, 'C')
+	if end != nil || err != nil {
+		return end, err
+	}
+	return s.rewind(count), nil
+}
+
+// expect reads the gateway's next step of a return: the fields of a message with the wanted letter, or the end.
+func (s *resumable) expect(ctx context.Context, link *Conn, want byte) (fields string, end *CloseError, err error) {
 	if link.header.Get(sessionHeader) != s.dialer.word {
-		return nil, errNoReturns
+		return "", nil, errNoReturns
 	}
 	ctx, cancel := context.WithTimeout(ctx, link.o.HandshakeTimeout)
 	defer cancel()
-	for {
-		m, err := link.Read(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("return: %s", err.Error()) // no close code of a link is final
-		}
-		letter, fields := parseControl(m, s.dialer.word)
-		if letter == 0 {
-			letter, fields = parseControl(m, s.secret)
-		}
-		switch letter {
-		case 'R':
-			s.attempts++
-			if err := link.Write(ctx, s.control('C', "%d %d", s.attempts, s.received.messages)); err != nil {
-				return nil, fmt.Errorf("return: %s", err.Error())
-			}
-		case 'C':
-			return s.rewind(fields), nil
-		case 'X':
-			return cmp.Or(s.closedCleanly(), parseEnd(fields)), nil
-		default:
-			return nil, errNoReturns
-		}
+	m, err := link.Read(ctx)
+	if err != nil {
+		return "", nil, fmt.Errorf("return: %s", err.Error()) // no close code of a link is final
 	}
+	letter, fields := parseControl(m, s.dialer.word)
+	if letter == 0 {
+		letter, fields = parseControl(m, s.secret)
+	}
+	switch letter {
+	case want:
+		return fields, nil, nil
+	case 'X':
+		return "", cmp.Or(s.closedCleanly(), parseEnd(fields)), nil
+	}
+	return "", nil, errNoReturns
 }
 
 // rewind has the next link begin behind the gateway's count.

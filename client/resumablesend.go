@@ -110,7 +110,7 @@ func (s *resumable) send(ctx context.Context, link *Conn) {
 	s.mu.Lock()
 	first := s.control('A', "%d", s.told.messages) // shows the gateway that the client speaks the protocol
 	s.mu.Unlock()
-	for m, ok, isAckDue := first, true, false; ; m, ok = s.next(isAckDue) {
+	for m, ok, isAckDue := first, true, false; ; m, ok = s.next(link, isAckDue) {
 		if isAckDue = false; ok {
 			if link.Write(ctx, m) != nil {
 				return
@@ -128,16 +128,16 @@ func (s *resumable) send(ctx context.Context, link *Conn) {
 	}
 }
 
-// next returns what is to be sent now, if anything.
-func (s *resumable) next(isAckDue bool) (m Message, ok bool) {
+// next returns what is to be sent now, if anything. While a long message arrives, acknowledgements show that we live.
+func (s *resumable) next(link *Conn, isAckDue bool) (m Message, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	taken := s.taken()
 	switch untold := taken.cost - s.told.cost; {
-	case untold >= uint64(s.window/4), untold > 0 && isAckDue:
+	case untold >= uint64(s.window/4), isAckDue && (untold > 0 || link.in.isMidway.Load()):
 		s.told = taken
 		return s.control('A', "%d", taken.messages), true
-	case s.sent < len(s.outbox) && (!s.isEnding || s.closing != nil):
+	case s.sent < len(s.outbox) && !s.isAway.Load() && (!s.isEnding || s.closing != nil):
 		s.sent++
 		return s.outbox[s.sent-1], true
 	case s.asks:

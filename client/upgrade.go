@@ -111,6 +111,9 @@ func (d *dialer) handshake(u *url.URL) (*wsproto.Handshake, error) {
 	if d.mover != "" && d.header.Get(moveHeader) == "" {
 		h.Headers = append(h.Headers, http1.Field{Name: []byte(moveHeader), Value: []byte(d.mover)})
 	}
+	if d.o.Ping > 0 && d.header.Get(progressHeader) == "" {
+		h.Headers = append(h.Headers, http1.Field{Name: []byte(progressHeader), Value: []byte("Y")})
+	}
 	if !d.o.NoResume && d.header.Get(sessionHeader) == "" {
 		h.Headers = append(h.Headers, http1.Field{Name: []byte(sessionHeader), Value: []byte(strings.TrimSuffix(d.word+"."+d.sessionID, "."))})
 	}

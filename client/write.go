@@ -11,89 +11,12 @@ import (
 
 var errClosing = errors.New("client: connection is closing")
 
-var errSilent = errors.New("peer silent")
-
-// A pulse is the last ping that we sent into a silence.
-type pulse struct {
-	heard int64 // when the silence began
-	sent  time.Time
-}
-
-// keep pings a silent peer, answers its pings, and ends the connection when
-// nothing comes.
-func (c *Conn) keep() {
-	t := time.NewTimer(max(c.o.Ping, 0))
-	defer t.Stop()
-	due := t.C
-	if c.o.Ping < 0 {
-		due = nil
-	}
-	var last pulse
-	for {
-		select {
-		case <-c.done:
-			return
-		case payload := <-c.pongs:
-			c.control(wsproto.OpPong, payload, c.patience())
-		case <-due:
-			again := c.listen(&last)
-			if again <= 0 {
-				c.lost(errSilent)
-				return
-			}
-			t.Reset(again)
-		}
-	}
-}
-
-// listen pings the peer once per silence and returns when to listen again, 0 or
-// less when the silence has lasted too long.
-func (c *Conn) listen(last *pulse) time.Duration {
-	heard := c.lastRead.Load()
-	silent := time.Since(c.born) - time.Duration(heard)
-	switch {
-	case c.held.Load():
-		return c.o.Ping
-	case silent < c.o.Ping:
-		return c.o.Ping - silent
-	case last.heard != heard || last.sent.IsZero():
-		*last = pulse{heard, time.Now()}
-		c.control(wsproto.OpPing, nil, c.patience())
-		return min(c.o.Ping, c.o.Pong)
-	}
-	return c.patience() - time.Since(last.sent)
-}
-
-// slowest is how many bytes a peer that lives reads in a second.
-const slowest = 64 << 10
-
-// patience is how long the peer may take to answer, behind what it was sent
-// before.
-func (c *Conn) patience() time.Duration {
-	return c.o.Pong + min(time.Duration(c.unread.Load()/slowest)*time.Second, time.Minute)
-}
-
-// pong leaves a ping for keep to answer, in place of an earlier one
-// (RFC 6455 §5.5.3): the reader must not wait for the writer.
-func (c *Conn) pong(payload []byte) {
-	select {
-	case <-c.pongs:
-	default:
-	}
-	c.pongs <- payload
-}
-
-// control writes a control frame; a peer that takes nothing for the given time
-// is lost.
-func (c *Conn) control(op wsproto.Opcode, payload []byte, patience time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	_ = c.write(ctx, op, payload) // a broken connection has been ended by write
-}
-
+// sendClose writes a Close frame; a peer that does not take it within Options.CloseTimeout is lost.
 func (c *Conn) sendClose(code wsproto.Code, reason string) {
+	ctx, cancel := context.WithTimeout(context.Background(), c.o.CloseTimeout)
+	defer cancel()
 	payload := wsproto.AppendClose(nil, code, []byte(reason)) // behind a header of two bytes
-	c.control(wsproto.OpClose, payload[2:], c.o.CloseTimeout)
+	_ = c.write(ctx, wsproto.OpClose, payload[2:])            // a broken connection has been ended by write
 }
 
 // write sends one frame. Long payloads leave in pieces of the scratch's size.
@@ -168,8 +91,12 @@ func (c *Conn) frame(op wsproto.Opcode, payload []byte) error {
 		at := len(c.out)
 		c.out = append(c.out, payload[off:min(off+piece, len(payload))]...)
 		wsproto.Mask(c.out[at:], mask, int64(off))
+		began := time.Since(c.born)
 		if _, err := c.raw.Write(c.out); err != nil {
 			return err
+		}
+		if time.Since(c.born)-began >= minBlocked {
+			c.noteLife()
 		}
 		c.unsent.Store(int64(max(len(payload)-off-piece, 0)))
 		if off+piece >= len(payload) {
