@@ -13,6 +13,8 @@ type ResumeOptions struct {
 	Grace  time.Duration `conf:"kz:client.grace"` // 0 off
 	Window int64         `conf:"kz:client.window"`
 
+	Silence time.Duration `conf:"kz:client.silence"` // 0 off
+
 	Credentials mode.Credentials `conf:"kz:client.credentials"`
 }
 
@@ -21,6 +23,7 @@ var resumingClients = needing("kz:client.grace", "add that, or remove it", func(
 var resumeRows = []Entry{
 	row("kz:client.grace", Interval, "0", "How long a [resumable](../resumable-streams.md) event stream or WebSocket waits for a client that has lost its connection, such as `30 s`. 0 turns resumption off").on(webSocketAccepts.or(httpProxies)),
 	row("kz:client.window", Size, "256k", "Bytes that are kept for a resumable client in each direction, from `4k` to `4M`").zeroIsDefault().on(resumingClients),
+	row("kz:client.silence", Interval, "0", "Silence of a resumable WebSocket's client after which its [grace period begins](client-libraries.md#slow-links), although the connection seems open. With 0 it begins when the kernel gives up, after about 100 s").on(resumingClients).since(Defaults15, "4 s", always),
 	row("kz:client.credentials", Name, "auto", "[What a client must repeat](event-streams.md#credentials) to resume its session: `auto`, `none`, or a list of `cookie:NAME`, `header:NAME` and `query:NAME`").reading(credentialList).on(resumingClients),
 }
 

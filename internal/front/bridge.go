@@ -44,6 +44,9 @@ func (b *bridge) fromClient(p []byte) {
 	if b.liveness != nil {
 		b.liveness.heard = true
 	}
+	if s := b.frames.signals; s != nil && s.Progress {
+		b.reportUpload(len(p))
+	}
 	switch {
 	case b.frames.overdue:
 	case b.hasHeartbeat():

@@ -19,21 +19,25 @@ type Signals struct {
 	Heartbeat []byte // the message that the bridge echoes; nil for none
 	Mover     string // the word of a client that can move, until it is asked to
 	Deflate   bool   // the client may compress its heartbeats
+	Progress  bool   // the client gets progress reports
 
 	AwaitsFirst bool   // the bridge has greeted, and the server has sent nothing yet
 	InMessage   bool   // the server's latest data frame does not end its message
 	Owed        []byte // frames for the client that wait for the end of that message
 	Held        []byte // the beginning of a client's frame that may be a heartbeat
+
+	lastRead uint32 // the tick of the client's latest bytes
 }
 
 // signalsOf returns what a handshake asks for, or nil if it is not from one of our clients.
 func signalsOf(head *http1.Request) *Signals {
 	directed, _ := head.QueryParam(".kl")
 	greets, heartbeat, mover := string(directed) == "Y", session.Heartbeat(head), session.Mover(head)
-	if !greets && heartbeat == nil && mover == "" {
+	progress := session.WantsProgress(head)
+	if !greets && heartbeat == nil && mover == "" && !progress {
 		return nil
 	}
-	return &Signals{Greets: greets, Heartbeat: heartbeat, Mover: mover}
+	return &Signals{Greets: greets, Heartbeat: heartbeat, Mover: mover, Progress: progress}
 }
 
 const extensionsHeader = "Sec-WebSocket-Extensions"
@@ -59,14 +63,14 @@ func isOnlyDeflate(extensions []byte) bool {
 }
 
 // negotiate returns the signals that remain after the server's 101, or nil, and may edit the fields of that. first are the
-// bytes behind it. A server that is a gateway itself keeps the greeting and the heartbeat.
+// bytes behind it. A server that is a gateway itself keeps the greeting, the heartbeat and progress reports.
 func (s *Signals) negotiate(fields []http1.Field, first []byte, offersHeartbeat bool) *Signals {
 	if s == nil || !allowsSignals(fields) {
 		return nil
 	}
 	server, _ := http1.Find(fields, "Server")
 	if http1.HasPrefix(server, "kzfast") || http1.HasPrefix(server, "Kaazing") || greetingLetter(first) != 0 {
-		s.Greets, s.Heartbeat = false, nil
+		s.Greets, s.Heartbeat, s.Progress = false, nil, false
 	}
 	if !offersHeartbeat {
 		s.Heartbeat = nil
@@ -134,12 +138,14 @@ func (b *bridge) SendSignal(text []byte) bool {
 }
 
 // sendText sends the client a message, after the server's if one is under way. It reports false if the connection is ending.
-func (b *bridge) sendText(text []byte) bool {
+func (b *bridge) sendText(text []byte) bool { return b.sendFrame(wsproto.OpText, text) }
+
+func (b *bridge) sendFrame(op wsproto.Opcode, payload []byte) bool {
 	f := &b.frames
 	if f.state != passOpen || f.cursor.SawClose() || b.client.Conn == nil || b.server.Conn == nil || b.server.SawEOF {
 		return false
 	}
-	f.signals.Owed = wsproto.AppendFrame(f.signals.Owed, wsproto.OpText, text)
+	f.signals.Owed = wsproto.AppendFrame(f.signals.Owed, op, payload)
 	f.sendOwed(b.conn)
 	return true
 }
@@ -160,6 +166,13 @@ func (f *passthrough) forwardMessages(t session.Transport, p []byte) {
 	s := f.signals
 	for n := 0; n < len(p); {
 		if f.cursor.AtBoundary() && p[n]&controlBit == 0 {
+			if s.Progress && s.Heartbeat != nil && !s.InMessage {
+				if frame := s.announcement(p[n:]); frame != nil {
+					t.Write(p[:n])
+					t.Write(frame)
+					p, n = p[n:], 0
+				}
+			}
 			s.InMessage = p[n]&finBit == 0
 		}
 		if n += f.cursor.SkipFrame(p[n:]); len(s.Owed) > 0 || f.pingOwed {

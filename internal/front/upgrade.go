@@ -130,6 +130,7 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 
 	req.Since = session.Position(head)
 	w.upgrade = session.Upgrade{Request: req.Request, Heartbeat: beat, Mover: session.Mover(head), Extensions: granted, Arrival: came}
+	w.upgrade.Progress = session.WantsProgress(head)
 	early := req.early()
 	var handler session.Handler
 	if isResumable {

@@ -14,9 +14,9 @@ const controlMark = "\uf0ff"
 // The letters of control messages.
 const (
 	letterGreeting = 'S' // SECRET ID WINDOW GRACE_MS
-	letterPrompt   = 'R' // asks a returning client for its secret
+	letterPrompt   = 'R' // [SILENCE_MS]; asks a returning client for its secret
 	letterContinue = 'C' // ATTEMPT COUNT from the client; COUNT from us
-	letterAck      = 'A' // COUNT
+	letterAck      = 'A' // COUNT, and from us [NEXT_BYTES]
 	letterQuery    = 'Q' // COUNT, and asks for an acknowledgement
 	letterEnd      = 'E' // CODE REASON; counted and resent like a message
 	letterLost     = 'X' // CODE REASON

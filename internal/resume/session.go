@@ -103,16 +103,24 @@ func startWait(s Session, kind waitKind, d time.Duration) {
 	c.wait = &wait{session: s, kind: kind, since: now, deadline: now.Add(d), index: -1, user: user}
 	c.wait.stop = c.Worker().Loop.After(d, func() {
 		if kind == absent {
-			c.options.Stats.Expired.Add(1)
-			c.EndedBy(session.Client, errExpired)
+			expire(s)
+		} else {
+			s.discard(session.ByFault)
 		}
-		s.discard(session.ByFault)
 	})
 	if kind == absent {
 		c.countAbsent(1)
 		c.wait.absence = beginAbsence(s)
 	}
 	c.table.rank(c)
+}
+
+// expire ends a session whose grace period is over.
+func expire(s Session) {
+	c := s.common()
+	c.options.Stats.Expired.Add(1)
+	c.EndedBy(session.Client, errExpired)
+	s.discard(session.ByFault)
 }
 
 func (c *core) stopWait() {

@@ -60,6 +60,7 @@ func (t *Table) AcceptSocket(conn session.Transport, route *session.Route, o *Op
 	t.w.Arrives(s, u)
 	link := t.w.AcceptLink(conn, route, u.LinkDeflate, (*socketLink)(s))
 	s.link = link
+	link.SetProgress(u.Progress)
 
 	text := s.secret.append(append(appendWordTag(t.scratch[:0], letterGreeting, r.Word), ' '))
 	text = s.id().append(append(text, ' '))

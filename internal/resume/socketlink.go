@@ -139,7 +139,11 @@ func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request
 	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover, deflates: u.LinkDeflate}
 	c.link = w.AcceptLink(conn, route, u.LinkDeflate, c)
 	c.stop = w.Loop.After(proofTimeout, c.link.Abort)
-	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, appendWordTag(nil, letterPrompt, c.word)))
+	prompt := appendWordTag(nil, letterPrompt, c.word)
+	if c.link.SetProgress(u.Progress); u.Progress {
+		prompt = s.appendSilence(prompt)
+	}
+	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, prompt))
 	return c.link.HandlerFor(c.link)
 }
 

@@ -16,6 +16,8 @@ type Options struct {
 	Window int           // bytes that are kept in each direction
 	Stats  *Stats
 
+	Silence time.Duration // of a connected WebSocket client, after which its grace period begins; 0 for never
+
 	// These apply only when a session begins.
 	EventIDs    mode.EventIDs
 	Credentials mode.Credentials

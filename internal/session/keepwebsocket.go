@@ -29,6 +29,7 @@ type KeptWebSocket struct {
 	PongOwed  bool
 	Pong      []byte
 	Heartbeat []byte
+	Progress  bool         // the client gets progress reports
 	Marks     bool         // see Places
 	Mover     string       // the client can move, and has not been asked to
 	Deflate   *KeptDeflate // nil without permessage-deflate
@@ -67,7 +68,7 @@ func (s *WebSocket) Keep(p Passage) (any, bool) {
 	w := s.Worker()
 	k := &KeptWebSocket{
 		Decoder: s.dec.Keep(), Silent: s.silence.lasts(w), Pinged: s.silence&pinged != 0, Paused: s.silence&paused != 0,
-		InFrame: s.out.inFrame, InMessage: s.out.inMessage,
+		InFrame: s.out.inFrame, InMessage: s.out.inMessage, Progress: s.HasProgress(),
 	}
 	if s.held != nil {
 		k.Held = slices.Clone(s.held.B)
@@ -200,13 +201,14 @@ func (k *KeptWebSocket) restore(s *WebSocket) {
 	if k.Held != nil {
 		s.held = buffers.Clone(k.Held)
 	}
-	s.silence = silence((s.Worker().Ticks() - TicksOf(k.Silent)) << 2)
+	s.silence = silence((s.Worker().Ticks() - TicksOf(k.Silent)) << flagBits)
 	if k.Pinged {
 		s.silence |= pinged
 	}
 	if k.Paused {
 		s.silence |= paused
 	}
+	s.SetProgress(k.Progress)
 	s.out = outgoing{k.InFrame, k.InMessage}
 	if k.PingOwed {
 		s.more().ping = true

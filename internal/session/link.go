@@ -56,7 +56,11 @@ func (w *Worker) AcceptLink(t Transport, r *Route, deflate bool, recv LinkReceiv
 }
 
 // SetLinkReceiver makes recv receive all further events of a link.
-func (s *WebSocket) SetLinkReceiver(recv LinkReceiver) { s.recv = recv }
+func (s *WebSocket) SetLinkReceiver(recv LinkReceiver) {
+	if s.recv = recv; s.inactivity() <= 0 {
+		s.armLink()
+	}
+}
 
 // ReassignLink moves a link to the options of r.
 func (s *WebSocket) ReassignLink(r *Route) {

@@ -8,6 +8,9 @@ import (
 // SendFrame implements [Channel]. The frame at hand goes back inside the read
 // buffer when it can; its Data then moves with it and stays readable.
 func (s *WebSocket) SendFrame(f *wsproto.Frame) {
+	if s.HasProgress() {
+		s.announceFrame(f)
+	}
 	x := s.extra
 	switch {
 	case s.State != StateOpen:
@@ -135,6 +138,9 @@ func (s *WebSocket) SendShared(m *Shared) {
 		frames := m.frames
 		if s.extra != nil {
 			frames = m.framed(s.extra)
+		}
+		if len(frames) >= longMessage && s.HasProgress() {
+			frames = s.announceBurst(m, frames)
 		}
 		m.Send(s.t, frames)
 	}

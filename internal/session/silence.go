@@ -12,13 +12,15 @@ const Tick = 100 * time.Millisecond
 
 // A silence is how long a peer has said nothing (protocol.md §2.4): it is pinged
 // after half of the inactivity timeout, and given up after the whole. It holds the
-// ticks of the last sign of life, above the two bits below.
+// ticks of the last sign of life, above the flags below.
 type silence uint32
 
 const (
-	pinged silence = 1 << iota
-	paused         // the peer is not read from, so its silence means nothing
-	flags  = pinged | paused
+	pinged   silence = 1 << iota
+	paused           // the peer is not read from, so its silence means nothing
+	reports          // the peer gets progress reports
+	flags    = pinged | paused | reports
+	flagBits = 3
 )
 
 // A due is what has to be done about a silence.
@@ -30,23 +32,23 @@ const (
 	dueEnd
 )
 
-func (s *silence) heard(w *Worker) { *s = silence(w.Ticks()<<2) | *s&paused }
+func (s *silence) heard(w *Worker) { *s = silence(w.Ticks()<<flagBits) | *s&(paused|reports) }
 
 // asked says that the peer is pinged only now.
-func (s *silence) asked(w *Worker) { *s = silence(w.Ticks()<<2) | *s&paused | pinged }
+func (s *silence) asked(w *Worker) { *s = silence(w.Ticks()<<flagBits) | *s&(paused|reports) | pinged }
 
 // pause and resume say that the peer is not read from, and that it is again.
 func (s *silence) pause() { *s |= paused }
 
 func (s *silence) resume(w *Worker) {
 	if *s&paused != 0 {
-		*s = 0
+		*s &= reports
 		s.heard(w)
 	}
 }
 
 func (s silence) lasts(w *Worker) time.Duration {
-	return DurationOf((w.Ticks()<<2 - uint32(s&^flags)) >> 2)
+	return DurationOf((w.Ticks()<<flagBits - uint32(s&^flags)) >> flagBits)
 }
 
 // check says what the silence so far makes due.
@@ -67,7 +69,7 @@ func (s *silence) check(w *Worker, limit time.Duration) due {
 // allow leaves the peer half of a limit, which may be new to it, to show that it is there.
 func (s *silence) allow(w *Worker, limit time.Duration) {
 	if limit > 0 && s.lasts(w) > limit/2 {
-		*s = silence((w.Ticks()-TicksOf(limit/2))<<2) | *s&flags
+		*s = silence((w.Ticks()-TicksOf(limit/2))<<flagBits) | *s&flags
 	}
 }
 
@@ -93,6 +95,7 @@ func (s *WebSocket) inactivity() time.Duration {
 func (s *WebSocket) arm() {
 	limit := s.inactivity()
 	if limit <= 0 {
+		s.armLink()
 		return
 	}
 	next := s.silence.next(s.Worker(), limit)
@@ -114,6 +117,7 @@ func (s *WebSocket) Timeout() {
 		s.t.Abort()
 		return
 	case limit <= 0:
+		s.checkLink()
 		return
 	}
 	switch s.silence.check(s.Worker(), limit) {

@@ -42,6 +42,7 @@ type extra struct {
 type Upgrade struct {
 	Request                   // for the service
 	Heartbeat  []byte         // by which the client asks whether we live; nil for none. See heartbeat
+	Progress   bool           // see [WantsProgress]
 	Mover      string         // the word of a client that can move; see [Mover]
 	Extensions wsx.Extensions // of the vendor
 	Arrival    Arrival
@@ -92,10 +93,14 @@ func (s *WebSocket) begin(u *Upgrade) {
 	s.silence.heard(s.Worker())
 	r.Tune(s.t)
 	s.t = s.Throttled(s.t, s, Frames)
+	s.SetProgress(u.Progress)
 	s.recv = Discard{}
-	s.recv = r.Open(s, &u.Request)
 	if u.Heartbeat != nil {
-		s.recv = &heartbeat{Receiver: s.recv, ws: s, text: u.Heartbeat}
+		h := &heartbeat{Receiver: Discard{}, ws: s, text: u.Heartbeat}
+		s.recv = h // announces what the service sends as it opens
+		h.Receiver = r.Open(s, &u.Request)
+	} else {
+		s.recv = r.Open(s, &u.Request)
 	}
 	s.arm()
 }
@@ -138,6 +143,9 @@ func (s *WebSocket) Data(p []byte) {
 		return
 	}
 	w := s.Worker()
+	if s.HasProgress() {
+		s.reportUpload(len(p))
+	}
 	if !s.textPings() {
 		s.silence.heard(w)
 	}

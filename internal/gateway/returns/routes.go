@@ -12,7 +12,7 @@ import (
 // Configure gives r, a route of s, what resumption needs of the configuration.
 func Configure(r *front.Route, s *conf.Service, scope *registry.Scope) {
 	if o := s.ResumeOptions(); o.Grace > 0 {
-		r.Resumption = &resume.Options{Grace: o.Grace, Window: int(o.Window), Credentials: o.Credentials, Stats: registry.Lookup[resume.Stats](scope, r.State)}
+		r.Resumption = &resume.Options{Grace: o.Grace, Silence: o.Silence, Window: int(o.Window), Credentials: o.Credentials, Stats: registry.Lookup[resume.Stats](scope, r.State)}
 		if s.HTTPProxy != nil {
 			r.Resumption.EventIDs = s.HTTPProxy.EventIDs
 		}

@@ -1,0 +1,57 @@
+package session
+
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+// A SilenceLimiter is a [LinkReceiver] that limits the silence of its client. ws.inactivity.timeout takes precedence.
+type SilenceLimiter interface {
+	// SilenceLimits returns the silence after which the client is pinged, 0 for never, and that after which it is gone.
+	SilenceLimits() (ping, limit time.Duration)
+	// ClientGone is called when the client has been silent for the limit.
+	ClientGone()
+}
+
+// Silence returns the time since the peer's last sign of life.
+func (s *WebSocket) Silence() time.Duration {
+	if s.silence&paused != 0 {
+		return 0
+	}
+	return s.silence.lasts(s.Worker())
+}
+
+// armLink sets the timer of a link whose receiver limits its silence.
+func (s *WebSocket) armLink() {
+	limiter, ok := s.recv.(SilenceLimiter)
+	if !ok || s.State != StateOpen {
+		return
+	}
+	ping, limit := limiter.SilenceLimits()
+	if ping <= 0 {
+		return
+	}
+	next := ping - s.Silence()
+	if s.silence&pinged != 0 {
+		next = min(ping, limit-s.Silence()) // a Pong starts the next silence
+	}
+	s.t.SetTimeout(max(next, Tick))
+}
+
+// checkLink is [WebSocket.Timeout] for such a link.
+func (s *WebSocket) checkLink() {
+	limiter, ok := s.recv.(SilenceLimiter)
+	if !ok {
+		return
+	}
+	switch ping, limit := limiter.SilenceLimits(); {
+	case ping <= 0:
+	case s.silence&pinged == 0 && s.Silence() >= ping-Tick:
+		s.silence |= pinged
+		s.signal(wsx.Ping)
+	case s.silence&pinged != 0 && s.Silence() >= limit-Tick && !s.keptWaiting():
+		limiter.ClientGone()
+	}
+	s.armLink()
+}

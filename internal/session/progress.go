@@ -1,0 +1,122 @@
+package session
+
+import (
+	"bytes"
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/wsx"
+)
+
+// Progress reports show a client the bytes that it cannot see move. Deep buffers hide how far its upload has got, so it gets
+// a sign of life for each second in which more of that arrives. A browser shows no part of a message, so the size of a long
+// one is announced ahead of it.
+
+const (
+	// longMessage is the size from which a message is announced. It takes half a heartbeat at 58 kbit/s.
+	longMessage = 16 << 10
+	// UnknownSize is announced for a message whose first frame does not tell its size.
+	UnknownSize = 1 << 20
+
+	reportInterval = time.Second
+	// minBacklogRead is the size of a read from which more small messages are likely to wait behind it.
+	minBacklogRead = 1 << 10
+)
+
+// WantsProgress reports whether a handshake asks for progress reports.
+func WantsProgress(r *http1.Request) bool {
+	value, _ := r.Header("Kz-Progress")
+	return string(value) == "Y" || bytes.Contains(r.RawQuery, []byte("&.kh=progress"))
+}
+
+// A ProgressReporter is a [Receiver] that has a message for progress reports. The client of any other gets a Pong.
+type ProgressReporter interface {
+	// ReportProgress is called between two messages. next is the size of the one that follows, or 0 for a sign of life.
+	ReportProgress(next int64)
+}
+
+// IsUploadReportDue reports whether a read of n bytes at the tick now is to be reported. last is the tick of the read
+// before, and isMidway says that this has ended inside a message.
+func IsUploadReportDue(last, now uint32, n int, isMidway bool) bool {
+	interval := TicksOf(reportInterval)
+	return last/interval != now/interval && (isMidway || n >= minBacklogRead && now-last < interval)
+}
+
+// SizeToAnnounce returns what to announce for a message with such a first frame, or 0 for nothing.
+func SizeToAnnounce(length int64, isFinal bool) int64 {
+	switch {
+	case !isFinal:
+		return max(length, UnknownSize)
+	case length < longMessage:
+		return 0
+	}
+	return length
+}
+
+// AppendAnnounced appends the field of a progress report that has the size of the next message, unless that is 0.
+func AppendAnnounced(dst []byte, next int64) []byte {
+	if next == 0 {
+		return dst
+	}
+	return strconv.AppendInt(append(dst, ' '), next, 10)
+}
+
+// SetProgress turns progress reports on or off. KAAZING's text pings would have to escape them, and do without.
+func (s *WebSocket) SetProgress(on bool) {
+	if s.silence &^= reports; on && !s.textPings() {
+		s.silence |= reports
+	}
+}
+
+// HasProgress reports whether the client gets progress reports.
+func (s *WebSocket) HasProgress() bool { return s.silence&reports != 0 }
+
+// reportUpload is called before a read of n bytes is decoded.
+func (s *WebSocket) reportUpload(n int) {
+	w := s.Worker()
+	now := w.Ticks()
+	if !IsUploadReportDue(now-TicksOf(s.silence.lasts(w)), now, n, !s.dec.Idle()) || s.State != StateOpen || s.t.Over() {
+		return
+	}
+	if r, ok := s.recv.(ProgressReporter); !ok {
+		s.signal(wsx.Pong)
+	} else if !s.out.inMessage {
+		r.ReportProgress(0)
+	}
+}
+
+// announceFrame is called before f is sent.
+func (s *WebSocket) announceFrame(f *wsproto.Frame) {
+	if f.Off == 0 && f.Op != wsproto.OpContinuation {
+		s.announce(SizeToAnnounce(f.Len, f.Fin))
+	}
+}
+
+func (s *WebSocket) announce(size int64) {
+	if size == 0 || s.out.inMessage {
+		return
+	}
+	if r, ok := s.recv.(ProgressReporter); ok {
+		r.ReportProgress(size)
+	}
+}
+
+// announceBurst announces the long messages among the frames of m, and sends all that stands before the last of them. It
+// returns the rest.
+func (s *WebSocket) announceBurst(m *Shared, frames []byte) []byte {
+	var cursor wsproto.Cursor
+	sent := 0
+	for at, n := 0, 0; at < len(frames); at += n {
+		if n = cursor.SkipFrame(frames[at:]); n < longMessage {
+			continue
+		}
+		if at > sent {
+			m.Send(s.t, frames[sent:at])
+		}
+		s.announce(int64(n))
+		sent = at
+	}
+	return frames[sent:]
+}
