@@ -48,7 +48,7 @@ func TestSettingsThatDefeatResumptionAreReported(t *testing.T) {
 
 func TestCredentialsOfAReturn(t *testing.T) {
 	for text, want := range map[string]string{
-		"auto": "{false [] [] []}", "none": "{true [] [] []}", "cookie:a, header:B query:c,cookie:d": "{true [a d] [B] [c]}",
+		"any": "{false true [] [] []}", "auto": "{false false [] [] []}", "none": "{true false [] [] []}", "cookie:a, header:B query:c,cookie:d": "{true false [a d] [B] [c]}",
 		"sid": "", "cookie:": "", "auto, cookie:a": "", ",": "",
 	} {
 		properties := blockWith("properties", "kz:client.grace=30", "kz:client.credentials="+text)

@@ -123,7 +123,7 @@ var defaults15 = map[string]struct{ kind, accept, connect, properties, want stri
 	"WebSocket":     {"proxy", "ws://a/", "ws://b/", "", "kz:drain.failure.threshold=3 kz:ws.compression=back-end kz:control.frames=forward"},
 	"deferred":      {"proxy", "ws://a/", "ws://b/", "connect.strategy=deferred", "kz:drain.failure.threshold=3 kz:control.frames=forward"},
 	"TCP backend":   {"proxy", "ws://a/", "tcp://b:1", "", "kz:drain.failure.threshold=3"},
-	"grace":         {"proxy", "ws://a/", "tcp://b:1", "kz:client.grace=5s", "kz:drain.failure.threshold=3 kz:client.silence=4 s"},
+	"grace":         {"proxy", "ws://a/", "tcp://b:1", "kz:client.grace=5s", "kz:drain.failure.threshold=3 kz:client.silence=4 s kz:client.credentials=any"},
 	"site":          {"http.proxy", "http://a/", "http://b/", "", "kz:drain.failure.threshold=3"},
 	"handover site": {"http.proxy", "http://a/", "http://b/", "kz:handover=resume", "kz:drain.failure.threshold=3 kz:ws.compression=back-end kz:control.frames=forward"},
 }

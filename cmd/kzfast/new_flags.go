@@ -55,7 +55,7 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringVar(&f.accessLogFormat, "access-log-format", "", "`format` of the access log: text or json")
 	p.StringVar(&f.healthCheck, "health-check", "", "send clients to the backends that respond with 2xx at this `path`, such as /health")
 	p.BoolVar(&f.compression, "compression", false, "compress the responses of HTTP backends with zstd or gzip")
-	p.StringArrayVar(&f.credentials, "grace-credentials", nil, "`credentials` that a client must repeat to resume: auto, none, or a list such as cookie:sid,header:Authorization (default auto)")
+	p.StringArrayVar(&f.credentials, "grace-credentials", nil, "`credentials` that a client must repeat to resume: any, auto, none, or a list such as cookie:sid,header:Authorization (default auto)")
 	p.StringArrayVar(&f.pageMethods, "pages-methods", nil, "`methods` that the origins of --pages may use, such as GET,POST (default: all)")
 	p.StringVar(&f.locationPaths, "location-paths", "", "`mode` for an ambiguous redirect of an HTTP backend: back-end adds the stripped prefix, public does not, auto decides by the request")
 	p.StringVar(&f.dnsRetention, "dns-retention", "", "keep --sticky clients on an address that partial DNS answers omit for this `duration`, from 0 to 10m (default 10m)")

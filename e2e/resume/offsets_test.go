@@ -58,7 +58,7 @@ func (s *site) proxyTo(backend http.HandlerFunc, options ...string) {
 	})
 	s.Settings = harness.Elements("kz:profile", "wan") // the others declare members of a busy machine dead
 	s.RunCluster(fmt.Sprintf("<service><name>app</name><accept>http://%s/</accept><connect>%s/</connect><type>http.proxy</type>%s%s</service>",
-		s.network.addr, server.URL, harness.Props("kz:client.grace", "10 minutes"), harness.Options(append(options, "http.bind", "{ip}:{port}")...)))
+		s.network.addr, server.URL, s.props(), harness.Options(append(options, "http.bind", "{ip}:{port}")...)))
 	s.SeeOneAnother()
 	s.network.leadTo(s.Members[0])
 }
@@ -218,6 +218,7 @@ func TestWithChromiumExpressCompressionResumesAcrossOrigins(t *testing.T) {
 	t.Parallel()
 	harness.InstalledChromium(t)
 	s := newSite(t)
+	s.properties = []string{"kz:client.credentials", "any"} // signatures pass the preflight
 	s.roam(s.open(s.serve("express_server.mjs", "<cross-site-constraint><allow-origin>*</allow-origin></cross-site-constraint>"), `
 		const { fetch } = await import('/kzfast.js');
 		const response = await fetch(url, { method: 'POST' });

@@ -20,6 +20,8 @@ type site struct {
 	network *network
 	backend *harness.Process // runs apps/resume/numbers.mjs
 	cuts    int
+
+	properties []string // names and values, besides the grace period
 }
 
 func newSite(t *testing.T) *site {
@@ -32,9 +34,13 @@ func newSite(t *testing.T) *site {
 func (s *site) start(kind, scheme, connect, more, after string) {
 	s.t.Helper()
 	s.RunCluster(fmt.Sprintf("<service><name>app</name><accept>%s://%s/</accept><connect>%s</connect><type>%s</type>%s%s%s</service>%s",
-		scheme, s.network.addr, connect, kind, harness.Props("kz:client.grace", "10 minutes"), harness.Options(scheme+".bind", "{ip}:{port}"), more, after))
+		scheme, s.network.addr, connect, kind, s.props(), harness.Options(scheme+".bind", "{ip}:{port}"), more, after))
 	s.SeeOneAnother()
 	s.network.leadTo(s.Members[0])
+}
+
+func (s *site) props() string {
+	return harness.Props(append([]string{"kz:client.grace", "10 minutes"}, s.properties...)...)
 }
 
 // serve starts a server of apps/resume behind an http.proxy, and returns the server's own URL.

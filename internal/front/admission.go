@@ -35,6 +35,7 @@ type admission struct {
 	waitedAt          *Route            // the last route whose guard or backend has kept the request waiting
 	ownerRefused      bool              // it is a return, and the host of its owner has refused the connection
 	returnFailed      bool              // it has been counted as a return, and goes on as an ordinary request
+	streamLost        bool              // it is a return, and the owner has no connection for its stream
 	displacedListener bool              // see displaceListener
 	madeRoom          bool              // see makeRoom
 	mayHalfClose      bool              // in stateAwaitingLogin, a FIN does not mean that its client has left

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -48,6 +49,7 @@ type delivery struct {
 	carrier session.Carrier
 	cors    []http1.Field
 	varies  bool // another page may get another answer
+	private bool // the request belongs to a resumable session, so no cache may store the response
 }
 
 // own replaces what d borrows from the request by copies.
@@ -84,6 +86,9 @@ func (w *Worker) render() {
 	r.Fields = append(r.Fields, r.cors...)
 	if r.varies {
 		r.Add(nameVary, valueOrigin)
+	}
+	if r.private {
+		r.Fields = append(r.Fields, resume.Uncacheable...)
 	}
 	r.Head = r.isHead
 	w.Out = httpxe.Append(w.Out, &r.Reply, r.via.ForStatus(r.Status, r.legacy))
@@ -163,6 +168,7 @@ func (x *exchange) deny(status int) outcome {
 // that of an upgrade.
 func (x *exchange) nothing() outcome {
 	x.w.res.close = x.w.res.close || !x.w.res.upgrade
+	x.w.res.private = bytes.Contains(x.w.request.Query, []byte(resume.Param+"=")) // its service may be back soon
 	return x.deny(404)
 }
 

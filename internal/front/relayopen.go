@@ -9,6 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
@@ -203,6 +204,7 @@ func (y *relay) retries() bool {
 func (y *relay) again() {
 	x := y.back()
 	x.tried, x.admission.charged, x.admission.ownerRefused = y.tried, y.charged, y.isReturn && y.far.t == nil
+	x.admission.streamLost = y.isReturn && resume.SaysLost(y.answer.B)
 	x.t.Resume()
 	x.Data(y.sent)
 	y.drop()

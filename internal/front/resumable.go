@@ -62,6 +62,9 @@ var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers")
 
 // respondResumable makes the response a [resume.Stream] if it can be one. v is then only the first request of that.
 func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field) bool {
+	if v.terms.FollowsRedirect {
+		resume.HideRedirect(status, fields)
+	}
 	source, ok := v.visitor.(session.Divertible)
 	candidate := resume.Candidate{
 		Status: status, Fields: fields, GetsIDs: v.terms.GetsIDs(), CountsBytes: v.countsBytes, DecodesGzip: v.terms.DecodesGzip, IsUploading: !v.bodyDone,
@@ -78,7 +81,7 @@ func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field
 	}
 	v.expiry.disarm()
 	v.expiry = accessDeadline{}
-	v.terms.Credentials = v.terms.Credentials.WithCookiesOf(fields)
+	v.terms.Credentials = v.terms.Credentials.WithResponse(fields, &v.route.Resumption.Credentials)
 	v.visitor, fields = v.w.resumable.BeginStream(v, source, v.route.Resumption, v.countsBytes, fields, until)
 	v.RespondUnsized(status, reason, fields)
 	v.terms.Apply(v.visitor)

@@ -24,6 +24,7 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	if !r.Intent.IsReturn() {
 		return answered, false
 	}
+	req.private = true
 	loop, isLocal := w.resumable.Registry().Locate(r.ID)
 	switch {
 	case isLocal && loop != w.Index && w.MoveTo != nil:
@@ -43,6 +44,7 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	var result resume.Result
 	if isLocal {
 		then, result = x.continueSession(req, named.Aliases)
+		x.admission.streamLost = result != resume.Resumed && w.resumable.IsLost(r)
 	} else {
 		then, result = x.relayReturn(req)
 	}
@@ -83,6 +85,10 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 	if req.purpose == forAck {
 		return answered, x.acknowledge(req)
 	}
+	if x.w.resumable.IsReplay(&req.resume) {
+		req.letPageRead()
+		return x.unavailable(), resume.Resumed
+	}
 	if result := resume.Authorize(s, &req.resume, req.Head, req.Principal); result != resume.Resumed {
 		if stream, ok := s.(*resume.Stream); ok {
 			stream.Refused(&req.resume, result)
@@ -96,7 +102,7 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 }
 
 func (x *exchange) acknowledge(req *request) resume.Result {
-	if !x.w.resumable.Acknowledge(&req.resume) {
+	if t := x.w.resumable; !t.AuthorizeAck(&req.resume, req.Head) || !t.Acknowledge(&req.resume) {
 		return resume.Denied
 	}
 	req.letPageRead()
@@ -174,7 +180,11 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 		return x.sayLost(req), true
 	}
 	req.letPageRead()
-	return x.fail(http.StatusGone, ""), true
+	then = x.fail(http.StatusGone, "")
+	if x.admission.streamLost {
+		x.w.res.Fields = append(x.w.res.Fields, resume.LostFields...)
+	}
+	return then, true
 }
 
 // chargeRate limits invalid acknowledgements to kz:client.handshake.rate, and reports whether the client is within that.

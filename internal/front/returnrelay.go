@@ -93,7 +93,7 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 // serveRelayedReturn serves a request that has come to the cluster port, where nothing else is served.
 func (x *exchange) serveRelayedReturn(req *request) outcome {
 	w, head := x.w, req.Head
-	req.close = true
+	req.close, req.private = true, true
 	if list, ok := head.Header(DisplacedListeners); ok && head.Count(relayedReturn) == 0 { // else a client has sent it
 		return x.serveDisplacedListeners(list)
 	}
@@ -121,8 +121,11 @@ func (x *exchange) serveRelayedReturn(req *request) outcome {
 	}
 	req.port = &Port{FromMembers: true, Secure: string(scheme) == "https"}
 	then, result := x.continueSession(req, aliases)
-	if result != resume.Resumed {
-		return x.deny(http.StatusGone)
+	if result == resume.Resumed {
+		return then
+	}
+	if then = x.deny(http.StatusGone); w.resumable.IsLost(&req.resume) {
+		w.res.Fields = append(w.res.Fields, resume.LostFields...)
 	}
 	return then
 }

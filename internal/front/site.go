@@ -73,7 +73,7 @@ func (req *request) restoreMethod() (proven bool) {
 func (x *exchange) startVisit(req *request) outcome {
 	v := x.beginVisit(req)
 	v.terms.Read(req.Head, req.resume.Intent, req.Principal, req.route.Resumption)
-	v.terms.DecodesGzip = req.resume.DecodesGzip
+	v.terms.DecodesGzip, v.terms.FollowsRedirect = req.resume.DecodesGzip, req.resume.FollowsRedirect
 	v.visitor = req.route.Site.Visit(v)
 	return x.runVisit(v, req)
 }

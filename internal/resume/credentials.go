@@ -87,6 +87,9 @@ func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credent
 	if !rule.Explicit && user != "" {
 		return c
 	}
+	if rule.Any {
+		return c.appendAny(head)
+	}
 	least := leastBoundCookie(head)
 	eachPart(head, func(at place, name, value []byte) {
 		if len(c) < maxCredentials*digestLen && isCredential(at, name, rule, least) {
@@ -198,11 +201,9 @@ func (c *core) Bind(credentials Credentials) {
 	}
 }
 
-// Authorize is [Session.Verify] for a return that must also repeat the session's credentials. A cancellation discloses
-// nothing and may follow a logout, so it need not.
+// Authorize is [Session.Verify] for a return that must also be signed, or repeat the session's credentials.
 func Authorize(s Session, r *Request, head *http1.Request, user string) Result {
-	c := s.common()
-	if bound, ok := c.table.credentials[c.key]; ok && r.Intent != Cancel && !bound.areIn(head) {
+	if !s.common().table.isFromClient(r, head) {
 		return Denied
 	}
 	return s.Verify(r, user)

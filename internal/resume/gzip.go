@@ -11,7 +11,7 @@ import (
 // connection. So a library that decodes gzip itself gets a backend's compressed body under another label, and counts the
 // compressed bytes. Our own compression needs none of this: it starts anew with each return.
 
-// DecodesHeader names the content coding that the client of a [BeginBytes] decodes itself.
+// DecodesHeader lists what the client of a [BeginBytes] handles itself: "gzip", and "location" for [HideRedirect].
 const DecodesHeader = "Kz-Decodes"
 
 // gzipSuffix goes into Content-Type, which a page can read whatever a proxy does to the CORS headers.
@@ -42,5 +42,6 @@ func relabelGzip(fields []http1.Field) []http1.Field {
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool { return http1.IsOneOf(f.Name, "Content-Type", "Content-Encoding") })
 	return append(fields,
 		http1.Field{Name: []byte("Content-Type"), Value: append(slices.Clip(contentType), gzipSuffix...)},
-		http1.Field{Name: []byte("Cache-Control"), Value: []byte("no-store, no-transform")})
+		http1.Field{Name: []byte("Cache-Control"), Value: []byte("no-store, no-transform")},
+		http1.Field{Name: []byte("Vary"), Value: []byte(DecodesHeader)}) // for service workers, which may ignore no-store
 }

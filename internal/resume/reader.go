@@ -38,6 +38,8 @@ type Terms struct {
 	Credentials Credentials
 	DecodesGzip bool // see [Request]
 	MCPSession  MCPSession
+
+	FollowsRedirect bool // see [Request]; release 1.4.0 has none
 }
 
 // Read sets the terms for a request by user, and reuses their memory. o is nil at a service without resumption.
@@ -53,7 +55,7 @@ func (t *Terms) Read(head *http1.Request, intent Intent, user string, o *Options
 
 // Clone returns a copy with memory of its own.
 func (t *Terms) Clone() Terms {
-	return Terms{t.Reader, bytes.Clone(t.Credentials), t.DecodesGzip, t.MCPSession}
+	return Terms{t.Reader, bytes.Clone(t.Credentials), t.DecodesGzip, t.MCPSession, t.FollowsRedirect}
 }
 
 // GetsIDs reports whether the events of the response are to get IDs of ours.
@@ -147,7 +149,7 @@ func (s *Stream) abandon() {
 // backend, the stream ends, because a backend may allow a client only one. So does a finished stream that the
 // client has shown to have received.
 func (s *Stream) Refused(r *Request, why Result) {
-	startsOver := why == TooOld || s.parser.Reader.isMCPListener()
+	startsOver := why == TooOld || s.parser.Reader.isMCPListener() && !s.options.Credentials.Any // which distrusts the secret alone
 	isNeedless := startsOver && s.isWaiting(absent) || why == Unknown && s.isWaiting(lingering)
 	if isNeedless && r.Intent == ResumeEvents && r.secret.equal(&s.secret) {
 		s.discard(session.ByClient)

@@ -41,11 +41,14 @@ type Request struct {
 	ID       ID
 	secret   Secret
 	position uint64 // the events or bytes that the client has
+	proof    proof
 
 	// ForCall says that the event ID is from the response to an MCP call, which a new request cannot replace.
 	ForCall bool
 	// DecodesGzip says that the client of a [BeginBytes] decodes gzip itself.
 	DecodesGzip bool
+	// FollowsRedirect says that the client of a [BeginBytes] understands [HideRedirect].
+	FollowsRedirect bool
 }
 
 // ParseHandshake reads a WebSocket handshake.
@@ -73,10 +76,12 @@ func ParseRequest(head *http1.Request) Request {
 	header, _ := head.Header(Header)
 	param, _ := head.QueryParam(Param)
 	if id, ok := parseID(param); ok {
-		return parseByteReturn(id, header)
+		r := parseByteReturn(id, header)
+		r.proof = parseProof(head, header)
+		return r
 	}
 	if string(header) == "stream" || string(param) == "stream" {
-		return Request{Intent: BeginBytes, DecodesGzip: decodesGzip(head)}
+		return Request{Intent: BeginBytes, DecodesGzip: decodesGzip(head), FollowsRedirect: head.HasToken(DecodesHeader, "location")}
 	}
 	return parseEventID(sse.LastEventID(head))
 }

@@ -165,4 +165,5 @@ func (c *core) forget() {
 	delete(c.table.streams, c.key)
 	delete(c.table.credentials, c.key)
 	delete(c.table.mcpSessions, c.key)
+	delete(c.table.signers, c.key)
 }

@@ -57,7 +57,7 @@ func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 	if current == nil {
 		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: &t.registry.orphans}
 	} else if current.Grace != k.Grace || current.Window != k.Window {
-		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats}
+		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats, Credentials: current.Credentials}
 	}
 	t.put(s)
 	c.Bind(slices.Clone(k.Credentials))
@@ -175,6 +175,7 @@ type StreamSnapshot struct {
 	Acknowledges    bool
 	Unacked         uint32
 	MCPSession      MCPSession // release 1.4.0 has none
+	Signer          signer     // the same
 }
 
 // Keep implements [session.Keeper].
@@ -205,6 +206,9 @@ func (s *Stream) snapshotAlone() *StreamSnapshot {
 		Core: s.snapshot(), Header: s.header.Value(), History: s.history.Snapshot(), End: s.end, Parser: s.parser,
 		Unit: uint8(s.unit), Outcome: uint8(s.outcome), Acknowledges: s.is(acknowledges), Unacked: s.unacked,
 		MCPSession: s.table.mcpSessions[s.key],
+	}
+	if signer := s.table.signers[s.key]; signer != nil {
+		k.Signer = *signer
 	}
 	if s.login != nil {
 		k.LoginLeft = max(time.Until(s.login.at), 1)
@@ -252,6 +256,10 @@ func (t *Table) RestoreStream(
 	}
 	t.restore(s, &k.Core, current)
 	s.bindMCPSession(k.MCPSession)
+	if signer := k.Signer; len(signer.Key) > 0 {
+		signer.Key = slices.Clone(signer.Key)
+		t.signers[s.key] = &signer
+	}
 	if about.State == session.StateEnded {
 		s.Entry = t.w.Unlisted(r)
 		s.State = session.StateEnded

@@ -83,6 +83,7 @@ func IsResumable(status int, fields []http1.Field) bool {
 func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (session.Visitor, []http1.Field) {
 	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
+	fields = forbidCaching(fields)
 	s.setClient(v.RemoteAddr())
 	t.add(s, o)
 	t.w.Replace(v, s)
@@ -91,9 +92,11 @@ func (t *Table) BeginStream(v ClientVisit, source session.Divertible, o *Options
 	if !countsBytes {
 		return (*streamLink)(s), fields
 	}
-	s.unit = inBytes
+	if s.unit = inBytes; o.Credentials.Any {
+		fields = s.offerKey(fields)
+	}
 	value := s.secret.append(append(s.id().append(nil), ' '))
-	return (*streamLink)(s), s.offerAcks(withResumeHeader(fields, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10)))
+	return (*streamLink)(s), s.offerAcks(withExposed(fields, Header, strconv.AppendInt(append(value, ' '), o.Grace.Milliseconds(), 10)))
 }
 
 func (s *Stream) expireAt(at time.Time) {

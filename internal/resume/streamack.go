@@ -24,13 +24,10 @@ const ackPoll = time.Second
 func (s *Stream) ackStep() int { return s.options.Window / 4 }
 
 func (s *Stream) offerAcks(fields []http1.Field) []http1.Field {
-	return append(fields,
-		http1.Field{Name: []byte(ackHeader), Value: strconv.AppendInt(nil, int64(s.ackStep()), 10)},
-		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(ackHeader)})
+	return withExposed(fields, ackHeader, strconv.AppendInt(nil, int64(s.ackStep()), 10))
 }
 
-// Acknowledge applies a request with that intent, and reports whether it was valid. It discloses nothing, so the secret
-// is all that it has to prove.
+// Acknowledge applies a request that has passed [Table.AuthorizeAck], and reports whether its secret and position are valid.
 func (t *Table) Acknowledge(r *Request) bool {
 	s := t.streams[r.ID.Key]
 	switch {

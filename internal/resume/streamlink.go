@@ -2,7 +2,6 @@ package resume
 
 import (
 	"bytes"
-	"slices"
 	"strconv"
 	"strings"
 	"unique"
@@ -143,7 +142,7 @@ func (l *returnLink) Content([]byte, bool) {
 func (s *Stream) replayFrom(position uint64) {
 	v, fields := s.link, parseHeader(s.header.Value())
 	if s.unit == inBytes {
-		fields = withResumeHeader(fields, strconv.AppendUint(nil, position, 10))
+		fields = append(withExposed(fields, Header, strconv.AppendUint(nil, position, 10)), varyBySession)
 	}
 	v.RespondUnsized(200, []byte("OK"), fields)
 	s.prime(position)
@@ -179,14 +178,7 @@ func parseHeader(text string) (fields []http1.Field) {
 		name, value, _ := bytes.Cut(line[:len(line)-1], []byte{':'})
 		fields = append(fields, http1.Field{Name: name, Value: value})
 	}
-	return append(fields, http1.Field{Name: []byte("Cache-Control"), Value: []byte("no-store")})
-}
-
-// withResumeHeader adds our header, and lets pages read it.
-func withResumeHeader(fields []http1.Field, value []byte) []http1.Field {
-	return append(slices.Clip(fields),
-		http1.Field{Name: []byte(Header), Value: value},
-		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(Header)})
+	return append(fields, noStore)
 }
 
 // Connection returns the client's, or nil while it has none.

@@ -57,6 +57,7 @@ type Table struct {
 
 	credentials map[uint64]Credentials // of the sessions that have any
 	mcpSessions map[uint64]MCPSession  // of the GET streams of MCP sessions
+	signers     map[uint64]*signer     // of the streams that have a key
 
 	owingAcks  []*Socket // whose client is owed an acknowledgement when ackDelay is over
 	scratch    []byte
@@ -72,6 +73,7 @@ type Table struct {
 func (r *Registry) NewTable(w *session.Worker) *Table {
 	t := &Table{registry: r, w: w, sockets: make(map[uint64]*Socket), streams: make(map[uint64]*Stream)}
 	t.credentials, t.mcpSessions = make(map[uint64]Credentials), make(map[uint64]MCPSession)
+	t.signers = make(map[uint64]*signer)
 	t.oldest.Store(noRank)
 	for taken := true; taken; {
 		t.shard = w.Rand.Uint32()

@@ -59,3 +59,41 @@ func (c *returnCell) wantAcknowledged(r roamer, want int) {
 		c.t.Fatalf("the acknowledgement got %s, want %d", res.Status, want)
 	}
 }
+
+// A client gives up a silent connection only if a refusal says that the owner has none for the stream.
+func TestRefusedReturnSaysWhetherItsStreamIsLost(t *testing.T) {
+	for name, isRelayed := range map[string]bool{"owner": false, "relayed": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := path{name: name, carrier: streamRequest, service: resumable(httpProxyTo("http", "events")), route: eitherMember}
+			c := &returnCell{cell: newCell(t, p)}
+			c.roamer = &roamer{site: c.site, by: byOffset, who: c.subject, credentials: []string{"Cookie: sid=1"}}
+			c.begin()
+			want := func(stream, header string) {
+				r := *c.roamer
+				r.credentials = []string{"Cookie: sid=renewed"}
+				res := r.request(map[bool]string{false: c.behind, true: c.address}[isRelayed], "Kz-Session: "+r.secret+" 0")
+				if res.Body.Close(); res.StatusCode != http.StatusGone || res.Header.Get("Kz-Session") != header {
+					t.Errorf("the return to %s stream got %s with %v", stream, res.Status, res.Header)
+				}
+			}
+			want("a connected", "")
+			c.leave()
+			want("an absent", "lost")
+			c.members[0].call("POST", "/api/v1/sessions/close", `{"filter":["absent?"]}`)
+			await(t, "the stream ends", func() bool { _, open := c.backend.counts(); return open == 0 })
+			want("an ended", "lost")
+		})
+	}
+}
+
+// The roamer fails the test if a cache may store the response.
+func TestReturnThatFindsNoServiceCannotBeCached(t *testing.T) {
+	t.Parallel()
+	c := &returnCell{cell: newCell(t, path{name: "bytes", carrier: streamRequest, service: resumable(httpProxyTo("http", "events"))})}
+	c.roamer = &roamer{site: c.site, by: byOffset, who: c.subject}
+	c.begin()
+	elsewhere := *c.site
+	elsewhere.name, c.roamer.site = "missing", &elsewhere
+	c.wantAcknowledged(*c.roamer, http.StatusNotFound)
+}

@@ -147,7 +147,7 @@ func (b *backend) serveRequest(conn net.Conn, in *bufio.Reader) bool {
 		fmt.Fprintf(conn, switching, upgrade, session)
 		b.echoBytes(conn, in)
 	case strings.HasSuffix(req.URL.Path, "/events"):
-		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+		io.WriteString(conn, "HTTP/1.1 200 OK\r\nBackend: events\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
 		fmt.Fprintf(&b.received, "%s %q\n", req.URL, req.Header)
 		defer b.add(&peer{conn, func(text string) []byte { return fmt.Appendf(nil, "%x\r\ndata: %s\n\n\r\n", len(text)+8, text) }})()
 		io.Copy(io.Discard, in)

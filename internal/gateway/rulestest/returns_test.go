@@ -82,6 +82,27 @@ var returnRules = map[string]func(*returnCell){
 		c.backend.push("undisturbed")
 		c.roamer.want("undisturbed")
 	},
+	"any-credential": func(c *returnCell) {
+		c.service.properties += element("kz:client.credentials", "any")
+		c.roamer.credentials = []string{"Cookie: who=ann-0123456789abcdef; rl_session=1-0123456789abcdef; cart=1"}
+		c.begin()
+		c.roamer.credentials[0] = "Cookie: who=ann-0123456789abcdef; rl_session=2-0123456789abcdef; cart=2"
+		c.leave()
+		c.wantResumes()
+		c.reload()
+		for _, other := range [][]string{nil, {"Cookie: who=bob-0123456789abcdef; rl_session=3-0123456789abcdef; cart=1"}} {
+			intruder := *c.roamer
+			intruder.credentials = other
+			if intruder.by == byOffset {
+				c.wantAcknowledged(intruder, http.StatusGone)
+			}
+			if got := c.comeBack(&intruder); got != lost {
+				c.t.Errorf("the return with %q got %d", other, got)
+			}
+		}
+		c.backend.push("undisturbed")
+		c.roamer.want("undisturbed")
+	},
 	"other-service": func(c *returnCell) {
 		c.refuses(lost, func(r *roamer) {
 			other := *r.site

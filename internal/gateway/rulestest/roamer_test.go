@@ -53,6 +53,10 @@ func (r *roamer) request(address string, lines ...string) *http.Response {
 	if err != nil {
 		r.site.t.Fatal(err)
 	}
+	isOfSession := r.id != "" || res.StatusCode == http.StatusOK
+	if isOfSession && res.StatusCode != http.StatusSwitchingProtocols && res.Header.Get("Cache-Control") != "no-store" {
+		r.site.t.Errorf("a cache may store %s with %v", res.Status, res.Header)
+	}
 	r.body = bufio.NewReader(res.Body)
 	return res
 }
@@ -172,7 +176,7 @@ func (r *roamer) comeBack(address string) int {
 	case res.StatusCode != http.StatusOK:
 		_, _ = io.Copy(io.Discard, res.Body)
 		return res.StatusCode
-	case res.Header.Get("Cache-Control") != "no-store": // the backend has been asked again
+	case res.Header.Get("Backend") != "": // the backend has been asked again
 		await(r.site.t, "the backend has a second request", func() bool { n, _ := r.site.backend.counts(); return n > before })
 		return lost
 	}

@@ -13,5 +13,6 @@ const (
 // Credentials says which parts of its first request a client has to repeat to resume a session.
 type Credentials struct {
 	Explicit                 bool // only the listed ones; otherwise those that look like a login
+	Any                      bool // any one long value, whatever its name
 	Cookies, Headers, Params []string
 }

@@ -1,0 +1,76 @@
+package resume
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// Uncacheable are the fields of every response to a return. All requests of a stream share one URL, and the Cache API of
+// service workers honors only Vary.
+var Uncacheable = []http1.Field{noStore, varyBySession}
+
+var (
+	noStore       = http1.Field{Name: []byte("Cache-Control"), Value: []byte("no-store")}
+	varyBySession = http1.Field{Name: []byte("Vary"), Value: []byte(Header)}
+)
+
+// cacheOverrides are the fields that a CDN or a caching proxy obeys in place of Cache-Control.
+var cacheOverrides = []string{"Surrogate-Control", "CDN-Cache-Control", "Cloudflare-CDN-Cache-Control", "X-Accel-Expires"}
+
+// forbidCaching keeps caches from reusing the first response of a stream, which has its secret. Varnish and others store a
+// response that says nothing.
+func forbidCaching(fields []http1.Field) []http1.Field {
+	fields = slices.DeleteFunc(fields, func(f http1.Field) bool { return http1.IsOneOf(f.Name, cacheOverrides...) })
+	if hasDirective(fields, "no-store") || hasDirective(fields, "no-cache") && !isCacheable(fields) {
+		return fields
+	}
+	for i, f := range fields {
+		if http1.EqualFold(f.Name, "Cache-Control") { // some caches read only the first line
+			fields[i].Value = append(slices.Clip(f.Value), ", no-store"...)
+			return fields
+		}
+	}
+	return append(fields, noStore)
+}
+
+func hasDirective(fields []http1.Field, directive string) bool {
+	return slices.ContainsFunc(fields, func(f http1.Field) bool {
+		return http1.EqualFold(f.Name, "Cache-Control") && http1.ListHas(f.Value, directive)
+	})
+}
+
+// withExposed adds a header of ours, and lets pages read it.
+func withExposed(fields []http1.Field, name string, value []byte) []http1.Field {
+	return append(slices.Clip(fields),
+		http1.Field{Name: []byte(name), Value: value},
+		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(name)})
+}
+
+// LostFields go into the 410 for a stream that [Table.IsLost].
+var LostFields = withExposed(nil, Header, []byte("lost"))
+
+// SaysLost reports whether the head of another member's response has [LostFields].
+func SaysLost(head []byte) bool { return bytes.Contains(head, []byte("\r\n"+Header+": lost\r\n")) }
+
+// IsLost reports whether the stream of a refused return has no connection left. Any other refusal leaves open whether
+// the client's old connection works.
+func (t *Table) IsLost(r *Request) bool {
+	s := t.streams[r.ID.Key]
+	return r.Intent == ResumeBytes && (s == nil || r.secret.equal(&s.secret) && s.isWaiting(absent))
+}
+
+// HideRedirect renames the Location of a redirect that turns a POST into a GET, if it may lead to another origin. A browser
+// would take [Header] along, which needs a preflight there. The client library follows Kz-Location without it.
+func HideRedirect(status int, fields []http1.Field) {
+	if status < http.StatusMovedPermanently || status > http.StatusSeeOther {
+		return
+	}
+	for i, f := range fields {
+		if http1.EqualFold(f.Name, "Location") && bytes.Contains(f.Value, []byte("//")) {
+			fields[i].Name = []byte("Kz-Location")
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package resume
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"strconv"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+)
+
+// With kz:client.credentials any, the client of a byte stream gets a key in the first response, and signs each later request
+// with it. The key never travels again and a signed return works once, so a logged request is useless. Such a client
+// need not repeat any cookie.
+
+const (
+	keyHeader   = "Kz-Key"   // of the first response
+	proofHeader = "Kz-Proof" // of a request: "COUNTER MAC"
+	macLen      = 16
+)
+
+// A signer is what a stream knows of its client's signatures. The field names are part of the upgrade snapshot.
+type signer struct {
+	Key       []byte // as it was sent; empty if the stream has none
+	Counter   uint64 // of the latest return
+	HasSigned bool   // the secret alone is refused from then on
+}
+
+// A proof is what a request says in proofHeader. It aliases the request.
+type proof struct {
+	counter uint64
+	mac     []byte // in hexadecimal
+	command []byte // what follows the secret in [Header]
+}
+
+func parseProof(head *http1.Request, session []byte) (p proof) {
+	text, _ := head.Header(proofHeader)
+	counter, mac, _ := bytes.Cut(text, []byte{' '})
+	p.counter, _ = parseCount(counter) // a malformed one fails the MAC
+	_, p.command, _ = bytes.Cut(session, []byte{' '})
+	p.mac = mac
+	return p
+}
+
+func (p *proof) isSignedWith(key []byte) bool {
+	if len(p.mac) != hex.EncodedLen(macLen) {
+		return false
+	}
+	h := hmac.New(sha256.New, key)
+	h.Write(append(append(strconv.AppendUint(nil, p.counter, 10), ' '), p.command...))
+	return hmac.Equal(p.mac, hex.AppendEncode(nil, h.Sum(nil)[:macLen]))
+}
+
+// offerKey gives the stream a key, and adds it to the first response.
+func (s *Stream) offerKey(fields []http1.Field) []http1.Field {
+	random := newSecret()
+	key := random.append(nil)
+	s.table.signers[s.key] = &signer{Key: key}
+	return withExposed(fields, keyHeader, key)
+}
+
+// IsReplay reports whether r is a signed return that is not newer than the latest one. A proxy or a runtime may have
+// repeated it, so the client must be told to try again.
+func (t *Table) IsReplay(r *Request) bool {
+	k := t.signers[r.ID.Key]
+	return k != nil && r.Intent == ResumeBytes && r.proof.counter <= k.Counter && r.proof.isSignedWith(k.Key)
+}
+
+// isFromClient reports whether r is signed, or repeats the credentials of a client that does not sign. It uses up a signed
+// return.
+func (t *Table) isFromClient(r *Request, head *http1.Request) bool {
+	k := t.signers[r.ID.Key]
+	switch {
+	case k == nil && (r.Intent == Cancel || r.Intent == Acknowledge): // they disclose nothing, and may follow a logout
+		return true
+	case k != nil && r.proof.isSignedWith(k.Key) && !t.IsReplay(r):
+		k.Counter, k.HasSigned = max(k.Counter, r.proof.counter), true
+		return true
+	case k != nil && k.HasSigned:
+		return false
+	}
+	bound, ok := t.credentials[r.ID.Key]
+	return !ok || bound.areIn(head)
+}
+
+// AuthorizeAck reports whether an acknowledgement is from the stream's client. If it may be from a client that does not sign
+// and whose cookies have changed, the stream stops waiting for acknowledgements.
+func (t *Table) AuthorizeAck(r *Request, head *http1.Request) bool {
+	if t.isFromClient(r, head) {
+		return true
+	}
+	if s := t.streams[r.ID.Key]; r.secret.equal(&s.secret) && !t.signers[s.key].HasSigned {
+		s.flags &^= acknowledges
+		s.resumeSource()
+	}
+	return false
+}
