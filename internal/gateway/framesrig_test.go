@@ -68,7 +68,7 @@ func newFrameRig(t *testing.T, p framePath, v conf.DefaultsVersion) *frameRig {
 func (r *frameRig) config(properties, acceptOptions string) *conf.Config {
 	scheme := map[string]string{"proxy": "ws", "http.proxy": "http"}[r.kind]
 	if r.grace {
-		properties += "<kz:client.grace>5 minutes</kz:client.grace>"
+		properties += "<kz:client.grace>5 minutes</kz:client.grace><kz:client.silence>0</kz:client.silence>" // no timer may ping or answer
 	}
 	if r.handover {
 		properties += "<kz:handover>restart</kz:handover>"

@@ -1,13 +1,23 @@
 package resume
 
-import "github.com/kzfast/kzfast/internal/session"
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+)
 
 // Pings and pongs travel on the link, outside of the window: they are neither counted nor kept for a return.
 
-var _ session.PingForwarder = (*socketLink)(nil)
+var (
+	_ session.PingForwarder = (*socketLink)(nil)
+	_ session.AbsenceTimer  = (*socketLink)(nil)
+)
 
 // Link returns the connection of the client, or nil while the client is absent.
 func (s *Socket) Link() *session.WebSocket { return s.link }
+
+// AbsentAfter implements [session.AbsenceTimer].
+func (l *socketLink) AbsentAfter() time.Duration { return l.options.Silence }
 
 // PingPeer implements [session.PingForwarder]. The link is read while the service is paused, so backpressure cannot hold
 // its pings back, and the gateway answers them.

@@ -258,7 +258,7 @@ func (s *WebSocket) lose(cause error) { s.finish(wsproto.CodeAbnormal, nil, caus
 // finish tells the service, once, that the conversation is over.
 func (s *WebSocket) finish(code wsproto.Code, reason []byte, cause error) {
 	s.State = StateEnded
-	defer s.AnswerPendingPing() // if the other side goes on, by a handover or a return
+	defer s.answerPendingPing() // if the other side goes on, by a handover or a return
 	if s.told {
 		return
 	}

@@ -1,9 +1,13 @@
 package session
 
-import "github.com/kzfast/kzfast/wsproto"
+import (
+	"time"
+
+	"github.com/kzfast/kzfast/wsproto"
+)
 
 // With [Options].ForwardControl, pings and pongs pass between a client and its backend. The gateway answers a Ping only
-// if nobody else can: there is no peer, the peer has no pings, or its connection ends before its Pong arrives.
+// if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives.
 
 // A PingForwarder is a [Receiver] that joins two WebSockets.
 type PingForwarder interface {
@@ -13,11 +17,18 @@ type PingForwarder interface {
 	ControlForwarded(from Channel)
 }
 
+// An AbsenceTimer is a [LinkReceiver] whose client may count as absent while its link is still open.
+type AbsenceTimer interface {
+	// AbsentAfter returns the silence after which it does, or 0 for never.
+	AbsentAfter() time.Duration
+}
+
 // pendingPings are the pings that were forwarded to a WebSocket, and that it has not answered.
 type pendingPings struct {
 	from   *WebSocket
 	latest string // the payload; only that Ping needs an answer (RFC 6455 §5.5.3)
 	count  int
+	stop   func() // of the timer of watchAbsence; nil without one
 }
 
 // ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
@@ -71,12 +82,40 @@ func (s *WebSocket) onPing(f *wsproto.Frame) {
 		s.sendPong(s.ownPing())
 	}
 	w := s.Worker()
-	w.pendingPings[to] = pendingPings{s, string(f.Data), w.pendingPings[to].count + 1}
+	p := w.pendingPings[to]
+	p.from, p.latest, p.count = s, string(f.Data), p.count+1
+	w.pendingPings[to] = p
 	if hops := hopCount(f.Data); hops != nil {
 		*hops++
 	}
-	to.control(wsproto.OpPing, f.Data)
+	if to.control(wsproto.OpPing, f.Data); p.count == 1 {
+		to.watchAbsence()
+	}
 	s.controlForwarded()
+}
+
+// watchAbsence answers the pending Ping of a link once its client counts as absent.
+func (s *WebSocket) watchAbsence() {
+	r, ok := s.recv.(AbsenceTimer)
+	if !ok || r.AbsentAfter() == 0 {
+		return
+	}
+	left := r.AbsentAfter() - s.Silence()
+	if left <= 0 {
+		s.answerPendingPing()
+		return
+	}
+	w := s.Worker()
+	p := w.pendingPings[s]
+	p.stop = w.Loop.After(max(left, Tick), s.watchAbsence)
+	w.pendingPings[s] = p
+}
+
+// forgetPendingPings removes p, the pending pings of s.
+func (s *WebSocket) forgetPendingPings(p pendingPings) {
+	if delete(s.Worker().pendingPings, s); p.stop != nil {
+		p.stop()
+	}
 }
 
 // onPong forwards a Pong unless it answers a Ping of ours. It reports whether the Pong answers a forwarded Ping.
@@ -110,7 +149,7 @@ func (s *WebSocket) takePendingPing(pong []byte) *WebSocket {
 		p.count--
 		w.pendingPings[s] = p
 	case p.count == 1 && p.latest == string(pong):
-		delete(w.pendingPings, s)
+		s.forgetPendingPings(p)
 	default:
 		return nil
 	}
@@ -132,11 +171,10 @@ func (s *WebSocket) sendPong(payload []byte) {
 	}
 }
 
-// AnswerPendingPing answers the latest Ping that was forwarded to s in its place, if s has not.
-func (s *WebSocket) AnswerPendingPing() {
-	w := s.Worker()
-	if p, ok := w.pendingPings[s]; ok {
-		delete(w.pendingPings, s)
+// answerPendingPing answers the latest Ping that was forwarded to s in its place, if s has not.
+func (s *WebSocket) answerPendingPing() {
+	if p, ok := s.Worker().pendingPings[s]; ok {
+		s.forgetPendingPings(p)
 		if p.from.State == StateOpen {
 			p.from.sendPong([]byte(p.latest))
 		}
@@ -146,6 +184,6 @@ func (s *WebSocket) AnswerPendingPing() {
 // AnswerPendingPings answers all forwarded pings before an upgrade, because the next process may not forward their pongs.
 func (w *Worker) AnswerPendingPings() {
 	for s := range w.pendingPings {
-		s.AnswerPendingPing()
+		s.answerPendingPing()
 	}
 }
