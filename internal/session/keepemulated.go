@@ -81,7 +81,7 @@ func (k *KeptEmulated) ContinueDialed(w *Worker, d *Dialing, to DialInfo, recv R
 	to.Addr = k.Addr
 	e := &Emulated{
 		Entry: w.far(), Dialing: d, to: to, recv: recv, upTarget: k.UpTarget, downTarget: k.DownTarget, ups: k.Ups, downs: k.Downs,
-		polls: k.Polls, idle: k.Idle, silence: silence((w.Ticks() - TicksOf(k.Silent)) << 2), dec: k.Decoder.Decoder(), sending: k.Sending,
+		polls: k.Polls, idle: k.Idle, silence: silence((w.Ticks() - TicksOf(k.Silent)) << flagBits), dec: k.Decoder.Decoder(), sending: k.Sending,
 	}
 	if k.Down.Transport == unasked {
 		e.down = e.askDown(nil)
