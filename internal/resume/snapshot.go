@@ -57,7 +57,7 @@ func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 	if current == nil {
 		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: &t.registry.orphans}
 	} else if current.Grace != k.Grace || current.Window != k.Window {
-		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats, Credentials: current.Credentials}
+		c.options = &Options{Grace: k.Grace, Window: k.Window, Stats: current.Stats, Credentials: current.Credentials, Silence: current.Silence}
 	}
 	t.put(s)
 	c.Bind(slices.Clone(k.Credentials))
