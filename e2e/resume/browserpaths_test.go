@@ -39,7 +39,7 @@ func TestWithChromiumFetchEqualsTheStandardOne(t *testing.T) {
 	}
 	s, app := newSite(t), http.NewServeMux()
 	app.Handle("/", serve("text/html", "<!doctype html>"))
-	app.Handle("/kzfast.js", http.FileServer(http.Dir("../../client/js")))
+	app.Handle("/kzfast.js", http.FileServer(http.Dir("../client/js")))
 	app.Handle("/worker.js", serve("text/javascript", cachingWorker))
 	app.Handle("/download", http.RedirectHandler(store.URL+"/?signed", http.StatusSeeOther))
 	app.HandleFunc("/gzip", func(w http.ResponseWriter, _ *http.Request) {
