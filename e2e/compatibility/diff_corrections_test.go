@@ -14,7 +14,7 @@ import (
 var corrections = map[string][]correction{}
 
 // scenarioCorrections is the same list for the scenarios of [applications].
-var scenarioCorrections = slices.Concat(forwardingCorrections(), queueCorrections(), mcpCorrections(), sumCorrections())
+var scenarioCorrections = slices.Concat(forwardingCorrections(), queueCorrections(), mcpCorrections(), sumCorrections(), slowPathCorrections())
 
 func forwardingCorrections() []scenarioCorrection {
 	const reason = "the backend of a resumable WebSocket was not told the client's address, or only a forged one"
@@ -77,4 +77,15 @@ func sumCorrections() []scenarioCorrection {
 		applies, `metrics \| .* \| gateway_upstream_(connections|connects_total|connect_duration_seconds_count)`,
 		sums(func(was, is int) bool { return is < was && was <= 2*(is+1) }), reason,
 	}}
+}
+
+func slowPathCorrections() []scenarioCorrection {
+	getsEventIDs := func(o observation) bool {
+		return slices.Contains([]string{"http", "forwarding", "returns", "mcp"}, o.app.name) && o.hasGrace() && o.setup.name != "no-ids+grace"
+	}
+	tunnelsGoClient := func(o observation) bool { return o.library == tree && o.app.name == "go-client" && !o.hasGrace() }
+	return []scenarioCorrection{
+		{getsEventIDs, `client \| .* \| Cache-Control`, adds("no-store"), "a cache could give the event IDs of a stream, with its secret, to other clients"},
+		{tunnelsGoClient, `backend \| GET /api/rooms/\S+ \| Kz-Progress`, adds("Y"), "the Go client had no reports of progress, and gave up a slow upload"},
+	}
 }
