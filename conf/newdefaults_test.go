@@ -119,7 +119,10 @@ func TestNewDefaultsEqualWrittenOptions(t *testing.T) {
 
 // defaults15 has what version 1.5 changes beyond 1.4, in the process and in each service.
 var defaults15 = map[string]struct{ kind, accept, connect, want string }{
-	"echo": {"echo", "ws://a/", "", "kz:drain.failure.threshold=3"},
+	"echo":        {"echo", "ws://a/", "", "kz:drain.failure.threshold=3"},
+	"site":        {"http.proxy", "http://a/", "http://b/", "kz:drain.failure.threshold=3 kz:connect.resend=once"},
+	"WebSocket":   {"proxy", "ws://a/", "ws://b/", "kz:drain.failure.threshold=3 kz:connect.resend=once"},
+	"TCP backend": {"proxy", "ws://a/", "tcp://b:1", "kz:drain.failure.threshold=3"},
 }
 
 func TestDefaults15EqualWrittenOptions(t *testing.T) {

@@ -24,6 +24,7 @@ type Upstream struct {
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
+	ResendOnce      bool `conf:"kz:connect.resend"`
 
 	DrainKeepsSessions bool          `conf:"kz:connect.drain.sessions"`
 	DNSRetention       time.Duration `conf:"kz:connect.dns.retention"` // 0: sessions follow each DNS answer
@@ -43,6 +44,8 @@ var upstreamRows = []Entry{
 		means("on", false), means("off", true)),
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. A backend gets clients while it responds with 2xx").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
+	oneOf("kz:connect.resend", "repeatedly", "How often a request or WebSocket handshake that a backend may have received is [sent again](../load-balancing.md#retries): `once`, or `repeatedly`, which is twice for a request and to every backend for a handshake",
+		means("once", true), means("repeatedly", false)).since(Defaults15, "once", sendsRequests),
 	oneOf("kz:connect.drain.sessions", "move", "Sessions that a cookie or a session header pins to a drained backend: `keep` them there [until the deadline](backends.md#sticky-sessions-in-a-drain), or `move` them at once",
 		means("keep", true), means("move", false)).since(Defaults14, "keep", pinnedSessions),
 	row("kz:connect.dns.retention", Interval, "10 min", "How long sticky sessions stay on an address that [DNS no longer lists](dns.md#an-address-that-an-answer-omits), up to `10 min`. With 0 they follow each answer").
@@ -72,6 +75,10 @@ var namedReplicas = condition{"for an `http.proxy` whose only connect is a host 
 	carrier := s.Carrier(s.Connects[0])
 	_, isAddress := carrier.URI.Addr()
 	return !isAddress && !isLoopback(carrier.URI) && !carrier.Reversed && carrier.URI.Scheme != "pipe" && carrier.URI.Socket == ""
+}}
+
+var sendsRequests = condition{"for an `http.proxy`, and a `proxy` with a WebSocket backend", func(_ *node, s *Service) bool {
+	return s.HTTPProxy != nil || slices.ContainsFunc(s.Connects, func(u URI) bool { return strings.HasPrefix(u.Scheme, "ws") })
 }}
 
 var pinnedSessions = condition{"with the `kz:connect.hash` `cookie:NAME` or `session-header:NAME`", func(n *node, _ *Service) bool {

@@ -78,7 +78,7 @@ func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver
 	}
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
-		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: names, Hosts: hosts,
+		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: names, Hosts: hosts,
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
 	}
 }

@@ -35,6 +35,7 @@ type Emulated struct {
 	down, next           *requester // next was asked for before down has ended
 	upTarget, downTarget string     // of requests; "" before the back end has agreed
 	ups, downs           int64      // requests so far, which number them
+	reached              bool       // see WasReached
 	polls                bool       // a proxy holds back what does not end
 
 	dec     wse.Decoder
@@ -63,7 +64,7 @@ func (d *Dialing) Dial(w *Worker, to DialInfo, protocol string, recv Receiver) D
 }
 
 func (e *Emulated) create(to DialInfo, d *Dialing) {
-	e.to, e.Dialing = to, d
+	e.to, e.Dialing, e.reached = to, d, false
 	path, query, _ := strings.Cut(d.Target, "?")
 	target := wse.AppendCreateSuffix([]byte(strings.TrimSuffix(path, "/")), wse.BinaryMixed)
 	if query != "" {
@@ -143,6 +144,9 @@ func (e *Emulated) Resume() {
 
 // RemoteAddr implements [Channel].
 func (e *Emulated) RemoteAddr() netip.AddrPort { return e.to.Addr }
+
+// WasReached reports whether the backend has accepted a connection, whatever became of the request on it.
+func (e *Emulated) WasReached() bool { return e.reached }
 
 // Cause implements [Dialed].
 func (e *Emulated) Cause() error { return e.cause }

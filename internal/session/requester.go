@@ -66,7 +66,7 @@ func (e *Emulated) ask(q *requester, what request, text []byte) *requester {
 
 // Connected is called by the transport.
 func (q *requester) Connected() {
-	q.connected = true
+	q.connected, q.e.reached = true, true
 	if q.asked == connects {
 		q.asked = nothing
 		q.e.flush()

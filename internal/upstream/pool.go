@@ -23,6 +23,8 @@ type Options struct {
 	Unpaced bool
 	// DrainKeepsSessions lets sessions that are pinned to a drained endpoint go on there; see [Drain].
 	DrainKeepsSessions bool
+	// ResendOnce limits a request to two sends; see [Pool.MayResend].
+	ResendOnce bool
 
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
 	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.

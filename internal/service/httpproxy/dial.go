@@ -183,16 +183,23 @@ func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(n
 }
 
 // CanRetry tells the engine whether the connection can be given up without loss when its backend is silent.
-func (c *connection) CanRetry() bool { return c.v == nil || !c.req.noRetry && !c.responding }
+func (c *connection) CanRetry() bool {
+	return c.v == nil || !c.req.noRetry && !c.responding && c.mayResend()
+}
+
+func (c *connection) mayResend() bool { return c.h.upstreams.MayResend(c.v.IsRetry()) }
 
 // retry has a request that got no response served again, and reports whether that is safe. After a reused connection,
 // which a server may close at any time, the same endpoint may get it. Otherwise another endpoint does, except that a
 // sticky client stays until its own refuses connections.
 func (c *connection) retry() bool {
+	if !c.mayResend() {
+		return false
+	}
 	if !c.reused && len(c.h.upstreams.Endpoints()) == 1 && !c.h.upstreams.IsReplaced(c.lease.Endpoint()) {
 		return false
 	}
-	if !c.reused && !c.lease.IsSticky() {
+	if (!c.reused || c.h.upstreams.ResendsElsewhere()) && !c.lease.IsSticky() {
 		c.pool.avoid = c.lease.Endpoint()
 	}
 	c.lease.Release()

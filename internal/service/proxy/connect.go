@@ -101,6 +101,8 @@ func (p caller) MayRetry(err error) bool {
 		p.state = stateIdle
 		session.BackendEnded(p.near, nil)
 		p.end(wsproto.CodePolicyViolation, "the back end asks for another login")
+	case !p.mayResend():
+		p.attempt().Continue(err)
 	case f != nil && clock()-f.waitingSince >= p.s.o.Wait:
 		// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
 		p.attempt().Continue(err)

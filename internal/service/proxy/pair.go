@@ -29,13 +29,14 @@ type pair struct {
 	began      time.Duration // when the dial began, or was done, by [clock]
 	closeFrame *ending       // near ended while early waits
 	state      backendState
-	vendor     bool // near is KAAZING Gateway's client
-	sawData    bool // either side has sent data
-	nearPaused bool // near is paused
-	farPaused  bool // far is paused
-	closing    bool // near was told to end
-	deflate    bool // near compresses, so the backend is offered that too
-	sawEOF     bool // near has half-closed or sent its Close, and waits for the response
+	sends      uint8 // of the handshake that have failed, up to 2; see mayResend
+	vendor     bool  // near is KAAZING Gateway's client
+	sawData    bool  // either side has sent data
+	nearPaused bool  // near is paused
+	farPaused  bool  // far is paused
+	closing    bool  // near was told to end
+	deflate    bool  // near compresses, so the backend is offered that too
+	sawEOF     bool  // near has half-closed or sent its Close, and waits for the response
 }
 
 // Connected implements [session.Connecter] for the backend.
@@ -44,6 +45,7 @@ func (p *pair) Connected(session.Channel) {
 		p.far.Abort()
 		return
 	}
+	p.sends = 0
 	p.logAttempt(nil)
 	p.countResponse(http.StatusSwitchingProtocols)
 	now := clock()
@@ -226,6 +228,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	}
 	cause := p.far.Cause()
 	p.far = nil
+	p.countSend(ch)
 	if p.isConnected() && p.tryHandover(code, reason, cause) {
 		return
 	}

@@ -107,6 +107,10 @@ func (p *pair) onFailedHandshake(err error) {
 	}
 	p.logAttempt(err)
 	p.lease.Skip(err)
+	if !p.mayResend() {
+		p.attempt().Continue(err)
+		return
+	}
 	if p.handover == nil {
 		if !p.lease.IsSticky() && !errors.Is(err, os.ErrDeadlineExceeded) {
 			err = p.lease.Acquire()
