@@ -115,6 +115,8 @@ func (s *site) startMembers() {
 	for i, m := range s.rig.Members {
 		if s.release != nil {
 			m.Program = s.release.Program(s.t)
+		} else if s.upgradable && m != s.victim {
+			m.Install(harness.Kzfast(s.t))
 		}
 		if err := os.WriteFile(filepath.Join(s.rig.Dir, m.Name+".xml"), []byte(s.config(i, key)), 0o600); err != nil {
 			s.t.Fatal(err)

@@ -24,10 +24,11 @@ type cell struct {
 	backend   backendSpec
 	replicas  int // 0 is 1
 
-	restart  bool        // the backend is killed and started again, and no member dies
-	hostDies bool        // the first replica is unplugged in the middle of the storm; needs root
-	midway   func(*site) // is called in the middle of the storm
-	limit    bool        // measure the limit
+	restart    bool        // the backend is killed and started again, and no member dies
+	hostDies   bool        // the first replica is unplugged in the middle of the storm; needs root
+	midway     func(*site) // is called in the middle of the storm
+	upgradable bool        // each survivor runs a copy of the program, which kzfast upgrade may replace
+	limit      bool        // measure the limit
 }
 
 // An outcome is what a storm did.

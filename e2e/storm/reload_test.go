@@ -1,0 +1,71 @@
+//go:build linux
+
+package storm
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+func TestStormAcrossReload(t *testing.T) {
+	stormAcross(t, 5, func(s *site) {
+		m := s.survivors[0]
+		file := filepath.Join(s.rig.Dir, m.Name+".xml")
+		changed := strings.Replace(string(harness.ReadFile(s.t, file)), "</type>", "</type>"+harness.Props("kz:request.header.set", "X-Reloaded: yes"), 1)
+		if err := os.WriteFile(file, []byte(changed), 0o600); err != nil {
+			s.t.Fatal(err)
+		}
+		s.reload(api.InPlace)
+	})
+}
+
+func TestStormAcrossUpgrade(t *testing.T) {
+	stormAcross(t, 5, func(s *site) {
+		s.survivors[0].ReplaceProgram()
+		s.reload(api.Exec)
+	})
+}
+
+// The latest release paces nothing, so the listen queue is long enough for it to serve the rest of this storm.
+func TestStormAcrossRollback(t *testing.T) {
+	latest := harness.Latest.Program(t)
+	stormAcross(t, 128, func(s *site) { s.survivors[0].Upgrade(harness.Kzfast(s.t), latest) })
+}
+
+func (s *site) reload(want api.ReloadMethod) {
+	s.t.Helper()
+	if got := s.survivors[0].ReloadReport().Method; got != want {
+		s.t.Errorf("the reload's method is %q, want %q", got, want)
+	}
+}
+
+// stormAcross runs an operation on the survivor while clients wait for the backend. Each of them must be served, or be told
+// to retry.
+func stormAcross(t *testing.T, queue int, operation func(*site)) {
+	t.Parallel()
+	for _, p := range serviceTypes {
+		t.Run(string(p), func(t *testing.T) {
+			t.Parallel()
+			c := cell{proxy: p, clients: smallStorm, backend: backendSpec{program: python, queue: queue, login: 20 * time.Millisecond}}
+			c.midway, c.upgradable = operation, true
+			o := c.run(t)
+			t.Log(o)
+			for _, f := range o.failures {
+				if !errors.Is(f.err, errRetryAfter) && !errors.Is(f.err, errTryAgain) {
+					t.Errorf("an attempt ended with %q, want %q or %q", f.cause(), errRetryAfter, errTryAgain)
+					break
+				}
+			}
+			if o.missing+o.closed > 0 {
+				t.Errorf("%d clients are missing and %d bystanders were closed, want none", o.missing, o.closed)
+			}
+		})
+	}
+}
