@@ -2,6 +2,7 @@
 
 It behaves as node/login.js does. A serial server reads each request and logs its client in before it accepts the next
 connection. A parallel one does so on a thread for each client. One more thread serves all open WebSockets.
+After SIGUSR1, a login takes no time.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import hashlib
 import http.client
 import os
 import selectors
+import signal
 import socket
 import socketserver
 import ssl
@@ -25,6 +27,7 @@ GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455, section 1.3
 TEXT, CLOSE, PING, PONG = 1, 8, 9, 10
 
 websockets = selectors.EpollSelector()
+hurried = threading.Event()
 
 
 def respond(conn: socket.socket, stream: BinaryIO) -> bool:
@@ -38,7 +41,7 @@ def respond(conn: socket.socket, stream: BinaryIO) -> bool:
         return False
     if client := headers["X-Login"]:
         os.write(1, f"login {client}\n".encode())
-        time.sleep(float(MILLISECONDS) / 1000)
+        time.sleep(0 if hurried.is_set() else float(MILLISECONDS) / 1000)
     accept = base64.b64encode(hashlib.sha1((headers["Sec-WebSocket-Key"] + GUID).encode()).digest()).decode()
     upgrade = f"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {accept}"
     conn.sendall(f"HTTP/1.1 101 Switching Protocols\r\n{upgrade}\r\n\r\n".encode())
@@ -96,6 +99,7 @@ class Server(socketserver.TCPServer):
         conn.close()
 
 
+signal.signal(signal.SIGUSR1, lambda *_: hurried.set())
 threading.Thread(target=serve_websockets, daemon=True).start()
 server = Server((IP, int(PORT)), socketserver.BaseRequestHandler)
 if PEM:

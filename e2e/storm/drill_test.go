@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -41,6 +42,7 @@ func TestDrill(t *testing.T) {
 		}
 	}
 	for _, p := range serviceTypes {
+		drillRollback(t, p)
 		for _, queue := range listenQueues {
 			drillSerial(t, p, queue)
 		}
@@ -101,6 +103,25 @@ func drillComparisons(t *testing.T, p proxy) {
 	againstRelease(t, fmt.Sprintf("host-dies/%s", p), c)
 }
 
+// drillRollback adds a row for the clients that are waiting when the survivor goes back to the latest release. Later
+// attempts meet only that release, and do not count.
+func drillRollback(t *testing.T, p proxy) {
+	name := "rollback/" + string(p)
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		var rolledBack time.Time
+		c := serialCell(p, 128)
+		c.limit, c.upgradable = true, true
+		c.midway = func(s *site) {
+			s.rollBack()
+			rolledBack = time.Now()
+		}
+		o := c.run(t)
+		o.failures = slices.DeleteFunc(o.failures, func(f failure) bool { return f.began.After(rolledBack) })
+		results.add(t, row{name: name, cell: c, outcome: o, figure: o.took, base: o.limit, baseName: "limit", goal: "no loss", kept: o.losesNoClient()})
+	})
+}
+
 // againstLimit adds a row that compares a storm with the backend's limit. Such storms mostly sleep, and run side by side.
 func againstLimit(t *testing.T, name string, c cell) {
 	t.Run(name, func(t *testing.T) {
@@ -109,7 +130,7 @@ func againstLimit(t *testing.T, name string, c cell) {
 		o := c.run(t)
 		r := row{name: name, cell: c, outcome: o, figure: o.took, base: o.limit, baseName: "limit"}
 		if _, isPeer := peers[c.proxy]; !isPeer {
-			r.goal, r.kept = limitGoal, r.ratio() <= limitGoal && o.isClean()
+			r.goal, r.kept = fmt.Sprint(limitGoal), r.ratio() <= limitGoal && o.isClean()
 		}
 		results.add(t, r)
 	})
@@ -124,7 +145,7 @@ func againstRelease(t *testing.T, name string, c cell) {
 		}
 		released := c
 		released.release = harness.Latest
-		r := row{name: name, cell: c, baseName: harness.Latest.Commit, goal: releaseGoal}
+		r := row{name: name, cell: c, baseName: harness.Latest.Commit, goal: fmt.Sprint(releaseGoal)}
 		var ours, theirs harness.Spread
 		for round := range *drillRounds {
 			o, base := runAlone(t, c), runAlone(t, released)

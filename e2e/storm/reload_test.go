@@ -3,10 +3,10 @@
 package storm
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -33,10 +33,19 @@ func TestStormAcrossUpgrade(t *testing.T) {
 	})
 }
 
-// The latest release paces nothing, so the listen queue is long enough for it to serve the rest of this storm.
+// The latest release paces nothing, and its timeouts would fail clients on a busy machine. So the backend has a longer
+// listen queue, and is fast after the rollback. In the drill's cells "rollback" it stays slow.
 func TestStormAcrossRollback(t *testing.T) {
-	latest := harness.Latest.Program(t)
-	stormAcross(t, 128, func(s *site) { s.survivors[0].Upgrade(harness.Kzfast(s.t), latest) })
+	harness.Latest.Program(t)
+	stormAcross(t, 128, func(s *site) {
+		s.rollBack()
+		s.backends[0].Signal(syscall.SIGUSR1)
+	})
+}
+
+func (s *site) rollBack() {
+	s.t.Helper()
+	s.survivors[0].Upgrade(harness.Kzfast(s.t), harness.Latest.Program(s.t))
 }
 
 func (s *site) reload(want api.ReloadMethod) {
@@ -57,14 +66,8 @@ func stormAcross(t *testing.T, queue int, operation func(*site)) {
 			c.midway, c.upgradable = operation, true
 			o := c.run(t)
 			t.Log(o)
-			for _, f := range o.failures {
-				if !errors.Is(f.err, errRetryAfter) && !errors.Is(f.err, errTryAgain) {
-					t.Errorf("an attempt ended with %q, want %q or %q", f.cause(), errRetryAfter, errTryAgain)
-					break
-				}
-			}
-			if o.missing+o.closed > 0 {
-				t.Errorf("%d clients are missing and %d bystanders were closed, want none", o.missing, o.closed)
+			if !o.losesNoClient() {
+				t.Errorf("want no failure but %q or %q, no missing client, and no closed bystander", errRetryAfter, errTryAgain)
 			}
 		})
 	}

@@ -3,6 +3,7 @@
 package storm
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -176,6 +177,12 @@ func (s *site) measureLimit() time.Duration {
 // isClean reports whether every client returned at its first attempt with one login, and no bystander noticed.
 func (o outcome) isClean() bool {
 	return len(o.failures)+o.missing+o.repeated+o.closed+o.moved == 0
+}
+
+// losesNoClient reports whether every failed attempt told its client to retry, and all clients are connected.
+func (o outcome) losesNoClient() bool {
+	isLoss := func(f failure) bool { return !errors.Is(f.err, errRetryAfter) && !errors.Is(f.err, errTryAgain) }
+	return o.missing+o.closed == 0 && !slices.ContainsFunc(o.failures, isLoss)
 }
 
 // failed returns the number of failed attempts, with their causes.

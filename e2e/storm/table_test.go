@@ -22,13 +22,13 @@ type row struct {
 	outcome      outcome
 	figure, base time.Duration
 	baseName     string
-	goal         float64 // the highest ratio that is allowed; 0 for none
+	goal         string // empty for none
 	kept         bool
 }
 
 func (r row) ratio() float64 { return r.figure.Seconds() / r.base.Seconds() }
 
-func (r row) missed() bool { return r.goal > 0 && !r.kept }
+func (r row) missed() bool { return r.goal != "" && !r.kept }
 
 const tableHead = "storm\tbackend\ttime\tcompared with\tratio\tgoal\tfailed attempts\tmissing\trepeated logins\tbystanders closed, moved\tverdict"
 
@@ -38,15 +38,14 @@ func (r row) String() string {
 	if r.cell.hostDies {
 		figure = fmt.Sprintf("%s to notice, %s in all", figure, harness.Seconds(o.took))
 	}
-	var goal, verdict string
-	if r.goal > 0 {
-		goal, verdict = fmt.Sprintf("%.2f", r.goal), "MISSED"
-	}
-	if r.kept {
+	var verdict string
+	if r.missed() {
+		verdict = "MISSED"
+	} else if r.kept {
 		verdict = "kept"
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s: %s\t%.2f\t%s\t%s\t%d\t%d\t%d, %d\t%s", r.name, r.cell.backend.program, figure,
-		r.baseName, harness.Seconds(r.base), r.ratio(), goal, o.failed(), o.missing, o.repeated, o.closed, o.moved, verdict)
+		r.baseName, harness.Seconds(r.base), r.ratio(), r.goal, o.failed(), o.missing, o.repeated, o.closed, o.moved, verdict)
 }
 
 // A table collects the rows of the drill.
