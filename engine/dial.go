@@ -38,6 +38,7 @@ type DialOptions struct {
 // DialWith is [Loop.Dial] with options.
 func (l *Loop) DialWith(addr netip.AddrPort, o DialOptions, open func(*Conn) Handler) {
 	l.count.dialed++
+	o.Pacing = o.Pacing.Within(o.Timeout)
 	if l.diverts(addr, open) {
 		o.Pacing.Cancel()
 		return

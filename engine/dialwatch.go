@@ -159,12 +159,32 @@ func (d *dialWatch) state() pacing.State {
 		_, err := unix.Getpeername(int(c.fd))
 		return pacing.State{Connected: err == nil, Acknowledged: err == nil, Resent: d.pacing.Age() >= firstResend}
 	}
-	if s.Repeatable = isRepeatable; s.Connected && s.Resent && !isRepeatable {
+	if s.Repeatable = isRepeatable; s.Connected && s.Resent {
 		sysResendOften(int(c.fd))
 	}
 	// A Repeater is about to write. Any other conn that has sent nothing has only its connect to go by.
-	s.Acknowledged = s.Acknowledged || s.Connected && !isSending && !isRepeatable && !c.IsConnecting() && c.Pending() == 0
+	if !s.Acknowledged && s.Connected && !isSending && !isRepeatable && !c.IsConnecting() && c.Pending() == 0 {
+		if s.Acknowledged = true; d.pacing.IsPaced() {
+			d.verify()
+		}
+	}
 	return s
+}
+
+// verifyTime is how long [dialWatch.verify] sends probes.
+const verifyTime = 3 * time.Second
+
+// verify sends keepalive probes on a quiet conn that may never have got into the listen queue. If the server has used a
+// SYN cookie, it does not know of the conn, and a client that waits for a greeting would wait for minutes. A probe
+// gets a reset instead.
+func (d *dialWatch) verify() {
+	c, l := d.conn, d.loop
+	sysProbeOften(int(c.fd))
+	l.After(verifyTime, func() {
+		if w := l.servers[d.addr]; c.Loop() == l && c.flags&flagDead == 0 && !w.isProbing(c) {
+			_ = setKeepAlive(int(c.fd), &l.engine.opts) // at worst the probes go on
+		}
+	})
 }
 
 // checkEstablished frees the place of a paced dial as early as possible, once its first bytes have left.

@@ -23,6 +23,8 @@ type HandshakeOptions struct {
 	// slot, new ones behind those that have begun, and in a long queue the newest first.
 	// One that waits for its peer lets another compute. 0 means one for each processor.
 	Max int
+	// IsProbe leaves the handshakes out of [Engine.Shaking]: no client waits for them.
+	IsProbe bool
 	// Timeout is the time for a handshake; 0 means 5 s. The wait for its first slot does
 	// not count, and may take twice as long.
 	Timeout time.Duration
@@ -125,7 +127,9 @@ func (h *Handshaker) Open(next func(*TLS) Handler) func(*Conn) Handler {
 		s.t = &TLS{c: c, lib: m}
 		c.SetTimeout(h.opts.Timeout)
 		s.loop.engine.helpers.Add(1)
-		s.loop.engine.shaking.Add(1)
+		if !h.opts.IsProbe {
+			s.loop.engine.shaking.Add(1)
+		}
 		if h.opts.Client {
 			s.enqueue(laneFull)
 		}

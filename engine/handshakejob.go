@@ -147,6 +147,8 @@ func (s *handshake) end(result Shaken, r records) {
 	err := result.Err
 	s.loop.Post(func() {
 		s.t.shaken(err, r)
-		e.shaking.Add(-1)
+		if !s.h.opts.IsProbe {
+			e.shaking.Add(-1)
+		}
 	})
 }

@@ -167,6 +167,9 @@ func (w *serverWatch) setSentinel(c *Conn, state ackState) {
 	sysProbeOften(int(c.fd))
 }
 
+// isProbing reports whether w, which may be nil, may depend on the keepalive probes of c.
+func (w *serverWatch) isProbing(c *Conn) bool { return w != nil && (w.sentinel == c || w.alerted) }
+
 func (w *serverWatch) stopProbing(c *Conn) {
 	_ = setKeepAlive(int(c.fd), &w.loop.engine.opts) // at worst the probes go on
 }

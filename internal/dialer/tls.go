@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
@@ -18,12 +19,16 @@ import (
 type TLS struct {
 	shaker *engine.Handshaker
 	ended  func(error)
+	// forProbes has handshake slots of its own, so that a health check does not queue behind a storm.
+	forProbes func() *engine.Handshaker
 }
 
 // NewTLS returns the TLS by config. Each connection trusts what roots returns then, and ended learns how its handshake
 // has ended. Both may be nil.
 func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) *TLS {
-	return &TLS{engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots}), ended}
+	return &TLS{engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots}), ended, sync.OnceValue(func() *engine.Handshaker {
+		return engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Roots: roots, IsProbe: true})
+	})}
 }
 
 // hold opens a handler whose writes are held until the handshake by over is done, or without one until the result is told
@@ -31,7 +36,9 @@ func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) 
 func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
 	s := &shaking{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now()}
 	if over != nil {
-		s.client = *over
+		if s.client = *over; k.isProbe {
+			s.client.shaker = over.forProbes()
+		}
 	}
 	s.out = &OverTLS{session.Layer{Transport: s}}
 	s.above = open(s.out)

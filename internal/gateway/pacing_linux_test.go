@@ -163,9 +163,9 @@ func TestWaitingClientsGoToAnAddressWithRoom(t *testing.T) {
 	second, working := c.listenNarrow()
 	second.control(func(fd int) error { return unix.Listen(fd, 128) })
 	second.acceptEvery(0)
-	g := c.run(c.service(c.at, c.connects(paused, working), "<kz:connect.timeout>60s</kz:connect.timeout>", ""))
-	defer c.crowd(20)()
-	eventually(t, "the second backend has all clients but those in the queue and the window of the first", func() bool { return second.heard.Load() >= 14 })
+	g := c.run(c.service(c.at, c.connects(paused, working), "<kz:connect.timeout>60s</kz:connect.timeout><kz:connect.policy>round-robin</kz:connect.policy>", ""))
+	defer c.crowd(40)()
+	eventually(t, "the second backend has all clients but those in the queue and the window of the first", func() bool { return second.heard.Load() >= 34 })
 	if !appPool(g).Endpoints()[0].InRotation() {
 		t.Error("the first backend is marked down")
 	}
@@ -187,15 +187,63 @@ func TestHealthCheckWaitsForTheQueueOfAUnixSocket(t *testing.T) {
 	}
 }
 
+func TestStandbyGetsOnlyClientsThatHaveWaitedTheConnectTimeout(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for timeout, spills := range map[string]bool{"60s": false, "2s": true} {
+		t.Run(timeout, func(t *testing.T) {
+			t.Parallel()
+			c := newPacingCell(t, "direct", "request")
+			first, primary := c.listenNarrow()
+			second, standby := c.listenNarrow()
+			second.acceptEvery(0)
+			g := c.run(c.service(c.at, c.connects(primary, standby), "<kz:connect.timeout>"+timeout+"</kz:connect.timeout>", ""))
+			wait := c.crowd(40)
+			eventually(t, "clients wait", func() bool { return appPool(g).Waiting() > 0 })
+			first.acceptEvery(100 * time.Millisecond)
+			if wait(); (second.heard.Load() > 0) != spills {
+				t.Errorf("the standby has served %d clients", second.heard.Load())
+			}
+		})
+	}
+}
+
+// dropSegments has the backend's kernel drop the segments that have all of some TCP flags, or those that lack them.
+func (b *narrowBackend) dropSegments(flags uint32, ifSet bool) {
+	const flagsOffset = 13
+	test := unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: flags, Jf: 1}
+	if ifSet {
+		test.Jt, test.Jf = 1, 0
+	}
+	filter := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsOffset}, test, {Code: unix.BPF_RET | unix.BPF_K, K: 1 << 16}, {Code: unix.BPF_RET | unix.BPF_K},
+	}
+	b.control(func(fd int) error {
+		return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]})
+	})
+}
+
+const flagSYN, flagPSH = 2, 8
+
+func TestPathThatDropsAllDataEndsInATimeout(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	c := newPacingCell(t, "direct", "request")
+	b, at := c.listenNarrow()
+	b.dropSegments(flagPSH, true)
+	b.acceptEvery(0)
+	c.run(c.service(c.at, c.connects(at), "<kz:response.timeout>5s</kz:response.timeout>", ""))
+	conn := dialAsWayClient(t, c.at)
+	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", c.at)
+	if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.Contains(line, " 504 ") {
+		t.Errorf("got %q, %v; want 504", line, err)
+	}
+}
+
 // With a full listen queue, a kernel can acknowledge the SYN and drop all that follows. A filter does the same at will.
 func TestUnacknowledgedRequestIsRepeatedOnlyIfThatIsSafe(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	const flagsOffset, syn = 13, 2
-	onlySYN := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsOffset}, {Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: syn, Jf: 1},
-		{Code: unix.BPF_RET | unix.BPF_K, K: 1 << 16}, {Code: unix.BPF_RET | unix.BPF_K},
-	}
 	for _, tt := range []struct {
 		way, use   string
 		isRepeated bool
@@ -207,9 +255,7 @@ func TestUnacknowledgedRequestIsRepeatedOnlyIfThatIsSafe(t *testing.T) {
 			t.Parallel()
 			c := newPacingCell(t, tt.way, tt.use)
 			b, at := c.listenNarrow()
-			b.control(func(fd int) error {
-				return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(onlySYN)), Filter: &onlySYN[0]})
-			})
+			b.dropSegments(flagSYN, false)
 			g := c.run(c.service(c.at, c.connects(at), "", ""))
 			wait := c.crowd(1)
 			eventually(t, "the drop is noticed", func() bool {

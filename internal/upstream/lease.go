@@ -48,6 +48,8 @@ type retryState struct {
 	bound      *Endpoint     // see Lease.Bind
 	pacedSince time.Time     // zero unless the lease is paced; see pacing.go
 	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
+	awaits     *pacing.Pacer // the only one whose window it can use, if that is why it waits
+	repeats    int           // see pacing.Ticket.Repeats
 }
 
 func (r *retryState) hasFailed(e *Endpoint) bool  { return r != nil && r.failed.Has(e) }
@@ -186,7 +188,9 @@ func (l *Lease) Connected(elapsed time.Duration) {
 }
 
 // Restore counts a connection to a backend at addr that the process has inherited in an upgrade. It ignores health and limits.
-func (l *Lease) Restore(uri string, addr netip.AddrPort) { l.restoreAt(l.pool.lookupInherited(uri, addr)) }
+func (l *Lease) Restore(uri string, addr netip.AddrPort) {
+	l.restoreAt(l.pool.lookupInherited(uri, addr))
+}
 
 func (l *Lease) restoreAt(e *Endpoint) {
 	l.AcquireAt(e)
@@ -203,7 +207,10 @@ func (l *Lease) Reuse(idle *Lease) {
 
 func (l *Lease) holdConn() {
 	l.cancelPlace()
-	l.hasConn, l.retry = true, nil
+	r := l.retry
+	if l.hasConn, l.retry = true, nil; r != nil && r.repeats > 0 { // the backend may yet drop the request
+		l.retry = &retryState{repeats: r.repeats}
+	}
 	l.endAttempt(succeeded)
 }
 

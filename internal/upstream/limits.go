@@ -44,11 +44,13 @@ func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	return &e.nextLease
 }
 
-// isFull reports whether the endpoint is at its connection limit or its rate limit for l, or its window is full.
-func (e *Endpoint) isFull(l *Lease) bool {
+// isFull reports whether the endpoint is at a limit for l, or its window is full.
+func (e *Endpoint) isFull(l *Lease) bool { return e.isAtLimit(l) || e.isWindowFull(l) }
+
+// isAtLimit reports whether the endpoint is at its connection limit or its rate limit for l.
+func (e *Endpoint) isAtLimit(l *Lease) bool {
 	o := &l.pool.o
-	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > time.Now().Add(rateBurst).UnixNano() ||
-		e.isWindowFull(l)
+	return o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) || o.Rate > 0 && e.rateClock(l).Load() > time.Now().Add(rateBurst).UnixNano()
 }
 
 // reserve counts l against the limits. It fails if another goroutine has taken the last slot.

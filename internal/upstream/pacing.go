@@ -1,7 +1,7 @@
 package upstream
 
 import (
-	"container/list"
+	"cmp"
 	"errors"
 	"time"
 
@@ -12,7 +12,7 @@ import (
 // Each endpoint has a [pacing.Pacer], whose window limits the connections that the backend has not acknowledged. A lease
 // knows nothing of that until it has to dial, since a request may find an idle connection. Once it has found a window
 // full, or its connection was dropped, it is paced: an endpoint with a full window is then full for it, as one at its
-// maximum is. So it takes another endpoint with room unless it is sticky, and otherwise waits in the pool's queue.
+// maximum is. So it takes another endpoint with room unless it prefers its own, and otherwise waits in the pool's queue.
 
 // isPaced reports whether the windows of the endpoints limit l.
 func (l *Lease) isPaced() bool { return l.retry != nil && !l.retry.pacedSince.IsZero() }
@@ -34,6 +34,13 @@ func (e *Endpoint) hasWindow() bool {
 // isWindowFull reports whether l is paced, and may not connect to e now.
 func (e *Endpoint) isWindowFull(l *Lease) bool {
 	return l.isPaced() && e.hasWindow() && e.pacer.IsFull()
+}
+
+// awaitsWindow reports whether l waits for the window of the endpoint that the policy prefers, rather than take another. A
+// sticky client does. With InOrder, the next endpoint may be a standby, which gets only the clients that have waited for
+// as long as it takes a connection to fail.
+func (l *Lease) awaitsWindow(policy Policy) bool {
+	return l.isPaced() && (policy == Hash || policy == InOrder && time.Since(l.retry.pacedSince) < l.pool.connectTimeout)
 }
 
 // reservePlace takes a place in the window of e if l is paced, and reports false if there is none.
@@ -69,14 +76,14 @@ func (l *Lease) mayDial() bool {
 
 // ticket gives the dial of l its place in the window.
 func (l *Lease) ticket() pacing.Ticket {
-	switch r, e := l.retry, l.endpoint; {
-	case r != nil && r.place != nil:
-		r.place = nil
-		return e.pacer.Begin(true, r.pacedSince)
-	case e.hasWindow():
-		return e.pacer.Begin(false, time.Time{})
+	r := cmp.Or(l.retry, &retryState{})
+	isReserved := r.place != nil
+	if !isReserved && !l.endpoint.hasWindow() {
+		return pacing.Ticket{}
 	}
-	return pacing.Ticket{}
+	t := l.endpoint.pacer.Begin(isReserved, r.pacedSince)
+	r.place, t.Repeats = nil, r.repeats
+	return t
 }
 
 // IsDropped reports whether err has ended a connection that the backend's listen queue had no room for. [Attempt.Fail]
@@ -90,7 +97,9 @@ func IsDropped(err error) bool {
 func (l *Lease) releaseIfDropped(err error) bool {
 	dropped, ok := errors.AsType[*pacing.DroppedError](err)
 	if ok {
-		l.beginPacing(dropped.Dialed)
+		if l.beginPacing(dropped.Dialed); dropped.WasConnected {
+			l.retry.repeats++
+		}
 		l.endAttempt(failed)
 		l.Release()
 	}
@@ -117,7 +126,7 @@ func (e *Endpoint) Pacing() pacing.Status { return e.pacer.Status() }
 func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
-		q.serveWhileAndUnlock(q.waiters.Front(), func(*list.Element) bool { return !p.IsFull() })
+		q.serveAndUnlock(serving{first: q.waiters.Front(), room: p})
 	}
 }
 

@@ -98,7 +98,7 @@ func (c *choice) consider(i int) {
 	case isDown && l.healthyOnly, l.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && (l.retry.hasFailed(e) || l.retry.wouldRepeat(e)), isDown && p.refuses(e):
-	case c.policy != Hash && e.isFull(l):
+	case c.policy != Hash && (e.isAtLimit(l) || !l.awaitsWindow(c.policy) && e.isWindowFull(l)):
 		c.someFull = c.someFull || !isDown
 		c.primaryFull = c.primaryFull || !isDown && e.Backend.weight > 0
 		c.mayBeFreed = c.mayBeFreed || l.waitsForLastResort()
@@ -111,7 +111,12 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 	switch best = c.best; {
 	case best.endpoint == nil:
 		return best, c.someFull || c.mayBeFreed
-	case c.policy == Hash && best.endpoint.isFull(&c.lease): // a sticky client waits for its own endpoint
+	case c.lease.awaitsWindow(c.policy) && best.endpoint.isWindowFull(&c.lease):
+		if c.policy == Hash {
+			c.lease.retry.awaits = &best.endpoint.pacer
+		}
+		return candidate{}, true
+	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || c.lease.waitsForLastResort()
 	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
 		return candidate{}, true

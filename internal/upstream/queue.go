@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, in the order
@@ -124,7 +125,7 @@ func (l *Lease) newWaiter(deadline time.Time) *waiter {
 	}
 	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now())}
 	w.lease.retry = &retryState{skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures, err: r.err, deadline: r.deadline}
-	w.lease.retry.pacedSince, w.lease.retry.bound = r.pacedSince, r.bound
+	w.lease.retry.pacedSince, w.lease.retry.bound, w.lease.retry.repeats = r.pacedSince, r.bound, r.repeats
 	return w
 }
 
@@ -168,12 +169,12 @@ func (q *waitQueue) enqueue(w *waiter) {
 	}
 	// A slot may have been freed since Acquire, while the queue was empty. Only sticky clients, and those of
 	// another kind, can overtake others.
-	if own := w.element; w.lease.isPaced() { // the window of an endpoint tells when those before it can go on
-		q.serveWhileAndUnlock(own, func(e *list.Element) bool { return e == own })
+	if w.lease.isPaced() { // the window of an endpoint tells when those before it can go on
+		q.serveAndUnlock(serving{first: w.element, isAlone: true})
 		return
 	}
 	if w.element.Prev() == nil || q.state.active.Load().o.Policy == Hash || q.isMixed() {
-		q.serveAndUnlock(w.element)
+		q.serveAndUnlock(serving{first: w.element})
 		return
 	}
 	q.mu.Unlock()
@@ -218,32 +219,48 @@ func (q *waitQueue) attemptEnded(o outcome) {
 	case o == succeeded:
 		q.growth++
 	}
-	q.serveAndUnlock(q.waiters.Front())
+	q.serveAndUnlock(serving{first: q.waiters.Front()})
 }
 
 // dispatch serves the waiters that can be served. With an empty queue it costs one atomic load.
 func (q *waitQueue) dispatch() {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
-		q.serveAndUnlock(q.waiters.Front())
+		q.serveAndUnlock(serving{first: q.waiters.Front()})
 	}
 }
 
-// serveAndUnlock ends the wait of those from first on that get an endpoint or a final error, and of all whose deadline
-// has passed. An overloaded queue is served from its end instead.
-func (q *waitQueue) serveAndUnlock(first *list.Element) { q.serveWhileAndUnlock(first, nil) }
+// A serving says which waiters may have become able to go on.
+type serving struct {
+	first   *list.Element
+	isAlone bool          // only that one
+	room    *pacing.Pacer // only those that can use this window, until it is full; may be nil
+}
 
-// serveWhileAndUnlock is serveAndUnlock as far as goesOn, which may be nil, reports true.
-func (q *waitQueue) serveWhileAndUnlock(first *list.Element, goesOn func(*list.Element) bool) {
+// serveAndUnlock ends the wait of those from s.first on that get an endpoint or a final error, and of all whose deadline
+// has passed. An overloaded queue is served from its end instead.
+func (q *waitQueue) serveAndUnlock(s serving) {
 	var served []*waiter
 	next := (*list.Element).Next
-	if q.isOverloaded() {
-		first, next = q.waiters.Back(), (*list.Element).Prev
+	if s.isAlone {
+		next = func(*list.Element) *list.Element { return nil }
+	} else if q.isOverloaded() {
+		s.first, next = q.waiters.Back(), (*list.Element).Prev
 	}
-	for e := first; e != nil && q.connecting < initialWindow+q.growth && (goesOn == nil || goesOn(e)); {
+	for e := s.first; e != nil && q.connecting < initialWindow+q.growth; {
 		w := e.Value.(*waiter)
 		e = next(e)
+		if awaits := w.lease.retry.awaits; s.room != nil && awaits != nil && awaits != s.room {
+			continue
+		}
+		if s.room != nil && s.room.IsFull() {
+			break
+		}
+		if w.lease.isPaced() && !time.Now().Before(w.deadline()) { // or one that is dropped each time would never end
+			continue
+		}
 		w.lease.followReload()
+		w.lease.retry.awaits = nil
 		w.err = w.lease.takeSlot()
 		if errors.Is(w.err, ErrBusy) {
 			if q.mayServeOthers(w) || q.mayServeOtherKind(w) {

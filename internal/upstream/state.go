@@ -86,6 +86,9 @@ func (p *Pool) replaces(old *Pool) bool {
 
 // followReload moves a lease that holds nothing to the active pool, if that replaces its own and can serve it.
 func (l *Lease) followReload() {
+	if l.retry != nil && l.retry.bound != nil { // its endpoint belongs to this pool
+		return
+	}
 	if active := l.pool.active.Load(); active != l.pool && active.replaces(l.pool) && (!l.isInView() || active.hasView()) {
 		l.pool = active
 	}

@@ -120,6 +120,7 @@ func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	}
 	p := blocked.lease.pool
 	other, takesDown := Lease{pool: p, framed: !blocked.lease.framed}, blocked.lease.healthyOnly && !p.Healthy()
+	other.retry = blocked.lease.retry // both kinds share the windows
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		return (takesDown || !e.down.Load()) && !e.Drained() && !e.isFull(&other)
 	})

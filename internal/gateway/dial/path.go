@@ -12,6 +12,7 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // Path returns the path to the connect URI u of a service.
@@ -72,7 +73,7 @@ func named(config *tls.Config, host string) *tls.Config {
 // DialContext connects for a goroutine that may block, on any of the loops.
 func (d *Dialer) DialContext(ctx context.Context, to session.DialInfo) (net.Conn, error) {
 	conn, err := dialer.DialContext(ctx, d.Engine.Loop(rand.IntN(d.Engine.NumLoops())), to)
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" && ctx.Err() == nil {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" && ctx.Err() == nil && !upstream.IsDropped(err) {
 		d.Names.Unreachable(to.Addr.Addr()) // the engine reports a dial that hangs
 	}
 	return conn, err

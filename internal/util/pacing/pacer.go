@@ -1,8 +1,8 @@
 // Package pacing limits new connections to a server to what its listen queue takes.
 //
 // A kernel acknowledges a connection only if it fits the listen queue, and drops the rest. TCP repeats those after one
-// second and then ever more slowly, long after the server has become idle. A [Pacer] does nothing until the kernel has
-// repeated a connection in vain. From then on it allows a window of unacknowledged connections. One that is not
+// second and then ever more slowly, long after the server has become idle. A [Pacer] does nothing until the kernel
+// shows such drops. From then on it allows a window of unacknowledged connections. One that is not
 // acknowledged within a round trip is given up, and its place goes to the client that has waited longest.
 //
 // The window counts acknowledgments, not responses. So a server that logs clients in one by one always has a full queue,
@@ -11,6 +11,7 @@
 package pacing
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -21,8 +22,12 @@ const (
 	// An acknowledgment widens the window by one, and a drop narrows it by dropCost. It grows while less than a third
 	// is dropped, which a lossy path does not reach.
 	dropCost = 2
-	// holdTime is how long pacing lasts after the last drop, or the last client that found the window full.
+	// holdTime is how long pacing lasts after the last overflow, or the last client that found the window full.
 	holdTime = 5 * time.Second
+
+	// overflowing is the share of drops among the latest connections that tells a full queue from a lossy path. Three in a
+	// row exceed it.
+	overflowing, dropWeight = 0.3, 1.0 / 8
 
 	// The time for an acknowledgment is two round trips and minAllowance. A queue of five lasts some 10 ms.
 	minAllowance = 3 * time.Millisecond
@@ -49,10 +54,12 @@ type Pacer struct {
 	mu        sync.Mutex
 	inFlight  int // connections that are not acknowledged, with or without pacing
 	window    int
-	until     time.Time // the end of the pacing
-	hasDemand bool      // the window was found full since the last OnRoom
-	suspended bool      // see Suspend
-	rtt       time.Duration
+	until     time.Time     // the end of the pacing
+	hasDemand bool          // the window was found full since the last OnRoom
+	suspended bool          // see Suspend
+	rtt       time.Duration // 0 until a check has measured it
+	fastest   time.Duration // of the responses, which bounds the round trip meanwhile; 0 without any
+	dropShare float64
 
 	progressAt   time.Time // of the latest acknowledgment or response
 	stalledSince time.Time // when the first connection was dialed that has been dropped since; zero without one
@@ -149,6 +156,9 @@ func (p *Pacer) Served(elapsed time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.noteProgress(now)
+	if p.fastest == 0 || elapsed < p.fastest {
+		p.fastest = elapsed
+	}
 	if p.servedAt = now; now.Add(-elapsed).After(p.servedDial) {
 		p.servedDial = now.Add(-elapsed)
 	}
@@ -164,12 +174,13 @@ func (p *Pacer) IsQueued(age time.Duration) bool {
 }
 
 func (p *Pacer) noteProgress(now time.Time) {
-	if !p.stalledSince.IsZero() && p.isPacing(now) {
+	if !p.stalledSince.IsZero() && p.isPacing(now) && p.dropShare > overflowing {
 		if now.Sub(p.status.Until) > holdTime {
 			p.status.Since = p.stalledSince
 		}
 		p.status.Until = now
 	}
+	p.dropShare -= dropWeight * p.dropShare
 	p.progressAt, p.stalledSince, p.suspended = now, time.Time{}, false
 }
 
@@ -183,12 +194,22 @@ func (p *Pacer) noteAcknowledged(now time.Time, rtt time.Duration) {
 	}
 }
 
+// noteLoss counts a connection that is not acknowledged, and reports whether there are too many for a lossy path.
+func (p *Pacer) noteLoss() bool {
+	p.dropShare += dropWeight * (1 - p.dropShare)
+	return p.dropShare > overflowing
+}
+
 // noteDrop records that a connection which was dialed at began has been dropped, and begins the pacing if necessary.
 func (p *Pacer) noteDrop(now, began time.Time) {
-	if !p.isPacing(now) {
+	wasPacing := p.isPacing(now)
+	if !wasPacing {
 		p.window = p.inFlight
 	}
-	p.window, p.until = max(p.window-dropCost, minWindow), now.Add(holdTime)
+	if p.noteLoss() || !wasPacing {
+		p.until = now.Add(holdTime)
+	}
+	p.window = max(p.window-dropCost, minWindow)
 	p.status.Drops++
 	if p.stalledSince.IsZero() {
 		p.stalledSince = latest(began, p.progressAt)
@@ -197,10 +218,7 @@ func (p *Pacer) noteDrop(now, began time.Time) {
 
 // allowance is how long an acknowledgment may take.
 func (p *Pacer) allowance(now time.Time) time.Duration {
-	d := minAllowance + 2*p.rtt
-	if p.rtt == 0 {
-		d += 2 * unknownRTT
-	}
+	d := minAllowance + 2*cmp.Or(p.rtt, p.fastest, unknownRTT)
 	if !p.stalledSince.IsZero() {
 		d += min(now.Sub(p.stalledSince)/8, maxBackoff)
 	}

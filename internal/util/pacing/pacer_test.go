@@ -163,7 +163,24 @@ func checkUntilEnd(w *Watch, s State, limit time.Duration) error {
 	return nil
 }
 
-func TestOnlyARetransmissionBeginsThePacing(t *testing.T) {
+func TestOverdueConnectionsBeginThePacingOnlyInNumbers(t *testing.T) {
+	for lost, paces := range map[int]bool{1: false, 2: false, 3: true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGateway()
+			g.Served(time.Millisecond)
+			var all sync.WaitGroup
+			for range lost {
+				w := g.Begin(false, time.Time{}).Watch(0)
+				all.Go(func() { _ = checkUntilEnd(&w, State{}, 900*time.Millisecond) })
+			}
+			if all.Wait(); (g.Status().Drops > 0) != paces {
+				t.Errorf("%d lost connections: %d are given up", lost, g.Status().Drops)
+			}
+		})
+	}
+}
+
+func TestOnlyARetransmissionBeginsThePacingOfAnUnknownServer(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
 		state            State
@@ -210,7 +227,7 @@ func TestConnectTimeoutRunsOnlyWhileNothingIsTaken(t *testing.T) {
 		g, since := newGateway(), time.Now()
 		retryFor := func(d time.Duration) (lastTryAfter time.Duration) {
 			for began := time.Now(); time.Since(began) < d; {
-				w := g.Begin(false, since).Watch(timeout)
+				w := g.Begin(false, since).Within(timeout).Watch(timeout)
 				if checkUntilEnd(&w, State{Resent: true}, lastTry) == nil {
 					w.Cancel()
 					return time.Since(began)

@@ -7,6 +7,12 @@ const (
 	slowPoll = 100 * time.Millisecond
 	// fastPoll is that for one which is about to be acknowledged.
 	fastPoll = time.Millisecond
+	// A SYN is overdue this long after its allowance, if the round trip is known. Several of these begin the pacing before
+	// the kernel repeats them, which it would do all at once: the server's kernel would then acknowledge them all, and
+	// drop what follows, which is far harder to recover from.
+	overdueAfter = 200 * time.Millisecond
+	// maxRepeats is how often the first bytes of one client are sent again. A path may pass handshakes and no data.
+	maxRepeats = 3
 	// lastTry is the rest of a client's connect timeout within which its dial is not given up any more. So a host that
 	// takes no connections ends in an ordinary timeout, and a round trip that has grown is measured.
 	lastTry = 500 * time.Millisecond
@@ -20,7 +26,8 @@ const (
 
 // A DroppedError ends a connection that the server has not taken. It is no failure: the client should wait for its turn.
 type DroppedError struct {
-	Dialed time.Time
+	Dialed       time.Time
+	WasConnected bool // its first bytes were dropped
 }
 
 func (*DroppedError) Error() string { return "the server's listen queue has dropped the connection" }
@@ -31,6 +38,8 @@ type Ticket struct {
 	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
 	// server has taken no connection from anyone.
 	Waited time.Duration
+	// Repeats is how often the client has had a [DroppedError] with WasConnected.
+	Repeats int
 }
 
 // Begin returns the ticket for a dial, and takes a place for it unless that is reserved. The client has been waiting for
@@ -44,7 +53,13 @@ func (p *Pacer) Begin(isReserved bool, since time.Time) Ticket {
 	if since.IsZero() || p.stalledSince.IsZero() {
 		return Ticket{pacer: p}
 	}
-	return Ticket{p, time.Since(latest(since, p.stalledSince))}
+	return Ticket{pacer: p, Waited: time.Since(latest(since, p.stalledSince))}
+}
+
+// Within returns t for a dial with that connect timeout, of which it leaves enough for a last try.
+func (t Ticket) Within(timeout time.Duration) Ticket {
+	t.Waited = max(min(t.Waited, timeout-lastTry), 0)
+	return t
 }
 
 // Cancel returns the place of a ticket that is not watched.
@@ -66,7 +81,7 @@ type Watch struct {
 	isPaced  bool      // it began while the server was being paced
 	isStuck  bool      // it is counted as dropped, but has to wait for the kernel
 
-	wasConnected, hasTwoPlaces bool
+	mayRepeat, isOverdue, wasConnected, hasTwoPlaces bool
 }
 
 // Watch begins to follow the dial of t, which has that connect timeout, or 0.
@@ -74,7 +89,7 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 	if t.pacer == nil {
 		return Watch{}
 	}
-	w := Watch{pacer: t.pacer, began: time.Now()}
+	w := Watch{pacer: t.pacer, began: time.Now(), mayRepeat: t.Repeats < maxRepeats}
 	if timeout > 0 {
 		w.deadline = w.began.Add(timeout - t.Waited)
 	}
@@ -135,11 +150,10 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 		p.noteDrop(now, w.began)
 		w.isStuck = true
 	}
-	isLastTry := !w.deadline.IsZero() && w.deadline.Sub(now) < lastTry && !p.progressAt.After(w.began)
 	switch age := now.Sub(w.began); {
-	case isDropped && (s.Connected && s.Repeatable || !s.Connected && !isLastTry):
+	case isDropped && (s.Connected && s.Repeatable && w.mayRepeat || !s.Connected && !w.isLastTry(now)):
 		w.endAndUnlock()
-		return 0, &DroppedError{w.began}
+		return 0, &DroppedError{w.began, s.Connected}
 	case s.Connected && age >= maxHold:
 		w.endAndUnlock()
 		return 0, nil
@@ -149,6 +163,11 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 	}
 	p.mu.Unlock()
 	return next, nil
+}
+
+// isLastTry reports whether the client has almost used up its connect timeout. Held lock: pacer.mu.
+func (w *Watch) isLastTry(now time.Time) bool {
+	return !w.deadline.IsZero() && w.deadline.Sub(now) <= lastTry && !w.pacer.progressAt.After(w.began)
 }
 
 // judge reports whether the server has dropped an unacknowledged connection, and when to look again. Held lock: pacer.mu.
@@ -162,8 +181,13 @@ func (w *Watch) judge(s State, now time.Time) (next time.Duration, isDropped boo
 		w.resentAt = now
 	}
 	switch {
-	case p.suspended, !isPacing && w.resentAt.IsZero():
+	case p.suspended:
 		return max(slowPoll, age/8), false
+	case !isPacing && !s.Connected && !w.isOverdue && p.rtt+p.fastest > 0 && age >= allowance+overdueAfter:
+		w.isOverdue = true
+		return slowPoll, p.noteLoss()
+	case !isPacing && w.resentAt.IsZero():
+		return slowPoll, false
 	case !s.Connected && isPacing:
 		return waitFor(allowance, age)
 	case !w.resentAt.IsZero():
@@ -190,10 +214,11 @@ func (w *Watch) Rejected() error {
 	}
 	p.noteDrop(now, w.began)
 	time.AfterFunc(p.allowance(now), p.Cancel)
-	if w.pacer = nil; !w.deadline.IsZero() && !now.Before(w.deadline) {
+	isLastTry := w.isLastTry(now)
+	if w.pacer = nil; isLastTry {
 		return nil
 	}
-	return &DroppedError{w.began}
+	return &DroppedError{Dialed: w.began}
 }
 
 // Cancel ends the watch of a connection that has ended for another reason.
