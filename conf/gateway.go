@@ -39,7 +39,7 @@ type Gateway struct {
 
 var gatewayBlock = blockOf("kz:gateway",
 	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react. The default is [longer if `/ready` is polled](draining.md#the-linger)").except("0", "without other members").zeroIsDefault(),
-	row("kz:drain.failure.threshold", Integer, "0", "Failed readiness checks after which a load balancer removes the member. Unless `kz:drain.linger` is set, the [linger](draining.md#the-linger) covers that many checks at the observed interval. 0 disables this").within(0, 100).since(Defaults15, "3", always),
+	row("kz:drain.failure.threshold", Integer, "0", "Failed readiness checks after which a load balancer removes the member. Unless `kz:drain.linger` is set, the [linger](draining.md#the-linger) covers that many checks at the observed interval. With 0, only `kzfast drain` in the mode `finish` does, for 3 checks").within(0, 100).since(Defaults15, "3", always),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
 	oneOf("kz:drain.mode", "gradual", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)).since(Defaults14, "finish", always),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),

@@ -26,9 +26,9 @@ func (d *drain) observedLinger() time.Duration {
 // Linger implements [admin.Steering].
 func (d *drain) Linger(deadline time.Duration) time.Duration {
 	g := d.running()
-	polled := d.observedLinger()
+	var polled time.Duration
 	if !g.members.Alone() && g.members.Own.Probes.AreRegular() {
-		polled = max(polled, g.cfg.Gateway.DrainLingerPolled)
+		polled = max(g.cfg.Gateway.DrainLingerPolled, d.timeToNoticeDrain())
 	}
 	if deadline > 0 { // clients need the other half to move
 		polled = min(polled, deadline/2)
@@ -55,15 +55,21 @@ func (d *drain) shutdownLinger(drained time.Duration) (linger, timeout time.Dura
 // usualThreshold is HAProxy's and the kubelet's default for the number of failed checks.
 const usualThreshold = 3
 
-// warnOfShortLinger tells an operator why requests may fail in a drain that has that linger.
-func (d *drain) warnOfShortLinger(linger time.Duration) {
+// timeToNoticeDrain is observedLinger for an operator's drain. In the mode finish, sessions go on during the linger, so it
+// follows the polling even without kz:drain.failure.threshold.
+func (d *drain) timeToNoticeDrain() time.Duration {
 	g := d.running()
 	threshold := g.cfg.Gateway.DrainThreshold
-	if threshold == 0 && g.cfg.Gateway.DrainLingerPolled > 0 { // a linger that the operator has set needs no advice
+	if threshold == 0 && g.cfg.Gateway.DrainLingerPolled > 0 { // it is 0 if the operator has set the linger
 		threshold = usualThreshold
 	}
-	if needed := g.members.Own.Probes.TimeToNotice(threshold); needed > linger+time.Second {
+	return g.members.Own.Probes.TimeToNotice(threshold)
+}
+
+// warnOfShortLinger tells an operator why requests may fail in a drain that has that linger.
+func (d *drain) warnOfShortLinger(linger time.Duration) {
+	if needed := d.timeToNoticeDrain(); needed > linger+time.Second {
 		d.log.Warn("drain may outrun the load balancer", "linger", linger.String(), "needed", needed.String(),
-			"remedy", "set KZFAST_DRAIN_LINGER, or use defaults 1.5 and a deadline of twice the needed time")
+			"remedy", "use a deadline of twice the needed time, or set KZFAST_DRAIN_LINGER")
 	}
 }

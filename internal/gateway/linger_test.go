@@ -28,7 +28,7 @@ func TestLingerFollowsThePolling(t *testing.T) {
 		interval, deadline, drained time.Duration
 		drain, shutdown, timeout    time.Duration
 	}{
-		{"no threshold", "", 5 * s, 0, 0, 7 * s, s, 30 * s},
+		{"no threshold", "", 5 * s, 0, 0, 16 * s, s, 30 * s},
 		{"every 5 s", threeFailures, 5 * s, 0, 0, 16 * s, 16 * s, 15 * s},
 		{"every 30 s", threeFailures, 30 * s, 0, 0, 91 * s, 20 * s, 11 * s},
 		{"a short deadline, then SIGTERM", threeFailures, 5 * s, 20 * s, 12 * s, 10 * s, 4 * s, 26 * s},

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -39,7 +40,10 @@ func (c *wayCell) listenNarrow() (b *narrowBackend, authority string) {
 	config.SetMultipathTCP(false) // such a socket takes no filter
 	b = &narrowBackend{Listener: testkit.Must(config.Listen(c.t.Context(), network, at)), t: c.t, tokens: make(chan struct{})}
 	b.control(func(fd int) error { return unix.Listen(fd, 1) })
-	handle(c.t, b, func(conn net.Conn) { c.backend.serve(&countedConn{Conn: conn, heard: &b.heard}) })
+	handle(c.t, b, func(conn net.Conn) {
+		defer context.AfterFunc(c.t.Context(), func() { conn.Close() })() // a filter may keep the gateway's close from it
+		c.backend.serve(&countedConn{Conn: conn, heard: &b.heard})
+	})
 	return b, authority
 }
 
@@ -137,6 +141,22 @@ func TestEveryKindOfClientWaitsForAListenQueue(t *testing.T) {
 				b.acceptEvery(5 * time.Millisecond)
 			})
 		}
+	}
+}
+
+func TestClientsOutwaitAFrozenBackend(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for _, way := range []string{"direct", "Unix socket"} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+			c := newPacingCell(t, way, "request")
+			b, at := c.listenNarrow()
+			g := c.run(c.service(c.at, c.connects(at), "<kz:connect.timeout>3s</kz:connect.timeout>", ""))
+			defer c.crowd(20)()
+			eventually(t, "the connect timeout has expired several times", func() bool { return appPool(g).Endpoints()[0].Errors(upstream.ConnectError) > 3 })
+			b.acceptEvery(0)
+		})
 	}
 }
 

@@ -27,7 +27,6 @@ import (
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
 // makers builds each service type that is served here. A type that is not in
@@ -71,14 +70,15 @@ func makeRedirect(_ *Gateway, s *service) error {
 }
 
 // upstreamOptions say how a service chooses among its backends.
-func upstreamOptions(c *conf.Service, u *conf.Upstream, names *resolver.Resolver) upstream.Options {
+func upstreamOptions(c *conf.Service, u *conf.Upstream, g *Gateway) upstream.Options {
 	var hosts []string
 	for _, connect := range c.Connects {
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
 	}
 	return upstream.Options{
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.Probe != "", Accepts: identityOf(c).accepts,
-		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: names, Hosts: hosts,
+		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
+		SilentFor:    func(addr netip.AddrPort) time.Duration { return g.process.engine.SilentFor(addr) },
 		DNSRetention: max(u.DNSRetention, time.Nanosecond), // the pool takes 0 for the longest
 	}
 }
@@ -132,7 +132,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Outage:   c.Proxy.Outage,
 		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
-		Upstream: upstreamOptions(c, &c.Proxy.Upstream, g.names),
+		Upstream: upstreamOptions(c, &c.Proxy.Upstream, g),
 		Request:  requestEdit(&c.Proxy.Headers),
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {

@@ -83,7 +83,10 @@ func (a Attempt) Fail(f Failure, err error) {
 		a.Wait()
 		return
 	}
-	a.Lease.endpoint.suspendPacing(err)
+	isStalled := a.Lease.isStalled(err)
+	if !isStalled {
+		a.Lease.endpoint.suspendPacing(err)
+	}
 	switch f {
 	case Unreachable:
 		a.Lease.Fail(err)
@@ -92,9 +95,13 @@ func (a Attempt) Fail(f Failure, err error) {
 	case ClientRejected:
 		a.Lease.Skip(err)
 	}
-	if a.Caller.MayRetry(err) {
-		a.Start()
+	if !a.Caller.MayRetry(err) {
+		return
 	}
+	if err = a.Lease.Acquire(); err != nil && isStalled { // with nowhere else to go, the client may as well wait
+		a.Lease.retry.err, err = nil, ErrBusy
+	}
+	a.Continue(err)
 }
 
 // DialInfo says how to connect to the leased endpoint. direct is the path to its backend, which a relay replaces. The

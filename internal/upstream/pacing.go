@@ -106,6 +106,16 @@ func (l *Lease) releaseIfDropped(err error) bool {
 	return ok
 }
 
+// aliveWithin is how recently a working host has acknowledged something; see engine.Engine.SilentFor.
+const aliveWithin = 3 * time.Second
+
+// isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process is
+// frozen, or takes that long for each connection.
+func (l *Lease) isStalled(err error) bool {
+	silentFor := l.pool.o.SilentFor
+	return l.isPaced() && isConnectTimeout(err) && (errors.Is(err, unixsock.ErrQueueFull) || silentFor != nil && silentFor(l.endpoint.Addr) < aliveWithin)
+}
+
 // suspendPacing lets the waiting clients find out for themselves if err shows that e takes no connections at all.
 func (e *Endpoint) suspendPacing(err error) {
 	if isConnectError(err) && !errors.Is(err, unixsock.ErrQueueFull) {

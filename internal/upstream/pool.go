@@ -21,6 +21,8 @@ type Options struct {
 	Rate    int    // new leases a second on one endpoint; 0 is unlimited
 	// Unpaced lets connections go to an endpoint although its listen queue drops them; see pacing.go.
 	Unpaced bool
+	// SilentFor returns how long ago the host at an address last acknowledged anything; nil if that is not known.
+	SilentFor func(netip.AddrPort) time.Duration
 	// DrainKeepsSessions lets sessions that are pinned to a drained endpoint go on there; see [Drain].
 	DrainKeepsSessions bool
 	// ResendOnce limits a request to two sends; see [Pool.MayResend].

@@ -55,9 +55,13 @@ func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
 	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/2) && !p.IsReplaced(e)
 }
 
-// isCrowdedOut reports whether a probe that began at that time has failed to connect while clients got through.
+// isCrowdedOut reports whether a probe that began at that time has timed out behind clients: it has failed to connect while
+// they got through, or has stood in a listen queue that the backend is working off.
 func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
-	return isConnectTimeout(err) && e.connectedWithin(time.Since(began))
+	if isConnectTimeout(err) {
+		return e.connectedWithin(time.Since(began))
+	}
+	return outage.ResultOf(err) == outage.Timeout && (e.Pacing().Until.After(began) || e.pacer.IsQueued(time.Since(began)))
 }
 
 // avoidsSilent reports whether l is a sticky client that has timed out, and e is just as silent.
