@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -124,15 +125,23 @@ func (s *site) trigger() time.Time {
 func (s *site) isDead(ip string) bool { return s.hostDies && ip == s.backends[0].ip }
 
 // countConnected returns how many of the sockets still work. It does not try those of a dead host.
-func (s *site) countConnected(sockets []*socket) (n int) {
-	for _, ws := range sockets {
-		if s.isDead(ws.backend) {
-			n++
-		} else if _, err := ws.ask(); err == nil {
-			n++
+func (s *site) countConnected(sockets []*socket) int {
+	const atOnce = 256
+	var connected atomic.Int64
+	for batch := range slices.Chunk(sockets, atOnce) {
+		var asking sync.WaitGroup
+		for _, ws := range batch {
+			asking.Go(func() {
+				if s.isDead(ws.backend) {
+					connected.Add(1)
+				} else if _, err := ws.ask(); err == nil {
+					connected.Add(1)
+				}
+			})
 		}
+		asking.Wait()
 	}
-	return n
+	return int(connected.Load())
 }
 
 // limits has a *limitOnce for each limitKey.
