@@ -3,11 +3,13 @@
 package storm
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,10 +26,11 @@ type cell struct {
 	backend   backendSpec
 	replicas  int // 0 is 1
 
-	restart  bool        // the backend is killed and started again, and no member dies
-	hostDies bool        // the first replica is unplugged in the middle of the storm; needs root
-	midway   func(*site) // is called in the middle of the storm
-	limit    bool        // measure the limit
+	restart    bool        // the backend is killed and started again, and no member dies
+	hostDies   bool        // the first replica is unplugged in the middle of the storm; needs root
+	midway     func(*site) // is called in the middle of the storm
+	upgradable bool        // each survivor runs a copy of the program, which kzfast upgrade may replace
+	limit      bool        // measure the limit
 }
 
 // An outcome is what a storm did.
@@ -122,15 +125,23 @@ func (s *site) trigger() time.Time {
 func (s *site) isDead(ip string) bool { return s.hostDies && ip == s.backends[0].ip }
 
 // countConnected returns how many of the sockets still work. It does not try those of a dead host.
-func (s *site) countConnected(sockets []*socket) (n int) {
-	for _, ws := range sockets {
-		if s.isDead(ws.backend) {
-			n++
-		} else if _, err := ws.ask(); err == nil {
-			n++
+func (s *site) countConnected(sockets []*socket) int {
+	const atOnce = 256
+	var connected atomic.Int64
+	for batch := range slices.Chunk(sockets, atOnce) {
+		var asking sync.WaitGroup
+		for _, ws := range batch {
+			asking.Go(func() {
+				if s.isDead(ws.backend) {
+					connected.Add(1)
+				} else if _, err := ws.ask(); err == nil {
+					connected.Add(1)
+				}
+			})
 		}
+		asking.Wait()
 	}
-	return n
+	return int(connected.Load())
 }
 
 // limits has a *limitOnce for each limitKey.
@@ -175,6 +186,12 @@ func (s *site) measureLimit() time.Duration {
 // isClean reports whether every client returned at its first attempt with one login, and no bystander noticed.
 func (o outcome) isClean() bool {
 	return len(o.failures)+o.missing+o.repeated+o.closed+o.moved == 0
+}
+
+// losesNoClient reports whether every failed attempt told its client to retry, and all clients are connected.
+func (o outcome) losesNoClient() bool {
+	isLoss := func(f failure) bool { return !errors.Is(f.err, errRetryAfter) && !errors.Is(f.err, errTryAgain) }
+	return o.missing+o.closed == 0 && !slices.ContainsFunc(o.failures, isLoss)
 }
 
 // failed returns the number of failed attempts, with their causes.
