@@ -1301,7 +1301,7 @@ export function createFetch({ fetch: send = (...args) => globalThis.fetch(...arg
       if (!/^https?:$/.test(target.protocol)) throw new TypeError(`cannot follow a redirect to a ${target.protocol} URL`);
       const isForeign = target.origin !== url.origin;
       const get = { ...(request && optionsOf(request)), ...init, method: 'GET', body: undefined, headers: redirectedHeaders(headers, isForeign) };
-      return withProperties(await (isForeign ? send : resumingFetch)(target.href, get), { redirected: { value: true } });
+      return withProperties(await (isForeign ? send : resumingFetch)(target.href, get), { redirected: true });
     }
     const hasSession = /^\S+ \S+ \d+$/.test(response.headers.get('Kz-Session') ?? '');
     const type = response.headers.get('Content-Type') ?? '';
@@ -1322,17 +1322,18 @@ export function createFetch({ fetch: send = (...args) => globalThis.fetch(...arg
     const resumable = new Response(isGzip ? gunzip(body) : body, response);
     for (const name of ['Kz-Session', 'Kz-Ack', 'Kz-Key']) resumable.headers.delete(name);
     if (isGzip) resumable.headers.set('Content-Type', type.slice(0, -GZIP_SUFFIX.length));
-    return withProperties(resumable, { url: { value: withResume(from, '') }, redirected: { value: response.redirected }, type: { value: response.type } });
+    return withProperties(resumable, { url: withResume(from, ''), redirected: response.redirected, type: response.type });
   };
 }
 
 /** The result of createFetch with the default options. */
 export const fetch = /* @__PURE__ */ createFetch();
 
-/** @param {Response} response @param {PropertyDescriptorMap} properties for it and its clones @returns {Response} */
+/** @param {Response} response which may have been here before @param {Partial<Response>} properties for it and its clones @returns {Response} */
 function withProperties(response, properties) {
-  const clone = () => withProperties(Response.prototype.clone.call(response), properties);
-  return Object.defineProperties(response, { ...properties, clone: { value: clone, writable: true, configurable: true } });
+  const clone = response.clone.bind(response);
+  for (const [name, value] of Object.entries(properties)) Object.defineProperty(response, name, { value, configurable: true });
+  return Object.defineProperty(response, 'clone', { value: () => withProperties(clone(), properties), writable: true, configurable: true });
 }
 
 /** @param {Request} request @returns {RequestInit} its options, without the body */

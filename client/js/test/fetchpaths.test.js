@@ -171,3 +171,12 @@ for (const [target, headers] of [['https://store.test/file?signed', 'accept'], [
     assert.deepEqual([await response.text(), response.redirected, requests[1]], ['file', true, `GET ${target} ${headers}`]);
   });
 }
+
+test('a resumable response behind the redirect of a POST keeps its properties, and so does its clone', async (t) => {
+  pretend(t, { location: new URL(URI) });
+  const target = 'https://app.test/next';
+  const redirect = new Response(null, { status: 303, headers: { 'Kz-Location': target } });
+  const { fetch } = scripted(redirect, new Response('lines', { headers: { 'Kz-Session': 'ID SECRET 30000' } }));
+  const response = await fetch(URI, { method: 'POST', body: '{}' });
+  for (const r of [response.clone().clone(), response]) assert.deepEqual([await r.text(), r.redirected, r.url], ['lines', true, target]);
+});
