@@ -565,9 +565,9 @@ export class ReconnectingWebSocket extends EventTarget {
     this.#ended({ ...loss, delay: 0 });
     if (this.#state === 'open') this.#tellOpen(loss.moved);
     this.#flush();
-    const { announced } = next.#liveness; // behind the early messages
+    const { announced, isMidway } = next.#liveness; // behind the early messages
     for (const e of early) if (this.#state === 'open') this.#heard(e);
-    next.#liveness.announced = announced;
+    Object.assign(next.#liveness, { announced, isMidway });
     if (further && this.#state === 'open') this.#prepare(MOVED);
   }
 
@@ -776,6 +776,7 @@ class Liveness {
   patience; // the heartbeat, longer after a loss that it may have been too short for
   silent = 0; // quarters without a sign of life
   announced = 0; // bytes of a message that is on its way and cannot be seen
+  isMidway = false; // an announced message is incomplete
   #unread = 0; // bytes that the server may still have to read
   #bytesRead = 0;
   #buffered = 0;
@@ -794,14 +795,18 @@ class Liveness {
     this.silent = 0;
     this.#unread = this.#buffered; // the server cannot have read that
     this.announced = this.#bytesRead > 0 ? 0 : announced;
+    this.isMidway = announced > 0;
   }
 
-  /** Counts a quarter. @param {any} ws @returns {number} the silence so far */
+  /** Counts a quarter, and pings halfway if need be. @param {any} ws @returns {number} the silence so far */
   tick(ws) {
     const [bytesRead, buffered] = [this.#bytesRead, this.#buffered];
     this.#sample(ws);
     const isDraining = buffered > MIN_BACKLOG && this.#buffered < buffered;
     this.silent = this.#bytesRead > bytesRead || isDraining ? 0 : this.silent + 1;
+    // Only a control frame can answer between the fragments of a message.
+    const connection = connectionOf(ws);
+    if (this.silent === 2 && this.isMidway && this.#bytesRead > 0 && connection.readyState === 1) connection.ping?.();
     return this.silent;
   }
 
@@ -810,11 +815,14 @@ class Liveness {
 
   /** @param {any} ws */
   #sample(ws) {
-    const connection = ws instanceof Session ? ws.connection : ws;
+    const connection = connectionOf(ws);
     this.#bytesRead = TCP_SOCKETS.get(connection)?.bytesRead ?? 0;
     this.#buffered = connection?.bufferedAmount ?? 0;
   }
 }
+
+/** @param {any} ws a WebSocket or a Session @returns {any} the WebSocket that carries it, if any */
+const connectionOf = (ws) => (ws instanceof Session ? ws.connection : ws);
 
 /** An Outbox holds the messages of a session that the gateway has not acknowledged, and sends them within its window. */
 class Outbox {
@@ -1198,9 +1206,10 @@ class Session {
   #prompted(silence) {
     const [liveness, next] = [this.#liveness, this.#next];
     const delay = this.#o.clock.now() - this.#attemptedAt; // which our questions may have had too
-    if (this.#ws && liveness.announced > 0 && silence !== null && silence < liveness.patience / 2 + delay) {
+    if (this.#ws && silence !== null && silence < liveness.patience / 2 + delay) {
       liveness.silent = 0;
       this.#probeAfter = Math.min(MAX_PROBE_INTERVAL, 2 * this.#probeAfter);
+      liveness.announced = Math.max(liveness.announced, this.#probeAfter * SLOWEST_DOWNLOAD); // the next return only asks again
       return this.#cancelReturn();
     }
     if (this.#ws && silence === null) {

@@ -573,9 +573,9 @@ class ReconnectingWebSocket extends EventTarget {
     this.#ended({ ...loss, delay: 0 });
     if (this.#state === "open") this.#tellOpen(loss.moved);
     this.#flush();
-    const { announced } = next.#liveness;
+    const { announced, isMidway } = next.#liveness;
     for (const e of early) if (this.#state === "open") this.#heard(e);
-    next.#liveness.announced = announced;
+    Object.assign(next.#liveness, { announced, isMidway });
     if (further && this.#state === "open") this.#prepare(MOVED);
   }
   // late takes a message of the connection that we have moved from, or closed.
@@ -757,6 +757,8 @@ class Liveness {
   // quarters without a sign of life
   announced = 0;
   // bytes of a message that is on its way and cannot be seen
+  isMidway = false;
+  // an announced message is incomplete
   #unread = 0;
   // bytes that the server may still have to read
   #bytesRead = 0;
@@ -778,13 +780,16 @@ class Liveness {
     this.silent = 0;
     this.#unread = this.#buffered;
     this.announced = this.#bytesRead > 0 ? 0 : announced;
+    this.isMidway = announced > 0;
   }
-  /** Counts a quarter. @param {any} ws @returns {number} the silence so far */
+  /** Counts a quarter, and pings halfway if need be. @param {any} ws @returns {number} the silence so far */
   tick(ws) {
     const [bytesRead, buffered] = [this.#bytesRead, this.#buffered];
     this.#sample(ws);
     const isDraining = buffered > MIN_BACKLOG && this.#buffered < buffered;
     this.silent = this.#bytesRead > bytesRead || isDraining ? 0 : this.silent + 1;
+    const connection = connectionOf(ws);
+    if (this.silent === 2 && this.isMidway && this.#bytesRead > 0 && connection.readyState === 1) connection.ping?.();
     return this.silent;
   }
   /** A server that announces nothing may have been sending a long message. */
@@ -793,11 +798,12 @@ class Liveness {
   }
   /** @param {any} ws */
   #sample(ws) {
-    const connection = ws instanceof Session ? ws.connection : ws;
+    const connection = connectionOf(ws);
     this.#bytesRead = TCP_SOCKETS.get(connection)?.bytesRead ?? 0;
     this.#buffered = connection?.bufferedAmount ?? 0;
   }
 }
+const connectionOf = (ws) => ws instanceof Session ? ws.connection : ws;
 class Outbox {
   /** @type {{ data: any, cost: number, isLast: boolean }[]} */
   #messages = [];
@@ -1176,9 +1182,10 @@ class Session {
   #prompted(silence) {
     const [liveness, next] = [this.#liveness, this.#next];
     const delay = this.#o.clock.now() - this.#attemptedAt;
-    if (this.#ws && liveness.announced > 0 && silence !== null && silence < liveness.patience / 2 + delay) {
+    if (this.#ws && silence !== null && silence < liveness.patience / 2 + delay) {
       liveness.silent = 0;
       this.#probeAfter = Math.min(MAX_PROBE_INTERVAL, 2 * this.#probeAfter);
+      liveness.announced = Math.max(liveness.announced, this.#probeAfter * SLOWEST_DOWNLOAD);
       return this.#cancelReturn();
     }
     if (this.#ws && silence === null) {

@@ -52,6 +52,22 @@ for (const [kind, greeting] of Object.entries({ connection: BEAT, session: GREET
   }
 }
 
+for (const [kind, greeting, announcement] of [['connection', BEAT, `${BEAT} 1048576`], ['session', GREETING, control('A', 0, 1048576)]]) {
+  test(`a ${kind} lives through a pause between fragments while its pings are answered`, async () => {
+    const { clock, first, closes, events, dials } = start(greeting, { WebSocket: NodeSocket });
+    first.ping = () => assert.fail('a ping between messages');
+    clock.advance(3000);
+    say(first, announcement);
+    first.ping = () => { first.tcp.bytesRead += 2; };
+    clock.advance(300000);
+    await turn();
+    assert.deepEqual([closes, events, dials()], [[], [], 0]);
+    first.ping = () => {};
+    clock.advance(6000);
+    assert.equal(closes.length + events.length, 1);
+  });
+}
+
 test('an announced message has time to arrive, and the next silence has not', () => {
   const { clock, first, got, closes } = start(BEAT);
   say(first, `${BEAT} 1200000`);
@@ -93,6 +109,20 @@ test('a long message is not restarted while the gateway hears its connection', a
   }
   say(first, 'long');
   assert.deepEqual([got, events, dials()], [['long'], [], 4]);
+});
+
+test('an unannounced message is not restarted while the gateway hears its connection', async () => {
+  const { clock, first, got, events, answer, dials } = start(GREETING);
+  for (const ms of [4500, 9000, 18000, 18000]) {
+    clock.advance(ms);
+    const probe = await answer(prompt(500));
+    assert.deepEqual([probe.readyState, probe.sent], [3, []]);
+  }
+  say(first, 'short');
+  assert.deepEqual([got, events, dials()], [['short'], ['interrupted', 'resumed'], 4]);
+  clock.advance(4500);
+  await answer(prompt(4500), control('C', 0));
+  assert.deepEqual([events.length, first.readyState], [4, 3]);
 });
 
 test('a cut in a long message is noticed like any other', async () => {
