@@ -125,6 +125,7 @@ var defaults15 = map[string]struct{ kind, accept, connect, properties, want stri
 	"TCP backend":   {"proxy", "ws://a/", "tcp://b:1", "", "kz:drain.failure.threshold=3"},
 	"grace":         {"proxy", "ws://a/", "tcp://b:1", "kz:client.grace=5s", "kz:drain.failure.threshold=3 kz:client.silence=4 s kz:client.credentials=any"},
 	"site":          {"http.proxy", "http://a/", "http://b/", "", "kz:drain.failure.threshold=3 kz:connect.resend=once"},
+	"grace site":    {"http.proxy", "http://a/", "http://b/", "kz:client.grace=30s", "kz:drain.failure.threshold=3 kz:ws.compression=back-end kz:connect.resend=once kz:client.silence=4 s kz:client.credentials=any kz:control.frames=forward"},
 	"handover site": {"http.proxy", "http://a/", "http://b/", "kz:handover=resume", "kz:drain.failure.threshold=3 kz:ws.compression=back-end kz:connect.resend=once kz:control.frames=forward"},
 }
 

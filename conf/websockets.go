@@ -41,7 +41,9 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 	}
 	s.Properties = Properties{Proxy: new(ProxyProperties)}
 	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
-	s.Proxy.Upstream, s.Proxy.Headers, s.Proxy.ForwardControl = site.HTTPProxy.Upstream, site.HTTPProxy.Headers, site.HTTPProxy.ForwardControl
+	// These have versioned defaults, which the site has and the elements lack.
+	s.Proxy.Upstream, s.Proxy.Headers = site.HTTPProxy.Upstream, site.HTTPProxy.Headers
+	s.Proxy.ForwardControl, s.Proxy.Resume = site.HTTPProxy.ForwardControl, site.HTTPProxy.Resume
 	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
 	if o := l.acceptSettings(n); !o.has("ws.maximum.message.size") {
 		s.AcceptOptions.MaximumMessageSize = exceptionOf[int64](o, "ws.maximum.message.size")
