@@ -1,13 +1,18 @@
 package gateway
 
 import (
+	"bufio"
 	"fmt"
+	"net"
+	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gobwas/ws"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -184,6 +189,39 @@ func TestBackendCompressionReachesTheClient(t *testing.T) {
 		client.wantCompressed(compressed)
 		client.sendFrame(compressed)
 		backend.wantMessage(text)
+	})
+}
+
+func TestBackendThatRejectsCompressionIsDialedWithout(t *testing.T) {
+	t.Parallel()
+	onFramePaths(t, conf.Defaults15, nil, func(t *testing.T, r *frameRig) {
+		for range 3 {
+			if client, backend := r.open("/a?strict", deflateOffer); client.deflates || backend.deflates {
+				t.Error("compression was negotiated")
+			}
+		}
+		if n := r.offers.Load(); n != 1 {
+			t.Errorf("the backend got %d offers, want 1", n)
+		}
+		if client, _ := r.open("/b", deflateOffer); !client.deflates {
+			t.Error("another path has lost compression")
+		}
+	})
+}
+
+func TestRejectionForAnotherReasonKeepsCompression(t *testing.T) {
+	t.Parallel()
+	onFramePaths(t, conf.Defaults15, nil, func(t *testing.T, r *frameRig) {
+		c := testkit.Must(net.Dial("tcp", r.at))
+		defer c.Close()
+		c.SetDeadline(time.Now().Add(patience))
+		fmt.Fprintf(c, "GET /?bad HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", r.at, strings.Join(with(upgrade, deflateOffer, "Kz-Session: word"), "\r\n"))
+		if res, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil || res.StatusCode != http.StatusBadRequest {
+			t.Fatalf("got %v, %v; want the backend's 400", res, err)
+		}
+		if client, _ := r.open("/", deflateOffer); !client.deflates {
+			t.Error("the next client has lost compression")
+		}
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,7 @@ type frameRig struct {
 	sessionID string
 	secret    string
 	attempts  int
+	offers    atomic.Int32 // of compression, to the backend
 }
 
 // onFramePaths runs test for the paths that match, or for all if match is nil.
@@ -85,7 +87,8 @@ func (r *frameRig) config(properties, acceptOptions string) *conf.Config {
 
 const deflateOffer = "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits"
 
-// acceptBackend agrees to compression unless the client's query is "plain".
+// acceptBackend agrees to compression unless the client's query is "plain". It rejects the offer if that is "strict", and
+// any handshake if it is "bad".
 func (r *frameRig) acceptBackend(c net.Conn) {
 	e := &frameEnd{t: r.t, Conn: c, in: bufio.NewReader(c)}
 	req, err := http.ReadRequest(e.in)
@@ -93,9 +96,17 @@ func (r *frameRig) acceptBackend(c net.Conn) {
 		io.WriteString(c, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n") // for health checks
 		return
 	}
+	offer := req.Header.Get("Sec-WebSocket-Extensions")
+	if offer != "" {
+		r.offers.Add(1)
+	}
+	if req.URL.RawQuery == "bad" || offer != "" && req.URL.RawQuery == "strict" {
+		io.WriteString(c, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno")
+		return
+	}
 	head := fmt.Sprintf("HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n",
 		wsproto.AppendAccept(nil, []byte(req.Header.Get("Sec-WebSocket-Key"))))
-	if offer := req.Header.Get("Sec-WebSocket-Extensions"); offer != "" && req.URL.RawQuery != "plain" {
+	if offer != "" && req.URL.RawQuery != "plain" {
 		head, e.deflates = head+"Sec-WebSocket-Extensions: "+offer+"\r\n", true
 	}
 	io.WriteString(c, head+"\r\n")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"net/http"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -26,8 +27,8 @@ type Connecter interface {
 	Connected(ch Channel)
 }
 
-// Dialing is how to open WebSockets to one back end. It is shared and
-// immutable.
+// Dialing is how to open WebSockets to one back end. It is shared, and
+// its options are immutable.
 type Dialing struct {
 	Host       string // authority for the Host header
 	Target     string // path and query
@@ -38,6 +39,8 @@ type Dialing struct {
 	// Redirected finds where to go on when the back end names another location instead of shaking
 	// hands. It calls then on the loop of w, with nil for nowhere. nil: no redirect is followed.
 	Redirected func(w *Worker, location string, then func(to DialInfo, d *Dialing))
+
+	failedOffers failedOffers
 }
 
 // A dialed is what a WebSocket has of which we are the client (RFC 6455 §4.1, §5.3).
@@ -50,6 +53,8 @@ type dialed struct {
 	// deflates says that messages may be compressed, without context takeover.
 	deflates bool
 	reached  bool // see WasReached
+
+	hasFailedOffer bool // the handshake is repeated without compression
 }
 
 // dialedLimits leave the size of a message to the other side of a proxy.
@@ -92,6 +97,7 @@ func (s *WebSocket) dial(w *Worker, to DialInfo, d *Dialing) {
 		shake.Host, shake.Target = d.Host, d.Target
 	}
 	shake.Key, s.extra.dialed.reached = w.key(), false
+	shake.Deflate = shake.Deflate && !d.failedOffers.has(shake.Target, w.Loop.Now())
 	connectTimeout := cmp.Or(d.ConnectTimeout, DialTimeout)
 	if to.Timeout = connectTimeout; shake.Deflate {
 		s.extra.dialed.to = new(to.Again())
@@ -161,6 +167,10 @@ func (h handshake) Data(p []byte) {
 	if err == nil && h.redirected(&r) {
 		return
 	}
+	if err == nil && r.Status == http.StatusBadRequest && d.shake.Deflate {
+		h.redialWithoutDeflate()
+		return
+	}
 	var protocol string
 	if err == nil {
 		if r.Status != 101 && h.refused(&r, s.held.B[n:], false) {
@@ -169,9 +179,7 @@ func (h handshake) Data(p []byte) {
 		protocol, err = d.shake.Check(&r)
 	}
 	if errors.Is(err, wsproto.ErrDeflate) {
-		d.shake.Deflate = false
-		s.release()
-		s.again(*d.to, d.Dialing)
+		h.redialWithoutDeflate()
 		return
 	}
 	if err != nil {
@@ -181,6 +189,9 @@ func (h handshake) Data(p []byte) {
 	}
 	if c, ok := s.recv.(HandshakeObserver); ok {
 		c.HandshakeAccepted(&r, protocol)
+	}
+	if d.hasFailedOffer {
+		d.failedOffers.add(d.shake.Target, s.Worker().Loop.Now())
 	}
 	d.deflates = d.shake.Deflated
 	d.shake, d.to = nil, nil
