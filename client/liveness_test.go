@@ -177,3 +177,24 @@ func TestReplaceTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestPauseBetweenFragmentsIsNoSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dialTo(t, nil, func(p *peer) {
+			p.accept()
+			_, _ = p.Write([]byte("\x01\x03one"))
+			for start := time.Now(); time.Since(start) < time.Minute; {
+				if _, err := io.CopyN(io.Discard, p.in, 6); err != nil { // an empty Ping
+					return
+				}
+				p.frame(wsproto.OpPong, "")
+			}
+			go func() { _, _ = p.Write([]byte("\x80\x03two")) }()
+			_, _ = io.Copy(io.Discard, p.in)
+		})
+		defer c.abandon()
+		if m, err := c.Read(t.Context()); string(m.Data) != "onetwo" {
+			t.Errorf("got %q, %v", m.Data, err)
+		}
+	})
+}
