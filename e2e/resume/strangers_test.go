@@ -15,7 +15,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-const loginCookie = "who=0123456789abcdef"
+const loginCookie = "who=9f3a7c1e5b2d8046"
 
 // A loggingProxy renews the login cookie in every request, and keeps the latest accepted return with all its headers.
 type loggingProxy struct {
@@ -123,7 +123,7 @@ func TestStrangerWithAnEventIDGetsNothing(t *testing.T) {
 		}
 		return id
 	}
-	lines := bufio.NewReader(s.get(s.Members[0].Addr(), "/", "Cookie", loginCookie+"; cart=1; rl_session=1-0123456789abcdef").Body)
+	lines := bufio.NewReader(s.get(s.Members[0].Addr(), "/", "Cookie", loginCookie+"; cart=1; rl_session=1-6e1b4d9a0c7f3528").Body)
 	id := next(lines, "first")
 	parts := strings.Split(id, ".")
 	s.atEveryStage(func(address string) {
@@ -141,6 +141,6 @@ func TestStrangerWithAnEventIDGetsNothing(t *testing.T) {
 		events <- "undisturbed"
 		next(lines, "undisturbed")
 	})
-	back := s.get(s.Members[1].Addr(), "/", "Last-Event-ID", id, "Cookie", loginCookie+"; cart=2; rl_session=2-0123456789abcdef")
+	back := s.get(s.Members[1].Addr(), "/", "Last-Event-ID", id, "Cookie", loginCookie+"; cart=2; rl_session=2-6e1b4d9a0c7f3528")
 	next(bufio.NewReader(back.Body), "undisturbed")
 }

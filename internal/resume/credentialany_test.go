@@ -12,9 +12,9 @@ import (
 	"github.com/kzfast/kzfast/internal/service/mode"
 )
 
-// long turns each "+" into enough bytes for a strong value.
+// long turns each "+" into a word that looks random.
 func long(text string) string {
-	return strings.ReplaceAll(text, "+", strings.Repeat("x", minLongValue))
+	return strings.ReplaceAll(text, "+", "a1b2c3d4e5f6")
 }
 
 func TestReturnRepeatsAnyOneValue(t *testing.T) {
@@ -30,15 +30,30 @@ func TestReturnRepeatsAnyOneValue(t *testing.T) {
 			admitted: list{"Cookie: whatever=ann+; rl_session=2+; __hssc=2+; cart=2", "Cookie: whatever=renewed+; rl_session=1+"},
 			refused:  list{"", "Cookie: cart=1", "Cookie: whatever=bob+; rl_session=2+; cart=1", "Cookie: other=ann+", "?whatever=ann+"},
 		},
-		"only short cookies": {first: "Cookie: sid=1; cart=1; empty=", admitted: list{"Cookie: sid=1; cart=2"}, refused: list{"", "Cookie: empty="}},
-		"a short token":      {first: "Authorization: ann|Cookie: cart=1", admitted: list{"authorization: ann"}, refused: list{"Cookie: cart=1"}},
-		"an MCP session":     {first: "Mcp-Session-Id: 1+", refused: list{"", "Mcp-Session-Id: 2+"}},
-		"one with a token":   {first: "Mcp-Session-Id: 1+|X-Api-Key: ann", refused: list{"Mcp-Session-Id: 1+"}},
-		"a renewed login": {
-			first: "Cookie: a=1+", setCookie: "a=2+|b=3+|cart=1|c=deleted+; Max-Age=0",
-			admitted: list{"Cookie: a=2+", "Cookie: b=3+"}, refused: list{"Cookie: cart=1", "Cookie: c=deleted+"},
+		"no random cookie": {
+			first: "Cookie: sid=1; lang=en; empty=", setCookie: "sid=2",
+			admitted: list{"Cookie: sid=1; lang=en; more=1", "Cookie: sid=2; lang=en"}, refused: list{"", "Cookie: lang=en", "Cookie: sid=2", "Cookie: empty="},
 		},
-		"a realm": {user: "ann", first: "Authorization: 1", admitted: list{"Authorization: 2"}},
+		"a short token":     {first: "Authorization: ann|Cookie: cart=1", admitted: list{"authorization: ann"}, refused: list{"Cookie: cart=1"}},
+		"a short login":     {first: "Cookie: sid=+; lang=en", admitted: list{"Cookie: sid=+; lang=de"}, refused: list{"Cookie: lang=en"}},
+		"a long preference": {first: "Cookie: sid=+; tz=America/Los_Angeles", refused: list{"Cookie: tz=America/Los_Angeles"}},
+		"a shared cookie":   {first: "Authorization: ann|Cookie: consent=+", refused: list{"Cookie: consent=+"}},
+		"a public API key":  {first: "Authorization: ann|X-Api-Key: +", refused: list{"X-Api-Key: +", "Authorization: bob|X-Api-Key: +"}},
+		"a shared password": {
+			first:    "Authorization: Basic +|Cookie: rl_session=1+; sid=ann+",
+			admitted: list{"Authorization: Basic +|Cookie: rl_session=2+; sid=ann+"},
+			refused:  list{"Authorization: Basic +|Cookie: sid=bob+", "Cookie: sid=ann+"},
+		},
+		"a balancer's cookie": {first: "Cookie: sid=+", setCookie: "SERVERID=+|flash=; Max-Age=0", refused: list{"Cookie: SERVERID=+", "Cookie: flash="}},
+		"an MCP session":      {first: "Mcp-Session-Id: 1+", refused: list{"", "Mcp-Session-Id: 2+"}},
+		"one with a token":    {first: "Mcp-Session-Id: 1+|X-Api-Key: ann", refused: list{"Mcp-Session-Id: 1+"}},
+		"a renewed login": {
+			first: "X-Api-Key: 1|Cookie: a=1+", setCookie: "a=2+|b=3+|cart=1|c=deleted+; Max-Age=0",
+			admitted: list{"X-Api-Key: 1|Cookie: a=2+"},
+			refused:  list{"Cookie: a=2+", "X-Api-Key: 1|Cookie: b=3+", "X-Api-Key: 1|Cookie: cart=1", "X-Api-Key: 1|Cookie: c=deleted+"},
+		},
+		"a renamed login": {first: "Cookie: a=1+", setCookie: "a=; Max-Age=0|b=3+|cart=1", admitted: list{"Cookie: b=3+"}, refused: list{"", "Cookie: cart=1"}},
+		"a realm":         {user: "ann", first: "Authorization: 1", admitted: list{"Authorization: 2"}},
 	} {
 		response := parseHeader("set-cookie:" + strings.ReplaceAll(long(c.setCookie), "|", "\nset-cookie:") + "\n")
 		bound := Credentials{}.Append(headWith(t, long(c.first)), c.user, rule).WithResponse(response, rule)
@@ -47,6 +62,22 @@ func TestReturnRepeatsAnyOneValue(t *testing.T) {
 				if got := bound.areIn(headWith(t, long(text))); got != want {
 					t.Errorf("%s: %q is admitted: %v, want %v", name, text, got, want)
 				}
+			}
+		}
+	}
+}
+
+func TestWhichValuesLookRandom(t *testing.T) {
+	for want, values := range map[bool][]string{
+		true: {"a1b2c3d4e5f6", "3f2b8c1e-9a4d-4e7b-b0c5-6d1f2a8e7c93", "s%3AxQ-kPz_mWtRb-HvLn.c2ln", "eyJhbGciOiJIUzI1NiJ9.e30.x", "MFRGG2LT4NBSW7Y3PO"},
+		false: {
+			"", "%", "a1b2c3", "1798601234567", "America/Los_Angeles", "backend-eu-west-1a", "2026-12-30T03:20:00Z",
+			"necessary%2Cperformance%2Cadvertisement%2Canalytics", `{"functionalityStorage":true,"adPersonalization":false}`,
+		},
+	} {
+		for _, value := range values {
+			if looksRandom([]byte(value)) != want {
+				t.Errorf("%q looks random: %v", value, !want)
 			}
 		}
 	}
