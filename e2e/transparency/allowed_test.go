@@ -32,6 +32,7 @@ var allowed = []allowance{
 
 	// A client that asks for an event stream gets IDs to resume it by.
 	{webapp.Grace, keys("client", ".*accepts-events", "body"), differsInEventIDs},
+	{webapp.Grace, keys("client", ".*accepts-events", "Cache-Control"), adds(`no-store`)}, // they contain a secret
 	{webapp.Grace, keys("client", "EventSource .*", "ids"), func(d difference) bool { return eventID.ReplaceAllString(d.gateway, "") == d.direct }},
 
 	// What kzfast.js says to the gateway ends there, as does the compression of its WebSocket. Its fetch can resume only gzip.
@@ -45,6 +46,20 @@ var allowed = []allowance{
 	{webapp.Pages, keys("client", ".*", "Vary"), addsTokens("Origin")},
 	{webapp.Pages | webapp.Compression, keys("client", ".*", "Vary"), addsTokens("Origin", "Accept-Encoding")},
 	{webapp.Pages, keys("backend", "preflight .*", ".*"), becomes(``)},
+}
+
+// allowedToLibraries lists how a response may look different to our fetch and Transport than to a standard client. Its keys
+// are "PATH | FIELD". Those with grace are the exceptions that docs/reference/streamed-responses.md names.
+var allowedToLibraries = []allowance{
+	// These differ between any two responses, or describe only the connection, or a hit in a cache.
+	{webapp.None, regexp.MustCompile(`header (date|age|x-varnish|set-cookie|connection|keep-alive|transfer-encoding)$`), becomes(`.*`)},
+	{webapp.Grace, regexp.MustCompile(`^(cache|varnish) \| repeated header content-length$`), becomes(``)},
+
+	{webapp.Grace, regexp.MustCompile(`(\||^worker \| repeated) header access-control-expose-headers$`), addsTokens("Kz-Key", "Kz-Session", "Kz-Ack")},
+	{webapp.Grace, regexp.MustCompile(`(\||^worker \| repeated) header cache-control$`), addsTokens("no-store", "no-transform")},
+	{webapp.Grace, regexp.MustCompile(`\| header vary$`), addsTokens("Kz-Decodes")},
+	{webapp.Grace, regexp.MustCompile(`\| header content-encoding$`), func(d difference) bool { return d.direct == "gzip" && d.gateway == "" }},
+	{webapp.Grace, regexp.MustCompile(`^worker \| repeated header kz-(key|session|ack)$`), adds(`.*`)},
 }
 
 // An allowance is a difference that the gateway may cause.

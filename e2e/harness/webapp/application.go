@@ -17,6 +17,8 @@ type Application struct {
 	dist string   // directory of static files; empty for a page without content
 	node []string // for each replica, the address of its MCP and Socket.IO servers
 
+	handler http.Handler // of all requests, in place of the usual backend
+
 	// want has a part of some values of a run that works, so that two runs cannot agree by failing alike.
 	want map[string]string
 }

@@ -24,6 +24,9 @@ var document = `[` + strings.Repeat(`{"name":"Zoë","role":"reader"},`, 1000) + 
 
 // backend returns one replica. It serves the static files too, which a gateway does in its place.
 func (d *deployment) backend(app Application, replica int) http.Handler {
+	if app.handler != nil {
+		return app.handler
+	}
 	api := http.NewServeMux()
 	addREST(api)
 	d.addStreams(api)

@@ -7,4 +7,6 @@
 //
 // A run must give the same transcript on a busy machine. So an application waits for conditions, and never concludes from a
 // timeout that something does not happen: it waits until either the backend or the gateway's admin API shows the outcome.
+//
+// A [Server] and a [Runtime] run a [Workload] over a slow link instead, and report how long it took.
 package webapp

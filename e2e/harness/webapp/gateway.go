@@ -21,6 +21,7 @@ const (
 	Compression
 	Sticky
 	Pages
+	SocketProxy // WebSockets below /api/rooms go through a proxy service; not part of All
 
 	None Option = 0
 	All         = Grace | Compression | Sticky | Pages
@@ -107,6 +108,9 @@ func (g *Gateway) flags(t *testing.T, d *deployment, s site) []string {
 	}
 	for _, backend := range s.backends {
 		flags = append(flags, "--behind", "/api=http://"+backend)
+		if g.Options&SocketProxy != 0 {
+			flags = append(flags, "--behind", "/api/rooms=ws://"+backend)
+		}
 	}
 	if g.Options&Sticky != 0 {
 		flags = append(flags, "--sticky")
