@@ -37,6 +37,10 @@ const defaultSilence = 15 * time.Second
 // returnTimeout bounds the first attempt to continue a stream. Later ones get up to eight times as long.
 const returnTimeout = 3 * time.Second
 
+// maxRead bounds a read of a stream, in bytes. The reader of net/http returns only when the buffer is full or a chunk ends,
+// so a larger read would hide the progress of a slow link.
+const maxRead = 16 << 10
+
 // RoundTrip implements [http.RoundTripper].
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	base := cmp.Or(t.Base, http.DefaultTransport)
@@ -125,7 +129,7 @@ func (s *stream) readBody(p []byte) (int, error) {
 		offset := s.offset.Load()
 		defer time.AfterFunc(s.silence, func() { s.suspect(offset) }).Stop()
 	}
-	n, err := s.body.Read(p)
+	n, err := s.body.Read(p[:min(len(p), maxRead)])
 	if skip := min(int64(n), s.overlap); skip > 0 {
 		s.overlap -= skip
 		n = copy(p, p[skip:n])

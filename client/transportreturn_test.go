@@ -2,9 +2,11 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -134,6 +136,35 @@ func TestAcknowledgementWaitsWhileBytesArrive(t *testing.T) {
 		})
 		if len(got) != 60 || err != nil || acks.Load() != 1 {
 			t.Errorf("got %d bytes and %v after %d acknowledgements, want 1", len(got), err, acks.Load())
+		}
+	})
+}
+
+// The reader of net/http waits until it has filled the buffer or reached the end of a chunk, which would look like silence.
+func TestStreamSeesProgressInsideALargeChunk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pieces, pieceBytes = 60, 8 << 10
+		wire, w := io.Pipe()
+		go func() {
+			fmt.Fprintf(w, "%x\r\n", pieces*pieceBytes)
+			for range pieces {
+				time.Sleep(time.Second)
+				w.Write(make([]byte, pieceBytes))
+			}
+			io.WriteString(w, "\r\n0\r\n")
+		}()
+		g := &scriptedGateway{header: http.Header{}, body: io.NopCloser(httputil.NewChunkedReader(wire))}
+		g.answer = func(_ *http.Request, command string) (*http.Response, error) {
+			t.Errorf("the client sent %q while bytes were arriving", command)
+			return respond(http.StatusGone, "", "")
+		}
+		res, err := (&Transport{Base: g}).RoundTrip(httptest.NewRequest(http.MethodGet, "http://127.0.0.1/", nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer res.Body.Close()
+		if n, err := io.ReadFull(res.Body, make([]byte, 1<<20)); n != pieces*pieceBytes {
+			t.Errorf("read %d bytes, want %d: %v", n, pieces*pieceBytes, err)
 		}
 	})
 }
