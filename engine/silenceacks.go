@@ -17,6 +17,18 @@ type ackState struct {
 	acked, received uint64 // bytes
 }
 
+// Unanswered returns the time since the peer's latest packet if the kernel is retransmitting to it in vain, and otherwise
+// 0. Only Linux can tell.
+func (c *Conn) Unanswered() time.Duration {
+	if c.fd < 0 {
+		return 0
+	}
+	if s := sysAckState(int(c.fd)); s.overdue {
+		return s.age
+	}
+	return 0
+}
+
 // An ackTracker compares the consecutive states of one conn.
 type ackTracker struct {
 	last ackState

@@ -65,6 +65,9 @@ func (t *TLS) Pending() int { return t.c.Pending() }
 // Sending is [Conn.Sending].
 func (t *TLS) Sending() bool { return t.c.Sending() }
 
+// Unanswered is [Conn.Unanswered].
+func (t *TLS) Unanswered() time.Duration { return t.c.Unanswered() }
+
 // HasEOF is [Conn.HasEOF], for a close_notify as well.
 func (t *TLS) HasEOF() bool { return t.flags&(endOwed|endTold) == endOwed|endTold }
 

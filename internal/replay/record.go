@@ -55,6 +55,18 @@ func (r Records) Each(fn func(*wsproto.Frame)) {
 	}
 }
 
+// Longest returns the bytes that r has of its longest message, with a header for each frame.
+func (r Records) Longest() (longest int) {
+	var f wsproto.Frame
+	for start := len(r); len(r) > 0; {
+		r = r.Next(&f)
+		if longest = max(longest, start-len(r)); f.Last() {
+			start = len(r)
+		}
+	}
+	return longest
+}
+
 // skipMessage returns what follows the first message, which must be complete.
 func (r Records) skipMessage() Records {
 	for f := (wsproto.Frame{}); !f.Last(); {

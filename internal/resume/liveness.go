@@ -14,8 +14,14 @@ var (
 	_ session.SilenceLimiter   = (*socketLink)(nil)
 )
 
-// slowestLink is the rate in bytes a second at which a client is assumed to receive what stands ahead of a Ping.
-const slowestLink = 4 << 10
+const (
+	// slowestLink is the rate in bytes a second at which a client is assumed to receive a message.
+	slowestLink = 4 << 10
+	// clientAckTime is the time in which a client acknowledges a message that it has received.
+	clientAckTime = 5 * time.Second
+
+	never time.Duration = math.MaxInt64
+)
 
 // ReportProgress implements [session.ProgressReporter].
 func (l *socketLink) ReportProgress(next int64) {
@@ -28,12 +34,28 @@ func (l *socketLink) ReportProgress(next int64) {
 // so any byte ends it.
 func (l *socketLink) SilenceLimits() (ping, limit time.Duration) {
 	s := (*Socket)(l)
-	o := s.options
-	if ping = o.Silence * 3 / 4; s.State != session.StateOpen || s.acked < s.out.First() { // the size of an oversized message is not kept
-		return ping, math.MaxInt64
+	ping, limit = s.options.Silence*3/4, s.options.Silence+s.options.Grace
+	switch {
+	case ping == 0, s.State != session.StateOpen:
+		return ping, never
+	case s.out.Len() == int(s.unsent) && s.acked >= s.out.First() && !s.is(linkMidway): // nothing is in flight
+		return ping, limit
 	}
-	inFlight := time.Duration(s.out.Len() - int(s.unsent))
-	return ping, o.Silence + o.Grace + inFlight*time.Second/slowestLink
+	busy := s.busyLimit(limit)
+	if unanswered := s.link.Unanswered(); unanswered > 0 { // no message is moving, so the silence began with the last packet
+		return ping, min(busy, limit+max(s.link.Silence()-unanswered, 0))
+	}
+	return ping, busy
+}
+
+// busyLimit extends the limit for a client whose Ping waits behind messages. Such a client acknowledges them as they
+// arrive, so only the longest can keep it silent, however many there are.
+func (s *Socket) busyLimit(limit time.Duration) time.Duration {
+	if s.acked < s.out.First() || s.is(linkMidway) && s.out.PartialLen() == 0 { // the size of an oversized message is not kept
+		return never
+	}
+	inFlight := s.out.Records()[:s.out.Len()-int(s.unsent)]
+	return max(limit, clientAckTime) + time.Duration(inFlight.Longest())*time.Second/slowestLink
 }
 
 // ClientGone implements [session.SilenceLimiter].

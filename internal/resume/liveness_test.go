@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -51,6 +52,54 @@ func TestSilentClientIsGoneAfterTheGracePeriod(t *testing.T) {
 		if isGone := o.service.closed == wsproto.CodeAbnormal && o.options.Stats.Expired.Load() == 1; isGone != (tt.after > 0) {
 			t.Errorf("%s: gone is %v", name, isGone)
 		}
+	}
+}
+
+// wantGoneAfter checks that the backend of a silent client is closed after d, and no sooner.
+func (p *peer) wantGoneAfter(d time.Duration) {
+	o := p.owner
+	o.t.Helper()
+	const margin = 300 * time.Millisecond
+	if p.wait(d - margin); o.service.closed != 0 {
+		o.t.Error("the backend was closed early")
+	}
+	if p.wait(2 * margin); o.service.closed != wsproto.CodeAbnormal {
+		o.t.Errorf("the backend is open after %v", d)
+	}
+}
+
+func TestQueuedMessagesDoNotHideASilentClient(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	o.options.Silence, o.options.Window = testSilence, 256<<10
+	p := o.begin()
+	for range 200 {
+		o.service.say(strings.Repeat("x", slowestLink/2))
+	}
+	p.wantGoneAfter(testSilence + testGrace + time.Second/2)
+}
+
+// A lossyConn loses all packets from a time on.
+type lossyConn struct {
+	*looptest.Conn
+	loop  session.Loop
+	since time.Time
+}
+
+func (c lossyConn) Unanswered() time.Duration { return max(c.loop.Now().Sub(c.since), 0) }
+
+func TestLongMessageDoesNotHideAHostThatAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{200 << 10, 600 << 10} {
+		o := newOwner(t)
+		o.options.Silence, o.options.Window = testSilence, 256<<10
+		const lostAfter = 10 * time.Second
+		p := &peer{wire: newWire(), owner: o}
+		conn := lossyConn{p.Conn, o.loop, o.loop.Now().Add(lostAfter)}
+		p.socket, _ = o.AcceptSocket(conn, o.route, o.options, &Request{Word: []byte("word")}, new(session.Upgrade))
+		o.service.send(wsproto.Frame{Op: wsproto.OpBinary, Len: int64(size), Data: make([]byte, size)})
+		o.service.send(wsproto.Frame{Op: wsproto.OpContinuation, Fin: true})
+		p.wantGoneAfter(lostAfter + testSilence + testGrace)
 	}
 }
 

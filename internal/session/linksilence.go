@@ -22,6 +22,9 @@ func (s *WebSocket) Silence() time.Duration {
 	return s.silence.lasts(s.Worker())
 }
 
+// Unanswered implements [AckReporter].
+func (s *WebSocket) Unanswered() time.Duration { return Layer{s.t}.Unanswered() }
+
 // armLink sets the timer of a link whose receiver limits its silence.
 func (s *WebSocket) armLink() {
 	limiter, ok := s.recv.(SilenceLimiter)

@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"net/netip"
+	"time"
 )
 
 // The optional methods of a [Transport]. A transport that lacks one turns a feature off silently, so each type asserts at
@@ -19,6 +20,12 @@ type EOFReporter interface{ HasEOF() bool }
 
 // A SendReporter knows whether its peer has yet to receive bytes; see [Sending].
 type SendReporter interface{ Sending() bool }
+
+// An AckReporter knows whether the host of its peer acknowledges what is sent.
+type AckReporter interface {
+	// Unanswered returns the time since the peer's latest packet while retransmissions fail, and otherwise 0.
+	Unanswered() time.Duration
+}
 
 // A ResetChecker can notice a reset while it is paused; see [CheckReset].
 type ResetChecker interface{ CheckReset() bool }
@@ -100,6 +107,14 @@ func (w Layer) CloseWithReset() {
 
 // Sending implements [SendReporter].
 func (w Layer) Sending() bool { return Sending(w.Transport) }
+
+// Unanswered implements [AckReporter].
+func (w Layer) Unanswered() time.Duration {
+	if t, ok := w.Transport.(AckReporter); ok {
+		return t.Unanswered()
+	}
+	return 0
+}
 
 // CheckReset implements [ResetChecker].
 func (w Layer) CheckReset() bool { return CheckReset(w.Transport) }
