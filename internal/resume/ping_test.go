@@ -41,21 +41,48 @@ func TestGatewayAnswersPingsForASilentClient(t *testing.T) {
 	t.Parallel()
 	p, backend, wantPongs := pingedClient(t, testSilence)
 	backend.sayControl(wsproto.OpPing, "first")
-	p.wait(testSilence / 2)
-	p.send("~Q$ 0") // the client is slow, and not silent
-	p.wait(testSilence - time.Second)
+	p.wait(400 * time.Millisecond)
 	wantPongs("")
-	p.wait(time.Second + session.Tick)
+	p.wait(500 * time.Millisecond) // a backend may wait only a second
 	wantPongs("first")
+	p.wait(testSilence)
+	wantPongs("")
 	backend.sayControl(wsproto.OpPing, "second")
 	wantPongs("second")
 
-	p.send("~Q$ 0")
+	p.sayControl(wsproto.OpPong, "first")
+	p.sayControl(wsproto.OpPong, "second")
+	wantPongs("first second")
 	backend.sayControl(wsproto.OpPing, "third")
 	wantPongs("")
 	p.sayControl(wsproto.OpPong, "third")
 	p.wait(2 * testSilence)
 	wantPongs("third")
+}
+
+func TestGatewayAnswersPingsThatWaitBehindMessages(t *testing.T) {
+	t.Parallel()
+	p, backend, wantPongs := pingedClient(t, testSilence)
+	for _, payload := range []string{"a", "b", "c"} {
+		backend.sayControl(wsproto.OpPing, payload)
+		p.send("~A$ 0") // the client is slow, and not silent
+		p.wait(900 * time.Millisecond)
+		wantPongs(payload)
+	}
+	p.cut()
+	wantPongs("")
+}
+
+func TestAnsweredPingsDoNotHideAVanishedClient(t *testing.T) {
+	t.Parallel()
+	p, backend, wantPongs := pingedClient(t, testSilence)
+	const pings = 10
+	for range pings {
+		backend.sayControl(wsproto.OpPing, "ping")
+		p.wait(time.Second)
+		wantPongs("ping")
+	}
+	p.wantGoneAfter(testSilence + testGrace - pings*time.Second)
 }
 
 func TestPingsWaitWithoutASilenceLimit(t *testing.T) {

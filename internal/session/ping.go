@@ -7,7 +7,8 @@ import (
 )
 
 // With [Options].ForwardControl, pings and pongs pass between a client and its backend. The gateway answers a Ping only
-// if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives.
+// if nobody else can: there is no peer, the peer has no pings, or it goes away before its Pong arrives. It also
+// answers for a resumable client that is late, whose session must outlast the timeout of a backend.
 
 // A PingForwarder is a [Receiver] that joins two WebSockets.
 type PingForwarder interface {
@@ -17,18 +18,25 @@ type PingForwarder interface {
 	ControlForwarded(from Channel)
 }
 
-// An AbsenceTimer is a [LinkReceiver] whose client may count as absent while its link is still open.
+// An AbsenceTimer is a [LinkReceiver] whose client may count as absent while its link is still open. It then ends the
+// session of a vanished client itself, so a backend need not miss a Pong to learn of that.
 type AbsenceTimer interface {
 	// AbsentAfter returns the silence after which it does, or 0 for never.
 	AbsentAfter() time.Duration
 }
+
+// pongWait is how long the client of an [AbsenceTimer] has for a Pong. It exceeds most round trips, and is half of the
+// shortest timeout that backends commonly use.
+const pongWait = 500 * time.Millisecond
 
 // pendingPings are the pings that were forwarded to a WebSocket, and that it has not answered.
 type pendingPings struct {
 	from   *WebSocket
 	latest string // the payload; only that Ping needs an answer (RFC 6455 §5.5.3)
 	count  int
-	stop   func() // of the timer of watchAbsence; nil without one
+	stop   func() // of the timer of limitPongWait; nil without one
+
+	isAnswered bool // by the gateway; the pongs that follow were still asked for
 }
 
 // ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
@@ -83,32 +91,49 @@ func (s *WebSocket) onPing(f *wsproto.Frame) {
 	}
 	w := s.Worker()
 	p := w.pendingPings[to]
-	p.from, p.latest, p.count = s, string(f.Data), p.count+1
+	p.from, p.latest, p.count, p.isAnswered = s, string(f.Data), p.count+1, false
 	w.pendingPings[to] = p
 	if hops := hopCount(f.Data); hops != nil {
 		*hops++
 	}
-	if to.control(wsproto.OpPing, f.Data); p.count == 1 {
-		to.watchAbsence()
-	}
+	to.control(wsproto.OpPing, f.Data)
+	to.limitPongWait()
 	s.controlForwarded()
 }
 
-// watchAbsence answers the pending Ping of a link once its client counts as absent.
-func (s *WebSocket) watchAbsence() {
+// limitPongWait has the pending Ping of a link answered after pongWait, or at once if its client is absent.
+func (s *WebSocket) limitPongWait() {
 	r, ok := s.recv.(AbsenceTimer)
 	if !ok || r.AbsentAfter() == 0 {
 		return
 	}
-	left := r.AbsentAfter() - s.Silence()
-	if left <= 0 {
-		s.answerPendingPing()
-		return
+	w := s.Worker()
+	switch p, isPending := w.pendingPings[s]; {
+	case !isPending:
+	case s.Silence() >= r.AbsentAfter():
+		s.answerForLateClient()
+	case p.stop == nil:
+		p.stop = w.Loop.After(pongWait, s.answerForLateClient)
+		w.pendingPings[s] = p
 	}
+}
+
+// answerForLateClient answers the pending Ping of a link. It stays pending, because the client's Pong may be under way.
+func (s *WebSocket) answerForLateClient() {
 	w := s.Worker()
 	p := w.pendingPings[s]
-	p.stop = w.Loop.After(max(left, Tick), s.watchAbsence)
-	w.pendingPings[s] = p
+	if p.stop != nil {
+		p.stop()
+	}
+	w.pendingPings[s] = pendingPings{from: p.from, latest: p.latest, count: p.count, isAnswered: true}
+	p.answer()
+}
+
+// answer sends the Pong for the latest Ping, unless the gateway has done so.
+func (p *pendingPings) answer() {
+	if !p.isAnswered && p.from.State == StateOpen {
+		p.from.sendPong([]byte(p.latest))
+	}
 }
 
 // forgetPendingPings removes p, the pending pings of s.
@@ -175,9 +200,7 @@ func (s *WebSocket) sendPong(payload []byte) {
 func (s *WebSocket) answerPendingPing() {
 	if p, ok := s.Worker().pendingPings[s]; ok {
 		s.forgetPendingPings(p)
-		if p.from.State == StateOpen {
-			p.from.sendPong([]byte(p.latest))
-		}
+		p.answer()
 	}
 }
 
