@@ -22,7 +22,9 @@ var libraryTraffic = []string{
 
 // Library runs WebSockets and streamed responses on a client library. Each is cut once, and most change their credentials meanwhile.
 func Library(program LibraryProgram) Application {
+	const login = "session=7f3a9c1e5b2d48f6a0c4e8b1d3f5a7c9"
 	trips := append(slices.Clip(credentialTrips[:4]),
+		trip{name: "random-login", before: []string{"Cookie", login + "; theme=dark"}, after: []string{"Cookie", login + "; theme=light"}},
 		trip{name: "forges-address", before: forgeries["address"]}, trip{name: "forges-all", before: forgeries["all"]})
 	return Application{
 		run: func(t *testing.T, d *deployment) {
