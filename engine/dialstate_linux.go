@@ -19,6 +19,7 @@ func sysDialState(fd int) (s pacing.State, isSending, ok bool) {
 		Connected:    info.State != unix.BPF_TCP_SYN_SENT,
 		Acknowledged: info.Bytes_acked > 1 || info.Bytes_received > 0, // the SYN counts as one byte
 		Resent:       info.Retransmits > 0 || info.Retrans > 0,
+		SinceSent:    time.Duration(info.Last_data_sent) * time.Millisecond,
 	}
 	if s.Connected && info.Rtt > 0 {
 		s.RTT = time.Duration(min(info.Min_rtt, info.Rtt)) * time.Microsecond

@@ -159,7 +159,7 @@ func (d *dialWatch) state() pacing.State {
 		_, err := unix.Getpeername(int(c.fd))
 		return pacing.State{Connected: err == nil, Acknowledged: err == nil, Resent: d.pacing.Age() >= firstResend}
 	}
-	if s.Repeatable = isRepeatable; s.Connected && s.Resent {
+	if s.Repeatable = isRepeatable; s.Connected && s.Resent && !(isRepeatable && d.pacing.MayRepeat()) {
 		sysResendOften(int(c.fd))
 	}
 	// A Repeater is about to write. Any other conn that has sent nothing has only its connect to go by.

@@ -48,6 +48,7 @@ type retryState struct {
 	bound      *Endpoint     // see Lease.Bind
 	pacedSince time.Time     // zero unless the lease is paced; see pacing.go
 	place      *pacing.Pacer // in whose window it has reserved a place for its next dial
+	placedAt   time.Time
 	awaits     *pacing.Pacer // the only one whose window it can use, if that is why it waits
 	repeats    int           // see pacing.Ticket.Repeats
 }

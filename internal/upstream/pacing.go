@@ -51,7 +51,7 @@ func (e *Endpoint) reservePlace(l *Lease) bool {
 	if !e.pacer.Reserve() {
 		return false
 	}
-	l.retry.place = &e.pacer
+	l.retry.place, l.retry.placedAt = &e.pacer, time.Now()
 	return true
 }
 
@@ -77,11 +77,13 @@ func (l *Lease) mayDial() bool {
 // ticket gives the dial of l its place in the window.
 func (l *Lease) ticket() pacing.Ticket {
 	r := cmp.Or(l.retry, &retryState{})
-	isReserved := r.place != nil
-	if !isReserved && !l.endpoint.hasWindow() {
+	var reserved time.Time
+	if r.place != nil {
+		reserved = r.placedAt
+	} else if !l.endpoint.hasWindow() {
 		return pacing.Ticket{}
 	}
-	t := l.endpoint.pacer.Begin(isReserved, r.pacedSince)
+	t := l.endpoint.pacer.Begin(reserved, r.pacedSince)
 	r.place, t.Repeats = nil, r.repeats
 	return t
 }

@@ -2,12 +2,11 @@
 //
 // A kernel acknowledges a connection only if it fits the listen queue, and drops the rest. TCP repeats those after one
 // second and then ever more slowly, long after the server has become idle. A [Pacer] does nothing until the kernel
-// shows such drops. From then on it allows a window of unacknowledged connections. One that is not
-// acknowledged within a round trip is given up, and its place goes to the client that has waited longest.
+// shows such drops. From then on it allows a window of connects at a time. One that is not acknowledged within a round
+// trip is given up, and its place goes to the client that has waited longest.
 //
-// The window counts acknowledgments, not responses. So a server that logs clients in one by one always has a full queue,
-// and one that is slow but accepts them all is never held back. As in TCP, the window follows the drops, so several
-// gateways can share a server without talking.
+// The window follows acknowledgments, not responses. So a server that logs clients in one by one always has a full queue,
+// and one that is slow but accepts them all is never held back. Several gateways can share a server without talking.
 package pacing
 
 import (
@@ -17,11 +16,6 @@ import (
 )
 
 const (
-	// minWindow lets one connection go on while another waits for the kernel; see [Watch.Check].
-	minWindow = 2
-	// An acknowledgment widens the window by one, and a drop narrows it by dropCost. It grows while less than a third
-	// is dropped, which a lossy path does not reach.
-	dropCost = 2
 	// holdTime is how long pacing lasts after the last overflow, or the last client that found the window full.
 	holdTime = 5 * time.Second
 
@@ -52,10 +46,12 @@ type Pacer struct {
 	Queue Queue
 
 	mu        sync.Mutex
-	inFlight  int // connections that are not acknowledged, with or without pacing
-	window    int
+	inFlight  int // connects that are not acknowledged, with or without pacing
+	window    window
+	givingWay int           // connections that new ones wait for; see giveWayAfter
 	until     time.Time     // the end of the pacing
 	hasDemand bool          // the window was found full since the last OnRoom
+	hasScout  bool          // see Watch.scouts
 	suspended bool          // see Suspend
 	rtt       time.Duration // 0 until a check has measured it
 	fastest   time.Duration // of the responses, which bounds the round trip meanwhile; 0 without any
@@ -92,15 +88,19 @@ func (p *Pacer) IsFull() bool {
 }
 
 func (p *Pacer) isFull() bool {
-	if p.until.IsZero() || p.inFlight < p.window {
+	if p.until.IsZero() {
 		return false
 	}
 	now := time.Now()
-	if !p.isPacing(now) {
+	if !p.isPacing(now) || p.hasRoom(now) {
 		return false
 	}
 	p.hasDemand, p.until = true, now.Add(holdTime)
 	return true
+}
+
+func (p *Pacer) hasRoom(now time.Time) bool {
+	return p.givingWay == 0 && p.inFlight < p.window.size(now, p.rtt, p.dropShare)
 }
 
 func (p *Pacer) isPacing(now time.Time) bool {
@@ -124,16 +124,12 @@ func (p *Pacer) Reserve() bool {
 // Cancel returns a place that tells nothing about the server.
 func (p *Pacer) Cancel() {
 	p.mu.Lock()
-	p.releaseAndUnlock()
-}
-
-func (p *Pacer) releaseAndUnlock() {
 	p.inFlight--
 	p.notifyAndUnlock()
 }
 
 func (p *Pacer) notifyAndUnlock() {
-	hasRoom := p.hasDemand && (p.inFlight < p.window || p.until.IsZero())
+	hasRoom := p.hasDemand && (p.until.IsZero() || p.hasRoom(time.Now()))
 	p.hasDemand = p.hasDemand && !hasRoom
 	p.mu.Unlock()
 	if hasRoom {
@@ -184,14 +180,12 @@ func (p *Pacer) noteProgress(now time.Time) {
 	p.progressAt, p.stalledSince, p.suspended = now, time.Time{}, false
 }
 
-func (p *Pacer) noteAcknowledged(now time.Time, rtt time.Duration) {
+func (p *Pacer) noteAcknowledged(now time.Time, rtt, held time.Duration) {
 	p.noteProgress(now)
 	if rtt > 0 {
 		p.rtt = max(rtt, p.rtt-(p.rtt-rtt)/4)
 	}
-	if p.inFlight >= p.window { // a window that is not used proves nothing
-		p.window++
-	}
+	p.window.add(now, p.rtt, held)
 }
 
 // noteLoss counts a connection that is not acknowledged, and reports whether there are too many for a lossy path.
@@ -202,14 +196,9 @@ func (p *Pacer) noteLoss() bool {
 
 // noteDrop records that a connection which was dialed at began has been dropped, and begins the pacing if necessary.
 func (p *Pacer) noteDrop(now, began time.Time) {
-	wasPacing := p.isPacing(now)
-	if !wasPacing {
-		p.window = p.inFlight
-	}
-	if p.noteLoss() || !wasPacing {
+	if p.noteLoss() || !p.isPacing(now) {
 		p.until = now.Add(holdTime)
 	}
-	p.window = max(p.window-dropCost, minWindow)
 	p.status.Drops++
 	if p.stalledSince.IsZero() {
 		p.stalledSince = latest(began, p.progressAt)

@@ -18,17 +18,21 @@ type server struct {
 	mu      sync.Mutex
 	random  *rand.Rand
 	emptyAt time.Time
+	taken   int
 }
 
-// takes reports whether a SYN that arrives now gets a place in the queue.
-func (s *server) takes() bool {
+// takes reports whether a packet that arrives now finds a place in the queue. Only the last of a handshake occupies it.
+func (s *server) takes(isLast bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	if s.emptyAt.Sub(now) > time.Duration(s.size)*s.period || s.random.Float64() < s.loss {
 		return false
 	}
-	s.emptyAt = latest(s.emptyAt, now).Add(s.period)
+	if isLast {
+		s.emptyAt = latest(s.emptyAt, now).Add(s.period)
+		s.taken++
+	}
 	return true
 }
 
@@ -63,34 +67,68 @@ func (g *gateway) connect(s *server) {
 			}
 			<-g.room
 		}
-		if dial(g.Begin(true, time.Time{}).Watch(0), s) {
+		if dial(g.Begin(time.Now(), time.Time{}).Watch(0), s) {
 			return
 		}
 	}
 }
 
-// dial plays the kernel, which repeats a SYN after 1, 2, 4 and so on seconds, and the engine.
-func dial(w Watch, s *server) (connected bool) {
-	began := time.Now()
-	resendAt, checkAt := began, began.Add(w.FirstCheck())
-	var ackAt time.Time
-	for backoff := time.Second; ; {
-		if ackAt.IsZero() && !resendAt.After(checkAt) {
-			time.Sleep(time.Until(resendAt))
-			if resendAt, backoff = resendAt.Add(backoff), 2*backoff; s.takes() {
-				if ackAt = time.Now().Add(s.rtt); w.IsPaced() {
-					checkAt = ackAt
-				}
+// A socket plays our kernel, which sends a SYN and then a request, and repeats either with a backoff.
+type socket struct {
+	mu      sync.Mutex
+	state   State
+	sentAt  time.Time
+	isReset bool
+
+	connected chan struct{}
+}
+
+func (c *socket) run(s *server) {
+	update := func(change func()) (goesOn bool) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		change()
+		return !c.isReset
+	}
+	send := func(isLast bool, backoff time.Duration) bool {
+		for ; !s.takes(isLast); backoff *= 2 {
+			if time.Sleep(backoff); !update(func() { c.state.Resent, c.sentAt = true, time.Now() }) {
+				return false
 			}
-			continue
 		}
-		time.Sleep(time.Until(checkAt))
-		acked := !ackAt.IsZero() && !time.Now().Before(ackAt)
-		next, err := w.Check(State{Connected: acked, Acknowledged: acked, Resent: backoff > 2*time.Second, RTT: s.rtt})
-		if !w.IsActive() {
+		time.Sleep(s.rtt)
+		return true
+	}
+	if !send(false, time.Second) || !update(func() { c.state.Connected, c.state.Resent, c.state.RTT, c.sentAt = true, false, s.rtt, time.Now() }) {
+		return
+	}
+	if close(c.connected); send(true, 200*time.Millisecond+s.rtt) {
+		update(func() { c.state.Acknowledged = true })
+	}
+}
+
+// dial plays the engine.
+func dial(w Watch, s *server) (connected bool) {
+	c := &socket{state: State{Repeatable: true}, connected: make(chan struct{})}
+	go c.run(s)
+	event := c.connected
+	if !w.IsPaced() {
+		event = nil
+	}
+	for next := w.FirstCheck(); ; {
+		select {
+		case <-time.After(next):
+		case <-event:
+			event = nil
+		}
+		c.mu.Lock()
+		c.state.SinceSent = time.Since(c.sentAt)
+		var err error
+		next, err = w.Check(c.state)
+		c.isReset = err != nil
+		if c.mu.Unlock(); !w.IsActive() {
 			return err == nil
 		}
-		checkAt = time.Now().Add(next)
 	}
 }
 
@@ -106,7 +144,9 @@ func storm(s *server, clients int, gateways ...*gateway) time.Duration {
 		})
 	}
 	all.Wait()
-	return latest(s.emptyAt, time.Now()).Sub(began)
+	took := latest(s.emptyAt, time.Now()).Sub(began)
+	time.Sleep(time.Minute) // the sockets end
+	return took
 }
 
 func TestSerialServerIsKeptBusy(t *testing.T) {
@@ -114,17 +154,21 @@ func TestSerialServerIsKeptBusy(t *testing.T) {
 	for _, tt := range []struct {
 		size, gateways int
 		rtt            time.Duration
-	}{{5, 1, 50 * time.Microsecond}, {5, 3, time.Millisecond}, {128, 1, time.Millisecond}, {128, 2, 100 * time.Millisecond}, {511, 2, time.Millisecond}} {
+	}{{5, 1, 50 * time.Microsecond}, {5, 1, time.Millisecond}, {5, 3, time.Millisecond}, {5, 1, 10 * time.Millisecond}, {128, 1, time.Millisecond}, {128, 2, 100 * time.Millisecond}, {511, 2, time.Millisecond}} {
 		synctest.Test(t, func(t *testing.T) {
 			var gateways []*gateway
 			for range tt.gateways {
 				gateways = append(gateways, newGateway())
 			}
-			if took := storm(&server{rtt: tt.rtt, period: period, size: tt.size}, clients, gateways...); took > clients*period*115/100 {
+			s := &server{rtt: tt.rtt, period: period, size: tt.size}
+			if took := storm(s, clients, gateways...); took > clients*period*115/100 {
 				t.Errorf("%+v: took %v, and the server needs %v", tt, took, clients*period)
 			}
+			if s.taken != clients {
+				t.Errorf("%+v: the server has got %d connections", tt, s.taken)
+			}
 			for _, g := range gateways {
-				if g.inFlight != 0 {
+				if g.inFlight != 0 || g.givingWay != 0 {
 					t.Errorf("%+v: %d places are still taken", tt, g.inFlight)
 				}
 			}
@@ -135,17 +179,36 @@ func TestSerialServerIsKeptBusy(t *testing.T) {
 func TestDistantServerIsNotPaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGateway()
-		if took := storm(&server{rtt: 600 * time.Millisecond}, 1000, g); took > 1300*time.Millisecond || g.Status().Drops > 0 {
+		if took := storm(&server{rtt: 600 * time.Millisecond}, 1000, g); took > 1900*time.Millisecond || g.Status().Drops > 0 {
 			t.Errorf("took %v, with %d drops", took, g.Status().Drops)
 		}
 	})
 }
 
-// Without pacing, the clients that lose two packets in a row take more than three seconds.
+func TestRoundTripThatGrowsIsMeasured(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway()
+		g.rtt = time.Millisecond
+		if took := storm(&server{rtt: 400 * time.Millisecond}, 1000, g); took > 10*time.Second || g.hasScout {
+			t.Errorf("took %v, with %d drops", took, g.Status().Drops)
+		}
+	})
+}
+
+func TestFastDistantServerRecoversFromAnOverflow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway()
+		if took := storm(&server{rtt: 100 * time.Millisecond, period: 400 * time.Microsecond, size: 511}, 3000, g); took > 2500*time.Millisecond {
+			t.Errorf("took %v, with %d drops", took, g.Status().Drops)
+		}
+	})
+}
+
+// Without pacing, the clients that lose two packets in a row take more than four seconds.
 func TestLossyPathIsNotSlowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGateway()
-		if took := storm(&server{rtt: 100 * time.Millisecond, loss: 0.1}, 1000, g); took > 3*time.Second || g.Status().Drops == 0 {
+		if took := storm(&server{rtt: 100 * time.Millisecond, loss: 0.1}, 1000, g); took > 3500*time.Millisecond || g.Status().Drops == 0 {
 			t.Errorf("took %v, with %d drops", took, g.Status().Drops)
 		}
 	})
@@ -170,7 +233,7 @@ func TestOverdueConnectionsBeginThePacingOnlyInNumbers(t *testing.T) {
 			g.Served(time.Millisecond)
 			var all sync.WaitGroup
 			for range lost {
-				w := g.Begin(false, time.Time{}).Watch(0)
+				w := g.Begin(time.Time{}, time.Time{}).Watch(0)
 				all.Go(func() { _ = checkUntilEnd(&w, State{}, 900*time.Millisecond) })
 			}
 			if all.Wait(); (g.Status().Drops > 0) != paces {
@@ -188,13 +251,14 @@ func TestOnlyARetransmissionBeginsThePacingOfAnUnknownServer(t *testing.T) {
 	}{
 		{"a late SYN", State{}, false, false},
 		{"a delayed acknowledgment", State{Connected: true, Repeatable: true}, false, false},
+		{"a request that was resent just now", State{Connected: true, Resent: true, Repeatable: true}, false, false},
 		{"a resent SYN", State{Resent: true}, true, true},
-		{"a resent GET", State{Connected: true, Resent: true, Repeatable: true}, true, true},
-		{"a resent POST", State{Connected: true, Resent: true}, false, true},
+		{"a resent GET", State{Connected: true, Resent: true, SinceSent: time.Second, Repeatable: true}, true, true},
+		{"a resent POST", State{Connected: true, Resent: true, SinceSent: time.Second}, false, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGateway()
-			w := g.Begin(false, time.Time{}).Watch(0)
+			w := g.Begin(time.Time{}, time.Time{}).Watch(0)
 			_, isDropped := errors.AsType[*DroppedError](checkUntilEnd(&w, tt.state, 3*time.Second))
 			if paces := g.Status().Drops > 0; isDropped != tt.isDropped || paces != tt.paces {
 				t.Errorf("%s: dropped %v, paced %v", tt.name, isDropped, paces)
@@ -205,8 +269,8 @@ func TestOnlyARetransmissionBeginsThePacingOfAnUnknownServer(t *testing.T) {
 
 func TestStuckPostMakesNewConnectionsGiveWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, post := newGateway(), State{Connected: true, Resent: true}
-		w := g.Begin(false, time.Time{}).Watch(0)
+		g, post := newGateway(), State{Connected: true, Resent: true, SinceSent: time.Second}
+		w := g.Begin(time.Time{}, time.Time{}).Watch(0)
 		for _, step := range []struct {
 			lasts  time.Duration
 			isFull bool
@@ -227,7 +291,7 @@ func TestConnectTimeoutRunsOnlyWhileNothingIsTaken(t *testing.T) {
 		g, since := newGateway(), time.Now()
 		retryFor := func(d time.Duration) (lastTryAfter time.Duration) {
 			for began := time.Now(); time.Since(began) < d; {
-				w := g.Begin(false, since).Within(timeout).Watch(timeout)
+				w := g.Begin(time.Time{}, since).Within(timeout).Watch(timeout)
 				if checkUntilEnd(&w, State{Resent: true}, lastTry) == nil {
 					w.Cancel()
 					return time.Since(began)
@@ -245,7 +309,7 @@ func TestConnectTimeoutRunsOnlyWhileNothingIsTaken(t *testing.T) {
 			t.Errorf("the last try ended after %v, want %v", got, timeout)
 		}
 		g.Suspend()
-		if ticket := g.Begin(false, since); ticket.Waited < timeout-lastTry || g.IsFull() {
+		if ticket := g.Begin(time.Time{}, since); ticket.Waited < timeout-lastTry || g.IsFull() {
 			t.Errorf("after the timeout, the next client has waited %v, and the window is full: %v", ticket.Waited, g.IsFull())
 		}
 	})

@@ -5,12 +5,17 @@ import "time"
 const (
 	// slowPoll is the least time between two checks of a connection while nothing is paced.
 	slowPoll = 100 * time.Millisecond
-	// fastPoll is that for one which is about to be acknowledged.
-	fastPoll = time.Millisecond
+	// fastPoll is that for one whose first bytes are about to be acknowledged.
+	fastPoll = 5 * time.Millisecond
+	// dataMargin is added to the allowance of bytes that are to be sent again. If their acknowledgment is only late, the
+	// server gets them twice. The kernel's next retransmission is 400 ms away.
+	dataMargin = 300 * time.Millisecond
 	// A SYN is overdue this long after its allowance, if the round trip is known. Several of these begin the pacing before
 	// the kernel repeats them, which it would do all at once: the server's kernel would then acknowledge them all, and
 	// drop what follows, which is far harder to recover from.
 	overdueAfter = 200 * time.Millisecond
+	// scoutTime is how long a scout waits, which is until just before the kernel would repeat its SYN.
+	scoutTime = 900 * time.Millisecond
 	// maxRepeats is how often the first bytes of one client are sent again. A path may pass handshakes and no data.
 	maxRepeats = 3
 	// lastTry is the rest of a client's connect timeout within which its dial is not given up any more. So a host that
@@ -18,8 +23,8 @@ const (
 	lastTry = 500 * time.Millisecond
 
 	// Bytes that cannot be repeated depend on the kernel, which needs a free place in the queue just when it resends them.
-	// After giveWayAfter they take a second place of the window, so that new connections do not keep that queue full. After
-	// maxHold they give up both: the host may be gone, which only a new dial finds out.
+	// From giveWayAfter on, new connections wait for them, and so do not keep that queue full. That ends after
+	// maxHold: the host may be gone, which only a new dial finds out.
 	giveWayAfter = 600 * time.Millisecond
 	maxHold      = 5 * time.Second
 )
@@ -35,6 +40,7 @@ func (*DroppedError) Error() string { return "the server's listen queue has drop
 // A Ticket is the place of one dial in a window. The zero value is for a dial that is not paced.
 type Ticket struct {
 	pacer *Pacer
+	taken time.Time // when the place was
 	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
 	// server has taken no connection from anyone.
 	Waited time.Duration
@@ -42,18 +48,18 @@ type Ticket struct {
 	Repeats int
 }
 
-// Begin returns the ticket for a dial, and takes a place for it unless that is reserved. The client has been waiting for
-// one since the given time, which may be zero.
-func (p *Pacer) Begin(isReserved bool, since time.Time) Ticket {
+// Begin returns the ticket for a dial, and takes a place for it unless one was reserved at that time. The client has been
+// waiting for one since the other. Either may be zero.
+func (p *Pacer) Begin(reserved, since time.Time) Ticket {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !isReserved {
+	if reserved.IsZero() {
 		p.inFlight++
 	}
 	if since.IsZero() || p.stalledSince.IsZero() {
-		return Ticket{pacer: p}
+		return Ticket{pacer: p, taken: reserved}
 	}
-	return Ticket{pacer: p, Waited: time.Since(latest(since, p.stalledSince))}
+	return Ticket{pacer: p, taken: reserved, Waited: time.Since(latest(since, p.stalledSince))}
 }
 
 // Within returns t for a dial with that connect timeout, of which it leaves enough for a last try.
@@ -74,14 +80,16 @@ func (t Ticket) IsQueued(age time.Duration) bool { return t.pacer != nil && t.pa
 
 // A Watch follows one dial until the server has taken or dropped it. It belongs to one goroutine.
 type Watch struct {
-	pacer    *Pacer // nil once the place is returned
+	pacer    *Pacer        // nil once it has ended
+	taken    time.Time     // when its place was
+	held     time.Duration // for how long it had that, once it is connected
 	began    time.Time
 	deadline time.Time // of the connect; zero for none
-	resentAt time.Time // when a check first saw that the kernel has repeated what is unacknowledged now
+	resentAt time.Time // when a check first saw that the kernel has repeated the SYN
 	isPaced  bool      // it began while the server was being paced
 	isStuck  bool      // it is counted as dropped, but has to wait for the kernel
 
-	mayRepeat, isOverdue, wasConnected, hasTwoPlaces bool
+	mayRepeat, isOverdue, wasConnected, isGivenWay, isScout bool
 }
 
 // Watch begins to follow the dial of t, which has that connect timeout, or 0.
@@ -90,6 +98,9 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 		return Watch{}
 	}
 	w := Watch{pacer: t.pacer, began: time.Now(), mayRepeat: t.Repeats < maxRepeats}
+	if w.taken = t.taken; w.taken.IsZero() {
+		w.taken = w.began
+	}
 	if timeout > 0 {
 		w.deadline = w.began.Add(timeout - t.Waited)
 	}
@@ -99,7 +110,7 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 	return w
 }
 
-// IsActive reports whether the dial still has its place, and needs another Check.
+// IsActive reports whether the dial needs another Check.
 func (w *Watch) IsActive() bool { return w.pacer != nil }
 
 // IsPaced reports whether others may be waiting for its place, so that it should be checked as soon as it is connected.
@@ -107,6 +118,9 @@ func (w *Watch) IsPaced() bool { return w.isPaced }
 
 // Age returns the time since the dial.
 func (w *Watch) Age() time.Duration { return time.Since(w.began) }
+
+// MayRepeat reports whether the dial is given up if its first bytes are dropped and repeatable.
+func (w *Watch) MayRepeat() bool { return w.mayRepeat }
 
 // FirstCheck returns the time until the first Check.
 func (w *Watch) FirstCheck() time.Duration {
@@ -123,6 +137,7 @@ type State struct {
 	Connected    bool          // the SYN is acknowledged, which a full queue does not rule out
 	Acknowledged bool          // so are the first bytes, or there will be none
 	Resent       bool          // the kernel has repeated what is unacknowledged
+	SinceSent    time.Duration // since it last sent bytes
 	RTT          time.Duration // 0 if unknown
 	// Repeatable says that the first bytes may be sent again on another connection.
 	Repeatable bool
@@ -133,16 +148,20 @@ type State struct {
 //
 // A timer alone never gives a connection up: the state is the kernel's, however late the check is. Bytes that were sent
 // are given up only after the kernel has repeated them, since a server may delay its first acknowledgment, but not its
-// second. Those that are not repeatable wait for the kernel, and keep their place meanwhile.
+// second. Those that are not repeatable wait for the kernel.
 func (w *Watch) Check(s State) (next time.Duration, err error) {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
+	defer p.notifyAndUnlock()
+	if (s.Connected || s.Acknowledged) && !w.wasConnected {
+		w.noteConnected(s, now)
+	}
 	if s.Acknowledged {
 		if s.RTT == 0 && w.isPaced {
 			s.RTT = now.Sub(w.began)
 		}
-		p.noteAcknowledged(now, s.RTT)
-		w.endAndUnlock()
+		p.noteAcknowledged(now, s.RTT, w.held)
+		w.end()
 		return 0, nil
 	}
 	next, isDropped := w.judge(s, now)
@@ -151,18 +170,47 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 		w.isStuck = true
 	}
 	switch age := now.Sub(w.began); {
+	case isDropped && !s.Connected && w.scouts(now):
 	case isDropped && (s.Connected && s.Repeatable && w.mayRepeat || !s.Connected && !w.isLastTry(now)):
-		w.endAndUnlock()
+		w.end()
 		return 0, &DroppedError{w.began, s.Connected}
 	case s.Connected && age >= maxHold:
-		w.endAndUnlock()
-		return 0, nil
-	case s.Connected && isDropped && age >= giveWayAfter && !w.hasTwoPlaces:
-		w.hasTwoPlaces = true
-		p.inFlight++
+		w.end()
+	case s.Connected && w.isStuck && age >= giveWayAfter && !w.isGivenWay:
+		w.isGivenWay = true
+		p.givingWay++
 	}
-	p.mu.Unlock()
 	return next, nil
+}
+
+// noteConnected returns the place in the window. Held lock: pacer.mu.
+func (w *Watch) noteConnected(s State, now time.Time) {
+	w.wasConnected, w.isStuck, w.held = true, false, now.Sub(w.taken)
+	if !w.isPaced { // it was not checked at once
+		w.held = s.RTT
+	}
+	w.leaveWindow()
+}
+
+// leaveWindow ends the part of a connect in the window, or as its scout. Held lock: pacer.mu.
+func (w *Watch) leaveWindow() {
+	if w.isScout {
+		w.isScout, w.pacer.hasScout = false, false
+	} else {
+		w.pacer.inFlight--
+	}
+}
+
+// scouts reports whether a connect that seems dropped goes on, outside the window. One does while the server acknowledges
+// nothing and others wait: the round trip may have grown, and would never be measured. Held lock: pacer.mu.
+func (w *Watch) scouts(now time.Time) bool {
+	p := w.pacer
+	isStalled := p.progressAt.Before(w.began) && now.Sub(w.began) < scoutTime
+	if isStalled && !p.hasScout && p.hasDemand && now.Sub(p.stalledSince) >= slowPoll {
+		w.isScout, p.hasScout = true, true
+		p.inFlight--
+	}
+	return isStalled && w.isScout
 }
 
 // isLastTry reports whether the client has almost used up its connect timeout. Held lock: pacer.mu.
@@ -174,26 +222,28 @@ func (w *Watch) isLastTry(now time.Time) bool {
 func (w *Watch) judge(s State, now time.Time) (next time.Duration, isDropped bool) {
 	p, age := w.pacer, now.Sub(w.began)
 	allowance, isPacing := p.allowance(now), p.isPacing(now)
-	if s.Connected != w.wasConnected {
-		w.wasConnected, w.resentAt, w.isStuck = s.Connected, time.Time{}, false
-	}
-	if s.Resent && w.resentAt.IsZero() {
+	if !s.Connected && s.Resent && w.resentAt.IsZero() {
 		w.resentAt = now
 	}
 	switch {
 	case p.suspended:
 		return max(slowPoll, age/8), false
-	case !isPacing && !s.Connected && !w.isOverdue && p.rtt+p.fastest > 0 && age >= allowance+overdueAfter:
-		w.isOverdue = true
-		return slowPoll, p.noteLoss()
-	case !isPacing && w.resentAt.IsZero():
-		return slowPoll, false
-	case !s.Connected && isPacing:
+	case s.Connected && s.Resent && s.Repeatable && w.mayRepeat:
+		return waitFor(allowance+dataMargin, s.SinceSent)
+	case s.Connected && s.Resent:
+		return waitFor(allowance, s.SinceSent)
+	case s.Connected && isPacing:
+		return min(max(fastPoll, age/2), slowPoll), false
+	case s.Connected:
+	case isPacing:
 		return waitFor(allowance, age)
 	case !w.resentAt.IsZero():
 		return waitFor(allowance, now.Sub(w.resentAt))
+	case !w.isOverdue && p.rtt+p.fastest > 0 && age >= allowance+overdueAfter:
+		w.isOverdue = true
+		return slowPoll, p.noteLoss()
 	}
-	return min(max(fastPoll, age/4), maxBackoff), false
+	return slowPoll, false
 }
 
 func waitFor(allowance, elapsed time.Duration) (next time.Duration, hasPassed bool) {
@@ -223,16 +273,20 @@ func (w *Watch) Rejected() error {
 
 // Cancel ends the watch of a connection that has ended for another reason.
 func (w *Watch) Cancel() {
-	if w.pacer != nil {
-		w.pacer.mu.Lock()
-		w.endAndUnlock()
+	if p := w.pacer; p != nil {
+		p.mu.Lock()
+		w.end()
+		p.notifyAndUnlock()
 	}
 }
 
-func (w *Watch) endAndUnlock() {
-	p := w.pacer
-	if w.pacer = nil; w.hasTwoPlaces {
-		p.inFlight--
+// end returns what w still holds. Held lock: pacer.mu.
+func (w *Watch) end() {
+	if !w.wasConnected {
+		w.leaveWindow()
 	}
-	p.releaseAndUnlock()
+	if w.isGivenWay {
+		w.pacer.givingWay--
+	}
+	w.pacer = nil
 }
