@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -102,6 +103,10 @@ func (c *Conn) listen(last *pulse) time.Duration {
 	silent := time.Since(c.born) - time.Duration(heard)
 	switch {
 	case c.held.Load():
+		if c.replaceTimeout.Load() == math.MaxInt64 { // the gateway would take the silence of a session for an absence
+			c.owesPing.Store(true)
+			signal(c.controlDue)
+		}
 		return c.o.Ping
 	case silent < c.o.Ping:
 		return c.o.Ping - silent

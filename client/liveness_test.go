@@ -2,6 +2,7 @@ package client
 
 import (
 	"io"
+	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -195,6 +196,31 @@ func TestPauseBetweenFragmentsIsNoSilence(t *testing.T) {
 		defer c.abandon()
 		if m, err := c.Read(t.Context()); string(m.Data) != "onetwo" {
 			t.Errorf("got %q, %v", m.Data, err)
+		}
+	})
+}
+
+func TestSessionPingsWhileItsApplicationReadsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pings atomic.Int64
+		c := dialTo(t, nil, func(p *peer) {
+			p.accept()
+			go func() {
+				for _, err := p.Write([]byte("\x01\x01x")); err == nil; {
+					_, err = p.Write([]byte("\x80\x01x\x01\x01x"))
+				}
+			}()
+			for {
+				if _, err := io.CopyN(io.Discard, p.in, 6); err != nil { // an empty Ping
+					return
+				}
+				pings.Add(1)
+			}
+		})
+		defer c.abandon()
+		c.replaceTimeout.Store(math.MaxInt64) // as for the link of a session
+		if time.Sleep(time.Minute); pings.Load() < 25 {
+			t.Errorf("%d pings in a minute", pings.Load())
 		}
 	})
 }
