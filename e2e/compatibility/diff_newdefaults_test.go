@@ -16,7 +16,7 @@ import (
 const unreleasedDefaults = "1.5"
 
 // An operator cannot upgrade the clients with the gateway. So the client libraries of the latest release tell their
-// applications the same when the gateway gets this tree's new defaults, apart from [newDefaultsChanges].
+// applications the same when the gateway gets this tree's new defaults.
 func TestReleasesLibrariesWithNewDefaults(t *testing.T) {
 	latest := version{harness.Latest}
 	goProgram(t, latest)
@@ -31,23 +31,11 @@ func TestReleasesLibrariesWithNewDefaults(t *testing.T) {
 			o, upgraded := newObserver(t, s.app, latest), s
 			upgraded.defaults = unreleasedDefaults
 			was, is := o.observe(t, s, mix{latest, latest}), o.observe(t, upgraded, mix{tree, latest})
-			for _, failure := range compareResults(clientEvents(was), clientEvents(is), newDefaultsChanges(s)) {
+			for _, failure := range compareResults(clientEvents(was), clientEvents(is), nil) {
 				t.Error(failure)
 			}
 		})
 	}
-}
-
-// newDefaultsChanges lists what the new defaults are meant to change for a released client library.
-func newDefaultsChanges(s appScenario) []scenarioCorrection {
-	if !s.hasGrace() {
-		return nil
-	}
-	resumes := func(events string) bool { return strings.Contains(events, "during") }
-	return []scenarioCorrection{{
-		input: `client \| (room socket|stream)-new-theme \| events`, change: func(was, is string) bool { return resumes(was) && !resumes(is) },
-		reason: "if no cookie looks random, any may be the login, so kz:client.credentials any requires them all",
-	}}
 }
 
 func clientEvents(all results) results {

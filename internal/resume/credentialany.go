@@ -21,8 +21,8 @@ const (
 	minSwitches  = 4  // in such a word; see isSwitch
 )
 
-// appendAny fills c, which is empty. If neither Authorization nor a random cookie stands out as the login, any cookie may
-// be it, and a return must repeat them all.
+// appendAny fills c, which is empty. If neither Authorization nor a random cookie stands out as the login, only the
+// names are left to go by, as with auto.
 func (c Credentials) appendAny(head *http1.Request) Credentials {
 	hasLogin := false
 	for _, f := range head.Headers() {
@@ -44,8 +44,9 @@ func (c Credentials) appendAny(head *http1.Request) Credentials {
 	if hasLogin || cookies > 0 {
 		return c
 	}
+	least := leastBoundCookie(head)
 	eachPart(head, func(at place, name, value []byte) {
-		if at == inCookie && len(value) > 0 && len(c) < maxCredentials*digestLen {
+		if at == inCookie && len(value) > 0 && classOf(name) >= least && len(c) < maxCredentials*digestLen {
 			c = c.and(digestOf(at, name, value))
 		}
 	})

@@ -32,7 +32,7 @@ func TestReturnRepeatsAnyOneValue(t *testing.T) {
 		},
 		"no random cookie": {
 			first: "Cookie: sid=1; lang=en; empty=", setCookie: "sid=2",
-			admitted: list{"Cookie: sid=1; lang=en; more=1", "Cookie: sid=2; lang=en"}, refused: list{"", "Cookie: lang=en", "Cookie: sid=2", "Cookie: empty="},
+			admitted: list{"Cookie: sid=1; lang=en; more=1", "Cookie: sid=2; lang=en", "Cookie: sid=1; lang=de"}, refused: list{"", "Cookie: lang=en", "Cookie: sid=3", "Cookie: empty="},
 		},
 		"a short token":     {first: "Authorization: ann|Cookie: cart=1", admitted: list{"authorization: ann"}, refused: list{"Cookie: cart=1"}},
 		"a short login":     {first: "Cookie: sid=+; lang=en", admitted: list{"Cookie: sid=+; lang=de"}, refused: list{"Cookie: lang=en"}},
