@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/pacing"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
@@ -140,6 +141,36 @@ func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 		q.mu.Lock()
 		q.serveAndUnlock(serving{first: q.waiters.Front(), room: p})
 	}
+}
+
+// RejectPaced ends the wait of paced clients with [outage.ErrBackedUp], now and until undo is called. It is for a rollback
+// to a release that would dial them all at once, and let them time out. Those that have a handover may keep trying there.
+func (p *Pool) RejectPaced() (undo func()) {
+	q := &p.queue
+	q.rejectsPaced.Store(true)
+	var rejected []*waiter
+	q.mu.Lock()
+	for e := q.waiters.Front(); e != nil; {
+		w := e.Value.(*waiter)
+		if e = e.Next(); q.rejects(w) {
+			q.remove(w)
+			rejected = append(rejected, w)
+		}
+	}
+	q.mu.Unlock()
+	for _, w := range rejected {
+		w.notify()
+	}
+	return func() { q.rejectsPaced.Store(false) }
+}
+
+// rejects reports whether w may not wait, and if so gives it its error. Held lock: mu.
+func (q *waitQueue) rejects(w *waiter) bool {
+	if !q.rejectsPaced.Load() || !w.lease.isPaced() || w.lease.healthyOnly {
+		return false
+	}
+	w.err, w.lease.retry.err = outage.ErrBackedUp, outage.ErrBackedUp
+	return true
 }
 
 // HasPaced reports whether a client of the service has ever waited for a listen queue.

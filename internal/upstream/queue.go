@@ -29,7 +29,8 @@ type waitQueue struct {
 	length atomic.Int64
 	framed atomic.Int64 // of these, with Request.Framed
 
-	hasPaced atomic.Bool
+	hasPaced     atomic.Bool
+	rejectsPaced atomic.Bool // see Pool.RejectPaced
 
 	mu         sync.Mutex // guards what follows
 	waiters    list.List  // of *waiter
@@ -163,6 +164,11 @@ func (q *waitQueue) count(w *waiter, delta int64) {
 
 func (q *waitQueue) enqueue(w *waiter) {
 	q.mu.Lock()
+	if q.rejects(w) {
+		q.mu.Unlock()
+		w.notify()
+		return
+	}
 	q.insert(w)
 	if q.waiters.Len() == 1 {
 		defer q.state.health.wake() // probes are more frequent while clients wait
